@@ -241,7 +241,12 @@ func TestTier2WhilePostgresGoesWrong(t *testing.T) {
 			postgres.Kill(t)
 			return func(context.Context) error { postgres.Start(t); return nil }, nil
 		}},
-		// It is missed after 4 s, when the commits under way have failed.
+		// Over before the commits that it broke are known not to begin any more.
+		tiertest.Outage{May: []int{4, 5}, Modes: []int{1}, Name: "Postgres killed and started at once", Start: func(context.Context) (func(context.Context) error, error) {
+			postgres.Kill(t)
+			return func(context.Context) error { postgres.Start(t); return nil }, nil
+		}},
+		// It is missed after 3 s, and the commits under way fail after 4.
 		tiertest.Outage{May: []int{5}, Name: "Postgres stopped (SIGSTOP)", For: long(10*time.Second, 20*time.Second), Modes: []int{1, 4}, Start: func(context.Context) (func(context.Context) error, error) {
 			postgres.Pause(t)
 			return func(context.Context) error { postgres.Unpause(t); return nil }, nil

@@ -148,16 +148,18 @@ func (r *outageRun) outage(t *testing.T, o Outage) {
 	r.pass(t, r.calm)
 }
 
-// well returns once a write through every instance is applied; if full, in mode 1.
+// well returns once writes through every instance are applied; if full, in mode 1.
 func (r *outageRun) well(t *testing.T, full bool) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	errs := make([]error, len(r.fleet.Instances))
+	const items = 4 // one lane of writes may wait while another does not
+	errs := make([]error, items*len(r.fleet.Instances))
 	var probes sync.WaitGroup
-	for n, url := range r.fleet.Instances {
+	for n := range errs {
+		url, e := r.fleet.Instances[n/items], edgeOf(likes.UserID(900_000+n), likes.ItemID(900_000+n%items))
 		probes.Go(func() {
-			if err := r.until(ctx, func() error { return r.probe(ctx, url, likes.UserID(900_000+n), full) }); err != nil {
+			if err := r.until(ctx, func() error { return r.probe(ctx, url, e, full) }); err != nil {
 				errs[n] = fmt.Errorf("%s: %w", url, err)
 			}
 		})

@@ -63,8 +63,8 @@ func (r *outageRun) readOwn(ctx context.Context, url, token string, user likes.U
 }
 
 // probe writes through one instance and requires that it is applied; if full, in mode 1.
-func (r *outageRun) probe(ctx context.Context, url string, user likes.UserID, full bool) error {
-	a, err := r.call(ctx, url, http.MethodPost, "/v1/like", fmt.Sprintf(`{"user_id":"%d","item_id":"900000","item_type":"%s"}`, user, typeName))
+func (r *outageRun) probe(ctx context.Context, url string, e likes.Edge, full bool) error {
+	a, err := r.call(ctx, url, http.MethodPost, "/v1/like", fmt.Sprintf(`{"user_id":"%d","item_id":"%d","item_type":"%s"}`, e.User, e.Item.ID, typeName))
 	if err != nil {
 		return err
 	}
