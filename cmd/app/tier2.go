@@ -37,6 +37,9 @@ func (t *Tier) startTier2(ctx context.Context, cfg config.Config, db edges, clk 
 	primary, done, err := t.guardDatabase(db, ladder.BackendConfig{
 		Name:  string(t.engine),
 		Means: "likes are kept on this machine and answered 202 accepted, applied when it is back; reads give the last known values, marked stale, and 503 for what nobody knows",
+		// One that hangs is missed before the commits under way give up, so that the likes that
+		// wait behind them go to the spool while their callers are still there.
+		Probe: func(ctx context.Context) error { _, err := db.Now(ctx); return err },
 	})
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@
 //	refused   the lane's queue was full or the batcher closed: never flushed
 //	queued    waits for the lane's flush in flight to end
 //	in flight part of the lane's present flush
+//	held      flushed, and not to be answered yet ([Batcher.Hold])
 //	done      answered by the flush function
 //
 // A caller that leaves before "done" gets likes.ErrUncertain. Its operation is
@@ -118,6 +119,12 @@ func Start[Op, Res any](cfg Config, flush FlushFunc[Op, Res]) (*Batcher[Op, Res]
 	return b, nil
 }
 
+// Hold is for a lane's flush function: its answers are not given before so long from now.
+// The callers wait for that and the lane goes on, so that what is submitted meanwhile is
+// concurrent with them. But the rest of a call that did not fit into the batch waits, and the
+// lane with it: operations of one call follow each other.
+func (b *Batcher[Op, Res]) Hold(lane int, d time.Duration) { b.lanes[lane].due = time.Now().Add(d) }
+
 // Answer is the result of one operation; Res is set if Err is nil.
 type Answer[Res any] struct {
 	Res Res
@@ -128,7 +135,7 @@ type Answer[Res any] struct {
 // answers, in out. Operations of one call on one lane enter its queue together
 // and in order, or are refused together with likes.ErrOverloaded. When the
 // context ends first, what is not done by then is answered likes.ErrUncertain; but
-// a caller that leads ([Config]) stays until its deadline, cancelled or not.
+// a caller that leads ([Config]) stays for its flush, cancelled or not.
 func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []Answer[Res]) {
 	c := b.calls.Get().(*call[Op, Res]) //nolint:forcetypeassert // the pool holds nothing else
 	c.reset(ops)
@@ -143,8 +150,8 @@ func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []
 			}
 		}
 	}
-	if !c.wait(ctx) {
-		// Lanes still write into the call, so it is left to the collector.
+	if !c.wait(ctx) || !waitUntil(ctx, c.due()) {
+		// Lanes may still write into the call, so it is left to the collector.
 		c.answerUnfinished(out, context.Cause(ctx))
 		b.observe(ctx, queued, c)
 		return

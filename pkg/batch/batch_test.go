@@ -422,3 +422,46 @@ func TestObserve_IsToldOfEveryFlushThatAnsweredACall(t *testing.T) {
 		require.NoError(t, b.Close(t.Context()))
 	})
 }
+
+// holding returns a batcher that holds a batch for as many seconds as its first operation says.
+func holding(t *testing.T, cfg batch.Config, s *store) (b *batch.Batcher[int, int]) {
+	b, err := batch.Start(cfg, func(ctx context.Context, lane int, ops, out []int) error {
+		if ops[0] > 0 {
+			b.Hold(lane, time.Duration(ops[0])*time.Second)
+		}
+		return s.flush(ctx, lane, ops, out)
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, b.Close(context.Background())) })
+	return b
+}
+
+func TestAHeldAnswerKeepsOnlyItsCallerWaiting(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		b, began := holding(t, roomy, &store{}), time.Now()
+		held := make(chan batch.Answer[int], 1)
+		go func() { held <- one(b, t.Context(), 4) }()
+		synctest.Wait()
+		require.NoError(t, one(b, t.Context(), 0).Err)
+		require.Zero(t, time.Since(began))
+		require.Equal(t, batch.Answer[int]{Res: 40}, <-held)
+		require.Equal(t, 4*time.Second, time.Since(began))
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.ErrorIs(t, one(b, ctx, 4).Err, likes.ErrUncertain, "who leaves does not get it early")
+	})
+}
+
+func TestTheRestOfACallWaitsForWhatIsHeldOfIt(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		cfg, s := roomy, &store{}
+		cfg.MaxBatch = 1
+		b := holding(t, cfg, s)
+		go b.Do(t.Context(), []int{4, 0}, []int{0, 0}, make([]batch.Answer[int], 2))
+		time.Sleep(3 * time.Second)
+		require.Equal(t, [][]int{{4}}, s.seen())
+		time.Sleep(2 * time.Second)
+		require.Equal(t, [][]int{{4}, {0}}, s.seen())
+	})
+}

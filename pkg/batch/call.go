@@ -3,8 +3,10 @@ package batch
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 )
 
 // call is one Do. Its entries live on the heap and not in the caller's slice,
@@ -19,9 +21,10 @@ type entry[Op, Res any] struct {
 	call   *call[Op, Res]
 	op     Op
 	answer Answer[Res]
+	due    time.Time   // until then the answer is held; zero: it is not
 	flight *Flight     // that answered it; nil unless flushes are observed
 	queued bool        // only the submitting goroutine looks at it
-	done   atomic.Bool // answer and flight may be read
+	done   atomic.Bool // answer, due and flight may be read
 }
 
 func (c *call[Op, Res]) reset(ops []Op) {
@@ -31,7 +34,7 @@ func (c *call[Op, Res]) reset(ops []Op) {
 	c.entries = c.entries[:len(ops)]
 	for i := range c.entries {
 		e := &c.entries[i]
-		e.call, e.op, e.answer, e.flight, e.queued = c, ops[i], Answer[Res]{}, nil, false
+		e.call, e.op, e.answer, e.due, e.flight, e.queued = c, ops[i], Answer[Res]{}, time.Time{}, nil, false
 		e.done.Store(false)
 	}
 	c.pending.Store(int32(len(ops)))
@@ -65,11 +68,26 @@ func (c *call[Op, Res]) wait(ctx context.Context) bool {
 	}
 }
 
+// due returns until when an answer of a finished call is held; the zero time if none is.
+func (c *call[Op, Res]) due() (last time.Time) {
+	for i := range c.entries {
+		if due := c.entries[i].due; due.After(last) {
+			last = due
+		}
+	}
+	return last
+}
+
+// waitUntil reports whether an instant comes before the context ends.
+func waitUntil(ctx context.Context, t time.Time) bool {
+	return t.IsZero() || retry.Sleep(ctx, time.Until(t)) == nil
+}
+
 // answerUnfinished copies the answers that are there and calls the others
 // uncertain.
 func (c *call[Op, Res]) answerUnfinished(out []Answer[Res], cause error) {
 	for i := range c.entries {
-		if e := &c.entries[i]; e.done.Load() {
+		if e := &c.entries[i]; e.done.Load() && !time.Now().Before(e.due) {
 			out[i] = e.answer
 		} else {
 			out[i] = Answer[Res]{Err: likes.Errorf(likes.ErrUncertain, "gave up waiting for the commit, which goes on: %w", cause)}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 )
 
 // driftPPM bounds how fast the machine's oscillator runs away from the
@@ -100,23 +101,30 @@ func (c *Clock) Ahead(by time.Duration) likes.Clock {
 // of the estimate. Otherwise the error is the context's, or ErrUnavailable at once if
 // the error of the estimate is not known.
 func (c *Clock) Outwait(ctx context.Context, at likes.Clock) error {
-	for {
-		e, ok := c.Bound()
+	for { // the estimate may be corrected meanwhile
+		wait, ok := c.Until(at)
 		if !ok {
 			return likes.Errorf(likes.ErrUnavailable, "the error of this instance's clock is not known")
 		}
-		wait := at.Time().Sub(c.Time().Add(-e)) + time.Microsecond
 		if wait <= 0 {
 			return nil
 		}
-		timer := time.NewTimer(wait)
-		select {
-		case <-timer.C: // and look again: the estimate may have been corrected meanwhile
-		case <-ctx.Done():
-			timer.Stop()
-			return ctx.Err()
+		if err := retry.Sleep(ctx, wait); err != nil {
+			return err
 		}
 	}
+}
+
+// Until returns after how long the reference time has surely passed a clock, 0 or less if it
+// has. It reports false if the error of the estimate is not known.
+func (c *Clock) Until(at likes.Clock) (time.Duration, bool) {
+	s := c.sample.Load() // once: an offset goes with its own error
+	if s == nil {
+		return 0, false
+	}
+	now := time.Since(c.started)
+	wait := at.Time().Sub(c.started.Add(now+s.offset-s.bound(now))) + time.Microsecond
+	return wait + wait/(1e6/driftPPM-1), true // the error grows meanwhile
 }
 
 // Time returns the estimate of the reference time.

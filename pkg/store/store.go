@@ -46,8 +46,11 @@ type Written struct {
 	Erased bool
 	// Accepted: nothing is applied yet, but the write is durable elsewhere and
 	// will be. Stores never set it; a tier that keeps operations while its store is
-	// away does. Then nothing else is set but Clock.
+	// away does. Then nothing else is set but Clock and Hold.
 	Accepted bool
+	// Hold is for how long an accepted write must not be acknowledged: until then its
+	// place in the order is not sure.
+	Hold time.Duration
 	// Err: this write alone was refused and not applied; nothing else is set. Stores
 	// never set it, since they apply all writes or none.
 	Err error

@@ -110,7 +110,7 @@ func Start(db Store, clk *clock.Clock, cfg Config, hooks Hooks) (*Path, error) {
 	return p, nil
 }
 
-// Close refuses new mutations and returns when all accepted ones are answered,
+// Close refuses new mutations and returns when all accepted ones are durable,
 // or when the context ends.
 func (p *Path) Close(ctx context.Context) error {
 	p.stopForgetting()
@@ -209,6 +209,13 @@ func (p *Path) issue(ctx context.Context, lane int, ms []likes.Mutation, out []l
 	written := f.Written()
 	if err := p.commit(ctx, store.Commit{Writes: writes}, written, len(ms)); err != nil {
 		return err
+	}
+	var hold time.Duration
+	for i := range written {
+		hold = max(hold, written[i].Hold)
+	}
+	if hold > 0 {
+		p.issues.Hold(lane, hold)
 	}
 	if p.hooks.Wrote != nil {
 		p.hooks.Wrote(lane, writes, written)

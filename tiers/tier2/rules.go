@@ -23,7 +23,7 @@ type timing struct {
 	// is the answer. Readers that wait for one another's fetch wait as long.
 	readTimeout time.Duration
 	// spoolReserve is the part of a flush's time that is left for the spool when
-	// the commit gets no answer: an fsync, and the wait for the clock.
+	// the commit gets no answer: an fsync, and its callers' wait for the clock.
 	spoolReserve time.Duration
 	// nearFresh is how long a value in this process is an answer, and a fetch under way may
 	// be waited for by those who come later: what it brings was read when it had just

@@ -55,6 +55,8 @@ type counted struct {
 	sizes map[string][]int
 	// hangs: the primary takes reads and never answers.
 	hangs atomic.Bool
+	// breaks: the connection of the next commit is lost.
+	breaks atomic.Bool
 }
 
 func (c *counted) hang(ctx context.Context) error {
@@ -85,6 +87,9 @@ type countedPrimary struct{ *counted }
 
 func (c countedPrimary) Commit(ctx context.Context, tx store.Commit, out []store.Written) error {
 	c.note("commit", len(tx.Writes))
+	if c.breaks.Swap(false) {
+		return likes.ErrUncertain
+	}
 	return c.primary.Commit(ctx, tx, out)
 }
 
@@ -443,6 +448,49 @@ func TestPrimaryAway_WritesAreSpooledAndReadsSayThatTheyAreStale(t *testing.T) {
 		require.NoError(t, r.count(t, 1, undone.Version).Err)
 		require.False(t, r.has(t, likeOf(2, 1), undone.Version).Liked)
 		require.EqualValues(t, 1, r.Counts(t.Context(), likes.Views, []likes.Item{item(1)}, nil)[0].N)
+	})
+}
+
+// A commit without an answer may still begin for seconds (R9), which is nobody else's wait.
+func TestALostCommitHoldsBackItsOwnAnswerAlone(t *testing.T) {
+	t.Parallel()
+	onRig(t, true, func(t *testing.T, r *rig) {
+		r.breaks.Store(true)
+		began, lost := time.Now(), make(chan likes.Result, 1)
+		go func() { lost <- r.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: likeOf(1, 1)}})[0] }()
+		<-time.After(100 * time.Millisecond)
+		require.Equal(t, likes.Changed, r.like(t, likeOf(2, 1)).Outcome)
+		require.Less(t, time.Since(began), 200*time.Millisecond)
+		require.Equal(t, likes.Accepted, (<-lost).Outcome)
+		require.GreaterOrEqual(t, time.Since(began), 3*time.Second)
+	})
+}
+
+func TestWhoDoesNotWaitForAHeldLikeCanTakeItBack(t *testing.T) {
+	t.Parallel()
+	onRig(t, true, func(t *testing.T, r *rig) {
+		<-time.After(10 * time.Millisecond) // the spool has just been looked at
+		r.breaks.Store(true)
+		hasty, cancel := context.WithTimeout(t.Context(), 80*time.Millisecond)
+		defer cancel()
+		require.ErrorIs(t, r.Apply(hasty, []likes.Mutation{{Op: likes.Set, Edge: likeOf(1, 1)}})[0].Err, likes.ErrUncertain)
+		require.NoError(t, r.Apply(t.Context(), []likes.Mutation{{Op: likes.Clear, Edge: likeOf(1, 1)}})[0].Err)
+		fresh()
+		require.False(t, r.has(t, likeOf(1, 1)).Liked)
+	})
+}
+
+// What was spooled when the clock's error was larger is further ahead.
+func TestPrimaryAway_TheClockThatWasSteppedOverIsWaitedFor(t *testing.T) {
+	t.Parallel()
+	onRig(t, true, func(t *testing.T, r *rig) {
+		r.like(t, likeOf(1, 1)) // measures the clock
+		r.primary.set(true)
+		earlier := likes.Mutation{Op: likes.Clear, Edge: likeOf(1, 1), Fixed: likes.ClockAt(time.Now().Add(time.Second), 1)}
+		require.NoError(t, r.kept.Append(t.Context(), []likes.Mutation{earlier}))
+		got := r.like(t, likeOf(1, 1)).Version.Clock
+		require.Greater(t, got, earlier.Fixed)
+		require.Less(t, got, likes.ClockAt(time.Now(), 0))
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"likectl/pkg/fold"
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"
@@ -25,6 +26,9 @@ import (
 // began: those are at most 2E ahead of the time; and what is issued after it was
 // acknowledged is later: by then the time has passed its clock. An instance that does
 // not know its error, or whose wait would be too long, does not spool.
+//
+// Only the acknowledgement waits, not the lane: what comes meanwhile is concurrent with the
+// operation, as it is on every other instance.
 //
 // An edge's stored clock may be ahead of all that (imports, tokens of other regions):
 // the operation steps over what the cache, the near cache, the spool and the client's
@@ -49,12 +53,41 @@ func (s *Service) raise(ctx context.Context, writes []store.Write) error {
 				e, s.timing.clockError)
 		}
 	}
+	if wait := s.spooledAhead(writes); wait > 0 {
+		if err := retry.Sleep(ctx, wait); err != nil {
+			return likes.Errorf(likes.ErrUnavailable, "wait for an earlier operation on the edge: %w", err)
+		}
+		e, _ = s.clock.Bound()
+	}
 	upper := likes.ClockAt(s.clock.Time().Add(e), s.clock.Instance())
 	for i := range writes {
 		writes[i].Clock = max(writes[i].Clock, upper)
 		upper = upper.Next() // the primary tells the writes of a batch apart by their clocks
 	}
 	return nil
+}
+
+// spooledAhead returns for how long an operation in the spool would still win over one of the
+// writes: its sender has not waited for the answer, and has changed their mind.
+func (s *Service) spooledAhead(writes []store.Write) (wait time.Duration) {
+	if s.spool.Len() == 0 {
+		return 0
+	}
+	for i := range writes {
+		if m, ok := s.spool.Latest(writes[i].Edge); ok {
+			wait = max(wait, s.ahead(m.Fixed))
+		}
+	}
+	return wait
+}
+
+// ahead returns how long it is until the time has surely passed a clock; 0 for one that is too
+// far ahead to wait for, which no spool has made.
+func (s *Service) ahead(c likes.Clock) time.Duration {
+	if wait, _ := s.clock.Until(c); wait <= s.timing.spoolWait {
+		return wait
+	}
+	return 0
 }
 
 // spoolAfter spools what the primary did not take, if the error says that it is
@@ -115,11 +148,10 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 	if err := s.spool.Append(ctx, ms); err != nil {
 		return err
 	}
-	if err := s.outwait(ctx, fixed, until); err != nil {
-		return err
-	}
+	hold, _ := s.clock.Until(fixed) // the error is known, see above
+	hold = max(hold, time.Until(until))
 	for n, i := range at {
-		out[i] = store.Written{Accepted: true, Clock: ms[n].Fixed}
+		out[i] = store.Written{Accepted: true, Clock: ms[n].Fixed, Hold: max(hold, s.ahead(ms[n].Fixed))}
 	}
 	return nil
 }
@@ -146,24 +178,6 @@ func (s *Service) newestClocks(ctx context.Context, writes []store.Write) []like
 	return known
 }
 
-// outwait returns when the time has surely passed a clock and an instant.
-func (s *Service) outwait(ctx context.Context, fixed likes.Clock, until time.Time) error {
-	err := s.clock.Outwait(ctx, fixed)
-	if wait := time.Until(until); err == nil && wait > 0 {
-		timer := time.NewTimer(wait)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			err = ctx.Err()
-		}
-	}
-	if err != nil {
-		return likes.Errorf(likes.ErrUncertain, "the operation is kept and will be applied, and its place in the order was not sure in time: %w", err)
-	}
-	return nil
-}
-
 // spoolAdds keeps events in the spool: they have no order, only names.
 func (s *Service) spoolAdds(ctx context.Context, adds []store.Add, out []store.Added) (err error) {
 	defer func() { s.spooled(len(adds), err) }()
@@ -188,7 +202,7 @@ func (s *Service) spooled(n int, err error) {
 
 // replaySpool replays the spool, oldest first, whenever the primary is there, until the
 // context ends. What is issued meanwhile goes to the primary at once: its clocks are
-// later than all in the spool.
+// later than those of its edges in the spool.
 func (s *Service) replaySpool(ctx context.Context) {
 	if s.spool != nil {
 		spool.Replay(ctx, s.spool, s.timing.recoverEvery, s.ofPrimary.Up, s.replay, s.hooks.Replayed)

@@ -118,7 +118,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	return s, nil
 }
 
-// Close refuses new mutations and returns when all accepted ones are answered, or
+// Close refuses new mutations and returns when all accepted ones are durable, or
 // when the context ends. Dirty rows that are still there, other instances drain,
 // or the next one.
 func (s *Service) Close(ctx context.Context) error {
