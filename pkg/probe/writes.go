@@ -12,9 +12,10 @@ import (
 )
 
 const (
-	// quiet is how long after a failed transaction nothing is probed: a small
-	// write may go through where a batch does not, as on a disk that is nearly
-	// full, and as long as batches fail they are what counts.
+	// quiet is how long after a failed transaction nothing is probed, if the last
+	// probe was wrong: a small write may go through where a batch does not, as on a disk
+	// that is nearly full, and as long as batches fail they are what counts. The first
+	// probe is believed, or every outage would last so long.
 	quiet = 2 * time.Second
 	// trusted is how long a transaction that went through speaks for the next. An
 	// idle process that checks probes once in this time.
@@ -31,6 +32,8 @@ type Writes struct {
 	good   time.Time // the last that went through
 	failed time.Time // the last that did not; zero if one went through since
 	err    error     // why
+	// excused: a small write has ended a failure, and no transaction has gone through since.
+	excused bool
 }
 
 // NewWrites returns the knowledge of a process that has written nothing yet. probe
@@ -44,7 +47,7 @@ func (w *Writes) Done(err error) {
 	defer w.mu.Unlock()
 	switch {
 	case err == nil:
-		w.good, w.failed, w.err = time.Now(), time.Time{}, nil
+		w.good, w.failed, w.err, w.excused = time.Now(), time.Time{}, nil, false
 	case errors.Is(err, likes.ErrUnavailable), errors.Is(err, likes.ErrUncertain):
 		w.failed, w.err = time.Now(), err
 	}
@@ -68,9 +71,9 @@ func (w *Writes) Check(ctx context.Context) error {
 // Ask is Check for a store that was away since: what went through before says nothing.
 func (w *Writes) Ask(ctx context.Context) error {
 	w.mu.Lock()
-	failed, err := w.failed, w.err
+	failed, err, excused := w.failed, w.err, w.excused
 	w.mu.Unlock()
-	if err != nil && time.Since(failed) < quiet {
+	if err != nil && excused && time.Since(failed) < quiet {
 		return err
 	}
 	if err := w.write(ctx); err != nil {
@@ -79,6 +82,7 @@ func (w *Writes) Ask(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.failed.Equal(failed) { // none failed meanwhile
+		w.excused = w.excused || w.err != nil
 		w.good, w.failed, w.err = time.Now(), time.Time{}, nil
 	}
 	return w.err

@@ -45,11 +45,15 @@ func TestWrites_AFailedTransactionCountsUntilAWriteGoesThrough(t *testing.T) {
 		require.NoError(t, w.Check(t.Context()))
 		for _, err := range []error{errDisk, likes.Errorf(likes.ErrUncertain, "no answer")} {
 			w.Done(err)
-			require.Equal(t, err, w.Check(t.Context()))
+			require.NoError(t, w.Check(t.Context()), "an outage is over as soon as a small write goes through")
+			w.Done(err)
+			require.Equal(t, err, w.Check(t.Context()), "unless that has just proved nothing")
 			w.Done(nil)
 			require.NoError(t, w.Check(t.Context()), "a real one that goes through ends it at once")
 		}
 		// While batches fail, a small write that would go through is no comfort.
+		w.Done(errDisk)
+		require.NoError(t, w.Check(t.Context()))
 		for range 5 {
 			w.Done(errDisk)
 			time.Sleep(time.Second)
@@ -76,7 +80,9 @@ func TestWrites_AskBelievesNothingFromBefore(t *testing.T) {
 		require.Equal(t, errDisk, w.Ask(t.Context()))
 		w.Done(likes.ErrUncertain)
 		broken = nil
-		require.Equal(t, likes.ErrUncertain, w.Ask(t.Context()), "a small write is no comfort right after a batch has failed")
+		require.NoError(t, w.Ask(t.Context()))
+		w.Done(likes.ErrUncertain)
+		require.Equal(t, likes.ErrUncertain, w.Ask(t.Context()), "a small write is no comfort right after a batch has failed again")
 		time.Sleep(2 * time.Second)
 		require.NoError(t, w.Ask(t.Context()))
 	})
