@@ -77,7 +77,7 @@ func NewBackend(cfg BackendConfig) (*Backend, error) {
 	b.state.Store(&state{since: time.Now()})
 	b.breaker = gobreaker.NewCircuitBreaker[struct{}](gobreaker.Settings{
 		// Half open when the next probe comes, and not before.
-		Timeout: cfg.Policy.ProbeEvery / 2,
+		Timeout: cfg.Policy.probeAway() / 2,
 		ReadyToTrip: func(c gobreaker.Counts) bool {
 			return c.ConsecutiveFailures >= cfg.Policy.TripAfter || !b.proven.Load()
 		},

@@ -102,7 +102,7 @@ func TestBackend_OnlyProbesFindOutThatItIsBack(t *testing.T) {
 			}
 		}
 		require.Equal(t, 3, asked, "in 30 s no user's step paid for finding out")
-		require.InDelta(t, 60, s.probed(), 10)
+		require.InDelta(t, 300, s.probed(), 20)
 		s.set(nil)
 		back := time.Now()
 		for !b.Up() {

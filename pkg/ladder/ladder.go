@@ -107,8 +107,11 @@ func Start(ctx context.Context, cfg Config, backends ...*Backend) (*Ladder, erro
 // watch probes until the context ends. Not in step with other processes: a backend
 // that is barely up is not asked by all of them at once.
 func (b *Backend) watch(ctx context.Context) {
-	for every := b.cfg.Policy.ProbeEvery; retry.Sleep(ctx, every*3/4+rand.N(every/2)) == nil; {
-		b.probe(ctx)
+	tick := b.cfg.Policy.probeAway()
+	for n := 1; retry.Sleep(ctx, tick*3/4+rand.N(tick/2+1)) == nil; n++ {
+		if n%hurry == 0 || !b.Up() {
+			b.probe(ctx)
+		}
 	}
 }
 

@@ -375,3 +375,17 @@ func TestLadder_OfPartsOneThatIsUpIsNoWorseThanReadOnly(t *testing.T) {
 		want(ladder.Full, nil, nil)
 	})
 }
+
+func TestLadder_ABackendIsBackAnEighthOfASecondAfterItAnswers(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		f := newFleet(t)
+		start(t, f.backends...)
+		for range 50 {
+			f.to(t, 1)
+			time.Sleep(50*time.Millisecond + rand.N(time.Second))
+			f.servers[0].set(nil)
+			time.Sleep(126 * time.Millisecond)
+			require.True(t, f.backends[0].Up())
+		}
+	})
+}

@@ -16,11 +16,18 @@ type Policy struct {
 	// TripAfter is how many failures in a row, of steps and probes, open the breaker.
 	// A backend that has never answered has one.
 	TripAfter uint32
-	// ProbeEvery is the time between two probes, a quarter more or less.
+	// ProbeEvery is the time between two probes, a quarter more or less; a fifth of it
+	// while the backend is away.
 	ProbeEvery time.Duration
 	// ProbeTimeout is the time of a probe.
 	ProbeTimeout time.Duration
 }
+
+// probeAway is the time between two probes of a backend that is away. It is added to every
+// outage, and probes are all that such a backend gets.
+func (p Policy) probeAway() time.Duration { return p.ProbeEvery / hurry }
+
+const hurry = 5
 
 // Check returns ErrInvalid that names the field out of range.
 func (p Policy) Check() error {
@@ -38,7 +45,7 @@ func (p Policy) Check() error {
 }
 
 // How each backend is asked: the faster it is, the more retries fit into a request. It
-// is probed twice a second, so that an idle process knows as well. A short timeout is
+// is probed twice a second while it is up, so that an idle process knows. A short timeout is
 // missed now and then by a backend that is well, hence five in a row of those; of the
 // slow ones three, which is 1.5 s if it refuses and 3 s if it hangs, with nobody but
 // the probes asking.

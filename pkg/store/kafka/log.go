@@ -40,6 +40,7 @@ type Log struct {
 	// leaders has the broker of each partition.
 	leaders    atomic.Pointer[[]int]
 	refreshing sync.Mutex
+	warned     bool      // of the present outage; under refreshing
 	requests   sync.Pool // of *request
 	packed     protocol.Attributes
 	polls      *polls
@@ -225,9 +226,11 @@ func (l *Log) refresh(ctx context.Context) error {
 func (l *Log) moved(ctx context.Context) {
 	if l.refreshing.TryLock() {
 		defer l.refreshing.Unlock()
-		if err := l.refresh(ctx); err != nil {
+		err := l.refresh(ctx)
+		if err != nil && !l.warned {
 			l.cfg.Logger.WarnContext(ctx, "leaders of kafka's partitions are not known", "error", err)
 		}
+		l.warned = err != nil
 	}
 }
 
