@@ -1,6 +1,7 @@
 // Package coalesce lets concurrent reads share a round trip. A few are under way at once, each
 // in its caller's goroutine; those that come beyond them become one read, which begins when one
-// of the few ends. There is no timer.
+// of the few ends, or when it is full: waiting would gain nothing then, and a slow store would
+// be asked for less than it can do. There is no timer.
 //
 // Nobody joins a read that has begun, as with a single flight (pkg/near): an answer includes
 // every write that had ended before its call. And unlike a write in pkg/batch, a read that
@@ -24,7 +25,7 @@ type ReadFunc[K comparable, V any] func(ctx context.Context, keys []K, out []V) 
 type Reader[K comparable, V any] struct {
 	read    ReadFunc[K, V]
 	maxKeys int
-	turns   chan struct{} // has an element for each read under way
+	turns   chan struct{} // has an element for each read under way that is not full
 
 	mu   sync.Mutex
 	open *group[K, V] // can be joined; nil: none can
@@ -36,14 +37,15 @@ type group[K comparable, V any] struct {
 	at      map[K]int
 	waiting int
 	cancel  context.CancelFunc
+	full    chan struct{} // closed when a call does not fit in
 
 	done   chan struct{}
 	values []V
 	err    error
 }
 
-// New returns a Reader with so many reads under way at most, 1 or more. Calls share a read of up
-// to maxKeys keys; one that has more has its own.
+// New returns a Reader whose calls wait while so many reads are under way, 1 or more. They share
+// a read of up to maxKeys keys; one that has more has its own.
 func New[K comparable, V any](concurrency, maxKeys int, read ReadFunc[K, V]) *Reader[K, V] {
 	return &Reader[K, V]{read: read, maxKeys: maxKeys, turns: make(chan struct{}, concurrency)}
 }
@@ -77,9 +79,13 @@ func (r *Reader[K, V]) Read(ctx context.Context, keys []K, out []V) error {
 func (r *Reader[K, V]) join(ctx context.Context, keys []K) *group[K, V] {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.open == nil || len(r.open.keys)+len(keys) > r.maxKeys {
+	if r.open != nil && len(r.open.keys)+len(keys) > r.maxKeys {
+		close(r.open.full)
+		r.open = nil
+	}
+	if r.open == nil {
 		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the first to come need not be the last to go
-		r.open = &group[K, V]{at: make(map[K]int, len(keys)), cancel: cancel, done: make(chan struct{})}
+		r.open = &group[K, V]{at: make(map[K]int, len(keys)), cancel: cancel, full: make(chan struct{}), done: make(chan struct{})}
 		go r.run(ctx, r.open)
 	}
 	g := r.open
@@ -109,11 +115,13 @@ func (r *Reader[K, V]) seal(g *group[K, V]) {
 	}
 }
 
-// run reads for a group when it is its turn.
+// run reads for a group when it is its turn, or it is full.
 func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V]) {
 	defer g.cancel()
 	select {
 	case r.turns <- struct{}{}:
+		defer func() { <-r.turns }()
+	case <-g.full:
 	case <-ctx.Done():
 		return
 	}
@@ -124,7 +132,6 @@ func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V]) {
 		if p := recover(); p != nil { // it would have cost a caller its request, not the process
 			g.err = fmt.Errorf("a shared read panicked: %v\n%s", p, debug.Stack())
 		}
-		<-r.turns
 		close(g.done)
 	}()
 	g.values = make([]V, len(g.keys))

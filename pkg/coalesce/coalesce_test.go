@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// store answers a key with ten times it, when it is let; one read at a time, of up to 4 keys.
+// store answers a key with ten times it, when it is let; calls wait for one read, and share 4 keys.
 type store struct {
 	*coalesce.Reader[int, int]
 	reads [][]int
@@ -63,6 +63,7 @@ func TestCallsThatWaitShareARead(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		s, ctx := newStore(), t.Context()
 		got := []*answer{s.ask(ctx, 1), s.ask(ctx, 2, 1), s.ask(ctx, 1, 3), s.ask(ctx, 4, 5)}
+		require.Equal(t, [][]int{{1}, {2, 1, 3}}, s.reads, "one that is full does not wait")
 		for range 3 {
 			s.end(nil)
 		}

@@ -38,7 +38,7 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 // countReader reads the counts of one counter, for many callers in one query.
 type countReader = coalesce.Reader[likes.Item, store.CountRow]
 
-// minReads is how many queries for counts may be under way on a small machine, so that one
+// minReads is how many queries for counts begin at once on a small machine, so that one
 // which hangs does not stop the others; on a larger one, as many as it has processors.
 const minReads = 4
 
