@@ -22,6 +22,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/coalesce"
 	"likectl/pkg/ladder"
 	"likectl/pkg/store"
 )
@@ -40,6 +41,7 @@ type Cache struct {
 	cells  store.Cells
 	guard  ladder.Guard
 	told   Told
+	gets   *coalesce.Reader[store.CellKey, store.Cell]
 	prefix [8]byte       // what all mark ids of this instance begin with
 	marked atomic.Uint64 // how many there have been
 }
@@ -48,17 +50,36 @@ type Cache struct {
 // it is not nil, is called after every round of marks or puts that was asked for.
 func New(c store.Cells, guard ladder.Guard, told Told) *Cache {
 	cache := &Cache{cells: c, guard: ladder.OrTrusted(guard), told: told}
+	cache.gets = Shared(func(ctx context.Context, keys []store.CellKey, out []store.Cell) error {
+		Read(ctx, cache.guard, out, func(ctx context.Context) { c.Get(ctx, keys, out) })
+		return nil // each cell has its own error
+	})
 	_, _ = rand.Read(cache.prefix[:]) // never fails (crypto/rand)
 	return cache
+}
+
+// Shared lets concurrent calls of a function that reads or fills cells share its round trips.
+// One costs as much as some 50 cells in it (pkg/store/redis, README).
+func Shared[K comparable, V any](read coalesce.ReadFunc[K, V]) *coalesce.Reader[K, V] {
+	const (
+		concurrency = 2   // one that hangs does not stop the others
+		maxCells    = 256 // some 3 ms of puts, far below the cache's timeout
+	)
+	return coalesce.New(concurrency, maxCells, read)
 }
 
 // Up says whether the cache is asked.
 func (c *Cache) Up() bool { return c.guard.Up() }
 
-// Get reads cells; all of them carry an error if the cache is away.
+// Get reads cells, in a round trip that begins after the call and may be that of others too;
+// all of them carry an error if the cache is away.
 func (c *Cache) Get(ctx context.Context, keys []store.CellKey) []store.Cell {
 	out := make([]store.Cell, len(keys))
-	Read(ctx, c.guard, out, func(ctx context.Context) { c.cells.Get(ctx, keys, out) })
+	if err := c.gets.Read(ctx, keys, out); err != nil {
+		for i := range out {
+			out[i].Err = err
+		}
+	}
 	return out
 }
 

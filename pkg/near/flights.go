@@ -28,6 +28,21 @@ type Answer[V any] struct {
 	Err   error
 }
 
+// Fetch answers the keys at some positions by one call of read, or none of them, with its error.
+func Fetch[K comparable, V any](ctx context.Context, read func(context.Context, []K, []V) error, keys []K, at []int, out []Answer[V]) error {
+	some, values := make([]K, len(at)), make([]V, len(at))
+	for n, i := range at {
+		some[n] = keys[i]
+	}
+	if err := read(ctx, some, values); err != nil {
+		return err
+	}
+	for n, i := range at {
+		out[i].Value = values[n]
+	}
+	return nil
+}
+
 // flight is one fetch under way, of a batch of keys.
 type flight[V any] struct {
 	began   time.Time

@@ -77,9 +77,8 @@ func (s *Service) countOf(k store.Key, a near.Answer[count], now time.Time, from
 	return a.Value.answer(source)
 }
 
-// fetchCounts asks the cache, and for what it does not have the primary, leaving a
-// lease in the cell so that the value may be put there. Others may be waiting for it
-// too, so it ends by its own limit.
+// fetchCounts asks the cache, and for what it does not have the primary. Others may be
+// waiting for it too, so it ends by its own limit.
 func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.Answer[count]) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
@@ -89,8 +88,7 @@ func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.
 	for i, k := range keys {
 		ask[i] = counterCell(k)
 	}
-	watched := s.watching() && s.cache.Up()
-	if watched {
+	if s.watching() && s.cache.Up() {
 		// Whatever was committed before the last pass took its rows is in the cache.
 		then := asOf.Add(-s.sincePass() - s.timing.drainAge).UnixMicro()
 		for i, v := range s.cache.Get(ctx, ask) {
@@ -108,26 +106,34 @@ func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.
 	if len(missing) == 0 {
 		return
 	}
-	b := cells.Batch{Keys: make([]store.CellKey, len(missing)), Values: make([]store.CellValue, len(missing))}
-	for n, i := range missing {
-		b.Keys[n] = ask[i]
+	if err := near.Fetch(ctx, s.fills.Read, keys, missing, out); err != nil {
+		s.lastCounts(ctx, keys, missing, err, out)
+	}
+}
+
+// fill reads counts from the primary, leaving a lease in their cells so that the values may be
+// put there. Callers share all three steps or none: a lease comes before its read (R2).
+func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error {
+	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
+	for i, k := range keys {
+		b.Keys[i] = counterCell(k)
 	}
 	var lease cells.Marked
-	if watched {
+	if s.watching() {
 		lease = s.cache.Mark(ctx, &b)
-		began, asOf = time.Now(), s.clock.Time()
 	}
+	began, asOf := time.Now(), s.clock.Time()
 	if err := s.state(ctx, b.Keys, b.Values); err != nil {
-		s.lastCounts(ctx, keys, missing, err, out)
-		return
+		return err
 	}
-	for n, i := range missing {
-		out[i].Value = s.counts.Truth(keys[i], count{CellValue: b.Values[n], asOf: asOf.UnixMicro()}, began)
-		out[i].Value.stored = true
+	for i, k := range keys {
+		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], asOf: asOf.UnixMicro()}, began)
+		out[i].stored = true
 	}
 	if lease.Placed() {
 		s.cache.Put(ctx, lease, &b)
 	}
+	return nil
 }
 
 // believesCount says whether a cell that was read at an instant says what its count is.

@@ -293,6 +293,33 @@ func TestCounts_OfAColdHotItemAskTheStoreOnce(t *testing.T) {
 	})
 }
 
+func TestCounts_OfManyColdItemsShareTheirRoundTrips(t *testing.T) {
+	t.Parallel()
+	onRig(t, false, func(t *testing.T, r *rig) {
+		got := make([]likes.Count, 200)
+		for n := range got {
+			r.world.Mu.Lock()
+			r.world.counts[store.Key{Counter: likes.Likes, Item: item(n)}] = store.CountRow{N: int64(n), Version: likes.CountVersion{Epoch: 1, N: 1}}
+			r.world.Mu.Unlock()
+		}
+		for _, source := range []likes.Source{likes.FromStore, likes.FromCache} {
+			var wg sync.WaitGroup
+			for n := range got {
+				wg.Go(func() { got[n] = r.count(t, n) })
+			}
+			wg.Wait()
+			for n, c := range got {
+				require.EqualValues(t, n, c.N)
+				require.Equal(t, source, c.Source)
+			}
+			for method, sizes := range r.took() {
+				require.Less(t, len(sizes), 10, method)
+			}
+			fresh()
+		}
+	})
+}
+
 func TestHas_ReadersNeverFillCellsOfEdges(t *testing.T) {
 	t.Parallel()
 	onRig(t, false, func(t *testing.T, r *rig) {

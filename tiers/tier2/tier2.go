@@ -12,6 +12,7 @@ import (
 
 	"likectl/pkg/cells"
 	"likectl/pkg/clock"
+	"likectl/pkg/coalesce"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
@@ -69,6 +70,7 @@ type Service struct {
 	edges        *near.Cache[likes.Edge, edge]
 	countFlights *near.Flights[store.Key, count]
 	edgeFlights  *near.Flights[likes.Edge, edge]
+	fills        *coalesce.Reader[store.Key, count]
 
 	epoch   atomic.Int64 // the newest that a primary has answered in
 	seen    atomic.Int64 // when the last complete pass began, since started
@@ -100,6 +102,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 		countFlights: near.NewFlights[store.Key, count](board), edgeFlights: near.NewFlights[likes.Edge, edge](board),
 		ofPrimary: ladder.OrTrusted(d.PrimaryGuard), kicked: make(chan struct{}, 1),
 	}
+	s.fills = cells.Shared(s.fill)
 	s.seen.Store(int64(-t.blind) - 1) // no pass yet: blind
 	s.cleaner.wake = make(chan struct{}, 1)
 	s.batches.New = func() any { return new(cells.Batch) }

@@ -104,7 +104,9 @@ func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.
 	}
 	_ = s.each(func(cluster int) error { // each key has its own error
 		if of := byCluster[cluster]; len(of) > 0 {
-			s.fill(ctx, cluster, keys, of, out)
+			if err := near.Fetch(ctx, s.fills[cluster].Read, keys, of, out); err != nil {
+				s.lastCounts(ctx, keys, of, err, out)
+			}
 		}
 		return nil
 	})
@@ -151,31 +153,29 @@ func (s *Service) older(k store.Key, v store.CellValue) bool {
 
 // fill reads counts from a database and puts them into the cache, where that was asked
 // before: into an empty cell only while the own lease is still there.
-func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, of []int, out []near.Answer[count]) {
-	want, parts, before := make([]store.Key, len(of)), make([]int, len(of)), make([]sight, len(of))
-	b := cells.Batch{Keys: make([]store.CellKey, len(of)), Values: make([]store.CellValue, len(of))}
-	for n, i := range of {
-		want[n], b.Keys[n], parts[n] = keys[i], cellOf(keys[i]), s.partition(keys[i].Item)
+func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out []count) error {
+	parts, before := make([]int, len(keys)), make([]sight, len(keys))
+	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
+	for i, k := range keys {
+		b.Keys[i], parts[i] = cellOf(k), s.partition(k.Item)
 	}
 	lease := s.cache.Mark(ctx, &b)
-	for n := range of {
-		before[n] = s.sightOf(cluster, parts[n])
+	for i := range keys {
+		before[i] = s.sightOf(cluster, parts[i])
 	}
-	began, rows := time.Now(), make([]store.CountRow, len(of))
-	if err := s.countsAt(ctx, cluster, want, parts, rows); err != nil {
-		s.lastCounts(ctx, keys, of, err, out)
-		return
+	began, rows := time.Now(), make([]store.CountRow, len(keys))
+	if err := s.countsAt(ctx, cluster, keys, parts, rows); err != nil {
+		return err
 	}
-	for n, i := range of {
-		v := count{CellValue: valueOf(rows[n])}
-		v.asOf = s.asOf(before[n], parts[n], v.CellValue)
-		out[i].Value = s.counts.Truth(keys[i], v, began)
-		out[i].Value.stored = true
-		b.Values[n] = v.CellValue
+	for i, k := range keys {
+		b.Values[i] = valueOf(rows[i])
+		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], asOf: s.asOf(before[i], parts[i], b.Values[i])}, began)
+		out[i].stored = true
 	}
 	if lease.Placed() {
 		s.cache.Put(ctx, lease, &b)
 	}
+	return nil
 }
 
 // countAbove reads a count that includes the operations of its tokens.

@@ -11,6 +11,7 @@ import (
 
 	"likectl/pkg/batch"
 	"likectl/pkg/cells"
+	"likectl/pkg/coalesce"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
@@ -75,8 +76,9 @@ type Service struct {
 	edgeFlights  *near.Flights[likes.Edge, edge]
 
 	cache *cells.Cache
-	beats []beats // of each database
-	ends  ends    // of the log
+	fills []*coalesce.Reader[store.Key, count] // from each database
+	beats []beats                              // of each database
+	ends  ends                                 // of the log
 
 	stop    context.CancelFunc
 	workers sync.WaitGroup
@@ -105,6 +107,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	s.Clusters = slices.Clone(s.Clusters)
 	for i := range s.Clusters {
 		s.Clusters[i].Guard = ladder.OrTrusted(s.Clusters[i].Guard)
+		s.fills = append(s.fills, cells.Shared(func(ctx context.Context, keys []store.Key, out []count) error { return s.fill(ctx, i, keys, out) }))
 	}
 	s.LogGuard, s.CacheGuard = ladder.OrTrusted(s.LogGuard), ladder.OrTrusted(s.CacheGuard)
 	s.cache = cells.New(s.Cells, s.CacheGuard, nil)
