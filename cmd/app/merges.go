@@ -2,15 +2,12 @@ package app
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"sync"
 	"time"
 
 	"likectl/pkg/config"
 	"likectl/pkg/fromlog"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 )
@@ -107,17 +104,7 @@ func (t *Tier) afterLog(cfg config.Config) *afterLog {
 			}
 			return t.ends(ctx)
 		},
-		spooled: func(ctx context.Context) (int64, error) {
-			v, err := spool.OpenView(ctx, spool.PathIn(cfg.Data))
-			if errors.Is(err, fs.ErrNotExist) {
-				return 0, nil
-			}
-			if err != nil {
-				return 0, err
-			}
-			status, err := v.Status(ctx)
-			return int64(status.Entries), errors.Join(err, v.Close())
-		},
+		spooled: func(ctx context.Context) (int64, error) { return leftInSpool(ctx, cfg.Data) },
 		left: func(ctx context.Context, ends []store.LogBounds) (int64, error) {
 			s := fromlog.Stores{Topic: topic, Slots: t.slots}
 			if t.follow != nil {

@@ -100,6 +100,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 		return nil, err
 	}
 	s.opened.Push("tier", s.tier.Close)
+	s.tier.warnUnapplied(ctx, cfg)
 	if reconciling != nil {
 		if err := reconciling(); err != nil {
 			return nil, err
