@@ -416,3 +416,22 @@ func TestLimits(t *testing.T) {
 	require.False(t, got.Limits.Enabled)
 	require.False(t, got.Limits.Shared)
 }
+
+func TestUnknownKeysWithNothingInThemAreRefused(t *testing.T) {
+	for yaml, key := range map[string]string{
+		"limts: {}\n":           "limts",
+		"limts:\n":              "limts",
+		"limts: []\n":           "limts",
+		"http:\n  cros: {}\n":   "http.cros",
+		"htpp:\n  cors: {}\n":   "htpp.cors",
+		"write:\n  lanse: {}\n": "write.lanse",
+	} {
+		_, err := Load(write(t, yaml), nil)
+		require.ErrorIs(t, err, likes.ErrInvalid, yaml)
+		require.ErrorContains(t, err, ": "+key+": there is no such key", yaml)
+	}
+	for _, yaml := range []string{"", "{}\n", "limits: {}\n", "Limits: {}\n", "http:\n  cors: {}\n"} {
+		_, err := Load(write(t, yaml), nil)
+		require.NoError(t, err, yaml)
+	}
+}

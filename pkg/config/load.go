@@ -50,7 +50,8 @@ func joined(problems []Problem) error {
 // could not be read at all; problems with single keys leave those as they are by
 // default.
 func read(file string, overrides map[string]any) (*viper.Viper, Config, []Problem, error) {
-	v := viper.NewWithOptions(viper.ExperimentalBindStruct())
+	var tree fileTree
+	v := viper.NewWithOptions(viper.ExperimentalBindStruct(), viper.WithDecoderRegistry(&tree))
 	v.SetEnvPrefix(envPrefix)
 	v.SetEnvKeyReplacer(strings.NewReplacer(".", "_"))
 	v.AutomaticEnv()
@@ -74,7 +75,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	for _, b := range cfg.Limits.buckets() { // and the limits, entry by entry
 		*b.limits = nil
 	}
-	problems := append(textProblems(v), decodeProblems(v.UnmarshalExact(&cfg, strictTypes))...)
+	problems := append(textProblems(v, tree.root), decodeProblems(v.UnmarshalExact(&cfg, strictTypes))...)
 	if len(cfg.Postgres.Clusters) > 0 && cfg.Postgres.DSN == "" {
 		cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN // what is of all databases is asked of the first
 	}

@@ -16,7 +16,7 @@ import (
 
 // textProblems names what was set but would not be understood, or not as it was
 // meant: keys and variables that do not exist, and times without a unit.
-func textProblems(v *viper.Viper) (bad []Problem) {
+func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 	var known []string
 	walk(reflect.ValueOf(Default()), "", func(key string, f reflect.Value) {
 		known = append(known, key)
@@ -26,7 +26,7 @@ func textProblems(v *viper.Viper) (bad []Problem) {
 			}
 		}
 	})
-	keys := v.AllKeys()
+	keys := append(v.AllKeys(), emptySections(file, "")...)
 	slices.Sort(keys)
 	for _, key := range keys {
 		// Above a known key stands a section, which the decoder checks.
