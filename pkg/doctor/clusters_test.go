@@ -65,3 +65,23 @@ func TestClusters(t *testing.T) {
 		}
 	}
 }
+
+// TestAnotherTopic: a database that counts another log fails where a server is refused.
+func TestAnotherTopic(t *testing.T) {
+	dsn := migrated(t, containers.SharedPostgres(t))
+	cfg := embedded(t)
+	cfg.Postgres.DSN = config.Secret(dsn)
+	look := func(tier int, topic string) State {
+		cfg.Tier, cfg.Kafka.Topic = tier, topic
+		return states(t, Run(t.Context(), cfg, 1))["postgres topic"]
+	}
+	require.Empty(t, look(3, "lkes"), "it counts none yet")
+	c, err := pgx.Connect(t.Context(), dsn)
+	require.NoError(t, err)
+	_, err = c.Exec(t.Context(), "insert into likectl_log (topic, partition) values ('likes', 0)")
+	require.NoError(t, err)
+	require.NoError(t, c.Close(t.Context()))
+	require.Equal(t, Fail, look(3, "lkes"))
+	require.Empty(t, look(3, "likes"))
+	require.Empty(t, look(2, "lkes"), "this tier has no log")
+}

@@ -58,6 +58,11 @@ func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int)
 	} else {
 		r.ok(check+" schema", "as this program needs it", "nothing to do")
 	}
+	if found.Schema == nil && cfg.Tier > 2 {
+		if err := i.CheckTopic(ctx, cfg.Kafka.Topic); err != nil {
+			r.bad(Fail, check+" topic", err.Error(), "the service does not start", "compare kafka.topic with the topic in the table likectl_log")
+		}
+	}
 	r.partitions(cfg, found)
 	r.durability(cfg, found)
 	r.copies(found)

@@ -130,6 +130,11 @@ func (i *Inspector) Now(ctx context.Context) (now time.Time, err error) {
 	return now, err
 }
 
+// CheckTopic returns ErrInvalid, as [Open] does, if the database applies another log.
+func (i *Inspector) CheckTopic(ctx context.Context, topic string) error {
+	return checkTopic(ctx, i.conn, topic)
+}
+
 // Look reads everything there is to know.
 func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 	var found Inspection
