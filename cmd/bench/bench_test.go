@@ -182,3 +182,28 @@ func TestTheLogOfPostgresIsMeasured(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, out, "The database&#39;s log")
 }
+
+func TestAReportHasTheFormatOfItsFile(t *testing.T) {
+	dir := t.TempDir()
+	run := filepath.Join(dir, "run.json")
+	require.NoError(t, os.WriteFile(run, []byte(`{"format":`+strconv.Itoa(result.Format)+`}`), 0o600))
+	for _, test := range []struct {
+		name, format string
+		flags        []string
+	}{
+		{"x.html", "html", nil},
+		{"x.HTM", "html", nil},
+		{"x.md", "markdown", nil},
+		{"x.txt", "text", nil},
+		{"x.html", "text", []string{"--format", "text"}},
+	} {
+		want, _, err := execute(t, "report", "--format", test.format, run)
+		require.NoError(t, err)
+		file := filepath.Join(dir, test.name)
+		_, _, err = execute(t, append([]string{"report", "--out", file, run}, test.flags...)...)
+		require.NoError(t, err)
+		got, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.Equal(t, want, string(got), test)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,14 +27,17 @@ The HTML page needs nothing but itself: latency by quantile, rate against latenc
 where there are several rates, and latency, answers, failures and processors by
 second.`,
 		Example: `  likectl bench report run.json
-  likectl bench report --format html --out report.html capacity.json
+  likectl bench report --out report.html capacity.json
   likectl bench report --format go old.json > old.txt`,
 		Args: cobra.MinimumNArgs(1),
 	}
-	cmd.Flags().StringVar(&format, "format", "text", "{"+strings.Join(report.Formats(), "|")+"}")
+	cmd.Flags().StringVar(&format, "format", "", "{"+strings.Join(report.Formats(), "|")+"} (default: by the extension of --out, else text)")
 	cmd.Flags().StringVar(&file, "out", "", "write to this `FILE`")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(report.Formats(), cobra.ShellCompDirectiveNoFileComp)))
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if format == "" {
+			format = formatOf(file)
+		}
 		known := false
 		for _, f := range report.Formats() {
 			known = known || f == format
@@ -56,6 +60,18 @@ second.`,
 		return errors.Join(report.Write(w, format, runs), w.Flush(), f.Close())
 	}
 	return cmd
+}
+
+// formatOf returns the format that the name of a file asks for.
+func formatOf(file string) string {
+	switch strings.ToLower(filepath.Ext(file)) {
+	case ".html", ".htm":
+		return "html"
+	case ".md", ".markdown":
+		return "markdown"
+	default:
+		return "text"
+	}
 }
 
 func newCompareCmd() *cobra.Command {
