@@ -300,17 +300,23 @@ func TestTier2WithAnOldCopyOfRedis(t *testing.T) {
 }
 
 // The primary is lost for good and its synchronous replica promoted, by hand: likectl
-// finds it by itself.
+// finds it by itself. A process that is killed refuses connections; a machine that is lost
+// says nothing.
 func TestTier2LosesItsPrimary(t *testing.T) {
-	pair := containers.StartPostgresPair(t)
-	f := start2(t, tiertest.Build(t), pair.DSN("postgres"), containers.StartRedisCluster(t), "LIKECTL_POSTGRES_REPLICA_DSN="+pair.Standby.DSN("postgres"))
-	tiertest.Outages(t, f.fleet, tiertest.Outage{
-		May: []int{4, 5}, Name: "the primary killed, the replica promoted", For: long(6*time.Second, 20*time.Second), Modes: []int{1, 2},
-		Start: func(context.Context) (func(context.Context) error, error) {
-			pair.Primary.Kill(t)
-			return func(context.Context) error { pair.Promote(t); return nil }, nil
-		},
-	})
+	for how, lose := range map[string]func(*containers.Postgres, testing.TB){"killed": (*containers.Postgres).Kill, "silent": (*containers.Postgres).Pause} {
+		t.Run(how, func(t *testing.T) {
+			pair := containers.StartPostgresPair(t)
+			f := start2(t, tiertest.Build(t), pair.DSN("postgres"), containers.StartRedisCluster(t), "LIKECTL_POSTGRES_REPLICA_DSN="+pair.Standby.DSN("postgres"))
+			f.dsn = pair.Standby.DSN("postgres") // where it is seen that all has settled
+			tiertest.Outages(t, f.fleet, tiertest.Outage{
+				May: []int{4, 5}, Name: "the primary " + how + ", the replica promoted", For: long(6*time.Second, 20*time.Second), Modes: []int{1, 2},
+				Start: func(context.Context) (func(context.Context) error, error) {
+					lose(pair.Primary, t)
+					return func(context.Context) error { pair.Promote(t); return nil }, nil
+				},
+			})
+		})
+	}
 }
 
 // An instance dies at a certain place of the protocol, again and again.

@@ -20,7 +20,8 @@ type Config struct {
 	// DSN is a connection string in URL or key=value form; PGHOST and the
 	// other variables of libpq fill in what it leaves out. It may name several hosts,
 	// a primary and its replicas: each connection goes to the first one that takes
-	// writes, so a replica that was promoted is found without a restart.
+	// writes, so a replica that was promoted is found without a restart. One that
+	// has been silent is tried after the others.
 	DSN string
 	// MaxConns bounds the pool, 1 or more. Every lane of writes uses one.
 	MaxConns int
@@ -129,13 +130,15 @@ func place(c *pgx.ConnConfig) string {
 // addresses are the hosts and ports of a connection string, each once: with TLS
 // preferred the driver has a second entry for each.
 func addresses(c *pgx.ConnConfig) []string {
-	all := []string{fmt.Sprintf("%s:%d", c.Host, c.Port)}
+	all := []string{address(c.Host, c.Port)}
 	for _, f := range c.Fallbacks {
-		if a := fmt.Sprintf("%s:%d", f.Host, f.Port); !slices.Contains(all, a) {
+		if a := address(f.Host, f.Port); !slices.Contains(all, a) {
 			all = append(all, a)
 		}
 	}
 	return all
 }
+
+func address(host string, port uint16) string { return fmt.Sprintf("%s:%d", host, port) }
 
 func hosts(c *pgx.ConnConfig) int { return len(addresses(c)) }

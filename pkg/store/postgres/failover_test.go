@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -284,4 +285,27 @@ func TestARefusedWriteDropsItsConnection(t *testing.T) {
 	_, err = writable.Exec(t.Context(), "do $$ begin execute format('alter database %I reset default_transaction_read_only', current_database()); end $$")
 	require.NoError(t, err)
 	require.NoError(t, commit(t.Context(), r, like(2, 1)), "the connection of the refused write was not used again")
+}
+
+// The first host falls silent under the only connection, and the second one takes writes.
+func TestASilentHostIsWaitedForOnce(t *testing.T) {
+	server := containers.SharedPostgres(t)
+	r := newRaw(t, server)
+	first := containers.NewProxy(t, server.Addr())
+	const dial = 3 * time.Second
+	c := config(strings.Replace(r.dsn, server.Addr(), first.Addr()+","+server.Addr(), 1) + "&connect_timeout=3&application_name=moved")
+	c.MaxConns, c.Writers = 1, 0
+	s := openBy(t, c)
+	first.BlackHole(t)
+	hasty, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	require.Error(t, commit(hasty, s, like(1, 1)))
+	began := time.Now()
+	awaitCommit(t, s, like(1, 1))
+	require.Less(t, time.Since(began), 12*time.Second, "the driver keeps a broken connection's place for 15 s")
+
+	require.NoError(t, r.Exec(t.Context(), "select pg_terminate_backend(pid, 10000) from pg_stat_activity where application_name = 'moved'"))
+	began = time.Now()
+	awaitCommit(t, s, like(1, 2))
+	require.Less(t, time.Since(began), dial, "the silent host was dialled first again")
 }

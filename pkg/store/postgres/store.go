@@ -31,6 +31,7 @@ type Store struct {
 	timeout time.Duration                // of one call, including its retries
 	server  serverClock
 	history histories
+	rota    rota
 	reading chan struct{} // holds a value per read in flight; its size is what writes leave
 	params  sync.Pool     // of *params
 	log     *slog.Logger
@@ -81,7 +82,15 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	if away != nil && (!c.Late || !errors.Is(away, likes.ErrUnavailable)) {
 		return nil, fmt.Errorf("open %s: %w", s.place, away)
 	}
-	config.BeforeConnect = func(ctx context.Context, _ *pgx.ConnConfig) error { return s.ready(ctx) }
+	config.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
+		if err := s.ready(ctx); err != nil {
+			return err
+		}
+		allowHangUp(ctx, c)
+		s.rota.order(c)
+		return nil
+	}
+	config.BeforeClose = hangUp
 	asked := config.ConnConfig.ValidateConnect // target_session_attrs
 	config.ConnConfig.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
 		if asked != nil {

@@ -1,0 +1,81 @@
+package postgres
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// A machine that is lost refuses nothing, it is silent. Left to the driver, that would cost
+// time long after its replica has been promoted: each connection that was given up keeps its
+// place in the pool for 15 s, waiting for its statement to be cancelled (pgconn, asyncClose),
+// and each new one waits for the first host of the connection string before it tries the next.
+
+// farewell is how long a server has to take the cancellation of a statement. One that it does
+// not get ends by statement_timeout.
+const farewell = 500 * time.Millisecond
+
+// hangUpKey is where a connection keeps the function that closes its sockets.
+const hangUpKey = "likectl hang up"
+
+// allowHangUp prepares the configuration of one connection for [hangUp].
+func allowHangUp(ctx context.Context, c *pgx.ConnConfig) {
+	life, end := context.WithCancel(context.WithoutCancel(ctx))
+	dial := c.DialFunc
+	c.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) { // of cancellations too
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(life, cancel)()
+		socket, err := dial(ctx, network, addr)
+		if err == nil {
+			context.AfterFunc(life, func() { _ = socket.Close() })
+		}
+		return socket, err
+	}
+	c.AfterConnect = func(_ context.Context, conn *pgconn.PgConn) error {
+		conn.CustomData()[hangUpKey] = end
+		return nil
+	}
+}
+
+// hangUp ends the driver's wait for the server of a broken connection.
+func hangUp(conn *pgx.Conn) {
+	end, ok := conn.PgConn().CustomData()[hangUpKey].(context.CancelFunc)
+	if !ok || !conn.IsClosed() {
+		return
+	}
+	select {
+	case <-conn.PgConn().CleanupDone():
+	case <-time.After(farewell):
+		end()
+	}
+}
+
+// rota says which of several hosts is dialled first.
+type rota struct{ turns atomic.Int64 }
+
+// order arranges the hosts of one connection. If one answers only after another's time has run
+// out, later connections begin one host further on.
+func (r *rota) order(c *pgx.ConnConfig) {
+	n := hosts(c)
+	if n == 1 {
+		return
+	}
+	turns, began, validate := r.turns.Load(), time.Now(), c.ValidateConnect
+	c.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
+		if time.Since(began) >= c.ConnectTimeout {
+			r.turns.CompareAndSwap(turns, turns+1)
+		}
+		return validate(ctx, conn)
+	}
+	first := addresses(c)[turns%int64(n)]
+	all := append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
+	at := slices.IndexFunc(all, func(f *pgconn.FallbackConfig) bool { return address(f.Host, f.Port) == first })
+	all = slices.Concat(all[at:], all[:at])
+	c.Host, c.Port, c.TLSConfig, c.Fallbacks = all[0].Host, all[0].Port, all[0].TLSConfig, all[1:]
+}
