@@ -51,6 +51,10 @@ const (
 	// rowBytes is what an entry takes beside its encoded bytes: the id, the time,
 	// the user, and SQLite's header. TestBytesAreThoseOfTheFile compares.
 	rowBytes = 24
+
+	// sayFullEvery is the least time between two lines about a full spool. It goes by
+	// time because one that drains slowly has room, and none, many times a second.
+	sayFullEvery = time.Minute
 )
 
 // Config bounds a Spool. Every limit is at least 1.
@@ -61,7 +65,7 @@ type Config struct {
 	// MaxBytes is the most bytes of entries, as [Spool.Bytes] counts them. The
 	// file never shrinks, and beside it the write-ahead log can take 64 MiB.
 	MaxBytes int64
-	// Log is told what was moved aside.
+	// Log is told what was moved aside, and that the spool is full.
 	Log *slog.Logger
 }
 
@@ -94,6 +98,8 @@ type Spool struct {
 	// to it, so that the two have one order.
 	writing sync.Mutex
 	state   state
+	// saidFull is when a refusal was last logged; of who holds writing.
+	saidFull time.Time
 }
 
 // request is one call of Append.
@@ -221,6 +227,7 @@ func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) err
 		if !room.take(r) {
 			out[i] = likes.Errorf(likes.ErrOverloaded, "the spool %s is full: it has %s, and takes %d operations in %d bytes; nothing was kept; "+
 				"it empties by itself when the database is back", s.path, s.state.describe(), s.cfg.MaxEntries, s.cfg.MaxBytes)
+			s.sayFull()
 			continue
 		}
 		fits = append(fits, r)
@@ -240,6 +247,16 @@ func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) err
 		}
 	}
 	return nil
+}
+
+// sayFull logs a refusal unless one was logged lately. The lock writing is held.
+func (s *Spool) sayFull() {
+	if time.Since(s.saidFull) < sayFullEvery {
+		return
+	}
+	s.saidFull = time.Now()
+	s.cfg.Log.Error("the spool is full: new operations are refused, those in it are kept; bring back what /readyz says is away; "+
+		"likectl spool status says what takes the room", "max_entries", s.cfg.MaxEntries, "max_bytes", s.cfg.MaxBytes, "spool", s.path)
 }
 
 // write runs fn in a transaction. Once it has begun, the end of ctx no longer

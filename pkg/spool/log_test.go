@@ -1,0 +1,32 @@
+package spool_test
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/bubbletest"
+	"likectl/pkg/likes"
+	"likectl/pkg/logtest"
+	"likectl/pkg/spool"
+)
+
+func TestAFullSpoolSaysSoOnceAMinute(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		var log logtest.Buffer
+		s := open(t, spool.PathIn(t.TempDir()), spool.Config{MaxEntries: 1, MaxBytes: 1 << 20, Log: slog.New(slog.NewTextHandler(&log, nil))})
+		ms := []likes.Mutation{view(1)}
+		require.NoError(t, s.Append(t.Context(), ms))
+		require.Empty(t, log.String(), "nothing was refused yet")
+		for _, want := range []int{1, 1, 1, 2, 2} { // it hovers at full
+			require.ErrorIs(t, s.Append(t.Context(), ms), likes.ErrOverloaded)
+			require.Equal(t, want, strings.Count(log.String(), `level=ERROR msg="the spool is full`))
+			drain(t, s, new(taker).apply)
+			require.NoError(t, s.Append(t.Context(), ms))
+			time.Sleep(20 * time.Second)
+		}
+	})
+}
