@@ -30,3 +30,15 @@ func TestAFullSpoolSaysSoOnceAMinute(t *testing.T) {
 		}
 	})
 }
+
+func TestOpenSaysWhatWasLeft(t *testing.T) {
+	var log logtest.Buffer
+	cfg, path := roomy, spool.PathIn(t.TempDir())
+	cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
+	s := open(t, path, cfg)
+	require.NoError(t, s.Append(t.Context(), []likes.Mutation{view(1), view(2)}))
+	require.NoError(t, s.Close(t.Context()))
+	require.Empty(t, log.String(), "nothing was left in a new one")
+	open(t, path, cfg)
+	require.Regexp(t, `^\S+ level=INFO .*earlier run.* operations=2 .*moved_aside=0 .*\n$`, log.String())
+}

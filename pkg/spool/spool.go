@@ -65,7 +65,7 @@ type Config struct {
 	// MaxBytes is the most bytes of entries, as [Spool.Bytes] counts them. The
 	// file never shrinks, and beside it the write-ahead log can take 64 MiB.
 	MaxBytes int64
-	// Log is told what was moved aside, and that the spool is full.
+	// Log is told what an earlier run has left, what was moved aside, and that the spool is full.
 	Log *slog.Logger
 }
 
@@ -132,6 +132,10 @@ func Open(ctx context.Context, path string, cfg Config) (*Spool, error) {
 	}
 	if err := s.open(ctx, made); err != nil {
 		return nil, errors.Join(fmt.Errorf("open spool: %w", err), s.drop())
+	}
+	if s.Len() > 0 || s.Aside() > 0 {
+		cfg.Log.Info("the spool has operations of an earlier run; those that wait are applied as soon as they can be",
+			"operations", s.Len(), "oldest", s.Oldest().Round(time.Second), "moved_aside", s.Aside(), "spool", path)
 	}
 	return s, nil
 }
