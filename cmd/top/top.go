@@ -55,6 +55,8 @@ terminal the view is redrawn; elsewhere there is a line per interval.
   READS/S     the same of requests that read
   ERR/S       answers with a 5xx; REFUSED/S with a 4xx
   COMMITS/S   durable transactions, BATCH operations in each, QUEUED waiting now
+  SPOOLED     operations that were answered "accepted" and wait on this server's disk
+              for the database, at tier 3 for the log; see likectl spool status
   LAG         seconds, at tier 3: the age of the oldest operation in the log that this
               server has yet to apply to a database
   MODE        1 is normal; 2 to 5 are degraded, see /readyz for what that means.
@@ -156,7 +158,7 @@ const (
 	// redraw goes to the upper left corner and erases what follows (ECMA-48, CUP
 	// and ED).
 	redraw = "\x1b[H\x1b[J"
-	row    = "%-8s %9s %9s %9s %8s %8s %9s %8s %8s %7s %9s %9s %7s %8s %6s %4s  %s\n"
+	row    = "%-8s %9s %9s %9s %8s %8s %9s %8s %8s %7s %9s %9s %7s %8s %8s %6s %4s  %s\n"
 )
 
 // hot says whether views have the hot items: not those of a line each.
@@ -180,7 +182,7 @@ func (p *printer) view(v view) error {
 func (p *printer) line(v scrape.View) error {
 	if p.n%headerEvery == 0 {
 		_, err := fmt.Fprintf(p.w, row, "TIME", "LIKES/S", "REPLAYS/S", "WRITES/S", "P50 ms", "P99 ms", "READS/S", "P50 ms", "P99 ms",
-			"ERR/S", "REFUSED/S", "COMMITS/S", "BATCH", "QUEUED", "LAG", "MODE", "AWAY")
+			"ERR/S", "REFUSED/S", "COMMITS/S", "BATCH", "QUEUED", "SPOOLED", "LAG", "MODE", "AWAY")
 		if err != nil {
 			return err
 		}
@@ -189,7 +191,8 @@ func (p *printer) line(v scrape.View) error {
 	_, err := fmt.Fprintf(p.w, row, v.At.Format(time.TimeOnly), rate(v.Likes), rate(v.Replays),
 		rate(v.Writes), optional(v.WriteLatency.P50), optional(v.WriteLatency.P99),
 		rate(v.Reads), optional(v.ReadLatency.P50), optional(v.ReadLatency.P99),
-		rate(v.Errors), rate(v.Refused), rate(v.Commits), optional(v.Batch), whole(v.Queued), rate(v.LagSeconds), strconv.Itoa(v.Mode), away(v))
+		rate(v.Errors), rate(v.Refused), rate(v.Commits), optional(v.Batch),
+		whole(v.Queued), whole(v.Spooled), rate(v.LagSeconds), strconv.Itoa(v.Mode), away(v))
 	return err
 }
 
@@ -219,9 +222,10 @@ func screen(admin string, v scrape.View) string {
 		line("commits", rate(v.Commits), v.CommitLatency) +
 		fmt.Sprintf("  %-8s %10s     operations per commit\n", "batch", optional(v.Batch)) +
 		fmt.Sprintf("  %-8s %10s     operations waiting\n", "queued", whole(v.Queued)) +
+		fmt.Sprintf("  %-8s %10s     operations accepted for later, on this server's disk\n", "spooled", whole(v.Spooled)) +
 		fmt.Sprintf("  %-8s %10s     records of the log to apply, the oldest %s s old; the cache was told all until %s s ago\n", "lag",
 			whole(v.Lag), rate(v.LagSeconds), rate(v.Told)) +
-		fmt.Sprintf("  %-8s %10d     away: %s; accepted for later: %s\n", "mode", v.Mode, away(v), whole(v.Spooled)) +
+		fmt.Sprintf("  %-8s %10d     away: %s\n", "mode", v.Mode, away(v)) +
 		fmt.Sprintf("  %-8s %10s/s   refused %s/s, failed commits %s/s\n", "errors", rate(v.Errors), rate(v.Refused), rate(v.FailedCommits))
 }
 

@@ -66,17 +66,21 @@ func TestATerminalIsRedrawnAndAPipeGetsLines(t *testing.T) {
 	require.Equal(t, 2, strings.Count(screens, redraw))
 	require.Regexp(t, `queued +7 +operations waiting`, screens)
 	require.Regexp(t, `lag +0 +records of the log to apply`, screens)
-	require.Regexp(t, `mode +2 +away: primary,redis; accepted for later: 5`, screens)
+	require.Regexp(t, `mode +2 +away: primary,redis\n`, screens)
+	require.Regexp(t, `spooled +5 +operations accepted`, screens)
 
 	lines := strings.Split(strings.TrimSpace(watch(t, 4, Options{Admin: s.URL, Output: cli.Table})), "\n")
 	require.Len(t, lines, 4)
 	require.Contains(t, lines[0], "LIKES/S")
+	require.Regexp(t, `QUEUED +SPOOLED +LAG +MODE +AWAY$`, lines[0])
+	require.Regexp(t, ` 7 +5 +0 +2 +\S+$`, lines[1])
 	require.True(t, strings.HasSuffix(lines[1], " 2  primary,redis"), lines[1])
 	for _, line := range lines {
-		require.Len(t, strings.Fields(strings.ReplaceAll(line, " ms", "")), 17)
+		require.Len(t, strings.Fields(strings.ReplaceAll(line, " ms", "")), 18)
 		require.NotContains(t, line, "\x1b")
 	}
 	require.Equal(t, 2, strings.Count(watch(t, 2, Options{Admin: s.URL, Terminal: true, Output: cli.JSON}), `"queued":7`))
+	require.Contains(t, watch(t, 1, Options{Admin: s.URL, Output: cli.JSON}), `"spooled":5`)
 }
 
 func TestAServerThatGoesAwayIsShown(t *testing.T) {
