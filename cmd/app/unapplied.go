@@ -85,13 +85,6 @@ func (t *Tier) leftInLog(ctx context.Context, cfg config.Config) (int64, error) 
 
 // leftInSpool returns how many operations wait in a data folder's spool, if it has one.
 func leftInSpool(ctx context.Context, data string) (int64, error) {
-	v, err := spool.OpenView(ctx, spool.PathIn(data))
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, err
-	}
-	status, err := v.Status(ctx)
-	return int64(status.Entries), errors.Join(err, v.Close())
+	status, err := spool.StatusIn(ctx, data)
+	return int64(status.Entries), err
 }

@@ -37,9 +37,9 @@ func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command 
 		Use:   "doctor",
 		Short: "Check everything that the service stands on, and say what each finding costs",
 		Long: `Check everything that a server with this configuration stands on: data folder,
-secret, disk, limits of the machine, and every backend with its version, schema,
-durability, copies, clock, connections and tables. Nothing is changed; it may be
-run beside a running service.
+secret, disk, spool, limits of the machine, and every backend with its version,
+schema, durability, copies, clock, connections and tables. Nothing is changed; it
+may be run beside a running service.
 
 Each finding says what it means for the likes, and what to do about it:
 

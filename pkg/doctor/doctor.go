@@ -64,6 +64,9 @@ func (r *Report) Count(s State) (n int) {
 func Run(ctx context.Context, cfg config.Config, instances int) *Report {
 	r := &Report{}
 	info := r.folder(cfg)
+	if info != nil {
+		r.spool(ctx, info.Path)
+	}
 	r.openFiles(cfg)
 	switch {
 	case len(cfg.Postgres.Clusters) > 0:

@@ -82,6 +82,19 @@ func (v *View) Status(ctx context.Context) (Status, error) {
 	return st, nil
 }
 
+// StatusIn returns what is in the spool of a data folder: nothing, if it has none.
+func StatusIn(ctx context.Context, dataDir string) (Status, error) {
+	v, err := OpenView(ctx, PathIn(dataDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return Status{}, nil
+	}
+	if err != nil {
+		return Status{}, err
+	}
+	st, err := v.Status(ctx)
+	return st, errors.Join(err, v.Close())
+}
+
 // Entries returns up to limit waiting entries after an id (0: from the first on),
 // in their order.
 func (v *View) Entries(ctx context.Context, after int64, limit int) ([]Entry, error) {
