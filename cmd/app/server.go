@@ -201,7 +201,7 @@ func (s *Server) adminHandler(health *httpapi.Health, metrics *telemetry.Metrics
 	config := adminapi.Config{
 		Service: s.tier.Service, Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Erasures: erasures, Types: s.cfg.Items.Types,
 		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log,
-		Drifted: metrics.Drifted, Reconciled: metrics.Reconciled,
+		Cache: s.tier.Cache, Drifted: metrics.Drifted, Reconciled: metrics.Reconciled,
 	}
 	if s.tier.waiting != nil {
 		config.Spool, config.Erasures = s.tier.waiting, spooledErasures{erasures, s.tier.waiting}

@@ -18,6 +18,7 @@ type printer struct {
 	w      io.Writer
 	output cli.Output
 	dryRun bool
+	admin  string
 	types  likes.ItemTypes
 	store  string
 	items  []string // that were asked for; none: all counters were
@@ -27,7 +28,7 @@ type printer struct {
 }
 
 func newPrinter(w io.Writer, o Options, t *target) *printer {
-	return &printer{w: w, output: o.Output, dryRun: o.DryRun, types: t.types, store: t.name, items: o.Items}
+	return &printer{w: w, output: o.Output, dryRun: o.DryRun, admin: o.Admin, types: t.types, store: t.name, items: o.Items}
 }
 
 // begin says whose counters are compared.
@@ -151,13 +152,25 @@ func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bo
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(p.w, "%s,\"largest\":%s,\"target\":%s,\"dry_run\":%t,\"complete\":%t,\"checked\":%d,\"drifted\":%d,\"repaired\":%d,\"magnitude\":%d,\"seconds\":%.3f}\n",
-			before, top, target, p.dryRun, complete, sum.Checked, sum.Drifted, sum.Repaired, sum.Magnitude, seconds)
+		cache, err := json.Marshal(p.cacheLine(sum.Cache))
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintf(p.w, "%s,\"largest\":%s,\"cache\":%s,\"target\":%s,\"dry_run\":%t,\"complete\":%t,\"checked\":%d,\"drifted\":%d,\"repaired\":%d,\"magnitude\":%d,\"seconds\":%.3f}\n",
+			before, top, cache, target, p.dryRun, complete, sum.Checked, sum.Drifted, sum.Repaired, sum.Magnitude, seconds)
 		return err
 	}
 	if err := p.ranked(); err != nil {
 		return err
 	}
+	if err := p.counters(sum, seconds, complete); err != nil {
+		return err
+	}
+	return p.cache(sum.Cache)
+}
+
+// counters says in a line what was found in the store.
+func (p *printer) counters(sum reconcile.Summary, seconds float64, complete bool) error {
 	text := "all equal their likes"
 	if sum.Checked == 1 {
 		text = "it equals its likes"

@@ -60,6 +60,11 @@ something else than likectl. Of many differences the ten largest are listed agai
 Through a server that has compared all counters before and left them right, the
 report says when that was: no difference is older.
 
+From tier 2 on, counts are served from a cache. Only --item with --admin compares
+it too, and removes wrong counts from it (with --dry-run: lists them). Over all
+counters, without --admin, or while the cache is away it is not compared, and the
+report says so.
+
 At a tier with a log, --from-log compares the databases with it: each record that a
 database has applied must be in it, or something newer, and the counters of the items in
 these records must equal their likes. What is missing (somebody deleted rows, or restored

@@ -56,7 +56,7 @@ func open(ctx context.Context, o Options) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &target{name: tier.Backend, types: types, walk: walkHere(tier.Auditor), close: tier.Close}, nil
+	return &target{name: tier.Backend, types: types, walk: walkHere(tier.Auditor, o.Config.Tier >= 2), close: tier.Close}, nil
 }
 
 func openAdmin(ctx context.Context, o Options) (*target, error) {
@@ -76,15 +76,19 @@ func openAdmin(ctx context.Context, o Options) (*target, error) {
 	}, nil
 }
 
-// walkHere walks in this process.
-func walkHere(a store.Auditor) walker {
+// walkHere walks in this process, and skips the cache of a tier that has one.
+func walkHere(a store.Auditor, cached bool) walker {
 	return func(ctx context.Context, c reconcile.Config, at *position, found func(reconcile.Found) error) (reconcile.Summary, error) {
 		walk, err := reconcile.New(a, c, found)
 		if err != nil {
 			return reconcile.Summary{}, err
 		}
 		at.follow(walk.Progress)
-		return walk.Run(ctx)
+		sum, err := walk.Run(ctx)
+		if cached {
+			sum.Cache.Skipped = max(int(sum.Checked), len(c.Keys))
+		}
+		return sum, err
 	}
 }
 
@@ -135,6 +139,11 @@ func verdict(o Options, sum reconcile.Summary, err error) error {
 			"%d of %s differ from their likes; nothing was changed, repair them with --all", left, cli.Count(sum.Checked, "counter")))
 	case left > 0:
 		return fmt.Errorf("%s differ again after three repairs: something changes counters or edges behind the service's back", cli.Count(left, "counter"))
+	case o.DryRun && sum.Cache.Left() > 0:
+		return cli.WithCode(cli.Difference, fmt.Errorf(
+			"the cache has %s; nothing was changed, repair it without --dry-run", cli.Count(sum.Cache.Left(), "wrong count")))
+	case sum.Cache.Left() > 0:
+		return fmt.Errorf("the cache may still have %s: it did not answer; run it again", cli.Count(sum.Cache.Left(), "wrong count"))
 	default:
 		return nil
 	}

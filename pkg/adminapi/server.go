@@ -25,6 +25,8 @@ type Config struct {
 	Auditor store.Auditor
 	Walker  store.Walker
 	Hot     hot.Rates
+	// Cache is compared by reconciles; nil: there is none.
+	Cache reconcile.Cache
 	// Erasures are those of the store.
 	Erasures erase.Registry
 	// Spool is this server's; nil: it has none.

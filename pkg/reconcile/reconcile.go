@@ -21,7 +21,9 @@ package reconcile
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -53,6 +55,11 @@ const (
 type Config struct {
 	// Keys are the counters to check; none: all of them.
 	Keys []store.Key
+	// Cache is compared for Keys, after their repairs; nil: there is none. A walk over
+	// all counters skips it: where versions are offsets of a log, a cell looks wrong
+	// between an erasure and the pass over its dirty row, and that walk must raise no
+	// false alarm.
+	Cache Cache
 	// DryRun: differences are listed, not repaired.
 	DryRun bool
 	// PerSecond bounds how many counters are compared in a second, 1 to
@@ -100,6 +107,8 @@ type Summary struct {
 	Checked, Drifted, Repaired int64
 	// Magnitude is the sum of the differences, each without its sign.
 	Magnitude int64
+	// Cache is what was found there; zero without one.
+	Cache Cached
 }
 
 // Walk is one pass. It runs once.
@@ -143,12 +152,29 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 			}
 		}
 		if audit.Next == (store.Key{}) {
-			return w.sum, nil
+			err := w.compareCache(ctx)
+			return w.sum, err
 		}
 		if err := pacer.Wait(ctx, audit.Checked); err != nil {
 			return w.sum, err
 		}
 	}
+}
+
+// compareCache ends a walk. A cache that is away fails none: the summary says what was
+// skipped, and what is left.
+func (w *Walk) compareCache(ctx context.Context) (err error) {
+	switch c := w.config; {
+	case c.Cache == nil:
+	case len(c.Keys) == 0:
+		w.sum.Cache.Skipped = int(w.sum.Checked)
+	default:
+		w.sum.Cache, err = c.Cache.Compare(ctx, distinct(slices.Clone(c.Keys)), c.DryRun)
+	}
+	if err != nil && !errors.Is(err, likes.ErrUnavailable) {
+		return fmt.Errorf("compare the cache: %w", err)
+	}
+	return nil
 }
 
 // steps returns the function that compares the next counters.

@@ -2,8 +2,6 @@ package reconcile
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"math"
 	"sync"
@@ -29,14 +27,6 @@ type ScheduleConfig struct {
 	BigTolerance float64
 	// PerSecond bounds the counters compared in a second.
 	PerSecond int
-}
-
-// Cache is a cache of counters that is compared too.
-type Cache interface {
-	// Compare looks at the cached values of counters, replaces or removes those
-	// that are wrong, and says how many were there and how many wrong. A value that
-	// is merely on its way is not wrong.
-	Compare(ctx context.Context, keys []store.Key) (present, wrong int, err error)
 }
 
 // Deps is what a schedule works with. Cache may be nil.
@@ -149,10 +139,9 @@ func (s *Schedule) sampled(ctx context.Context) ([]store.Key, error) {
 	return distinct(append(keys, more...)), err
 }
 
-// compare compares one chunk, counters first: the cache is compared with what they
-// are then.
+// compare compares one chunk.
 func (s *Schedule) compare(ctx context.Context, keys []store.Key, tolerance float64) error {
-	config := Config{Keys: keys, PerSecond: s.config.PerSecond}
+	config := Config{Keys: keys, Cache: s.deps.Cache, PerSecond: s.config.PerSecond}
 	walk, err := New(s.deps.Auditor, config, func(f Found) error { s.found(ctx, f, tolerance); return nil })
 	if err != nil {
 		return err
@@ -164,10 +153,7 @@ func (s *Schedule) compare(ctx context.Context, keys []store.Key, tolerance floa
 	if s.deps.Cache == nil || err != nil {
 		return err
 	}
-	present, wrong, err := s.deps.Cache.Compare(ctx, keys)
-	if err != nil && !errors.Is(err, likes.ErrUnavailable) {
-		return fmt.Errorf("compare the cache: %w", err)
-	}
+	present, wrong := sum.Cache.Present, len(sum.Cache.Wrong)
 	if s.deps.Cached != nil {
 		s.deps.Cached(present, wrong)
 	}

@@ -127,12 +127,12 @@ func TestBeyondTheToleranceIsAnError(t *testing.T) {
 // cached is a cache that says what it was asked.
 type cached chan []store.Key
 
-func (c cached) Compare(ctx context.Context, keys []store.Key) (present, wrong int, err error) {
+func (c cached) Compare(ctx context.Context, keys []store.Key, _ bool) (reconcile.Cached, error) {
 	select {
 	case c <- keys:
-		return len(keys), 1, nil
+		return reconcile.Cached{Present: len(keys), Wrong: make([]reconcile.Wrong, 1)}, nil
 	case <-ctx.Done():
-		return 0, 0, ctx.Err()
+		return reconcile.Cached{}, ctx.Err()
 	}
 }
 

@@ -10,9 +10,9 @@ import (
 var _ reconcile.Cache = (*Service)(nil)
 
 // Compare implements [reconcile.Cache]. While the cache is away there is nothing to compare.
-func (s *Service) Compare(ctx context.Context, keys []store.Key) (present, wrong int, err error) {
+func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (reconcile.Cached, error) {
 	if !s.cache.Up() {
-		return 0, 0, nil
+		return reconcile.Cached{Skipped: len(keys)}, nil
 	}
-	return reconcile.Cells{Cache: s.cache, Truth: s.state, Forget: func(k store.CellKey) { s.counts.Drop(counterOf(k)) }}.Compare(ctx, keys)
+	return reconcile.Cells{Cache: s.cache, Truth: s.state, Forget: func(k store.CellKey) { s.counts.Drop(counterOf(k)) }}.Compare(ctx, keys, dryRun)
 }

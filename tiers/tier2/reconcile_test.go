@@ -108,8 +108,8 @@ func TestReconcileInALoop(t *testing.T) {
 // compare repairs the cache, and again while a busy one does not take it all.
 func compare(ctx context.Context, p *process, keys []store.Key) (wrong int, err error) {
 	err = retry.Do(ctx, func() error {
-		_, n, err := p.Compare(ctx, keys)
-		wrong += n
+		sum, err := p.Compare(ctx, keys, false)
+		wrong += len(sum.Wrong)
 		return err
 	})
 	return wrong, err

@@ -15,15 +15,16 @@ var _ reconcile.Cache = (*Service)(nil)
 //
 // A repair changes a count and not its offset, which is the version of a cached one. Its
 // dirty row empties the cell; this is for cells of which no row is left.
-func (s *Service) Compare(ctx context.Context, keys []store.Key) (present, wrong int, err error) {
+func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (reconcile.Cached, error) {
 	if !s.CacheGuard.Up() {
-		return 0, 0, nil
+		return reconcile.Cached{Skipped: len(keys)}, nil
 	}
 	byCluster := make([][]store.Key, len(s.Clusters))
 	for _, k := range keys {
 		c := s.cluster(k.Item)
 		byCluster[c] = append(byCluster[c], k)
 	}
+	var sum reconcile.Cached
 	var errs []error
 	for c, of := range byCluster {
 		if len(of) == 0 {
@@ -35,10 +36,12 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key) (present, wrong
 				return s.truth(ctx, c, keys, out)
 			},
 		}
-		p, w, err := compared.Compare(ctx, of)
-		present, wrong, errs = present+p, wrong+w, append(errs, err)
+		part, err := compared.Compare(ctx, of, dryRun)
+		sum.Present += part.Present
+		sum.Skipped += part.Skipped
+		sum.Wrong, errs = append(sum.Wrong, part.Wrong...), append(errs, err)
 	}
-	return present, wrong, errors.Join(errs...)
+	return sum, errors.Join(errs...)
 }
 
 // truth reads the counts of cells from their database.

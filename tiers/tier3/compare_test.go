@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
 )
@@ -42,10 +43,13 @@ func TestCompare_EmptiesWhatNoProtocolHasPutThere(t *testing.T) {
 		older := item(&store.CellValue{Epoch: epoch, Version: 99, N: 7}) // on its way, perhaps
 		over := item(&store.CellValue{Epoch: epoch - 1, Version: 200, N: 7})
 		coming := item(&store.CellValue{Epoch: epoch + 1, Version: 50, N: 4})
-		present, wrong, err := b.Compare(t.Context(), keys)
-		require.NoError(t, err)
-		require.Equal(t, 6, present)
-		require.Equal(t, 2, wrong)
+		for _, dryRun := range []bool{true, false} { // the first leaves all to the second
+			sum, err := b.Compare(t.Context(), keys, dryRun)
+			require.NoError(t, err)
+			require.Equal(t, reconcile.Cached{Present: 6, Wrong: []reconcile.Wrong{
+				{Key: repaired, Cached: 7, Stored: 5, Removed: !dryRun}, {Key: newer, Cached: 5, Stored: 5, Removed: !dryRun},
+			}}, sum)
+		}
 		b.Mu.Lock()
 		cached := func(k store.Key) *store.CellValue {
 			x := b.Redis.Cells[store.CellKey{Counter: k.Counter, Item: k.Item}]
@@ -64,7 +68,8 @@ func TestCompare_EmptiesWhatNoProtocolHasPutThere(t *testing.T) {
 		b.Mu.Unlock()
 
 		b.databaseAway(time.Minute)
-		_, _, err = b.Compare(t.Context(), keys)
+		sum, err := b.Compare(t.Context(), keys, false)
+		require.Equal(t, len(keys), sum.Skipped)
 		require.ErrorIs(t, err, likes.ErrUnavailable)
 	})
 }
@@ -115,11 +120,11 @@ func TestCompare_AWrongCountOfTheSameVersion(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.Eventually(t, counts(77), time.Minute, 10*time.Millisecond, "nothing else finds it out")
-	present, n, err := p.Compare(t.Context(), keys)
+	sum, err := p.Compare(t.Context(), keys, false)
 	require.NoError(t, err)
-	require.Equal(t, []int{len(keys), len(keys)}, []int{present, n})
+	require.Equal(t, []int{len(keys), len(keys)}, []int{sum.Present, len(sum.Wrong)})
 	require.Eventually(t, counts(1), time.Minute, 10*time.Millisecond)
-	_, n, err = p.Compare(t.Context(), keys)
+	sum, err = p.Compare(t.Context(), keys, false)
 	require.NoError(t, err)
-	require.Zero(t, n)
+	require.Empty(t, sum.Wrong)
 }

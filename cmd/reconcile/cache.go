@@ -1,0 +1,67 @@
+package reconcile
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+
+	"likectl/cmd/cli"
+	"likectl/pkg/reconcile"
+)
+
+// cacheLine is what was found in the cache, in JSON.
+type cacheLine struct {
+	Compared int         `json:"compared"`
+	Skipped  int         `json:"skipped"`
+	Wrong    []wrongLine `json:"wrong"`
+	// Note says how to compare what was skipped.
+	Note string `json:"note,omitempty"`
+}
+
+type wrongLine struct {
+	Counter  string `json:"counter"`
+	ItemType string `json:"item_type"`
+	ItemID   string `json:"item_id"`
+	Cached   int64  `json:"cached"`
+	Stored   int64  `json:"stored"`
+	Removed  bool   `json:"removed"`
+}
+
+func (p *printer) cacheLine(c reconcile.Cached) cacheLine {
+	l := cacheLine{Compared: c.Present, Skipped: c.Skipped, Wrong: make([]wrongLine, len(c.Wrong))}
+	for i, w := range c.Wrong {
+		l.Wrong[i] = wrongLine{w.Counter.String(), p.types.Name(w.Item.Type), strconv.FormatInt(int64(w.Item.ID), 10), w.Cached, w.Stored, w.Removed}
+	}
+	command := "likectl reconcile --item TYPE:ID --admin " + cmp.Or(p.admin, "URL")
+	switch {
+	case c.Skipped == 0:
+	case p.admin == "" || len(p.items) == 0:
+		l.Note = fmt.Sprintf("the cache was not compared; `%s` does that", command)
+	default:
+		l.Note = fmt.Sprintf("the cache was not compared for %s: it or a database did not answer; run `%s` again",
+			cli.Count(int64(c.Skipped), "item"), command)
+	}
+	return l
+}
+
+// cache lists the wrong counts of the cache, and says what was not compared.
+func (p *printer) cache(c reconcile.Cached) (err error) {
+	const row = "%-7s  %-30s  %12v  %12v  %s"
+	say := func(when bool, format string, args ...any) {
+		if when && err == nil {
+			err = p.line(format, args...)
+		}
+	}
+	l := p.cacheLine(c)
+	say(len(l.Wrong) > 0, row, "COUNTER", "ITEM", "STORED", "CACHED", "STATE")
+	for _, w := range l.Wrong {
+		state := "differs"
+		if w.Removed {
+			state = "removed from the cache"
+		}
+		say(true, row, w.Counter, w.ItemType+":"+w.ItemID, w.Stored, w.Cached, state)
+	}
+	say(l.Compared > 0, "%s compared: %d wrong", cli.Count(int64(l.Compared), "cached count"), len(l.Wrong))
+	say(l.Note != "", "%s", l.Note)
+	return err
+}

@@ -1,0 +1,60 @@
+package reconcile
+
+import (
+	"context"
+	"log/slog"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/cmd/cli"
+	"likectl/pkg/adminapi"
+	"likectl/pkg/auth"
+	"likectl/pkg/likes"
+	"likectl/pkg/reconcile"
+	"likectl/pkg/store"
+)
+
+// spoiled is a cache with wrong counts, which is away for item 3 and does not let go of
+// item 5. Real ones are compared in the tests of their tiers.
+type spoiled struct{}
+
+func (spoiled) Compare(_ context.Context, keys []store.Key, dryRun bool) (reconcile.Cached, error) {
+	k := keys[0]
+	if k.Item.ID == 3 {
+		return reconcile.Cached{Skipped: 1}, likes.ErrUnavailable
+	}
+	return reconcile.Cached{Present: 1, Wrong: []reconcile.Wrong{{Key: k, Cached: 77, Stored: 2, Removed: !dryRun && k.Item.ID != 5}}}, nil
+}
+
+func TestTheCacheIsComparedOrSaidNotToBe(t *testing.T) {
+	data := broken(t)
+	tier := open1(t, data)
+	defer func() { require.NoError(t, tier.Close(t.Context())) }()
+	tokens, err := auth.New(auth.Default(tier.Secret))
+	require.NoError(t, err)
+	server := httptest.NewServer(adminapi.New(adminapi.Config{
+		Service: tier.Service, Auditor: tier.Auditor, Cache: spoiled{}, Types: map[string]int{"post": 1},
+		Authorize: adminapi.AdminOnly(tokens), Log: slog.New(slog.DiscardHandler),
+	}))
+	defer server.Close()
+	says := func(code int, pattern string, args ...string) {
+		t.Helper()
+		out, got, err := execute(t, append(args, "--data", data, "--admin", server.URL)...)
+		require.Regexp(t, pattern, out)
+		require.Equal(t, code, got, err)
+	}
+	says(cli.Difference, `post:1 +2 +77  differs\n1 cached count compared: 1 wrong\n$`, "--item=post:1", "--dry-run")
+	says(cli.Difference, `"item_id":"1","cached":77,"stored":2,"removed":false`, "--item=post:1", "--dry-run", "--output=json")
+	says(0, `post:1 +2 +77  removed`, "--item=post:1")
+	says(0, `post:999 .* removed`, "--item=post:999") // which has no row
+	says(cli.Failure, `post:5 .* differs`, "--item=post:5")
+	says(0, `not compared for 1 item: .* did not answer`, "--item=post:3", "--dry-run")
+	says(0, `cache was not compared; .likectl reconcile --item TYPE:ID --admin http`, "--all")
+	says(0, `"skipped":5,"wrong":\[\],"note":"the cache was not`, "--all", "--dry-run", "--output=json")
+
+	sum, err := walkHere(tier.Auditor, true)(t.Context(), reconcile.Config{PerSecond: 1}, &position{}, nil)
+	require.NoError(t, err)
+	require.Equal(t, reconcile.Cached{Skipped: 5}, sum.Cache, "without a server")
+}
