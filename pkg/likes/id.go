@@ -85,6 +85,9 @@ func ParseSetCounter(name string) (Counter, error) {
 	}
 }
 
+// String returns the item as operators read it, by the number of its type.
+func (i Item) String() string { return fmt.Sprintf("item %d:%d", i.Type, i.ID) }
+
 // Edge is one user's relation to one item: the key of a [Register].
 type Edge struct {
 	Counter Counter
@@ -92,9 +95,10 @@ type Edge struct {
 	User    UserID
 }
 
-// String returns the edge as operators read it in logs and reports.
+// String returns the edge as operators read it in reports. A request's error names the item
+// alone: it is logged beside the hash of the user, which nothing is to connect with the id.
 func (e Edge) String() string {
-	return fmt.Sprintf("%s user %d item %d:%d", e.Counter, e.User, e.Item.Type, e.Item.ID)
+	return fmt.Sprintf("%s user %d %v", e.Counter, e.User, e.Item)
 }
 
 // Compare orders edges by counter, item type, item and user: the order of the

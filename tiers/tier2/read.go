@@ -191,7 +191,7 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, f floor) (count,
 }
 
 func errNotYet(v likes.Version) error {
-	return likes.Errorf(likes.ErrNotYet, "the operation with clock %d on %v is acknowledged and not applied yet; it will be", int64(v.Clock), v.Edge)
+	return likes.Errorf(likes.ErrNotYet, "the operation with clock %d on %v is acknowledged and not applied yet; it will be", int64(v.Clock), v.Edge.Item)
 }
 
 // lastCounts answers with the last known values while the primary is away: the

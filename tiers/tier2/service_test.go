@@ -457,6 +457,7 @@ func TestPrimaryAway_WritesAreSpooledAndReadsSayThatTheyAreStale(t *testing.T) {
 		require.ErrorIs(t, r.count(t, 1, res.Version).Err, likes.ErrNotYet)
 		require.ErrorIs(t, r.count(t, 7).Err, likes.ErrUnavailable, "nobody knows: an error, not 0")
 		require.ErrorIs(t, r.has(t, likeOf(9, 9)).Err, likes.ErrUnavailable, "nobody knows: an error, not no")
+		require.NotContains(t, r.has(t, likeOf(7654321, 9)).Err.Error(), "7654321", "it is logged beside the user's hash")
 
 		r.cache.set(true) // both away
 		c = r.count(t, 1)

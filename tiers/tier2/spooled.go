@@ -137,7 +137,7 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 		m := likes.Mutation{Op: op, Edge: w.Edge, Fixed: max(fixed, w.Clock, known[i].Next()), LikedAt: w.LikedAt}
 		if m.Fixed > likes.MaxClock {
 			out[i] = store.Written{Err: likes.Errorf(likes.ErrUnavailable,
-				"the database is away, and an operation on %v cannot be kept for it: its clock is at the end of time", w.Edge)}
+				"the database is away, and an operation on %v cannot be kept for it: its clock is at the end of time", w.Edge.Item)}
 			continue
 		}
 		ms, at = append(ms, m), append(at, i)

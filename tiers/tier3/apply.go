@@ -264,7 +264,7 @@ func (s *Service) orderOne(o *operation, clock likes.Clock, stored likes.Registe
 	if o.issued {
 		o.Fixed = s.steps.clock(o.Edge, clock, max(now.Clock, o.After), s.Clock.Instance())
 		if o.Fixed > likes.MaxClock {
-			return likes.Errorf(likes.ErrUnavailable, "the operation on %v was not taken: its clock would be at the end of time", o.Edge)
+			return likes.Errorf(likes.ErrUnavailable, "the operation on %v was not taken: its clock would be at the end of time", o.Edge.Item)
 		}
 		if liked && now.Liked {
 			if o.LikedAt = now.LikedAt; o.LikedAt.IsZero() { // recents do not have it

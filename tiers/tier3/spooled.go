@@ -83,7 +83,7 @@ func (s *Service) waiting(e likes.Edge) (edge, bool) {
 
 // errNotYet says that an operation is not where it can be read.
 func errNotYet(v likes.Version) error {
-	return likes.Errorf(likes.ErrNotYet, "the operation with clock %d on %v is acknowledged and not applied yet; it will be", int64(v.Clock), v.Edge)
+	return likes.Errorf(likes.ErrNotYet, "the operation with clock %d on %v is acknowledged and not applied yet; it will be", int64(v.Clock), v.Edge.Item)
 }
 
 // notYet is the error of a read with a token that could not ask.

@@ -177,14 +177,14 @@ func testFacts(t *testing.T, c Catalog) {
 	}
 	for _, n := range []int{0, 1, 5, len(asked)} {
 		for i, f := range facts(t, c, viewer, asked[:n]...) {
-			require.Equal(t, want[int64(asked[i].ID)], f, "item %v", asked[i])
+			require.Equal(t, want[int64(asked[i].ID)], f, "%v", asked[i])
 		}
 	}
 	anonymous := facts(t, c, 0, asked...)
 	for i := range asked {
 		f := want[int64(asked[i].ID)]
 		f.Follows, f.Blocked = false, false
-		require.Equal(t, f, anonymous[i], "nobody follows nobody and is not blocked: item %v", asked[i])
+		require.Equal(t, f, anonymous[i], "nobody follows nobody and is not blocked: %v", asked[i])
 	}
 }
 
