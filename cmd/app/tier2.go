@@ -37,6 +37,8 @@ func (t *Tier) startTier2(ctx context.Context, cfg config.Config, db edges, clk 
 	primary, done, err := t.guardDatabase(db, ladder.BackendConfig{
 		Name:  string(t.engine),
 		Means: "likes are kept on this machine and answered 202 accepted, applied when it is back; reads give the last known values, marked stale, and 503 for what nobody knows",
+		Instead: saying(waiting.Full, "the spool is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
+			"those that were accepted are applied when it is back"),
 		// One that hangs is missed before the commits under way give up, so that the likes that
 		// wait behind them go to the spool while their callers are still there.
 		Probe: func(ctx context.Context) error { _, err := db.Now(ctx); return err },
@@ -49,7 +51,8 @@ func (t *Tier) startTier2(ctx context.Context, cfg config.Config, db edges, clk 
 	policy.Timeout, policy.ProbeTimeout = cfg.Redis.Timeout, cfg.Redis.Timeout
 	cache, err := t.guard(ladder.BackendConfig{
 		Name: "redis", Role: ladder.Cache, Policy: policy, Probe: cells.Ping,
-		Means: "counts and memberships are read from the database, exact and slower; nothing is lost",
+		Means:   "counts and memberships are read from the database, exact and slower; nothing is lost",
+		Instead: saying(func() bool { return !primary.Up() }, "without the database too, only what this process or a replica last knew is read; nothing is lost"),
 	})
 	if err != nil {
 		return err
@@ -74,6 +77,16 @@ func (t *Tier) startTier2(ctx context.Context, cfg config.Config, db edges, clk 
 		t.Backend += ", which is a stand-in inside this process: for trying tier 2 out"
 	}
 	return nil
+}
+
+// saying returns a function that gives a text while something is so, and else none.
+func saying(so func() bool, text string) func() string {
+	return func() string {
+		if so() {
+			return text
+		}
+		return ""
+	}
 }
 
 // openReplica opens the standby that reads go to while the primary is away, nil if
