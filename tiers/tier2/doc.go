@@ -24,7 +24,8 @@
 // operations that are changing it in the same key, under one expiry
 // ([store.Cells]). A commit costs two more round trips per batch, to Redis; with the
 // cache away it costs none. A read that misses costs four, and 2,000 of them at once
-// cost what one does (pkg/near).
+// cost what one does (pkg/near). Concurrent reads of different counts share theirs
+// ([cells.Shared]).
 //
 // # Rules
 //
@@ -67,7 +68,8 @@
 //	C2 With a version token a read includes its operation, on every instance, or
 //	   is ErrNotYet.
 //	C3 At rest, once the rows are gone, every cell that holds a value holds the truth.
-//	C4 The last acknowledged operation wins, accepted ones included.
+//	C4 The last acknowledged operation wins, accepted ones included. Of two that
+//	   overlap in time either may.
 //
 // # When something is away
 //
