@@ -62,7 +62,7 @@ func New(c store.Cells, guard ladder.Guard, told Told) *Cache {
 // One costs as much as some 50 cells in it (pkg/store/redis, README).
 func Shared[K comparable, V any](read coalesce.ReadFunc[K, V]) *coalesce.Reader[K, V] {
 	const (
-		concurrency = 2   // one that hangs does not stop the others
+		concurrency = 2   // the server works on one while the other is on its way
 		maxCells    = 256 // some 3 ms of puts, far below the cache's timeout
 	)
 	return coalesce.New(concurrency, maxCells, read)

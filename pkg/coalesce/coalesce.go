@@ -1,7 +1,7 @@
 // Package coalesce lets concurrent reads share a round trip. A few are under way at once, each
 // in its caller's goroutine; those that come beyond them become one read, which begins when one
 // of the few ends, or when it is full: waiting would gain nothing then, and a slow store would
-// be asked for less than it can do. There is no timer.
+// be asked for less than it can do. No timer makes anybody wait.
 //
 // Nobody joins a read that has begun, as with a single flight (pkg/near): an answer includes
 // every write that had ended before its call. And unlike a write in pkg/batch, a read that
@@ -13,9 +13,14 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"time"
 
 	"likectl/pkg/likes"
 )
+
+// patience is how long a read waits for its turn at most: those before it may hang on their
+// connections, while the store is well.
+const patience = 50 * time.Millisecond
 
 // ReadFunc answers keys[i] in out[i], or all with an error. It returns when its context ends:
 // that of a shared read does when all its callers have left.
@@ -25,7 +30,7 @@ type ReadFunc[K comparable, V any] func(ctx context.Context, keys []K, out []V) 
 type Reader[K comparable, V any] struct {
 	read    ReadFunc[K, V]
 	maxKeys int
-	turns   chan struct{} // has an element for each read under way that is not full
+	turns   chan struct{} // has an element for each read under way that has waited for its turn
 
 	mu   sync.Mutex
 	open *group[K, V] // can be joined; nil: none can
@@ -115,13 +120,14 @@ func (r *Reader[K, V]) seal(g *group[K, V]) {
 	}
 }
 
-// run reads for a group when it is its turn, or it is full.
+// run reads for a group when it is its turn, it is full, or it has waited enough.
 func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V]) {
 	defer g.cancel()
 	select {
 	case r.turns <- struct{}{}:
 		defer func() { <-r.turns }()
 	case <-g.full:
+	case <-time.After(patience):
 	case <-ctx.Done():
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -117,5 +118,20 @@ func TestAPanicFailsItsCallersAlone(t *testing.T) {
 		next := s.ask(ctx, 2)
 		s.end(nil)
 		require.Equal(t, &answer{values: []int{20}}, next)
+	})
+}
+
+func TestAReadThatHangsStopsNoOther(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		r := coalesce.New(1, 4, func(ctx context.Context, keys, _ []int) error {
+			if keys[0] == 1 {
+				<-ctx.Done()
+			}
+			return nil
+		})
+		(&store{Reader: r}).ask(t.Context(), 1)
+		ctx, cancel := context.WithTimeout(t.Context(), 60*time.Millisecond)
+		defer cancel()
+		require.NoError(t, r.Read(ctx, []int{2}, make([]int, 1)))
 	})
 }
