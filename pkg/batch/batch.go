@@ -120,9 +120,7 @@ func Start[Op, Res any](cfg Config, flush FlushFunc[Op, Res]) (*Batcher[Op, Res]
 }
 
 // Hold is for a lane's flush function: its answers are not given before so long from now.
-// The callers wait for that and the lane goes on, so that what is submitted meanwhile is
-// concurrent with them. But the rest of a call that did not fit into the batch waits, and the
-// lane with it: operations of one call follow each other.
+// The callers wait for that and the lane goes on.
 func (b *Batcher[Op, Res]) Hold(lane int, d time.Duration) { b.lanes[lane].due = time.Now().Add(d) }
 
 // Answer is the result of one operation; Res is set if Err is nil.
@@ -150,7 +148,7 @@ func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []
 			}
 		}
 	}
-	if !c.wait(ctx) || !waitUntil(ctx, c.due()) {
+	if !c.wait(ctx) || !c.outwait(ctx) {
 		// Lanes may still write into the call, so it is left to the collector.
 		c.answerUnfinished(out, context.Cause(ctx))
 		b.observe(ctx, queued, c)

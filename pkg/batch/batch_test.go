@@ -424,8 +424,9 @@ func TestObserve_IsToldOfEveryFlushThatAnsweredACall(t *testing.T) {
 }
 
 // holding returns a batcher that holds a batch for as many seconds as its first operation says.
-func holding(t *testing.T, cfg batch.Config, s *store) (b *batch.Batcher[int, int]) {
-	b, err := batch.Start(cfg, func(ctx context.Context, lane int, ops, out []int) error {
+func holding(t *testing.T) (b *batch.Batcher[int, int]) {
+	var s store
+	b, err := batch.Start(roomy, func(ctx context.Context, lane int, ops, out []int) error {
 		if ops[0] > 0 {
 			b.Hold(lane, time.Duration(ops[0])*time.Second)
 		}
@@ -438,7 +439,7 @@ func holding(t *testing.T, cfg batch.Config, s *store) (b *batch.Batcher[int, in
 
 func TestAHeldAnswerKeepsOnlyItsCallerWaiting(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
-		b, began := holding(t, roomy, &store{}), time.Now()
+		b, began := holding(t), time.Now()
 		held := make(chan batch.Answer[int], 1)
 		go func() { held <- one(b, t.Context(), 4) }()
 		synctest.Wait()
@@ -450,18 +451,5 @@ func TestAHeldAnswerKeepsOnlyItsCallerWaiting(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		require.ErrorIs(t, one(b, ctx, 4).Err, likes.ErrUncertain, "who leaves does not get it early")
-	})
-}
-
-func TestTheRestOfACallWaitsForWhatIsHeldOfIt(t *testing.T) {
-	bubbletest.Run(t, func(t *testing.T) {
-		cfg, s := roomy, &store{}
-		cfg.MaxBatch = 1
-		b := holding(t, cfg, s)
-		go b.Do(t.Context(), []int{4, 0}, []int{0, 0}, make([]batch.Answer[int], 2))
-		time.Sleep(3 * time.Second)
-		require.Equal(t, [][]int{{4}}, s.seen())
-		time.Sleep(2 * time.Second)
-		require.Equal(t, [][]int{{4}, {0}}, s.seen())
 	})
 }

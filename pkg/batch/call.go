@@ -68,19 +68,14 @@ func (c *call[Op, Res]) wait(ctx context.Context) bool {
 	}
 }
 
-// due returns until when an answer of a finished call is held; the zero time if none is.
-func (c *call[Op, Res]) due() (last time.Time) {
+// outwait reports whether the held answers of a finished call are due before the context ends.
+func (c *call[Op, Res]) outwait(ctx context.Context) bool {
 	for i := range c.entries {
-		if due := c.entries[i].due; due.After(last) {
-			last = due
+		if due := c.entries[i].due; !due.IsZero() && retry.Sleep(ctx, time.Until(due)) != nil {
+			return false
 		}
 	}
-	return last
-}
-
-// waitUntil reports whether an instant comes before the context ends.
-func waitUntil(ctx context.Context, t time.Time) bool {
-	return t.IsZero() || retry.Sleep(ctx, time.Until(t)) == nil
+	return true
 }
 
 // answerUnfinished copies the answers that are there and calls the others

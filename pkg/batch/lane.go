@@ -156,9 +156,6 @@ func (l *lane[Op, Res]) flush(by time.Time) {
 	if flight != nil {
 		flight.Ended, flight.Err = time.Now(), err
 	}
-	if !l.due.IsZero() && l.continues(taken[len(taken)-1].call) {
-		waitUntil(l.batcher.ctx, l.due) // or nothing more is flushed
-	}
 	for i, e := range taken {
 		e.flight, e.due = flight, l.due
 		if err != nil {
@@ -171,13 +168,6 @@ func (l *lane[Op, Res]) flush(by time.Time) {
 	clear(taken)
 	clear(out)
 	l.due = time.Time{}
-}
-
-// continues says whether the next batch begins with more of a call.
-func (l *lane[Op, Res]) continues(c *call[Op, Res]) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.queue) > 0 && l.queue[0].call == c
 }
 
 func (l *lane[Op, Res]) perform(by time.Time, ops []Op, out []Res) error {

@@ -28,6 +28,10 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 		return s.commitReplay(ctx, tx, out)
 	}
 	if s.spool != nil {
+		// For what was queued already when the commit before it broke.
+		if err := s.doubts.outwait(ctx, len(tx.Writes), func(i int) likes.Edge { return tx.Writes[i].Edge }); err != nil {
+			return err
+		}
 		if !s.ofPrimary.Up() {
 			return s.spoolWrites(ctx, tx.Writes, out, time.Time{})
 		}

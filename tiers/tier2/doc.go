@@ -52,7 +52,8 @@
 //	R8 Of a spooled operation the clock steps over what other instances' clocks may
 //	   be ahead, and its acknowledgement waits until the time has surely passed it.
 //	R9 An operation whose commit is uncertain is spooled, but acknowledged only when
-//	   the primary begins nothing of that commit any more.
+//	   the primary begins nothing of that commit any more. Until then its instance
+//	   writes nothing else to that edge.
 //
 // That marks make an edge's cell say nothing is no rule in this sense: without it
 // answers are older, by the time from a commit to its put, and within the bound.

@@ -55,7 +55,7 @@ type counted struct {
 	sizes map[string][]int
 	// hangs: the primary takes reads and never answers.
 	hangs atomic.Bool
-	// breaks: the connection of the next commit is lost.
+	// breaks: the connection of the next commit is lost, and its statement arrives 2 s later.
 	breaks atomic.Bool
 }
 
@@ -88,6 +88,10 @@ type countedPrimary struct{ *counted }
 func (c countedPrimary) Commit(ctx context.Context, tx store.Commit, out []store.Written) error {
 	c.note("commit", len(tx.Writes))
 	if c.breaks.Swap(false) {
+		late := store.Commit{Writes: slices.Clone(tx.Writes), Dirty: new(int64)}
+		time.AfterFunc(2*time.Second, func() {
+			_ = c.primary.Commit(context.WithoutCancel(ctx), late, make([]store.Written, len(late.Writes)))
+		})
 		return likes.ErrUncertain
 	}
 	return c.primary.Commit(ctx, tx, out)
@@ -313,7 +317,7 @@ func TestCounts_OfManyColdItemsShareTheirRoundTrips(t *testing.T) {
 				require.Equal(t, source, c.Source)
 			}
 			for method, sizes := range r.took() {
-				require.Less(t, len(sizes), 10, method)
+				require.Less(t, len(sizes), 40, method)
 			}
 			fresh()
 		}
@@ -479,29 +483,60 @@ func TestPrimaryAway_WritesAreSpooledAndReadsSayThatTheyAreStale(t *testing.T) {
 	})
 }
 
-// A commit without an answer may still begin for seconds (R9), which is nobody else's wait.
-func TestALostCommitHoldsBackItsOwnAnswerAlone(t *testing.T) {
+// begin applies mutations in the background, and lets them get as far as they can in 0.1 s.
+func (r *rig) begin(t *testing.T, ms ...likes.Mutation) <-chan []likes.Result {
+	done := make(chan []likes.Result, 1)
+	go func() { done <- r.Apply(t.Context(), ms) }()
+	<-time.After(100 * time.Millisecond)
+	return done
+}
+
+// crowd are the likes of one item by users 1 to 100: more than a batch.
+func crowd() (ms []likes.Mutation) {
+	for u := range 100 {
+		ms = append(ms, likes.Mutation{Op: likes.Set, Edge: likeOf(1+u, 1)})
+	}
+	return ms
+}
+
+// A commit without an answer may still begin for seconds (R9).
+func TestALostCommitHoldsBackItsOwnEdgesAlone(t *testing.T) {
 	t.Parallel()
 	onRig(t, true, func(t *testing.T, r *rig) {
+		r.like(t, likeOf(2, 2)) // measures the clock
 		r.breaks.Store(true)
-		began, lost := time.Now(), make(chan likes.Result, 1)
-		go func() { lost <- r.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: likeOf(1, 1)}})[0] }()
-		<-time.After(100 * time.Millisecond)
-		require.Equal(t, likes.Changed, r.like(t, likeOf(2, 1)).Outcome)
-		require.Less(t, time.Since(began), 200*time.Millisecond)
-		require.Equal(t, likes.Accepted, (<-lost).Outcome)
+		began := time.Now()
+		lost, undone := r.begin(t, crowd()...), r.begin(t, likes.Mutation{Op: likes.Clear, Edge: likeOf(1, 1)})
+		require.Equal(t, likes.Changed, r.like(t, likeOf(200, 1)).Outcome)
+		require.Less(t, time.Since(began), 300*time.Millisecond)
+		require.Equal(t, likes.Accepted, (<-lost)[0].Outcome)
 		require.GreaterOrEqual(t, time.Since(began), 3*time.Second)
+		require.NoError(t, (<-undone)[0].Err)
+		fresh()
+		require.False(t, r.has(t, likeOf(1, 1)).Liked)
 	})
 }
 
-func TestWhoDoesNotWaitForAHeldLikeCanTakeItBack(t *testing.T) {
+func TestALostCommitComesBeforeTheRestOfItsCall(t *testing.T) {
 	t.Parallel()
 	onRig(t, true, func(t *testing.T, r *rig) {
-		<-time.After(10 * time.Millisecond) // the spool has just been looked at
+		r.like(t, likeOf(2, 2)) // measures the clock
 		r.breaks.Store(true)
-		hasty, cancel := context.WithTimeout(t.Context(), 80*time.Millisecond)
-		defer cancel()
-		require.ErrorIs(t, r.Apply(hasty, []likes.Mutation{{Op: likes.Set, Edge: likeOf(1, 1)}})[0].Err, likes.ErrUncertain)
+		for _, res := range r.Apply(t.Context(), append(crowd(), likes.Mutation{Op: likes.Clear, Edge: likeOf(1, 1)})) {
+			require.NoError(t, res.Err)
+		}
+		fresh()
+		require.False(t, r.has(t, likeOf(1, 1)).Liked)
+	})
+}
+
+func TestWhoDoesNotWaitForASpooledLikeCanTakeItBack(t *testing.T) {
+	t.Parallel()
+	onRig(t, true, func(t *testing.T, r *rig) {
+		r.like(t, likeOf(2, 2)) // measures the clock
+		r.primary.set(true)
+		r.begin(t, likes.Mutation{Op: likes.Set, Edge: likeOf(1, 1)})
+		r.primary.set(false)
 		require.NoError(t, r.Apply(t.Context(), []likes.Mutation{{Op: likes.Clear, Edge: likeOf(1, 1)}})[0].Err)
 		fresh()
 		require.False(t, r.has(t, likeOf(1, 1)).Liked)

@@ -7,7 +7,6 @@ import (
 
 	"likectl/pkg/fold"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"
@@ -27,8 +26,8 @@ import (
 // acknowledged is later: by then the time has passed its clock. An instance that does
 // not know its error, or whose wait would be too long, does not spool.
 //
-// Only the acknowledgement waits, not the lane: what comes meanwhile is concurrent with the
-// operation, as it is on every other instance.
+// Only the acknowledgement waits, not the lane. What this instance is asked for the same edge
+// meanwhile comes after the operation all the same: see spooledAhead and [doubts].
 //
 // An edge's stored clock may be ahead of all that (imports, tokens of other regions):
 // the operation steps over what the cache, the near cache, the spool and the client's
@@ -42,6 +41,9 @@ func spoolable(err error) bool {
 // raise makes the clocks of issued writes upper bounds of the time. It reads the
 // reference if the error is not known to be small enough.
 func (s *Service) raise(ctx context.Context, writes []store.Write) error {
+	if err := behind(ctx, s.spooledAhead(writes)); err != nil {
+		return err
+	}
 	e, ok := s.clock.Bound()
 	if !ok || e > s.timing.clockError {
 		err := s.ofPrimary.Do(ctx, func(ctx context.Context) error { return s.clock.Measure(ctx, s.primary.Now) })
@@ -52,12 +54,6 @@ func (s *Service) raise(ctx context.Context, writes []store.Write) error {
 			return likes.Errorf(likes.ErrUnavailable, "the clock's error is %v, more than %v, so operations cannot be ordered; the primary answers too slowly",
 				e, s.timing.clockError)
 		}
-	}
-	if wait := s.spooledAhead(writes); wait > 0 {
-		if err := retry.Sleep(ctx, wait); err != nil {
-			return likes.Errorf(likes.ErrUnavailable, "wait for an earlier operation on the edge: %w", err)
-		}
-		e, _ = s.clock.Bound()
 	}
 	upper := likes.ClockAt(s.clock.Time().Add(e), s.clock.Instance())
 	for i := range writes {
@@ -96,7 +92,9 @@ func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Writ
 	if s.spool == nil || !spoolable(err) {
 		return err
 	}
-	if !errors.Is(err, likes.ErrUncertain) {
+	if errors.Is(err, likes.ErrUncertain) {
+		s.doubts.add(writes, until)
+	} else {
 		until = time.Time{} // surely nothing is under way
 	}
 	if e := s.spoolWrites(ctx, writes, out, until); e != nil {

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -77,6 +78,7 @@ type Service struct {
 	started time.Time
 	kicked  chan struct{}
 	cleaner cleaner
+	doubts  doubts
 	batches sync.Pool // of *cells.Batch
 
 	stop    context.CancelFunc
@@ -147,6 +149,10 @@ const markBytes = 8
 // its mark, the version of the count that first includes it: so a reader with the
 // token knows of a cached count whether it is new enough.
 func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	// Here the wait is the caller's alone; in the lane it would be everybody's.
+	if err := s.doubts.outwait(ctx, len(ms), func(i int) likes.Edge { return ms[i].Edge }); err != nil {
+		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
+	}
 	out := s.path.Apply(ctx, ms)
 	b := make([]byte, 0, markBytes*len(out))
 	for i := range out {

@@ -1,0 +1,59 @@
+package tier2
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// doubts are the edges of commits that got no answer and may still begin (R9). Such a commit
+// would win over whatever was written meanwhile, so later operations on these edges wait.
+// They are those of the last seconds' failed batches, no more. The zero value has none.
+type doubts struct {
+	mu    sync.RWMutex
+	until map[likes.Edge]time.Time
+	last  time.Time // of all
+}
+
+// add notes a commit that does not begin after an instant.
+func (d *doubts) add(writes []store.Write, until time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.until == nil {
+		d.until = make(map[likes.Edge]time.Time, len(writes))
+	}
+	now := time.Now()
+	maps.DeleteFunc(d.until, func(_ likes.Edge, t time.Time) bool { return t.Before(now) })
+	for i := range writes {
+		d.until[writes[i].Edge] = until
+	}
+	if until.After(d.last) {
+		d.last = until
+	}
+}
+
+// outwait returns when none of n edges is in doubt, or ErrUnavailable when the context ends.
+func (d *doubts) outwait(ctx context.Context, n int, edge func(i int) likes.Edge) error {
+	var wait time.Duration
+	d.mu.RLock()
+	if now := time.Now(); d.last.After(now) {
+		for i := range n {
+			wait = max(wait, d.until[edge(i)].Sub(now))
+		}
+	}
+	d.mu.RUnlock()
+	return behind(ctx, wait)
+}
+
+// behind waits for as long as an earlier operation on an edge would win over a later one.
+func behind(ctx context.Context, wait time.Duration) error {
+	if wait > 0 && retry.Sleep(ctx, wait) != nil {
+		return likes.Errorf(likes.ErrUnavailable, "an earlier operation on the edge was not over in time; nothing was applied: %w", ctx.Err())
+	}
+	return nil
+}
