@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 )
 
 // A history of the database is a stretch in which versions and clocks only grow. A
@@ -160,6 +162,7 @@ func (s *Store) withServer(ctx context.Context, f func(session) error) error {
 }
 
 func (s *Store) lend(ctx context.Context, f func(session) error, still func(likes.Epoch) error) error {
+	s.slowStart(ctx)
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
 		return &unsentError{err}
@@ -171,6 +174,20 @@ func (s *Store) lend(ctx context.Context, f func(session) error, still func(like
 		return err
 	}
 	return still(c.epoch)
+}
+
+// slowStart lets the pool grow by one session at a time. The pool opens one for every caller
+// who finds none idle, and has it wait for that one: after an outage all callers of all
+// instances at once, each as dear for the server as dozens of statements, while the first
+// session lies idle again. The wait is bounded, since a session may hang.
+func (s *Store) slowStart(ctx context.Context) {
+	const look, looks = 2 * time.Millisecond, 100
+	for range looks {
+		pool := s.pool.Stat()
+		if pool.ConstructingConns() == 0 || pool.IdleConns() > 0 || pool.AcquiredConns() == 0 || retry.Sleep(ctx, look) != nil {
+			return
+		}
+	}
 }
 
 // drop closes a connection over which a write was refused because its server is
