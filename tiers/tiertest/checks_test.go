@@ -43,6 +43,21 @@ func changes(e Event, changed bool) Event {
 	return e
 }
 
+// One has liked and unliked before another one writes: there never were two likes.
+func TestCheckCountsBesideAWriteThatIsAppliedLater(t *testing.T) {
+	check := func(w Event, exact bool, n int64) error {
+		r := reads(n, w.Call, w.Return)
+		w.Exact = exact
+		r.Own = w.own()
+		return CheckCounts([]Event{like(1, 10, 11), unlike(1, 20, 21), w, r}, 15)
+	}
+	require.NoError(t, check(like(2, 30, 31), false, 2))
+	require.Error(t, check(like(2, 30, 31), true, 2))
+	require.Error(t, check(like(2, 30, 31), false, 3))
+	require.Error(t, check(unlike(2, 30, 31), false, 2))
+	require.Error(t, check(unlike(2, 30, 31), false, -1))
+}
+
 func TestCheckCounts(t *testing.T) {
 	tests := []struct {
 		name      string

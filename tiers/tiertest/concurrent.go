@@ -118,7 +118,7 @@ func (r recorder) write(ctx context.Context, s likes.Service, g likes.Edge, like
 		return nil
 	case res.Err == nil:
 		count := Event{
-			Client: r.client, Kind: KindCount, Call: call, N: res.Count.N, Version: res.Count.Version, Beside: true,
+			Client: r.client, Kind: KindCount, Call: call, N: res.Count.N, Version: res.Count.Version, Beside: true, Own: e.own(),
 			Edge: likes.Edge{Counter: g.Counter, Item: g.Item}, Stale: res.Count.Source == likes.FromStale,
 		}
 		r.h.End(&e, &count)

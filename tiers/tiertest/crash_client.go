@@ -150,7 +150,7 @@ func (c *crashRun) write(ctx context.Context, n int, user likes.UserID, item lik
 		if r.Changed != nil {
 			e.Exact, e.Changed = true, *r.Changed
 		}
-		count := Event{Client: n, Kind: KindCount, Edge: edgeOf(0, item), Call: e.Call, N: r.Count, Beside: true}
+		count := Event{Client: n, Kind: KindCount, Edge: edgeOf(0, item), Call: e.Call, N: r.Count, Beside: true, Own: e.own()}
 		c.h.End(&e, &count)
 	case err == nil && a.status == http.StatusAccepted:
 		e.Accepted = true // as good as acknowledged: it survives the kill, and Settled waits for it

@@ -53,6 +53,22 @@ type Event struct {
 	// Beside: the count came with a write. Its version is that of the first
 	// stored count that includes the write, which others may share.
 	Beside bool `json:",omitempty"`
+	// Own is what such a write may have added to a count from before it: 1, -1 or 0.
+	Own int64 `json:",omitempty"`
+}
+
+// own returns Own of the count beside a write. A tier that does not know what a write has
+// changed applies it later, and answers with an earlier count and the caller's change: where
+// others have written since, a sum that never was (tiers/tier3/README.md).
+func (e Event) own() int64 {
+	switch {
+	case e.Exact:
+		return 0
+	case e.Kind == KindLike:
+		return 1
+	default:
+		return -1
+	}
 }
 
 func (e Event) write() bool { return e.Kind == KindLike || e.Kind == KindUnlike }

@@ -50,6 +50,7 @@ func CheckCounts(events []Event, staleness time.Duration) error {
 		b := newBounds(writes[t])
 		for _, r := range rs {
 			lo, hi := b.within(r.since(staleness), r.Return)
+			lo, hi = lo+min(r.Own, 0), hi+max(r.Own, 0)
 			if r.N < 0 || r.N < lo || r.N > hi {
 				errs = append(errs, fmt.Errorf("%v item %d:%d: client %d read %d from %v to %v, when only %d to %d can have been true",
 					t.counter, t.item.Type, t.item.ID, r.Client, r.N, time.Duration(r.Call), time.Duration(r.Return), max(lo, 0), hi))
