@@ -2,12 +2,12 @@ package balancetest_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -128,37 +128,44 @@ func TestCachedCounts(t *testing.T) {
 	told := answered(t, http.MethodPut, cache+"/v1/items", service, `{"item_id":"2","item_type":"post","owner_id":"7","counts":"hidden"}`)
 	require.Equal(t, http.StatusOK, told.status, told.body)
 	require.Zero(t, answered(t, http.MethodGet, countURL(cache, 2), user, "").likesOf(t), "the owner sees it")
-	hidden := func(item int) bool {
-		a := answered(t, http.MethodGet, countURL(cache, item), "", "")
-		return a.status == http.StatusOK && strings.Contains(a.body, `"hidden":true`)
-	}
-	require.True(t, hidden(2))
+	require.Contains(t, answered(t, http.MethodGet, countURL(cache, 2), "", "").body, hidden)
 
 	// What was kept of a count is over once it is hidden, also for those who ask while
 	// somebody else's question is on its way.
 	told = answered(t, http.MethodPut, cache+"/v1/items", service, `{"item_id":"1","item_type":"post","owner_id":"7","counts":"hidden"}`)
 	require.Equal(t, http.StatusOK, told.status, told.body)
-	require.Eventually(t, func() bool { return hidden(1) }, isBack, 20*time.Millisecond)
-	began := time.Now()
+	require.Eventually(t, func() bool {
+		// nginx passes an answer on before it replaces its copy: only a hit shows that it has.
+		a := ask(t, http.MethodGet, item, "", "")
+		return a.header.Get("X-Cache") == "HIT" && strings.Contains(a.body, hidden)
+	}, isBack, 20*time.Millisecond)
+	began, errs := time.Now(), make([]error, 8)
 	var many sync.WaitGroup
-	var shown atomic.Int64
-	for range 8 {
+	for n := range errs {
 		many.Go(func() {
-			for time.Since(began) < 2500*time.Millisecond { // copies are kept for a second
-				resp, err := http.Get(countURL(cache, 1))
-				if err != nil {
-					shown.Add(1)
-					return
-				}
-				text, err := io.ReadAll(resp.Body)
-				if _ = resp.Body.Close(); err != nil || !strings.Contains(string(text), `"hidden":true`) {
-					shown.Add(1)
-				}
+			for errs[n] == nil && time.Since(began) < 2500*time.Millisecond { // copies are kept for a second
+				errs[n] = saysHidden(item)
 			}
 		})
 	}
 	many.Wait()
-	require.Zero(t, shown.Load(), "answers with the number that was kept")
+	require.NoError(t, errors.Join(errs...))
+}
+
+// hidden stands in an answer instead of its numbers.
+const hidden = `"hidden":true`
+
+// saysHidden asks for a count, and returns as an error what came if it is not hidden.
+func saysHidden(url string) error {
+	resp, err := http.Get(url)
+	if err != nil {
+		return err
+	}
+	text, err := io.ReadAll(resp.Body)
+	if _ = resp.Body.Close(); err == nil && !strings.Contains(string(text), hidden) {
+		err = fmt.Errorf("%s, X-Cache %s: %s", resp.Status, resp.Header.Get("X-Cache"), text)
+	}
+	return err
 }
 
 // TestHasLikedThroughACache: two users ask the same through the cache.
