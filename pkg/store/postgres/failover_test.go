@@ -292,7 +292,6 @@ func TestASilentHostIsWaitedForOnce(t *testing.T) {
 	server := containers.SharedPostgres(t)
 	r := newRaw(t, server)
 	first := containers.NewProxy(t, server.Addr())
-	const dial = 3 * time.Second
 	c := config(strings.Replace(r.dsn, server.Addr(), first.Addr()+","+server.Addr(), 1) + "&connect_timeout=3&application_name=moved")
 	c.MaxConns, c.Writers = 1, 0
 	s := openBy(t, c)
@@ -304,8 +303,17 @@ func TestASilentHostIsWaitedForOnce(t *testing.T) {
 	awaitCommit(t, s, like(1, 1))
 	require.Less(t, time.Since(began), 12*time.Second, "the driver keeps a broken connection's place for 15 s")
 
-	require.NoError(t, r.Exec(t.Context(), "select pg_terminate_backend(pid, 10000) from pg_stat_activity where application_name = 'moved'"))
-	began = time.Now()
-	awaitCommit(t, s, like(1, 2))
-	require.Less(t, time.Since(began), dial, "the silent host was dialled first again")
+	// The first host would answer now; a session through it would end with it.
+	first.Clear(t)
+	const sessions = " from pg_stat_activity where application_name = 'moved'"
+	require.NoError(t, r.Exec(t.Context(), "select pg_terminate_backend(pid, 10000)"+sessions))
+	session := func(item int64) int64 {
+		awaitCommit(t, s, like(1, item))
+		pid, err := r.Int(t.Context(), "select pid::bigint"+sessions+" order by backend_start desc limit 1")
+		require.NoError(t, err)
+		return pid
+	}
+	before := session(2)
+	first.Down(t)
+	require.Equal(t, before, session(3), "the host that was silent was dialled first again")
 }
