@@ -109,8 +109,7 @@ func (s *Store) put(ctx context.Context, what, statement string, names []likes.U
 		if refused, gone = s.anyErased(ctx, names); gone {
 			return nil
 		}
-		_, err := s.Now(ctx)
-		return errors.Join(errLate, err)
+		return s.late(ctx)
 	})
 	return errors.Join(err, refused)
 }

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -42,20 +41,13 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 				a.epoch = on.epoch
 				return on.run(ctx, statement, p, a.row)
 			})
-			if err != nil {
-				return err
+			if overdue(err) || err == nil && !c.Replay && a.late() {
+				return s.late(ctx)
 			}
-			if c.Dirty != nil {
+			if err == nil && c.Dirty != nil {
 				*c.Dirty = a.dirty
 			}
-			if c.Replay {
-				return nil
-			}
-			if a.late() {
-				_, err := s.Now(ctx)
-				return errors.Join(errLate, err)
-			}
-			return nil
+			return err
 		})
 }
 

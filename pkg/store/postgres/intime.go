@@ -14,12 +14,25 @@ import (
 // would then be the last operation on its edges, behind others that were
 // answered since, and an issued operation always wins. So every issued batch
 // says until when, by the server's clock, it may begin, which is until its
-// sender gives up; later the server applies nothing of it. Replays need none of
-// this: their clocks say where they belong.
+// sender gives up; later the server applies nothing of it. The same holds for each
+// edge that is there already: the batch may have waited for the lock of another
+// one meanwhile. Replays need none of this: their clocks say where they belong.
 
 // errLate: the server got a batch after its time and applied nothing of it. The
 // sender sees it only if it was wrong about the server's clock.
 var errLate = errors.New("it came after the time until which it may begin")
+
+// overdue says whether the server rolled a batch back for coming to an edge after its time.
+func overdue(err error) bool {
+	pgErr, ok := rolledBack(err)
+	return ok && pgErr.Code == "22012" // division_by_zero, of issueRule
+}
+
+// late reads the server's clock anew, for the next attempt, and returns errLate.
+func (s *Store) late(ctx context.Context) error {
+	_, err := s.Now(ctx)
+	return errors.Join(errLate, err)
+}
 
 // serverClock estimates the server's clock on top of this process's monotonic
 // clock.

@@ -44,6 +44,44 @@ func TestWhatWasGivenUpDoesNotComeBack(t *testing.T) {
 	requireExact(t, r)
 }
 
+// TestWhatWaitedPastItsTimeDoesNotComeBack: a batch has begun in time and waits for the lock of
+// its first edge, and its sender is cut off, so that no cancellation arrives. It must not undo
+// what is answered of its second edge after it was given up.
+func TestWhatWaitedPastItsTimeDoesNotComeBack(t *testing.T) {
+	server := containers.SharedPostgres(t)
+	r := newRaw(t, server)
+	proxy := containers.NewProxy(t, server.Addr())
+	c := config(strings.Replace(r.dsn, server.Addr(), proxy.Addr(), 1) + "&application_name=cut")
+	c.MaxConns, c.StatementTimeout = 1, time.Minute
+	cut := openBy(t, c)
+	require.NoError(t, commit(t.Context(), cut, like(1, 1)))
+	holder, err := connect(t, r.dsn).Begin(t.Context())
+	require.NoError(t, err)
+	_, err = holder.Exec(t.Context(), "select from edges where item_id = 1 for update")
+	require.NoError(t, err)
+
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- commit(ctx, cut, like(1, 1), like(2, 2)) }()
+	awaitLocks(t, r, 1)
+	proxy.BlackHole(t)
+	require.ErrorIs(t, <-done, likes.ErrUncertain)
+	unlike := like(2, 2)
+	unlike.Liked = false
+	require.NoError(t, commit(t.Context(), r, unlike))
+	require.NoError(t, holder.Rollback(t.Context()))
+	poll(t, "the batch has ended", func() bool {
+		n, err := r.Int(t.Context(), "select count(*) from pg_stat_activity where application_name = 'cut' and datname = current_database() and state = 'active'")
+		require.NoError(t, err)
+		return n == 0
+	})
+	out := make([]likes.Register, 1)
+	require.NoError(t, r.Registers(t.Context(), likes.Likes, 2, []likes.Item{{Type: 1, ID: 2}}, out))
+	require.False(t, out[0].Liked, "the unlike was answered last")
+	requireExact(t, r)
+}
+
 // TestAServerClockThatJumpsCostsARepeat: the estimate of the server's clock is
 // far behind, as after a fail-over or a step of the clock.
 func TestAServerClockThatJumpsCostsARepeat(t *testing.T) {

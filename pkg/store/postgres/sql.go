@@ -69,8 +69,10 @@ up as (
 
 	// 4096 is one microsecond of a clock: likes.Clock.Next. The clocks of
 	// restarted writes (store.Write) name them here, where no other column can.
+	// This runs with the edge locked: the place to look at the time again. Plain SQL has
+	// no way to roll a statement back but an error, hence the division: see overdue.
 	issueRule = `
-		clock = greatest(excluded.clock, e.clock + 4096),
+		clock = greatest(excluded.clock, e.clock + 4096 / (clock_timestamp() <= $10::timestamptz)::int),
 		liked_at = case when e.liked and excluded.liked and excluded.clock <> all($9::bigint[]) then e.liked_at else excluded.liked_at end`
 
 	// Of equal clocks the unlike wins: likes.Register.Replay.
