@@ -114,6 +114,7 @@ func (s *Service) commit(ctx context.Context, tx func(context.Context) error) (u
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithDeadline(ctx, until)
 			defer cancel()
+			until, _ = ctx.Deadline() // the guard's may be earlier
 		}
 		return tx(ctx)
 	})

@@ -30,7 +30,9 @@ func (d *doubts) add(writes []store.Write, until time.Time) {
 	now := time.Now()
 	maps.DeleteFunc(d.until, func(_ likes.Edge, t time.Time) bool { return t.Before(now) })
 	for i := range writes {
-		d.until[writes[i].Edge] = until
+		if e := writes[i].Edge; until.After(d.until[e]) { // a hot item's may be in two lanes
+			d.until[e] = until
+		}
 	}
 	if until.After(d.last) {
 		d.last = until

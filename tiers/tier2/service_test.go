@@ -151,6 +151,7 @@ type rig struct {
 	primary *switchable
 	cache   *switchable
 	kept    *simtest.Spool
+	clock   *clock.Clock
 	replica *standby
 	asOf    time.Time // of the replica
 	reads   []tier2.Reads
@@ -186,38 +187,49 @@ func (s *standby) Likers(_ context.Context, c likes.Counter, it likes.Item, afte
 // onRig runs a test on an instance in virtual time, after its first passes.
 func onRig(t *testing.T, spooling bool, test func(t *testing.T, r *rig)) {
 	simtest.Bubble(t, func(t *testing.T) {
-		w := newWorld(1, "none", intact)
-		n := w.node(0, 0)
-		c := &counted{primary: primary{n}, cells: simtest.Cells{Node: n.Node}, sizes: map[string][]int{}}
-		r := &rig{counted: c, world: w, primary: &switchable{}, cache: &switchable{}, kept: &simtest.Spool{}}
-		r.kept.Use(n.Node)
-		b := batch.Config{Lanes: 2, MaxBatch: 64, MaxQueue: 4096, FlushTimeout: 4 * time.Second}
-		d := tier2.Deps{
-			Primary: countedPrimary{c}, Cells: countedCells{c}, Clock: clock.New(1), PrimaryGuard: r.primary, CacheGuard: r.cache,
-		}
-		if spooling {
-			d.Spool = r.kept
-		}
-		r.replica = &standby{primary: c.primary, down: true}
-		d.Replica, d.ReplicaAsOf = r.replica, func() time.Time { return r.asOf }
-		var mu sync.Mutex
-		hooks := tier2.Hooks{Read: func(_ string, from tier2.Reads) {
-			mu.Lock()
-			defer mu.Unlock()
-			r.reads = append(r.reads, from)
-		}}
-		var err error
-		r.Service, err = tier2.Start(d, tiers.Tier2(), tier2.Config{
-			Writes:       writepath.Config{Issue: b, Replay: b, Tally: b, Retention: 24 * time.Hour},
-			NearCounters: 1000, NearBytes: 1 << 20,
-		}, hooks)
-		require.NoError(t, err)
-		defer func() { require.NoError(t, r.Close(t.Context())) }()
-		<-time.After(4 * time.Second) // the cache is young no more
-		r.took()
+		r := startRig(t, newWorld(1, "none", intact), 0, func(d *tier2.Deps, _ *batch.Config) {
+			if !spooling {
+				d.Spool = nil
+			}
+		})
+		defer r.close(t)
 		test(t, r)
 	})
 }
+
+// startRig starts the instance with a number in a world, and waits for its first passes.
+func startRig(t *testing.T, w *world, number uint16, change func(*tier2.Deps, *batch.Config)) *rig {
+	n := w.node(int(number), 0)
+	c := &counted{primary: primary{n}, cells: simtest.Cells{Node: n.Node}, sizes: map[string][]int{}}
+	r := &rig{counted: c, world: w, primary: &switchable{}, cache: &switchable{}, kept: &simtest.Spool{}, clock: clock.New(1 + number)}
+	r.kept.Use(n.Node)
+	r.replica = &standby{primary: c.primary, down: true}
+	b := batch.Config{Lanes: 2, MaxBatch: 64, MaxQueue: 4096, FlushTimeout: 4 * time.Second}
+	d := tier2.Deps{
+		Primary: countedPrimary{c}, Cells: countedCells{c}, Clock: r.clock, PrimaryGuard: r.primary, CacheGuard: r.cache,
+		Spool: r.kept, Replica: r.replica, ReplicaAsOf: func() time.Time { return r.asOf },
+	}
+	if change != nil {
+		change(&d, &b)
+	}
+	var mu sync.Mutex
+	hooks := tier2.Hooks{Read: func(_ string, from tier2.Reads) {
+		mu.Lock()
+		defer mu.Unlock()
+		r.reads = append(r.reads, from)
+	}}
+	var err error
+	r.Service, err = tier2.Start(d, tiers.Tier2(), tier2.Config{
+		Writes:       writepath.Config{Issue: b, Replay: b, Tally: b, Retention: 24 * time.Hour},
+		NearCounters: 1000, NearBytes: 1 << 20,
+	}, hooks)
+	require.NoError(t, err)
+	<-time.After(4 * time.Second) // the cache is young no more
+	r.took()
+	return r
+}
+
+func (r *rig) close(t *testing.T) { require.NoError(t, r.Close(t.Context())) }
 
 func item(n int) likes.Item { return likes.Item{Type: 1, ID: likes.ItemID(100 + n)} }
 

@@ -3,6 +3,7 @@ package tier2
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"likectl/pkg/fold"
@@ -27,7 +28,7 @@ import (
 // not know its error, or whose wait would be too long, does not spool.
 //
 // Only the acknowledgement waits, not the lane. What this instance is asked for the same edge
-// meanwhile comes after the operation all the same: see spooledAhead and [doubts].
+// meanwhile comes after the operation all the same: see overSpool and [doubts].
 //
 // An edge's stored clock may be ahead of all that (imports, tokens of other regions):
 // the operation steps over what the cache, the near cache, the spool and the client's
@@ -41,7 +42,7 @@ func spoolable(err error) bool {
 // raise makes the clocks of issued writes upper bounds of the time. It reads the
 // reference if the error is not known to be small enough.
 func (s *Service) raise(ctx context.Context, writes []store.Write) error {
-	if err := behind(ctx, s.spooledAhead(writes)); err != nil {
+	if err := behind(ctx, s.overSpool(writes)); err != nil {
 		return err
 	}
 	e, ok := s.clock.Bound()
@@ -63,22 +64,23 @@ func (s *Service) raise(ctx context.Context, writes []store.Write) error {
 	return nil
 }
 
-// spooledAhead returns for how long an operation in the spool would still win over one of the
-// writes: its sender has not waited for the answer, and has changed their mind.
-func (s *Service) spooledAhead(writes []store.Write) (wait time.Duration) {
+// overSpool makes writes later than what the spool has of their edges, whose replay would win
+// otherwise, and returns how long it is until the time has passed that: its sender has not
+// waited for the answer, and has changed their mind.
+func (s *Service) overSpool(writes []store.Write) (wait time.Duration) {
 	if s.spool.Len() == 0 {
 		return 0
 	}
 	for i := range writes {
 		if m, ok := s.spool.Latest(writes[i].Edge); ok {
-			wait = max(wait, s.ahead(m.Fixed))
+			writes[i].Clock, wait = max(writes[i].Clock, m.Fixed.Next()), max(wait, s.ahead(m.Fixed))
 		}
 	}
 	return wait
 }
 
 // ahead returns how long it is until the time has surely passed a clock; 0 for one that is too
-// far ahead to wait for, which no spool has made.
+// far ahead to wait for: an imported one, or that of a primary with a faster clock.
 func (s *Service) ahead(c likes.Clock) time.Duration {
 	if wait, _ := s.clock.Until(c); wait <= s.timing.spoolWait {
 		return wait
@@ -213,12 +215,18 @@ func (s *Service) replay(ctx context.Context, ms []likes.Mutation) []likes.Resul
 	out := make([]likes.Result, len(ms))
 	var events, ops []likes.Mutation
 	var eventAt, opAt []int
+	var wait time.Duration
 	for i, m := range ms {
 		if m.Op == likes.Add {
 			events, eventAt = append(events, m), append(eventAt, i)
 		} else {
-			ops, opAt = append(ops, m), append(opAt, i)
+			ops, opAt, wait = append(ops, m), append(opAt, i), max(wait, s.ahead(m.Fixed))
 		}
+	}
+	// What is issued over a stored clock inherits it and does not wait, so none is stored
+	// before its time.
+	if err := behind(ctx, wait); err != nil {
+		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}
 	if len(ops) > 0 {
 		for n, r := range s.path.Apply(ctx, ops) {
