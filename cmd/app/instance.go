@@ -60,12 +60,7 @@ func (t *Tier) holdID(ctx context.Context, ids store.Instances, clk *clock.Clock
 	if err != nil {
 		n.log.Warn("this instance has no id yet; likes are refused until the first database gives it one", "error", err)
 	}
-	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
-	done := make(chan struct{})
-	go func() { defer close(done); n.keep(ctx, err) }()
 	t.opened.Push("instance id", func(ctx context.Context) error {
-		stop()
-		<-done
 		ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 		defer cancel()
 		if err := n.ids.LeaveInstance(ctx, n.holder); err != nil {
@@ -73,6 +68,7 @@ func (t *Tier) holdID(ctx context.Context, ids store.Instances, clk *clock.Clock
 		}
 		return nil
 	})
+	t.opened.Go(ctx, "instance id's renewal", func(ctx context.Context) { n.keep(ctx, err) })
 	t.held = clk.Held
 }
 

@@ -19,10 +19,7 @@ const proofEvery = 250 * time.Millisecond
 // writes. It is asked for until the tier closes.
 func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, primary *ladder.Backend) func() time.Time {
 	var asOf atomic.Pointer[time.Time]
-	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	t.opened.Go(ctx, "replica's place", func(ctx context.Context) {
 		tick := time.NewTicker(proofEvery)
 		defer tick.Stop()
 		var end postgres.Place // what the primary had reached at
@@ -51,11 +48,6 @@ func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, pri
 			case <-tick.C:
 			}
 		}
-	}()
-	t.opened.Push("replica's place", func(context.Context) error {
-		stop()
-		<-done
-		return nil
 	})
 	return func() time.Time {
 		if at := asOf.Load(); at != nil {

@@ -50,10 +50,7 @@ func (s *Server) forgetErased(ctx context.Context) {
 	if s.tier.waiting == nil {
 		return
 	}
-	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	s.opened.Go(ctx, "spool's erasures", func(ctx context.Context) {
 		timer := time.NewTimer(0)
 		defer timer.Stop()
 		for {
@@ -69,11 +66,6 @@ func (s *Server) forgetErased(ctx context.Context) {
 			}
 			timer.Reset(forgetEvery)
 		}
-	}()
-	s.opened.Push("spool's erasures", func(context.Context) error {
-		stop()
-		<-done
-		return nil
 	})
 }
 

@@ -283,10 +283,7 @@ const clockSaidEvery = time.Minute
 // closes. Tier 1 is right with any clock (the row orders the operations), so it does not
 // wait for the first reading.
 func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Edges, every time.Duration) *clock.Clock {
-	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	t.opened.Go(ctx, "clock", func(ctx context.Context) {
 		var said time.Time
 		clk.Follow(ctx, edges.Now, every, func(err error) {
 			if now := time.Now(); now.Sub(said) >= clockSaidEvery {
@@ -294,11 +291,6 @@ func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Ed
 				t.log.Warn("reference clock not read; clocks go on with the last offset", "error", err)
 			}
 		})
-	}()
-	t.opened.Push("clock", func(context.Context) error {
-		stop()
-		<-done
-		return nil
 	})
 	return clk
 }

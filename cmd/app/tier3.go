@@ -138,10 +138,7 @@ func (t *Tier) followSlots(ctx context.Context, cfg config.Config, serve bool) e
 		t.log.Warn("slots have been moved: postgres.clusters gives others to the databases than their own map does, which holds; `likectl slots list` shows it")
 	}
 	t.slots, t.follow = home, follow
-	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	t.opened.Go(ctx, "map of slots", func(ctx context.Context) {
 		var giving sync.WaitGroup
 		if late {
 			giving.Go(func() { t.giveSlots(ctx) })
@@ -150,11 +147,6 @@ func (t *Tier) followSlots(ctx context.Context, cfg config.Config, serve bool) e
 		t.follow.Run(ctx, func(cluster int, err error) {
 			t.log.Warn("a database does not say which slots it has, and is asked nothing until it does", "database", cluster, "error", err)
 		})
-	}()
-	t.opened.Push("map of slots", func(context.Context) error {
-		stop()
-		<-done
-		return nil
 	})
 	return nil
 }
@@ -318,14 +310,7 @@ func (t *Tier) startAggregator(cfg config.Config, b tier3.Backends, dead store.L
 // forgetEvents has the databases forget the events of tallies that are old enough, which at
 // the other tiers the write path does.
 func (t *Tier) forgetEvents(ctx context.Context, cfg config.Config, db edges, clk *clock.Clock, forgot func(int, time.Duration, error)) {
-	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
-	done := make(chan struct{})
-	go func() { defer close(done); writepath.Forget(ctx, db, clk, cfg.Events.Retention, forgot) }()
-	t.opened.Push("memory of events", func(context.Context) error {
-		stop()
-		<-done
-		return nil
-	})
+	t.opened.Go(ctx, "memory of events", func(ctx context.Context) { writepath.Forget(ctx, db, clk, cfg.Events.Retention, forgot) })
 }
 
 // loud logs what somebody has to be told.

@@ -25,6 +25,19 @@ func (s *Stack) Push(name string, closeFunc func(context.Context) error) {
 	s.steps = append(s.steps, step{name, closeFunc})
 }
 
+// Go runs work in the background until its turn to be closed comes: then its context ends, and
+// it is waited for. That context has the values of ctx, and outlives it.
+func (s *Stack) Go(ctx context.Context, name string, work func(context.Context)) {
+	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
+	done := make(chan struct{})
+	go func() { defer close(done); work(ctx) }()
+	s.Push(name, func(context.Context) error {
+		stop()
+		<-done
+		return nil
+	})
+}
+
 // Close closes everything, last opened first, and logs each step. An error does
 // not keep the others from being closed; all are returned. The stack is empty
 // afterwards.

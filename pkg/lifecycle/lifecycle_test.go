@@ -31,3 +31,20 @@ func TestEverythingIsClosedInReverseInSpiteOfErrors(t *testing.T) {
 	require.NoError(t, s.Close(t.Context(), slog.New(slog.DiscardHandler)), "closed twice")
 	require.Len(t, order, 3)
 }
+
+func TestWorkHasEndedBeforeWhatItStandsOnIsClosed(t *testing.T) {
+	var s lifecycle.Stack
+	var order []string
+	s.Push("store", func(context.Context) error { order = append(order, "store"); return nil })
+	start, started := context.WithCancel(t.Context())
+	started()
+	alive := make(chan error)
+	s.Go(start, "work", func(ctx context.Context) {
+		alive <- ctx.Err()
+		<-ctx.Done()
+		order = append(order, "work")
+	})
+	require.NoError(t, <-alive, "it outlives the start")
+	require.NoError(t, s.Close(t.Context(), slog.New(slog.DiscardHandler)))
+	require.Equal(t, []string{"work", "store"}, order)
+}
