@@ -22,7 +22,7 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 		known = append(known, key)
 		if f.Type() == reflect.TypeFor[time.Duration]() {
 			if n, ok := bare(v.Get(key)); ok {
-				bad = append(bad, Problem{key, "durations need a unit: " + n + "s"})
+				bad = append(bad, Problem{key, "durations need a unit: " + n + "s or " + n + "ms"})
 			}
 		}
 	})
