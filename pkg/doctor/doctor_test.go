@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -207,6 +208,20 @@ func TestPostgres(t *testing.T) {
 	r = Run(t.Context(), cfg, 1)
 	require.Equal(t, map[string]State{"postgres": Fail}, worse(t, r))
 	require.NotContains(t, r.Findings[4].Found, "hunter2")
+}
+
+func TestAnotherSecret(t *testing.T) {
+	dsn := migrated(t, containers.SharedPostgres(t))
+	first, other := remote(t, dsn), remote(t, dsn)
+	secret, err := datadir.LoadSecret(first.Data)
+	require.NoError(t, err)
+	db, err := postgres.Open(t.Context(), postgres.Config{DSN: dsn, MaxConns: 1, StatementTimeout: time.Minute})
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(db.ClaimSecret(t.Context(), datadir.Fingerprint(secret), false), db.Close()))
+	require.NotContains(t, worse(t, Run(t.Context(), first, 1)), "postgres secret")
+	require.Equal(t, Fail, states(t, Run(t.Context(), other, 1))["postgres secret"])
+	require.NoError(t, os.Remove(datadir.SecretIn(other.Data)))
+	require.Equal(t, Warn, states(t, Run(t.Context(), other, 1))["postgres secret"])
 }
 
 func TestAnUnsafePostgres(t *testing.T) {

@@ -2,11 +2,14 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"time"
 
 	"likectl/pkg/clock"
 	"likectl/pkg/config"
+	"likectl/pkg/datadir"
 	"likectl/pkg/store/postgres"
 )
 
@@ -63,6 +66,7 @@ func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int)
 			r.bad(Fail, check+" topic", err.Error(), "the service does not start", "compare kafka.topic with the topic in the table likectl_log")
 		}
 	}
+	r.sharedSecret(cfg, found)
 	r.partitions(cfg, found)
 	r.durability(cfg, found)
 	r.copies(found)
@@ -71,6 +75,18 @@ func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int)
 	r.vacuum(found)
 	r.replica(ctx, cfg)
 	return found
+}
+
+// sharedSecret checks that the data folder has the secret of the instances on the database.
+func (r *Report) sharedSecret(cfg config.Config, found *postgres.Inspection) {
+	const check, do = "postgres secret", "copy the file secret from the data folder of an instance that runs, or name that folder with --data"
+	switch secret, err := datadir.LoadSecret(cfg.Data); {
+	case found.Secret == "":
+	case errors.Is(err, fs.ErrNotExist):
+		r.bad(Warn, check, "its instances have one, and "+cfg.Data+" has none", "a server on this data folder does not start", do)
+	case err == nil && datadir.Fingerprint(secret) != found.Secret:
+		r.bad(Fail, check, "its instances have another one than "+datadir.SecretIn(cfg.Data), "the service does not start: each would refuse the other's tokens", do)
+	}
 }
 
 // noDatabase is what it costs at a tier that a database is away.

@@ -51,6 +51,8 @@ type Inspection struct {
 	// key. Erased is how many erasures have finished. Both only where Schema is nil.
 	UserHash store.UserHash
 	Erased   int64
+	// Secret is the fingerprint of the instances' secret, empty before the first has started.
+	Secret string
 }
 
 // TableHealth are the statistics of one table.
@@ -86,7 +88,7 @@ select current_setting('server_version'),
 		where datname = current_database() and pid <> pg_backend_pid()), 0)::float8`
 
 	erasedSQL = `
-select user_hash_key, (select count(*) from erasures where finished_at is not null) from likectl_meta`
+select user_hash_key, (select count(*) from erasures where finished_at is not null), coalesce(secret, '') from likectl_meta`
 
 	// The partitions of a table count as one.
 	tablesSQL = `
@@ -151,7 +153,7 @@ func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 	found.Schema = checkSchema(ctx, i.conn, "likectl schema up")
 	if found.Schema == nil {
 		var key userhash.Key
-		if err := i.conn.QueryRow(ctx, erasedSQL).Scan((*[16]byte)(&key), &found.Erased); err != nil {
+		if err := i.conn.QueryRow(ctx, erasedSQL).Scan((*[16]byte)(&key), &found.Erased, &found.Secret); err != nil {
 			return nil, fmt.Errorf("inspect %s: %w", i.place, err)
 		}
 		found.UserHash = key.Hash(0)
