@@ -14,6 +14,7 @@ type cacheLine struct {
 	Compared int         `json:"compared"`
 	Skipped  int         `json:"skipped"`
 	Wrong    []wrongLine `json:"wrong"`
+	Behind   int         `json:"behind,omitempty"`
 	// Note says how to compare what was skipped.
 	Note string `json:"note,omitempty"`
 }
@@ -28,7 +29,7 @@ type wrongLine struct {
 }
 
 func (p *printer) cacheLine(c reconcile.Cached) cacheLine {
-	l := cacheLine{Compared: c.Present, Skipped: c.Skipped, Wrong: make([]wrongLine, len(c.Wrong))}
+	l := cacheLine{Compared: c.Present, Skipped: c.Skipped, Behind: c.Behind, Wrong: make([]wrongLine, len(c.Wrong))}
 	for i, w := range c.Wrong {
 		l.Wrong[i] = wrongLine{w.Counter.String(), p.types.Name(w.Item.Type), strconv.FormatInt(int64(w.Item.ID), 10), w.Cached, w.Stored, w.Removed}
 	}
@@ -62,6 +63,8 @@ func (p *printer) cache(c reconcile.Cached) (err error) {
 		say(true, row, w.Counter, w.ItemType+":"+w.ItemID, w.Stored, w.Cached, state)
 	}
 	say(l.Compared > 0, "%s compared: %d wrong", cli.Count(int64(l.Compared), "cached count"), len(l.Wrong))
+	say(l.Behind > 0, "%d older than the database's, which a run without --dry-run brings up to date; if nobody has liked the item "+
+		"in the last seconds, a server writes without this cache: one of tier 1, or with other redis.addrs", l.Behind)
 	say(l.Note != "", "%s", l.Note)
 	return err
 }

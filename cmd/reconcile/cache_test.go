@@ -25,6 +25,9 @@ func (spoiled) Compare(_ context.Context, keys []store.Key, dryRun bool) (reconc
 	if k.Item.ID == 3 {
 		return reconcile.Cached{Skipped: 1}, likes.ErrUnavailable
 	}
+	if k.Item.ID == 998 {
+		return reconcile.Cached{Present: 1, Behind: 1}, nil
+	}
 	return reconcile.Cached{Present: 1, Wrong: []reconcile.Wrong{{Key: k, Cached: 77, Stored: 2, Removed: !dryRun && k.Item.ID != 5}}}, nil
 }
 
@@ -49,6 +52,7 @@ func TestTheCacheIsComparedOrSaidNotToBe(t *testing.T) {
 	says(cli.Difference, `"item_id":"1","cached":77,"stored":2,"removed":false`, "--item=post:1", "--dry-run", "--output=json")
 	says(0, `post:1 +2 +77  removed`, "--item=post:1")
 	says(0, `post:999 .* removed`, "--item=post:999") // which has no row
+	says(0, `0 wrong\n1 older than the database's`, "--item=post:998")
 	says(cli.Failure, `post:5 .* differs`, "--item=post:5")
 	says(0, `not compared for 1 item: .* did not answer`, "--item=post:3", "--dry-run")
 	says(0, `cache was not compared; .likectl reconcile --item TYPE:ID --admin http`, "--all")

@@ -21,7 +21,10 @@ type Cached struct {
 	// Present is the number of counters that had a value there, Skipped that of those
 	// which were not compared.
 	Present, Skipped int
-	Wrong            []Wrong
+	// Behind is how many of the present ones were older than the store's: on their way, or
+	// written by somebody who does not tell this cache.
+	Behind int
+	Wrong  []Wrong
 }
 
 // Wrong is a cached count that the store does not bear out.
@@ -85,7 +88,7 @@ func (c Cells) Compare(ctx context.Context, keys []store.Key, dryRun bool) (sum 
 		}
 		sum.Present++
 	}
-	if dryRun {
+	if sum.Behind = len(old.Keys); dryRun {
 		return sum, nil
 	}
 	c.Cache.Offer(ctx, &old)

@@ -38,6 +38,7 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (r
 		}
 		part, err := compared.Compare(ctx, of, dryRun)
 		sum.Present += part.Present
+		sum.Behind += part.Behind
 		sum.Skipped += part.Skipped
 		sum.Wrong, errs = append(sum.Wrong, part.Wrong...), append(errs, err)
 	}

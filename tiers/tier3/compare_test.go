@@ -46,7 +46,7 @@ func TestCompare_EmptiesWhatNoProtocolHasPutThere(t *testing.T) {
 		for _, dryRun := range []bool{true, false} { // the first leaves all to the second
 			sum, err := b.Compare(t.Context(), keys, dryRun)
 			require.NoError(t, err)
-			require.Equal(t, reconcile.Cached{Present: 6, Wrong: []reconcile.Wrong{
+			require.Equal(t, reconcile.Cached{Present: 6, Behind: 2, Wrong: []reconcile.Wrong{
 				{Key: repaired, Cached: 7, Stored: 5, Removed: !dryRun}, {Key: newer, Cached: 5, Stored: 5, Removed: !dryRun},
 			}}, sum)
 		}
