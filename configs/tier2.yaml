@@ -49,6 +49,12 @@ spool:
   max_entries: 1000000
   max_bytes: 1073741824
 
+visibility:
+  # How long an instance goes on without the database and a replica, by what it last knew of
+  # who may see what; then it answers 503 (not a default: 5m). An hour is as long as its clock
+  # lets it spool. One that is cut off alone misses for as long that something became private.
+  stale: 1h
+
 limits:
   # true: all instances count together, in Redis, except by address (ip). While that does not answer, each
   # counts alone, and N instances allow up to N times as much. false: always so.

@@ -148,7 +148,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	if !cfg.Has(config.RoleAPI) {
 		return s, nil
 	}
-	guard, err := guard(cfg, s.tier, outside)
+	guard, err := s.openSight(ctx, outside)
 	if err != nil {
 		return nil, err
 	}

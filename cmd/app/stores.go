@@ -30,6 +30,7 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlite"
+	"likectl/pkg/visibility"
 	"likectl/pkg/writepath"
 	"likectl/tiers"
 	"likectl/tiers/tier1"
@@ -97,9 +98,12 @@ type Tier struct {
 	slots  shard.Map
 	follow *slots.Follower
 	// ends returns where the log ends; nil: this process has not opened it.
-	ends   func(context.Context) ([]store.LogBounds, error)
-	redis  *redis.Store // nil at tier 1
-	behind atomic.Int64 // nanoseconds that the replica was behind when it was last asked
+	ends  func(context.Context) ([]store.LogBounds, error)
+	redis *redis.Store // nil at tier 1
+	// sight is the API's, where it asks a database that may be away; nil: it asks none.
+	sight   atomic.Pointer[visibility.Guard]
+	replica *ladder.Backend // nil: there is none
+	behind  atomic.Int64    // nanoseconds that the replica was behind when it was last asked
 }
 
 // clockEvery is how often the reference clock is read. At 200 ppm of drift the

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,11 +35,13 @@ func (t *Tier) startTier2(ctx context.Context, cfg config.Config, db edges, clk 
 	if err != nil {
 		return err
 	}
+	full := saying(waiting.Full, "the spool is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
+		"those that were accepted are applied when it is back")
 	primary, done, err := t.guardDatabase(db, ladder.BackendConfig{
-		Name:  string(t.engine),
-		Means: "likes are kept on this machine and answered 202 accepted, applied when it is back; reads give the last known values, marked stale, and 503 for what nobody knows",
-		Instead: saying(waiting.Full, "the spool is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
-			"those that were accepted are applied when it is back"),
+		Name: string(t.engine),
+		Means: "likes are kept on this machine and answered 202 accepted, applied when it is back; reads give the last known values, marked stale, " +
+			"and 503 for what nobody knows; without a replica both for visibility.stale, " + cfg.Visibility.Stale.String(),
+		Instead: func() string { return cmp.Or(full(), t.withoutSight()) },
 		// One that hangs is missed before the commits under way give up, so that the likes that
 		// wait behind them go to the spool while their callers are still there.
 		Probe: func(ctx context.Context) error { _, err := db.Now(ctx); return err },
@@ -117,7 +120,7 @@ func (t *Tier) openReplica(ctx context.Context, cfg config.Config) (*postgres.Re
 	if err != nil {
 		return nil, err
 	}
-	t.Standby, t.StandbyGuarded = replica, guard.Do
+	t.Standby, t.StandbyGuarded, t.replica = replica, guard.Do, guard
 	return replica, nil
 }
 

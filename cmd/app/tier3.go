@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -249,7 +250,7 @@ func (t *Tier) guardDatabases(b *tier3.Backends) ([]func(error), error) {
 			Means: "likes of its items are in the log and answered 202 accepted, counted when it is back; reads of them give the last known values, marked stale",
 		}
 		if i == 0 { // it has what is not divided
-			c.Probe, c.Instead = t.late.do, t.withoutID
+			c.Probe, c.Instead = t.late.do, func() string { return cmp.Or(t.withoutID(), t.withoutSight()) }
 		}
 		if len(t.databases) > 1 {
 			c.Name = fmt.Sprintf("%s-%d", t.engine, i)

@@ -63,14 +63,30 @@ func (c catalog) ask(ctx context.Context, question func(context.Context, sight) 
 	return err
 }
 
-// guard returns what decides who sees what, from the tier's store or an authorizer.
-func guard(cfg config.Config, t *Tier, outside *visibility.Authorizer) (*visibility.Guard, error) {
+// openSight returns what decides who sees what, from the tier's store or an authorizer.
+func (s *Server) openSight(ctx context.Context, outside *visibility.Authorizer) (*visibility.Guard, error) {
+	cfg, t := s.cfg, s.tier
 	v := visibility.Config{Registered: cfg.Items.Registered, Cache: cfg.Visibility.Cache, MaxEntries: cfg.Visibility.MaxEntries, Stale: cfg.Visibility.Stale}
 	if outside != nil {
 		v.Authorizer = outside
-	} else {
-		v.Source, v.Do = t.Catalog, t.Guarded
-		v.Standby, v.StandbyDo = t.Standby, t.StandbyGuarded
+		return visibility.New(v)
 	}
-	return visibility.New(v)
+	v.Source, v.Do = t.Catalog, t.Guarded
+	v.Standby, v.StandbyDo = t.Standby, t.StandbyGuarded
+	g, err := visibility.New(v)
+	if err == nil && t.Guarded != nil { // the tier goes on without its database
+		t.sight.Store(g)
+		s.opened.Go(ctx, "look for restrictions", g.Watch)
+	}
+	return g, err
+}
+
+// withoutSight says what it means that the database is away where nobody can say who may see an
+// item, and nothing where somebody can.
+func (t *Tier) withoutSight() string {
+	if g := t.sight.Load(); g == nil || g.Unrestricted() || t.replica != nil && t.replica.Up() {
+		return ""
+	}
+	return "likes and reads are refused with 503, since it is not known who may see an item, but for a user and item that this instance " +
+		"has decided on within visibility.stale; what was accepted is applied when it is back"
 }

@@ -21,7 +21,7 @@ type BackendConfig struct {
 	// sentence without a capital and a full stop.
 	Means string
 	// Instead says what it means in place of Means if it returns something: what is so at
-	// some times only. It is for Status, may be nil, and is called while the backend is away.
+	// some times only. It is for Status and the log, may be nil, and is called while the backend is away.
 	Instead func() string
 	// Vital: without it the process serves nothing, and says that it is not ready.
 	Vital bool

@@ -386,5 +386,5 @@ func (g *Guard) ForgetUsers(users ...likes.UserID) {
 // unavailable is what every failure to find out becomes: nothing was applied, and
 // a later try can help.
 func unavailable(err error) error {
-	return likes.Errorf(likes.ErrUnavailable, "who may see the item: %w", err)
+	return likes.Errorf(likes.ErrUnavailable, "refused, since it is not known who may see the item: %w", err)
 }

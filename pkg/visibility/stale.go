@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 )
 
 // restriction says whether anything restricts anybody.
@@ -48,6 +50,28 @@ func (g *Guard) lastRestricted() restriction {
 		return wasUnrestricted
 	}
 	return restricted
+}
+
+// Unrestricted says whether everybody would be let in if the source were away now: nothing
+// restricted anybody when that was last known, and that is not longer ago than Config.Stale.
+func (g *Guard) Unrestricted() bool { return g.lastRestricted() != restricted }
+
+// looksWhileStale is how often Watch looks in Config.Stale: an outage that meets an idle guard
+// finds that time shorter by this part.
+const looksWhileStale = 30
+
+// Watch keeps it known whether anything restricts anybody, until the context ends. Without it a
+// guard that nobody has asked lately has nothing to go on with when its source goes away.
+func (g *Guard) Watch(ctx context.Context) {
+	for g.restricts != nil && g.stale > 0 {
+		pause := g.stale / looksWhileStale
+		if _, err := g.restricted(ctx); err != nil || g.resting() {
+			pause = min(pause, time.Second) // what was known is running out
+		}
+		if retry.Sleep(ctx, max(g.keep, pause)) != nil {
+			return
+		}
+	}
 }
 
 // lastKnown fills in the last known decisions at these positions, all of them or none.

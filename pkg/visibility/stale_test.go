@@ -75,6 +75,23 @@ func TestStale_WhereNothingWasRestrictedAllGoesOnForAWhile(t *testing.T) {
 	})
 }
 
+func TestStale_AGuardThatNobodyHasAskedGoesOnToo(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		g, s := newGuard(t, staleFor5m)
+		require.False(t, g.Unrestricted())
+		go g.Watch(t.Context())
+		time.Sleep(time.Hour)
+		require.Less(t, s.times(), 400, "once in 10 s")
+		s.fail(errors.New("away"))
+		time.Sleep(stale - 11*time.Second)
+		require.True(t, g.Unrestricted())
+		require.True(t, visible(t, g, 9, openItem))
+		time.Sleep(11 * time.Second)
+		require.False(t, g.Unrestricted())
+		unknown(t, g, 9, openItem)
+	})
+}
+
 // What is restricted, or may be, is never let through for want of a store; what was
 // decided for the same viewer and item stands.
 func TestStale_WhereSomethingIsRestrictedOnlyKnownDecisionsGoOn(t *testing.T) {
