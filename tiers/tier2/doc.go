@@ -50,7 +50,8 @@
 //	R7 Who misses a key may wait for a fetch under way only if that began less than
 //	   a second ago: it brings what was true then.
 //	R8 Of a spooled operation the clock steps over what other instances' clocks may
-//	   be ahead, and its acknowledgement waits until the time has surely passed it.
+//	   be ahead, and its acknowledgement and its replay wait until the time has
+//	   surely passed it.
 //	R9 An operation whose commit is uncertain is spooled, but acknowledged only when
 //	   the primary begins nothing of that commit any more. Until then its instance
 //	   writes nothing else to that edge.
