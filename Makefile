@@ -7,6 +7,7 @@ TOOLS := $(CURDIR)/.cache/bin
 LINT := $(TOOLS)/golangci-lint
 # A count, not a duration: at a deadline the fuzzing coordinator can report its own
 # "context deadline exceeded" as a failure without an input (golang/go#75804).
+# Inputs are made smaller by count too: else one that is merely new can take a minute.
 FUZZ_INPUTS ?= 10000
 FUZZ_SECONDS ?= 0
 # The packages everything else stands on: `quick` runs them under the race detector.
@@ -61,7 +62,7 @@ fuzz: ## run every fuzz target for FUZZ_INPUTS (10000) inputs at a time, for at 
 	@grep -rHoE --include='*_test.go' 'func Fuzz\w+' cmd tiers pkg benchmarks | sed 's/func //' | sort -u | \
 	while IFS=: read -r file name; do \
 		echo "$$name ($${file%/*})"; end=$$((SECONDS + $(FUZZ_SECONDS))); \
-		until go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZ_INPUTS)x "./$${file%/*}" || exit 1; [ $$SECONDS -ge $$end ]; do :; done || exit 1; \
+		until go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZ_INPUTS)x -fuzzminimizetime 100x "./$${file%/*}" || exit 1; [ $$SECONDS -ge $$end ]; do :; done || exit 1; \
 	done
 
 .PHONY: lint
