@@ -1,5 +1,6 @@
 #!/bin/bash
-# Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it. The cheapest checks come first. A
+# Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it. The cheapest checks come first, but
+# for those that need nothing but the processor: they get what the suites leave of it while these wait for their servers. A
 # failure ends the run only where the rest depends on it, so that one run shows all; a table of the parts and their times is
 # printed in any case. Nothing is skipped.
 # To add a part, add a `part NAME COMMAND...` line below.
@@ -12,7 +13,7 @@ names=() seconds=() results=()
 started=$SECONDS
 table() {
   local code=$?
-  kill $(jobs -p) 2>/dev/null # background parts that the run no longer waits for
+  local job; for job in $(jobs -p); do kill -- "-$job" || kill "$job"; done 2>/dev/null # background parts that the run no longer waits for
   printf '\n%-34s %8s  %s\n' part seconds result
   local i; for i in "${!names[@]}"; do printf '%-34s %8d  %s\n' "${names[i]}" "${seconds[i]}" "${results[i]}"; done
   printf '%-34s %8d  %s\n' total $((SECONDS - started)) "$([ $code = 0 ] && echo ok || echo FAILED)"
@@ -31,6 +32,10 @@ background() { # NAME COMMAND...: starts now, in its own part later
   local name=$1; shift
   "$@" >"$logs/$name.log" 2>&1 &
   declare -g "pid_$name=$!"
+}
+# Where the kernel groups processes by session (sched(7), autogroup), nice alone yields to no server in a container.
+spare() { # PROGRAM ARGUMENT...: for `background`; it gets the processor time that nobody else wants
+  exec setsid -w sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' sh "$@"
 }
 finish() { # NAME: waits for a background command and shows what it said
   local pid=pid_$1 code
@@ -65,21 +70,28 @@ part vet go vet ./... || exit
 # Benchmarks measure: they have a part of their own, without the race detector.
 with_containers=$(container_packages | grep -v '^likectl/benchmarks/')
 part unit race $(comm -23 <(go list ./... | grep -v '^likectl/benchmarks/' | sort) <(echo "$with_containers"))
-# Simulated worlds of tiers 2 and 3: under the race detector they take six times as long.
-simulated='TestSimulation|TestEveryRuleIsNeeded'
-part simulations plain -v -run "^($simulated)\$" ./tiers/tier2 ./tiers/tier3
 part tools finish tools
-part lint make -s lint
 part fuzz make -s fuzz
 part images finish images || exit
+# Simulated worlds of tiers 2 and 3, in virtual time: under the race detector they take six times as long.
+simulated='TestSimulation|TestEveryRuleIsNeeded'
+background simulations spare go test -count=1 -timeout 1h -vet=off -v -run "^($simulated)\$" ./tiers/tier2 ./tiers/tier3
+background lint spare make -s lint
 # One row per folder (testcontainers, pkg/store, tiers/tier1 ...), one package at a time: they share two cores with the servers.
 # In two of them likectl runs in processes of its own, which the race detector would not see, only slow down.
 # So it does in the tests that measure it, whose load would take the processor that is measured.
+# The stores and the write path are under the detector in tiers 2 and 3; their own long suites are at night (make nightly).
 measured='TestOverload|TestAHotItemDoesNotSlowColdOnes|TestSlowClients.*'
 for group in $(cut -d/ -f2-3 <<<"$with_containers" | sort -u); do
-  case $group in tiers/balancetest | tiers/tiertest) run=plain ;; *) run=race ;; esac
+  case $group in
+    tiers/balancetest | tiers/tiertest) run=plain ;;
+    pkg/store | tiers/tier1 | cmd/reconcile | testcontainers) run=plain ;;
+    *) run=race ;;
+  esac
   part "containers: $group" $run -p 1 -skip "^(TestCrash|($simulated|$measured)\$)" $(grep -E "^likectl/$group(/|\$)" <<<"$with_containers")
 done
+part lint finish lint
+part simulations finish simulations
 part "under load" plain -v -run "^($measured)\$" ./tiers/tier1
 # These print what they did: each kill with what it met, and which cases are covered or due.
 part "crashes" plain -v -run '^(TestCrash|TestEveryCase)' ./tiers/tiertest
