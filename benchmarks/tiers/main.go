@@ -28,6 +28,7 @@ import (
 type options struct {
 	length time.Duration
 	rounds int
+	top    int
 	rate   float64
 	out    string
 }
@@ -39,11 +40,12 @@ func main() {
 	var o options
 	flag.DurationVar(&o.length, "length", 5*time.Second, "how long each run measures")
 	flag.IntVar(&o.rounds, "rounds", 3, "rounds of all cases")
+	flag.IntVar(&o.top, "top", 3, "the highest `tier` that is measured")
 	flag.Float64Var(&o.rate, "rate", 2000, "likes per second of the runs that compare processor time")
 	flag.StringVar(&o.out, "out", "benchmarks/results", "`folder` of the result")
 	flag.Parse()
-	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.rate <= 0 {
-		fmt.Fprintln(os.Stderr, "tiers: want flags alone: a length of 1s or more, 1 round or more, a rate above 0")
+	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.rate <= 0 || o.top < 1 || o.top > 3 {
+		fmt.Fprintln(os.Stderr, "tiers: want flags alone: a length of 1s or more, 1 round or more, a rate above 0, a top from 1 to 3")
 		os.Exit(2)
 	}
 	process.Main("tiers", func(ctx context.Context) error { return run(ctx, o) })
@@ -61,7 +63,7 @@ func run(ctx context.Context, o options) (err error) {
 	defer func() { err = errors.Join(err, l.Close()) }()
 	r := newReport(o)
 	for round := range o.rounds {
-		for _, c := range cases() {
+		for _, c := range cases(o.top) {
 			fmt.Fprintf(os.Stderr, "%d of %d   %s\n", round+1, o.rounds, c.name())
 			m, err := l.measure(ctx, c, o)
 			switch {

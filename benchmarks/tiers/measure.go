@@ -35,7 +35,8 @@ const (
 	catchUp = "catch up"  // of an aggregator that was away
 )
 
-func cases() []Case {
+// cases are those of the tiers up to one.
+func cases(top int) []Case {
 	all := []Case{{tier: nobody, kind: cpu, mix: "write"}}
 	for _, tier := range []int{1, 2, 3} {
 		for _, mix := range []string{"write", "hot", "batch"} {
@@ -45,7 +46,7 @@ func cases() []Case {
 			all = append(all, Case{tier, knee, "count"}, Case{tier, knee, "counts"})
 		}
 	}
-	return append(all, Case{3, catchUp, "batch"})
+	return slices.DeleteFunc(append(all, Case{3, catchUp, "batch"}), func(c Case) bool { return c.tier > top })
 }
 
 // page is how many likes a request of the workload batch has, and counts one of counts.

@@ -16,7 +16,7 @@ func TestTier3IsMeasured(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, l.Close()) }()
 	l.smoke = true
-	o := options{length: 2 * time.Second, rounds: 1, rate: 500}
+	o := options{length: 2 * time.Second, rounds: 1, rate: 500, top: 3}
 	r := newReport(o)
 	for _, c := range []Case{{3, cpu, "hot"}, {3, knee, "write"}, {3, catchUp, "batch"}} {
 		m, err := l.measure(t.Context(), c, o)
