@@ -33,15 +33,7 @@ func TestWhatWasGivenUpDoesNotComeBack(t *testing.T) {
 	unlike := like(1, 1)
 	unlike.Liked = false
 	require.NoError(t, commit(t.Context(), r, unlike))
-	poll(t, "the session that gets the like has ended", func() bool {
-		n, err := r.Int(t.Context(), "select count(*) from pg_stat_activity where application_name = 'slow' and datname = current_database()")
-		require.NoError(t, err)
-		return n == 0
-	})
-	out := make([]likes.Register, 1)
-	require.NoError(t, r.Registers(t.Context(), likes.Likes, 1, []likes.Item{{Type: 1, ID: 1}}, out))
-	require.False(t, out[0].Liked, "the unlike was answered last")
-	requireExact(t, r)
+	requireUnlikedAfter(t, r, unlike.Edge, "application_name = 'slow'")
 }
 
 // TestWhatWaitedPastItsTimeDoesNotComeBack: a batch has begun in time and waits for the lock of
@@ -71,13 +63,20 @@ func TestWhatWaitedPastItsTimeDoesNotComeBack(t *testing.T) {
 	unlike.Liked = false
 	require.NoError(t, commit(t.Context(), r, unlike))
 	require.NoError(t, holder.Rollback(t.Context()))
-	poll(t, "the batch has ended", func() bool {
-		n, err := r.Int(t.Context(), "select count(*) from pg_stat_activity where application_name = 'cut' and datname = current_database() and state = 'active'")
+	requireUnlikedAfter(t, r, unlike.Edge, "application_name = 'cut' and state = 'active'")
+}
+
+// requireUnlikedAfter waits until no session meets a condition on pg_stat_activity, and requires
+// that what they ran has not undone the unlike of an edge.
+func requireUnlikedAfter(t *testing.T, r raw, e likes.Edge, sessions string) {
+	t.Helper()
+	poll(t, "no session has "+sessions, func() bool {
+		n, err := r.Int(t.Context(), "select count(*) from pg_stat_activity where datname = current_database() and "+sessions)
 		require.NoError(t, err)
 		return n == 0
 	})
 	out := make([]likes.Register, 1)
-	require.NoError(t, r.Registers(t.Context(), likes.Likes, 2, []likes.Item{{Type: 1, ID: 2}}, out))
+	require.NoError(t, r.Registers(t.Context(), e.Counter, e.User, []likes.Item{e.Item}, out))
 	require.False(t, out[0].Liked, "the unlike was answered last")
 	requireExact(t, r)
 }
