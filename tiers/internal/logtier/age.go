@@ -1,0 +1,175 @@
+package logtier
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/store"
+)
+
+// How old a count is has two parts. It was read at some instant, of a database or of the
+// cache, which has been told up to some instant; and the database has applied the log up
+// to some other one, which may be minutes before. Aggregators say which, in their signs of
+// life. While there are none, an instance looks for itself where the log ends: a count's
+// offset at or behind that end has all of it.
+
+// unsure is how wrong a clock is taken to be that has not been compared with the reference.
+const unsure = time.Minute
+
+// passed returns an instant that has surely passed, in microseconds since 1970.
+func (s *Service) passed() int64 {
+	e, known := s.Clock.Bound()
+	if !known {
+		e = unsure
+	}
+	return s.Clock.Time().Add(-e).UnixMicro()
+}
+
+// bound returns the earliest instant that a count may be as of, at present, and be within
+// the contract's staleness.
+func (s *Service) bound() int64 {
+	e, _ := s.Clock.Bound()
+	return s.Clock.Time().Add(e - s.contract.CountStaleness).UnixMicro()
+}
+
+// sight is what was known before a count was read of how old it would be.
+type sight struct {
+	// at is when the database was read, or up to when the cache had been told.
+	at      int64
+	applied *progress
+}
+
+// sightOf is to be called before a database is read.
+func (s *Service) sightOf(cluster, partition int) sight {
+	return sight{s.passed(), s.progressOf(cluster, partition)}
+}
+
+// sightOfCell is sightOf for the cache.
+func (s *Service) sightOfCell(cluster, partition int) sight {
+	return sight{s.told(cluster, partition).UnixMicro(), s.progressOf(cluster, partition)}
+}
+
+// asOf returns an instant such that a count includes whatever the log had acknowledged
+// before it, 0 if none is known.
+func (s *Service) asOf(before sight, partition int, v store.CellValue) int64 {
+	at := s.ends.before(partition, v.Version)
+	if p := before.applied; p != nil && p.epoch == v.Epoch {
+		at = max(at, p.at)
+	}
+	return min(at, before.at)
+}
+
+// maxEnds is how many looks at the log's end are remembered: for longer than the
+// contract's staleness.
+const maxEnds = 16
+
+// ends are where the partitions ended at the last looks, the newest first.
+type ends struct{ looks atomic.Pointer[[]endsAt] }
+
+// endsAt is where the partitions ended after an instant.
+type endsAt struct {
+	at  int64
+	end []int64
+}
+
+// add notes a look. One goroutine calls it.
+func (e *ends) add(at int64, bounds []store.LogBounds) {
+	look := endsAt{at, make([]int64, len(bounds))}
+	for p, b := range bounds {
+		look.end[p] = b.End
+	}
+	looks := []endsAt{look}
+	if was := e.looks.Load(); was != nil {
+		looks = append(looks, (*was)[:min(len(*was), maxEnds-1)]...)
+	}
+	e.looks.Store(&looks)
+}
+
+// before returns the newest known instant before which nothing was acknowledged that is
+// at an offset or behind it, 0 if none is.
+func (e *ends) before(partition int, offset int64) int64 {
+	looks := e.looks.Load()
+	if looks == nil {
+		return 0
+	}
+	for i := range *looks {
+		if l := &(*looks)[i]; l.end[partition] <= offset {
+			return l.at
+		}
+	}
+	return 0
+}
+
+// watchLog looks where the log ends while aggregators do not say how far it is applied,
+// until the context ends.
+func (s *Service) watchLog(ctx context.Context) {
+	timer := time.NewTimer(s.timing.watchEvery)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		if s.LogGuard.Up() && s.untold() {
+			s.lookAtLog(ctx)
+		}
+		timer.Reset(s.timing.watchEvery)
+	}
+}
+
+// lookAtLog notes where the log ends. If it cannot be asked, counts are as old as they
+// are known to be.
+func (s *Service) lookAtLog(ctx context.Context) {
+	if _, sure := s.Clock.Bound(); !sure {
+		return
+	}
+	var bounds []store.LogBounds
+	at := s.passed()
+	err := s.LogGuard.Do(ctx, func(ctx context.Context) (err error) {
+		bounds, err = s.Log.Bounds(ctx)
+		return err
+	})
+	if err == nil && len(bounds) == s.parts {
+		s.ends.add(at, bounds)
+	}
+}
+
+// untold says whether nobody has told lately how far some partition is applied.
+func (s *Service) untold() bool {
+	late := s.Clock.Time().Add(-s.timing.blind).UnixMicro()
+	home := &s.slots.Map().Home
+	for c := range s.beats {
+		of := &s.beats[c]
+		for p := range s.parts {
+			if !home.Holds(c, p, s.parts) {
+				continue
+			}
+			if a := s.progressOf(c, p); a == nil || int64(a.epoch) < of.epoch.Load() || a.at < late {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// late says whether what a database has of some partitions is further behind the log than
+// the contract allows for lists. Nothing is asked while signs of life say that it is not.
+func (s *Service) late(ctx context.Context, cluster int, partitions []int) bool {
+	bound, epoch := s.bound(), s.beats[cluster].epoch.Load()
+	partitions = slices.DeleteFunc(partitions, func(p int) bool {
+		a := s.progressOf(cluster, p)
+		return a != nil && int64(a.epoch) >= epoch && a.at >= bound
+	})
+	if len(partitions) == 0 {
+		return false
+	}
+	var next []int64
+	err := s.on(ctx, cluster, func(ctx context.Context, db Database) (err error) {
+		next, err = s.applied(ctx, db)
+		return err
+	})
+	return err != nil || slices.ContainsFunc(partitions, func(p int) bool { return s.ends.before(p, next[p]) < bound })
+}

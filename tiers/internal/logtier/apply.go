@@ -1,0 +1,388 @@
+package logtier
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"likectl/pkg/batch"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// operation is one mutation on its way.
+type operation struct {
+	likes.Mutation      // with its clock, once it has one
+	at             int  // its position in the call
+	issued         bool // else it is a replay: it came with its clock
+	known          known
+
+	// count is that of its item with it, changed and obsolete say what it does to its
+	// edge, as far as anybody knows: obsolete, that it is not newer.
+	count             int64
+	changed, obsolete bool
+
+	record record
+	// offset is where the log has it, -1 if the log may not have it, for the reason err:
+	// it is in the spool then, once it is answered.
+	offset int64
+	err    error
+	// sent: an earlier try may have appended it.
+	sent bool
+}
+
+// call is what one Apply needs besides its answers; calls reuse it.
+type call struct {
+	ops     []operation
+	edges   []likes.Edge
+	lanes   []int
+	known   []batch.Answer[known]
+	records []record
+	places  []batch.Answer[place]
+	notes   []note
+	noted   []batch.Answer[struct{}]
+
+	// of orders with several operations
+	registers map[likes.Edge]likes.Register
+	counts    map[store.Key]int64
+	events    map[eventOf]struct{}
+}
+
+// eventOf is what an Add is counted by.
+type eventOf struct {
+	store.Key
+	likes.EventID
+}
+
+// size returns a slice of so many elements, in the memory of one before.
+func size[T any](s []T, n int) []T {
+	if cap(s) < n {
+		return make([]T, n)
+	}
+	return s[:n]
+}
+
+// Apply implements [likes.Service]. An operation is answered when the log has it and the
+// time has surely passed its clock, so that every later one, on any instance, gets a
+// greater clock.
+func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	out := make([]likes.Result, len(ms))
+	err := likes.CheckApply(len(ms))
+	if err == nil && !s.calls.enter() {
+		err = likes.Errorf(likes.ErrUnavailable, "this instance is ending: the operation was not taken")
+	}
+	if err != nil {
+		for i := range out {
+			out[i].Err = err
+		}
+		return out
+	}
+	defer s.calls.leave()
+	c := s.scratch.Get().(*call) //nolint:forcetypeassert // the pool holds nothing else
+	c.ops = c.ops[:0]
+	for i := range ms {
+		if err := ms[i].Validate(); err != nil {
+			out[i].Err = err
+			continue
+		}
+		c.ops = append(c.ops, operation{Mutation: ms[i], at: i, issued: ms[i].Fixed == 0, offset: -1})
+	}
+	for _, stage := range stages {
+		if len(c.ops) > 0 {
+			stage(s, ctx, c, out)
+		}
+	}
+	bound := s.bound()
+	for i := range c.ops {
+		out[c.ops[i].at] = s.result(&c.ops[i], bound)
+	}
+	clear(c.ops[:cap(c.ops)]) // and what it points at
+	s.scratch.Put(c)
+	s.answered(ms, out)
+	return out
+}
+
+// stages are what operations go through. Those that fail leave the call with an answer.
+var stages = [...]func(*Service, context.Context, *call, []likes.Result){
+	(*Service).learn, (*Service).order, (*Service).keep, (*Service).outwait, (*Service).tell,
+}
+
+// answered tells of the issued operations that were acknowledged.
+func (s *Service) answered(ms []likes.Mutation, out []likes.Result) {
+	if s.hooks.Answered == nil {
+		return
+	}
+	good, results := make([]likes.Mutation, 0, len(ms)), make([]likes.Result, 0, len(ms))
+	for i := range out {
+		if out[i].Err == nil && ms[i].Fixed == 0 {
+			good, results = append(good, ms[i]), append(results, out[i])
+		}
+	}
+	if len(good) > 0 {
+		s.hooks.Answered(good, results)
+	}
+}
+
+// refuse answers an operation with an error; it is not in the call any more.
+func (c *call) refuse(of func(*operation) error, out []likes.Result) {
+	left := c.ops[:0]
+	for i := range c.ops {
+		if err := of(&c.ops[i]); err != nil {
+			out[c.ops[i].at] = likes.Result{Err: err}
+			continue
+		}
+		left = append(left, c.ops[i])
+	}
+	c.ops = left
+}
+
+// learn finds out what is known of each operation's edge and count. It shapes the answer
+// and never suppresses the operation: what is not known in time is not known. Those of
+// erased users end here; whom it does not know to be erased, the databases do.
+func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
+	n := len(c.ops)
+	c.edges, c.lanes, c.known = size(c.edges, n), size(c.lanes, n), size(c.known, n)
+	for i := range c.ops {
+		e := c.ops[i].Edge
+		if c.ops[i].Op == likes.Add { // who caused an event is nobody's edge
+			e.User = 0
+		}
+		c.edges[i], c.lanes[i] = e, s.cluster(e.Item)*s.readLanes+s.partition(e.Item)%s.readLanes
+	}
+	limited, cancel := s.within(ctx, s.timing.learn)
+	s.reads.Do(limited, c.edges, c.lanes, c.known)
+	cancel()
+	for i, a := range c.known {
+		o := &c.ops[i]
+		if o.known = a.Res; a.Err != nil {
+			o.known = known{err: a.Err, refused: errors.Is(a.Err, likes.ErrOverloaded)}
+		}
+	}
+	overdue := ctx.Err()
+	c.refuse(func(o *operation) error {
+		switch {
+		case o.known.Erased && o.Op != likes.Add:
+			return likes.ErasedError(o.Edge.User)
+		case o.known.refused:
+			return o.known.err
+		case overdue != nil: // nothing was sent, whatever became of the question
+			return likes.Errorf(likes.ErrUnavailable, "the operation was not taken: %w", overdue)
+		}
+		return nil
+	}, out)
+}
+
+// within returns a context of at most so long, and of half of what is left of the
+// caller's: the rest of the call needs time too.
+func (s *Service) within(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
+	if until, ok := ctx.Deadline(); ok {
+		most = min(most, time.Until(until)/2)
+	}
+	return context.WithTimeout(ctx, most)
+}
+
+// order gives issued operations their clocks, and each one the count that includes it.
+// Operations of one call on one edge, or item, follow each other.
+func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
+	e, sure := s.Clock.Bound()
+	if !sure {
+		c.refuse(func(*operation) error {
+			return likes.Errorf(likes.ErrUnavailable, "the operation was not taken: this instance has not reached the first database yet, whose clock orders operations")
+		}, out)
+		return
+	}
+	if 2*e > s.timing.waitMost {
+		c.refuse(func(*operation) error {
+			return likes.Errorf(likes.ErrUnavailable,
+				"the operation was not taken: the error of this instance's clock is too large (%v), so it cannot be ordered", e)
+		}, out)
+		return
+	}
+	if s.Clock.Held() == 0 { // replays and events do not need an id
+		c.refuse(func(o *operation) error {
+			if !o.issued || o.Op == likes.Add {
+				return nil
+			}
+			return likes.Errorf(likes.ErrUnavailable, "the operation was not taken: this instance holds no id, "+
+				"so another one could give an operation the same clock; it asks the first database for one")
+		}, out)
+		if len(c.ops) == 0 {
+			return
+		}
+	}
+	newest, several := s.Clock.Ahead(e), len(c.ops) > 1
+	if several && c.registers == nil {
+		c.registers, c.counts, c.events = make(map[likes.Edge]likes.Register), make(map[store.Key]int64), make(map[eventOf]struct{})
+	}
+	clear(c.registers)
+	clear(c.counts)
+	clear(c.events)
+	c.refuse(func(o *operation) error {
+		key, count, stored := keyOf(o.Edge), o.known.Count.N, o.known.Register
+		if several {
+			if n, ok := c.counts[key]; ok {
+				count = n
+			}
+			if r, ok := c.registers[o.Edge]; ok {
+				stored = r
+			}
+		}
+		if o.Op == likes.Add {
+			// An event that came before looks new, unless it came in this call: only its
+			// database knows, and counts it once.
+			id := eventOf{key, o.Event}
+			if _, again := c.events[id]; !again {
+				count++
+				o.changed = true
+			}
+			if several {
+				c.events[id] = struct{}{}
+			}
+		} else {
+			if err := s.orderOne(o, newest, stored); err != nil {
+				return err
+			}
+			if r, newer := stored.Replay(o.Op == likes.Set, o.Fixed, o.LikedAt); newer {
+				count += number(r.Liked) - number(stored.Liked)
+				stored = r
+			}
+		}
+		if o.count = count; several {
+			c.counts[key] = count
+			if o.Op != likes.Add {
+				c.registers[o.Edge] = stored
+			}
+		}
+		return nil
+	}, out)
+}
+
+// orderOne gives an operation on an edge its clock, later than all that is known of the
+// edge, and says what it changes. A like of what is liked keeps when that began.
+func (s *Service) orderOne(o *operation, clock likes.Clock, stored likes.Register) error {
+	now, liked := s.newest(o, stored), o.Op == likes.Set
+	if o.issued {
+		o.Fixed = s.steps.clock(o.Edge, clock, max(now.Clock, o.After), s.Clock.Instance())
+		if o.Fixed > likes.MaxClock {
+			return likes.Errorf(likes.ErrUnavailable, "the operation on %v was not taken: its clock would be at the end of time", o.Edge.Item)
+		}
+		if liked && now.Liked {
+			if o.LikedAt = now.LikedAt; o.LikedAt.IsZero() { // recents do not have it
+				o.LikedAt = now.Clock.Time()
+			}
+		}
+	}
+	if liked && o.LikedAt.IsZero() {
+		o.LikedAt = o.Fixed.Time()
+	}
+	_, newer := now.Replay(liked, o.Fixed, o.LikedAt)
+	o.changed, o.obsolete = now.Liked != liked, !newer
+	return nil
+}
+
+// newest returns the newest state of an edge that is known: what the database has, or an
+// operation of the same call before this one, what is recent, here or for all, and what
+// is in the spool.
+func (s *Service) newest(o *operation, stored likes.Register) likes.Register {
+	now := stored
+	if o.known.recent > now.Clock {
+		now = likes.Register{Liked: o.known.liked, Clock: o.known.recent}
+	}
+	if v, _, ok := s.edges.Last(o.Edge); ok && likes.Clock(v.Version) >= now.Clock && v.Version > int64(stored.Clock) {
+		now = v.register()
+	}
+	if v, ok := s.waiting(o.Edge); ok && likes.Clock(v.Version) > now.Clock {
+		now = v.register()
+	}
+	return now
+}
+
+// outwait returns when the time has surely passed all clocks. A clock that stepped over
+// one far ahead of the time, of an import or of another region, would keep it waiting too
+// long: such an operation is in order once its database has it, for then every instance
+// steps over it.
+func (s *Service) outwait(ctx context.Context, c *call, out []likes.Result) {
+	newest, ahead := likes.Clock(0), false
+	far := likes.ClockAt(s.Clock.Time().Add(s.timing.waitMost), 0)
+	for i := range c.ops {
+		switch o := &c.ops[i]; {
+		case !o.issued:
+		case o.Fixed > far:
+			ahead = true
+		default:
+			newest = max(newest, o.Fixed)
+		}
+	}
+	err := s.Clock.Outwait(ctx, newest)
+	if err != nil {
+		err = likes.Errorf(likes.ErrUncertain, "the operation is kept and will be applied, and its place in the order was not sure in time: %w", err)
+		c.refuse(func(o *operation) error {
+			if o.issued {
+				return err
+			}
+			return nil
+		}, out)
+	} else if ahead {
+		s.awaitAhead(ctx, c, far, out)
+	}
+}
+
+// awaitAhead returns when the databases have the operations whose clocks are far ahead.
+// Those in the spool are not waited for.
+func (s *Service) awaitAhead(ctx context.Context, c *call, far likes.Clock, out []likes.Result) {
+	ctx, cancel := context.WithTimeout(ctx, s.timing.waitMost)
+	defer cancel()
+	tick := time.NewTicker(s.timing.askEvery)
+	defer tick.Stop()
+	c.refuse(func(o *operation) error {
+		for o.issued && o.Fixed > far && o.offset >= 0 {
+			at, err := s.edgeAt(ctx, o.Edge)
+			if err == nil && (at.Erased || at.Clock >= o.Fixed) {
+				return nil
+			}
+			select {
+			case <-tick.C:
+			case <-ctx.Done():
+				return likes.Errorf(likes.ErrUncertain, "the operation will be applied; its clock is far ahead of the time, and its database did not have it in time: %w",
+					errors.Join(err, ctx.Err()))
+			}
+		}
+		return nil
+	}, out)
+}
+
+// edgeAt reads one edge with its count.
+func (s *Service) edgeAt(ctx context.Context, e likes.Edge) (store.EdgeAt, error) {
+	var at [1]store.EdgeAt
+	err := s.edgesAt(ctx, s.cluster(e.Item), []likes.Edge{e}, []int{s.partition(e.Item)}, at[:])
+	return at[0], err
+}
+
+// result answers an operation that is durable.
+func (s *Service) result(o *operation, bound int64) likes.Result {
+	r := likes.Result{Outcome: likes.Accepted, Version: likes.Version{Edge: o.Edge}}
+	if o.Op != likes.Add { // events have no order
+		r.Version.Clock = o.Fixed
+	}
+	r.Version.Mark = mark(o.Op == likes.Set, s.partition(o.Edge.Item), o.offset)
+	if o.offset < 0 || o.known.err != nil { // what it changes is not known
+		return r
+	}
+	r.Version.Epoch = o.known.Count.Version.Epoch
+	switch {
+	case o.obsolete:
+		r.Outcome = likes.Superseded
+	case o.changed:
+		r.Outcome = likes.Changed
+	default:
+		r.Outcome = likes.Unchanged
+	}
+	if o.issued {
+		c := count{CellValue: valueOf(o.known.Count), asOf: o.known.asOf}
+		c.N = o.count
+		r.Count = c.answer(likes.FromStore, bound)
+	}
+	return r
+}
+
+func keyOf(e likes.Edge) store.Key { return store.Key{Counter: e.Counter, Item: e.Item} }

@@ -1,0 +1,61 @@
+package logtier
+
+import (
+	"context"
+	"errors"
+
+	"likectl/pkg/reconcile"
+	"likectl/pkg/store"
+)
+
+var _ reconcile.Cache = (*Service)(nil)
+
+// Compare implements [reconcile.Cache]. While the cache is away there is nothing to
+// compare; while a database is, those of the others are compared all the same.
+//
+// A repair changes a count and not its offset, which is the version of a cached one. Its
+// dirty row empties the cell; this is for cells of which no row is left.
+func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (reconcile.Cached, error) {
+	if !s.CacheGuard.Up() {
+		return reconcile.Cached{Skipped: len(keys)}, nil
+	}
+	byCluster := make([][]store.Key, len(s.Clusters))
+	for _, k := range keys {
+		c := s.cluster(k.Item)
+		byCluster[c] = append(byCluster[c], k)
+	}
+	var sum reconcile.Cached
+	var errs []error
+	for c, of := range byCluster {
+		if len(of) == 0 {
+			continue
+		}
+		compared := reconcile.Cells{
+			Cache: s.cache, Forget: func(k store.CellKey) { s.counts.Drop(keyOf(k)) },
+			Truth: func(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
+				return s.truth(ctx, c, keys, out)
+			},
+		}
+		part, err := compared.Compare(ctx, of, dryRun)
+		sum.Present += part.Present
+		sum.Behind += part.Behind
+		sum.Skipped += part.Skipped
+		sum.Wrong, errs = append(sum.Wrong, part.Wrong...), append(errs, err)
+	}
+	return sum, errors.Join(errs...)
+}
+
+// truth reads the counts of cells from their database.
+func (s *Service) truth(ctx context.Context, cluster int, of []store.CellKey, out []store.CellValue) error {
+	keys, parts, rows := make([]store.Key, len(of)), make([]int, len(of)), make([]store.CountRow, len(of))
+	for i, k := range of {
+		keys[i], parts[i] = keyOf(k), s.partition(k.Item)
+	}
+	if err := s.countsAt(ctx, cluster, keys, parts, rows); err != nil {
+		return err
+	}
+	for i := range rows {
+		out[i] = valueOf(rows[i])
+	}
+	return nil
+}

@@ -1,0 +1,117 @@
+package logtier
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"likectl/pkg/cells"
+	"likectl/pkg/store"
+)
+
+// sweeper tells the cache of what changed in the database outside the log: repairs,
+// imports, erasures. Their rows name cells, and these are emptied and not written: the
+// offset that labels a count would not say that it is newer. Whoever holds the
+// partition after the log's last does so, for it to be one process; two would do no harm.
+type sweeper struct {
+	*applier
+	wake chan struct{}
+	held bool
+}
+
+// dirtyRows is how many rows a step takes: each names up to a thousand edges.
+const dirtyRows = 100
+
+// grant says whether the dirty rows are this process' to look after, and that it is time
+// to look.
+func (s *sweeper) grant(held bool) {
+	s.mu.Lock()
+	s.held = held
+	s.mu.Unlock()
+	if held {
+		wake(s.wake)
+	}
+}
+
+func (s *sweeper) holds() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.held
+}
+
+// run passes over the rows whenever the lease is renewed, until the context ends.
+func (s *sweeper) run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.wake:
+		}
+		if !s.holds() || !s.ofCache.Up() {
+			continue
+		}
+		began, asked := time.Now(), s.now()
+		passing := store.Passing(ctx)
+		epoch, err := s.readEpoch(passing)
+		rows := 0
+		if err == nil {
+			rows, err = s.pass(passing)
+		}
+		s.hooks.drained(s.n, rows, began, err)
+		if err != nil || asked.IsZero() {
+			continue
+		}
+		// Complete: whatever was committed before it began, by whomever, is known.
+		err = s.ofCache.Do(ctx, func(ctx context.Context) error {
+			return s.backs.Beats.Beat(ctx, []store.Beat{{Cluster: s.n, Partition: s.parts, At: asked, Epoch: epoch}})
+		})
+		s.hooks.beaten(s.n, 1, err)
+	}
+}
+
+// pass empties the cells of all rows and removes the rows. It is complete without an
+// error.
+func (s *sweeper) pass(ctx context.Context) (total int, err error) {
+	for {
+		var rows []store.Dirty
+		err := s.guard.Do(ctx, func(ctx context.Context) (err error) {
+			rows, err = s.db.Dirty(ctx, 0, dirtyRows)
+			return err
+		})
+		if err != nil || len(rows) == 0 {
+			return total, err
+		}
+		total += len(rows)
+		clean, err := s.empty(ctx, rows)
+		if len(clean) > 0 {
+			if e := s.guard.Do(ctx, func(ctx context.Context) error { return s.db.Clean(ctx, clean) }); err == nil {
+				err = e
+			}
+		}
+		if err != nil || len(rows) < dirtyRows {
+			return total, err
+		}
+	}
+}
+
+// empty drops the cells of rows, and returns the ids of those of which no cell is left.
+// The error is that of the others.
+func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
+	counters, edges := cells.Named(rows)
+	failed := map[store.CellKey]bool{}
+	for _, of := range []struct {
+		keys []store.CellKey
+		drop func(context.Context, []store.CellKey, []error)
+	}{{counters, s.backs.Cells.Drop}, {edges, s.backs.Recents.Drop}} {
+		for keys := range slices.Chunk(of.keys, putKeys) {
+			errs := make([]error, len(keys))
+			cells.Ask(ctx, s.ofCache, errs, func(ctx context.Context) { of.drop(ctx, keys, errs) })
+			for i, e := range errs {
+				if e != nil {
+					failed[keys[i]], err = true, e
+				}
+			}
+		}
+	}
+	return cells.Cleaned(rows, failed), err
+}

@@ -1,0 +1,219 @@
+package logtier
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/near"
+	"likectl/pkg/store"
+)
+
+// Has implements [likes.Service]: the newest, by clock, of what is recent, what a database
+// has, what a token says, and what this instance has spooled. An operation that is in the
+// log and not in a database yet is recent.
+func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
+	out := make([]likes.Membership, len(items))
+	if err := likes.CheckHas(c, user, items); err != nil {
+		for i := range out {
+			out[i].Err = err
+		}
+		return out
+	}
+	var from Reads
+	var keys []likes.Edge
+	var at []int
+	now := time.Now()
+	for i, item := range items {
+		e := likes.Edge{Counter: c, Item: item, User: user}
+		if v, ok := s.edges.Fresh(e, now); ok {
+			if m := s.checked(ctx, e, v, seen); m.Err == nil {
+				out[i] = m
+				from.Near++
+				continue
+			}
+		}
+		keys, at = append(keys, e), append(at, i)
+	}
+	if len(keys) > 0 {
+		answers := make([]near.Answer[edge], len(keys))
+		s.edgeFlights.Do(ctx, keys, answers, func(keys []likes.Edge, out []near.Answer[edge]) { s.fetchEdges(ctx, keys, out) })
+		for i, a := range answers {
+			out[at[i]] = s.answerEdge(ctx, keys[i], a, seen, &from)
+		}
+	}
+	s.hooks.read(Edges, from)
+	return out
+}
+
+// answerEdge answers with what was fetched, or with something newer.
+func (s *Service) answerEdge(ctx context.Context, e likes.Edge, a near.Answer[edge], seen []likes.Version, from *Reads) likes.Membership {
+	if v, _, ok := s.edges.Last(e); ok && a.Err == nil && a.Value.Version < v.Version && !a.Value.erased {
+		v.stale = a.Value.stale
+		a.Value = v
+	}
+	m := s.checked(ctx, e, a.Value, seen)
+	switch {
+	case a.Err != nil && m.Clock == 0: // nobody knows anything
+		from.Failed++
+		return likes.Membership{Err: a.Err}
+	case a.Err != nil || a.Value.stale:
+		from.Stale++
+		m.Stale = m.Err == nil
+	default:
+		from.Miss++
+	}
+	return m
+}
+
+// checked is overlaid, and asks the database where the spool or a token knows of an operation
+// that it should have had long ago: its user may be erased.
+func (s *Service) checked(ctx context.Context, e likes.Edge, v edge, seen []likes.Version) likes.Membership {
+	m := s.overlaid(e, v, seen)
+	if m.Err != nil || int64(m.Clock) <= v.Version || !m.Clock.Time().Before(s.Clock.Time().Add(-s.timing.doubt)) {
+		return m
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.timing.readTimeout)
+	defer cancel()
+	if at, err := s.edgeAt(ctx, e); err == nil && at.Erased {
+		return likes.Membership{}
+	}
+	return m
+}
+
+// overlaid answers with the newest of a value, the spool and the tokens of an edge. A
+// token that is newer still and does not say what its operation asked for is ErrNotYet.
+func (s *Service) overlaid(e likes.Edge, v edge, seen []likes.Version) likes.Membership {
+	if w, ok := s.waiting(e); ok && w.Version > v.Version {
+		w.stale = true
+		v = w
+	}
+	m, silent := v.answer(), likes.Version{}
+	for _, version := range seen {
+		if version.Edge != e || version.Clock <= m.Clock {
+			continue
+		}
+		switch t := s.tokenOf(version); {
+		case t.says:
+			m = likes.Membership{Liked: t.liked, Clock: t.Clock}
+		case !t.lost(likes.Epoch(s.beats[s.cluster(e.Item)].epoch.Load())) && t.Clock > silent.Clock:
+			silent = version
+		}
+	}
+	if silent.Clock > m.Clock {
+		return likes.Membership{Err: errNotYet(silent)}
+	}
+	return m
+}
+
+// fetchEdges asks the databases and, at the same time, what is recent. Others may be
+// waiting for it too, so it ends by its own limit.
+func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.Answer[edge]) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
+	defer cancel()
+	began, cells := time.Now(), make([]store.Cell, len(keys))
+	var rest sync.WaitGroup
+	if s.CacheGuard.Up() {
+		rest.Go(func() { s.recent(ctx, keys, cells) })
+	}
+	byCluster := make([][]int, len(s.Clusters))
+	for i := range keys {
+		c := s.cluster(keys[i].Item)
+		byCluster[c] = append(byCluster[c], i)
+	}
+	_ = s.each(func(cluster int) error { // each key has its own error
+		if of := byCluster[cluster]; len(of) > 0 {
+			s.registers(ctx, cluster, keys, of, out)
+		}
+		return nil
+	})
+	rest.Wait()
+	doubtful, past := byCluster, s.Clock.Time().Add(-s.timing.doubt)
+	for c := range doubtful {
+		doubtful[c] = doubtful[c][:0]
+	}
+	for i := range keys {
+		a, recent := &out[i], edge{}
+		if v := &cells[i]; v.Err == nil && v.Present {
+			recent.CellValue = v.CellValue
+		}
+		if last, _, ok := s.edges.Last(keys[i]); ok && last.Version >= recent.Version {
+			recent = last
+		}
+		switch {
+		case a.Err != nil:
+			*a = s.lastEdge(keys[i], recent, a.Err)
+		case recent.Version > a.Value.Version:
+			if a.Value = recent; likes.Clock(recent.Version).Time().Before(past) {
+				c := s.cluster(keys[i].Item)
+				doubtful[c] = append(doubtful[c], i)
+				continue
+			}
+			a.Value = s.edges.Offer(keys[i], recent, began)
+		default:
+			a.Value = s.edges.Offer(keys[i], a.Value, began)
+		}
+	}
+	_ = s.each(func(cluster int) error {
+		if of := doubtful[cluster]; len(of) > 0 {
+			s.doubt(ctx, cluster, keys, of, out, began)
+		}
+		return nil
+	})
+}
+
+// doubt asks a database about edges that have been newer here, or in the cache, for longer
+// than an operation takes to get there. The log is far behind; or the database refuses the
+// operation, since its user is erased, or the log has lost it, and what is known here is wrong.
+func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of []int, out []near.Answer[edge], began time.Time) {
+	edges, parts, rows := make([]likes.Edge, len(of)), make([]int, len(of)), make([]store.EdgeAt, len(of))
+	seen := make([]sight, len(of))
+	for n, i := range of {
+		edges[n], parts[n] = keys[i], s.partition(keys[i].Item)
+		seen[n] = s.sightOf(cluster, parts[n])
+	}
+	err := s.edgesAt(ctx, cluster, edges, parts, rows)
+	for n, i := range of {
+		switch {
+		case err == nil && rows[n].Erased:
+			out[i].Value = s.edges.Truth(keys[i], edge{erased: true}, began)
+		case err == nil && lost(out[i].Value, &rows[n], s.asOf(seen[n], parts[n], valueOf(rows[n].Count))):
+			out[i].Value = s.edges.Truth(keys[i], edgeOf(rows[n].Register), began)
+		default:
+			out[i].Value = s.edges.Offer(keys[i], out[i].Value, began)
+		}
+	}
+}
+
+// lost says whether an operation that is recent, and newer than what its database has, was
+// in the part of the log that was lost: a new epoch has begun since, and in that the log is
+// applied beyond it.
+func lost(recent edge, at *store.EdgeAt, asOf int64) bool {
+	return recent.Version > int64(at.Clock) && recent.Epoch < at.Count.Version.Epoch &&
+		likes.Clock(recent.Version).Time().Add(logged).UnixMicro() < asOf
+}
+
+// registers reads edges of one user from a database.
+func (s *Service) registers(ctx context.Context, cluster int, keys []likes.Edge, of []int, out []near.Answer[edge]) {
+	items, rows := make([]likes.Item, len(of)), make([]likes.Register, len(of))
+	for n, i := range of {
+		items[n] = keys[i].Item
+	}
+	err := s.on(ctx, cluster, func(ctx context.Context, db Database) error {
+		return db.Registers(ctx, keys[0].Counter, keys[0].User, items, rows)
+	})
+	for n, i := range of {
+		out[i] = near.Answer[edge]{Value: edgeOf(rows[n]), Err: err}
+	}
+}
+
+// lastEdge answers while a database is away with what is recent, or was last known here.
+// What nobody knows is an error, not "no".
+func (s *Service) lastEdge(e likes.Edge, recent edge, cause error) near.Answer[edge] {
+	if recent.Version == 0 {
+		return near.Answer[edge]{Err: likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while its database is away: %w", e.Item, cause)}
+	}
+	recent.stale = true
+	return near.Answer[edge]{Value: recent}
+}

@@ -1,0 +1,327 @@
+package logtier
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+)
+
+// held is a decoded record.
+type held struct {
+	likes.Mutation
+	offset int64
+	at     int64 // when it was appended, in milliseconds since 1970
+}
+
+// intake reads a partition and holds what no window has committed. One goroutine
+// reads; the lane takes. What is of no concern to the database is passed by without
+// being decoded.
+type intake struct {
+	p         *applier
+	owned     *owned
+	partition int
+	ready     chan struct{} // the lane's: there is something
+	room      chan struct{} // the reader's: something has been taken
+
+	mu     sync.Mutex
+	events []held
+	next   int64 // the first record that is not committed
+	upTo   int64 // the first record that is not read
+	end    int64 // of the log, as of the last look
+	lost   *store.OutOfLogError
+
+	// seen is the newest append among the records that are read. Whatever was acknowledged
+	// before asked is before askedEnd. told is the newest instant that applied has returned.
+	seen, asked, told time.Time
+	askedEnd          int64
+}
+
+func newIntake(p *applier, of *owned, partition int, next int64, ready chan struct{}) *intake {
+	return &intake{p: p, owned: of, partition: partition, ready: ready, room: make(chan struct{}, 1), next: next, upTo: next, end: next}
+}
+
+// read reads until the context ends or the log has lost its end.
+func (in *intake) read(ctx context.Context) {
+	var wait pause
+	if in.replaced(ctx) {
+		return
+	}
+	for ctx.Err() == nil {
+		r, err := in.p.backs.Log.Read(ctx, in.partition, in.at())
+		if err == nil {
+			err = in.follow(ctx, r, &wait)
+			_ = r.Close() // nothing was written
+		}
+		if gone := (*store.OutOfLogError)(nil); errors.As(err, &gone) {
+			in.p.hooks.outOfLog(in.p.n, gone)
+			if gone.From > gone.End {
+				in.lose(gone)
+				return
+			}
+			in.skip(gone.First)
+			continue
+		}
+		if err != nil && ctx.Err() == nil {
+			in.p.hooks.readFailed(in.p.n, in.partition, err)
+			_ = retry.Sleep(ctx, wait.next())
+		}
+	}
+}
+
+// follow takes what a reader gives until the log no longer has it or the context ends.
+func (in *intake) follow(ctx context.Context, r store.LogReader, wait *pause) error {
+	for {
+		rs, end, err := r.Next(ctx)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if gone := (*store.OutOfLogError)(nil); errors.As(err, &gone) {
+			return err
+		}
+		if err != nil {
+			in.p.hooks.readFailed(in.p.n, in.partition, err)
+			if err := retry.Sleep(ctx, wait.next()); err != nil {
+				return err
+			}
+			continue
+		}
+		wait.reset()
+		in.looked(end)
+		for len(rs) > 0 {
+			n := min(len(rs), chunk)
+			if err := in.take(ctx, rs[:n]); err != nil {
+				return err
+			}
+			in.noted(rs[:n])
+			rs = rs[n:]
+		}
+	}
+}
+
+// take decodes records and gives them to the lane. It waits while the lane has enough.
+func (in *intake) take(ctx context.Context, rs []store.Record) error {
+	var buf [chunk]held
+	events := buf[:0]
+	for i := range rs {
+		r := &rs[i]
+		m, mine, reason := in.p.decode(&in.owned.home, in.partition, r)
+		if reason != nil {
+			if err := in.push(ctx, events, r.Offset); err != nil {
+				return err
+			}
+			events = buf[:0]
+			// Before it is passed by, so that no crash leaves it nowhere.
+			if err := in.p.setAside(ctx, in.partition, *r, reason); err != nil {
+				return err
+			}
+		}
+		if mine {
+			events = append(events, held{m, r.Offset, r.Time.UnixMilli()})
+		}
+	}
+	return in.push(ctx, events, rs[len(rs)-1].Offset+1)
+}
+
+// decode returns what a record asks for, whether it is of these slots and so this database's
+// to do, or why it can never be done. Of what is another's it reads the key alone.
+func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (m likes.Mutation, mine bool, reason error) {
+	item, err := parseKey(r.Key)
+	if err == nil && !of.Has(item) {
+		return m, false, nil
+	}
+	if err == nil {
+		m, err = parseRecord(item, r.Value, partition, p.parts)
+	}
+	return m, err == nil, err
+}
+
+// setAside appends a record to the dead letters, however often it takes. Until then
+// this partition waits.
+func (p *applier) setAside(ctx context.Context, partition int, r store.Record, reason error) error {
+	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value) // the reader's, and a try that is given up may still be sending
+	for wait := pause(0); ; {
+		err := appendDeadLetter(ctx, p.dead, p.topic, partition, r, reason)
+		p.hooks.deadLetter(p.n, partition, r.Offset, reason, err)
+		if err == nil {
+			return nil
+		}
+		if err := retry.Sleep(ctx, wait.next()); err != nil {
+			return err
+		}
+	}
+}
+
+// noted notes when the newest of records was appended, by the appender's clock: not later
+// than now, whatever that clock says.
+func (in *intake) noted(rs []store.Record) {
+	newest, now := time.Time{}, in.p.now()
+	for i := range rs {
+		newest = later(newest, rs[i].Time)
+	}
+	if newest.After(now) { // also if the time is not known
+		newest = now
+	}
+	in.mu.Lock()
+	in.seen = later(in.seen, newest)
+	in.mu.Unlock()
+}
+
+// applied returns an instant such that whatever the log had acknowledged before it is
+// committed, or of no concern to the database; zero if none is known. A record is
+// appended after the instant that it carries, and what was acknowledged before that is
+// before it in the partition: so the first one that waits tells, or if none does the
+// newest that was read; and so does a look at the log's end behind which nothing waits.
+func (in *intake) applied() time.Time {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	first, at := in.upTo, in.seen
+	if len(in.events) > 0 {
+		first, at = in.events[0].offset, time.UnixMilli(in.events[0].at)
+		if at.After(in.seen) { // its clock is ahead
+			at = in.seen
+		}
+	}
+	if first >= in.askedEnd {
+		at = later(at, in.asked)
+	}
+	if in.p.without.applied {
+		at = in.p.now()
+	}
+	if at.After(likes.ClockEpoch()) { // of a record of another program it may be anything
+		in.told = later(in.told, at)
+	}
+	return in.told
+}
+
+// push gives events to the lane; all records before upTo are read.
+func (in *intake) push(ctx context.Context, events []held, upTo int64) error {
+	for {
+		in.mu.Lock()
+		n := min(len(events), maxHeld-len(in.events))
+		in.events = append(in.events, events[:n]...)
+		if events = events[n:]; len(events) > 0 {
+			in.upTo = events[0].offset
+		} else {
+			in.upTo = upTo
+		}
+		in.mu.Unlock()
+		if n > 0 {
+			wake(in.ready)
+		}
+		if len(events) == 0 {
+			return ctx.Err()
+		}
+		select {
+		case <-in.room:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// peek appends up to most of the events that wait to the operations and adds of a window,
+// and returns how many, and where the window ends.
+func (in *intake) peek(ops, adds *[]likes.Mutation, most int) (n int, to int64) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	n, to = len(in.events), in.upTo
+	if n > most {
+		n, to = most, in.events[most].offset
+	}
+	for i := range in.events[:n] {
+		if m := &in.events[i].Mutation; m.Op == likes.Add {
+			*adds = append(*adds, *m)
+		} else {
+			*ops = append(*ops, *m)
+		}
+	}
+	return n, to
+}
+
+// first returns the first event that waits.
+func (in *intake) first() (held, bool) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if len(in.events) == 0 {
+		return held{}, false
+	}
+	return in.events[0], true
+}
+
+// commit drops what was committed or set aside: all records before an offset.
+func (in *intake) commit(to int64) {
+	in.mu.Lock()
+	n := 0
+	for n < len(in.events) && in.events[n].offset < to {
+		n++
+	}
+	in.events = in.events[:copy(in.events, in.events[n:])]
+	in.next = max(in.next, to)
+	in.mu.Unlock()
+	wake(in.room)
+}
+
+// remove drops an event that was set aside. A window passes it by.
+func (in *intake) remove(offset int64) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if len(in.events) > 0 && in.events[0].offset == offset {
+		in.events = in.events[:copy(in.events, in.events[1:])]
+	}
+}
+
+func (in *intake) at() int64 {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.upTo
+}
+
+func (in *intake) looked(end int64) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.end = end
+}
+
+// ended notes where the log ended after an instant.
+func (in *intake) ended(at time.Time, end int64) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.asked, in.askedEnd = at, end
+}
+
+// skip passes by what has expired unread.
+func (in *intake) skip(first int64) {
+	in.mu.Lock()
+	in.upTo = max(in.upTo, first)
+	in.mu.Unlock()
+	wake(in.ready)
+}
+
+func (in *intake) lose(what *store.OutOfLogError) {
+	in.mu.Lock()
+	in.lost = what
+	in.mu.Unlock()
+	wake(in.ready)
+}
+
+func (in *intake) wasLost() *store.OutOfLogError {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.lost
+}
+
+func (in *intake) behind() (records int64, since time.Time) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if len(in.events) > 0 {
+		since = time.UnixMilli(in.events[0].at)
+	}
+	return max(in.end-in.next, 0), since
+}

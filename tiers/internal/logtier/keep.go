@@ -1,0 +1,199 @@
+package logtier
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"likectl/pkg/event"
+	"likectl/pkg/likes"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+)
+
+// record is an operation as the log has it.
+type record struct {
+	partition  int
+	key, value []byte
+}
+
+// place is where the log has a record, or why it may not have it.
+type place struct {
+	offset int64
+	err    error
+}
+
+// recordOf writes an operation as an event.
+func (s *Service) recordOf(m *likes.Mutation) record {
+	const most = 320
+	b := event.AppendKey(make([]byte, 0, most), m.Edge.Item)
+	n := len(b)
+	name := ""
+	if s.own.TypeName != nil {
+		name = s.own.TypeName(m.Edge.Item.Type)
+	}
+	id := m.Event
+	if m.Op != likes.Add {
+		id = likes.NewEventID(s.Clock.Time())
+	}
+	b = event.Append(b, event.Of(*m, id, name, s.own.Region))
+	return record{partition: s.partition(m.Edge.Item), key: b[:n:n], value: b[n:]}
+}
+
+// keep makes operations durable: in the log, or else in the spool. What the log may have
+// taken, and the spool too, is the same operation with the same clock.
+func (s *Service) keep(ctx context.Context, c *call, out []likes.Result) {
+	for i := range c.ops {
+		c.ops[i].record = s.recordOf(&c.ops[i].Mutation)
+	}
+	tries := s.timing.tries
+	if s.own.Spool == nil {
+		tries = s.timing.lastTries
+	}
+	s.persist(ctx, c, tries)
+	c.refuse(func(o *operation) error {
+		switch {
+		case o.offset >= 0:
+			return nil
+		case o.err != nil && !o.sent && (errors.Is(o.err, likes.ErrOverloaded) || errors.Is(o.err, likes.ErrInvalid)):
+			return o.err
+		case s.own.Spool != nil && ctx.Err() == nil:
+			return nil
+		case o.sent:
+			return likes.Errorf(likes.ErrUncertain, "the log did not say whether it has the operation; repeating it is safe: %w", o.err)
+		default:
+			return likes.Errorf(likes.ErrUnavailable, "the log has not taken the operation: %w", o.err)
+		}
+	}, out)
+	s.spool(ctx, c, out)
+}
+
+// persist appends operations to the log, and again what it did not take: for a moment,
+// since a partition whose leader has gone has another one in a moment.
+func (s *Service) persist(ctx context.Context, c *call, tries int) {
+	if s.own.Spool != nil {
+		if until, ok := ctx.Deadline(); ok { // leave time for the spool
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithDeadline(ctx, until.Add(-min(s.timing.spoolReserve, time.Until(until)/2)))
+			defer cancel()
+		}
+	}
+	pause := s.timing.retryFrom
+	for n := 0; s.LogGuard.Up(); n++ {
+		left := s.append(ctx, c)
+		if left == 0 || n+1 >= tries || ctx.Err() != nil {
+			return
+		}
+		timer := time.NewTimer(pause - rand.N(pause/2+1))
+		select {
+		case <-timer.C:
+		case <-ctx.Done():
+			timer.Stop()
+			return
+		}
+		pause *= 2
+	}
+	for i := range c.ops {
+		if o := &c.ops[i]; o.offset < 0 && o.err == nil {
+			o.err = likes.Errorf(likes.ErrUnavailable, "the log is away")
+		}
+	}
+}
+
+// append appends the operations that the log does not have, and returns how many of them
+// it still may not have.
+func (s *Service) append(ctx context.Context, c *call) (left int) {
+	c.records, c.lanes = c.records[:0], c.lanes[:0]
+	for i := range c.ops {
+		if o := &c.ops[i]; o.offset < 0 {
+			c.records, c.lanes = append(c.records, o.record), append(c.lanes, o.record.partition%s.appendLanes)
+		}
+	}
+	c.places = size(c.places, len(c.records))
+	s.appends.Do(ctx, c.records, c.lanes, c.places)
+	n := 0
+	for i := range c.ops {
+		o := &c.ops[i]
+		if o.offset >= 0 {
+			continue
+		}
+		a := c.places[n]
+		n++
+		if o.err = a.Err; o.err == nil {
+			o.err = a.Res.err
+		}
+		if o.err == nil {
+			o.offset = a.Res.offset
+			continue
+		}
+		o.sent = o.sent || errors.Is(o.err, likes.ErrUncertain)
+		left++
+	}
+	return left
+}
+
+// flush appends a batch of records to the log, each to its partition. They carry an instant
+// that has surely passed: who reads them knows that what was acknowledged before it is
+// before them.
+func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) error {
+	began, now := time.Now(), time.UnixMicro(s.passed())
+	var at [shard.Slots]int16 // where a partition's part is, from 1 on
+	parts := make([]store.Part, 0, min(len(rs), s.parts))
+	for i := range rs {
+		p := rs[i].partition
+		if at[p] == 0 {
+			parts = append(parts, store.Part{Partition: p})
+			at[p] = int16(len(parts)) //nolint:gosec // at most 256
+		}
+		part := &parts[at[p]-1]
+		out[i].offset = int64(len(part.Records)) // within its part
+		part.Records = append(part.Records, store.Record{Time: now, Key: rs[i].key, Value: rs[i].value})
+	}
+	asked := false
+	err := s.LogGuard.Do(ctx, func(ctx context.Context) error {
+		asked = true
+		s.Log.Append(ctx, parts)
+		var failed error
+		for i := range parts {
+			if parts[i].Err == nil {
+				return nil // some of it is there
+			}
+			failed = parts[i].Err
+		}
+		return failed
+	})
+	if s.hooks.Flushed != nil {
+		s.hooks.Flushed(Appends, len(rs), time.Since(began), err)
+	}
+	if !asked {
+		return err
+	}
+	var large []int
+	for i := range rs { // each partition answers for itself
+		part := &parts[at[rs[i].partition]-1]
+		if out[i] = (place{offset: part.First + out[i].offset, err: part.Err}); errors.Is(part.Err, likes.ErrInvalid) && len(part.Records) > 1 {
+			large = append(large, i)
+		}
+	}
+	s.halve(ctx, rs, large, out)
+	return nil
+}
+
+// halve appends records whose partitions have refused them with others: it may have been too
+// much at once, which says nothing of any of them.
+func (s *Service) halve(ctx context.Context, rs []record, of []int, out []place) {
+	for half := range slices.Chunk(of, max((len(of)+1)/2, 1)) {
+		some, places := make([]record, len(half)), make([]place, len(half))
+		for n, i := range half {
+			some[n] = rs[i]
+		}
+		err := s.flush(ctx, 0, some, places)
+		for n, i := range half {
+			if out[i] = places[n]; err != nil {
+				out[i] = place{err: err}
+			}
+		}
+	}
+}

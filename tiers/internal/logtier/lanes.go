@@ -1,0 +1,308 @@
+package logtier
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/pkg/fold"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// lane applies some of the partitions to one database, a window at a time. What arrives
+// while one is being committed is the next. Everything of a share but its intake is
+// touched by the lane's goroutine alone, between windows.
+type lane struct {
+	*applier
+	ready chan struct{} // an intake has something, or the grants are new
+
+	mu      sync.Mutex
+	granted []grant // of the ledger's last answer, by partition
+	fresh   bool    // nobody has looked at them yet
+
+	shares []*share // by partition
+	of     []*share // the same by number, and some that are no longer held
+	from   int      // where the next window begins to take
+	most   int      // events in the next window: less after one that was refused
+	// passing: shares move past what is not this database's even without an event.
+	passing bool
+	epoch   likes.Epoch // the database's newest that is known
+	over    bool        // another one was before it, and the ledger is to say what is left
+	wait    pause       // after a window that failed
+	due     time.Time   // when it is tried again
+
+	leftWait pause     // after a publication that failed
+	leftDue  time.Time // when what is left is tried again
+	beaten   time.Time // when the last signs of life were given
+	readers  sync.WaitGroup
+	spare
+}
+
+// share is a partition that this process holds.
+type share struct {
+	partition int
+	epoch     int64
+	next      int64 // the first record that is not committed
+	to        int64 // where the window under way ends
+	events    int   // how many records that takes
+	asked     time.Time
+	owned     *owned
+	// left are counters that the cache may not know.
+	left map[store.Key]struct{}
+	new  bool // its left were left by the holder before
+	// told is the last instant of which the cache was told that it knows everything.
+	told time.Time
+
+	intake *intake
+	stop   context.CancelFunc
+	keys   []store.Key // counters that the window under way may change, and left
+}
+
+// spare is memory that windows use again.
+type spare struct {
+	ops, adds []likes.Mutation
+	folder    fold.Folder
+	tally     fold.Tally
+	advances  []store.Advance
+	cells     []store.CellKey
+	values    []store.CellValue
+	errs      []error
+	keys      []store.Key
+	numbers   []int
+	rows      []store.CountRow
+	beats     []store.Beat
+}
+
+func newLane(p *applier) *lane {
+	return &lane{applier: p, ready: make(chan struct{}, 1), most: p.cfg.MaxEvents, of: make([]*share, p.parts)}
+}
+
+// grant gives the lane the ledger's last answer.
+func (l *lane) grant(gs []grant) {
+	l.mu.Lock()
+	l.granted, l.fresh = gs, true
+	l.mu.Unlock()
+	wake(l.ready)
+}
+
+// run applies windows until the context ends; one under way is ended first.
+func (l *lane) run(ctx context.Context) {
+	defer func() {
+		for _, s := range l.shares {
+			l.drop(s)
+		}
+		l.readers.Wait()
+	}()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for ctx.Err() == nil {
+		l.adopt(ctx)
+		if l.over {
+			l.resync(ctx, false)
+		}
+		l.recover(ctx)
+		l.publishLeft(ctx)
+		applied := l.window(ctx)
+		l.beat(ctx)
+		if applied {
+			continue
+		}
+		if due := l.nextDue(); !due.IsZero() {
+			timer.Reset(max(time.Until(due), 0))
+		}
+		select {
+		case <-ctx.Done():
+		case <-l.ready:
+		case <-timer.C:
+		}
+	}
+}
+
+// nextDue is when the lane has something to do that nobody wakes it for.
+func (l *lane) nextDue() time.Time {
+	due := l.leftDue
+	if !l.due.IsZero() && (due.IsZero() || l.due.Before(due)) {
+		due = l.due
+	}
+	return due
+}
+
+// adopt takes up what the ledger has granted, and lays down what it has not.
+func (l *lane) adopt(ctx context.Context) {
+	l.mu.Lock()
+	granted, fresh := l.granted, l.fresh
+	l.fresh = false
+	l.mu.Unlock()
+	if !fresh {
+		return
+	}
+	l.passing = true
+	kept := l.shares[:0]
+	for _, s := range l.shares {
+		g, ok := find(granted, s.partition)
+		if !ok || g.Epoch != s.epoch {
+			l.drop(s)
+			continue
+		}
+		s.asked = later(s.asked, g.asked)
+		kept = append(kept, s)
+	}
+	clear(l.shares[len(kept):])
+	l.shares = kept
+	for i, s := range l.shares {
+		// An answer may be older than the last window, but is never ahead of it, unless a
+		// window that was given up has landed since: its counts are nowhere else yet, and
+		// until they are told no sign of life may be given.
+		if g, ok := find(granted, s.partition); ok && g.Next > s.next {
+			l.settle(ctx, i, g, false)
+		}
+	}
+	for _, g := range granted {
+		l.history(g.history)
+		if !slices.ContainsFunc(l.shares, func(s *share) bool { return s.partition == g.Partition }) {
+			l.shares = append(l.shares, l.take(ctx, g))
+		}
+	}
+	slices.SortFunc(l.shares, func(a, b *share) int { return a.partition - b.partition })
+	for _, s := range l.shares {
+		l.of[s.partition] = s
+	}
+}
+
+// history notes the database's epoch. With a new one offsets may have gone back, which a
+// share would not be told of that has nothing to commit.
+func (l *lane) history(e likes.Epoch) {
+	l.over = l.over || l.epoch != 0 && e > l.epoch
+	l.epoch = max(l.epoch, e)
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+func find(gs []grant, partition int) (grant, bool) {
+	for _, g := range gs {
+		if g.Partition == partition {
+			return g, true
+		}
+	}
+	return grant{}, false
+}
+
+// take begins to read a share.
+func (l *lane) take(ctx context.Context, g grant) *share {
+	s := &share{partition: g.Partition, epoch: g.Epoch, next: g.Next, asked: g.asked, owned: g.owned, left: map[store.Key]struct{}{}, new: true}
+	if !l.without.redo {
+		s.leave(g.Unpublished)
+	}
+	s.intake = newIntake(l.applier, g.owned, g.Partition, g.Next, l.ready)
+	ctx, s.stop = context.WithCancel(ctx)
+	l.readers.Go(func() { s.intake.read(ctx) })
+	l.applier.mu.Lock()
+	l.intakes[g.Partition] = s.intake
+	l.applier.mu.Unlock()
+	return s
+}
+
+// drop ends a share. Records that were read go with it: its next holder reads them.
+func (l *lane) drop(s *share) {
+	s.stop()
+	l.applier.mu.Lock()
+	if l.intakes[s.partition] == s.intake {
+		delete(l.intakes, s.partition)
+	}
+	l.applier.mu.Unlock()
+}
+
+// recover has partitions read again whose log has lost its end.
+func (l *lane) recover(ctx context.Context) {
+	lost := false
+	for _, s := range l.shares {
+		gone := s.intake.wasLost()
+		if gone == nil {
+			continue
+		}
+		lost = true
+		to, err := l.goesOn(ctx, &s.owned.home, s.partition, s.next, gone.LogBounds)
+		if err == nil && to < s.next {
+			err = l.guard.Do(ctx, func(ctx context.Context) error { return l.db.Rewind(ctx, l.topic, s.partition, to) })
+		}
+		if err != nil {
+			l.due = time.Now().Add(l.wait.next())
+			return
+		}
+	}
+	if lost {
+		l.resync(ctx, false)
+	}
+}
+
+// resync asks the ledger where the shares are, until it answers: after a window whose fate
+// is not known or that was fenced, since one before that could not be fenced rightly, and
+// when another history of the database has begun.
+//
+// Who was fenced has been wrong about a share, and takes all of them anew: from where the
+// ledger has them, with what is unpublished there told to the cache before the next window.
+// Which one it was is not worth a guess: they are read again in a moment.
+func (l *lane) resync(ctx context.Context, fenced bool) {
+	for again := true; again; again = l.over { // an answer may be older than the history that came with it
+		l.over = true
+		for l.lease(ctx) != nil {
+			timer := time.NewTimer(l.wait.next())
+			select {
+			case <-timer.C:
+			case <-ctx.Done():
+				timer.Stop()
+				return
+			}
+		}
+		l.over = false
+		l.adopt(ctx)
+	}
+	l.mu.Lock()
+	granted := l.granted
+	l.mu.Unlock()
+	for i, s := range l.shares {
+		g, ok := find(granted, s.partition)
+		if !ok || g.Epoch != s.epoch {
+			continue // of a later answer, and the next adopt's
+		}
+		l.settle(ctx, i, g, s.intake.wasLost() != nil || fenced && !s.new)
+	}
+}
+
+// settle has the i-th share as the ledger has it: anew, if what was read of it is not to
+// be believed.
+func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
+	s := l.shares[i]
+	switch {
+	case anew:
+	case g.Next == s.next:
+		return
+	case g.Next == s.to: // the last window was committed
+		s.intake.commit(s.to)
+		s.next = s.to
+		s.leave(g.Unpublished)
+		return
+	}
+	l.drop(s)
+	l.shares[i] = l.take(ctx, g)
+	l.of[g.Partition] = l.shares[i]
+	l.shares[i].leave(slices.Collect(maps.Keys(s.left))) // what this process has not told is untold still
+}
+
+// leave notes counters that the cache may not know. Those of slots that have gone to
+// another database are that one's to tell.
+func (s *share) leave(keys []store.Key) {
+	for _, k := range keys {
+		if s.owned.home.Has(k.Item) {
+			s.left[k] = struct{}{}
+		}
+	}
+}

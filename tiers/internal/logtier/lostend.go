@@ -1,0 +1,176 @@
+package logtier
+
+import (
+	"context"
+	"errors"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+)
+
+// lookBack is how many records a step back over the log looks at.
+const lookBack = 512
+
+// mostEmpty is how many steps in a row may have nothing of the slots that are looked at.
+const mostEmpty = 64
+
+// goesOn returns from where the log is applied again to some slots, of which what was applied
+// up to an offset may not be all there, or not what is there now. When the log has lost its
+// end, that is not its new one: instances go on at the offsets that were lost, and what they
+// have appended before anybody looked is below it and not applied. The database knows what it
+// has, so the log is looked at from there backwards, until a whole step has nothing that is
+// missing: one record that is there says little, since spools append again what was applied.
+// A step that is all of other slots says nothing.
+func (p *applier) goesOn(ctx context.Context, of *shard.Set, partition int, next int64, log store.LogBounds) (int64, error) {
+	first := min(log.End, next)
+	for to, empty := first, 0; to > log.First && empty < mostEmpty; {
+		from := max(to-lookBack, log.First)
+		missing, own, err := p.missing(ctx, of, partition, from, to)
+		if gone := (*store.OutOfLogError)(nil); errors.As(err, &gone) { // it has lost more meanwhile, at either end
+			log = gone.LogBounds
+			first = min(log.End, next)
+			to = first
+			continue
+		}
+		switch {
+		case err != nil:
+			return first, err
+		case !own:
+			empty++
+		case missing == to:
+			return first, nil
+		default:
+			first, empty = missing, 0
+		}
+		to = from
+	}
+	return first, nil
+}
+
+// replaced says whether the log has lost records that were applied, and others are in their
+// place: by its length that cannot be seen once it is as long as it was. The first time that
+// this process reads a partition it looks whether the database has what is before its offset.
+// Later it would have seen the loss itself.
+func (in *intake) replaced(ctx context.Context) bool {
+	next := in.at()
+	if next == 0 || in.p.hasLooked(in.partition, false) {
+		return false
+	}
+	for wait := pause(0); ; {
+		bounds, err := in.p.backs.Log.Bounds(ctx)
+		if err == nil {
+			log, to := bounds[in.partition], next
+			if next <= log.End { // else the reader says so
+				to, err = in.p.goesOn(ctx, &in.owned.home, in.partition, next, log)
+			}
+			if err == nil && to < next {
+				gone := &store.OutOfLogError{Partition: in.partition, From: next, LogBounds: store.LogBounds{First: log.First, End: to}}
+				in.p.hooks.outOfLog(in.p.n, gone)
+				in.lose(gone)
+			}
+			if err == nil {
+				in.p.hasLooked(in.partition, true)
+				return to < next
+			}
+		}
+		in.p.hooks.readFailed(in.p.n, in.partition, err)
+		if retry.Sleep(ctx, wait.next()) != nil {
+			return true
+		}
+	}
+}
+
+// hasLooked says whether it was looked once whether a partition was replaced, and notes that.
+func (p *applier) hasLooked(partition int, now bool) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	was := p.looked[partition]
+	p.looked[partition] = was || now
+	return was
+}
+
+// missing returns the offset of the first record, from an offset to before another one, that
+// the database would still apply; the latter if there is none. own says whether any of the
+// records could have told.
+func (p *applier) missing(ctx context.Context, of *shard.Set, partition int, from, to int64) (first int64, own bool, err error) {
+	var edges, events []held
+	// Of older events nobody knows whether they were lost or forgotten: what is before them is
+	// not applied again.
+	old := p.backs.Clock.Time().Add(-p.cfg.Remembered / 10 * 9)
+	err = p.each(ctx, partition, from, to, func(r *store.Record) {
+		m, mine, _ := p.decode(of, partition, r)
+		own = own || mine || r.Time.Before(old)
+		switch {
+		case !mine, r.Time.Before(old):
+		case m.Op == likes.Add:
+			events = append(events, held{Mutation: m, offset: r.Offset})
+		default:
+			edges = append(edges, held{Mutation: m, offset: r.Offset})
+		}
+	})
+	if err != nil {
+		return 0, false, err
+	}
+	parts := make([]int, max(len(edges), len(events)))
+	for i := range parts {
+		parts[i] = partition
+	}
+	keys, at := make([]likes.Edge, len(edges)), make([]store.EdgeAt, len(edges))
+	for i := range edges {
+		keys[i] = edges[i].Edge
+	}
+	adds, known := make([]store.Add, len(events)), make([]store.EventAt, len(events))
+	for i := range events {
+		adds[i] = store.Add{Key: keyOf(events[i].Edge), Event: events[i].Event}
+	}
+	err = p.guard.Do(ctx, func(ctx context.Context) error {
+		if err := p.db.EdgesAt(ctx, p.topic, keys, parts[:len(keys)], at); err != nil {
+			return err
+		}
+		return p.db.EventsAt(ctx, p.topic, adds, parts[:len(adds)], known)
+	})
+	if err != nil {
+		return 0, false, err
+	}
+	first = to
+	for i, e := range edges {
+		if _, newer := at[i].Replay(e.Op == likes.Set, e.Fixed, e.LikedAt); newer && !at[i].Erased {
+			first = min(first, e.offset)
+		}
+	}
+	for i, e := range events {
+		if !known[i].Known {
+			first = min(first, e.offset)
+		}
+	}
+	return first, own, nil
+}
+
+// each reads the records from an offset to before another one.
+func (p *applier) each(ctx context.Context, partition int, from, to int64, do func(*store.Record)) error {
+	reader, err := p.backs.Log.Read(ctx, partition, from)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = reader.Close() }() // nothing was written
+	for from < to {
+		rs, end, err := reader.Next(ctx)
+		switch {
+		case err != nil:
+			return err
+		case len(rs) == 0 && end < to:
+			return likes.Errorf(likes.ErrUnavailable, "partition %d of the log does not give its records from %d on", partition, from)
+		case len(rs) == 0: // the last offsets have none
+			return nil
+		}
+		for i := range rs {
+			if rs[i].Offset < to {
+				do(&rs[i])
+			}
+		}
+		from = rs[len(rs)-1].Offset + 1
+	}
+	return nil
+}

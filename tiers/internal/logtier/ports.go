@@ -1,0 +1,58 @@
+package logtier
+
+import (
+	"context"
+
+	"likectl/pkg/clock"
+	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
+	"likectl/pkg/listing"
+	"likectl/pkg/shard"
+	"likectl/pkg/slots"
+	"likectl/pkg/store"
+)
+
+// Database is one of the databases that the slots are divided among.
+type Database interface {
+	store.Ledger
+	store.EventLedger
+	store.DirtyLog
+	listing.Store
+	// Registers is that of [store.Edges].
+	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
+}
+
+// Cluster is a database, and who knows whether it is away; nil: it is always asked.
+type Cluster struct {
+	Database
+	Guard ladder.Guard
+	// Slots is where it keeps its copy of the map of slots; nil: they never move.
+	Slots store.SlotMaps
+}
+
+// Backends is what instances and aggregators stand on. Everything stays the caller's
+// to close.
+type Backends struct {
+	// Clusters are the databases, in the order of Slots.
+	Clusters []Cluster
+	Slots    shard.Map
+	// Follow knows which database has each slot now; nil: as Slots says.
+	Follow *slots.Follower
+	// Topic names the log, by which the ledgers keep its offsets.
+	Topic   string
+	Log     store.Log
+	Cells   store.Cells
+	Recents store.Recents
+	Beats   store.Beats
+	Clock   *clock.Clock
+	// LogGuard and CacheGuard watch the two; nil: they are always asked.
+	LogGuard, CacheGuard ladder.Guard
+}
+
+// follower returns who knows the map.
+func (b *Backends) follower() *slots.Follower {
+	if b.Follow != nil {
+		return b.Follow
+	}
+	return slots.Static(b.Slots)
+}

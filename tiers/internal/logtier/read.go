@@ -1,0 +1,280 @@
+package logtier
+
+import (
+	"context"
+	"time"
+
+	"likectl/pkg/cells"
+	"likectl/pkg/likes"
+	"likectl/pkg/near"
+	"likectl/pkg/store"
+)
+
+// Counts implements [likes.Service]: from this process, from the cache, from a database,
+// in this order. With a version token the own operation is in the count: a count of the
+// log up to some offset, with that operation added if it is not in there yet. Where
+// others unlike meanwhile, such a count may be one that never was.
+//
+// A count that is further behind the log than the contract allows is a count all the same,
+// and says that it is stale.
+func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
+	out := make([]likes.Count, len(items))
+	if err := likes.CheckCounts(c, items); err != nil {
+		for i := range out {
+			out[i].Err = err
+		}
+		return out
+	}
+	var from Reads
+	var keys []store.Key
+	var at []int
+	now, bound := time.Now(), s.bound()
+	for i, item := range items {
+		k := store.Key{Counter: c, Item: item}
+		own := s.tokensOf(seen, k)
+		v, ok := s.counts.Fresh(k, now)
+		switch {
+		case ok && s.current(s.cluster(item), v.CellValue) && past(own, v.CellValue):
+			out[i] = v.answer(likes.FromCache, bound)
+			from.count(&from.Near, out[i])
+		case len(own) > 0:
+			out[i] = s.countAbove(ctx, k, own, &from)
+		default:
+			if keys == nil {
+				keys, at = make([]store.Key, 0, len(items)-i), make([]int, 0, len(items)-i)
+			}
+			keys, at = append(keys, k), append(at, i)
+		}
+	}
+	if len(keys) > 0 {
+		answers := make([]near.Answer[count], len(keys))
+		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []near.Answer[count]) { s.fetchCounts(ctx, keys, out) })
+		bound = s.bound()
+		for i, a := range answers {
+			out[at[i]] = s.answerCount(keys[i], a, bound, &from)
+		}
+	}
+	s.hooks.read(Counters, from)
+	return out
+}
+
+// tokensOf returns the tokens that name an item's counter.
+func (s *Service) tokensOf(seen []likes.Version, k store.Key) (own []token) {
+	for _, v := range seen {
+		if keyOf(v.Edge) == k {
+			own = append(own, s.tokenOf(v))
+		}
+	}
+	return own
+}
+
+// answerCount answers with what was fetched, or with something newer that has come
+// meanwhile.
+func (s *Service) answerCount(k store.Key, a near.Answer[count], bound int64, from *Reads) likes.Count {
+	if a.Err != nil {
+		from.Failed++
+		return likes.Count{Err: a.Err}
+	}
+	source, kind := likes.FromCache, &from.Hit
+	if a.Value.stored {
+		source, kind = likes.FromStore, &from.Miss
+	}
+	c := a.Value.answer(source, bound)
+	// One that is newer is no older than what was fetched, whenever it came here.
+	if v, _, ok := s.counts.Last(k); ok && a.Value.Before(v.CellValue) {
+		c = v.answer(likes.FromCache, bound)
+	}
+	return from.count(kind, c)
+}
+
+// fetchCounts asks the cache, and for what it does not have the databases, leaving leases
+// in the cells so that the values may be put there. Others may be waiting for it too, so
+// it ends by its own limit.
+func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.Answer[count]) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
+	defer cancel()
+	missing := s.cached(ctx, keys, out)
+	if len(missing) == 0 {
+		return
+	}
+	byCluster := make([][]int, len(s.Clusters))
+	for _, i := range missing {
+		c := s.cluster(keys[i].Item)
+		byCluster[c] = append(byCluster[c], i)
+	}
+	_ = s.each(func(cluster int) error { // each key has its own error
+		if of := byCluster[cluster]; len(of) > 0 {
+			if err := near.Fetch(ctx, s.fills[cluster].Read, keys, of, out); err != nil {
+				s.lastCounts(ctx, keys, of, err, out)
+			}
+		}
+		return nil
+	})
+}
+
+// cached answers what the cache knows, and returns the positions of the others: it is not
+// asked about partitions of which nobody tells it, and does not know what is older than an
+// answer before.
+func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) (missing []int) {
+	ask, at := make([]store.CellKey, 0, len(keys)), make([]int, 0, len(keys))
+	up := s.cache.Up()
+	for i, k := range keys {
+		if up && s.believed(s.cluster(k.Item), s.partition(k.Item)) {
+			ask, at = append(ask, cellOf(k)), append(at, i)
+		} else {
+			missing = append(missing, i)
+		}
+	}
+	if len(ask) == 0 {
+		return missing
+	}
+	began := time.Now()
+	before := make([]sight, len(ask))
+	for n, i := range at {
+		before[n] = s.sightOfCell(s.cluster(keys[i].Item), s.partition(keys[i].Item))
+	}
+	for n, v := range s.cache.Get(ctx, ask) {
+		i := at[n]
+		if v.Err == nil && v.Present && s.current(s.cluster(keys[i].Item), v.CellValue) && !s.older(keys[i], v.CellValue) {
+			c := count{CellValue: v.CellValue, asOf: s.asOf(before[n], s.partition(keys[i].Item), v.CellValue)}
+			out[i].Value = s.counts.Offer(keys[i], c, began)
+		} else {
+			missing = append(missing, i)
+		}
+	}
+	return missing
+}
+
+// older says whether a value is older than one that this instance has given.
+func (s *Service) older(k store.Key, v store.CellValue) bool {
+	last, _, ok := s.counts.Last(k)
+	return ok && v.Before(last.CellValue)
+}
+
+// fill reads counts from a database and puts them into the cache, where that was asked
+// before: into an empty cell only while the own lease is still there.
+func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out []count) error {
+	parts, before := make([]int, len(keys)), make([]sight, len(keys))
+	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
+	for i, k := range keys {
+		b.Keys[i], parts[i] = cellOf(k), s.partition(k.Item)
+	}
+	lease := s.cache.Mark(ctx, &b)
+	for i := range keys {
+		before[i] = s.sightOf(cluster, parts[i])
+	}
+	began, rows := time.Now(), make([]store.CountRow, len(keys))
+	if err := s.countsAt(ctx, cluster, keys, parts, rows); err != nil {
+		return err
+	}
+	for i, k := range keys {
+		b.Values[i] = valueOf(rows[i])
+		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], asOf: s.asOf(before[i], parts[i], b.Values[i])}, began)
+		out[i].stored = true
+	}
+	if lease.Placed() {
+		s.cache.Put(ctx, lease, &b)
+	}
+	return nil
+}
+
+// countAbove reads a count that includes the operations of its tokens.
+func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from *Reads) likes.Count {
+	ctx, cancel := context.WithTimeout(ctx, s.timing.readTimeout)
+	defer cancel()
+	if c, ok := s.cachedAbove(ctx, k, own); ok {
+		return from.count(&from.Hit, c.answer(likes.FromCache, s.bound()))
+	}
+	cluster, part := s.cluster(k.Item), s.partition(k.Item)
+	edges, parts := make([]likes.Edge, len(own)), make([]int, len(own))
+	for i := range own {
+		edges[i], parts[i] = own[i].Edge, part
+		if own[i].Clock == 0 { // of an event: there is no edge
+			edges[i].User = 0
+		}
+	}
+	began, before, rows := time.Now(), s.sightOf(cluster, part), make([]store.EdgeAt, len(own))
+	if err := s.edgesAt(ctx, cluster, edges, parts, rows); err != nil {
+		from.Failed++
+		return likes.Count{Err: notYet(err)}
+	}
+	c := count{CellValue: valueOf(rows[0].Count)}
+	c.asOf = s.asOf(before, part, c.CellValue)
+	if known := s.counts.Truth(k, c, began); c.Before(known.CellValue) && past(own, known.CellValue) {
+		return from.count(&from.Miss, known.answer(likes.FromCache, s.bound()))
+	}
+	if s.cache.Up() {
+		s.cache.Offer(ctx, &cells.Batch{Keys: []store.CellKey{cellOf(k)}, Values: []store.CellValue{c.CellValue}})
+	}
+	n, err := overlay(rows, own)
+	if err != nil {
+		from.Miss++
+		return likes.Count{Err: err}
+	}
+	c.N += n
+	return from.count(&from.Miss, c.answer(likes.FromStore, s.bound()))
+}
+
+// cachedAbove reads the cache, whose value answers if it is past the tokens' offsets.
+func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (count, bool) {
+	cluster, part := s.cluster(k.Item), s.partition(k.Item)
+	if !s.cache.Up() || !s.believed(cluster, part) {
+		return count{}, false
+	}
+	began, before := time.Now(), s.sightOfCell(cluster, part)
+	v := s.cache.Get(ctx, []store.CellKey{cellOf(k)})[0]
+	if v.Err != nil || !v.Present || !s.current(cluster, v.CellValue) || s.older(k, v.CellValue) || !past(own, v.CellValue) {
+		return count{}, false
+	}
+	c := s.counts.Offer(k, count{CellValue: v.CellValue, asOf: s.asOf(before, part, v.CellValue)}, began)
+	return c, past(own, c.CellValue)
+}
+
+// overlay returns what the operations of tokens add to the count of their edges' snapshot:
+// what each asked for less what the edge is there, while that is older. Of several on one
+// edge the newest counts.
+func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
+	newest := make(map[likes.Edge]likes.Clock, len(own))
+	for i := range own {
+		newest[own[i].Edge] = max(newest[own[i].Edge], own[i].Clock)
+	}
+	for i := range own {
+		t, r := &own[i], &rows[i]
+		switch {
+		case r.Count.Version.N > t.offset, t.Clock != 0 && r.Clock >= t.Clock, r.Erased, t.lost(r.Count.Version.Epoch):
+			continue // it is in there, or will never be
+		case t.Clock == 0 || !t.says: // of an event nobody knows whether it is counted already
+			return 0, errNotYet(t.Version)
+		case t.Clock == newest[t.Edge]:
+			n += number(t.liked) - number(r.Liked)
+			newest[t.Edge]++ // the same token may have come twice
+		}
+	}
+	return n, nil
+}
+
+// lastCounts answers with the last known values while a database is away: the newest of
+// what the cache and this process have. What nobody knows is an error, not 0.
+func (s *Service) lastCounts(ctx context.Context, keys []store.Key, of []int, cause error, out []near.Answer[count]) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
+	defer cancel()
+	ask, before := make([]store.CellKey, len(of)), make([]sight, len(of))
+	for n, i := range of {
+		ask[n], before[n] = cellOf(keys[i]), s.sightOfCell(s.cluster(keys[i].Item), s.partition(keys[i].Item))
+	}
+	for n, v := range s.cache.Get(ctx, ask) {
+		i := of[n]
+		best, at, ok := s.counts.Last(keys[i])
+		if v.Err == nil && v.Present && (!ok || best.Before(v.CellValue)) {
+			best, at, ok = count{CellValue: v.CellValue}, time.Time{}, true
+			best.asOf = s.asOf(before[n], s.partition(keys[i].Item), v.CellValue)
+		}
+		if !ok {
+			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while its database is away: %w", keys[i].Item, cause)
+			continue
+		}
+		s.counts.Offer(keys[i], best, at) // for when the cache is away too; it is not fresh
+		best.stored, best.stale = false, true
+		out[i].Value = best
+	}
+}

@@ -1,0 +1,36 @@
+package logtier_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/batch"
+	"likectl/pkg/clock"
+	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
+	"likectl/tiers/simtest"
+	"likectl/tiers/internal/logtier"
+)
+
+// nearFresh is how long what an instance keeps near is an answer, in the simulation.
+const nearFresh = time.Second
+
+// startReal starts an instance on what a process sees.
+func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) api {
+	sp.Use(k.Node)
+	b := logtier.Backends{
+		Slots: k.slots, Topic: "likes", Log: queue{k}, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
+		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: ladder.Trusted{},
+	}
+	for _, db := range k.dbs {
+		b.Clusters = append(b.Clusters, logtier.Cluster{Database: ledger{k, db}, Guard: &simtest.Guard{Limit: 2 * time.Second}})
+	}
+	small := batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second}
+	s, err := logtier.Start(b, logtier.Own{Spool: sp}, tier3Contract, logtier.Config{Read: small, Append: small, NearCounters: 1000, NearBytes: 1 << 20}, logtier.Hooks{})
+	require.NoError(t, err)
+	return s
+}
+
+var tier3Contract = likes.Contract{Tier: 3, CountStaleness: 3 * time.Second, EdgeStaleness: 3 * time.Second}

@@ -1,0 +1,110 @@
+package logtier
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"likectl/pkg/cells"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// known is what is known of an edge and its item before an operation.
+type known struct {
+	store.EdgeAt
+	recent likes.Clock // the clock of the newest operation that instances have told of
+	liked  bool        // what that asked for
+	asOf   int64       // of the count, as a [count]'s
+	err    error       // the database did not say
+	// refused: it was not asked, to protect it.
+	refused bool
+}
+
+// snapshots is the memory of a lane of questions.
+type snapshots struct {
+	cells []store.Cell
+	parts []int
+	at    []store.EdgeAt
+	seen  []sight
+}
+
+// readSnapshots reads edges and the counts of their items, of one snapshot of their
+// database, and asks beside it what is recent. A database that is away is an answer: the
+// operation goes into the log all the same.
+func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edge, out []known) error {
+	m, n := &s.snapshots[lane], len(edges)
+	m.cells, m.parts, m.at, m.seen = size(m.cells, n), size(m.parts, n), size(m.at, n), size(m.seen, n)
+	clear(m.cells)
+	clear(m.at)
+	cluster := lane / s.readLanes
+	var recents sync.WaitGroup
+	if s.CacheGuard.Up() {
+		recents.Go(func() { s.recent(ctx, edges, m.cells) })
+	}
+	for i := range edges {
+		m.parts[i] = s.partition(edges[i].Item)
+		m.seen[i] = s.sightOf(cluster, m.parts[i])
+	}
+	err := s.edgesAt(ctx, cluster, edges, m.parts, m.at)
+	recents.Wait()
+	for i := range out {
+		if out[i] = (known{err: err}); err == nil {
+			out[i].EdgeAt = m.at[i]
+			out[i].asOf = s.asOf(m.seen[i], m.parts[i], valueOf(m.at[i].Count))
+		}
+		if c := &m.cells[i]; edges[i].User != 0 && c.Err == nil && c.Present {
+			out[i].recent, out[i].liked = likes.Clock(c.Version), c.N != 0
+		}
+	}
+	return nil
+}
+
+// recent asks what instances have told of edges. Nobody knows, if the cache does not
+// answer.
+func (s *Service) recent(ctx context.Context, edges []likes.Edge, out []store.Cell) {
+	cells.Read(ctx, s.CacheGuard, out, func(ctx context.Context) { s.Recents.Get(ctx, edges, out) })
+}
+
+// note is what instances tell each other of an operation.
+type note struct {
+	edge  likes.Edge
+	value store.CellValue
+}
+
+// tell notes operations that are durable as recent, best effort: what is not noted is in
+// the databases a moment later.
+func (s *Service) tell(ctx context.Context, c *call, _ []likes.Result) {
+	c.notes, c.lanes = c.notes[:0], c.lanes[:0]
+	now := time.Now()
+	for i := range c.ops {
+		o := &c.ops[i]
+		if o.Op == likes.Add || o.obsolete {
+			continue
+		}
+		epoch := max(o.known.Count.Version.Epoch, likes.Epoch(s.beats[s.cluster(o.Edge.Item)].epoch.Load()))
+		v := edge{CellValue: store.CellValue{Epoch: epoch, Version: int64(o.Fixed), N: number(o.Op == likes.Set)}}
+		if o.Op == likes.Set {
+			v.since = o.LikedAt.UnixMicro()
+		}
+		s.edges.Offer(o.Edge, v, now)
+		c.notes, c.lanes = append(c.notes, note{o.Edge, v.CellValue}), append(c.lanes, s.partition(o.Edge.Item)%noteLanes)
+	}
+	if len(c.notes) > 0 && s.CacheGuard.Up() {
+		c.noted = size(c.noted, len(c.notes))
+		s.notes.Do(ctx, c.notes, c.lanes, c.noted)
+	}
+}
+
+func (s *Service) note(ctx context.Context, _ int, ns []note, _ []struct{}) error {
+	keys, values, errs := make([]store.CellKey, len(ns)), make([]store.CellValue, len(ns)), make([]error, len(ns))
+	for i, n := range ns {
+		keys[i], values[i] = n.edge, n.value
+	}
+	began := time.Now()
+	_, failed := cells.Ask(ctx, s.CacheGuard, errs, func(ctx context.Context) { s.Recents.Note(ctx, keys, values, errs) })
+	if s.hooks.Noted != nil {
+		s.hooks.Noted(len(ns), failed, time.Since(began))
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package logtier
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// regain gives slots back to a database that has lost them: with its last commits, or since
+// an older backup was put back. A move gives them to their new home before anybody else
+// hears of it, so a newer map that has them there can only have been forgotten there; and
+// then nobody counts them. newest is the map that was known before the database's copy was
+// read. The error is why the leases that were read are over.
+func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.SlotMap) error {
+	lost, was := newest.Home.Of(p.n), has.Home.Of(p.n)
+	for s := range lost {
+		lost[s] = lost[s] && !was[s]
+	}
+	if newest.Version <= has.Version || lost.Len() == 0 {
+		return nil
+	}
+	next, err := p.stood(ctx, newest.Version)
+	if err != nil {
+		return err
+	}
+	log, err := p.backs.Log.Bounds(ctx)
+	if err != nil {
+		return err
+	}
+	newest.Cluster = p.n
+	placing := store.Placing{Map: newest, Topic: p.topic, Partitions: p.parts, LeastEpoch: newest.Epoch(p.n), NewEpoch: true}
+	for part := range p.parts {
+		if !lost.In(part, p.parts) {
+			continue
+		}
+		to, err := p.goesOn(ctx, &lost, part, next[part], log[part])
+		if err != nil {
+			return err
+		}
+		placing.Fence = append(placing.Fence, store.SlotOffset{Partition: part, To: to, Ahead: !has.Home.Holds(p.n, part, p.parts)})
+	}
+	err = p.guard.Do(ctx, func(ctx context.Context) error {
+		_, err := p.maps.PlaceSlots(ctx, placing)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	p.hooks.regained(p.n, lost)
+	return likes.Errorf(likes.ErrUnavailable, "database %d had lost slots %v, and has them again: its leases are asked for anew", p.n, &lost)
+}
+
+// stood returns where the partitions stood, in the database that was least far, when a map
+// was placed in the others.
+func (p *applier) stood(ctx context.Context, version int64) (next []int64, err error) {
+	err = likes.Errorf(likes.ErrUnavailable, "no other database has version %d of the map of slots", version)
+	for c, of := range p.backs.Clusters {
+		if c == p.n || of.Slots == nil {
+			continue
+		}
+		m, _, e := of.Slots.SlotMap(ctx)
+		if e != nil || m.Version != version {
+			continue
+		}
+		// The version that is there already changes nothing.
+		placed, e := of.Slots.PlaceSlots(ctx, store.Placing{Map: m, Topic: p.topic, Partitions: p.parts})
+		if e != nil || len(placed.Next) != p.parts {
+			continue
+		}
+		if err = nil; next == nil {
+			next = slices.Clone(placed.Next)
+		}
+		for i, n := range placed.Next {
+			next[i] = min(next[i], n)
+		}
+	}
+	return next, err
+}

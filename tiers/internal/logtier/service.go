@@ -1,0 +1,436 @@
+package logtier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/batch"
+	"likectl/pkg/cells"
+	"likectl/pkg/coalesce"
+	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
+	"likectl/pkg/listing"
+	"likectl/pkg/near"
+	"likectl/pkg/shard"
+	"likectl/pkg/slots"
+	"likectl/pkg/spool"
+	"likectl/pkg/store"
+)
+
+// Own is what an instance has besides what all share.
+type Own struct {
+	// Spool, if there is one, takes operations while the log is away.
+	Spool spool.Queue
+	// Region is where the instance is, 0 to 7.
+	Region uint8
+	// TypeName names item types in events, for other tools; nil: they have none.
+	TypeName func(likes.ItemType) string
+}
+
+// Config bounds an instance.
+type Config struct {
+	// Read bounds the questions to databases that operations cause: Lanes for each
+	// database.
+	Read batch.Config
+	// Append bounds requests to the log, among whose Lanes the partitions are divided.
+	Append batch.Config
+	// NearCounters is the largest number of counters cached in this process, and
+	// NearBytes the most memory of what is, some bookkeeping included: what the
+	// counters leave is for edges.
+	NearCounters int
+	NearBytes    int64
+	// NearFresh is how long what is cached in this process is an answer: at most a
+	// second, which it is if 0.
+	NearFresh time.Duration
+}
+
+// Service is an instance of tier 3.
+type Service struct {
+	Backends
+	slots    *slots.Follower
+	own      Own
+	contract likes.Contract
+	hooks    Hooks
+	timing   timing
+	parts    int // of the log
+
+	calls   gate      // every Apply is inside
+	scratch sync.Pool // of *call
+	steps   *steps
+
+	reads       *batch.Batcher[likes.Edge, known]
+	readLanes   int         // for each database
+	snapshots   []snapshots // of each lane
+	appends     *batch.Batcher[record, place]
+	appendLanes int
+	notes       *batch.Batcher[note, struct{}]
+
+	counts       *near.Cache[store.Key, count]
+	edges        *near.Cache[likes.Edge, edge]
+	countFlights *near.Flights[store.Key, count]
+	edgeFlights  *near.Flights[likes.Edge, edge]
+
+	cache *cells.Cache
+	fills []*coalesce.Reader[store.Key, count] // from each database
+	beats []beats                              // of each database
+	ends  ends                                 // of the log
+
+	stop    context.CancelFunc
+	workers sync.WaitGroup
+}
+
+var _ likes.Service = (*Service)(nil)
+
+// Start returns a service whose batchers and workers run until Close.
+func Start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks) (*Service, error) {
+	return start(b, own, contract, cfg, hooks, standard())
+}
+
+func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks, t timing) (*Service, error) {
+	fresh, err := near.FreshFor(cfg.NearFresh, t.nearFresh)
+	if err != nil {
+		return nil, err
+	}
+	s := &Service{Backends: b, slots: b.follower(), own: own, contract: contract, hooks: hooks, timing: t, parts: b.Log.Partitions(), calls: newGate()}
+	s.countFlights, s.edgeFlights = near.NewFlights[store.Key, count](fresh), near.NewFlights[likes.Edge, edge](fresh)
+	if n := s.slots.Map().Home.Clusters(); n > len(s.Clusters) || len(s.Clusters) == 0 {
+		return nil, likes.Errorf(likes.ErrInvalid, "the slots name %d databases, and there are %d", n, len(s.Clusters))
+	}
+	if err := shard.CheckPartitions(s.parts); err != nil {
+		return nil, err
+	}
+	s.Clusters = slices.Clone(s.Clusters)
+	for i := range s.Clusters {
+		s.Clusters[i].Guard = ladder.OrTrusted(s.Clusters[i].Guard)
+		s.fills = append(s.fills, cells.Shared(func(ctx context.Context, keys []store.Key, out []count) error { return s.fill(ctx, i, keys, out) }))
+	}
+	s.LogGuard, s.CacheGuard = ladder.OrTrusted(s.LogGuard), ladder.OrTrusted(s.CacheGuard)
+	s.cache = cells.New(s.Cells, s.CacheGuard, nil)
+	s.beats = make([]beats, len(s.Clusters))
+	for i := range s.beats {
+		s.beats[i].at, s.beats[i].applied = make([]atomic.Int64, s.parts+1), make([]atomic.Pointer[progress], s.parts+1)
+	}
+	s.slots.Tell(s.placed)
+	s.scratch.New = func() any { return new(call) }
+	if s.steps, err = newSteps(); err != nil {
+		return nil, err
+	}
+	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, olderCount, olderEdge)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.openBatchers(cfg); err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers are nobody's call; Close ends them
+	s.stop = stop
+	for _, work := range []func(context.Context){s.watch, s.watchLog, s.replaySpool} {
+		s.workers.Go(func() { work(ctx) })
+	}
+	return s, nil
+}
+
+func (s *Service) openBatchers(cfg Config) (err error) {
+	for _, c := range []batch.Config{cfg.Read, cfg.Append} { // before one of them runs
+		if err := c.Validate(); err != nil {
+			return err
+		}
+	}
+	observe := func(kind string) func(context.Context, time.Time, batch.Flight) {
+		if s.hooks.Waited == nil {
+			return nil
+		}
+		return func(ctx context.Context, queued time.Time, f batch.Flight) { s.hooks.Waited(ctx, kind, queued, f) }
+	}
+	noting := cfg.Append
+	noting.Lanes = noteLanes
+	s.readLanes, s.appendLanes = cfg.Read.Lanes, cfg.Append.Lanes
+	cfg.Read.Observe, cfg.Append.Observe = observe(Snapshots), observe(Appends)
+	cfg.Read.Lanes *= len(s.Clusters)
+	s.snapshots = make([]snapshots, max(cfg.Read.Lanes, 0))
+	if s.reads, err = batch.Start(cfg.Read, s.readSnapshots); err != nil {
+		return err
+	}
+	if s.appends, err = batch.Start(cfg.Append, s.flush); err != nil {
+		return err
+	}
+	s.notes, err = batch.Start(noting, s.note)
+	return err
+}
+
+// Close refuses new mutations and returns when all accepted ones are answered, or when
+// the context ends. What is in the spool by then stays there.
+func (s *Service) Close(ctx context.Context) error {
+	s.calls.close()
+	select {
+	case <-s.calls.idle:
+	case <-ctx.Done():
+	}
+	err := errors.Join(s.reads.Close(ctx), s.appends.Close(ctx), s.notes.Close(ctx))
+	s.stop()
+	s.workers.Wait()
+	return err
+}
+
+// Queued returns how many mutations wait for a request.
+func (s *Service) Queued() int { return s.reads.Queued() + s.appends.Queued() }
+
+// Contract implements [likes.Service].
+func (s *Service) Contract() likes.Contract { return s.contract }
+
+// partition and cluster say where an item belongs.
+func (s *Service) partition(item likes.Item) int { return shard.Partition(item, s.parts) }
+func (s *Service) cluster(item likes.Item) int   { return s.slots.Map().Home.Cluster(item) }
+
+// placed notes what a map, and a database that was asked for one, say about epochs: what
+// caches hold of slots from before they came to their database is of an epoch that is over.
+func (s *Service) placed(m *store.SlotMap, cluster int, epoch likes.Epoch) {
+	s.newEpoch(cluster, epoch)
+	for c := range s.Clusters {
+		s.newEpoch(c, m.Epoch(c))
+	}
+}
+
+// on runs a question to a database behind its guard. One that may have given slots away
+// without this instance's knowledge is not asked.
+func (s *Service) on(ctx context.Context, cluster int, ask func(context.Context, Database) error) error {
+	c := &s.Clusters[cluster]
+	if err := s.slots.Sure(cluster); err != nil {
+		return err
+	}
+	return c.Guard.Do(ctx, func(ctx context.Context) error { return ask(ctx, c.Database) })
+}
+
+// edgesAt asks a database as [store.Ledger] does, and others for what has moved to them.
+func (s *Service) edgesAt(ctx context.Context, cluster int, edges []likes.Edge, parts []int, out []store.EdgeAt) error {
+	return readAt(ctx, s, cluster, edges, parts, out, Database.EdgesAt,
+		func(e likes.Edge) likes.Item { return e.Item }, func(r store.EdgeAt) likes.Epoch { return r.Count.Version.Epoch })
+}
+
+// countsAt does for counters what edgesAt does for edges.
+func (s *Service) countsAt(ctx context.Context, cluster int, keys []store.Key, parts []int, out []store.CountRow) error {
+	return readAt(ctx, s, cluster, keys, parts, out, Database.CountsAt,
+		func(k store.Key) likes.Item { return k.Item }, func(r store.CountRow) likes.Epoch { return r.Version.Epoch })
+}
+
+// readAt reads rows by keys, and notes the epoch that a database answers in. What it says of
+// items that belong to others may be over, and the offset beside it is not theirs: these are
+// asked. A database that gives slots away goes on in another epoch; the answers from before,
+// which this instance may still be given, are right.
+func readAt[K, R any](ctx context.Context, s *Service, cluster int, keys []K, parts []int, out []R,
+	read func(db Database, ctx context.Context, topic string, keys []K, parts []int, out []R) error, item func(K) likes.Item, epoch func(R) likes.Epoch,
+) error {
+	err := s.on(ctx, cluster, func(ctx context.Context, db Database) error { return read(db, ctx, s.Topic, keys, parts, out) })
+	if err != nil || len(keys) == 0 {
+		return err
+	}
+	e := epoch(out[0])
+	if s.slots.Behind(cluster, e) {
+		if err := s.slots.Look(ctx, cluster); err != nil {
+			return err
+		}
+	}
+	s.newEpoch(cluster, e)
+	home, moved := &s.slots.Map().Home, make(map[int][]int) // by database
+	for i, k := range keys {
+		if c := home.Cluster(item(k)); c != cluster {
+			moved[c] = append(moved[c], i)
+		}
+	}
+	for c, at := range moved {
+		some, of, rows := make([]K, len(at)), make([]int, len(at)), make([]R, len(at))
+		for n, i := range at {
+			some[n], of[n] = keys[i], parts[i]
+		}
+		if err := readAt(ctx, s, c, some, of, rows, read, item, epoch); err != nil {
+			return err
+		}
+		for n, i := range at {
+			out[i] = rows[n]
+		}
+	}
+	return nil
+}
+
+// Likers implements [likes.Service].
+func (s *Service) Likers(ctx context.Context, c likes.Counter, item likes.Item, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
+	if err := s.arrived(ctx, func(e likes.Edge) bool { return e.Counter == c && e.Item == item }); err != nil {
+		return nil, "", err
+	}
+	if s.late(ctx, s.cluster(item), []int{s.partition(item)}) {
+		listing.Late(ctx)
+	}
+	return listing.Likers(ctx, lister{s}, c, item, cur, limit)
+}
+
+// LikedBy implements [likes.Service].
+func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
+	if err := s.arrived(ctx, func(e likes.Edge) bool { return e.Counter == c && e.User == user }); err != nil {
+		return nil, "", err
+	}
+	home := &s.slots.Map().Home
+	for cluster := range s.Clusters {
+		all := make([]int, 0, s.parts)
+		for p := range s.parts {
+			if home.Holds(cluster, p, s.parts) {
+				all = append(all, p)
+			}
+		}
+		if s.late(ctx, cluster, all) {
+			listing.Late(ctx)
+		}
+	}
+	return listing.LikedBy(ctx, lister{s}, c, user, cur, limit)
+}
+
+// arrived returns ErrNotYet if the databases, from which lists are read, do not have an
+// operation yet that is of the list and that the caller has seen.
+func (s *Service) arrived(ctx context.Context, of func(likes.Edge) bool) error {
+	for _, v := range listing.Seen(ctx) {
+		if v.Clock == 0 || !of(v.Edge) {
+			continue
+		}
+		at, err := s.edgeAt(ctx, v.Edge)
+		if err != nil {
+			return err
+		}
+		t := s.tokenOf(v)
+		if !at.Erased && at.Clock < v.Clock && at.Count.Version.N <= t.offset && !t.lost(at.Count.Version.Epoch) {
+			return errNotYet(v)
+		}
+	}
+	return nil
+}
+
+// lister lists edges over all databases.
+type lister struct{ s *Service }
+
+// Likers asks the item's database.
+func (l lister) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) (page []likes.Member, err error) {
+	err = l.s.on(ctx, l.s.cluster(item), func(ctx context.Context, db Database) error {
+		page, err = db.Likers(ctx, c, item, after, limit)
+		return err
+	})
+	return page, err
+}
+
+// LikedBy asks all databases, each for a whole page, and takes the first of all. One that
+// is away fails the page: a part of it would look like the whole.
+func (l lister) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
+	pages := make([][]likes.Member, len(l.s.Clusters))
+	home := &l.s.slots.Map().Home
+	err := l.s.each(func(cluster int) error {
+		return l.s.on(ctx, cluster, func(ctx context.Context, db Database) (err error) {
+			pages[cluster], err = likedHere(ctx, db, home, cluster, c, user, after, limit)
+			return err
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	all := slices.Concat(pages...)
+	slices.SortFunc(all, store.CompareLiked)
+	return all[:min(len(all), limit)], nil
+}
+
+// likedHere returns a page of what a user likes of a database's own slots. It may have rows of
+// others, which came or went.
+func likedHere(ctx context.Context, db Database, home *shard.Map, cluster int, c likes.Counter, user likes.UserID, after likes.Item, limit int) (page []likes.Member, err error) {
+	for {
+		all, err := db.LikedBy(ctx, c, user, after, limit)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range all {
+			if after = m.Edge.Item; home.Cluster(after) == cluster {
+				page = append(page, m)
+			}
+		}
+		if len(all) < limit || len(page) >= limit {
+			return page, nil
+		}
+	}
+}
+
+// each runs f for every database at once.
+func (s *Service) each(f func(cluster int) error) error {
+	errs := make([]error, len(s.Clusters))
+	var rest sync.WaitGroup
+	for i := range errs[1:] {
+		rest.Go(func() { errs[i+1] = f(i + 1) })
+	}
+	errs[0] = f(0)
+	rest.Wait()
+	return errors.Join(errs...)
+}
+
+// Lag is what has been acknowledged and is not everywhere yet.
+type Lag struct {
+	// Records of the log are not applied to a database that they are for.
+	Records int64
+	// Dirty is how many changes that did not come through the log the cache may not know.
+	Dirty int
+	// Spooled is how many operations wait on this machine for the log.
+	Spooled int
+	// Blind: this instance does not believe the cache about some partition.
+	Blind bool
+	// Told is up to when, by the reference clock, the cache knows all that the databases
+	// had.
+	Told time.Time
+}
+
+// Lag asks the log and all databases.
+func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
+	if s.own.Spool != nil {
+		l.Spooled = s.own.Spool.Len()
+	}
+	l.Told = s.Clock.Time().Add(-s.oldest())
+	var ends []store.LogBounds
+	err = s.LogGuard.Do(ctx, func(ctx context.Context) error {
+		ends, err = s.Log.Bounds(ctx)
+		return err
+	})
+	if err != nil {
+		return l, fmt.Errorf("ask where the log ends: %w", err)
+	}
+	home := &s.slots.Map().Home
+	for c := range s.Clusters {
+		err := s.on(ctx, c, func(ctx context.Context, db Database) error {
+			next, err := s.applied(ctx, db)
+			if err != nil {
+				return err
+			}
+			for p, end := range ends {
+				if home.Holds(c, p, s.parts) {
+					l.Records += max(end.End-next[p], 0)
+					l.Blind = l.Blind || !s.believed(c, p)
+				}
+			}
+			dirty, _, err := db.DirtyRows(ctx, maxDirty)
+			l.Dirty += dirty
+			return err
+		})
+		if err != nil {
+			return l, fmt.Errorf("ask database %d how far it is: %w", c, err)
+		}
+	}
+	return l, nil
+}
+
+// applied returns, for each partition, the offset of the first record that a database has
+// not applied.
+func (s *Service) applied(ctx context.Context, db Database) ([]int64, error) {
+	all, err := db.Progress(ctx, s.Topic)
+	next := make([]int64, s.parts)
+	for _, p := range all {
+		if p.Partition < len(next) { // the log may have had more of them
+			next[p.Partition] = p.Next
+		}
+	}
+	return next, err
+}

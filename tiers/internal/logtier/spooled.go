@@ -1,0 +1,95 @@
+package logtier
+
+import (
+	"context"
+	"errors"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/spool"
+	"likectl/pkg/store"
+)
+
+// spool keeps on this machine, until the log is back, the operations that it may not
+// have. They have their clocks, so it does not matter when they get there, nor how often.
+func (s *Service) spool(ctx context.Context, c *call, out []likes.Result) {
+	var ms []likes.Mutation
+	for i := range c.ops {
+		if o := &c.ops[i]; o.offset < 0 {
+			m := o.Mutation
+			m.After = 0 // it is in the clock
+			ms = append(ms, m)
+		}
+	}
+	if len(ms) == 0 {
+		return
+	}
+	err := s.own.Spool.Append(ctx, ms)
+	if s.hooks.Spooled != nil {
+		s.hooks.Spooled(len(ms), err)
+	}
+	if err == nil {
+		return
+	}
+	c.refuse(func(o *operation) error {
+		switch {
+		case o.offset >= 0:
+			return nil
+		case o.sent: // it may be in the log, whatever became of the spool
+			return likes.Errorf(likes.ErrUncertain, "the log did not say whether it has the operation, and it could not be kept here; repeating it is safe: %w", errors.Join(o.err, err))
+		default:
+			return err
+		}
+	}, out)
+}
+
+// replaySpool appends what is in the spool to the log, oldest first, whenever that is
+// there, until the context ends.
+func (s *Service) replaySpool(ctx context.Context) {
+	if s.own.Spool != nil {
+		spool.Replay(ctx, s.own.Spool, s.timing.recoverEvery, s.LogGuard.Up, s.relog, s.hooks.Replayed)
+	}
+}
+
+// relog appends operations to the log. Nothing goes back into the spool that it comes from.
+func (s *Service) relog(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	rs, places, out := make([]record, len(ms)), make([]place, len(ms)), make([]likes.Result, len(ms))
+	for i := range ms {
+		rs[i] = s.recordOf(&ms[i])
+	}
+	err := s.flush(ctx, 0, rs, places)
+	for i := range out {
+		if out[i].Err = err; err == nil {
+			out[i].Err = places[i].err
+		}
+	}
+	return out
+}
+
+// waiting returns the newest spooled operation of an edge as a value.
+func (s *Service) waiting(e likes.Edge) (edge, bool) {
+	if s.own.Spool == nil || s.own.Spool.Len() == 0 {
+		return edge{}, false
+	}
+	m, ok := s.own.Spool.Latest(e)
+	if !ok {
+		return edge{}, false
+	}
+	v := edge{CellValue: store.CellValue{Version: int64(m.Fixed), N: number(m.Op == likes.Set)}}
+	if m.Op == likes.Set && !m.LikedAt.IsZero() {
+		v.since = m.LikedAt.UnixMicro()
+	}
+	return v, true
+}
+
+// errNotYet says that an operation is not where it can be read.
+func errNotYet(v likes.Version) error {
+	return likes.Errorf(likes.ErrNotYet, "the operation with clock %d on %v is acknowledged and not applied yet; it will be", int64(v.Clock), v.Edge.Item)
+}
+
+// notYet is the error of a read with a token that could not ask.
+func notYet(err error) error {
+	if errors.Is(err, likes.ErrNotYet) {
+		return err
+	}
+	return likes.Errorf(likes.ErrNotYet, "nothing as new as the version token can be read: %w", err)
+}

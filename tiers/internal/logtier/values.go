@@ -1,0 +1,142 @@
+package logtier
+
+import (
+	"encoding/binary"
+	"math"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// count is a count as it is known near. Its version is an offset: it includes every
+// record of its item's partition below that.
+type count struct {
+	store.CellValue
+	asOf          int64 // microseconds since 1970, by the reference clock; 0: not known
+	stored, stale bool
+}
+
+// edge is an edge as it is known near. Its version is its clock.
+type edge struct {
+	store.CellValue
+	since int64 // when the like began, in microseconds since 1970; 0 if unknown
+	stale bool
+	// erased: its user is, and nothing is newer.
+	erased bool
+}
+
+func olderCount(a, b count) bool { return a.Before(b.CellValue) }
+func olderEdge(a, b edge) bool   { return a.Version < b.Version }
+
+// answer answers with a count, which says that it is stale if it is as of an instant
+// before a bound.
+func (c count) answer(source likes.Source, bound int64) likes.Count {
+	if c.stale || c.asOf < bound {
+		source = likes.FromStale
+	}
+	return likes.Count{
+		N: c.N, AsOf: time.UnixMicro(c.asOf).UTC(), Source: source,
+		Version: likes.CountVersion{Epoch: c.Epoch, N: c.Version},
+	}
+}
+
+func (e edge) answer() likes.Membership {
+	m := likes.Membership{Liked: e.N != 0, Clock: likes.Clock(e.Version), Stale: e.stale}
+	if m.Liked && e.since != 0 {
+		m.LikedAt = time.UnixMicro(e.since).UTC()
+	}
+	return m
+}
+
+func edgeOf(r likes.Register) edge {
+	e := edge{CellValue: store.CellValue{Version: int64(r.Clock), N: number(r.Liked)}}
+	if r.Liked && !r.LikedAt.IsZero() {
+		e.since = r.LikedAt.UnixMicro()
+	}
+	return e
+}
+
+func valueOf(r store.CountRow) store.CellValue {
+	return store.CellValue{Epoch: r.Version.Epoch, Version: r.Version.N, N: r.N}
+}
+
+func number(yes bool) int64 {
+	if yes {
+		return 1
+	}
+	return 0
+}
+
+func (e edge) register() likes.Register {
+	r := likes.Register{Liked: e.N != 0, Clock: likes.Clock(e.Version)}
+	if r.Liked && e.since != 0 {
+		r.LikedAt = time.UnixMicro(e.since).UTC()
+	}
+	return r
+}
+
+// A mark of this tier is a byte that says so and what the operation asked for, and behind
+// it, if the log has it, the partition and the offset.
+const (
+	markLiked = 1 << 0
+	markKind  = 1 << 7
+
+	shortMark = 1
+	longMark  = 1 + 1 + 8
+)
+
+// mark returns the mark of a version. An offset below 0 is of an operation in a spool.
+func mark(liked bool, partition int, offset int64) likes.Mark {
+	var b [longMark]byte
+	b[0] = markKind
+	if liked {
+		b[0] |= markLiked
+	}
+	if offset < 0 {
+		return likes.Mark(b[:shortMark])
+	}
+	b[1] = byte(partition)                            //nolint:gosec // of at most 256
+	binary.BigEndian.PutUint64(b[2:], uint64(offset)) //nolint:gosec // the bits are the number
+	return likes.Mark(b[:])
+}
+
+// token is what a version says of its operation.
+type token struct {
+	likes.Version
+	// says: it is of this tier, and liked is what the operation asked for.
+	says, liked bool
+	// offset is where the item's partition has it; the greatest there is if that is not
+	// known, since no count is past it.
+	offset int64
+}
+
+// tokenOf reads a version. The marks of other tiers say nothing, and offsets in another
+// partition than the item's are of a log with another number of them.
+func (s *Service) tokenOf(v likes.Version) token {
+	t, m := token{Version: v, offset: math.MaxInt64}, v.Mark
+	if len(m) != shortMark && len(m) != longMark || m[0]&^markLiked != markKind {
+		return t
+	}
+	t.says, t.liked = true, m[0]&markLiked != 0
+	if len(m) == longMark && int(m[1]) == s.partition(v.Edge.Item) {
+		if n := int64(binary.BigEndian.Uint64([]byte(m[2:]))); n >= 0 { //nolint:gosec // checked
+			t.offset = n
+		}
+	}
+	return t
+}
+
+// lost says whether a token is of a history of its database that is over, and nothing
+// else knows of its operation: that of another tier, which had no log.
+func (t token) lost(now likes.Epoch) bool { return !t.says && t.Epoch != 0 && t.Epoch < now }
+
+// past says whether a count includes the operations of all tokens.
+func past(own []token, v store.CellValue) bool {
+	for i := range own {
+		if v.Version <= own[i].offset {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,34 @@
+package logtier_test
+
+import "likectl/tiers/internal/logtier"
+
+// variant is the protocol without one of its rules.
+type variant string
+
+// The rules, each of which some run needs.
+const (
+	intact       variant = ""
+	splitOffsets variant = "offsets are committed after the counts"
+	noFence      variant = "no fence: a window's epoch and offset are not compared"
+	skipNoops    variant = "an operation that changes nothing is not recorded"
+	blind        variant = "an absent counter is written by a publisher"
+	noRedo       variant = "a successor does not publish what was left"
+	noUnite      variant = "counters whose publication failed are forgotten"
+	noLease      variant = "signs of life do not need the lease"
+	noBeat       variant = "a reader believes the cache without a sign of life"
+	notLatest    variant = "a clock is an estimate and not the latest that it can be"
+	noWait       variant = "an operation is acknowledged before the time has passed its clock"
+	noSnap       variant = "count and edge behind an answer are of different snapshots"
+	noNewest     variant = "recents are believed whatever the database has"
+	notAfter     variant = "recents are written before the log"
+	noShare      variant = "what a read has from the database is neither offered to the cache nor remembered"
+	noApplied    variant = "signs of life say that the log is applied up to now"
+)
+
+// whole says whether a rule is taken away of instances as they are, since those in the
+// plainest form do not have it.
+func (v variant) whole() bool { return v == intact || v == noApplied }
+
+func (v variant) omit() logtier.Omit {
+	return logtier.Omit{Redo: v == noRedo, Unite: v == noUnite, Lease: v == noLease, Applied: v == noApplied}
+}

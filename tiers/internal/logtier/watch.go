@@ -1,0 +1,124 @@
+package logtier
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// beats are the last signs of life of those who tell the cache of one database's changes:
+// for each partition, and behind them for changes that do not come through the log.
+type beats struct {
+	at      []atomic.Int64 // microseconds since 1970
+	epoch   atomic.Int64   // the newest that was told, or read
+	applied []atomic.Pointer[progress]
+}
+
+// progress is an instant, in microseconds since 1970, such that a partition's records that
+// were acknowledged before it are in the database, in an epoch of it. In a later one they
+// may not be.
+type progress struct {
+	epoch likes.Epoch
+	at    int64
+}
+
+// note keeps the newest progress of the newest epoch. One goroutine calls it.
+func (of *beats) note(b store.Beat) {
+	at, was := b.Applied.UnixMicro(), of.applied[b.Partition].Load()
+	if !b.Applied.IsZero() && (was == nil || was.epoch < b.Epoch || was.epoch == b.Epoch && was.at < at) {
+		of.applied[b.Partition].Store(&progress{b.Epoch, at})
+	}
+}
+
+// watch looks for signs of life until the context ends.
+func (s *Service) watch(ctx context.Context) {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		s.look(ctx)
+		timer.Reset(s.timing.watchEvery)
+	}
+}
+
+func (s *Service) look(ctx context.Context) {
+	var all []store.Beat
+	err := s.CacheGuard.Do(ctx, func(ctx context.Context) (err error) {
+		all, err = s.Beats.Beats(ctx)
+		return err
+	})
+	for _, b := range all {
+		if b.Cluster < 0 || b.Cluster >= len(s.beats) || b.Partition < 0 || b.Partition > s.parts {
+			continue // of a set-up with more of them
+		}
+		of := &s.beats[b.Cluster]
+		raise(&of.epoch, int64(b.Epoch))
+		raise(&of.at[b.Partition], b.At.UnixMicro())
+		of.note(b)
+	}
+	if s.hooks.Watched != nil && ctx.Err() == nil {
+		s.hooks.Watched(s.oldest(), err)
+	}
+}
+
+// oldest returns the age of the oldest sign of life that reads need.
+func (s *Service) oldest() time.Duration {
+	first, home := s.Clock.Time(), &s.slots.Map().Home
+	for c := range s.beats {
+		for p := range s.parts {
+			if at := s.told(c, p); home.Holds(c, p, s.parts) && at.Before(first) {
+				first = at
+			}
+		}
+	}
+	return s.Clock.Time().Sub(first)
+}
+
+func raise(v *atomic.Int64, to int64) {
+	for {
+		now := v.Load()
+		if to <= now || v.CompareAndSwap(now, to) {
+			return
+		}
+	}
+}
+
+// told returns up to when the cache has been told of a partition's changes, all kinds.
+func (s *Service) told(cluster, partition int) time.Time {
+	of := &s.beats[cluster]
+	return time.UnixMicro(min(of.at[partition].Load(), of.at[s.parts].Load()))
+}
+
+// believed says whether the cache knows what was true of a partition a moment ago. A sign of
+// life that is later than the time can be is from before the reference clock went back.
+func (s *Service) believed(cluster, partition int) bool {
+	e, known := s.Clock.Bound()
+	age := s.Clock.Time().Add(e).Sub(s.told(cluster, partition))
+	return known && age >= 0 && age < s.timing.blind
+}
+
+// progressOf returns how far a partition is applied, nil if that is not known: as believed
+// for signs of life.
+func (s *Service) progressOf(cluster, partition int) *progress {
+	p := s.beats[cluster].applied[partition].Load()
+	if e, _ := s.Clock.Bound(); p != nil && p.at > s.Clock.Time().Add(e).UnixMicro() {
+		return nil
+	}
+	return p
+}
+
+// current says whether a value is of the newest history of its database that this
+// instance knows: one of an older may be of commits that were lost, or of offsets that
+// have gone back.
+func (s *Service) current(cluster int, v store.CellValue) bool {
+	return int64(v.Epoch) >= s.beats[cluster].epoch.Load()
+}
+
+func (s *Service) newEpoch(cluster int, e likes.Epoch) { raise(&s.beats[cluster].epoch, int64(e)) }

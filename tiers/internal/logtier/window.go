@@ -1,0 +1,197 @@
+package logtier
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"time"
+
+	"likectl/pkg/killpoint"
+	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+)
+
+// window commits what waits, if anything does, and publishes what it changed. It says
+// whether it did.
+//
+// A record that comes twice, or after a newer one of its edge, is in a window like any
+// other: the database compares clocks. What is counted once is decided there too, by the
+// offsets in the same transaction, so nothing here has to be remembered over a crash.
+func (l *lane) window(ctx context.Context) bool {
+	if time.Now().Before(l.due) {
+		return false
+	}
+	l.due = time.Time{}
+	w, stats := l.gather()
+	if len(w.Advances) == 0 {
+		return false
+	}
+	began, asked := time.Now(), l.now()
+	killpoint.Here("before window")
+	var done store.Committed
+	err := l.commit(ctx, func(ctx context.Context) (err error) {
+		done, err = l.db.CommitWindow(ctx, w)
+		return err
+	})
+	stats.Applied = done.Applied
+	l.hooks.window(l.n, stats, began, err)
+	if err != nil {
+		l.failed(ctx, err, stats.Events)
+		return false
+	}
+	l.wait.reset()
+	l.most = min(2*l.most, l.cfg.MaxEvents)
+	l.passing = false
+	l.history(done.Epoch)
+	for _, a := range w.Advances {
+		s := l.of[a.Partition]
+		s.next, s.asked = a.To, asked
+		s.intake.commit(a.To)
+	}
+	killpoint.Here("after window")
+	l.publish(ctx, done)
+	return true
+}
+
+// commit runs a transaction to its end: one that is given up is uncertain, and all that
+// is gained is a question to the ledger.
+func (l *lane) commit(ctx context.Context, step func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitTimeout)
+	defer cancel()
+	return l.guard.Do(ctx, step)
+}
+
+// gather makes a window of what waits: up to so many events, from another share first
+// each time. Shares also move past what is not this database's, but that alone only
+// makes a window when leases are renewed.
+func (l *lane) gather() (w store.Window, stats WindowStats) {
+	l.ops, l.adds = l.ops[:0], l.adds[:0]
+	left := l.most
+	l.from++
+	for i := range l.shares {
+		s := l.shares[(l.from+i)%len(l.shares)]
+		l.of[s.partition], s.keys = s, s.keys[:0]
+		s.events, s.to = s.intake.peek(&l.ops, &l.adds, left)
+		left -= s.events
+		stats.Events += s.events
+	}
+	w = store.Window{Topic: l.topic, Life: l.cfg.Life, Writes: l.folder.Replay(l.ops), Adds: l.tally.Fold(l.adds, l.backs.Clock.Time())}
+	for i := range w.Writes {
+		e := &w.Writes[i].Edge
+		if i == 0 || w.Writes[i-1].Edge.Item != e.Item || w.Writes[i-1].Edge.Counter != e.Counter {
+			l.touches(store.Key{Counter: e.Counter, Item: e.Item})
+		}
+	}
+	for i := range w.Adds {
+		if i == 0 || w.Adds[i-1].Key != w.Adds[i].Key {
+			l.touches(w.Adds[i].Key)
+		}
+	}
+	l.advances = l.advances[:0]
+	for _, s := range l.shares {
+		if s.events == 0 && (s.to == s.next || !l.passing) {
+			continue
+		}
+		for k := range s.left {
+			if !l.without.unite {
+				s.keys = append(s.keys, k)
+			}
+		}
+		l.advances = append(l.advances, store.Advance{Partition: s.partition, Epoch: s.epoch, From: s.next, To: s.to, Unpublished: s.keys})
+	}
+	w.Advances = l.advances
+	stats.Writes, stats.Adds, stats.Partitions = len(w.Writes), len(w.Adds), len(w.Advances)
+	return w, stats
+}
+
+// touches notes that the window may change a counter.
+func (l *lane) touches(k store.Key) {
+	s := l.of[shard.Partition(k.Item, l.parts)]
+	if _, ok := s.left[k]; !ok || l.without.unite {
+		s.keys = append(s.keys, k)
+	}
+}
+
+// failed does what the failure of a window of so many events asks for.
+func (l *lane) failed(ctx context.Context, err error, events int) {
+	if events > 1 && !ladder.Refused(err) && (errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)) {
+		l.most = events / 2 // it may have been more than the database does in the time of a statement
+	}
+	switch {
+	case errors.Is(err, likes.ErrInvalid) && events > 0:
+		l.refused(ctx, err, events)
+	case errors.Is(err, likes.ErrInvalid), errors.Is(err, likes.ErrUnavailable), errors.Is(err, likes.ErrOverloaded):
+		l.due = time.Now().Add(l.wait.next()) // nothing of it was applied
+	case errors.Is(err, likes.ErrFenced):
+		l.resync(ctx, true)
+	default:
+		l.resync(ctx, false)
+		l.due = time.Now().Add(l.wait.next())
+	}
+}
+
+// refused divides a window that holds something that the database does not take, until
+// it is found, and sets that aside as the log has it. Each one found costs a longer pause:
+// if the database takes nothing at all, the log is not emptied into the dead letters in a
+// moment.
+func (l *lane) refused(ctx context.Context, reason error, events int) {
+	if events > 1 {
+		l.most, l.due = events/2, time.Now() // at once
+		return
+	}
+	for _, s := range l.shares {
+		e, ok := s.intake.first()
+		if s.events == 0 || !ok {
+			continue
+		}
+		r, err := l.original(ctx, s.partition, e)
+		if err == nil {
+			err = l.setAside(ctx, s.partition, r, reason)
+		}
+		if err == nil {
+			s.intake.remove(e.offset)
+			_ = retry.Sleep(ctx, l.wait.next())
+		}
+	}
+}
+
+// original reads the record of an event again: what is held of it is what is applied, and
+// of a record that is set aside its id and what a later version may know count too. It
+// tries until it has it; if the log does not have it any more, the event is written anew.
+func (l *lane) original(ctx context.Context, partition int, e held) (store.Record, error) {
+	for wait := pause(0); ; {
+		r, err := l.reread(ctx, partition, e.offset)
+		if gone := (*store.OutOfLogError)(nil); errors.As(err, &gone) {
+			return store.Record{Offset: e.offset, Time: time.UnixMilli(e.at), Key: appendKey(nil, e.Edge.Item), Value: appendEvent(nil, e.Mutation)}, nil
+		}
+		if err == nil {
+			return r, nil
+		}
+		l.hooks.readFailed(l.n, partition, err)
+		if err := retry.Sleep(ctx, wait.next()); err != nil {
+			return r, err
+		}
+	}
+}
+
+// reread reads one record.
+func (l *lane) reread(ctx context.Context, partition int, offset int64) (store.Record, error) {
+	reader, err := l.backs.Log.Read(ctx, partition, offset)
+	if err != nil {
+		return store.Record{}, err
+	}
+	defer func() { _ = reader.Close() }() // nothing was written
+	rs, _, err := reader.Next(ctx)
+	switch {
+	case err != nil:
+		return store.Record{}, err
+	case len(rs) == 0 || rs[0].Offset != offset:
+		return store.Record{}, likes.Errorf(likes.ErrUnavailable, "the log did not give the record at offset %d of partition %d, which it has given before", offset, partition)
+	}
+	r := rs[0] // it is the reader's
+	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
+	return r, nil
+}
