@@ -13,6 +13,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
+	"likectl/tiers"
 )
 
 // StoreFlags are the flags with which a command that opens the stores itself
@@ -45,7 +46,7 @@ func (f *StoreFlags) Override(key string, flag *pflag.Flag) { f.overrides[key] =
 func AddServeFlags(cmd *cobra.Command, f *StoreFlags) {
 	d := config.Default()
 	set := cmd.PersistentFlags()
-	set.Int("tier", d.Tier, fmt.Sprintf("architecture {1|2|3|4|5}; 1 to %d are built", built))
+	set.Int("tier", d.Tier, fmt.Sprintf("architecture {1|2|3|4|5}; 1 to %d are built", tiers.Built))
 	set.String("listen", d.Listen, "address of the API")
 	set.String("admin-listen", d.AdminListen, "loopback address of metrics, profiles and the admin API")
 	set.String("roles", strings.Join(d.Roles, ","), "what this instance does, a list of api, aggregator (tier 3) and reconciler")
@@ -83,14 +84,14 @@ func (f *StoreFlags) LoadFor(admin string) (config.Config, error) {
 // names a file or a tier means the store in it.
 func checkStore(cfg config.Config, explicit bool) error {
 	switch {
-	case cfg.Tier > built:
+	case cfg.Tier > tiers.Built:
 		return notBuilt(cfg.Tier)
-	case cfg.Tier > 2:
+	case cfg.Needs().Log:
 		return checkLog(cfg)
 	case explicit && !cfg.Embedded && cfg.Postgres.DSN == "":
 		return cli.Usagef("tier %d needs a Postgres: set postgres.dsn in a file given with -c, LIKECTL_POSTGRES_DSN or --dsn; "+
 			"or add --embedded (embedded: true in the file) to use SQLite in %s", cfg.Tier, cfg.Data)
-	case cfg.Tier > 1 && !cfg.Embedded && len(cfg.Redis.Addrs) == 0:
+	case cfg.Needs().Cache && !cfg.Embedded && len(cfg.Redis.Addrs) == 0:
 		return cli.Usagef("tier %d needs a Redis: set redis.addrs in a file given with -c, or LIKECTL_REDIS_ADDRS; "+
 			"or add --embedded (embedded: true in the file) to run all of it in this process", cfg.Tier)
 	default:
@@ -98,11 +99,28 @@ func checkStore(cfg config.Config, explicit bool) error {
 	}
 }
 
-// built is the highest tier there is.
-const built = 3
+// checkLog says which backend a tier with a log lacks.
+func checkLog(cfg config.Config) error {
+	missing := func(what, key, variable string) error {
+		return cli.Usagef("tier %d needs a %s: set %s in a file given with -c, or %s; configs/tier%[1]d.yaml shows all of it; "+
+			"or add --embedded (embedded: true in the file) to run all of it in this process", cfg.Tier, what, key, variable)
+	}
+	switch {
+	case cfg.Embedded:
+		return nil
+	case cfg.Postgres.DSN == "":
+		return missing("Postgres", "postgres.dsn or postgres.clusters", "LIKECTL_POSTGRES_DSN")
+	case len(cfg.Redis.Addrs) == 0:
+		return missing("Redis", "redis.addrs", "LIKECTL_REDIS_ADDRS")
+	case len(cfg.Kafka.Addrs) == 0:
+		return missing("Kafka", "kafka.addrs", "LIKECTL_KAFKA_ADDRS")
+	default:
+		return nil
+	}
+}
 
 func notBuilt(tier int) error {
-	return cli.Usagef("tier %d is not built yet; tiers 1 to %d are", tier, built)
+	return cli.Usagef("tier %d is not built yet; tiers 1 to %d are", tier, tiers.Built)
 }
 
 // LoadAny returns the configuration, whatever it says about stores.

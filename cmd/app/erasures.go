@@ -17,15 +17,11 @@ import (
 	"likectl/pkg/store/postgres"
 )
 
-// Erasures returns the erasures of the tier's store, with receipts that the
+// Receipts returns the erasures of the tier's store, with receipts that the
 // instances' secret signs: it must be loaded.
-func (t *Tier) Erasures(cfg config.Config) (*erase.Local, error) {
-	people := erase.Store(t.People)
-	if cfg.Tier > 2 {
-		people = t.afterLog(cfg)
-	}
-	return erase.NewLocal(people, erase.ReceiptConfig{
-		Secret: t.Secret, Store: string(t.engine), LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
+func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
+	return erase.NewLocal(t.Erasures, erase.ReceiptConfig{
+		Secret: t.Secret, Store: string(t.stores.Engine), LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
 	})
 }
 
@@ -64,7 +60,7 @@ func erasuresOf(ctx context.Context, t *Tier, cfg config.Config) (*erase.Local, 
 	if err := t.requireSecret(ctx, cfg); err != nil {
 		return nil, err
 	}
-	return t.Erasures(cfg)
+	return t.Receipts(cfg)
 }
 
 // requireSecret loads the secret for a command that signs with it, which must be

@@ -9,6 +9,7 @@ import (
 
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
+	"likectl/tiers"
 )
 
 // OpenExisting opens the tier of a command that works on what is there: a
@@ -18,7 +19,7 @@ func OpenExisting(ctx context.Context, cfg config.Config) (*Tier, error) {
 	if err := RequireStore(cfg); err != nil {
 		return nil, err
 	}
-	return openTier(ctx, cfg, Quiet(), allHooks{}, false, false)
+	return openTier(ctx, cfg, tiers.Options{Log: Quiet()}, false)
 }
 
 // OpenForImport opens the tier of a command that adds likes. With create, an
@@ -29,7 +30,7 @@ func OpenForImport(ctx context.Context, cfg config.Config, create bool) (*Tier, 
 			return nil, err
 		}
 	}
-	return openTier(ctx, cfg, Quiet(), allHooks{}, true, false)
+	return openTier(ctx, cfg, tiers.Options{Log: Quiet()}, true)
 }
 
 // RequireStore returns an error that says how to name a store if the one that

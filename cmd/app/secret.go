@@ -21,7 +21,7 @@ func (t *Tier) LoadSecret(ctx context.Context, cfg config.Config, adopt bool) er
 	}
 	_, err := datadir.LoadSecret(cfg.Data)
 	missing := errors.Is(err, fs.ErrNotExist)
-	if missing && !t.answered() {
+	if missing && !t.stores.Answered() {
 		return likes.Errorf(likes.ErrUnavailable, "%s does not answer, and there is no secret in %s: a new one could be another than that of the other "+
 			"instances; nothing was served; copy the file from an instance that runs, or start this one when the database is back",
 			t.Backend, datadir.SecretIn(cfg.Data))
@@ -32,12 +32,7 @@ func (t *Tier) LoadSecret(ctx context.Context, cfg config.Config, adopt bool) er
 	if missing {
 		t.log.Warn("made a new secret; instances on the same database need a copy of it", "file", datadir.SecretIn(cfg.Data))
 	}
-	claim := func(ctx context.Context) error { return t.claimSecret(ctx, cfg, adopt) }
-	if t.answered() {
-		return claim(ctx)
-	}
-	t.late.add(claim)
-	return nil
+	return t.WhenAnswered(ctx, func(ctx context.Context) error { return t.claimSecret(ctx, cfg, adopt) })
 }
 
 func (t *Tier) claimSecret(ctx context.Context, cfg config.Config, adopt bool) error {

@@ -27,10 +27,12 @@ import (
 	"likectl/pkg/httpapi"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
+	"likectl/pkg/spool"
 	"likectl/pkg/telemetry"
 	"likectl/pkg/version"
 	"likectl/pkg/visibility"
 	"likectl/pkg/writepath"
+	"likectl/tiers"
 )
 
 // Server is a tier behind its two listeners.
@@ -81,21 +83,21 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	if s.hot, err = newHot(cfg, metrics); err != nil {
 		return nil, err
 	}
-	hooks := allHooks{Hooks: cacheHooks(metrics)}
-	hooks.tier3, hooks.aggregator = logHooks(metrics)
+	hooks := tiers.Hooks{Hooks: cacheHooks(metrics)}
+	hooks.Instance, hooks.Aggregator = logHooks(metrics)
 	hooks.Hooks.Hooks = writepath.Hooks{Flushed: metrics.Flushed, Forgot: metrics.Forgot, Wrote: s.hot.Wrote, Answered: metrics.Answered}
 	traces, err := s.openTraces(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if traces != nil {
-		hooks.Waited, hooks.tier3.Waited, s.tracer = traces.Waited, traces.Waited, traces.Tracer()
+		hooks.Waited, hooks.Instance.Waited, s.tracer = traces.Waited, traces.Waited, traces.Tracer()
 	}
 	reconciling, err := s.reconcileOnSchedule(cfg, metrics, &hooks.Hooks.Hooks) //nolint:contextcheck // its passes are nobody's call; Close ends them
 	if err != nil {
 		return nil, err
 	}
-	s.tier, err = openTier(ctx, cfg, log, hooks, true, true)
+	s.tier, err = openTier(ctx, cfg, tiers.Options{Serve: true, Hooks: hooks, Log: log}, true)
 	if err != nil {
 		return nil, err
 	}
@@ -112,12 +114,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	if err := s.tier.ShareLimits(cfg); err != nil {
 		return nil, err
 	}
-	metrics.Gauge("likectl_replica_lag_seconds", "Age of the last commit that the replica has replayed; it grows while nobody writes.", func() float64 {
-		return time.Duration(s.tier.behind.Load()).Seconds()
-	})
-	s.tier.gaugeLag(metrics)
-	s.tier.gaugeID(metrics)
-	metrics.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return float64(s.tier.Queued()) })
+	s.tier.gauges(metrics)
 	s.tokens, err = auth.Open(ctx, authConfig(cfg, s.tier.Secret, cfg.Auth.Cache), auth.Keys{
 		Sources: sources, FileEvery: cfg.Auth.FileRefresh, URLEvery: cfg.Auth.JWKSRefresh, Log: log, Read: metrics.KeysRead,
 	})
@@ -131,12 +128,14 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	}
 	health := httpapi.NewHealth(log, steps)
 	s.health = health
-	erasures, err := s.tier.Erasures(cfg)
+	erasures, err := s.tier.Receipts(cfg)
 	if err != nil {
 		return nil, err
 	}
 	s.resumeErasures(ctx, erasures)
-	s.forgetErased(ctx)
+	if waiting := s.tier.stores.Spool; waiting != nil {
+		s.opened.Go(ctx, "spool's erasures", func(ctx context.Context) { waiting.ForgetErased(ctx, s.tier.People, log) })
+	}
 	admin := s.adminHandler(health, metrics, erasures)
 	adminServer, err := httpapi.NewAdminServer(admin, s.bounds(adminConnections), log)
 	if err != nil {
@@ -203,8 +202,8 @@ func (s *Server) adminHandler(health *httpapi.Health, metrics *telemetry.Metrics
 		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log,
 		Cache: s.tier.Cache, Drifted: metrics.Drifted, Reconciled: metrics.Reconciled,
 	}
-	if s.tier.waiting != nil {
-		config.Spool, config.Erasures = s.tier.waiting, spooledErasures{erasures, s.tier.waiting}
+	if waiting := s.tier.stores.Spool; waiting != nil {
+		config.Spool, config.Erasures = waiting, spool.Erasures{Registry: erasures, Spool: waiting}
 	}
 	mux.Handle("/admin/v1/", adminapi.New(config))
 	mux.Handle("GET /metrics", metrics.Handler())

@@ -16,7 +16,7 @@ import (
 // OpenSlots opens what moves slots between the databases of the configuration, and names
 // the databases. The log is only opened if it is asked for.
 func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover, names []string, closeAll func(context.Context) error, err error) {
-	if cfg.Tier < 3 || cfg.Postgres.DSN == "" {
+	if !cfg.Needs().Log || cfg.Postgres.DSN == "" {
 		return nil, nil, nil, cli.Usagef("only from tier 3 on slots are divided among databases: give the configuration of the service with -c, as in -c configs/tier3.yaml")
 	}
 	var opened lifecycle.Stack

@@ -4,189 +4,155 @@ package app
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"sync/atomic"
-	"time"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/batch"
-	"likectl/pkg/clock"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
-	"likectl/pkg/ladder"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
-	"likectl/pkg/reconcile"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
-	"likectl/pkg/spool"
 	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/visibility"
 	"likectl/pkg/writepath"
 	"likectl/tiers"
-	"likectl/tiers/tier1"
 	"likectl/tiers/tier2"
-	"likectl/tiers/tier3"
 )
-
-// people are a store's users.
-type people interface {
-	store.People
-	store.Merges
-}
 
 // Tier is an open tier with the stores below it.
 type Tier struct {
-	Service likes.Service
-	Auditor store.Auditor
-	Sampler store.Sampler
-	Turns   store.Turns
-	// Cache compares cached counts with the store; nil: there is no cache.
-	Cache   reconcile.Cache
-	Walker  store.Walker
-	Catalog store.Catalog
-	// People erases users; see also [Tier.Erasures].
-	People people
-	// Backends are what the tier stands on, as a ladder probes them.
-	Backends []*ladder.Backend
-	// Guarded runs questions to the database behind its circuit breaker; nil: they are
-	// asked as they are.
-	Guarded func(context.Context, func(context.Context) error) error
-	// Standby says who may see what while the database is away, behind StandbyGuarded;
-	// nil: nobody does.
-	Standby        sight
-	StandbyGuarded func(context.Context, func(context.Context) error) error
-	// Spool is where operations wait while the database is away; nil: none do.
-	Spool ladder.Spool
-	// waiting is the same as this process has it; nil: there is none.
-	waiting *spool.Spool
+	*tiers.Tier
 	// Secret signs tokens. On a shared store it is set by [Tier.LoadSecret].
 	Secret []byte
 	// Backend says in a few words where the data is.
 	Backend string
 	// UserHash is what logs call a user.
 	UserHash func(likes.UserID) string
-	// Queued returns how many operations wait for a transaction.
-	Queued func() int
 	// Limits is where all instances count calls; nil: each process for itself.
 	Limits limit.Store
 
-	// Behind says how far the databases are behind the log, of what this process applies;
-	// nil: it applies none.
-	Behind func() []tier3.Behind
-
-	engine tiers.Engine
+	stores tiers.Stores
 	opened lifecycle.Stack
 	log    *slog.Logger
-	shared *postgres.Store // nil if this process is alone
-	// databases are those of tier 3, with their slots as they were when it was opened, and
-	// who follows where they move; nil: they never do.
-	databases []ledger
-	key       oneKey
-	late      lateSteps
-	// held says how long the instance's id is its own; nil: the tier needs none.
-	held   func() time.Duration
-	slots  shard.Map
-	follow *slots.Follower
-	// ends returns where the log ends; nil: this process has not opened it.
-	ends  func(context.Context) ([]store.LogBounds, error)
-	redis *redis.Store // nil at tier 1
-	// sight is the API's, where it asks a database that may be away; nil: it asks none.
-	sight   atomic.Pointer[visibility.Guard]
-	replica *ladder.Backend // nil: there is none
-	behind  atomic.Int64    // nanoseconds that the replica was behind when it was last asked
+	shared *postgres.Store // the first database; nil if this process is alone
+	key    clusters.OneKey
 }
 
-// clockEvery is how often the reference clock is read. At 200 ppm of drift the
-// bound grows by 2 ms in between.
-const clockEvery = 10 * time.Second
-
-// closeClockEvery is how often it is where every like waits for twice the bound: 0.4 ms
-// of drift.
-const closeClockEvery = 2 * time.Second
-
-// OpenTier opens the stores that the configuration names and the tier over them.
-// Either all is open or nothing is.
-//
-// It is for commands that work on the stores beside the servers. From tier 2 on they
-// need no cache for that: what they write is logged for the servers' own passes.
+// OpenTier opens the stores that the configuration names and the tier over them, for a command
+// that works beside the servers. Either all is open or nothing is.
 func OpenTier(ctx context.Context, cfg config.Config, log *slog.Logger, hooks writepath.Hooks) (*Tier, error) {
-	return openTier(ctx, cfg, log, allHooks{Hooks: tier2.Hooks{Hooks: hooks}}, true, false)
+	return openTier(ctx, cfg, tiers.Options{Log: log, Hooks: tiers.Hooks{Hooks: tier2.Hooks{Hooks: hooks}}}, true)
 }
 
-// edges is what a tier is opened over.
-type edges interface {
-	tier1.Store
-	store.DirtyLog
-	store.ItemTypes
-	store.WriteProber
-	people
-}
-
-// openTier opens the tier. Without register, the configured item types are only
-// compared with those in the store. To serve takes all that the tier stands on.
-func openTier(ctx context.Context, cfg config.Config, log *slog.Logger, hooks allHooks, register, serve bool) (t *Tier, err error) {
-	if cfg.Tier > built {
+// openTier opens the stores and the tier. Without register, the configured item types are only
+// compared with those in the store.
+func openTier(ctx context.Context, cfg config.Config, o tiers.Options, register bool) (*Tier, error) {
+	if cfg.Tier > tiers.Built {
 		return nil, notBuilt(cfg.Tier)
 	}
-	t = &Tier{log: log, late: lateSteps{log: log}}
-	opened := t // returning an error sets t to nil before the deferred call
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, opened.Close(context.WithoutCancel(ctx)))
-		}
-	}()
-	var db edges
-	t.engine = tiers.SQLite
-	if cfg.Postgres.DSN == "" {
-		db, err = t.openEmbedded(ctx, cfg)
-	} else {
-		t.engine = tiers.Postgres
-		db, err = t.openPostgres(ctx, cfg, serve)
+	t := &Tier{log: o.Log}
+	if err := t.open(ctx, cfg, o, register); err != nil {
+		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
-	if err != nil {
-		return nil, err
-	}
-	types := func(ctx context.Context) error { return checkTypes(ctx, cfg, db, register) }
-	if !t.answered() {
-		t.late.add(types)
-	} else if err := types(ctx); err != nil {
-		return nil, fmt.Errorf("%s: %w", t.Backend, err)
-	}
-	t.UserHash = hashing(db)
-	if cfg.Tier > 2 && serve {
-		return t, t.startTier3(ctx, cfg, db, t.followClock(ctx, clock.NewUnheld(), db, closeClockEvery), hooks)
-	}
-	clk := t.followClock(ctx, clock.New(instanceID()), db, clockEvery)
-	writes := writepath.Config{Issue: batching(cfg.Write), Replay: batching(cfg.Replay), Tally: batching(cfg.Tally), Retention: cfg.Events.Retention}
-	if t.engine == tiers.Postgres { // SQLite runs one transaction at a time, and each to its end
-		writes.Spread, writes.Issue.Lead, writes.Tally.Lead = true, true, true
-	}
-	if cfg.Tier == 1 || !serve {
-		return t, t.startTier1(db, clk, writes, hooks.Hooks.Hooks) //nolint:contextcheck // its flushes outlive the callers; Close ends them
-	}
-	return t, t.startTier2(ctx, cfg, db, clk, writes, hooks.Hooks)
+	return t, nil
 }
 
-func (t *Tier) startTier1(db edges, clk *clock.Clock, writes writepath.Config, hooks writepath.Hooks) (err error) {
-	if hooks.Flushed, err = t.watchStore(db, pinged(db), hooks.Flushed); err != nil {
-		return err
+func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, register bool) (err error) {
+	if cfg.Postgres.DSN == "" {
+		err = t.openEmbedded(ctx, cfg)
+	} else {
+		err = t.openPostgres(ctx, cfg, o.Serve)
 	}
-	service, err := tier1.Start(db, clk, tiers.Contract(t.engine), writes, hooks)
 	if err != nil {
 		return err
 	}
-	t.opened.Push("write path", service.Close)
-	t.Service, t.Queued = service, service.Queued
+	t.UserHash = hashing(t.stores.All)
+	// Before the other stores are opened, which makes topics and a spool.
+	types, checked := func(ctx context.Context) error { return checkTypes(ctx, cfg, t.stores.All, register) }, t.stores.Answered()
+	if checked {
+		if err := types(ctx); err != nil {
+			return fmt.Errorf("%s: %w", t.Backend, err)
+		}
+	}
+	if err := t.openOthers(ctx, cfg, o.Serve); err != nil {
+		return err
+	}
+	if t.Tier, err = tiers.Open(ctx, cfg, t.stores, o); err != nil {
+		return err
+	}
+	t.opened.Push("tier", t.Tier.Close)
+	if checked {
+		return nil
+	}
+	return t.WhenAnswered(ctx, types)
+}
+
+// openOthers opens what the tier needs besides its databases. None of it has to be up.
+func (t *Tier) openOthers(ctx context.Context, cfg config.Config, serve bool) error {
+	needs := cfg.Needs()
+	if !serve {
+		t.stores.Ends = t.lazyEnds(cfg)
+		return nil
+	}
+	steps := []struct {
+		needed bool
+		open   func(context.Context, config.Config) error
+	}{
+		{needs.Cache, t.openCache},
+		{needs.Log, t.openLogs},
+		{needs.Cache, t.openSpool},
+		{needs.Cache && !needs.Log && cfg.Postgres.ReplicaDSN != "", t.openReplica},
+	}
+	for _, s := range steps {
+		if !s.needed {
+			continue
+		}
+		if err := s.open(ctx, cfg); err != nil {
+			return err
+		}
+	}
+	t.nameBackends(cfg)
+	return nil
+}
+
+// nameBackends adds the other stores to the name of the databases.
+func (t *Tier) nameBackends(cfg config.Config) {
+	switch needs := cfg.Needs(); {
+	case needs.Log:
+		if t.Backend = fmt.Sprintf("%v, %s, %v", t.stores.Log, t.Backend, t.stores.Cache); cfg.Embedded {
+			t.Backend += fmt.Sprintf("; of kafka and redis, stand-ins inside this process: for trying tier %d out", cfg.Tier)
+		}
+	case needs.Cache:
+		if t.Backend += " behind " + t.stores.Cache.String(); len(cfg.Redis.Addrs) == 0 {
+			t.Backend += ", which is a stand-in inside this process: for trying tier 2 out"
+		}
+	}
+}
+
+// Close drains the write path and closes the stores.
+func (t *Tier) Close(ctx context.Context) error { return t.opened.Close(ctx, t.log) }
+
+func (t *Tier) openEmbedded(ctx context.Context, cfg config.Config) error {
+	dir, err := datadir.Open(cfg.Data)
+	if err != nil {
+		return err
+	}
+	t.opened.Push("data folder", func(context.Context) error { return dir.Close() })
+	open := sqlite.Open
+	if cfg.Needs().Cache {
+		open = sqlite.OpenCached
+	}
+	db, err := open(ctx, dir.Database())
+	if err != nil {
+		return err
+	}
+	t.opened.Push("sqlite", func(context.Context) error { return db.Close() })
+	t.stores = tiers.Stores{Engine: tiers.SQLite, All: db, Databases: []tiers.Database{db}} // which has all slots: the zero map
+	t.Secret, t.Backend = dir.Secret(), "embedded SQLite in "+dir.Path()
 	return nil
 }
 
@@ -202,9 +168,6 @@ func within(ctx context.Context, closeStore func() error) error {
 		return fmt.Errorf("connections not closed in time: %w", ctx.Err())
 	}
 }
-
-// Close drains the write path and closes the stores.
-func (t *Tier) Close(ctx context.Context) error { return t.opened.Close(ctx, t.log) }
 
 // checkTypes refuses item types that contradict what the store's numbers stand
 // for. They are a mistake of the configuration.
@@ -228,46 +191,6 @@ func checkTypes(ctx context.Context, cfg config.Config, known store.ItemTypes, r
 	return err
 }
 
-func (t *Tier) openEmbedded(ctx context.Context, cfg config.Config) (edges, error) {
-	dir, err := datadir.Open(cfg.Data)
-	if err != nil {
-		return nil, err
-	}
-	t.opened.Push("data folder", func(context.Context) error { return dir.Close() })
-	open := sqlite.Open
-	if cfg.Tier > 1 {
-		open = sqlite.OpenCached
-	}
-	db, err := open(ctx, dir.Database())
-	if err != nil {
-		return nil, err
-	}
-	t.opened.Push("sqlite", func(context.Context) error { return db.Close() })
-	t.Auditor, t.Sampler, t.Turns, t.Walker, t.Catalog, t.People, t.Secret = db, db, db, db, db, db, dir.Secret()
-	t.Backend = "embedded SQLite in " + dir.Path()
-	t.databases = []ledger{db} // which has all slots: the zero map
-	return db, nil
-}
-
-// openPostgres opens the database, or all of them as one. Only what serves needs the
-// secret; others neither make one nor ask for it.
-func (t *Tier) openPostgres(ctx context.Context, cfg config.Config, serve bool) (edges, error) {
-	db, err := t.openClusters(ctx, cfg, serve)
-	if err != nil {
-		return nil, err
-	}
-	t.Auditor, t.Sampler, t.Turns, t.Walker, t.Catalog, t.People = db, db, db, db, db, db
-	t.Backend = fmt.Sprint(db)
-	return db, nil
-}
-
-func pinged(edges store.Edges) func(context.Context) error {
-	return func(ctx context.Context) error {
-		_, err := edges.Now(ctx)
-		return err
-	}
-}
-
 // hashing returns what logs call a user.
 func hashing(people store.People) func(likes.UserID) string {
 	return func(u likes.UserID) string {
@@ -277,59 +200,4 @@ func hashing(people store.People) func(likes.UserID) string {
 		}
 		return hash.String()
 	}
-}
-
-// clockSaidEvery is the least time between two lines of the log on a reference that does not
-// answer: while a database is away it is asked every second or two.
-const clockSaidEvery = time.Minute
-
-// followClock has a clock follow the store's, by a reading every so often, until the tier
-// closes. Tier 1 is right with any clock (the row orders the operations), so it does not
-// wait for the first reading.
-func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Edges, every time.Duration) *clock.Clock {
-	t.opened.Go(ctx, "clock", func(ctx context.Context) {
-		var said time.Time
-		clk.Follow(ctx, edges.Now, every, func(err error) {
-			if now := time.Now(); now.Sub(said) >= clockSaidEvery {
-				said = now
-				t.log.Warn("reference clock not read; clocks go on with the last offset", "error", err)
-			}
-		})
-	})
-	return clk
-}
-
-// instanceID draws the id that this instance's clocks carry: region 0 (3 bits)
-// and 9 random bits. At tiers 1 and 2 two instances with one id do no harm, because the
-// row makes every stored clock unique; tiers that order by clock alone lease it ([tenant]).
-func instanceID() uint16 {
-	var b [2]byte
-	_, _ = rand.Read(b[:]) // never fails (crypto/rand)
-	return binary.BigEndian.Uint16(b[:]) & 0x1ff
-}
-
-func batching(b config.Batch) batch.Config {
-	return batch.Config{Lanes: b.Lanes, MaxBatch: b.MaxBatch, MaxQueue: b.MaxQueue, FlushTimeout: b.Timeout}
-}
-
-// Logger returns the logger that the configuration asks for.
-func Logger(cfg config.Log, w io.Writer) (*slog.Logger, error) {
-	var level slog.Level
-	if err := level.UnmarshalText([]byte(cfg.Level)); err != nil {
-		return nil, fmt.Errorf("log.level: %w", err)
-	}
-	opts := &slog.HandlerOptions{Level: level}
-	if cfg.Format == "json" {
-		opts.ReplaceAttr = readableTimes
-		return slog.New(slog.NewJSONHandler(w, opts)), nil
-	}
-	return slog.New(slog.NewTextHandler(w, opts)), nil
-}
-
-// readableTimes writes durations as people do; JSON would have nanoseconds.
-func readableTimes(_ []string, a slog.Attr) slog.Attr {
-	if a.Value.Kind() == slog.KindDuration {
-		a.Value = slog.StringValue(a.Value.Duration().String())
-	}
-	return a
 }

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 
 	"likectl/pkg/config"
-	"likectl/pkg/fromlog"
 	"likectl/pkg/spool"
 	"likectl/pkg/store/kafka"
 	kafkastandin "likectl/pkg/store/kafka/standin"
@@ -19,7 +18,7 @@ import (
 // this one does not read it. That is no reason not to serve: it can be applied later, and a
 // lower tier is what one falls back to.
 func (t *Tier) warnUnapplied(ctx context.Context, cfg config.Config) {
-	if cfg.Tier < 3 && cfg.Postgres.DSN == "" {
+	if !cfg.Needs().Log && cfg.Postgres.DSN == "" {
 		if n, err := t.leftInLog(ctx, cfg); err != nil {
 			t.log.Warn("not known whether acknowledged operations wait in the log that tier 3 has left in the data folder", "error", err)
 		} else if n > 0 {
@@ -27,7 +26,7 @@ func (t *Tier) warnUnapplied(ctx context.Context, cfg config.Config) {
 				serveAt(3, cfg)+"`, configured as it was, until likectl_log_lag_records stays at 0", "records", n)
 		}
 	}
-	if cfg.Tier == 1 {
+	if !cfg.Needs().Cache {
 		if n, err := leftInSpool(ctx, cfg.Data); err != nil {
 			t.log.Warn("not known whether acknowledged operations wait in the spool of the data folder", "error", err)
 		} else if n > 0 {
@@ -79,7 +78,7 @@ func (t *Tier) leftInLog(ctx context.Context, cfg config.Config) (int64, error) 
 	if err := errors.Join(err, log.Close()); err != nil {
 		return 0, err
 	}
-	s := fromlog.Stores{Topic: c.Topic, Databases: []fromlog.Database{t.databases[0]}}
+	s := t.stores.Ledgers(c.Topic)
 	return s.Left(ctx, ends)
 }
 

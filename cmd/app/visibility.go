@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
+	"likectl/tiers"
 )
 
 // openAuthorizer opens the outside service that decides who sees what, nil if there
@@ -29,12 +30,6 @@ func openAuthorizer(ctx context.Context, cfg config.Config, log *slog.Logger) (*
 	return a, err
 }
 
-// sight is what requests ask of a catalog.
-type sight interface {
-	visibility.Source
-	Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error
-}
-
 // catalog is the tier's, as requests ask it: behind the circuit breaker of the database,
 // and while that is away of its standby.
 type catalog struct {
@@ -42,17 +37,17 @@ type catalog struct {
 	t *Tier
 }
 
-var _ sight = catalog{}
+var _ tiers.Visibility = catalog{}
 
 func (c catalog) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []visibility.Facts) error {
-	return c.ask(ctx, func(ctx context.Context, s sight) error { return s.Facts(ctx, viewer, items, out) })
+	return c.ask(ctx, func(ctx context.Context, s tiers.Visibility) error { return s.Facts(ctx, viewer, items, out) })
 }
 
 func (c catalog) Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error {
-	return c.ask(ctx, func(ctx context.Context, s sight) error { return s.Blocked(ctx, viewer, users, out) })
+	return c.ask(ctx, func(ctx context.Context, s tiers.Visibility) error { return s.Blocked(ctx, viewer, users, out) })
 }
 
-func (c catalog) ask(ctx context.Context, question func(context.Context, sight) error) error {
+func (c catalog) ask(ctx context.Context, question func(context.Context, tiers.Visibility) error) error {
 	if c.t.Guarded == nil {
 		return question(ctx, c.Catalog)
 	}
@@ -75,18 +70,8 @@ func (s *Server) openSight(ctx context.Context, outside *visibility.Authorizer) 
 	v.Standby, v.StandbyDo = t.Standby, t.StandbyGuarded
 	g, err := visibility.New(v)
 	if err == nil && t.Guarded != nil { // the tier goes on without its database
-		t.sight.Store(g)
+		t.UseGuard(g)
 		s.opened.Go(ctx, "look for restrictions", g.Watch)
 	}
 	return g, err
-}
-
-// withoutSight says what it means that the database is away where nobody can say who may see an
-// item, and nothing where somebody can.
-func (t *Tier) withoutSight() string {
-	if g := t.sight.Load(); g == nil || g.Unrestricted() || t.replica != nil && t.replica.Up() {
-		return ""
-	}
-	return "likes and reads are refused with 503, since it is not known who may see an item, but for a user and item that this instance " +
-		"has decided on within visibility.stale; what was accepted is applied when it is back"
 }

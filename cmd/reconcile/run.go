@@ -56,7 +56,7 @@ func open(ctx context.Context, o Options) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &target{name: tier.Backend, types: types, walk: walkHere(tier.Auditor, o.Config.Tier >= 2), close: tier.Close}, nil
+	return &target{name: tier.Backend, types: types, walk: walkHere(tier.Auditor, o.Config.Needs().Cache), close: tier.Close}, nil
 }
 
 func openAdmin(ctx context.Context, o Options) (*target, error) {

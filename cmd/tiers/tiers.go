@@ -32,7 +32,11 @@ func NewCmd() *cobra.Command {
 
 // Run prints the contracts of all tiers that are built.
 func Run(w io.Writer, output cli.Output) error {
-	contracts := []likes.Contract{tiers.Contract(tiers.SQLite), tiers.Contract(tiers.Postgres), tiers.Tier2(), tiers.Tier3()}
+	specs := tiers.Specs()
+	contracts := make([]likes.Contract, len(specs))
+	for i, s := range specs {
+		contracts[i] = s.Contract
+	}
 	if output == cli.JSON {
 		enc := json.NewEncoder(w)
 		enc.SetIndent("", "  ")

@@ -16,8 +16,8 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/tiers/simtest"
 	"likectl/tiers/internal/logtier"
+	"likectl/tiers/simtest"
 	"likectl/tiers/tiertest"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
-	"likectl/tiers/simtest"
 	"likectl/tiers/internal/logtier"
+	"likectl/tiers/simtest"
 )
 
 func TestApply_AnswersWithTheOwnChangeAndReadsItWithTheToken(t *testing.T) {

@@ -9,14 +9,14 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/tiers/simtest"
 	"likectl/tiers/internal/logtier"
+	"likectl/tiers/simtest"
 )
 
 var (
 	_ logtier.Database = ledger{}
-	_ store.Log      = queue{}
-	_ store.Beats    = beats{}
+	_ store.Log        = queue{}
+	_ store.Beats      = beats{}
 )
 
 // ledger is the port's database as pkg/store/postgres keeps to it.

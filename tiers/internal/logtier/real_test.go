@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/clock"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/tiers/simtest"
 	"likectl/tiers/internal/logtier"
+	"likectl/tiers/simtest"
 )
 
 // nearFresh is how long what an instance keeps near is an answer, in the simulation.

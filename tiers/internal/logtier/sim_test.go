@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/tiers/simtest"
 	"likectl/tiers/internal/logtier"
+	"likectl/tiers/simtest"
 )
 
 const (

@@ -27,8 +27,8 @@ import (
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
-	"likectl/tiers/simtest"
 	"likectl/tiers/internal/logtier"
+	"likectl/tiers/simtest"
 	"likectl/tiers/tiertest"
 )
 

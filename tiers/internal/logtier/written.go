@@ -1,4 +1,4 @@
-package app
+package logtier
 
 import (
 	"slices"
@@ -17,10 +17,10 @@ type written struct {
 
 var writtens = sync.Pool{New: func() any { return new(written) }}
 
-// tellWritten tells who follows what is written, lane by lane, of operations that the log
+// TellWritten tells who follows what is written, lane by lane, of operations that the log
 // has as a write path tells of its transactions: those on edges, in key order. A counter
 // is always told of in the same lane.
-func tellWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrote func(lane int, writes []store.Write, done []store.Written)) {
+func TellWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrote func(lane int, writes []store.Write, done []store.Written)) {
 	w := writtens.Get().(*written) //nolint:forcetypeassert // nothing else is in there
 	defer writtens.Put(w)
 	if len(ms) == 1 { // the usual call

@@ -1,4 +1,4 @@
-package app
+package tiers
 
 import (
 	"bytes"
@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store"
 )
 
 func TestLateSteps_AreDoneOnceAndInTheirOrder(t *testing.T) {
@@ -29,11 +28,4 @@ func TestLateSteps_AreDoneOnceAndInTheirOrder(t *testing.T) {
 	require.NoError(t, l.do(t.Context()))
 	require.NoError(t, l.do(t.Context()))
 	require.Equal(t, []string{"first", "second", "second", "second", "second"}, did)
-}
-
-func TestOneKey(t *testing.T) {
-	var k oneKey
-	require.NoError(t, k.accept(store.UserHash{1}))
-	require.NoError(t, k.accept(store.UserHash{1}))
-	require.ErrorIs(t, k.accept(store.UserHash{2}), likes.ErrInvalid)
 }

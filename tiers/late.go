@@ -1,4 +1,4 @@
-package app
+package tiers
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store"
 )
 
 // A database that is away when an instance of tier 3 starts is opened when it is back. What
@@ -15,10 +14,6 @@ import (
 
 // errNotAnswered is why nothing is asked of the first database at a start.
 var errNotAnswered = likes.Errorf(likes.ErrUnavailable, "the first database has not answered yet")
-
-// answered says whether the first database has answered since the start. An embedded one
-// has.
-func (t *Tier) answered() bool { return t.shared == nil || t.shared.HashUser(1) != (store.UserHash{}) }
 
 // lateSteps are what is to be asked.
 type lateSteps struct {
@@ -54,23 +49,4 @@ func (l *lateSteps) do(ctx context.Context) error {
 
 func unanswered(err error) bool {
 	return errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)
-}
-
-// oneKey accepts databases that hash erased users under one key.
-type oneKey struct {
-	mu   sync.Mutex
-	hash store.UserHash // of user 1; zero: none has answered
-}
-
-func (k *oneKey) accept(hash store.UserHash) error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.hash == (store.UserHash{}) {
-		k.hash = hash
-	}
-	if k.hash != hash {
-		return likes.Errorf(likes.ErrInvalid, "it has another key for the hashes of erased users than the other databases: "+
-			"users erased in one could be liked for in the other; nothing was changed; `likectl schema up` gives a new database the key")
-	}
-	return nil
 }

@@ -1,4 +1,4 @@
-package app
+package kafka
 
 import (
 	"context"
@@ -9,11 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/cmd/cli"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
-	"likectl/pkg/store/kafka"
 )
 
 const (
@@ -24,13 +22,11 @@ const (
 	seekEvery = time.Second
 )
 
-// lateLog is a topic that may be away when an instance starts: what is to go into it is
-// kept in the spool until it is found. Whoever uses it looks for it, and so does one who
-// seeks: that of dead letters may not be used for long, and whoever lists them is not to
-// be told that there is no such topic.
-type lateLog struct {
-	cfg   kafka.Config
-	found atomic.Pointer[kafka.Log]
+// Late is a topic whose brokers may be down when an instance starts. It is opened on first
+// use and, since the dead-letter topic may go unused for long, in the background too.
+type Late struct {
+	cfg   Config
+	found atomic.Pointer[Log]
 	mu    sync.Mutex
 	look  *look // under way; nil: none is
 	ended bool
@@ -46,30 +42,34 @@ type look struct {
 	err    error
 }
 
-var _ store.Log = (*lateLog)(nil)
+var _ store.Log = (*Late)(nil)
 
-// openLog returns the topic. Kafka that is away is no error; a topic that is not what the
-// configuration says is one.
-func (t *Tier) openLog(ctx context.Context, cfg kafka.Config) (*lateLog, error) {
-	l := &lateLog{cfg: cfg}
-	t.opened.Push("log "+cfg.Topic, l.Close)
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+// OpenLate returns the topic. Brokers that are down are no error; a topic that contradicts the
+// configuration is ErrInvalid.
+func OpenLate(ctx context.Context, cfg Config, log *slog.Logger) (*Late, error) {
+	l := &Late{cfg: cfg}
+	look, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	_, err := l.get(ctx)
-	if errors.Is(err, likes.ErrUnavailable) {
-		t.log.Warn("the log is not there: likes are kept on this machine until it is", "topic", cfg.Topic, "error", err)
-		l.seek(ctx, t.log)
-		return l, nil
+	_, err := l.get(look)
+	switch {
+	case errors.Is(err, likes.ErrUnavailable):
+		log.Warn("the log is not there: likes are kept on this machine until it is", "topic", cfg.Topic, "error", err)
+		l.seek(ctx, log)
+	case err != nil:
+		return nil, errors.Join(err, l.Close(ctx))
 	}
-	if errors.Is(err, likes.ErrInvalid) { // as the configuration is, no later try does better
-		err = cli.WithCode(cli.Usage, err)
-	}
-	return l, err
+	return l, nil
 }
+
+// Found says whether the topic has been opened.
+func (l *Late) Found() bool { return l.found.Load() != nil }
+
+// String names the topic and its brokers.
+func (l *Late) String() string { return l.cfg.String() }
 
 // seek looks for the topic until it is found, or is not what it should be, or the log is
 // closed.
-func (l *lateLog) seek(ctx context.Context, log *slog.Logger) {
+func (l *Late) seek(ctx context.Context, log *slog.Logger) {
 	ctx, l.stop = context.WithCancel(context.WithoutCancel(ctx))
 	l.seeking.Go(func() {
 		for {
@@ -89,7 +89,7 @@ func (l *lateLog) seek(ctx context.Context, log *slog.Logger) {
 }
 
 // get returns the topic once it is found.
-func (l *lateLog) get(ctx context.Context) (*kafka.Log, error) {
+func (l *Late) get(ctx context.Context) (*Log, error) {
 	if found := l.found.Load(); found != nil {
 		return found, nil
 	}
@@ -106,7 +106,7 @@ func (l *lateLog) get(ctx context.Context) (*kafka.Log, error) {
 }
 
 // try joins the try under way, or begins one, which goes on without its caller.
-func (l *lateLog) try(ctx context.Context) *look {
+func (l *Late) try(ctx context.Context) *look {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.look != nil {
@@ -126,7 +126,7 @@ func (l *lateLog) try(ctx context.Context) *look {
 	ctx, try.cancel = context.WithTimeout(context.WithoutCancel(ctx), openTimeout)
 	go func() {
 		defer try.cancel()
-		found, err := kafka.Open(ctx, l.cfg)
+		found, err := Open(ctx, l.cfg)
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if err == nil {
@@ -139,7 +139,7 @@ func (l *lateLog) try(ctx context.Context) *look {
 }
 
 // Close ends a try under way, and closes the connections.
-func (l *lateLog) Close(ctx context.Context) error {
+func (l *Late) Close(ctx context.Context) error {
 	l.mu.Lock()
 	l.ended = true
 	try := l.look
@@ -163,10 +163,10 @@ func (l *lateLog) Close(ctx context.Context) error {
 }
 
 // Partitions implements [store.Log]: a topic with another number of them is not found.
-func (l *lateLog) Partitions() int { return l.cfg.Partitions }
+func (l *Late) Partitions() int { return l.cfg.Partitions }
 
 // Append implements [store.Log].
-func (l *lateLog) Append(ctx context.Context, parts []store.Part) {
+func (l *Late) Append(ctx context.Context, parts []store.Part) {
 	log, err := l.get(ctx)
 	if err != nil {
 		for i := range parts {
@@ -178,7 +178,7 @@ func (l *lateLog) Append(ctx context.Context, parts []store.Part) {
 }
 
 // Read implements [store.Log].
-func (l *lateLog) Read(ctx context.Context, partition int, from int64) (store.LogReader, error) {
+func (l *Late) Read(ctx context.Context, partition int, from int64) (store.LogReader, error) {
 	log, err := l.get(ctx)
 	if err != nil {
 		return nil, err
@@ -187,7 +187,7 @@ func (l *lateLog) Read(ctx context.Context, partition int, from int64) (store.Lo
 }
 
 // Bounds implements [store.Log].
-func (l *lateLog) Bounds(ctx context.Context) ([]store.LogBounds, error) {
+func (l *Late) Bounds(ctx context.Context) ([]store.LogBounds, error) {
 	log, err := l.get(ctx)
 	if err != nil {
 		return nil, err
@@ -195,8 +195,8 @@ func (l *lateLog) Bounds(ctx context.Context) ([]store.LogBounds, error) {
 	return log.Bounds(ctx)
 }
 
-// Ping asks the leaders of all partitions for a sign of life.
-func (l *lateLog) Ping(ctx context.Context) error {
+// Ping checks that the leaders of all partitions respond.
+func (l *Late) Ping(ctx context.Context) error {
 	log, err := l.get(ctx)
 	if err != nil {
 		return err

@@ -1,4 +1,7 @@
-package app
+// Package instanceid leases the id that an instance's clocks carry, for the tiers that order
+// operations by clock alone. It comes from the first database, which is also the reference
+// clock: an instance that has never reached it takes no likes, for either reason.
+package instanceid
 
 import (
 	"context"
@@ -9,13 +12,10 @@ import (
 	"time"
 
 	"likectl/pkg/clock"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/telemetry"
 )
-
-// At tiers that order by clock alone, the id in an instance's clocks is leased from the
-// first database, which is also the reference of the clocks: an instance that has never
-// reached it takes no likes, for either reason.
 
 const (
 	// tenureEvery is the time between two renewals, tenureAgain that between two tries
@@ -46,13 +46,13 @@ type tenant struct {
 	log    *slog.Logger
 }
 
-// holdID leases an id for a clock until the tier closes: now, if the database is there,
-// and else as soon as it is.
-func (t *Tier) holdID(ctx context.Context, ids store.Instances, clk *clock.Clock) {
+// Hold leases an id for a clock until the stack closes: now if the database has answered
+// before, and otherwise as soon as it does.
+func Hold(ctx context.Context, opened *lifecycle.Stack, ids store.Instances, clk *clock.Clock, answered bool, log *slog.Logger) {
 	host, _ := os.Hostname() // only to be recognised by
-	n := &tenant{ids: ids, clock: clk, holder: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:10]), born: time.Now(), log: t.log}
-	err := errNotAnswered
-	if t.answered() {
+	n := &tenant{ids: ids, clock: clk, holder: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:10]), born: time.Now(), log: log}
+	err := likes.Errorf(likes.ErrUnavailable, "the first database has not answered yet")
+	if answered {
 		if err = n.lease(ctx); err == nil {
 			n.log.Info("this instance has its id", "id", clk.Instance())
 		}
@@ -60,7 +60,7 @@ func (t *Tier) holdID(ctx context.Context, ids store.Instances, clk *clock.Clock
 	if err != nil {
 		n.log.Warn("this instance has no id yet; likes are refused until the first database gives it one", "error", err)
 	}
-	t.opened.Push("instance id", func(ctx context.Context) error {
+	opened.Push("instance id", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 		defer cancel()
 		if err := n.ids.LeaveInstance(ctx, n.holder); err != nil {
@@ -68,8 +68,7 @@ func (t *Tier) holdID(ctx context.Context, ids store.Instances, clk *clock.Clock
 		}
 		return nil
 	})
-	t.opened.Go(ctx, "instance id's renewal", func(ctx context.Context) { n.keep(ctx, err) })
-	t.held = clk.Held
+	opened.Go(ctx, "instance id's renewal", func(ctx context.Context) { n.keep(ctx, err) })
 }
 
 // life is how long a lease is to last.
@@ -122,23 +121,4 @@ func pauseAfter(err error) time.Duration {
 		return tenureAgain
 	}
 	return tenureEvery
-}
-
-// withoutID says what it means that the first database is away while this instance has no
-// id, and nothing while it has one or needs none.
-func (t *Tier) withoutID() string {
-	if t.held == nil || t.held() > 0 {
-		return ""
-	}
-	return "this instance takes no likes and answers 503, since it has no id until this database gives it one; instances that have theirs go on"
-}
-
-// gaugeID shows for how long this instance has its id, 0 at tiers that lease none.
-func (t *Tier) gaugeID(m *telemetry.Metrics) {
-	m.Gauge("likectl_instance_lease_seconds", "How long the id that this instance's clocks carry is still its own.", func() float64 {
-		if t.held == nil {
-			return 0
-		}
-		return t.held().Seconds()
-	})
 }

@@ -1,4 +1,4 @@
-package app
+package tiers
 
 import (
 	"context"
@@ -20,7 +20,7 @@ const alive = time.Second
 // for; next, unless nil, is told as well.
 func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error, next flushed) (flushed, error) {
 	writes := probe.NewWrites(db.ProbeWrite)
-	err := errors.Join(t.watch(string(t.engine), withoutStore, func(ctx context.Context) error {
+	err := errors.Join(t.watch(string(t.stores.Engine), withoutStore, func(ctx context.Context) error {
 		if writes.Within(alive) {
 			return nil
 		}
@@ -64,21 +64,75 @@ func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guar
 // told is a database whose own transactions somebody is told of: what became of one that
 // it did not take, as in a spool, says nothing about it.
 type told struct {
-	edges
+	Store
 	done func(error)
 }
 
 func (d told) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
-	err := d.edges.Commit(ctx, c, out)
+	err := d.Store.Commit(ctx, c, out)
 	d.done(err)
 	return err
 }
 
 func (d told) Add(ctx context.Context, adds []store.Add, dirty *int64, out []store.Added) error {
-	err := d.edges.Add(ctx, adds, dirty, out)
+	err := d.Store.Add(ctx, adds, dirty, out)
 	d.done(err)
 	return err
 }
 
 // flushed is told of a transaction of n mutations of a kind.
 type flushed = func(kind string, n int, took time.Duration, err error)
+
+// watch adds a backend that the tier cannot do without. Tier 1 asks its store itself,
+// so that every error is the store's own: here is only what it is told of.
+func (t *Tier) watch(name, means string, probe func(context.Context) error) error {
+	policy := ladder.CounterDBPolicy()
+	policy.TripAfter = 1 // nothing but what is shown depends on it
+	b, err := ladder.NewBackend(ladder.BackendConfig{
+		Name: name, Role: ladder.Primary, Means: means, Vital: true, Policy: policy, Probe: probe,
+	})
+	if err != nil {
+		return err
+	}
+	t.Backends = append(t.Backends, b)
+	return nil
+}
+
+// guard adds a backend that the tier can do without for a while.
+func (t *Tier) guard(c ladder.BackendConfig) (*ladder.Backend, error) {
+	b, err := ladder.NewBackend(c)
+	if err == nil {
+		t.Backends = append(t.Backends, b)
+	}
+	return b, err
+}
+
+// proven tells the guard of a backend that it has answered already, when it was opened.
+// Of one that never has, the first probe that is late opens the breaker; while everything
+// starts at once, that of a busy machine is, and the first likes would be spooled for it.
+func proven(ctx context.Context, b *ladder.Backend) {
+	_ = b.Do(ctx, func(context.Context) error { return nil }) // which does not fail
+}
+
+// saying returns a function that gives a text while something is so, and else none.
+func saying(so func() bool, text string) func() string {
+	return func() string {
+		if so() {
+			return text
+		}
+		return ""
+	}
+}
+
+// What it means at tier 1 that its store is away.
+const (
+	withoutStore  = "nothing is served: whatever needs the store is answered 503 and not applied; what was acknowledged is safe"
+	withoutWrites = "likes and all other writes are answered 503 and not applied, reads go on; what was acknowledged is safe"
+)
+
+// guardCache puts a circuit breaker before Redis.
+func (t *Tier) guardCache(means string, instead func() string) (*ladder.Backend, error) {
+	policy := ladder.RedisPolicy()
+	policy.Timeout, policy.ProbeTimeout = t.cfg.Redis.Timeout, t.cfg.Redis.Timeout
+	return t.guard(ladder.BackendConfig{Name: "redis", Role: ladder.Cache, Policy: policy, Probe: t.stores.Cache.Ping, Means: means, Instead: instead})
+}

@@ -1,9 +1,12 @@
-package app
+package tiers
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"log/slog"
+	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,7 +16,7 @@ import (
 	"likectl/pkg/bubbletest"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/tiers"
+	"likectl/pkg/telemetry"
 )
 
 // TestOneLateProbeAtTheStart: what was opened has answered, so that the first probe, among
@@ -79,7 +82,7 @@ func TestADatabaseThatComesBack(t *testing.T) {
 // TestAStoreThatCommitsIsNotAway, however late its pings are; once it has stopped, they count.
 func TestAStoreThatCommitsIsNotAway(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
-		tier := &Tier{log: slog.New(slog.DiscardHandler), engine: tiers.Postgres}
+		tier := &Tier{log: slog.New(slog.DiscardHandler), stores: Stores{Engine: Postgres}}
 		committed, err := tier.watchStore(&writable{}, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, nil)
 		require.NoError(t, err)
 		committed("issue", 1, 0, nil)
@@ -93,5 +96,42 @@ func TestAStoreThatCommitsIsNotAway(t *testing.T) {
 		}
 		time.Sleep(alive + 2*time.Second)
 		require.False(t, tier.Backends[0].Up())
+	})
+}
+
+// Tier 1 serves in full or, without its store, not at all.
+func TestModeFollowsTheBackends(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		var gone atomic.Bool
+		var log bytes.Buffer
+		tier := &Tier{log: slog.New(slog.NewTextHandler(&log, nil))}
+		require.NoError(t, tier.watch("postgres", withoutStore, func(context.Context) error {
+			if gone.Load() {
+				return errors.New("gone")
+			}
+			return nil
+		}))
+		require.NoError(t, tier.watch("writes", withoutWrites, func(context.Context) error { return nil }))
+		metrics := telemetry.New()
+		l, err := ladder.Start(t.Context(), ladder.Config{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
+		require.NoError(t, err)
+		metrics.Ladder(l.Status)
+		shown := func() string {
+			rec := httptest.NewRecorder()
+			metrics.Handler().ServeHTTP(rec, httptest.NewRequest("GET", "/metrics", nil))
+			return rec.Body.String()
+		}
+		require.Contains(t, shown(), "likectl_mode 1\n")
+		require.True(t, l.Status().Ready())
+		gone.Store(true)
+		time.Sleep(time.Second) // one failed probe is enough
+		require.Contains(t, shown(), "likectl_mode 4\n")
+		require.Contains(t, shown(), `likectl_backend_up{backend="postgres"} 0`)
+		require.False(t, l.Status().Ready("writes"))
+		gone.Store(false)
+		time.Sleep(3 * time.Second)
+		require.Contains(t, shown(), "likectl_mode 1\n")
+		require.NoError(t, l.Close(t.Context()))
+		require.Equal(t, 1, strings.Count(log.String(), "backend is away"))
 	})
 }

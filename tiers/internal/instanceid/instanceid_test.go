@@ -1,4 +1,4 @@
-package app
+package instanceid
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 
 	"likectl/pkg/bubbletest"
 	"likectl/pkg/clock"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -79,20 +80,18 @@ func TestAnInstanceHoldsItsIDForAsLongAsItMayAndNoLonger(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		ids, clk := &register{}, clock.NewUnheld()
 		var log bytes.Buffer
-		tier := &Tier{log: slog.New(slog.NewTextHandler(&log, nil))}
+		logger, opened := slog.New(slog.NewTextHandler(&log, nil)), &lifecycle.Stack{}
 		ids.set(true)
-		tier.holdID(t.Context(), ids, clk)
-		require.Zero(t, tier.held())
+		Hold(t.Context(), opened, ids, clk, true, logger)
+		require.Zero(t, clk.Held())
 		synctest.Wait()
 		require.Contains(t, log.String(), "has no id yet")
-		require.Contains(t, tier.withoutID(), "takes no likes")
 		time.Sleep(time.Minute)
 		require.Zero(t, clk.Held())
 		ids.set(false)
 		time.Sleep(tenureAgain)
 		synctest.Wait()
 		require.Greater(t, clk.Held(), tenureLeast-time.Minute)
-		require.Empty(t, tier.withoutID())
 		mine := ids.owner(clk.Instance())
 		require.NotEmpty(t, mine)
 
@@ -128,7 +127,7 @@ func TestAnInstanceHoldsItsIDForAsLongAsItMayAndNoLonger(t *testing.T) {
 		require.NotEqual(t, first, clk.Instance())
 
 		second := clk.Instance()
-		require.NoError(t, tier.Close(t.Context()))
+		require.NoError(t, opened.Close(t.Context(), logger))
 		require.Empty(t, ids.owner(second), "it is given back")
 	})
 }

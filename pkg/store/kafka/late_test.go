@@ -1,4 +1,4 @@
-package app
+package kafka_test
 
 import (
 	"bytes"
@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/cli"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
@@ -24,8 +23,8 @@ func TestAnInstanceStartsWithoutKafka(t *testing.T) {
 	broker.Kill(t)
 
 	var log bytes.Buffer
-	tier := &Tier{log: slog.New(slog.NewTextHandler(&log, nil))}
-	l, err := tier.openLog(t.Context(), c)
+	logger := slog.New(slog.NewTextHandler(&log, nil))
+	l, err := kafka.OpenLate(t.Context(), c, logger)
 	require.NoError(t, err)
 	require.Contains(t, log.String(), "the log is not there: likes are kept on this machine")
 	require.Equal(t, 4, l.Partitions())
@@ -36,12 +35,12 @@ func TestAnInstanceStartsWithoutKafka(t *testing.T) {
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 
 	c.Topic = "dead"
-	dead, err := tier.openLog(t.Context(), c)
+	dead, err := kafka.OpenLate(t.Context(), c, logger)
 	require.NoError(t, err)
 	c.Topic = "late"
 
 	broker.Start(t)
-	require.Eventually(t, func() bool { return dead.found.Load() != nil }, time.Minute, 50*time.Millisecond, "although nobody uses it")
+	require.Eventually(t, dead.Found, time.Minute, 50*time.Millisecond, "although nobody uses it")
 	require.Eventually(t, func() bool { return l.Ping(t.Context()) == nil }, time.Minute, 50*time.Millisecond)
 	parts[0].Err = nil
 	l.Append(t.Context(), parts)
@@ -53,12 +52,15 @@ func TestAnInstanceStartsWithoutKafka(t *testing.T) {
 	// What somebody has to mend is said at once, if Kafka answers.
 	c.Partitions = 8
 	require.Eventually(t, func() bool {
-		_, err = tier.openLog(t.Context(), c)
+		var other *kafka.Late
+		if other, err = kafka.OpenLate(t.Context(), c, logger); err == nil {
+			_ = other.Close(t.Context())
+		}
 		return err != nil
 	}, time.Minute, 50*time.Millisecond)
 	require.ErrorIs(t, err, likes.ErrInvalid)
 	require.ErrorContains(t, err, "kafka.partitions")
-	require.Equal(t, cli.Usage, cli.CodeOf(err))
-	require.NoError(t, tier.Close(t.Context()))
-	require.ErrorIs(t, (&lateLog{cfg: c, ended: true}).Ping(t.Context()), likes.ErrUnavailable)
+	require.NoError(t, l.Close(t.Context()))
+	require.NoError(t, dead.Close(t.Context()))
+	require.ErrorIs(t, l.Ping(t.Context()), likes.ErrUnavailable)
 }

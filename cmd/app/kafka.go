@@ -1,0 +1,109 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+
+	"likectl/pkg/config"
+	"likectl/pkg/store"
+	"likectl/pkg/store/kafka"
+	kafkastandin "likectl/pkg/store/kafka/standin"
+	"likectl/tiers"
+)
+
+// logConfig returns where the log is, with a stand-in in this process if the command line
+// has asked for it.
+func (t *Tier) logConfig(ctx context.Context, cfg config.Config) (kafka.Config, error) {
+	c := kafkaConfig(cfg)
+	c.Create, c.Logger = true, t.log
+	if len(c.Addrs) > 0 {
+		return c, nil
+	}
+	broker, err := kafkastandin.Start(ctx, filepath.Join(cfg.Data, logFolder))
+	if err != nil {
+		return c, err
+	}
+	t.opened.Push("kafka stand-in", func(context.Context) error { broker.Close(); return nil })
+	c.Addrs, c.Replication, c.MinISR = []string{broker.Addr()}, 1, 1
+	return c, nil
+}
+
+// logFolder is where in the data folder the stand-in for Kafka has what it keeps.
+const logFolder = "kafka"
+
+func kafkaConfig(cfg config.Config) kafka.Config {
+	k := cfg.Kafka
+	return kafka.Config{
+		Addrs: k.Addrs, Topic: k.Topic, Partitions: k.Partitions, Replication: k.Replication, MinISR: k.MinISR, Retention: k.Retention,
+		Username: k.Username, Password: k.Password.Reveal(), Mechanism: kafka.Mechanism(k.Mechanism), TLS: k.TLS,
+		Compression: kafka.Compression(k.Compression), Timeout: k.Timeout, MaxFetch: k.MaxFetch,
+	}
+}
+
+// OpenLogs opens the log of the configuration and that of its dead letters. Unlike a tier
+// it makes no topics that are missing: a command that looks at what is there must not
+// answer a misspelt topic with an empty one.
+func OpenLogs(ctx context.Context, cfg config.Config) (main, dead *kafka.Log, closeBoth func(context.Context) error, err error) {
+	c := kafkaConfig(cfg)
+	if main, err = kafka.Open(ctx, c); err != nil {
+		return nil, nil, nil, err
+	}
+	c.Topic = cfg.Kafka.DeadLetterTopic
+	if dead, err = kafka.Open(ctx, c); err != nil {
+		return nil, nil, nil, errors.Join(err, main.Close())
+	}
+	return main, dead, func(context.Context) error { return errors.Join(main.Close(), dead.Close()) }, nil
+}
+
+// openLogs opens the log, and for an aggregator the dead letters too. Missing topics are made.
+func (t *Tier) openLogs(ctx context.Context, cfg config.Config) error {
+	c, err := t.logConfig(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	if t.stores.Log, err = t.openLate(ctx, c); err != nil {
+		return err
+	}
+	t.stores.Ends = t.stores.Log.Bounds
+	if c.Topic = cfg.Kafka.DeadLetterTopic; cfg.Has(config.RoleAggregator) {
+		t.stores.Dead, err = t.openLate(ctx, c)
+	}
+	return err
+}
+
+func (t *Tier) openLate(ctx context.Context, c kafka.Config) (tiers.Log, error) {
+	log, err := kafka.OpenLate(ctx, c, t.log)
+	if err != nil {
+		return nil, asUsage(err) // no later try does better with this configuration
+	}
+	t.opened.Push("log "+c.Topic, log.Close)
+	return log, nil
+}
+
+// findLog opens the log for a command. It makes no topic.
+func (t *Tier) findLog(ctx context.Context, cfg config.Config) (*kafka.Log, error) {
+	c, err := t.logConfig(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	c.Create = false
+	log, err := kafka.Open(ctx, c)
+	if err == nil {
+		t.opened.Push("log "+c.Topic, func(context.Context) error { return log.Close() })
+	}
+	return log, err
+}
+
+// lazyEnds returns where the log ends, for commands, most of which never need to open it.
+func (t *Tier) lazyEnds(cfg config.Config) func(context.Context) ([]store.LogBounds, error) {
+	var log *kafka.Log
+	return func(ctx context.Context) (_ []store.LogBounds, err error) {
+		if log == nil {
+			if log, err = t.findLog(ctx, cfg); err != nil {
+				return nil, err
+			}
+		}
+		return log.Bounds(ctx)
+	}
+}

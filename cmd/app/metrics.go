@@ -1,0 +1,73 @@
+package app
+
+import (
+	"time"
+
+	"likectl/pkg/store"
+	"likectl/pkg/telemetry"
+	"likectl/tiers/tier2"
+	"likectl/tiers/tier3"
+)
+
+// cacheHooks tell the metrics what only tiers with a cache and a spool do.
+func cacheHooks(m *telemetry.Metrics) tier2.Hooks {
+	return tier2.Hooks{
+		Read: func(kind string, from tier2.Reads) { countReads(m, kind, from) },
+		Told: m.CacheTold, Drained: m.CacheDrained, Spooled: m.Spooled, Replayed: m.Replayed,
+	}
+}
+
+// countReads counts where the answers of a call came from.
+func countReads(m *telemetry.Metrics, kind string, from tier2.Reads) {
+	m.CacheRead(kind, "near", from.Near)
+	m.CacheRead(kind, "hit", from.Hit)
+	m.CacheRead(kind, "miss", from.Miss)
+	m.CacheRead(kind, "stale", from.Stale)
+	m.CacheRead(kind, "failed", from.Failed)
+}
+
+// logHooks tell the metrics what only tiers with a log do.
+func logHooks(m *telemetry.Metrics) (tier3.Hooks, tier3.AggregatorHooks) {
+	instance := tier3.Hooks{
+		Flushed: m.Flushed, Answered: m.Answered, Spooled: m.Spooled, Replayed: m.Replayed, Noted: m.LogNoted, Watched: m.LogWatched,
+		Read: func(kind string, from tier3.Reads) { countReads(m, kind, tier2.Reads(from)) },
+	}
+	aggregator := tier3.AggregatorHooks{
+		Window: func(cluster int, w tier3.WindowStats, took time.Duration, err error) {
+			m.LogWindow(cluster, w.Events, w.Applied, took, err)
+		},
+		Published:  m.LogPublished,
+		DeadLetter: func(_, _ int, _ int64, _, err error) { m.LogDeadLetter(err) },
+		OutOfLog:   func(_ int, what *store.OutOfLogError) { m.LogOutOf(what.From >= what.First) },
+	}
+	return instance, aggregator
+}
+
+// gauges shows how far the databases and the replica are behind, and what waits.
+func (t *Tier) gauges(m *telemetry.Metrics) {
+	behind := func(of func(tier3.Behind) float64) func() float64 {
+		return func() (worst float64) {
+			if t.Behind == nil {
+				return 0
+			}
+			for _, b := range t.Behind() {
+				worst = max(worst, of(b))
+			}
+			return worst
+		}
+	}
+	m.Gauge("likectl_log_lag_records", "Records of the log that are not applied, of the database that is most behind.",
+		behind(func(b tier3.Behind) float64 { return float64(b.Records) }))
+	m.Gauge("likectl_log_lag_seconds", "Age of the oldest record of the log that is read and not applied.",
+		behind(func(b tier3.Behind) float64 { return b.Oldest.Seconds() }))
+	m.Gauge("likectl_replica_lag_seconds", "Age of the last commit that the replica has replayed; it grows while nobody writes.", func() float64 {
+		return t.ReplicaLag().Seconds()
+	})
+	m.Gauge("likectl_instance_lease_seconds", "How long the id that this instance's clocks carry is still its own.", func() float64 {
+		if t.Held == nil {
+			return 0
+		}
+		return t.Held().Seconds()
+	})
+	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return float64(t.Queued()) })
+}

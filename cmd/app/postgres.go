@@ -1,0 +1,123 @@
+package app
+
+import (
+	"context"
+	"fmt"
+
+	"likectl/cmd/cli"
+	"likectl/pkg/config"
+	"likectl/pkg/slots"
+	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/postgres"
+	"likectl/tiers"
+)
+
+// openPostgres opens the databases of the configuration, and all of them as one.
+func (t *Tier) openPostgres(ctx context.Context, cfg config.Config, serve bool) (err error) {
+	s := &t.stores
+	s.Engine = tiers.Postgres
+	if s.Slots, err = cfg.Postgres.Slots(); err != nil {
+		return err
+	}
+	var all []clusters.DB
+	var maps []store.SlotMaps
+	for i, dsn := range cfg.Postgres.DSNs() {
+		db, err := t.openOne(ctx, cfg, dsn, serve)
+		if err != nil {
+			return fmt.Errorf("database %d: %w", i, err)
+		}
+		if i == 0 {
+			t.shared = db
+		}
+		s.Databases, all, maps = append(s.Databases, db), append(all, db), append(maps, db)
+	}
+	if cfg.Needs().Log {
+		err = t.followSlots(ctx, cfg, maps, serve)
+	} else {
+		err = alone(ctx, t.shared)
+	}
+	switch {
+	case err != nil:
+	case len(all) == 1:
+		s.All = t.shared
+	case s.Follow != nil:
+		s.All, err = clusters.Following(s.Follow, all)
+	default:
+		s.All, err = clusters.New(s.Slots, all)
+	}
+	if err == nil {
+		t.Backend = fmt.Sprint(s.All)
+	}
+	return err
+}
+
+// followSlots follows the map of slots that the databases have, if any instance has given them one.
+func (t *Tier) followSlots(ctx context.Context, cfg config.Config, maps []store.SlotMaps, serve bool) error {
+	follow, run, err := slots.Join(ctx, maps, t.stores.Slots, serve, t.log)
+	if err != nil || follow == nil {
+		return asUsage(err)
+	}
+	home := follow.Map().Home
+	if home != t.stores.Slots && cfg.Postgres.SlotsGiven() {
+		t.log.Warn("slots have been moved: postgres.clusters gives others to the databases than their own map does, which holds; `likectl slots list` shows it")
+	}
+	t.stores.Slots, t.stores.Follow = home, follow
+	t.opened.Go(ctx, "map of slots", run)
+	return nil
+}
+
+// openReplica opens the standby that reads go to while the primary is down. One that is down or
+// behind now is used when it no longer is.
+func (t *Tier) openReplica(ctx context.Context, cfg config.Config) error {
+	replica, err := postgres.OpenReplica(ctx, postgres.Config{
+		DSN: cfg.Postgres.ReplicaDSN.Reveal(), MaxConns: cfg.Postgres.MaxConns, StatementTimeout: cfg.Postgres.StatementTimeout,
+		AllowUnsafe: cfg.Postgres.AllowUnsafe, SchemaUp: schemaUp(cfg), Logger: t.log, Late: true,
+	})
+	if err != nil {
+		return fmt.Errorf("postgres.replica_dsn: %w", err)
+	}
+	t.opened.Push("replica", func(ctx context.Context) error { return within(ctx, replica.Close) })
+	t.stores.Replica, t.stores.LogEnd = replica, t.shared.LogEnd
+	return nil
+}
+
+// alone refuses one of several databases that is taken for the only one: an erasure would
+// be of a part of the likes, and say that it is of all.
+func alone(ctx context.Context, db *postgres.Store) error {
+	m, _, err := db.SlotMap(ctx)
+	if err != nil {
+		return err
+	}
+	if n := m.Home.Clusters(); m.Version > 0 && n > 1 {
+		return cli.Usagef("%v is one of %d databases of tier 3: give the service's configuration with -c; nothing was changed", db, n)
+	}
+	return nil
+}
+
+// openOne opens one database of several.
+func (t *Tier) openOne(ctx context.Context, cfg config.Config, dsn config.Secret, serve bool) (*postgres.Store, error) {
+	cfg.Postgres.DSN = dsn
+	late := serve && cfg.Needs().Log
+	writers := cfg.Write.Lanes + cfg.Replay.Lanes + cfg.Tally.Lanes
+	if cfg.Needs().Log {
+		writers = max(writers, cfg.Aggregate.Lanes+1)
+	}
+	c := postgres.Config{
+		DSN: dsn.Reveal(), MaxConns: cfg.Postgres.MaxConns, Writers: writers,
+		StatementTimeout: cfg.Postgres.StatementTimeout, AllowUnsafe: cfg.Postgres.AllowUnsafe, SchemaUp: schemaUp(cfg), Logger: t.log,
+		Cached: cfg.Needs().Cache, FollowCached: !serve, Late: late,
+	}
+	if late {
+		c.Accept = t.key.Accept
+	}
+	if cfg.Needs().Log {
+		c.Topic = cfg.Kafka.Topic
+	}
+	db, err := postgres.Open(ctx, c)
+	if err != nil {
+		return nil, Unreached(cfg, err)
+	}
+	t.opened.Push("postgres", func(ctx context.Context) error { return within(ctx, db.Close) })
+	return db, nil
+}

@@ -1,0 +1,50 @@
+package app
+
+import (
+	"context"
+	"fmt"
+
+	"likectl/pkg/config"
+	"likectl/pkg/store/redis"
+	"likectl/pkg/store/redis/limits"
+	"likectl/pkg/store/redis/standin"
+)
+
+func (t *Tier) openCache(ctx context.Context, cfg config.Config) error {
+	c := cfg.Redis
+	if len(c.Addrs) == 0 { // embedded: the command line has asked for it
+		server, err := standin.Start(ctx)
+		if err != nil {
+			return err
+		}
+		t.opened.Push("redis stand-in", func(context.Context) error { server.Close(); return nil })
+		c.Addrs = []string{server.Addr()}
+	}
+	cells, err := redis.Open(ctx, redis.Config{
+		Addrs: c.Addrs, Username: c.Username, Password: c.Password.Reveal(), TLS: c.TLS, MaxConns: c.MaxConns,
+		Timeout: c.Timeout, CounterTTL: c.CounterTTL, RecentTTL: c.RecentTTL, Logger: t.log,
+	})
+	if err != nil {
+		return fmt.Errorf("%w; check redis.addrs, redis.username and redis.password (LIKECTL_REDIS_PASSWORD): `%s`", err, command("likectl doctor", cfg))
+	}
+	t.opened.Push("redis", func(context.Context) error { return cells.Close() })
+	t.stores.Cache = cells
+	return nil
+}
+
+// ShareLimits makes all instances count calls together, in Redis. The secret must be
+// loaded: users and addresses are known there by its hash only.
+func (t *Tier) ShareLimits(cfg config.Config) error {
+	if t.stores.Cache == nil || !cfg.Limits.Enabled || !cfg.Limits.Shared {
+		return nil
+	}
+	c := limits.Default(t.Secret)
+	c.Timeout = cfg.Redis.Timeout
+	shared, err := limits.Start(t.stores.Cache.Client(), c)
+	if err != nil {
+		return err
+	}
+	t.opened.Push("limits", shared.Close)
+	t.Limits = shared
+	return nil
+}

@@ -1,0 +1,57 @@
+package slots
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+)
+
+// Join returns the follower of the databases' map of slots, and the function that keeps it up to
+// date until its context ends. A server gives the first map to databases that have none, and asks
+// those that are down later. For a command the follower is nil while no server has ever started.
+func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool, log *slog.Logger) (f *Follower, run func(context.Context), err error) {
+	f = New(dbs, store.SlotMap{Home: first})
+	if serve {
+		err = f.Begin(ctx)
+	} else {
+		_, err = f.LookAll(ctx)
+	}
+	late := serve && errors.Is(err, likes.ErrUnavailable) && !errors.Is(err, likes.ErrInvalid)
+	switch {
+	case late:
+		log.Warn("not every database says which slots it has; those that do not are asked nothing until they do", "error", err)
+		for c := range dbs {
+			_ = f.Look(ctx, c) // it keeps why
+		}
+	case err != nil || f.Map().Version == 0:
+		return nil, nil, err
+	}
+	return f, func(ctx context.Context) {
+		var giving sync.WaitGroup
+		if late {
+			giving.Go(func() { f.beginLate(ctx, log) })
+		}
+		defer giving.Wait()
+		f.Run(ctx, func(cluster int, err error) {
+			log.Warn("a database does not say which slots it has, and is asked nothing until it does", "database", cluster, "error", err)
+		})
+	}, nil
+}
+
+// beginLate gives the map to databases that were down at the start and have none.
+func (f *Follower) beginLate(ctx context.Context, log *slog.Logger) {
+	err := f.Begin(ctx)
+	for errors.Is(err, likes.ErrUnavailable) && retry.Sleep(ctx, time.Second) == nil {
+		err = f.Begin(ctx)
+	}
+	if err != nil && ctx.Err() == nil {
+		log.Error("databases have no map of slots; `likectl slots list` shows which", "error", err)
+	}
+}

@@ -1,0 +1,28 @@
+package clusters
+
+import (
+	"sync"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// OneKey checks, as databases answer, that they hash erased users under the same key.
+type OneKey struct {
+	mu   sync.Mutex
+	hash store.UserHash // of user 1; zero: none has answered
+}
+
+// Accept returns ErrInvalid if a database's hash of user 1 differs from the first one seen.
+func (k *OneKey) Accept(hash store.UserHash) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.hash == (store.UserHash{}) {
+		k.hash = hash
+	}
+	if k.hash != hash {
+		return likes.Errorf(likes.ErrInvalid, "it has another key for the hashes of erased users than the other databases: "+
+			"users erased in one could be liked for in the other; nothing was changed; `likectl schema up` gives a new database the key")
+	}
+	return nil
+}

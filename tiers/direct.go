@@ -1,0 +1,92 @@
+package tiers
+
+import (
+	"cmp"
+	"context"
+
+	"likectl/pkg/batch"
+	"likectl/pkg/clock"
+	"likectl/pkg/config"
+	"likectl/pkg/ladder"
+	"likectl/pkg/store"
+	"likectl/pkg/writepath"
+	"likectl/tiers/tier1"
+	"likectl/tiers/tier2"
+)
+
+// Tiers 1 and 2 commit to the database before they acknowledge.
+
+func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error) {
+	db := t.stores.All
+	clk := t.followClock(ctx, clock.New(instanceID()), db, clockEvery)
+	if hooks.Flushed, err = t.watchStore(db, pinged(db), hooks.Flushed); err != nil {
+		return err
+	}
+	service, err := tier1.Start(db, clk, Contract(t.stores.Engine), t.writes(), hooks) //nolint:contextcheck // its flushes outlive the callers; Close ends them
+	if err != nil {
+		return err
+	}
+	t.opened.Push("write path", service.Close)
+	t.Service, t.Queued = service, service.Queued
+	return nil
+}
+
+// startTier2 does not need Redis to be up.
+func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
+	cfg, s := t.cfg, t.stores
+	clk := t.followClock(ctx, clock.New(instanceID()), s.All, clockEvery)
+	full := saying(s.Spool.Full, "the spool is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
+		"those that were accepted are applied when it is back")
+	primary, done, err := t.guardDatabase(s.All, ladder.BackendConfig{
+		Name: string(s.Engine),
+		Means: "likes are kept on this machine and answered 202 accepted, applied when it is back; reads give the last known values, marked stale, " +
+			"and 503 for what nobody knows; without a replica both for visibility.stale, " + cfg.Visibility.Stale.String(),
+		Instead: func() string { return cmp.Or(full(), t.withoutSight()) },
+		// A database that hangs is noticed before the commits under way give up, so the likes
+		// queued behind them reach the spool while their callers still wait.
+		Probe: pinged(s.All),
+	})
+	if err != nil {
+		return err
+	}
+	proven(ctx, primary)
+	cache, err := t.guardCache("counts and memberships are read from the database, exact and slower; nothing is lost",
+		saying(func() bool { return !primary.Up() }, "without the database too, only what this process or a replica last knew is read; nothing is lost"))
+	if err != nil {
+		return err
+	}
+	deps := tier2.Deps{Primary: told{s.All, done}, Cells: s.Cache, Clock: clk, Spool: s.Spool, PrimaryGuard: primary, CacheGuard: cache}
+	if s.Replica != nil {
+		if err := t.guardReplica(s.Replica); err != nil {
+			return err
+		}
+		deps.Replica, deps.ReplicaAsOf = standby{s.Replica, t.StandbyGuarded}, t.followReplica(ctx, s.Replica, primary)
+	}
+	service, err := tier2.Start(deps, Tier2(), //nolint:contextcheck // its flushes outlive the callers; Close ends them
+		tier2.Config{Writes: t.writes(), NearCounters: cfg.Near.Entries, NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh}, hooks)
+	if err != nil {
+		return err
+	}
+	t.opened.Push("write path", service.Close)
+	t.Service, t.Queued, t.Spool, t.Guarded, t.Cache = service, service.Queued, s.Spool, primary.Do, service
+	return nil
+}
+
+func (t *Tier) writes() writepath.Config {
+	w := writepath.Config{Issue: batching(t.cfg.Write), Replay: batching(t.cfg.Replay), Tally: batching(t.cfg.Tally), Retention: t.cfg.Events.Retention}
+	if t.stores.Engine == Postgres { // SQLite runs one transaction at a time, and each to its end
+		w.Spread, w.Issue.Lead, w.Tally.Lead = true, true, true
+	}
+	return w
+}
+
+func pinged(edges store.Edges) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := edges.Now(ctx)
+		return err
+	}
+}
+
+func batching(b config.Batch) batch.Config {
+	return batch.Config{Lanes: b.Lanes, MaxBatch: b.MaxBatch, MaxQueue: b.MaxQueue, FlushTimeout: b.Timeout}
+}

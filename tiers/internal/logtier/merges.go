@@ -1,0 +1,98 @@
+package logtier
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// People erases and merges users.
+type People interface {
+	store.People
+	store.Merges
+}
+
+// Merges are the erasures of a tier with a log. A merge is announced first, so that
+// instances take nothing more of the user, and begins when all is applied that they had
+// taken: what comes later is dropped, and the other user would not get it.
+type Merges struct {
+	People
+	// Ends returns where the log ends, Spooled how many operations wait in this machine's
+	// spool, and Left how many records before some ends are not applied.
+	Ends    func(context.Context) ([]store.LogBounds, error)
+	Spooled func(context.Context) (int64, error)
+	Left    func(context.Context, []store.LogBounds) (int64, error)
+	// Request is how long a call to the service takes at most: one that began before the
+	// merge was announced may not know of it.
+	Request time.Duration
+
+	mu    sync.Mutex
+	waits map[likes.UserID]*awaited
+}
+
+// awaited is what a merge waits for.
+type awaited struct {
+	since time.Time
+	ends  []store.LogBounds // nil: not known yet
+}
+
+// BeginErase implements [erase.Store]. A merge it only announces.
+func (a *Merges) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
+	if into == 0 || len(users) != 1 {
+		return a.People.BeginErase(ctx, users, into)
+	}
+	return a.AnnounceMerge(ctx, users[0], into)
+}
+
+// StepErase implements [erase.Store]. Until a merge may begin it says what that waits for.
+// All that is remembered here can be lost: whoever goes on waits for a little more.
+func (a *Merges) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
+	at, there, err := a.Erasure(ctx, user)
+	if err != nil {
+		return store.Erasure{}, err
+	}
+	if there && at.Begun.IsZero() {
+		if at.Waits, err = a.wait(ctx, user, at.Into); err != nil || at.Waits > 0 {
+			return at, err
+		}
+		if err := a.People.BeginErase(ctx, []likes.UserID{user}, at.Into); err != nil {
+			return store.Erasure{}, err
+		}
+	}
+	return a.People.StepErase(ctx, user, limit)
+}
+
+// wait returns how many operations an announced merge still waits for; 0: none.
+func (a *Merges) wait(ctx context.Context, user, into likes.UserID) (int64, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	w := a.waits[user]
+	if w == nil {
+		// Whoever has announced it may have died before all databases knew.
+		if err := a.AnnounceMerge(ctx, user, into); err != nil {
+			return 0, err
+		}
+		w = &awaited{since: time.Now()}
+		if a.waits == nil {
+			a.waits = map[likes.UserID]*awaited{}
+		}
+		a.waits[user] = w
+	}
+	if w.ends == nil {
+		spooled, err := a.Spooled(ctx)
+		if err != nil || spooled > 0 || time.Since(w.since) < a.Request {
+			return max(1, spooled), err
+		}
+		if w.ends, err = a.Ends(ctx); err != nil {
+			return 0, likes.Errorf(likes.ErrUnavailable, "a merge waits until the log is applied, which does not say where it ends; nothing was moved and nothing is lost: %w", err)
+		}
+	}
+	left, err := a.Left(ctx, w.ends)
+	if err == nil && left == 0 {
+		delete(a.waits, user)
+	}
+	return left, err
+}

@@ -1,0 +1,233 @@
+package tiers
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"time"
+
+	"likectl/pkg/clock"
+	"likectl/pkg/config"
+	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
+	"likectl/pkg/shard"
+	"likectl/pkg/spool"
+	"likectl/pkg/store"
+	"likectl/pkg/writepath"
+	"likectl/tiers/internal/instanceid"
+	"likectl/tiers/internal/logtier"
+)
+
+// From tier 3 on an operation is acknowledged when the log has it.
+
+// appendLanes is how many requests to the log are under way at once.
+const appendLanes = 4
+
+// startTier3 starts what the roles ask for. It needs no backend to be up.
+func (t *Tier) startTier3(ctx context.Context, hooks Hooks) error {
+	b, done, err := t.logBackends(ctx)
+	if err != nil {
+		return err
+	}
+	if t.cfg.Has(config.RoleAggregator) {
+		if err := t.startAggregator(ctx, b, probed(hooks.Aggregator, done), hooks.Forgot); err != nil {
+			return err
+		}
+	}
+	return t.startInstance(b, Tier3(), hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // its flushes outlive the callers; Close ends them
+}
+
+// logBackends starts the clock and puts circuit breakers before the stores. done are to be told
+// the outcomes of each database's transactions.
+func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func(error), err error) {
+	s := t.stores
+	clk := t.followClock(ctx, clock.NewUnheld(), s.All, closeClockEvery)
+	// Every like waits for the clock: none is taken until it is known.
+	if err = errNotAnswered; s.Answered() {
+		err = clk.Measure(ctx, s.All.Now)
+	}
+	if err != nil {
+		t.log.Warn("reference clock not read; likes are refused until it is", "error", err)
+	}
+	if t.cfg.Has(config.RoleAPI) {
+		instanceid.Hold(ctx, &t.opened, s.Databases[0], clk, s.Answered(), t.log)
+		t.Held = clk.Held
+	}
+	b = logtier.Backends{
+		Slots: s.Slots, Follow: s.Follow, Topic: t.cfg.Kafka.Topic, Log: s.Log, Cells: s.Cache, Recents: s.Cache.Recents(), Beats: s.Cache, Clock: clk,
+	}
+	if done, err = t.guardDatabases(&b); err != nil {
+		return b, nil, err
+	}
+	if b.CacheGuard, err = t.guardCache("counts and memberships are read from the databases, a little later than the log; nothing is lost", nil); err != nil {
+		return b, nil, err
+	}
+	policy := ladder.KafkaPolicy()
+	policy.Timeout = t.cfg.Kafka.Timeout
+	guard, err := t.guard(ladder.BackendConfig{
+		Name: "kafka", Role: ladder.Log, Policy: policy, Probe: s.Log.Ping,
+		Means: "likes are kept on this machine and answered 202 accepted, and go to the log when it is back; counts stand still",
+	})
+	if err != nil {
+		return b, nil, err
+	}
+	if s.Log.Found() {
+		proven(ctx, guard)
+	}
+	b.LogGuard = guard
+	return b, done, nil
+}
+
+// guardDatabases puts a circuit breaker before each database, and returns who is to be told
+// of the transactions of each.
+func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
+	s := t.stores
+	done := make([]func(error), len(s.Databases))
+	for i, db := range s.Databases {
+		c := ladder.BackendConfig{
+			Name: string(s.Engine), Part: true,
+			Means: "likes of its items are in the log and answered 202 accepted, counted when it is back; reads of them give the last known values, marked stale",
+		}
+		if i == 0 { // it has what is not divided
+			c.Probe, c.Instead = t.late.do, func() string { return cmp.Or(t.withoutID(), t.withoutSight()) }
+		}
+		if len(s.Databases) > 1 {
+			c.Name = fmt.Sprintf("%s-%d", s.Engine, i)
+		}
+		guard, told, err := t.guardDatabase(db, c)
+		if err != nil {
+			return nil, err
+		}
+		done[i] = told
+		of := logtier.Cluster{Database: db, Guard: guard}
+		if s.Follow != nil {
+			of.Slots = db.(store.SlotMaps) //nolint:forcetypeassert // as it was for the follower
+		}
+		b.Clusters = append(b.Clusters, of)
+		if i == 0 {
+			t.Guarded = guard.Do
+		}
+	}
+	return done, nil
+}
+
+// withoutID says what an outage of the first database means while this instance has no id, and
+// nothing while it has one or needs none.
+func (t *Tier) withoutID() string {
+	if t.Held == nil || t.Held() > 0 {
+		return ""
+	}
+	return "this instance takes no likes and answers 503, since it has no id until this database gives it one; instances that have theirs go on"
+}
+
+// ofInstance reports acknowledged operations as writes: at these tiers an instance commits none.
+func (h *Hooks) ofInstance(lanes int) logtier.Hooks {
+	instance := h.Instance
+	if h.Wrote == nil {
+		return instance
+	}
+	instance.Answered = func(ms []likes.Mutation, results []likes.Result) {
+		h.Instance.Answered(ms, results)
+		logtier.TellWritten(ms, results, lanes, h.Wrote)
+	}
+	return instance
+}
+
+// startAggregator applies the log to the databases in this process, and expires the events of
+// tallies, which at the other tiers the write path does.
+func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks logtier.AggregatorHooks, forgot func(int, time.Duration, error)) error {
+	cfg := t.cfg
+	host, _ := os.Hostname()                                                      // only to be recognised by
+	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // its windows are nobody's call; Close ends them
+		Member: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6]),
+		Life:   cfg.Aggregate.Life, Lanes: cfg.Aggregate.Lanes, MaxEvents: cfg.Aggregate.MaxEvents, Remembered: cfg.Events.Retention,
+	}, t.loud(hooks))
+	if err != nil {
+		return err
+	}
+	t.opened.Push("aggregator", a.Close)
+	t.Behind = a.Behind
+	t.opened.Go(ctx, "memory of events", func(ctx context.Context) { writepath.Forget(ctx, t.stores.All, b.Clock, cfg.Events.Retention, forgot) })
+	return nil
+}
+
+// startInstance starts the service of this process.
+func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks logtier.Hooks) error {
+	cfg := t.cfg
+	types, err := cfg.ItemTypes()
+	if err != nil {
+		return err
+	}
+	own := logtier.Own{TypeName: types.Name}
+	if waiting := t.stores.Spool; waiting != nil {
+		own.Spool, t.Spool = waiting, waiting
+	}
+	appends := batching(cfg.Write)
+	appends.Lanes = appendLanes
+	service, err := logtier.Start(b, own, contract, logtier.Config{
+		Read: batching(cfg.Write), Append: appends, NearCounters: cfg.Near.Entries, NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh,
+	}, hooks)
+	if err != nil {
+		return err
+	}
+	t.opened.Push("instance", service.Close)
+	t.Service, t.Queued, t.Cache = service, service.Queued, service
+	return nil
+}
+
+// merges returns the erasures of a tier with a log.
+func (t *Tier) merges() *logtier.Merges {
+	return &logtier.Merges{
+		People: t.People, Request: t.cfg.HTTP.RequestTimeout, Ends: t.stores.Ends, Left: t.left,
+		Spooled: func(ctx context.Context) (int64, error) {
+			status, err := spool.StatusIn(ctx, t.cfg.Data)
+			return int64(status.Entries), err
+		},
+	}
+}
+
+// left returns how many records before these ends of the log are not applied.
+func (t *Tier) left(ctx context.Context, ends []store.LogBounds) (int64, error) {
+	ledgers := t.stores.Ledgers(t.cfg.Kafka.Topic)
+	return ledgers.Left(ctx, ends)
+}
+
+// probed has windows say whether a database takes writes: one that is busy is not probed.
+func probed(h logtier.AggregatorHooks, done []func(error)) logtier.AggregatorHooks {
+	next := h.Window
+	h.Window = func(cluster int, w logtier.WindowStats, took time.Duration, err error) {
+		done[cluster](err)
+		if next != nil {
+			next(cluster, w, took, err)
+		}
+	}
+	return h
+}
+
+// loud logs what somebody has to be told.
+func (t *Tier) loud(h logtier.AggregatorHooks) logtier.AggregatorHooks {
+	letter, out := h.DeadLetter, h.OutOfLog
+	h.DeadLetter = func(cluster, partition int, offset int64, reason, err error) {
+		if err != nil {
+			t.log.Warn("a record of the log cannot be set aside; it and those behind it wait", "database", cluster, "partition", partition, "offset", offset, "error", err)
+		} else {
+			t.log.Error("a record of the log cannot be applied and was set aside in the topic of dead letters", "database", cluster, "partition", partition, "offset", offset, "reason", reason)
+		}
+		if letter != nil {
+			letter(cluster, partition, offset, reason, err)
+		}
+	}
+	h.OutOfLog = func(cluster int, what *store.OutOfLogError) {
+		t.log.Error("records that were to be applied are not in the log", "database", cluster, "error", what)
+		if out != nil {
+			out(cluster, what)
+		}
+	}
+	h.Regained = func(cluster int, slots shard.Set) {
+		t.log.Error("a database had forgotten that it has these slots, and has them again: it has lost commits, or an older backup was put back; "+
+			"`likectl reconcile --from-log --dry-run` lists what is missing", "database", cluster, "slots", slots.String())
+	}
+	return h
+}

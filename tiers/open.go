@@ -1,0 +1,121 @@
+package tiers
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/config"
+	"likectl/pkg/erase"
+	"likectl/pkg/ladder"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
+	"likectl/pkg/reconcile"
+	"likectl/pkg/store"
+	"likectl/pkg/visibility"
+	"likectl/tiers/internal/logtier"
+	"likectl/tiers/tier2"
+)
+
+// Options say what a tier is opened for.
+type Options struct {
+	// Serve opens all that the configured roles need. Without it the tier is for a command that
+	// works beside the servers.
+	Serve bool
+	Hooks Hooks
+	Log   *slog.Logger
+}
+
+// Hooks report the measurements of every tier. A nil function is not called.
+type Hooks struct {
+	tier2.Hooks
+	Instance   logtier.Hooks
+	Aggregator logtier.AggregatorHooks
+}
+
+// Tier is an open tier. A process may hold several.
+type Tier struct {
+	Service likes.Service
+	Auditor store.Auditor
+	Sampler store.Sampler
+	Turns   store.Turns
+	Walker  store.Walker
+	Catalog store.Catalog
+	// Cache compares cached counts with the store; nil: there is no cache.
+	Cache reconcile.Cache
+	// People erases and merges users in the stores. Erasures is the same for those who must not
+	// overtake the log.
+	People   People
+	Erasures erase.Store
+
+	// Backends are what the tier runs on, for a ladder to probe.
+	Backends []*ladder.Backend
+	// Guarded runs queries to the first database behind its circuit breaker; nil: it has none.
+	Guarded func(context.Context, func(context.Context) error) error
+	// Standby says who may see what while the database is down, behind StandbyGuarded; nil:
+	// there is none.
+	Standby        Visibility
+	StandbyGuarded func(context.Context, func(context.Context) error) error
+	// Spool is where operations wait during an outage; nil: they are refused.
+	Spool ladder.Spool
+
+	// Queued returns how many operations wait for a transaction.
+	Queued func() int
+	// Behind says how far the databases are behind the log, for the partitions that this process
+	// applies; nil: it applies none.
+	Behind func() []logtier.Behind
+	// Held says how long the instance's id remains its own; nil: the tier leases none.
+	Held func() time.Duration
+
+	cfg     config.Config
+	stores  Stores
+	log     *slog.Logger
+	opened  lifecycle.Stack
+	late    lateSteps
+	sight   atomic.Pointer[visibility.Guard] // nil: the API asks no database that may be down
+	replica *ladder.Backend                  // nil: there is none
+	behind  atomic.Int64                     // the replica's lag, in nanoseconds
+}
+
+// Open starts the configured tier over its stores. Either all of it runs or nothing does.
+func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, error) {
+	t := &Tier{
+		Auditor: s.All, Sampler: s.All, Turns: s.All, Walker: s.All, Catalog: s.All, People: s.All,
+		cfg: cfg, stores: s, log: o.Log, late: lateSteps{log: o.Log},
+	}
+	var err error
+	switch {
+	case cfg.Tier < 1 || cfg.Tier > Built:
+		err = likes.Errorf(likes.ErrInvalid, "tier %d is not built yet; tiers 1 to %d are", cfg.Tier, Built)
+	case cfg.Tier == 1 || !o.Serve:
+		// Commands write to the databases, so they work while Redis or Kafka is down. The servers
+		// learn of their changes from the dirty rows.
+		err = t.startTier1(ctx, o.Hooks.Hooks.Hooks)
+	case cfg.Tier == 2:
+		err = t.startTier2(ctx, o.Hooks.Hooks)
+	case cfg.Tier == 3:
+		err = t.startTier3(ctx, o.Hooks)
+	}
+	if err != nil {
+		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+	}
+	if t.Erasures = t.People; cfg.Needs().Log {
+		t.Erasures = t.merges()
+	}
+	return t, nil
+}
+
+// Close drains the write path and stops the tier's workers.
+func (t *Tier) Close(ctx context.Context) error { return t.opened.Close(ctx, t.log) }
+
+// WhenAnswered runs a step against the first database: now if that has responded, and otherwise
+// when it is back, before it counts as up.
+func (t *Tier) WhenAnswered(ctx context.Context, step func(context.Context) error) error {
+	if t.stores.Answered() {
+		return step(ctx)
+	}
+	t.late.add(step)
+	return nil
+}

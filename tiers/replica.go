@@ -1,0 +1,116 @@
+package tiers
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/postgres"
+	"likectl/tiers/tier2"
+)
+
+// proofEvery is the time between two questions how far the replica is.
+const proofEvery = 250 * time.Millisecond
+
+// followReplica returns a function that tells an instant such that the replica shows all
+// that was committed until then; the zero time if none is known. The only proof of that
+// is a place in the log that the primary had reached by then and the replica has
+// replayed, on the same timeline: the age of its last commit says nothing while nobody
+// writes. It is asked for until the tier closes.
+func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, primary *ladder.Backend) func() time.Time {
+	var asOf atomic.Pointer[time.Time]
+	t.opened.Go(ctx, "replica's place", func(ctx context.Context) {
+		tick := time.NewTicker(proofEvery)
+		defer tick.Stop()
+		var end postgres.Place // what the primary had reached at
+		var at time.Time       // zero: it has to be asked
+		for {
+			if at.IsZero() {
+				now := time.Now()
+				if primary.Do(ctx, func(ctx context.Context) (err error) { end, err = t.stores.LogEnd(ctx); return err }) == nil {
+					at = now
+				}
+			}
+			if !at.IsZero() {
+				switch lag, err := replica.Lag(ctx); {
+				case err != nil: // its guard's probe says so
+				case lag.Promoted, lag.Replayed.Timeline != end.Timeline:
+					at = time.Time{} // one of the two is in another history now, or both
+				case lag.Replayed.Reached(end):
+					proven := at
+					asOf.Store(&proven)
+					at = time.Time{}
+				}
+			}
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+			}
+		}
+	})
+	return func() time.Time {
+		if at := asOf.Load(); at != nil {
+			return *at
+		}
+		return time.Time{}
+	}
+}
+
+// guardReplica puts a circuit breaker before the standby that reads go to while the primary
+// is down.
+func (t *Tier) guardReplica(replica *postgres.Replica) (err error) {
+	t.replica, err = t.guard(ladder.BackendConfig{
+		Name: "replica", Role: ladder.Replica, Policy: ladder.CounterDBPolicy(),
+		Means: "nothing as long as the primary is there; without both, reads give what this process and redis last knew",
+		Probe: func(ctx context.Context) error {
+			lag, err := replica.Lag(ctx)
+			if err == nil {
+				t.behind.Store(int64(lag.Behind))
+			}
+			return err
+		},
+	})
+	if err == nil {
+		t.Standby, t.StandbyGuarded = replica, t.replica.Do
+	}
+	return err
+}
+
+// ReplicaLag returns how far the replica was behind when it was last probed.
+func (t *Tier) ReplicaLag() time.Duration { return time.Duration(t.behind.Load()) }
+
+// standby is a replica behind its circuit breaker: one that hangs costs nobody time.
+type standby struct {
+	replica *postgres.Replica
+	do      func(context.Context, func(context.Context) error) error
+}
+
+var _ tier2.Replica = standby{}
+
+func (s standby) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
+	return s.do(ctx, func(ctx context.Context) error { return s.replica.Counts(ctx, c, items, out) })
+}
+
+func (s standby) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
+	return s.do(ctx, func(ctx context.Context) error { return s.replica.Registers(ctx, c, user, items, out) })
+}
+
+func (s standby) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) (page []likes.Member, err error) {
+	err = s.do(ctx, func(ctx context.Context) error {
+		page, err = s.replica.Likers(ctx, c, item, after, limit)
+		return err
+	})
+	return page, err
+}
+
+func (s standby) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) (page []likes.Member, err error) {
+	err = s.do(ctx, func(ctx context.Context) error {
+		page, err = s.replica.LikedBy(ctx, c, user, after, limit)
+		return err
+	})
+	return page, err
+}

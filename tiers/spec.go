@@ -1,0 +1,27 @@
+package tiers
+
+import (
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+)
+
+// Built is the highest tier there is.
+const Built = 3
+
+// Spec is a tier as data.
+type Spec struct {
+	// Contract is what it promises.
+	Contract likes.Contract
+	// Needs are the backends that it runs on.
+	config.Needs
+}
+
+// Specs returns all tiers, tier 1 once for each engine.
+func Specs() []Spec {
+	contracts := []likes.Contract{Contract(SQLite), Contract(Postgres), Tier2(), Tier3()}
+	specs := make([]Spec, len(contracts))
+	for i, c := range contracts {
+		specs[i] = Spec{c, config.NeedsOf(c.Tier)}
+	}
+	return specs
+}

@@ -1,0 +1,80 @@
+package tiers
+
+import (
+	"context"
+
+	"likectl/pkg/fromlog"
+	"likectl/pkg/shard"
+	"likectl/pkg/slots"
+	"likectl/pkg/spool"
+	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/redis"
+	"likectl/tiers/internal/logtier"
+	"likectl/tiers/tier1"
+)
+
+// People erases and merges users.
+type People = logtier.People
+
+// Store is all databases of a tier as one.
+type Store interface {
+	tier1.Store
+	clusters.DB
+}
+
+// Database is one of the databases that the slots are divided among.
+type Database interface {
+	Store
+	logtier.Database
+	fromlog.Database
+}
+
+// Log is a topic.
+type Log interface {
+	store.Log
+	// Ping checks that it responds.
+	Ping(ctx context.Context) error
+	// Found says whether it has ever responded.
+	Found() bool
+}
+
+// Stores are the opened backends of a tier. They stay the caller's to close, after the tier.
+// Those that the tier does not need ([config.Needs]) are nil.
+type Stores struct {
+	Engine Engine
+	// All is Databases as one store. Slots says which of them has each slot, and Follow, unless
+	// it is nil, where slots have moved since.
+	All       Store
+	Databases []Database
+	Slots     shard.Map
+	Follow    *slots.Follower
+
+	// Replica is a standby of the first database, whose position LogEnd returns.
+	Replica *postgres.Replica
+	LogEnd  func(context.Context) (postgres.Place, error)
+
+	Cache *redis.Store
+	Spool *spool.Spool
+
+	// Log and Dead are the topics of the operations and of the dead letters.
+	Log, Dead Log
+	// Ends returns where the log ends. Unlike Log it is set for commands too.
+	Ends func(context.Context) ([]store.LogBounds, error)
+}
+
+// Answered says whether the first database has responded since it was opened.
+func (s *Stores) Answered() bool { return s.All.HashUser(1) != (store.UserHash{}) }
+
+// Ledgers returns the databases as those see them who compare them with a topic.
+func (s *Stores) Ledgers(topic string) fromlog.Stores {
+	l := fromlog.Stores{Topic: topic, Slots: s.Slots}
+	if s.Follow != nil {
+		l.Slots = s.Follow.Map().Home
+	}
+	for _, db := range s.Databases {
+		l.Databases = append(l.Databases, db)
+	}
+	return l
+}

@@ -1,0 +1,28 @@
+package tiers
+
+import (
+	"context"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/visibility"
+)
+
+// Visibility is what requests ask of a catalog.
+type Visibility interface {
+	visibility.Source
+	Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error
+}
+
+// UseGuard gives the tier the API's visibility check, so that it can say what an outage of the
+// database means for requests.
+func (t *Tier) UseGuard(g *visibility.Guard) { t.sight.Store(g) }
+
+// withoutSight says what it means that the database is away where nobody can say who may see an
+// item, and nothing where somebody can.
+func (t *Tier) withoutSight() string {
+	if g := t.sight.Load(); g == nil || g.Unrestricted() || t.replica != nil && t.replica.Up() {
+		return ""
+	}
+	return "likes and reads are refused with 503, since it is not known who may see an item, but for a user and item that this instance " +
+		"has decided on within visibility.stale; what was accepted is applied when it is back"
+}
