@@ -93,5 +93,5 @@ func (c Config) checkTier2(report func(ok bool, key, want string)) {
 		report(slices.Contains(roles(), role), "roles", fmt.Sprintf("%q is no role, want some of %v", role, roles()))
 	}
 	alone := !slices.ContainsFunc(c.Roles, func(role string) bool { return role != RoleAggregator })
-	report(c.Tier >= 3 || len(c.Roles) == 0 || !alone, "roles", fmt.Sprintf("an aggregator alone does nothing at tier %d, which has no log", c.Tier))
+	report(c.Needs().Log || len(c.Roles) == 0 || !alone, "roles", fmt.Sprintf("an aggregator alone does nothing at tier %d, which has no log", c.Tier))
 }

@@ -115,7 +115,7 @@ func (c Config) checkTier3(report func(ok bool, key, want string)) {
 	if len(c.Postgres.Clusters) == 0 {
 		return
 	}
-	report(c.Tier >= 3, "postgres.clusters", "are for tier 3 and above")
+	report(c.Needs().Log, "postgres.clusters", "are for tier 3 and above")
 	report(c.Postgres.DSN == "" || c.Postgres.DSN == c.Postgres.Clusters[0].DSN, "postgres.clusters", "and postgres.dsn exclude each other: leave out one of them")
 	seen := make(map[Secret]int)
 	for i, of := range c.Postgres.Clusters {

@@ -76,10 +76,10 @@ func Run(ctx context.Context, cfg config.Config, instances int) *Report {
 	case info != nil:
 		r.sqlite(ctx, info)
 	}
-	if cfg.Tier > 2 && len(cfg.Kafka.Addrs) > 0 {
+	if cfg.Needs().Log && len(cfg.Kafka.Addrs) > 0 {
 		r.kafka(ctx, cfg)
 	}
-	if cfg.Tier > 1 && len(cfg.Redis.Addrs) > 0 {
+	if cfg.Needs().Cache && len(cfg.Redis.Addrs) > 0 {
 		r.redis(ctx, cfg)
 	}
 	return r

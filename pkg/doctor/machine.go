@@ -74,7 +74,7 @@ func (r *Report) space(cfg config.Config, info datadir.Info) {
 	if cfg.Postgres.DSN != "" {
 		warn, fail = secretSpace, secretSpace
 		means = "only the secret is kept here; the disk of the database cannot be seen from here"
-		if cfg.Tier > 1 {
+		if cfg.Needs().Cache {
 			warn = uint64(cfg.Spool.MaxBytes) //nolint:gosec // checked to be above 0
 			means = "likes wait here that were answered 202 and are not applied yet; the disk of the database cannot be seen from here"
 		}

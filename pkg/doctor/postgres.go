@@ -61,7 +61,7 @@ func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int)
 	} else {
 		r.ok(check+" schema", "as this program needs it", "nothing to do")
 	}
-	if found.Schema == nil && cfg.Tier > 2 {
+	if found.Schema == nil && cfg.Needs().Log {
 		if err := i.CheckTopic(ctx, cfg.Kafka.Topic); err != nil {
 			r.bad(Fail, check+" topic", err.Error(), "the service does not start", "compare kafka.topic with the topic in the table likectl_log")
 		}
@@ -195,7 +195,7 @@ func (r *Report) offset(ctx context.Context, cfg config.Config, i *postgres.Insp
 	ahead := -c.Offset()
 	found := fmt.Sprintf("%v against the database's, ± %v", ahead.Round(time.Microsecond), bound.Round(time.Microsecond))
 	means := "no like depends on it (rows order them, times are the database's)"
-	if cfg.Tier > 2 {
+	if cfg.Needs().Log {
 		means = "likes are ordered by the first database's clock, which servers follow whatever theirs says; each waits for twice the error"
 	}
 	if ahead.Abs()-bound > maxOffset {
