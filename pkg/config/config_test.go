@@ -202,7 +202,7 @@ func TestTheExampleShowsEveryKeyOfTheEntriesOfAuthKeys(t *testing.T) {
 
 // What the documentation shows of a configuration is accepted as it stands there.
 func TestTheSnippetsInReadmesAreGood(t *testing.T) {
-	files, err := filepath.Glob("../*/README.md")
+	files, err := filepath.Glob("../../docs/*.md")
 	require.NoError(t, err)
 	n := 0
 	for _, file := range append(files, "../../README.md") {
