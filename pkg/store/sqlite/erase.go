@@ -106,6 +106,9 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 // are unfinished, whose ends will do it. The erasure stands without it: where a
 // long read is in the way, a later checkpoint or the next start does the same.
 func (s *Store) emptyWAL(ctx context.Context) {
+	if s.snapshots.Load() > 0 {
+		return // the checkpoint would hold up all writes for the busy timeout, and then fail
+	}
 	if rest, err := s.Unfinished(ctx, 1); err != nil || len(rest) > 0 {
 		return
 	}

@@ -26,6 +26,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/likes"
@@ -53,6 +54,8 @@ type Store struct {
 	batch batch
 	// dirty too.
 	dirty dirtyLog
+	// snapshots counts the backups that are reading.
+	snapshots atomic.Int32
 }
 
 var (

@@ -1,0 +1,173 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/store/tables"
+)
+
+const (
+	// copierSetting is set in the transactions of Write, and switches the triggers off.
+	copierSetting = "likectl.copier"
+
+	// Concurrent CREATE IF NOT EXISTS statements can fail without the lock.
+	createNotesSQL = `
+select pg_advisory_xact_lock(hashtextextended('likectl_feed', 0));
+create table if not exists likectl_notes (name text primary key, text text not null)`
+
+	// The changed row's key is in k1 to k4, except that a UUID is in k0.
+	createFeedSQL = createNotesSQL + `;
+create table if not exists likectl_followers (source text, follower text, primary key (source, follower));
+create table if not exists likectl_changes (
+	id bigint generated always as identity, k1 bigint, k2 bigint, k3 bigint, k4 bigint, k0 uuid,
+	follower text not null, source text not null, primary key (follower, id)
+) with (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000, autovacuum_vacuum_cost_delay = 0, vacuum_truncate = off)`
+
+	// Creating the trigger waits for the table's running writes, so no later commit goes
+	// unrecorded. No statement updates a key.
+	createTriggerSQL = `
+create or replace function likectl_feed_%[1]s() returns trigger language plpgsql as $$
+declare
+	r record := coalesce(new, old);
+begin
+	if exists (select from likectl_notes where name = '` + tables.Closed + `') then
+		raise exception 'this database is out of service: %%', (select text from likectl_notes where name = '` + tables.Closed + `');
+	end if;
+	insert into likectl_changes (follower, source, %[2]s) select follower, source, %[3]s from likectl_followers where source = '%[1]s';
+	return null;
+end $$;
+create or replace trigger likectl_feed after insert or update or delete on %[1]s for each row
+when (current_setting('` + copierSetting + `', true) is distinct from 'on') execute function likectl_feed_%[1]s()`
+)
+
+// locking runs a transaction that locks tables. Writers queue behind a waiting lock request, so it
+// waits only briefly and tries again later.
+func (ts tableStore) locking(ctx context.Context, what string, f func(pgx.Tx) error) error {
+	busy := func(err error) bool {
+		pgErr, _ := rolledBack(err)
+		return pgErr != nil && pgErr.Code == "55P03" // lock_not_available
+	}
+	policy := retry.Policy{Retries: 120, Base: 10 * time.Millisecond, Max: time.Second}
+	return policy.Do(ctx, busy, func(ctx context.Context) error {
+		return ts.s.transact(ctx, what, func(tx pgx.Tx) error {
+			if _, err := tx.Exec(ctx, "set local lock_timeout = '50ms'"); err != nil {
+				return err
+			}
+			return f(tx)
+		})
+	})
+}
+
+func (ts tableStore) SetNote(ctx context.Context, name, text string) error {
+	return ts.locking(ctx, "write the note "+name, func(tx pgx.Tx) error {
+		prepare := createNotesSQL
+		if name == tables.Closed && text != "" {
+			// The triggers read this table, so the lock waits for every write that they let
+			// pass. Locks on the tables of the data would also wait for autovacuum.
+			prepare += "; lock table likectl_notes in access exclusive mode"
+		}
+		if _, err := tx.Exec(ctx, prepare); err != nil {
+			return err
+		}
+		if text == "" {
+			_, err := tx.Exec(ctx, "delete from likectl_notes where name = $1", name)
+			return err
+		}
+		_, err := tx.Exec(ctx, "insert into likectl_notes values ($1, $2) on conflict (name) do update set text = excluded.text", name, text)
+		return err
+	})
+}
+
+func (ts tableStore) Note(ctx context.Context, name string) (text string, err error) {
+	err = ts.read(ctx, "read the note "+name, func(tx pgx.Tx) error {
+		exists := false
+		if err := tx.QueryRow(ctx, "select to_regclass('likectl_notes') is not null").Scan(&exists); err != nil || !exists {
+			return err
+		}
+		return tx.QueryRow(ctx, "select coalesce((select text from likectl_notes where name = $1), '')", name).Scan(&text)
+	})
+	return text, err
+}
+
+// Follow takes one table at a time, so that it cannot deadlock with writers.
+func (ts tableStore) Follow(ctx context.Context, follower string, followed []*tables.Table) error {
+	for _, t := range followed {
+		slots := tables.Join(t.KeyColumns(), ", ", func(i int, c tables.Column) string {
+			if c.Kind == tables.UUID {
+				return "k0"
+			}
+			return fmt.Sprint("k", i+1)
+		})
+		err := ts.locking(ctx, "start recording the changes of "+t.Name, func(tx pgx.Tx) error {
+			if _, err := tx.Exec(ctx, createFeedSQL); err != nil {
+				return err
+			}
+			added, err := tx.Exec(ctx, "insert into likectl_followers values ($1, $2) on conflict do nothing", t.Name, follower)
+			if err == nil && added.RowsAffected() > 0 {
+				_, err = tx.Exec(ctx, fmt.Sprintf(createTriggerSQL, t.Name, slots, tables.Names("r.", t.KeyColumns())))
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (ts tableStore) Unfollow(ctx context.Context, follower string) error {
+	for _, t := range tables.All() {
+		err := ts.locking(ctx, "stop recording the changes of "+t.Name, func(tx pgx.Tx) error {
+			if _, err := tx.Exec(ctx, createFeedSQL); err != nil {
+				return err
+			}
+			const leave = `with gone as (delete from likectl_followers where source = $1 and follower = $2)
+				select exists (select from likectl_followers where source = $1 and follower <> $2)`
+			others := false
+			if err := tx.QueryRow(ctx, leave, t.Name, follower).Scan(&others); err != nil || others {
+				return err
+			}
+			_, err := tx.Exec(ctx, "drop function if exists likectl_feed_"+t.Name+" cascade")
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return ts.s.transact(ctx, "drop recorded changes", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, "delete from likectl_changes where follower = $1", follower)
+		return err
+	})
+}
+
+func (ts tableStore) Changes(ctx context.Context, follower string, after int64, limit int) (changes []tables.Change, err error) {
+	const query = "select id, source, k1, k2, k3, k4, k0 from likectl_changes where follower = $1 and id > $2 order by id limit $3"
+	err = ts.read(ctx, "read changes", func(tx pgx.Tx) error {
+		rows, err := tx.Query(ctx, query, follower, after, limit)
+		if err != nil {
+			return err
+		}
+		changes, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (tables.Change, error) {
+			values, err := row.Values()
+			if err != nil {
+				return tables.Change{}, err
+			}
+			head := rowOf(values[:2])
+			return tables.Change{ID: head.N[0], Table: tables.Named(head.Bytes), Key: rowOf(values[2:])}, nil
+		})
+		return err
+	})
+	return changes, err
+}
+
+func (ts tableStore) Acknowledge(ctx context.Context, follower string, ids []int64) error {
+	return ts.s.transact(ctx, "acknowledge changes", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, "delete from likectl_changes where follower = $1 and id = any($2::bigint[])", follower, ids)
+		return err
+	})
+}

@@ -1,0 +1,225 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/userhash"
+)
+
+// Tables returns the store as plain rows.
+func (s *Store) Tables() tables.Store {
+	read := func(ctx context.Context, what string, f func(pgx.Tx) error) error {
+		err := persist(ctx, again, func() error { return s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, f) })
+		if err != nil {
+			return s.readErr(what, err)
+		}
+		return nil
+	}
+	return tableStore{tableReader{read}, s}
+}
+
+type tableStore struct {
+	tableReader
+	s *Store
+}
+
+// tableReader reads in the transaction that it is lent.
+type tableReader struct {
+	read func(ctx context.Context, what string, f func(pgx.Tx) error) error
+}
+
+var sqlTypes = map[tables.Kind]string{
+	tables.Small: "smallint", tables.Int: "bigint", tables.OptionalInt: "bigint", tables.Bool: "bool", tables.UUID: "uuid", tables.Text: "text",
+	tables.Time: "timestamptz", tables.TimeOrNever: "timestamptz", tables.OptionalTime: "timestamptz",
+}
+
+// unnest returns a relation k with these columns of the rows, and its arguments.
+func unnest(columns []tables.Column, rows []tables.Row) (string, []any) {
+	args := make([]any, len(columns))
+	arrays := tables.Join(columns, ", ", func(i int, c tables.Column) string {
+		args[i] = array(c.Kind, i, rows)
+		return fmt.Sprintf("$%d::%s[]", i+1, sqlTypes[c.Kind])
+	})
+	return fmt.Sprintf("unnest(%s) as k(%s)", arrays, tables.Names("", columns)), args
+}
+
+func array(kind tables.Kind, i int, rows []tables.Row) any {
+	switch kind {
+	case tables.UUID:
+		return arrayOf(rows, func(r *tables.Row) pgtype.UUID { return pgtype.UUID{Bytes: [16]byte([]byte(r.Bytes)), Valid: true} })
+	case tables.Text:
+		return arrayOf(rows, func(r *tables.Row) string { return r.Bytes })
+	case tables.Bool:
+		return arrayOf(rows, func(r *tables.Row) bool { return r.N[i] != 0 })
+	case tables.OptionalInt:
+		return arrayOf(rows, func(r *tables.Row) pgtype.Int8 { return pgtype.Int8{Int64: r.N[i], Valid: r.N[i] != 0} })
+	case tables.Time, tables.TimeOrNever, tables.OptionalTime:
+		return arrayOf(rows, func(r *tables.Row) pgtype.Timestamptz {
+			if kind == tables.TimeOrNever && r.N[i] == 0 {
+				return pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
+			}
+			return pgtype.Timestamptz{Time: time.UnixMicro(r.N[i]), Valid: kind != tables.OptionalTime || r.N[i] != 0}
+		})
+	default:
+		return arrayOf(rows, func(r *tables.Row) int64 { return r.N[i] })
+	}
+}
+
+func arrayOf[T any](rows []tables.Row, value func(*tables.Row) T) []T {
+	values := make([]T, len(rows))
+	for i := range rows {
+		values[i] = value(&rows[i])
+	}
+	return values
+}
+
+// rowOf converts the driver's values. Null and -infinity stay 0.
+func rowOf(values []any) (r tables.Row) {
+	for i, value := range values {
+		switch v := value.(type) {
+		case int16:
+			r.N[i] = int64(v)
+		case int64:
+			r.N[i] = v
+		case bool:
+			if v {
+				r.N[i] = 1
+			}
+		case time.Time:
+			r.N[i] = v.UnixMicro()
+		case [16]byte:
+			r.Bytes = string(v[:])
+		case string:
+			r.Bytes = v
+		}
+	}
+	return r
+}
+
+func (r tableReader) rows(ctx context.Context, what, query string, args []any) (all []tables.Row, err error) {
+	err = r.read(ctx, what, func(tx pgx.Tx) error {
+		rows, err := tx.Query(ctx, query, args...)
+		if err != nil {
+			return err
+		}
+		all, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (tables.Row, error) {
+			values, err := row.Values()
+			return rowOf(values), err
+		})
+		return err
+	})
+	return all, err
+}
+
+func (r tableReader) Scan(ctx context.Context, t *tables.Table, after *tables.Row, limit int) ([]tables.Row, error) {
+	key, where, args := tables.Names("", t.KeyColumns()), "", []any(nil)
+	if after != nil {
+		where = fmt.Sprintf("where (%s) > (%s)", key, tables.Join(t.KeyColumns(), ", ", func(i int, c tables.Column) string {
+			if args = append(args, after.N[i]); c.Kind == tables.UUID {
+				args[i] = [16]byte([]byte(after.Bytes))
+			}
+			return fmt.Sprintf("$%d::%s", i+1, sqlTypes[c.Kind])
+		}))
+	}
+	return r.rows(ctx, "scan "+t.Name, fmt.Sprintf("select %s from %s %s order by %s limit %d", tables.Names("", t.Columns), t.Name, where, key, limit), args)
+}
+
+func (r tableReader) Get(ctx context.Context, t *tables.Table, keys []tables.Row) ([]tables.Row, error) {
+	wanted, args := unnest(t.KeyColumns(), keys)
+	return r.rows(ctx, "read "+t.Name, fmt.Sprintf("select %s from %s cross join lateral (select * from %s where (%s) = (%s) offset 0) t",
+		tables.Names("t.", t.Columns), wanted, t.Name, tables.Names("", t.KeyColumns()), tables.Names("k.", t.KeyColumns())), args)
+}
+
+// snapshotSQL lets the transaction idle while other databases are read. Being the first query, it
+// also fixes the snapshot.
+const snapshotSQL = `select set_config('idle_in_transaction_session_timeout', '0', true), set_config('statement_timeout', $1, true)`
+
+func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) (result error) {
+	s := ts.s
+	if err := s.admit(ctx); err != nil {
+		return s.readErr("open a snapshot", err)
+	}
+	defer s.leave(ctx)
+	err := s.with(ctx, func(on session) error {
+		return pgx.BeginTxFunc(ctx, on, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
+			if _, err := tx.Exec(ctx, snapshotSQL, fmt.Sprint(auditTimeout.Milliseconds())); err != nil {
+				return err
+			}
+			result = f(tableReader{func(_ context.Context, what string, read func(pgx.Tx) error) error {
+				if err := read(tx); err != nil {
+					return s.readErr(what, err)
+				}
+				return nil
+			}})
+			return result
+		})
+	})
+	if err != nil && result == nil {
+		return s.readErr("read a snapshot", err)
+	}
+	return result
+}
+
+// Estimate uses the planner's statistics, which a new table does not have yet.
+func (ts tableStore) Estimate(ctx context.Context, t *tables.Table) (n int64, err error) {
+	const query = `select coalesce(sum(greatest(reltuples, 0)), 0)::bigint from pg_class where relkind = 'r'
+		and (oid = to_regclass($1::text) or oid in (select inhrelid from pg_inherits where inhparent = to_regclass($1::text)))`
+	err = ts.read(ctx, "estimate "+t.Name, func(tx pgx.Tx) error { return tx.QueryRow(ctx, query, t.Name).Scan(&n) })
+	return n, err
+}
+
+func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
+	return ts.s.transact(ctx, "write copied rows", func(tx pgx.Tx) error {
+		var all pgx.Batch
+		all.Queue("select set_config('" + copierSetting + "', 'on', true)")
+		for _, b := range batches {
+			t := b.Table
+			if len(b.Delete) > 0 {
+				gone, args := unnest(t.KeyColumns(), b.Delete)
+				all.Queue(fmt.Sprintf("delete from %s t using %s where (%s) = (%s)", t.Name, gone, tables.Names("t.", t.KeyColumns()), tables.Names("k.", t.KeyColumns())), args...)
+			}
+			if len(b.Put) > 0 {
+				rows, args := unnest(t.Columns, b.Put)
+				all.Queue(upsertSQL(t, rows), args...)
+			}
+		}
+		return tx.SendBatch(ctx, &all).Close()
+	})
+}
+
+func upsertSQL(t *tables.Table, rows string) string {
+	columns, values, action := tables.Names("", t.Columns), "*", "nothing"
+	if t == tables.Edges {
+		columns, values = columns+", was", "*, liked"
+	}
+	if rest := t.Columns[t.Keys:]; len(rest) > 0 {
+		action = fmt.Sprintf("update set (%s) = row(%s)", tables.Names("", rest), tables.Names("excluded.", rest))
+	}
+	return fmt.Sprintf("insert into %s (%s) select %s from %s on conflict (%s) do %s", t.Name, columns, values, rows, tables.Names("", t.KeyColumns()), action)
+}
+
+func (ts tableStore) HashKey(ctx context.Context) (key userhash.Key, err error) {
+	err = ts.read(ctx, "read the user hash key", func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, "select user_hash_key from likectl_meta").Scan((*[16]byte)(&key))
+	})
+	return key, err
+}
+
+func (ts tableStore) Adopt(ctx context.Context, key userhash.Key) error {
+	err := ts.s.transact(ctx, "set the user hash key", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, "update likectl_meta set user_hash_key = $1::uuid, epoch = greatest(epoch + 1, $2::bigint)",
+			[16]byte(key), int64(time.Since(likes.ClockEpoch()).Seconds()))
+		return err
+	})
+	if err == nil {
+		ts.s.key.Store(&key)
+	}
+	return err
+}

@@ -1,0 +1,184 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql/driver"
+	"fmt"
+	"slices"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/userhash"
+)
+
+// Tables returns the store as plain rows.
+func (s *Store) Tables() tables.Store { return tableStore{tableReader{s.read}, s} }
+
+type tableStore struct {
+	tableReader
+	s *Store
+}
+
+// tableReader reads on the connection that it is lent.
+type tableReader struct {
+	read func(ctx context.Context, op string, fn func(*conn) error) error
+}
+
+func statementf(format string, args ...any) statement { return statement(fmt.Sprintf(format, args...)) }
+
+func placeholders(columns []tables.Column) string {
+	return tables.Join(columns, ",", func(_ int, c tables.Column) string {
+		if c.Kind == tables.OptionalInt || c.Kind == tables.OptionalTime {
+			return "nullif(?,0)"
+		}
+		return "?"
+	})
+}
+
+func (c *conn) bindRow(columns []tables.Column, r *tables.Row) {
+	for i, column := range columns {
+		switch column.Kind {
+		case tables.UUID:
+			c.bindBytes([]byte(r.Bytes))
+		case tables.Text:
+			c.bindText(r.Bytes)
+		default:
+			c.bind(r.N[i])
+		}
+	}
+}
+
+func rowOf(values []driver.Value) (r tables.Row) {
+	for i, value := range values {
+		switch v := value.(type) {
+		case int64:
+			r.N[i] = v
+		case string:
+			r.Bytes = v
+		case []byte:
+			r.Bytes = string(v)
+		}
+	}
+	return r
+}
+
+func (r tableReader) Scan(ctx context.Context, t *tables.Table, after *tables.Row, limit int) (rows []tables.Row, err error) {
+	key := tables.Names("", t.KeyColumns())
+	err = r.read(ctx, "scan "+t.Name, func(c *conn) error {
+		where := ""
+		if after != nil {
+			where = fmt.Sprintf("WHERE (%s) > (%s)", key, placeholders(t.KeyColumns()))
+			c.bindRow(t.KeyColumns(), after)
+		}
+		c.bind(int64(limit))
+		scan := statementf("SELECT %s FROM %s %s ORDER BY %s LIMIT ?", tables.Names("", t.Columns), t.Name, where, key)
+		return c.query(ctx, scan, 1, func(v []driver.Value) { rows = append(rows, rowOf(v)) })
+	})
+	return rows, err
+}
+
+func (r tableReader) Get(ctx context.Context, t *tables.Table, keys []tables.Row) (rows []tables.Row, err error) {
+	get := statementf("SELECT %s FROM (VALUES {(%s)}) AS k CROSS JOIN %s AS t ON %s", tables.Names("t.", t.Columns), placeholders(t.KeyColumns()), t.Name,
+		tables.Join(t.KeyColumns(), " AND ", func(i int, c tables.Column) string { return fmt.Sprintf("t.%s = k.column%d", c.Name, i+1) }))
+	err = r.read(ctx, "read "+t.Name, func(c *conn) error {
+		return c.inChunks(t.KeyColumns(), keys, func(n int) error {
+			return c.query(ctx, get, n, func(v []driver.Value) { rows = append(rows, rowOf(v)) })
+		})
+	})
+	return rows, err
+}
+
+// inChunks binds the rows and runs a statement over them, a part at a time.
+func (c *conn) inChunks(columns []tables.Column, rows []tables.Row, run func(n int) error) error {
+	for len(rows) > 0 {
+		n := chunk(len(rows))
+		for i := range n {
+			c.bindRow(columns, &rows[i])
+		}
+		if err := run(n); err != nil {
+			return err
+		}
+		rows = rows[n:]
+	}
+	return nil
+}
+
+// Snapshot has a connection of its own, so that it takes no reader from the service.
+func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) error {
+	ts.s.snapshots.Add(1)
+	defer ts.s.snapshots.Add(-1)
+	c, err := dial(ctx, ts.s.path, readerPragmas)
+	if err != nil {
+		return ts.s.refused("open a snapshot", err)
+	}
+	defer func() { _ = c.close() }() // it has only read
+	read := func(_ context.Context, op string, fn func(*conn) error) error {
+		if err := fn(c); err != nil {
+			return likes.Errorf(likes.ErrUnavailable, "%s: %w", op, explain(ts.s.path, err))
+		}
+		return nil
+	}
+	// The first read fixes the snapshot.
+	if err := c.exec(ctx, beginRead+"; SELECT 1 FROM likectl_meta", 1); err != nil {
+		return ts.s.refused("open a snapshot", err)
+	}
+	return f(tableReader{read})
+}
+
+func (ts tableStore) Estimate(ctx context.Context, t *tables.Table) (n int64, err error) {
+	err = ts.read(ctx, "count "+t.Name, func(c *conn) error {
+		return c.query(ctx, statementf("SELECT count(*) FROM %s", t.Name), 1, func(v []driver.Value) { n = number(v[0]) })
+	})
+	return n, err
+}
+
+func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
+	return ts.s.write(ctx, "write copied rows", func(ctx context.Context, w *conn) error {
+		if err := w.setNote(ctx, copierNote, "on"); err != nil {
+			return err
+		}
+		for _, b := range batches {
+			if err := ts.write(ctx, w, b); err != nil {
+				return err
+			}
+		}
+		return w.setNote(ctx, copierNote, "")
+	})
+}
+
+func (ts tableStore) write(ctx context.Context, w *conn, b tables.Batch) error {
+	t := b.Table
+	remove := statementf("DELETE FROM %s WHERE (%s) = (%s)", t.Name, tables.Names("", t.KeyColumns()), placeholders(t.KeyColumns()))
+	for i := range b.Delete {
+		w.bindRow(t.KeyColumns(), &b.Delete[i])
+		if err := w.exec(ctx, remove, 1); err != nil {
+			return err
+		}
+	}
+	if t == tables.Erasures {
+		for _, r := range b.Put {
+			ts.s.floors.add(store.UserHash([]byte(r.Bytes)))
+		}
+	}
+	put := statementf("INSERT OR REPLACE INTO %s (%s) VALUES {(%s)}", t.Name, tables.Names("", t.Columns), placeholders(t.Columns))
+	return w.inChunks(t.Columns, b.Put, func(n int) error { return w.exec(ctx, put, n) })
+}
+
+func (ts tableStore) HashKey(context.Context) (userhash.Key, error) { return ts.s.hashKey, nil }
+
+func (ts tableStore) Adopt(ctx context.Context, key userhash.Key) error {
+	err := ts.s.write(ctx, "set the user hash key", func(ctx context.Context, w *conn) error {
+		w.bindBytes(slices.Clone(key[:]))
+		if err := w.exec(ctx, "UPDATE user_hash_key SET key = ?", 1); err != nil {
+			return err
+		}
+		w.bind(int64(time.Since(likes.ClockEpoch()).Seconds()))
+		return w.exec(ctx, "UPDATE likectl_meta SET epoch = max(epoch + 1, ?)", 1)
+	})
+	if err == nil && ts.s.hashKey != key {
+		ts.s.hashKey = key
+	}
+	return err
+}

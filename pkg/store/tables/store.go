@@ -1,0 +1,104 @@
+package tables
+
+import (
+	"context"
+
+	"likectl/pkg/userhash"
+)
+
+// Page is how many rows are read or written at once.
+const Page = 2000
+
+// Reader reads rows.
+type Reader interface {
+	// Scan returns up to limit rows in key order, beginning after a key; nil: at the start.
+	Scan(ctx context.Context, t *Table, after *Row, limit int) ([]Row, error)
+	// Get returns the rows that exist for distinct keys, in any order.
+	Get(ctx context.Context, t *Table, keys []Row) ([]Row, error)
+}
+
+// Batch is what is written to one table. It names no key twice.
+type Batch struct {
+	Table       *Table
+	Put, Delete []Row
+}
+
+// Closed is the name of the note that takes a store out of service. Its text says why, and what
+// to do. Servers and commands do not open a closed store, and tables that have a follower
+// refuse every write except [Store.Write].
+const Closed = "closed"
+
+// Store is a SQL store as rows. It creates the tables for notes and changes on first use.
+type Store interface {
+	Reader
+	Feed
+	// Snapshot lends a reader that sees the store as it is now, for as long as f runs.
+	Snapshot(ctx context.Context, f func(Reader) error) error
+	// Estimate returns about how many rows a table has.
+	Estimate(ctx context.Context, t *Table) (int64, error)
+	// Write applies the batches in one transaction. It updates neither counts nor caches, and
+	// followers do not see it.
+	Write(ctx context.Context, batches ...Batch) error
+
+	// HashKey returns the key of erased users' hashes.
+	HashKey(ctx context.Context) (userhash.Key, error)
+	// Adopt prepares a store that nobody serves for another store's rows. It sets the hash
+	// key, and raises the epoch above that of any store created earlier, whose counts a cache
+	// may still hold.
+	Adopt(ctx context.Context, key userhash.Key) error
+
+	// Note returns a named text, or "".
+	Note(ctx context.Context, name string) (string, error)
+	// SetNote stores a named text; "" removes it. Setting [Closed] waits for running writes.
+	SetNote(ctx context.Context, name, text string) error
+}
+
+// Change says that the row with a key was inserted, updated or deleted.
+type Change struct {
+	ID    int64
+	Table *Table
+	Key   Row
+}
+
+// Feed records changed keys with triggers, separately for each named follower, until that
+// follower acknowledges them.
+type Feed interface {
+	// Follow records every change of the tables that commits after it returns. It may be repeated.
+	Follow(ctx context.Context, follower string, tables []*Table) error
+	// Unfollow drops a follower's changes, and the triggers that nobody else needs.
+	Unfollow(ctx context.Context, follower string) error
+	// Changes returns up to limit unacknowledged changes with an id above after, by id. Ids do
+	// not commit in order, so the next pass must begin at 0 again.
+	Changes(ctx context.Context, follower string, after int64, limit int) ([]Change, error)
+	// Acknowledge removes the changes that one call of Changes returned.
+	Acknowledge(ctx context.Context, follower string, ids []int64) error
+}
+
+// Walk calls f with every page of a table.
+func Walk(ctx context.Context, r Reader, t *Table, f func([]Row) error) error {
+	for after := (*Row)(nil); ; {
+		rows, err := r.Scan(ctx, t, after, Page)
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		last := rows[len(rows)-1]
+		if err := f(rows); err != nil || len(rows) < Page {
+			return err
+		}
+		after = &last
+	}
+}
+
+// FirstUsed returns the first table that has a row, or nil. Item types do not count: every
+// server registers them when it starts.
+func FirstUsed(ctx context.Context, r Reader) (*Table, error) {
+	for _, t := range append([]*Table{Edges}, All()...) {
+		if t == ItemTypes {
+			continue
+		}
+		if rows, err := r.Scan(ctx, t, nil, 1); err != nil || len(rows) > 0 {
+			return t, err
+		}
+	}
+	return nil, nil
+}
