@@ -2,10 +2,12 @@ package containers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -33,7 +35,34 @@ func StartCassandra(tb testing.TB) *Cassandra {
 // SharedCassandra returns the package's node.
 func SharedCassandra(tb testing.TB) *Cassandra {
 	tb.Helper()
-	return share(tb, openCassandra)
+	return share(tb, kind[*Cassandra]{"cassandra", openCassandra, adoptCassandra})
+}
+
+func adoptCassandra(ctx context.Context, c *Container) (*Cassandra, error) {
+	c.ready = cassandraReady(c.addr)
+	s, err := cassandraConfig(c.addr).CreateSession()
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	names := s.Query("SELECT keyspace_name FROM system_schema.keyspaces").WithContext(ctx).Iter()
+	for name := ""; err == nil && names.Scan(&name); {
+		if !strings.HasPrefix(name, "system") {
+			err = s.Query(`DROP KEYSPACE "` + name + `"`).WithContext(ctx).Exec()
+		}
+	}
+	return &Cassandra{Container: c}, errors.Join(err, names.Close())
+}
+
+// cassandraReady opens a session: connections are refused or closed until the native transport serves.
+func cassandraReady(addr string) func(context.Context) error {
+	return func(context.Context) error {
+		s, err := cassandraConfig(addr).CreateSession()
+		if err == nil {
+			s.Close()
+		}
+		return err
+	}
 }
 
 func openCassandra(ctx context.Context) (*Cassandra, error) {
@@ -41,7 +70,6 @@ func openCassandra(ctx context.Context) (*Cassandra, error) {
 	if err != nil {
 		return nil, err
 	}
-	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[0]))
 	c, err := run(ctx, spec{
 		image: cassandraImage, port: 9042, hostPorts: ports,
 		options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(map[string]string{
@@ -49,14 +77,7 @@ func openCassandra(ctx context.Context) (*Cassandra, error) {
 			"MAX_HEAP_SIZE":                   "512M",
 			"HEAP_NEWSIZE":                    "128M", // the official image wants both
 		})},
-		ready: func(context.Context) error {
-			// A connection is refused or closed until the native transport serves; then a session opens in 50 ms.
-			s, err := cassandraConfig(addr).CreateSession()
-			if err == nil {
-				s.Close()
-			}
-			return err
-		},
+		ready: cassandraReady(loopback(ports[0])),
 	})
 	if err != nil {
 		return nil, err
@@ -68,7 +89,7 @@ func cassandraConfig(addr string) *gocql.ClusterConfig {
 	host, port, _ := net.SplitHostPort(addr)
 	config := gocql.NewCluster(host)
 	config.Port, _ = strconv.Atoi(port)
-	config.ConnectTimeout, config.Timeout = 2*time.Second, 10*time.Second
+	config.ConnectTimeout, config.Timeout = 5*time.Second, callPatience
 	config.Logger = slog.NewLogLogger(slog.DiscardHandler, 0) // it reports every refused attempt while the node starts
 	return config
 }

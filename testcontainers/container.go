@@ -35,12 +35,15 @@ const (
 // Container is one running server and the faults that can be done to it.
 // Its methods end the test on error, so call them from the test's own goroutine.
 type Container struct {
-	addr   string
-	shared bool
-	onHost bool // it has the machine's own network
-	tc     testcontainers.Container
-	docker *testcontainers.DockerClient
-	ready  func(context.Context) error
+	addr     string
+	ports    []int
+	shared   bool
+	slot     *slot // its place in the run's pool, if any
+	onHost   bool  // it has the machine's own network
+	tc       testcontainers.Container
+	docker   *testcontainers.DockerClient
+	provider *testcontainers.DockerProvider // of a container that another process started
+	ready    func(context.Context) error
 }
 
 // spec says what to run. The server listens on the same ports inside as outside when hostPorts is nil.
@@ -85,11 +88,10 @@ func run(ctx context.Context, s spec) (*Container, error) {
 	options := append([]testcontainers.ContainerCustomizer{
 		testcontainers.WithExposedPorts(exposed...),
 		testcontainers.WithHostConfigModifier(host),
-		testcontainers.WithLabels(map[string]string{label: strconv.Itoa(os.Getpid())}),
+		testcontainers.WithLabels(map[string]string{label: strconv.Itoa(os.Getpid()), poolLabel: os.Getenv(poolVariable)}),
 	}, s.options...)
 	tc, err := testcontainers.Run(ctx, s.image, options...)
-	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(s.hostPorts[0]))
-	c := &Container{addr: addr, onHost: s.onHost, tc: tc, docker: docker, ready: s.ready}
+	c := &Container{addr: loopback(s.hostPorts[0]), ports: s.hostPorts, onHost: s.onHost, tc: tc, docker: docker, ready: s.ready}
 	if err == nil {
 		live.add(c)
 		err = c.waitReady(ctx)
@@ -193,8 +195,17 @@ func (c *Container) remove() error {
 			err = fmt.Errorf("remove container: %w", err)
 		}
 	}
-	return errors.Join(err, c.docker.Close())
+	return errors.Join(err, c.disconnect())
 }
+
+func (c *Container) disconnect() error {
+	if c.provider != nil {
+		return errors.Join(c.provider.Close(), c.docker.Close())
+	}
+	return c.docker.Close()
+}
+
+func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
 // PID returns the process id of the server's first process as this machine sees it, for tracing it (needs root).
 func (c *Container) PID(tb testing.TB) int {

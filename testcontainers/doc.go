@@ -5,6 +5,9 @@
 // same server; the package's TestMain must then call [Main], which removes it. Tests separate themselves by a fresh
 // database, topic or keyspace ([Postgres.Database], [Kafka.Topic], [Cassandra.Keyspace]).
 //
+// In `make test`, shared servers are started once for the run: a package that ends hands them on, and the next one finds
+// them empty. No two packages hold one server at a time, so a test that is not parallel may break a shared server.
+//
 // Every server listens on a fixed loopback port, so that its address outlives [Container.Kill] and [Container.Start]. The
 // faults are what a crash test needs: Kill is SIGKILL, Pause freezes all processes, Cut drops every packet silently, and
 // [Proxy] stands between client and server for latency, resets and black holes. A fault that a test leaves behind is

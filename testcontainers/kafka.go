@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -36,7 +37,30 @@ func StartKafka(tb testing.TB) *Kafka {
 // SharedKafka returns the package's broker.
 func SharedKafka(tb testing.TB) *Kafka {
 	tb.Helper()
-	return share(tb, func(ctx context.Context) (*Kafka, error) { return openKafka(ctx, sharedSession) })
+	return share(tb, kind[*Kafka]{"kafka", func(ctx context.Context) (*Kafka, error) { return openKafka(ctx, sharedSession) }, adoptKafka})
+}
+
+func adoptKafka(ctx context.Context, c *Container) (*Kafka, error) {
+	c.ready = func(ctx context.Context) error { return kafkaReady(ctx, c.addr) }
+	return &Kafka{Container: c}, poll(ctx, func(ctx context.Context) error {
+		return onKafka(c.addr, func(cl *kafka.Client) error {
+			m, err := cl.Metadata(ctx, &kafka.MetadataRequest{Addr: cl.Addr})
+			if err != nil {
+				return err
+			}
+			var left []string
+			for _, topic := range m.Topics {
+				if !topic.Internal {
+					left = append(left, topic.Name)
+				}
+			}
+			if len(left) == 0 {
+				return nil
+			}
+			_, err = cl.DeleteTopics(ctx, &kafka.DeleteTopicsRequest{Addr: cl.Addr, Topics: left})
+			return errors.Join(err, fmt.Errorf("topics %v are still there", left))
+		})
+	})
 }
 
 func openKafka(ctx context.Context, session time.Duration) (*Kafka, error) {
@@ -103,7 +127,7 @@ func onKafka(addr string, f func(*kafka.Client) error) error {
 // Topic creates a topic for this test and returns its name.
 func (k *Kafka) Topic(tb testing.TB, partitions int) string {
 	tb.Helper()
-	name := fmt.Sprintf("test-%d", k.topics.Add(1))
+	name := fmt.Sprintf("test-%d-%d", os.Getpid(), k.topics.Add(1))
 	call(tb, "create topic", func(ctx context.Context) error {
 		return onKafka(k.Addr(), func(cl *kafka.Client) error {
 			if err := poll(ctx, func(ctx context.Context) error { // a busy broker may answer too late, and have it all the same

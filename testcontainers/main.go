@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"reflect"
 	"sync"
 	"syscall"
 	"testing"
@@ -31,7 +30,7 @@ type registry struct {
 type shares struct {
 	mu      sync.Mutex
 	main    bool // Main runs, so shared servers will be removed
-	servers map[reflect.Type]server
+	servers map[string]server
 }
 
 func (r *registry) add(c *Container) {
@@ -49,8 +48,9 @@ func (r *registry) drop(c *Container) {
 	delete(r.all, c)
 }
 
-// removeAll removes every container that is still there.
-func (r *registry) removeAll() error {
+// removeAll removes every container that is still there. If the tests have passed, those of
+// the run's pool are left to the next package.
+func (r *registry) removeAll(passed bool) error {
 	r.mu.Lock()
 	left := make([]*Container, 0, len(r.all))
 	for c := range r.all {
@@ -59,6 +59,10 @@ func (r *registry) removeAll() error {
 	r.mu.Unlock()
 	errs := make([]error, 0, len(left))
 	for _, c := range left {
+		if passed && c.slot != nil {
+			errs = append(errs, c.handOver())
+			continue
+		}
 		errs = append(errs, c.remove())
 	}
 	return errors.Join(errs...)
@@ -85,7 +89,7 @@ func Main(m *testing.M, leakOptions ...goleak.Option) {
 	case <-interrupt:
 	}
 	signal.Stop(interrupt)
-	err := live.removeAll()
+	err := live.removeAll(code == 0)
 	if code == 0 {
 		err = errors.Join(err, goleak.Find(leakOptions...))
 	}
@@ -111,23 +115,30 @@ func start[T server](tb testing.TB, open func(context.Context) (T, error)) T {
 	return s
 }
 
-// share returns the package's server of type T; the first test that asks starts it.
-func share[T server](tb testing.TB, open func(context.Context) (T, error)) T {
+// share returns the package's server of a kind; the first test that asks takes it from the
+// run's pool, or starts it.
+func share[T server](tb testing.TB, k kind[T]) T {
 	tb.Helper()
 	skipWhenShort(tb)
 	sharing.mu.Lock()
 	defer sharing.mu.Unlock()
 	require.True(tb, sharing.main, "a shared server needs TestMain to call containers.Main, which removes it")
-	if known, ok := sharing.servers[reflect.TypeFor[T]()].(T); ok {
+	if known, ok := sharing.servers[k.name].(T); ok {
 		return known
 	}
-	s, err := open(context.Background())
+	open := k.open
+	if pool := os.Getenv(poolVariable); pool != "" {
+		open = func(ctx context.Context) (T, error) { return k.lease(ctx, pool) }
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*startPatience)
+	defer cancel()
+	s, err := open(ctx)
 	require.NoError(tb, err)
 	s.base().shared = true
 	if sharing.servers == nil {
-		sharing.servers = make(map[reflect.Type]server)
+		sharing.servers = make(map[string]server)
 	}
-	sharing.servers[reflect.TypeFor[T]()] = s
+	sharing.servers[k.name] = s
 	return s
 }
 

@@ -36,7 +36,40 @@ func StartPostgres(tb testing.TB, settings ...string) *Postgres {
 // SharedPostgres returns the package's server.
 func SharedPostgres(tb testing.TB) *Postgres {
 	tb.Helper()
-	return share(tb, func(ctx context.Context) (*Postgres, error) { return openPostgres(ctx, nil) })
+	return share(tb, sharedPostgres("postgres"))
+}
+
+// SecondPostgres returns another server of the package, for tests that need two.
+func SecondPostgres(tb testing.TB) *Postgres {
+	tb.Helper()
+	return share(tb, sharedPostgres("second-postgres"))
+}
+
+func sharedPostgres(name string) kind[*Postgres] {
+	return kind[*Postgres]{name, func(ctx context.Context) (*Postgres, error) { return openPostgres(ctx, nil) }, adoptPostgres}
+}
+
+func adoptPostgres(ctx context.Context, c *Container) (*Postgres, error) {
+	c.ready = postgresReady(c.ports[0])
+	p := &Postgres{Container: c, templates: make(map[string]bool)}
+	return p, onPostgres(ctx, p.DSN("postgres"), func(conn *pgx.Conn) error {
+		rows, _ := conn.Query(ctx, `
+			SELECT format('DROP DATABASE %I WITH (FORCE)', datname) FROM pg_database WHERE datname !~ '^(postgres|template[01])$'
+			UNION ALL SELECT format('DROP ROLE %I', rolname) FROM pg_roles WHERE rolname !~ '^(postgres$|pg_)' ORDER BY 1`)
+		statements, err := pgx.CollectRows(rows, pgx.RowTo[string])
+		for _, statement := range statements {
+			if _, err := conn.Exec(ctx, statement); err != nil {
+				return err
+			}
+		}
+		return err
+	})
+}
+
+func postgresReady(port int) func(context.Context) error {
+	return func(ctx context.Context) error {
+		return onPostgres(ctx, postgresDSN(port, "postgres"), func(conn *pgx.Conn) error { return conn.Ping(ctx) })
+	}
 }
 
 func openPostgres(ctx context.Context, settings []string) (*Postgres, error) {
@@ -53,9 +86,7 @@ func openPostgres(ctx context.Context, settings []string) (*Postgres, error) {
 			testcontainers.WithEnv(map[string]string{"POSTGRES_PASSWORD": "likectl"}),
 			testcontainers.WithCmd(command...),
 		},
-		ready: func(ctx context.Context) error {
-			return onPostgres(ctx, postgresDSN(ports[0], "postgres"), func(conn *pgx.Conn) error { return conn.Ping(ctx) })
-		},
+		ready: postgresReady(ports[0]),
 	})
 	if err != nil {
 		return nil, err
@@ -66,7 +97,7 @@ func openPostgres(ctx context.Context, settings []string) (*Postgres, error) {
 // postgresCommand is the server with our settings and then the test's.
 func postgresCommand(settings []string) []string {
 	all := append([]string{
-		"fsync=on", "synchronous_commit=on", "full_page_writes=on", "max_connections=200",
+		"fsync=on", "synchronous_commit=on", "full_page_writes=on", "max_connections=400",
 		"track_wal_io_timing=on", // fills WALStats.SyncTime; costs two clock readings per fsync
 	}, settings...)
 	command := make([]string, 0, 1+2*len(all))

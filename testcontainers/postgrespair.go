@@ -71,9 +71,7 @@ func openStandby(ctx context.Context, primary *Postgres, settings []string) (*Po
 			testcontainers.WithEnv(map[string]string{"PGPASSWORD": "likectl"}),
 			testcontainers.WithEntrypoint(append([]string{"bash", "-c", standbyScript, "standby", ip}, postgresCommand(settings)...)...),
 		},
-		ready: func(ctx context.Context) error {
-			return onPostgres(ctx, postgresDSN(ports[0], "postgres"), func(conn *pgx.Conn) error { return conn.Ping(ctx) })
-		},
+		ready: postgresReady(ports[0]),
 	})
 	return p, err
 }

@@ -2,8 +2,6 @@ package containers
 
 import (
 	"context"
-	"net"
-	"strconv"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -26,7 +24,24 @@ func StartRedis(tb testing.TB, args ...string) *Redis {
 // SharedRedis returns the package's server; tests separate themselves by key prefix.
 func SharedRedis(tb testing.TB) *Redis {
 	tb.Helper()
-	return share(tb, func(ctx context.Context) (*Redis, error) { return openRedis(ctx, nil) })
+	return share(tb, kind[*Redis]{"redis", func(ctx context.Context) (*Redis, error) { return openRedis(ctx, nil) }, adoptRedis})
+}
+
+func adoptRedis(ctx context.Context, c *Container) (*Redis, error) {
+	c.ready = redisReady(c.ports[0])
+	return &Redis{c}, onRedis(ctx, c.ports[0], func(r *redis.Client) error { return emptyRedis(ctx, r) })
+}
+
+// emptyRedis removes a node's keys and statistics. A replica follows its master.
+func emptyRedis(ctx context.Context, r *redis.Client) error {
+	if err := r.FlushAll(ctx).Err(); err != nil && !redis.HasErrorPrefix(err, "READONLY") {
+		return err
+	}
+	return r.ConfigResetStat(ctx).Err()
+}
+
+func redisReady(port int) func(context.Context) error {
+	return func(ctx context.Context) error { return onRedis(ctx, port, func(*redis.Client) error { return nil }) }
 }
 
 func openRedis(ctx context.Context, args []string) (*Redis, error) {
@@ -39,9 +54,7 @@ func openRedis(ctx context.Context, args []string) (*Redis, error) {
 		options: []testcontainers.ContainerCustomizer{
 			testcontainers.WithCmd(append([]string{"redis-server", "--protected-mode", "no", "--save", ""}, args...)...),
 		},
-		ready: func(ctx context.Context) error {
-			return onRedis(ctx, ports[0], func(*redis.Client) error { return nil })
-		},
+		ready: redisReady(ports[0]),
 	})
 	if err != nil {
 		return nil, err
@@ -51,7 +64,7 @@ func openRedis(ctx context.Context, args []string) (*Redis, error) {
 
 // onRedis lends a client of one node to f once the node answers PING (it refuses while it loads its data).
 func onRedis(ctx context.Context, port int, f func(*redis.Client) error) error {
-	r := redis.NewClient(&redis.Options{Addr: net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), MaxRetries: -1, ContextTimeoutEnabled: true})
+	r := redis.NewClient(&redis.Options{Addr: loopback(port), MaxRetries: -1, ContextTimeoutEnabled: true})
 	defer func() { _ = r.Close() }()
 	if err := r.Ping(ctx).Err(); err != nil {
 		return err

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"strconv"
 	"strings"
 	"testing"
@@ -33,10 +32,7 @@ const (
 // one network namespace, so that the addresses they announce (127.0.0.1:port) hold for clients outside as well.
 // A dead node's port still accepts and then closes at once (Docker's port forwarder does that), where a dead process on the
 // machine itself would refuse. Nodes count as failed after 1 s, those of the shared cluster after 15 s.
-type RedisCluster struct {
-	*Container
-	ports []int
-}
+type RedisCluster struct{ *Container }
 
 // StartRedisCluster starts a cluster for this test alone; args are further redis-server arguments of every node, by
 // default an append-only file (a master that comes back empty would empty its replica).
@@ -49,20 +45,43 @@ func StartRedisCluster(tb testing.TB, args ...string) *RedisCluster {
 // stand still for a few seconds is not replaced, which would cost cells.
 func SharedRedisCluster(tb testing.TB) *RedisCluster {
 	tb.Helper()
-	return share(tb, func(ctx context.Context) (*RedisCluster, error) {
-		c, err := openRedisCluster(ctx, nil)
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range c.ports { // once it is formed: that takes longer with such a timeout
-			if err := onRedis(ctx, p, func(r *redis.Client) error {
-				return r.ConfigSet(ctx, "cluster-node-timeout", "15000").Err()
-			}); err != nil {
-				return nil, errors.Join(fmt.Errorf("node %d: %w", p, err), c.remove())
-			}
-		}
-		return c, nil
+	return share(tb, kind[*RedisCluster]{"redis-cluster", openSharedRedisCluster, adoptRedisCluster})
+}
+
+func openSharedRedisCluster(ctx context.Context) (*RedisCluster, error) {
+	c, err := openRedisCluster(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.prepare(ctx); err != nil {
+		return nil, errors.Join(err, c.remove())
+	}
+	return c, nil
+}
+
+func adoptRedisCluster(ctx context.Context, container *Container) (*RedisCluster, error) {
+	c := &RedisCluster{container}
+	c.ready = func(ctx context.Context) error { return eachRedis(ctx, c.ports, redisNodeReady) }
+	if err := c.ready(ctx); err != nil {
+		return nil, err
+	}
+	return c, c.prepare(ctx)
+}
+
+// prepare readies a cluster for sharing. It must be formed: that takes longer with such a timeout.
+func (c *RedisCluster) prepare(ctx context.Context) error {
+	return eachRedis(ctx, c.ports, func(ctx context.Context, r *redis.Client) error {
+		return errors.Join(r.ConfigSet(ctx, "cluster-node-timeout", "15000").Err(), emptyRedis(ctx, r))
 	})
+}
+
+func eachRedis(ctx context.Context, ports []int, f func(context.Context, *redis.Client) error) error {
+	for _, p := range ports {
+		if err := onRedis(ctx, p, func(r *redis.Client) error { return f(ctx, r) }); err != nil {
+			return fmt.Errorf("node %d: %w", p, err)
+		}
+	}
+	return nil
 }
 
 // errNotFormed is of nodes that run and did not become a cluster.
@@ -85,7 +104,7 @@ func newRedisCluster(ctx context.Context, args []string) (*RedisCluster, error) 
 	if len(args) == 0 {
 		args = []string{"--appendonly", "yes"}
 	}
-	c := &RedisCluster{ports: ports}
+	c := &RedisCluster{}
 	command := []string{redisScriptPath, "run"}
 	for _, p := range ports {
 		command = append(command, strconv.Itoa(p))
@@ -100,17 +119,12 @@ func newRedisCluster(ctx context.Context, args []string) (*RedisCluster, error) 
 			testcontainers.WithEntrypoint(append(append(command, "--"), args...)...),
 		},
 		ready: func(ctx context.Context) error {
-			for _, p := range ports {
-				if err := onRedis(ctx, p, func(r *redis.Client) error {
-					if formed {
-						return redisNodeReady(ctx, r)
-					}
-					return nil
-				}); err != nil {
-					return fmt.Errorf("node %d: %w", p, err)
+			return eachRedis(ctx, ports, func(ctx context.Context, r *redis.Client) error {
+				if formed {
+					return redisNodeReady(ctx, r)
 				}
-			}
-			return nil
+				return nil
+			})
 		},
 	})
 	if err != nil {
@@ -166,7 +180,7 @@ func (c *RedisCluster) exec(ctx context.Context, command ...string) error {
 func (c *RedisCluster) Addrs() []string {
 	addrs := make([]string, 0, len(c.ports))
 	for _, p := range c.ports {
-		addrs = append(addrs, net.JoinHostPort("127.0.0.1", strconv.Itoa(p)))
+		addrs = append(addrs, loopback(p))
 	}
 	return addrs
 }

@@ -8,15 +8,38 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
+	"path/filepath"
 	"strconv"
 	"sync"
+	"syscall"
 	"testing"
 )
 
 // given has the ports that this process has tried: their servers may not listen just now.
 var given sync.Map
 
-// Free returns n consecutive loopback ports that nothing listens on, and none twice.
+// locks has one byte for each port. Packages are tested at the same time, and a process locks
+// the bytes of its ports until it ends.
+var locks = sync.OnceValues(func() (*os.File, error) {
+	return os.OpenFile(filepath.Join(os.TempDir(), fmt.Sprintf("likectl-ports-%d", os.Getuid())), os.O_RDWR|os.O_CREATE, 0o600)
+})
+
+// lock reports whether no other process holds the port.
+func lock(port int) bool {
+	f, err := locks()
+	return err != nil || syscall.FcntlFlock(f.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_WRLCK, Start: int64(port), Len: 1}) == nil
+}
+
+// Hold keeps ports from being given out: those of a server that another process has left running.
+func Hold(ports ...int) {
+	for _, p := range ports {
+		given.Store(p, true)
+		lock(p)
+	}
+}
+
+// Free returns n consecutive loopback ports that nothing listens on, and none that was given to a process that still runs.
 func Free(ctx context.Context, n int) ([]int, error) {
 	const lowest, highest = 20000, 32000
 	for range 100 {
@@ -30,7 +53,9 @@ func Free(ctx context.Context, n int) ([]int, error) {
 			if err != nil {
 				break
 			}
-			_ = l.Close()
+			if _ = l.Close(); !lock(p) {
+				break
+			}
 			ports = append(ports, p)
 		}
 		if len(ports) == n {
