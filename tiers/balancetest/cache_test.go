@@ -83,6 +83,7 @@ const likeBody = `{"item_id":"1","item_type":"post"}`
 // TestCachedCounts: a count comes from the cache for a second, never for somebody who
 // has a token or wants a version, and never if it is hidden.
 func TestCachedCounts(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, containers.SharedPostgres(t))
 	w.env = append(w.env, "LIKECTL_VISIBILITY_CACHE=1ns") // every instance sees at once what is hidden
 	f := w.start(t, balancetest.Repeat)
@@ -170,6 +171,7 @@ func saysHidden(url string) error {
 
 // TestHasLikedThroughACache: two users ask the same through the cache.
 func TestHasLikedThroughACache(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, containers.SharedPostgres(t))
 	tiertest.Case(t, 42)
 	f := w.start(t, balancetest.Repeat)
@@ -196,6 +198,7 @@ func TestHasLikedThroughACache(t *testing.T) {
 // TestTheServiceIsAway: what the cache knows it still tells, marked; what it does not
 // know is an error and not a zero.
 func TestTheServiceIsAway(t *testing.T) {
+	t.Parallel()
 	server := containers.StartPostgres(t)
 	w := newWorld(t, server)
 	f := w.start(t, balancetest.Repeat)

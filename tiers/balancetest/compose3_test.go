@@ -37,6 +37,7 @@ type compose struct {
 // behind configs/deploy/haproxy.cfg, on real servers. A like through the load balancer is
 // counted, and everything is as well as the health checks of the file and doctor say.
 func TestTheComposeFileOfTier3(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile(filepath.Join("..", "..", "configs", "deploy", "compose.tier3.yaml"))
 	require.NoError(t, err)
 	var c compose
@@ -48,14 +49,15 @@ func TestTheComposeFileOfTier3(t *testing.T) {
 		require.Equal(t, 1, strings.Count(config, was), "%q in the configuration", was)
 		config = strings.Replace(config, was, is, 1)
 	}
-	for i := range 2 {
-		u, err := url.Parse(containers.StartPostgres(t).Database(t))
+	on := shared3(t)
+	for i, server := range on.postgres {
+		u, err := url.Parse(server.Database(t))
 		require.NoError(t, err)
 		password, _ = u.User.Password()
 		u.User = url.User(u.User.Username())
 		replace(fmt.Sprintf("postgres://postgres@postgres-%d/likectl", i), u.String())
 	}
-	replace("kafka:9092", containers.StartKafka(t).Addr())
+	replace("kafka:9092", on.kafka.Addr())
 	for i, addr := range containers.StartRedisCluster(t).Addrs()[:3] {
 		replace(fmt.Sprintf("172.30.8.1%d:6379", i+1), addr)
 	}

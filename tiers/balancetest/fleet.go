@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -184,9 +183,7 @@ func StartCache(tb testing.TB, upstream string) string {
 // file returns a file of configs/deploy.
 func file(tb testing.TB, name string) string {
 	tb.Helper()
-	_, here, _, ok := runtime.Caller(0)
-	require.True(tb, ok)
-	text, err := os.ReadFile(filepath.Join(filepath.Dir(here), "..", "..", "configs", "deploy", name))
+	text, err := os.ReadFile(filepath.Join(tiertest.Root(tb), "configs", "deploy", name))
 	require.NoError(tb, err)
 	return string(text)
 }

@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
 	"likectl/tiers/balancetest"
 	"likectl/tiers/tiertest"
@@ -61,32 +62,19 @@ func (w world) token(t *testing.T, user likes.UserID, scope auth.Scope) string {
 	return token
 }
 
-// TestTheAPIBehindABalancer: every case over HTTP passes through the load balancer,
-// whichever instance a request meets. What one instance is told of who may see what,
-// the others see after visibility.cache, which the cases do not wait for.
-func TestTheAPIBehindABalancer(t *testing.T) {
-	w := newWorld(t, containers.SharedPostgres(t))
-	w.env = append(w.env, "LIKECTL_VISIBILITY_CACHE=1ns")
-	f := w.start(t, balancetest.NoRepeat)
-	tiertest.HTTP(t, tiertest.HTTPTarget{
-		BaseURLs:     []string{f.URL},
-		UserToken:    func(u likes.UserID) string { return w.token(t, u, auth.User) },
-		ServiceToken: w.token(t, 1, auth.Service),
-	})
-	for i, n := range f.Sessions(t) {
-		require.Positive(t, n, "requests sent to instance %d", i+1)
-	}
-}
-
 // TestAnInstanceIsKilled: only requests that were in flight fail, and none that the
 // load balancer may repeat. While one of three instances is away, the service is there.
 func TestAnInstanceIsKilled(t *testing.T) {
+	t.Parallel()
 	for name, repeats := range map[string]balancetest.Repeats{"repeat": balancetest.Repeat, "no repeat": balancetest.NoRepeat} {
 		t.Run(name, func(t *testing.T) {
+			if repeats == balancetest.NoRepeat {
+				longtest.Only(t, "outages1")
+			}
 			w := newWorld(t, containers.SharedPostgres(t))
 			f := w.start(t, repeats)
 			load := balancetest.StartLoad(t, f.URL, w.token(t, 1, auth.Service))
-			load.Reach(2000)
+			load.Reach(300)
 			require.Eventually(t, func() bool { // an instance that stands still has fewer for a while
 				spread := f.Sessions(t)
 				return 2*slices.Min(spread[:]) > slices.Max(spread[:])
@@ -101,10 +89,10 @@ func TestAnInstanceIsKilled(t *testing.T) {
 				require.NoError(t, f.Up(t.Context(), balancetest.Instances-1))
 				k.noticed = time.Now()
 				kills = append(kills, k)
-				load.Reach(2000) // with one away
+				load.Reach(300) // with one away
 				require.NoError(t, s.Start(t.Context()))
 				require.NoError(t, f.Up(t.Context(), balancetest.Instances))
-				load.Reach(500)
+				load.Reach(100)
 			}
 			requests := load.Stop()
 			failed := balancetest.Failed(requests)
@@ -130,12 +118,13 @@ func TestAnInstanceIsKilled(t *testing.T) {
 
 // TestRollingRestart loses no request, views included, although none is repeated.
 func TestRollingRestart(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, containers.SharedPostgres(t))
 	f := w.start(t, balancetest.NoRepeat)
 	load := balancetest.StartLoad(t, f.URL, w.token(t, 1, auth.Service))
-	load.Reach(1000)
+	load.Reach(300)
 	require.NoError(t, f.Roll(t.Context()))
-	load.Reach(1000)
+	load.Reach(300)
 	requests := load.Stop()
 	require.Empty(t, balancetest.Failed(requests))
 	for _, s := range f.Servers {
@@ -149,6 +138,7 @@ func TestRollingRestart(t *testing.T) {
 // TestNoInstanceIsReady: without the database the instances say themselves that nothing
 // was applied; without instances the load balancer says that nobody knows.
 func TestNoInstanceIsReady(t *testing.T) {
+	t.Parallel()
 	server := containers.StartPostgres(t)
 	w := newWorld(t, server)
 	f := w.start(t, balancetest.Repeat)
@@ -171,6 +161,8 @@ func TestNoInstanceIsReady(t *testing.T) {
 // TestKillsBehindABalancer: the crash suite with all clients behind the load balancer.
 // A history that is judged exactly needs one that sends nothing twice.
 func TestKillsBehindABalancer(t *testing.T) {
+	longtest.Only(t, "outages1")
+	t.Parallel()
 	server := containers.StartPostgres(t)
 	w := newWorld(t, server)
 	tiertest.Crash(t, tiertest.CrashTarget{

@@ -29,7 +29,8 @@ const isBack = time.Minute
 // away, or both are, says in which mode it serves, serves what it can, and is in mode 1 by
 // itself when they are back.
 func TestTier3StartsWithoutItsDatabases(t *testing.T) {
-	kafka, cache := containers.StartKafka(t), containers.StartRedis(t)
+	t.Parallel()
+	kafka, cache := containers.SharedKafka(t), containers.StartRedis(t)
 	servers := [2]*containers.Postgres{containers.StartPostgres(t), containers.StartPostgres(t)}
 	dsns := [2]string{servers[0].Database(t), servers[1].Database(t)}
 	file, data := filepath.Join(t.TempDir(), "tier3.yaml"), t.TempDir()
@@ -38,7 +39,7 @@ postgres:
   clusters:
     - {dsn: %q, slots: "0-127"}
     - {dsn: %q, slots: "128-255"}
-kafka: {addrs: [%s], partitions: 4, replication: 1, min_isr: 1}
+kafka: {addrs: [%s], topic: late, dead_letter_topic: late-dead, partitions: 4, replication: 1, min_isr: 1}
 redis: {addrs: [%s]}
 `, dsns[0], dsns[1], kafka.Addr(), cache.Addr()), 0o600))
 	bin := tiertest.Build(t)

@@ -15,11 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
+	"likectl/pkg/retry"
 )
 
 const (
 	// loadClients ask at the same time, each for a user of its own.
-	loadClients = 32
+	loadClients = 16
 	loadItems   = 20
 )
 
@@ -59,7 +61,7 @@ func StartLoad(tb testing.TB, base, serviceToken string) *Load {
 	for n := range loadClients {
 		l.done.Go(func() {
 			rng := rand.New(rand.NewPCG(1, uint64(n)))
-			for ctx.Err() == nil {
+			for retry.Sleep(ctx, longtest.Pick(30*time.Millisecond, 0)) == nil && ctx.Err() == nil {
 				l.one(rng, 1000+n)
 			}
 		})

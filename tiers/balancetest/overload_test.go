@@ -1,7 +1,6 @@
 package balancetest_test
 
 import (
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +9,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/datadir"
+	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
 )
@@ -17,9 +17,7 @@ import (
 // TestTier2UnderOverload has an instance, its database and its cache together on half a
 // processor. It takes two minutes, and what it measures is tier 1's too: it runs at night.
 func TestTier2UnderOverload(t *testing.T) {
-	if os.Getenv("LIKECTL_TEST_LONG") == "" {
-		t.Skip("LIKECTL_TEST_LONG is not set")
-	}
+	longtest.Only(t, "timing")
 	pg, cache := containers.StartPostgres(t), containers.StartRedis(t)
 	data, bin := t.TempDir(), tiertest.Build(t)
 	env := []string{"LIKECTL_POSTGRES_DSN=" + pg.Database(t), "LIKECTL_REDIS_ADDRS=" + cache.Addr()}
@@ -32,9 +30,7 @@ func TestTier2UnderOverload(t *testing.T) {
 // TestTier3UnderOverload has an instance that counts too, the log, a database and the
 // cache together on half a processor.
 func TestTier3UnderOverload(t *testing.T) {
-	if os.Getenv("LIKECTL_TEST_LONG") == "" {
-		t.Skip("LIKECTL_TEST_LONG is not set")
-	}
+	longtest.Only(t, "timing")
 	pg, cache, broker := containers.StartPostgres(t), containers.StartRedis(t), containers.StartKafka(t)
 	data, bin := t.TempDir(), tiertest.Build(t)
 	env := []string{

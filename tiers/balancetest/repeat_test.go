@@ -17,6 +17,7 @@ import (
 // TestWhatIsRepeated counts how often the load balancer sends a request whose
 // connection breaks each time after it was read: once, unless it may be repeated.
 func TestWhatIsRepeated(t *testing.T) {
+	t.Parallel()
 	var sent atomic.Int64
 	var servers []*tiertest.Server
 	for range balancetest.Instances {

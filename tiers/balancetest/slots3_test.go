@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/tiers/tiertest"
 )
@@ -21,11 +22,10 @@ import (
 // configuration's own audit afterwards, which goes by the map. It takes two minutes, and
 // what moves slots is tried in tiers/tier3, too: it runs at night.
 func TestTier3WhileSlotsMove(t *testing.T) {
-	if os.Getenv("LIKECTL_TEST_LONG") == "" {
-		t.Skip("LIKECTL_TEST_LONG is not set")
-	}
+	longtest.Only(t, "outages3")
+	t.Parallel()
 	bin := tiertest.Build(t, "killpoints")
-	f := start3With(t, bin, []string{"0-127", "128-255", ""})
+	f := newWorld3(t, bin, shared3(t), "0-127", "128-255", "").start(t)
 	// Until it is done, or has died where it is to: what is away for a moment, on a machine
 	// that has other things to do, may be so for the command too.
 	slots := func(ctx context.Context, kill string, args ...string) error {
@@ -63,10 +63,10 @@ func TestTier3WhileSlotsMove(t *testing.T) {
 		"slots clear", "slots copy", "slots follow", "slots compare", "slots freeze", "slots frozen", "slots verified", "slots switched", "slots told",
 	}
 	tiertest.Outages(t, f.fleet,
-		tiertest.Outage{May: []int{2, 4}, Name: "slots moved to a new database", For: 5 * time.Second, Start: meanwhile(func(ctx context.Context) error {
+		tiertest.Outage{Fails: true, May: []int{2}, Name: "slots moved to a new database", For: 5 * time.Second, Start: meanwhile(func(ctx context.Context) error {
 			return slots(ctx, "", "move", "--slots", "0-95", "--to", "2")
 		})},
-		tiertest.Outage{May: []int{2, 4}, Name: "and on to one that has some, by one who is killed", For: 5 * time.Second, Start: meanwhile(func(ctx context.Context) error {
+		tiertest.Outage{Fails: true, May: []int{2}, Name: "and on to one that has some, by one who is killed", For: 5 * time.Second, Start: meanwhile(func(ctx context.Context) error {
 			for _, mark := range marks {
 				if err := slots(ctx, mark+":1", "move", "--slots", "0-95", "--to", "1"); err != nil {
 					return err
@@ -74,7 +74,7 @@ func TestTier3WhileSlotsMove(t *testing.T) {
 			}
 			return slots(ctx, "", "move", "--slots", "0-95", "--to", "1")
 		})},
-		tiertest.Outage{May: []int{2, 4}, Name: "what was left behind removed", For: 5 * time.Second, Start: meanwhile(func(ctx context.Context) error {
+		tiertest.Outage{Fails: true, May: []int{2}, Name: "what was left behind removed", For: 5 * time.Second, Start: meanwhile(func(ctx context.Context) error {
 			return slots(ctx, "", "clean") // refused until everybody surely knows
 		})},
 	)

@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/client"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
@@ -33,7 +34,8 @@ import (
 // and at each instance. What an instance that did not take a write shows may be as old
 // as the contract says, and no older.
 func TestTier2OverHTTP(t *testing.T) {
-	w := newWorld2(t, tiertest.Build(t), containers.StartPostgres(t).Database(t), containers.StartRedisCluster(t),
+	t.Parallel()
+	w := newWorld2(t, tiertest.Build(t), containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t),
 		"LIKECTL_VISIBILITY_CACHE=1ns", "LIKECTL_LIMITS_ENABLED=true")
 	tiertest.Case(t, 104)
 	w.args = append(w.args, "-c", generous(t))
@@ -105,17 +107,25 @@ func generousLimits() string {
 }
 
 // TestTier2Conformance holds the fleet to the contract, sentence by sentence.
-func TestTier2Conformance(t *testing.T) { tiertest.Run(t, behindABalancer()) }
+func TestTier2Conformance(t *testing.T) {
+	longtest.Only(t, "outages2")
+	t.Parallel()
+	tiertest.Run(t, behindABalancer())
+}
 
 // TestTier2Metamorphic compares the fleet with the oracle.
-func TestTier2Metamorphic(t *testing.T) { tiertest.Metamorphic(t, behindABalancer()) }
+func TestTier2Metamorphic(t *testing.T) {
+	longtest.Only(t, "outages2")
+	t.Parallel()
+	tiertest.Metamorphic(t, behindABalancer())
+}
 
 // behindABalancer opens fleets of tier 2, each service being a client of the load
 // balancer: a call of any goes to whichever instance is free.
 func behindABalancer() tiertest.Harness {
 	return tiertest.Harness{Open: func(tb testing.TB, instances int) *tiertest.Cluster {
 		tb.Helper()
-		w := newWorld2(tb, tiertest.Build(tb), containers.StartPostgres(tb).Database(tb), containers.StartRedisCluster(tb))
+		w := newWorld2(tb, tiertest.Build(tb), containers.SharedPostgres(tb).Database(tb), containers.StartRedisCluster(tb))
 		w.near = 50 * time.Millisecond // the suites settle after every other step
 		f := w.start(tb)
 		db, err := postgres.Open(tb.Context(), postgres.Config{DSN: f.dsn, MaxConns: 4, Writers: 1, StatementTimeout: 5 * time.Second, Cached: true})
@@ -138,6 +148,7 @@ func behindABalancer() tiertest.Harness {
 // A replica that is close behind lists for whoever carries no version token. Its replay
 // is stopped, so that what it has not replayed tells who has answered.
 func TestTier2ListsFromItsReplica(t *testing.T) {
+	t.Parallel()
 	pair := containers.StartPostgresPair(t)
 	conn, err := pgx.Connect(t.Context(), pair.Standby.DSN("postgres"))
 	require.NoError(t, err)
@@ -185,7 +196,8 @@ func TestTier2ListsFromItsReplica(t *testing.T) {
 // balancer. Instances and the database are killed; a history that is judged exactly
 // needs a load balancer that sends nothing twice.
 func TestTier2KillsBehindABalancer(t *testing.T) {
-	server := containers.StartPostgres(t)
+	t.Parallel()
+	server := containers.SharedPostgres(t)
 	w := newWorld2(t, tiertest.Build(t), server.Database(t), containers.StartRedisCluster(t))
 	tiertest.Crash(t, tiertest.CrashTarget{
 		Binary: w.bin, Args: w.args, ArgsOf: func(n int) []string { return []string{"--data", w.data[n]} }, Env: w.env, ServiceToken: w.service,
@@ -196,6 +208,6 @@ func TestTier2KillsBehindABalancer(t *testing.T) {
 		Quiesce: func(ctx context.Context, n int) error {
 			return tiertest.NoSessions(ctx, server.DSN("postgres"), n)
 		},
-		Kills: 6, Between: 500, Staleness: tiers.Tier2().CountStaleness, Settled: w.settled,
+		Kills: longtest.Pick(2, 20), Between: 500, Staleness: tiers.Tier2().CountStaleness, Settled: w.settled,
 	})
 }

@@ -1,6 +1,7 @@
 package balancetest_test
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,13 +16,15 @@ import (
 // Cluster and two real Postgres. What is read may be as old as the contract says and the log
 // is behind, and no older.
 func TestTier3OverHTTP(t *testing.T) {
+	t.Parallel()
 	f := start3(t, tiertest.Build(t), "LIKECTL_VISIBILITY_CACHE=1ns", "LIKECTL_LIMITS_ENABLED=true")
 	tiertest.Case(t, 104)
 	contract := tiers.Tier3()
 	tiertest.HTTP(t, tiertest.HTTPTarget{
 		BaseURLs:     append([]string{f.URL}, f.fleet.Instances...),
 		ServiceToken: f.fleet.ServiceToken, UserToken: f.user(t),
-		Staleness: contract.CountStaleness + lag3, Lag: lag3, Processes: balancetest.Instances,
+		Staleness: contract.CountStaleness, Lag: contract.CountStaleness, Processes: balancetest.Instances,
+		Applied: func(ctx context.Context) error { return f.world3.delivered(ctx, f.servers) },
 	})
 	for i, n := range f.Sessions(t) {
 		require.Positive(t, n, "requests sent to instance %d", i+1)

@@ -21,6 +21,7 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
@@ -79,6 +80,7 @@ func newWorld2(tb testing.TB, bin, dsn string, cluster *containers.RedisCluster,
 	w.env = append([]string{
 		"LIKECTL_POSTGRES_DSN=" + dsn, "LIKECTL_REDIS_ADDRS=" + strings.Join(cluster.Addrs(), ","), "LIKECTL_POSTGRES_PARTITIONS=16",
 		"LIKECTL_STOP_DELAY=" + balancetest.StopDelay.String(), "LIKECTL_LIMITS_TRUSTED_PROXIES=127.0.0.1",
+		"LIKECTL_REDIS_TIMEOUT=200ms", // many processes share two cores
 	}, more...)
 	tiertest.Likectl(tb, bin, w.env, "schema", "up", "--data", first)
 	text, err := os.ReadFile(datadir.SecretIn(first))
@@ -139,7 +141,7 @@ func (w world2) settled(ctx context.Context, servers []*tiertest.Server) error {
 		if dirty == 0 && spooled == 0 {
 			return retry.Sleep(ctx, w.near+w.near/10)
 		}
-		if err := retry.Sleep(ctx, 20*time.Millisecond); err != nil {
+		if err := retry.Sleep(ctx, 50*time.Millisecond); err != nil {
 			return fmt.Errorf("%d dirty rows, %v operations in spools: %w", dirty, spooled, err)
 		}
 	}
@@ -185,27 +187,19 @@ func until(ctx context.Context, do func(context.Context) error) error {
 	defer cancel()
 	for {
 		err := do(ctx)
-		if err == nil || retry.Sleep(ctx, 20*time.Millisecond) != nil {
+		if err == nil || retry.Sleep(ctx, 50*time.Millisecond) != nil {
 			return err
 		}
 	}
 }
 
-// long gives faults the length that people's have, or as many of them, in the nightly run.
-func long[T any](short, full T) T {
-	if os.Getenv("LIKECTL_TEST_LONG") != "" {
-		return full
-	}
-	return short
-}
-
-// redisOutages are what happens to the cache. Databases and a log may look away besides.
+// redisOutages are what happens to the cache. No request fails because of them, and the mode stays 1.
 func (f *fleet2) redisOutages(t *testing.T) []tiertest.Outage {
 	return []tiertest.Outage{
-		{May: []int{2, 4, 5}, Name: "FLUSHALL", For: 3 * time.Second, Start: func(ctx context.Context) (func(context.Context) error, error) {
+		{Name: "FLUSHALL", Start: func(ctx context.Context) (func(context.Context) error, error) {
 			return nil, f.everywhere(ctx, func(ctx context.Context, r *redis.Client) error { return r.FlushAll(ctx).Err() })
 		}},
-		{May: []int{2, 4, 5}, Name: "every key evicted, one by one", For: 3 * time.Second, Start: func(ctx context.Context) (func(context.Context) error, error) {
+		{Name: "every key evicted, one by one", Start: func(ctx context.Context) (func(context.Context) error, error) {
 			return nil, f.everywhere(ctx, func(ctx context.Context, r *redis.Client) error {
 				keys := r.Scan(ctx, 0, "*", 1000).Iterator()
 				for keys.Next(ctx) {
@@ -216,11 +210,11 @@ func (f *fleet2) redisOutages(t *testing.T) []tiertest.Outage {
 				return keys.Err()
 			})
 		}},
-		{May: []int{2, 4, 5}, Name: "Redis stopped (SIGSTOP)", For: long(6*time.Second, 30*time.Second), Start: func(context.Context) (func(context.Context) error, error) {
+		{Name: "Redis stopped (SIGSTOP)", For: longtest.Pick(4*time.Second, 30*time.Second), Start: func(context.Context) (func(context.Context) error, error) {
 			f.cluster.Pause(t)
 			return func(context.Context) error { f.cluster.Unpause(t); return nil }, nil
 		}},
-		{May: []int{2, 4, 5}, Name: "a Redis master killed (SIGKILL)", For: long(5*time.Second, 15*time.Second), Start: func(context.Context) (func(context.Context) error, error) {
+		{Name: "a Redis master killed (SIGKILL)", For: longtest.Pick(4*time.Second, 15*time.Second), Start: func(context.Context) (func(context.Context) error, error) {
 			master := f.cluster.MasterOf(t, "c:1:1:1")
 			f.cluster.KillNode(t, master)
 			return func(context.Context) error { f.cluster.StartNode(t, master); return nil }, nil
@@ -229,30 +223,33 @@ func (f *fleet2) redisOutages(t *testing.T) []tiertest.Outage {
 }
 
 func TestTier2WhileRedisGoesWrong(t *testing.T) {
-	f := start2(t, tiertest.Build(t), containers.StartPostgres(t).Database(t), containers.StartRedisCluster(t))
+	t.Parallel()
+	f := start2(t, tiertest.Build(t), containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t))
 	tiertest.Outages(t, f.fleet, f.redisOutages(t)...)
 }
 
 func TestTier2WhilePostgresGoesWrong(t *testing.T) {
+	t.Parallel()
 	postgres := containers.StartPostgres(t)
 	f := start2(t, tiertest.Build(t), postgres.Database(t), containers.StartRedisCluster(t))
 	tiertest.Outages(t, f.fleet,
-		tiertest.Outage{May: []int{5}, Name: "Postgres killed (SIGKILL)", For: long(6*time.Second, 20*time.Second), Modes: []int{1, 4}, Start: func(context.Context) (func(context.Context) error, error) {
+		tiertest.Outage{Stale: true, Fails: true, Name: "Postgres killed (SIGKILL)", For: longtest.Pick(4*time.Second, 20*time.Second), Modes: []int{1, 4}, Start: func(context.Context) (func(context.Context) error, error) {
 			postgres.Kill(t)
 			return func(context.Context) error { postgres.Start(t); return nil }, nil
 		}},
 		// Over before the commits that it broke are known not to begin any more.
-		tiertest.Outage{May: []int{4, 5}, Modes: []int{1}, Name: "Postgres killed and started at once", Start: func(context.Context) (func(context.Context) error, error) {
+		tiertest.Outage{Fails: true, May: []int{4}, Name: "Postgres killed and started at once", Start: func(context.Context) (func(context.Context) error, error) {
 			postgres.Kill(t)
-			return func(context.Context) error { postgres.Start(t); return nil }, nil
+			postgres.Start(t)
+			return nil, nil //nolint:nilnil // it is over at once
 		}},
 		// It is missed after 3 s, and the commits under way fail after 4.
-		tiertest.Outage{May: []int{5}, Name: "Postgres stopped (SIGSTOP)", For: long(10*time.Second, 20*time.Second), Modes: []int{1, 4}, Start: func(context.Context) (func(context.Context) error, error) {
+		tiertest.Outage{Stale: true, Fails: true, Name: "Postgres stopped (SIGSTOP)", For: longtest.Pick(5*time.Second, 20*time.Second), Modes: []int{1, 4}, Start: func(context.Context) (func(context.Context) error, error) {
 			postgres.Pause(t)
 			return func(context.Context) error { postgres.Unpause(t); return nil }, nil
 		}},
 		// Mode 4 is over as soon as Redis is missed.
-		tiertest.Outage{May: []int{4}, Name: "Postgres and Redis killed", For: long(6*time.Second, 10*time.Second), Modes: []int{1, 5}, Start: func(context.Context) (func(context.Context) error, error) {
+		tiertest.Outage{Stale: true, Fails: true, May: []int{4}, Name: "Postgres and Redis killed", For: longtest.Pick(0, 10*time.Second), Modes: []int{1, 5}, Start: func(context.Context) (func(context.Context) error, error) {
 			postgres.Kill(t)
 			f.cluster.Pause(t)
 			return func(context.Context) error { f.cluster.Unpause(t); postgres.Start(t); return nil }, nil
@@ -263,11 +260,12 @@ func TestTier2WhilePostgresGoesWrong(t *testing.T) {
 // An old copy of the cache comes back: every node is killed and loads what it had
 // saved before the writes since.
 func TestTier2WithAnOldCopyOfRedis(t *testing.T) {
+	t.Parallel()
 	cluster := containers.StartRedisCluster(t, "--appendonly", "no")
-	f := start2(t, tiertest.Build(t), containers.StartPostgres(t).Database(t), cluster)
-	f.fleet.Calm = 6 * time.Second // until cells are filled that live for longer than a young history's
+	f := start2(t, tiertest.Build(t), containers.SharedPostgres(t).Database(t), cluster)
+	f.fleet.Calm = 4 * time.Second // until cells are filled that live for longer than a young history's
 	tiertest.Outages(t, f.fleet,
-		tiertest.Outage{May: []int{4, 5}, Name: "a snapshot is taken", For: 3 * time.Second, Start: func(ctx context.Context) (func(context.Context) error, error) {
+		tiertest.Outage{Name: "a snapshot is taken", Start: func(ctx context.Context) (func(context.Context) error, error) {
 			for _, addr := range cluster.Addrs() { // replicas too: any node may be a master afterwards
 				r := redis.NewClient(&redis.Options{Addr: addr})
 				if err := errors.Join(r.Save(ctx).Err(), r.Close()); err != nil {
@@ -276,7 +274,7 @@ func TestTier2WithAnOldCopyOfRedis(t *testing.T) {
 			}
 			return nil, nil //nolint:nilnil // it is over at once
 		}},
-		tiertest.Outage{May: []int{4, 5}, Name: "all nodes killed, the snapshot loaded", For: 4 * time.Second, Start: func(ctx context.Context) (func(context.Context) error, error) {
+		tiertest.Outage{Name: "all nodes killed, the snapshot loaded", For: 4 * time.Second, Start: func(ctx context.Context) (func(context.Context) error, error) {
 			for _, addr := range cluster.Addrs() {
 				cluster.KillNode(t, addr)
 			}
@@ -303,13 +301,17 @@ func TestTier2WithAnOldCopyOfRedis(t *testing.T) {
 // finds it by itself. A process that is killed refuses connections; a machine that is lost
 // says nothing.
 func TestTier2LosesItsPrimary(t *testing.T) {
+	t.Parallel()
 	for how, lose := range map[string]func(*containers.Postgres, testing.TB){"killed": (*containers.Postgres).Kill, "silent": (*containers.Postgres).Pause} {
 		t.Run(how, func(t *testing.T) {
+			if how == "killed" {
+				longtest.Only(t, "outages2")
+			}
 			pair := containers.StartPostgresPair(t)
 			f := start2(t, tiertest.Build(t), pair.DSN("postgres"), containers.StartRedisCluster(t), "LIKECTL_POSTGRES_REPLICA_DSN="+pair.Standby.DSN("postgres"))
 			f.dsn = pair.Standby.DSN("postgres") // where it is seen that all has settled
 			tiertest.Outages(t, f.fleet, tiertest.Outage{
-				May: []int{4, 5}, Name: "the primary " + how + ", the replica promoted", For: long(6*time.Second, 20*time.Second), Modes: []int{1, 2},
+				Stale: true, Fails: true, May: []int{4}, Name: "the primary " + how + ", the replica promoted", For: longtest.Pick(0, 20*time.Second), Modes: []int{1, 2},
 				Start: func(context.Context) (func(context.Context) error, error) {
 					lose(pair.Primary, t)
 					return func(context.Context) error { pair.Promote(t); return nil }, nil
@@ -322,6 +324,7 @@ func TestTier2LosesItsPrimary(t *testing.T) {
 // Instances that nobody has asked anything meet an outage: they accept likes. Once something is
 // restricted they cannot know who may like what, and say so.
 func TestTier2SaysWhatItDoesWithoutPostgres(t *testing.T) {
+	t.Parallel()
 	postgres := containers.StartPostgres(t)
 	f := start2(t, tiertest.Build(t), postgres.Database(t), containers.StartRedisCluster(t))
 	instance, user := f.servers[0].URL, f.user(t)
@@ -346,31 +349,32 @@ func TestTier2SaysWhatItDoesWithoutPostgres(t *testing.T) {
 
 // An instance dies at a certain place of the protocol, again and again.
 func TestTier2DiesBetweenCommitAndCache(t *testing.T) {
-	kills := long(10, 50)
-	f := start2(t, tiertest.Build(t, "killpoints"), containers.StartPostgres(t).Database(t), containers.StartRedisCluster(t))
+	t.Parallel()
+	kills := longtest.Pick(2, 50)
+	f := start2(t, tiertest.Build(t, "killpoints"), containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t))
 	var outages []tiertest.Outage
 	for _, mark := range []string{"before commit", "before puts"} {
 		outages = append(outages, tiertest.Outage{
-			May:  []int{4, 5},
-			Name: fmt.Sprintf("killed %d times %s", kills, mark), For: 5 * time.Second,
+			Fails: true, Name: fmt.Sprintf("killed %d times %s", kills, mark),
 			Start: func(ctx context.Context) (func(context.Context) error, error) {
-				victim, done := f.servers[0], make(chan error, 1)
+				victim := f.servers[0]
 				if err := victim.Kill(); err != nil {
 					return nil, err
 				}
 				victim.With("LIKECTL_TEST_KILL=" + mark + ":6")
-				go func() { done <- dieAndRise(ctx, victim, kills) }()
-				return func(context.Context) error { return <-done }, nil
+				return nil, dieAndRise(ctx, victim, kills)
 			},
 		})
 	}
 	tiertest.Outages(t, f.fleet, outages...)
 }
 
-// dieAndRise starts a server that ends itself so often, and then one that does not.
+// dieAndRise starts a server that ends itself so often, perhaps before it is ready, and then one that does not.
 func dieAndRise(ctx context.Context, s *tiertest.Server, kills int) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(1+kills)*isBack)
+	defer cancel()
 	for range kills {
-		if err := s.Start(ctx); err != nil {
+		if err := s.Launch(); err != nil {
 			return err
 		}
 		if err := s.Gone(ctx); err != nil {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/segmentio/kafka-go"
 	"github.com/stretchr/testify/require"
 
@@ -20,6 +20,7 @@ import (
 	"likectl/pkg/client"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	containers "likectl/testcontainers"
@@ -32,25 +33,31 @@ import (
 // aggregators beside them, on a real Kafka, a real Redis Cluster and two real Postgres,
 // to the contract while things go wrong.
 
-const (
-	topic3      = "likes"
-	partitions3 = 8
-	// lag3 is how far the databases may be behind what was answered: an aggregator that is
-	// killed is followed when its lease of 2 s has ended, and where twenty processes that
-	// are started again and again share two cores, an operation may have waited in a spool
-	// for Kafka to look alive.
-	lag3 = 10 * time.Second
-)
+const partitions3 = 8
+
+// servers3 are the log and the database servers of a fleet.
+type servers3 struct {
+	kafka    *containers.Kafka
+	postgres [2]*containers.Postgres
+}
+
+// shared3 returns servers that other tests use at the same time, and that none may break.
+func shared3(tb testing.TB) servers3 {
+	tb.Helper()
+	return servers3{containers.SharedKafka(tb), [2]*containers.Postgres{containers.SharedPostgres(tb), containers.SecondPostgres(tb)}}
+}
 
 // world3 is what processes of tier 3 are started with.
 type world3 struct {
+	servers3
 	bin       string
 	args, env []string
 	first     string // the data folder whose secret all have
 	cluster   *containers.RedisCluster
-	kafka     *containers.Kafka
-	postgres  [2]*containers.Postgres
+	topic     string
 	dsns      []string
+	pools     []*pgxpool.Pool
+	log       *kafka.Client
 	file      string // the configuration
 	tokens    *auth.Authority
 	// service is a token with the scope service.
@@ -67,19 +74,23 @@ type fleet3 struct {
 
 // newWorld3 prepares databases with these slots (none: two with half of them each), on two
 // servers, and what every process is told.
-func newWorld3(tb testing.TB, bin string, slotsOf ...string) world3 {
+func newWorld3(tb testing.TB, bin string, on servers3, slotsOf ...string) world3 {
 	tb.Helper()
 	if len(slotsOf) == 0 {
 		slotsOf = []string{"0-127", "128-255"}
 	}
-	w := world3{bin: bin, first: tb.TempDir(), kafka: containers.StartKafka(tb), cluster: containers.StartRedisCluster(tb)}
-	for i := range w.postgres {
-		w.postgres[i] = containers.StartPostgres(tb)
-	}
+	w := world3{servers3: on, bin: bin, first: tb.TempDir(), topic: "likes-" + tiertest.NameOf(tb), cluster: containers.StartRedisCluster(tb)}
+	transport := &kafka.Transport{}
+	tb.Cleanup(transport.CloseIdleConnections)
+	w.log = &kafka.Client{Addr: kafka.TCP(w.kafka.Addr()), Transport: transport}
 	var databases strings.Builder
 	for i, of := range slotsOf {
 		w.dsns = append(w.dsns, w.postgres[i%len(w.postgres)].Database(tb))
 		fmt.Fprintf(&databases, "    - {dsn: %q, slots: %q}\n", w.dsns[i], of)
+		pool, err := pgxpool.New(context.Background(), w.dsns[i])
+		require.NoError(tb, err)
+		tb.Cleanup(pool.Close)
+		w.pools = append(w.pools, pool)
 	}
 	secret, err := datadir.Secret(w.first)
 	require.NoError(tb, err)
@@ -100,7 +111,7 @@ postgres:
   min_isr: 1
 redis:
   addrs: [%s]
-%s`, databases.String(), w.kafka.Addr(), topic3, topic3, partitions3, strings.Join(w.cluster.Addrs(), ", "), generousLimits()), 0o600))
+%s`, databases.String(), w.kafka.Addr(), w.topic, w.topic, partitions3, strings.Join(w.cluster.Addrs(), ", "), generousLimits()), 0o600))
 	w.args = []string{"-c", w.file}
 	w.env = []string{
 		"LIKECTL_STOP_DELAY=" + balancetest.StopDelay.String(), "LIKECTL_LIMITS_TRUSTED_PROXIES=127.0.0.1",
@@ -124,13 +135,7 @@ func (w world3) data(tb testing.TB) string {
 // more in the environment of all.
 func start3(t *testing.T, bin string, more ...string) *fleet3 {
 	t.Helper()
-	return start3With(t, bin, nil, more...)
-}
-
-// start3With starts a fleet over databases with these slots.
-func start3With(t *testing.T, bin string, slotsOf []string, more ...string) *fleet3 {
-	t.Helper()
-	w := newWorld3(t, bin, slotsOf...)
+	w := newWorld3(t, bin, shared3(t))
 	w.env = append(w.env, more...)
 	return w.start(t)
 }
@@ -148,10 +153,7 @@ func (w world3) start(t *testing.T) *fleet3 {
 	}
 	f.Balancer = balancetest.NewBalancer(t, balancetest.Repeat, f.servers)
 	require.NoError(t, f.Up(t.Context(), balancetest.Instances))
-	contract := tiers.Tier3()
-	contract.CountStaleness += lag3
-	contract.EdgeStaleness += lag3
-	f.fleet = tiertest.Fleet{URL: f.URL, ServiceToken: w.service, Contract: contract, Settled: f.settled, Clients: 6}
+	f.fleet = tiertest.Fleet{URL: f.URL, ServiceToken: w.service, Contract: tiers.Tier3(), Settled: f.settled, Applied: w.applied, Clients: 6}
 	for _, s := range f.servers {
 		f.fleet.Instances = append(f.fleet.Instances, s.URL)
 	}
@@ -163,48 +165,55 @@ func (f *fleet3) settled(ctx context.Context) error { return f.world3.settled(ct
 // settled returns once no operation waits in a spool, every record of the log is
 // counted, every dirty cell dropped, and what is near has been there for its second.
 func (w world3) settled(ctx context.Context, servers []*tiertest.Server) error {
-	for last := "nothing was asked yet"; ; {
-		waits, err := w.waits(ctx, servers)
-		if err != nil {
-			return fmt.Errorf("%w; the last that was seen to wait: %s", err, last)
-		}
-		if last = waits; waits == "" {
-			return retry.Sleep(ctx, 1500*time.Millisecond)
-		}
-		if err := retry.Sleep(ctx, 20*time.Millisecond); err != nil {
-			return fmt.Errorf("%s: %w", waits, err)
+	if err := w.delivered(ctx, servers); err != nil {
+		return err
+	}
+	for _, pool := range w.pools {
+		if err := until(ctx, func(ctx context.Context) error {
+			var dirty int
+			err := pool.QueryRow(ctx, "select count(*) from cache_dirty").Scan(&dirty)
+			return errors.Join(err, waiting(dirty > 0, "%d dirty rows", dirty))
+		}); err != nil {
+			return err
 		}
 	}
+	return retry.Sleep(ctx, 1500*time.Millisecond)
 }
 
-// waits says what has not been applied yet, "" if everything is.
-func (w world3) waits(ctx context.Context, servers []*tiertest.Server) (string, error) {
+// delivered is applied, for what waits in spools too.
+func (w world3) delivered(ctx context.Context, servers []*tiertest.Server) error {
 	for _, s := range servers {
-		n, err := sample(ctx, s.AdminURL, "likectl_spool_operations")
-		if err != nil || n > 0 {
-			return fmt.Sprintf("%v operations in a spool", n), err
+		if err := until(ctx, func(ctx context.Context) error {
+			n, err := sample(ctx, s.AdminURL, "likectl_spool_operations")
+			return errors.Join(err, waiting(n > 0, "%v operations in a spool", n))
+		}); err != nil {
+			return err
 		}
 	}
+	return w.applied(ctx)
+}
+
+// applied returns once the databases have all that the log holds now.
+func (w world3) applied(ctx context.Context) error {
 	ends, err := w.ends(ctx)
-	if err != nil {
-		return "", err
+	for i := 0; i < len(w.pools) && err == nil; i++ {
+		err = until(ctx, func(ctx context.Context) error {
+			waits, err := w.behind(ctx, w.pools[i], i, ends)
+			return errors.Join(err, waiting(waits != "", "Postgres %d: %s", i, waits))
+		})
 	}
-	for i, dsn := range w.dsns {
-		conn, err := pgx.Connect(ctx, dsn)
-		if err != nil {
-			return "", err
-		}
-		waits, err := w.behind(ctx, conn, i, ends)
-		_ = conn.Close(ctx)
-		if err != nil || waits != "" {
-			return fmt.Sprintf("Postgres %d: %s", i, waits), err
-		}
+	return err
+}
+
+func waiting(waits bool, format string, args ...any) error {
+	if waits {
+		return fmt.Errorf(format, args...)
 	}
-	return "", nil
+	return nil
 }
 
 // behind compares one database with the ends of the log, as far as it has slots.
-func (w world3) behind(ctx context.Context, conn *pgx.Conn, cluster int, ends []int64) (string, error) {
+func (w world3) behind(ctx context.Context, conn *pgxpool.Pool, cluster int, ends []int64) (string, error) {
 	var home shard.Map
 	var bytes []byte
 	if err := conn.QueryRow(ctx, "select home from likectl_slots").Scan(&bytes); err != nil {
@@ -216,35 +225,27 @@ func (w world3) behind(ctx context.Context, conn *pgx.Conn, cluster int, ends []
 			continue
 		}
 		var next int64
-		err := conn.QueryRow(ctx, "select coalesce(max(next), 0) from likectl_log where topic = $1 and partition = $2", topic3, p).Scan(&next)
+		err := conn.QueryRow(ctx, "select coalesce(max(next), 0) from likectl_log where topic = $1 and partition = $2", w.topic, p).Scan(&next)
 		if err != nil || next < end {
 			return fmt.Sprintf("partition %d is applied up to %d of %d", p, next, end), err
 		}
-	}
-	var dirty int
-	err := conn.QueryRow(ctx, "select count(*) from cache_dirty").Scan(&dirty)
-	if err != nil || dirty > 0 {
-		return fmt.Sprintf("%d dirty rows", dirty), err
 	}
 	return "", nil
 }
 
 // ends returns the offset behind the last record of each partition.
 func (w world3) ends(ctx context.Context) ([]int64, error) {
-	transport := &kafka.Transport{}
-	defer transport.CloseIdleConnections()
-	c := &kafka.Client{Addr: kafka.TCP(w.kafka.Addr()), Transport: transport}
 	req := &kafka.ListOffsetsRequest{Topics: map[string][]kafka.OffsetRequest{}}
 	for p := range partitions3 {
-		req.Topics[topic3] = append(req.Topics[topic3], kafka.LastOffsetOf(p))
+		req.Topics[w.topic] = append(req.Topics[w.topic], kafka.LastOffsetOf(p))
 	}
 	ends := make([]int64, partitions3)
 	return ends, until(ctx, func(ctx context.Context) error { // partitions of a busy broker have no leader for a moment
-		resp, err := c.ListOffsets(ctx, req)
+		resp, err := w.log.ListOffsets(ctx, req)
 		if err != nil {
 			return err
 		}
-		for _, p := range resp.Topics[topic3] {
+		for _, p := range resp.Topics[w.topic] {
 			if p.Error != nil {
 				return p.Error
 			}
@@ -255,34 +256,38 @@ func (w world3) ends(ctx context.Context) ([]int64, error) {
 }
 
 func TestTier3WhileRedisGoesWrong(t *testing.T) {
+	t.Parallel()
 	f := start3(t, tiertest.Build(t))
 	tiertest.Outages(t, f.fleet, f.redisOutages(t)...)
 }
 
 func TestTier3WhileAggregatorsGoWrong(t *testing.T) {
+	t.Parallel()
 	f := start3(t, tiertest.Build(t))
 	tiertest.Case(t, 68)
 	tiertest.Outages(t, f.fleet,
-		tiertest.Outage{May: []int{2, 4}, Name: "an aggregator killed every 2 s", For: long(12*time.Second, 60*time.Second), Start: f.killAggregators},
+		tiertest.Outage{Stale: true, Name: "an aggregator killed every 2 s", For: longtest.Pick(5*time.Second, 60*time.Second), Start: f.killAggregators},
 		tiertest.Outage{
-			May: []int{2, 4}, Name: "an aggregator stopped (SIGSTOP) for longer than its lease", For: long(6*time.Second, 15*time.Second),
+			Name: "an aggregator stopped (SIGSTOP) for longer than its lease", For: longtest.Pick(4*time.Second, 15*time.Second),
 			Start: func(context.Context) (func(context.Context) error, error) {
 				return func(context.Context) error { return f.aggregators[0].Signal(syscall.SIGCONT) }, f.aggregators[0].Signal(syscall.SIGSTOP)
 			},
 		},
-		tiertest.Outage{May: []int{2, 4}, Name: "every record appended again", For: 4 * time.Second, Start: f.duplicate},
-		tiertest.Outage{May: []int{2, 4}, Name: "a consumer group's offset rewound", For: 3 * time.Second, Start: f.rewindGroup},
+		tiertest.Outage{Name: "every record appended again", Start: f.duplicate},
+		tiertest.Outage{Name: "a consumer group's offset rewound", Start: f.rewindGroup},
 	)
 }
 
 func TestTier3WhileBackendsGoWrong(t *testing.T) {
-	f := start3(t, tiertest.Build(t))
+	t.Parallel()
+	own := servers3{containers.StartKafka(t), [2]*containers.Postgres{containers.SharedPostgres(t), containers.StartPostgres(t)}}
+	f := newWorld3(t, tiertest.Build(t), own).start(t)
 	tiertest.Outages(t, f.fleet,
-		tiertest.Outage{May: []int{4}, Name: "Kafka killed (SIGKILL)", For: long(6*time.Second, 30*time.Second), Modes: []int{1, 2}, Start: func(context.Context) (func(context.Context) error, error) {
+		tiertest.Outage{Stale: true, Fails: true, Name: "Kafka killed (SIGKILL)", For: longtest.Pick(4*time.Second, 30*time.Second), Modes: []int{1, 2}, Start: func(context.Context) (func(context.Context) error, error) {
 			f.world3.kafka.Kill(t)
 			return func(context.Context) error { f.world3.kafka.Start(t); return nil }, nil
 		}},
-		tiertest.Outage{May: []int{4}, Name: "one of two Postgres killed", For: long(6*time.Second, 20*time.Second), Modes: []int{1, 2}, Start: func(context.Context) (func(context.Context) error, error) {
+		tiertest.Outage{Stale: true, Fails: true, Name: "one of two Postgres killed", For: longtest.Pick(4*time.Second, 20*time.Second), Modes: []int{1, 2}, Start: func(context.Context) (func(context.Context) error, error) {
 			f.world3.postgres[1].Kill(t)
 			return func(context.Context) error { f.world3.postgres[1].Start(t); return nil }, nil
 		}},
@@ -342,12 +347,12 @@ func (f *fleet3) duplicate(ctx context.Context) (func(context.Context) error, er
 
 // again appends what a partition has below an offset once more.
 func (f *fleet3) again(ctx context.Context, partition int, end int64) (n int, err error) {
-	from, err := kafka.DialLeader(ctx, "tcp", f.world3.kafka.Addr(), topic3, partition)
+	from, err := kafka.DialLeader(ctx, "tcp", f.world3.kafka.Addr(), f.world3.topic, partition)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
-	to, err := kafka.DialLeader(ctx, "tcp", f.world3.kafka.Addr(), topic3, partition)
+	to, err := kafka.DialLeader(ctx, "tcp", f.world3.kafka.Addr(), f.world3.topic, partition)
 	if err != nil {
 		return 0, err
 	}
@@ -381,20 +386,17 @@ func (f *fleet3) again(ctx context.Context, partition int, end int64) (n int, er
 // rewindGroup does what a member that has lost its partitions can do to a consumer
 // group: it commits an old offset over a new one. Nothing reads by the group.
 func (f *fleet3) rewindGroup(ctx context.Context) (func(context.Context) error, error) {
-	transport := &kafka.Transport{}
-	defer transport.CloseIdleConnections()
-	c := &kafka.Client{Addr: kafka.TCP(f.world3.kafka.Addr()), Transport: transport}
 	for _, offset := range []int64{100, 6} {
-		req := &kafka.OffsetCommitRequest{GroupID: topic3, GenerationID: -1, Topics: map[string][]kafka.OffsetCommit{}}
+		req := &kafka.OffsetCommitRequest{GroupID: f.world3.topic, GenerationID: -1, Topics: map[string][]kafka.OffsetCommit{}}
 		for p := range partitions3 {
-			req.Topics[topic3] = append(req.Topics[topic3], kafka.OffsetCommit{Partition: p, Offset: offset})
+			req.Topics[f.world3.topic] = append(req.Topics[f.world3.topic], kafka.OffsetCommit{Partition: p, Offset: offset})
 		}
 		err := until(ctx, func(ctx context.Context) error {
-			resp, err := c.OffsetCommit(ctx, req)
+			resp, err := f.world3.log.OffsetCommit(ctx, req)
 			if err != nil {
 				return err
 			}
-			for _, p := range resp.Topics[topic3] {
+			for _, p := range resp.Topics[f.world3.topic] {
 				if p.Error != nil {
 					return p.Error
 				}
@@ -410,7 +412,8 @@ func (f *fleet3) rewindGroup(ctx context.Context) (func(context.Context) error, 
 
 // An aggregator dies at a certain place of the protocol, again and again.
 func TestTier3DiesAroundItsCommit(t *testing.T) {
-	kills := long(5, 10)
+	t.Parallel()
+	kills := longtest.Pick(2, 10)
 	f := start3(t, tiertest.Build(t, "killpoints"))
 	tiertest.Case(t, 69)
 	api, err := client.Open(t.Context(), client.Default(f.URL, client.Static(f.world3.service)))
@@ -419,18 +422,17 @@ func TestTier3DiesAroundItsCommit(t *testing.T) {
 	var outages []tiertest.Outage
 	for _, mark := range []string{"before window", "after window", "before beat"} {
 		outages = append(outages, tiertest.Outage{
-			May:  []int{2, 4},
-			Name: fmt.Sprintf("killed %d times %s", kills, mark), For: 5 * time.Second,
+			Name: fmt.Sprintf("killed %d times %s", kills, mark),
 			Start: func(ctx context.Context) (func(context.Context) error, error) {
-				victim, done := f.aggregators[0], make(chan error, 1)
+				victim := f.aggregators[0]
 				if err := victim.Kill(); err != nil {
 					return nil, err
 				}
 				victim.With("LIKECTL_TEST_KILL=" + mark + ":3")
-				ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
+				ctx, cancel := context.WithCancel(ctx)
+				defer cancel()
 				go f.feed(ctx, api)
-				go func() { defer cancel(); done <- dieAtOnce(ctx, victim, kills) }()
-				return func(context.Context) error { return <-done }, nil
+				return nil, dieAndRise(ctx, victim, kills)
 			},
 		})
 	}
@@ -441,7 +443,7 @@ func TestTier3DiesAroundItsCommit(t *testing.T) {
 // whose partitions nobody writes to has no windows, and would not come to where it is to die.
 func (*fleet3) feed(ctx context.Context, api *client.Client) {
 	ms := make([]likes.Mutation, 16*partitions3)
-	for n := 0; retry.Sleep(ctx, 50*time.Millisecond) == nil; n++ {
+	for n := 0; retry.Sleep(ctx, 200*time.Millisecond) == nil; n++ {
 		for i := range ms {
 			item := likes.Item{Type: 1, ID: likes.ItemID(1_000_000 + i)}
 			ms[i] = likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: item, User: likes.UserID(1_000_000 + n)}}
@@ -450,24 +452,11 @@ func (*fleet3) feed(ctx context.Context, api *client.Client) {
 	}
 }
 
-// dieAtOnce is dieAndRise for a server that may end itself before it is ready.
-func dieAtOnce(ctx context.Context, s *tiertest.Server, kills int) error {
-	for range kills {
-		if err := s.Launch(); err != nil {
-			return err
-		}
-		if err := s.Gone(ctx); err != nil {
-			return err
-		}
-	}
-	s.With()
-	return s.Start(ctx)
-}
-
 // TestTier3KillsBehindABalancer: the crash suite with all clients behind the load
 // balancer. What is killed is an API instance and an aggregator in one.
 func TestTier3KillsBehindABalancer(t *testing.T) {
-	w := newWorld3(t, tiertest.Build(t))
+	t.Parallel()
+	w := newWorld3(t, tiertest.Build(t), shared3(t))
 	var data []string
 	for range balancetest.Instances {
 		data = append(data, w.data(t))
@@ -478,6 +467,6 @@ func TestTier3KillsBehindABalancer(t *testing.T) {
 		Balance: func(tb testing.TB, servers []*tiertest.Server) string {
 			return balancetest.NewBalancer(tb, balancetest.NoRepeat, servers).URL
 		},
-		Kills: 6, Between: 500, Staleness: tiers.Tier3().CountStaleness + lag3, Settled: w.settled,
+		Kills: longtest.Pick(2, 20), Between: 500, Staleness: tiers.Tier3().CountStaleness, Applied: w.applied, Settled: w.settled,
 	})
 }

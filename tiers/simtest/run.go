@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/bubbletest"
+	"likectl/pkg/longtest"
 )
 
 // Run is one run of a tier's simulation under some faults, without the rule that a variant
@@ -19,11 +20,10 @@ type Run[V ~string] func(t *testing.T, seed uint64, f Faults, without V) *World
 // LIKECTL_VARIANT, and prints its steps.
 func (run Run[V]) One(t *testing.T) {
 	t.Helper()
-	seed, err := strconv.ParseUint(os.Getenv("LIKECTL_SEED"), 10, 64)
-	if err != nil {
-		t.Skip("no seed")
+	if os.Getenv("LIKECTL_FAULTS") == "" {
+		t.Skip("repeats one run: set LIKECTL_SEED and LIKECTL_FAULTS")
 	}
-	w := run(t, seed, Faults(os.Getenv("LIKECTL_FAULTS")), V(os.Getenv("LIKECTL_VARIANT")))
+	w := run(t, longtest.Seed(), Faults(os.Getenv("LIKECTL_FAULTS")), V(os.Getenv("LIKECTL_VARIANT")))
 	t.Log("\n" + strings.Join(w.Trace, "\n"))
 	require.Empty(t, w.Bad, "%v", w)
 }
@@ -40,7 +40,7 @@ func (run Run[V]) All(t *testing.T, faults []Faults, each int) {
 	}
 	for _, f := range faults {
 		for seed := range each {
-			w := run(t, uint64(seed), f, "") //nolint:gosec // a few
+			w := run(t, longtest.Pick(0, longtest.Seed())+uint64(seed), f, "") //nolint:gosec // a few
 			require.Empty(t, w.Bad, "%v", w)
 		}
 	}

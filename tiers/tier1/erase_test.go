@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
+	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
 )
@@ -164,9 +165,9 @@ func (p *product) consistent() {
 // TestEraseAUserWithManyLikesUnderTraffic erases a user whose likes are as many as
 // those of all others, while others like and unlike the same items and the user
 // does not stop; the command is killed half-way and run again. LIKECTL_TEST_ERASE says
-// how many likes (30,000; the table's million in the nightly run).
+// how many likes (10,000; the table's million in the nightly run).
 func TestEraseAUserWithManyLikesUnderTraffic(t *testing.T) {
-	likes := 30_000
+	likes := 10_000
 	if n, err := strconv.Atoi(os.Getenv("LIKECTL_TEST_ERASE")); err == nil && n > 0 {
 		likes = n
 	}
@@ -190,7 +191,7 @@ func TestEraseAUserWithManyLikesUnderTraffic(t *testing.T) {
 
 	traffic := startTraffic(p, likes)
 	defer traffic.stop()
-	traffic.measure(t, "without an erasure", 10_000)
+	traffic.measure(t, "without an erasure", longtest.Pick(500, 10_000))
 	var there struct{ Edges, Tombstones int }
 	require.NoError(t, json.Unmarshal([]byte(p.likectl("erase", "--user", strconv.Itoa(erased), "--dry-run", "--output", "json")), &there))
 	require.GreaterOrEqual(t, there.Edges, likes, "and those of meanwhile")

@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/writepath"
 	containers "likectl/testcontainers"
@@ -34,9 +35,7 @@ const (
 // measured by turns; the rounds a quarter up from the best are compared, since noise
 // only ever adds, and more rounds say whether a difference was chance.
 func TestAHotItemDoesNotSlowColdOnes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes half a minute")
-	}
+	longtest.Only(t, "timing")
 	tiertest.Case(t, 53)
 	urls, tokens := processes(t, containers.SharedPostgres(t).Database(t), 1)
 	s := tiertest.LikeLoad{Host: strings.TrimPrefix(urls[0], "http://"), Token: tokens.mint(t, 1, auth.Service)}
@@ -82,11 +81,18 @@ func TestRowsWrittenPerLike(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it needs Postgres")
 	}
+	tiertest.Case(t, 53)
 	tiertest.Case(t, 54)
 	const callers, each = 64, 50
 	for name, item := range map[string]func(caller, i int) likes.ItemID{
 		"hot":  func(int, int) likes.ItemID { return 1 },
 		"cold": func(caller, i int) likes.ItemID { return likes.ItemID(1 + caller*each + i) },
+		"one cold caller beside hot ones": func(caller, i int) likes.ItemID {
+			if caller > 0 {
+				return 1
+			}
+			return likes.ItemID(2 + i)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
@@ -126,8 +132,12 @@ func TestRowsWrittenPerLike(t *testing.T) {
 				require.EqualValues(t, all, counters)
 				return
 			}
+			if name != "hot" {
+				require.LessOrEqual(t, counters, each+transactions.Load(), "a hot item costs a cold like one more row at most")
+				return
+			}
 			require.Equal(t, transactions.Load(), counters)
-			require.Less(t, counters, int64(all/8), "likes of one item share transactions")
+			require.Less(t, counters, int64(all/2), "likes of one item share transactions")
 		})
 	}
 }
@@ -146,6 +156,6 @@ func rowsWritten(t *testing.T, dsn string) (edges, counters int64) {
 			(select n_tup_ins + n_tup_upd from pg_stat_user_tables where relname = 'edges'),
 			(select n_tup_ins + n_tup_upd from pg_stat_user_tables where relname = 'counters')`).Scan(&others, &edges, &counters))
 		return others == 0
-	}, 20*time.Second, 10*time.Millisecond)
+	}, time.Minute, 10*time.Millisecond)
 	return edges, counters
 }

@@ -5,15 +5,14 @@ import (
 	"testing"
 
 	"likectl/pkg/auth"
+	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
 )
 
 // TestOverload has server and database together on half a processor.
 func TestOverload(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes a minute")
-	}
+	longtest.Only(t, "timing")
 	pg := containers.StartPostgres(t)
 	data, bin := t.TempDir(), tiertest.Build(t)
 	tokens := authority(t, data)

@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
 	"likectl/tiers/tiertest"
@@ -25,7 +26,7 @@ import (
 // These tests run the real binary.
 
 func TestPostgresOverHTTP(t *testing.T) {
-	urls, tokens := processes(t, containers.SharedPostgres(t).Database(t), 4)
+	urls, tokens := processes(t, containers.SharedPostgres(t).Database(t), 2)
 	tiertest.HTTP(t, tiertest.HTTPTarget{BaseURLs: urls, UserToken: tokens.user(t), ServiceToken: tokens.mint(t, 1, auth.Service)})
 }
 
@@ -52,14 +53,14 @@ func TestEmbeddedUnseen(t *testing.T) {
 }
 
 // TestFirstLikesThroughTwoProcesses lets one user like an item through two
-// processes at the same moment, 10,000 times.
+// processes at the same moment, 500 times, and 10,000 times at night.
 func TestFirstLikesThroughTwoProcesses(t *testing.T) {
 	dsn := containers.SharedPostgres(t).Database(t)
 	urls, tokens := processes(t, dsn, 2)
 	token := tokens.mint(t, 1, auth.Service)
 	waits := watchLocks(t, dsn)
 	client := newClient(t)
-	tiertest.FirstLikes(t, remote{client: client, url: urls[0], token: token}, remote{client: client, url: urls[1], token: token}, 10_000, waits)
+	tiertest.FirstLikes(t, remote{client: client, url: urls[0], token: token}, remote{client: client, url: urls[1], token: token}, longtest.Pick(500, 10_000), waits)
 }
 
 func newClient(t *testing.T) *http.Client {

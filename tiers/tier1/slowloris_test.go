@@ -23,6 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
+	"likectl/pkg/longtest"
 	"likectl/tiers/tiertest"
 )
 
@@ -196,9 +197,7 @@ const allowance = 2 * time.Millisecond
 // noise only ever adds. Where they differ too much, more rounds say whether that was
 // chance. The medians are printed.
 func TestSlowClientsDoNotSlowOthers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes half a minute")
-	}
+	longtest.Only(t, "timing")
 	var files syscall.Rlimit
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files))
 	require.Greater(t, files.Max, uint64(slowClients+300), "raise the hard limit of open files: ulimit -Hn")

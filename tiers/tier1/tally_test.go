@@ -78,7 +78,7 @@ func requireForgets(t *testing.T, db tier1.Store, engine tiers.Engine) {
 		}
 		add(ids...)
 	}
-	wait, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	wait, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for left := events; left > 0; {
 		select {

@@ -16,6 +16,7 @@ import (
 	"likectl/pkg/batch"
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
@@ -44,13 +45,15 @@ func TestEmbeddedConformance(t *testing.T) { tiertest.Run(t, onSQLite()) }
 func TestEmbeddedMetamorphic(t *testing.T) { tiertest.Metamorphic(t, onSQLite()) }
 func TestEmbeddedConcurrent(t *testing.T)  { tiertest.Concurrent(t, onSQLite()) }
 
-// The same through the API and its client.
+// The same through the API and its client. In make test, tiertest does that over the oracle.
 
 func TestRemoteConformance(t *testing.T) {
+	longtest.Only(t, "suites")
 	tiertest.Run(t, tiertest.Remote(onSQLite(), auth.Service))
 }
 
 func TestRemoteMetamorphic(t *testing.T) {
+	longtest.Only(t, "suites")
 	tiertest.Metamorphic(t, tiertest.Remote(onSQLite(), auth.User))
 }
 

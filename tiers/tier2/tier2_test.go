@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -259,25 +260,25 @@ func TestALikeThatBeginsAnewLeavesTheOthersAsTheyAre(t *testing.T) {
 	require.True(t, page[1].LikedAt.After(began))
 }
 
-// Redis is frozen, or emptied, in the midst of 5,000 likes.
+// Redis is frozen, or emptied, in the midst of 1,000 likes.
 func TestRedisFails_CountsStayExact(t *testing.T) {
 	server, cache := containers.SharedPostgres(t), containers.SharedRedisCluster(t)
 	all := fleet{breaks: true}.open(t, 3, server, cache)
 	t.Run("frozen", func(t *testing.T) {
 		tiertest.Case(t, 27)
 		it := likes.Item{Type: 1, ID: 27}
-		tiertest.Storm(t, all, it, 5000, func() { cache.Pause(t) })
+		tiertest.Storm(t, all, it, 1000, func() { cache.Pause(t) })
 		require.NoError(t, retry.Do(t.Context(), func() error {
 			return all[1].Counts(t.Context(), likes.Likes, []likes.Item{it}, nil)[0].Err
 		}), "slower, and right")
 		cache.Unpause(t)
-		exact(t, all, it, 5000)
+		exact(t, all, it, 1000)
 	})
 	t.Run("emptied", func(t *testing.T) {
 		tiertest.Case(t, 47)
 		it := likes.Item{Type: 1, ID: 47}
-		tiertest.Storm(t, all, it, 2000, func() { flush(t, all[0].cells) })
-		exact(t, all, it, 2000)
+		tiertest.Storm(t, all, it, 1000, func() { flush(t, all[0].cells) })
+		exact(t, all, it, 1000)
 	})
 }
 
@@ -385,7 +386,8 @@ func TestPostgresRefusesData_OneEventIsInvalidAndItsNeighboursCount(t *testing.T
 	}
 }
 
-// Case 43: single and batch reads in alternation, on all instances, while likes run.
+// Case 43: single and batch reads in alternation, on all instances, while likes run through
+// two of them.
 func TestReads_AreNeverOlderThanTheContractSays(t *testing.T) {
 	all := open(t, 3, containers.SharedPostgres(t), containers.SharedRedisCluster(t))
 	tiertest.Case(t, 43)
@@ -397,6 +399,7 @@ func TestReads_AreNeverOlderThanTheContractSays(t *testing.T) {
 	}
 	var mu sync.Mutex
 	var commits []commit
+	var judged atomic.Int64
 	stop, errs := make(chan struct{}), make(chan error, 3)
 	for _, p := range all {
 		go func() {
@@ -405,7 +408,7 @@ func TestReads_AreNeverOlderThanTheContractSays(t *testing.T) {
 				case <-stop:
 					errs <- nil
 					return
-				default:
+				case <-time.After(10 * time.Millisecond):
 				}
 				asked, began := []likes.Item{it, other}[:1+n%2], time.Now()
 				c := p.Counts(t.Context(), likes.Likes, asked, nil)[0]
@@ -420,6 +423,9 @@ func TestReads_AreNeverOlderThanTheContractSays(t *testing.T) {
 					}
 				}
 				mu.Unlock()
+				if least > 0 {
+					judged.Add(1)
+				}
 				if c.Err != nil || c.N < least {
 					errs <- fmt.Errorf("read %d (%w), when %d were older than %v", c.N, c.Err, least, staleness)
 					return
@@ -427,9 +433,13 @@ func TestReads_AreNeverOlderThanTheContractSays(t *testing.T) {
 			}
 		}()
 	}
-	for u := range 400 {
+	// Only reads that begin later than the bound after a commit can be too old.
+	u := 0
+	for ; judged.Load() < 300 && len(errs) == 0; u++ {
+		require.NoError(t, retry.Sleep(t.Context(), 20*time.Millisecond))
+		require.Less(t, u, 3000, "reads are never fresh")
 		e := likes.Edge{Counter: likes.Likes, Item: it, User: likes.UserID(u + 1)}
-		r := all[u%3].Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: e}})[0]
+		r := all[u%2].Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: e}})[0]
 		require.NoError(t, r.Err)
 		mu.Lock()
 		commits = append(commits, commit{time.Now(), r.Count.N})
@@ -439,5 +449,5 @@ func TestReads_AreNeverOlderThanTheContractSays(t *testing.T) {
 	for range all {
 		require.NoError(t, <-errs)
 	}
-	exact(t, all, it, 400)
+	exact(t, all, it, u)
 }

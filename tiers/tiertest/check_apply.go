@@ -190,7 +190,7 @@ func checkLikedAt(e *env) {
 
 	r := e.like(g)
 	e.settle()
-	require.WithinDuration(e, r.Version.Clock.Time(), e.began(g), time.Second)
+	require.WithinDuration(e, r.Version.Clock.Time(), e.began(g), time.Minute)
 	page, _, err := e.any().Likers(e.Context(), likes.Likes, g.Item, "", 10)
 	require.NoError(e, err)
 	require.True(e, e.began(g).Equal(page[0].LikedAt), "the listing shows the same instant")

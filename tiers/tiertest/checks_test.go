@@ -98,7 +98,7 @@ func TestCheckCounts(t *testing.T) {
 // no true value is refused, and one off by more than the writes in flight is.
 func TestCheckCountsAgainstTheTruth(t *testing.T) {
 	const users, writes = 40, 1000
-	seed := rand.Uint64()
+	seed := Seed()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	var events []Event

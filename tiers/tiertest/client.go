@@ -34,6 +34,8 @@ type HTTPTarget struct {
 	// listings, totals and the counts of answers; 0: not at all. Beyond that, of equal
 	// operations at the same time several may say that they changed something.
 	Lag time.Duration
+	// Applied is as [Fleet.Applied]. Both bounds then count from its return.
+	Applied func(ctx context.Context) error
 	// Processes is how many answer at one base URL, in turn; 0: one.
 	Processes int
 }

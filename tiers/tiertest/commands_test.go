@@ -16,10 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
-	"likectl/pkg/likes"
 	"likectl/tiers/tiertest"
 )
 
@@ -95,25 +92,4 @@ func numbers(s reflect.Type, prefix string) []string {
 		}
 	}
 	return keys
-}
-
-// TestHTTPEmbedded runs the suite of the API against the real server.
-func TestHTTPEmbedded(t *testing.T) {
-	data := t.TempDir()
-	dir, err := datadir.Open(data)
-	require.NoError(t, err)
-	authority, err := auth.New(auth.Default(dir.Secret()))
-	require.NoError(t, err)
-	require.NoError(t, dir.Close())
-	mint := func(u likes.UserID, scope auth.Scope) string {
-		token, err := authority.Mint(u, scope, time.Hour)
-		require.NoError(t, err)
-		return token
-	}
-	s := tiertest.StartServer(t, tiertest.Build(t), nil, "--data", data)
-	tiertest.HTTP(t, tiertest.HTTPTarget{
-		BaseURLs:     []string{s.URL},
-		UserToken:    func(u likes.UserID) string { return mint(u, auth.User) },
-		ServiceToken: mint(1, auth.Service),
-	})
 }

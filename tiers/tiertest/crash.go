@@ -45,13 +45,15 @@ type CrashTarget struct {
 	// sessions, which bear [AppName]. Nil: that is so at once.
 	Quiesce func(ctx context.Context, server int) error
 
-	// Kills and DBKills are how often likectl and the database are killed; 0: 20
+	// Kills and DBKills are how often likectl and the database are killed; 0: 4
 	// (or LIKECTL_KILLS) and, where KillDB is set, a quarter of that.
 	Kills, DBKills int
 	// Between is how many writes are acknowledged between kills; 0: 1000.
 	Between int
 	// Staleness is the contract's bound for counts and memberships.
 	Staleness time.Duration
+	// Applied is as [Fleet.Applied]; here counts may be later by the lag too.
+	Applied func(ctx context.Context) error
 	// Settled returns once every server shows all that was acknowledged; nothing is in
 	// flight meanwhile. Nil: that is so at once.
 	Settled func(ctx context.Context, servers []*Server) error
@@ -74,7 +76,7 @@ func NoSessions(ctx context.Context, dsn string, server int) error {
 		return err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for left := 1; left > 0; {
 		err := conn.QueryRow(ctx, "select count(*) from pg_stat_activity where application_name = $1", AppName(server)).Scan(&left)
@@ -149,6 +151,7 @@ func CrashCatches(t *testing.T, target CrashTarget) Report {
 // the test.
 func crash(t *testing.T, target CrashTarget) (Report, error) {
 	c := newCrashRun(t, target)
+	dog := startWatchdog(t, c.h, target.Applied)
 	var clients sync.WaitGroup
 	ctx, stop := context.WithCancel(t.Context())
 	defer func() {
@@ -185,7 +188,8 @@ func crash(t *testing.T, target CrashTarget) (Report, error) {
 	for _, s := range c.servers {
 		s.gate.Unlock()
 	}
-	err := c.judge()
+	dog.stop()
+	err := c.judge(dog)
 	_, werr := c.report.WriteTo(t.Output())
 	return c.report, errors.Join(err, werr)
 }
@@ -197,7 +201,7 @@ const (
 
 // plan is the order of kills: those of the database spread between the others.
 func (c *crashRun) plan() []string {
-	kills, dbKills := orDefault(c.target.Kills, scale("LIKECTL_KILLS", 20)), 0
+	kills, dbKills := orDefault(c.target.Kills, scale("LIKECTL_KILLS", 4)), 0
 	if c.target.KillDB != nil {
 		dbKills = orDefault(c.target.DBKills, kills/4)
 	}
@@ -313,8 +317,9 @@ func (c *crashRun) audit(t *testing.T) (lost, wrong int) {
 }
 
 // judge holds the whole history to the checks.
-func (c *crashRun) judge() error {
+func (c *crashRun) judge(dog *watchdog) error {
 	events := c.h.Events()
+	dog.allow(events, c.target.Staleness, KindHas, KindCount)
 	c.report.Events = len(events)
 	for _, e := range events {
 		switch {

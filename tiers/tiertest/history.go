@@ -42,6 +42,8 @@ type Event struct {
 	Accepted bool `json:",omitempty"`
 	// Stale: the answer said that it may be of any age.
 	Stale bool `json:",omitempty"`
+	// Late is what a read may be older than the bound: a stall or a lag that was measured.
+	Late time.Duration `json:",omitempty"`
 	// Exact: Changed is the exact outcome of the write.
 	Exact   bool `json:",omitempty"`
 	Changed bool `json:",omitempty"`

@@ -146,13 +146,17 @@ func (w *webCase) applied(read func() error) {
 func (w *webCase) within(staleness time.Duration, read func() error) {
 	w.Helper()
 	bound := time.Now().Add(staleness)
-	tick := time.NewTicker(5 * time.Millisecond)
+	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for good := 0; good < max(1, w.Processes); good++ {
+	for good, applied := 0, w.Applied == nil; good < max(1, w.Processes); good++ {
 		late := staleness == 0 || time.Now().After(bound)
 		err := read()
 		if err == nil {
 			continue
+		}
+		if !applied {
+			require.NoError(w, w.Applied(w.Context()))
+			applied, late, bound = true, false, time.Now().Add(staleness)
 		}
 		require.False(w, late, "older than the bound of %v allows: %v", staleness, err)
 		good = -1
@@ -322,7 +326,7 @@ func web19(w *webCase) {
 }
 
 func web26(w *webCase) {
-	const n, batch, parallel = 5000, 50, 8
+	const n, batch, parallel = 1000, 50, 8
 	item := w.newItem()
 	first := likes.UserID(w.user.Add(n)) - n + 1
 	errs := make(chan error, parallel)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 )
 
 // The cases over HTTP about what a user likes and what a user's items have.
@@ -56,7 +57,11 @@ func (w *webCase) ownedWith(owner likes.UserID, n int) likes.ItemID {
 
 // web11 counts what a user gave beside what a user likes, under toggles.
 func web11(w *webCase) {
-	const items, toggles = 6, 60
+	const items = 6
+	toggles := 60
+	if w.Staleness > 0 { // each may wait for a cache
+		toggles = longtest.Pick(6, toggles)
+	}
 	u, first := w.newUser(), w.newItem()
 	all := []likes.ItemID{first}
 	for range items - 1 {

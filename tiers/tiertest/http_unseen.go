@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 )
 
 // Unseen holds a running API on which items are registered (items.registered) to
@@ -24,6 +25,7 @@ func Unseen(t *testing.T, target HTTPTarget) {
 		unseenBytes(&webCase{T: t, web: w})
 	})
 	t.Run("case 91 over HTTP, by the clock", func(t *testing.T) {
+		longtest.Only(t, "timing")
 		Case(t, 91)
 		c := &webCase{T: t, web: w}
 		for _, call := range []string{"count", "like"} {

@@ -65,7 +65,7 @@ func (e Event) since(staleness time.Duration) int64 {
 	if e.Stale {
 		return math.MinInt64
 	}
-	return e.Call - int64(staleness)
+	return e.Call - int64(staleness+e.Late)
 }
 
 // Staleness returns how far behind the truth the counts that were read were at

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 )
 
 // The sizes of a metamorphic run: few users and items, so that operations meet.
@@ -23,13 +24,8 @@ const (
 	metaOps              = 400
 )
 
-// Seed returns the seed of a randomised suite: LIKECTL_SEED, or a new one.
-func Seed() uint64 {
-	if s, err := strconv.ParseUint(os.Getenv("LIKECTL_SEED"), 10, 64); err == nil {
-		return s
-	}
-	return uint64(time.Now().UnixNano())
-}
+// Seed returns the seed of a randomised suite, see [longtest.Seed].
+func Seed() uint64 { return longtest.Seed() }
 
 // scale returns a number from the environment, or its default.
 func scale(name string, def int) int {

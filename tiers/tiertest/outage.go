@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -22,14 +21,19 @@ type Outage struct {
 	// Start begins it and returns once it is in force; end returns once what was
 	// away is there again. A nil end: it was over at once.
 	Start func(ctx context.Context) (end func(context.Context) error, err error)
-	// For is how long it is left in force; longer until it has shown.
+	// For is how long it is left in force at least. It ends once its modes have shown and
+	// the service has answered a run of reads and writes without a failure.
 	For time.Duration
 	// Modes are the modes of operation that answers may show meanwhile; all of them
 	// must be seen, 1 need not.
 	Modes []int
-	// May are further modes that may be shown and need not be: of backends that a busy
-	// machine makes look away.
+	// May are further modes that the outage explains, and that need not be seen.
 	May []int
+	// Stale: reads may stay marked stale meanwhile. Otherwise that run must be fresh.
+	Stale bool
+	// Fails: single requests may fail, such as those of an instance that is killed.
+	// Otherwise none may, unless the machine stalls.
+	Fails bool
 	// Lost: acknowledged writes may be lost, as the contract says of this backend.
 	Lost bool
 }
@@ -48,17 +52,20 @@ type Fleet struct {
 	// Settled returns once everything accepted is applied and every cache has been
 	// told.
 	Settled func(ctx context.Context) error
-	// Clients is how many write at once; 0: 16. Each has a user of its own.
+	// Applied returns once the databases have all that the log holds now; nil without a log.
+	// Memberships may be later than the contract's bound by the lag that it measures.
+	Applied func(ctx context.Context) error
+	// Clients is how many write at once; 0: 6, and 16 at night. Each has a user of its own.
 	Clients int
 	// Calm is how long the fleet is left alone before the first outage and after
-	// each; 0: 2 s.
+	// each, at least: it must have answered a run of fresh reads too.
 	Calm time.Duration
 }
 
 // Outages lets things happen to a fleet one after another while clients like, unlike
-// and read through its load balancer, one reader polls a count 1,000 times a second,
+// and read through its load balancer, one reader polls a count,
 // and others carry version tokens between the instances. Then it judges the whole
-// history: nothing acknowledged is lost, every count and membership was true within
+// history: the service stayed available, nothing acknowledged is lost, every count and membership was true within
 // the contract's bounds unless it said that it is stale, and at rest counts equal
 // edges. The report says what every outage met.
 func Outages(t *testing.T, fleet Fleet, outages ...Outage) OutageReport {
@@ -74,6 +81,7 @@ func (r *outageRun) run(t *testing.T, outages []Outage) (OutageReport, error) {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
 	r.begin("before")
+	r.dog = startWatchdog(t, r.h, r.fleet.Applied)
 	var clients sync.WaitGroup
 	for n := range r.clients {
 		clients.Go(func() { r.client(ctx, n) })
@@ -84,68 +92,59 @@ func (r *outageRun) run(t *testing.T, outages []Outage) (OutageReport, error) {
 	}
 	defer clients.Wait()
 	defer stop()
-	r.pass(t, r.calm)
+	require.NoError(t, r.well(t, true))
+	r.steady(t, Outage{Name: "before", For: r.fleet.Calm})
 	for _, o := range outages {
-		r.outage(t, o)
+		if !r.outage(t, o) {
+			break
+		}
 	}
 	stop()
 	clients.Wait()
 	return r.end(t, slices.ContainsFunc(outages, func(o Outage) bool { return o.Lost }))
 }
 
-// pass lets time pass under load, and returns what the present phase has met.
-func (r *outageRun) pass(t *testing.T, d time.Duration) Phase {
+// steady lets time pass under load until the outage has shown and the service answers
+// steadily, and reports whether it came to that.
+func (r *outageRun) steady(t *testing.T, o Outage) bool {
 	t.Helper()
-	require.NoError(t, retry.Sleep(t.Context(), d))
-	return r.met()
-}
-
-// unmet says what a phase lacks to show that the outage was in force and used.
-func (o Outage) unmet(p Phase) error {
-	for _, mode := range o.Modes {
-		if mode > 1 && p.Modes[mode] == 0 {
-			return fmt.Errorf("%s: no answer showed mode %d, only %v", o.Name, mode, slices.Sorted(maps.Keys(p.Modes)))
-		}
+	// Only the end of a long outage counts: caches and leases have run out by then.
+	lead := max(o.For-time.Second, 0)
+	require.NoError(t, retry.Sleep(t.Context(), lead))
+	since := part{r.h.Now(), open}
+	require.NoError(t, retry.Sleep(t.Context(), o.For-lead))
+	for limit := time.Now().Add(patience); o.unmet(r.between(since)) != nil && time.Now().Before(limit); {
+		require.NoError(t, retry.Sleep(t.Context(), 100*time.Millisecond))
 	}
-	if p.Writes == 0 && len(o.Modes) == 0 {
-		return fmt.Errorf("%s: nothing was written meanwhile", o.Name)
-	}
-	return nil
+	err := o.unmet(r.between(since))
+	r.violation(err)
+	r.percentiles()
+	return err == nil
 }
 
 // outage lets one happen, waits until every instance is well again, and lets the
-// fleet rest.
-func (r *outageRun) outage(t *testing.T, o Outage) {
+// fleet rest. It reports whether there is a point in going on.
+func (r *outageRun) outage(t *testing.T, o Outage) bool {
 	t.Helper()
-	began := time.Now()
+	began := r.h.Now()
+	r.begin(o.Name)
 	end, err := o.Start(t.Context())
 	require.NoError(t, err, o.Name)
-	r.begin(o.Name)
-	p := r.pass(t, o.For)
-	for limit := time.Now().Add(patience); o.unmet(p) != nil && time.Now().Before(limit); {
-		p = r.pass(t, 100*time.Millisecond)
-	}
+	steady := r.steady(t, o)
 	if end != nil {
 		require.NoError(t, end(t.Context()), o.Name)
 	}
 	over := time.Now()
-	r.edit(func(now *Phase) { now.Lasted = over.Sub(began) })
+	r.outages = append(r.outages, inForce{o, part{began, r.h.Now()}})
+	r.edit(func(now *Phase) { now.Lasted = time.Duration(r.h.Now() - began) })
 	r.begin("after " + o.Name)
 	require.NoError(t, r.well(t, false), "after %s", o.Name)
 	r.edit(func(now *Phase) { now.Back = time.Since(over) })
 	require.NoError(t, r.well(t, true), "after %s", o.Name)
 	r.edit(func(now *Phase) { now.Full = time.Since(over) })
-	r.met()
-	for mode := range p.Modes {
-		if mode > 1 && !slices.Contains(o.Modes, mode) && !slices.Contains(o.May, mode) {
-			r.violation(fmt.Errorf("%s: an answer showed mode %d, want %v", o.Name, mode, o.Modes))
-		}
-	}
-	if err := o.unmet(p); err != nil {
-		r.violation(errors.Join(err, r.lastError()))
-	}
+	r.percentiles()
 	r.begin("rest")
-	r.pass(t, r.calm)
+	return steady && r.steady(t, Outage{Name: "the rest after " + o.Name, For: r.fleet.Calm})
 }
 
 // well returns once writes through every instance are applied; if full, in mode 1.
@@ -168,9 +167,9 @@ func (r *outageRun) well(t *testing.T, full bool) error {
 	return errors.Join(errs...)
 }
 
-// until repeats a call each 5 ms until it succeeds.
+// until repeats a call each 20 ms until it succeeds.
 func (r *outageRun) until(ctx context.Context, call func() error) error {
-	tick := time.NewTicker(5 * time.Millisecond)
+	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		err := call()
@@ -193,12 +192,17 @@ func (r *outageRun) end(t *testing.T, mayLose bool) (OutageReport, error) {
 	if r.fleet.Settled != nil {
 		require.NoError(t, r.fleet.Settled(ctx))
 	}
+	r.dog.stop()
+	for _, o := range r.outages {
+		r.violation(o.violations(r.between(o.part), r.dog.excuses))
+	}
 	r.h.Barrier(func(int) bool { return true })
 	for _, url := range r.fleet.Instances {
 		require.NoError(t, r.until(ctx, func() error { return r.audit(ctx, url, mayLose) }), url)
 	}
 	events := r.h.Events()
-	r.report.Events = len(events)
+	r.dog.allow(events, r.fleet.Contract.CountStaleness, KindHas)
+	r.report.Events, r.report.Stalls = len(events), len(r.dog.stalls)
 	r.report.Staleness = Staleness(events, r.fleet.Contract.CountStaleness+time.Second)
 	err := joinSome(r.violations)
 	if !mayLose {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 )
 
 // outageRun is an outage suite at work.
@@ -24,24 +25,31 @@ type outageRun struct {
 	h       *History
 	items   []likes.ItemID
 	clients int
-	calm    time.Duration
+	dog     *watchdog
+	outages []inForce
 
 	mu         sync.Mutex
 	report     OutageReport
 	now        *Phase
 	took       map[*Phase][]time.Duration
 	violations []error
-	lastErr    error
+	calls      []call
 }
+
+// inForce is an outage and its time.
+type inForce struct {
+	Outage
+	part
+}
+
+// pace returns the pause between a client's calls. Only at night do they load the machine.
+func pace(nightly time.Duration) time.Duration { return longtest.Pick(8*nightly, nightly) }
 
 func newOutageRun(t *testing.T, fleet Fleet) *outageRun {
 	t.Helper()
 	r := &outageRun{
-		fleet: fleet, http: newHTTPClient(), h: NewHistory(), clients: orDefault(fleet.Clients, 16),
-		calm: max(fleet.Calm, 0), report: OutageReport{Seed: Seed()}, took: map[*Phase][]time.Duration{},
-	}
-	if r.calm == 0 {
-		r.calm = 2 * time.Second
+		fleet: fleet, http: newHTTPClient(), h: NewHistory(), clients: orDefault(fleet.Clients, longtest.Pick(6, 16)),
+		report: OutageReport{Seed: Seed()}, took: map[*Phase][]time.Duration{},
 	}
 	t.Cleanup(r.http.CloseIdleConnections)
 	r.http.Timeout = patience
@@ -54,17 +62,25 @@ func newOutageRun(t *testing.T, fleet Fleet) *outageRun {
 func (r *outageRun) violation(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.violations = append(r.violations, err)
+	if err != nil {
+		r.violations = append(r.violations, err)
+	}
 }
 
-func (r *outageRun) lastError() error {
+// between returns the calls that began and ended within a time, by their ends.
+func (r *outageRun) between(p part) (calls []call) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.lastErr
+	for _, c := range r.calls {
+		if p.from <= c.from && c.to <= p.to {
+			calls = append(calls, c)
+		}
+	}
+	return calls
 }
 
-// note adds to the present phase.
-func (r *outageRun) note(a answer, add func(p *Phase)) {
+// note records a call and adds it to the present phase.
+func (r *outageRun) note(c call, a answer, add func(p *Phase)) {
 	mode := 1
 	if m, err := strconv.Atoi(a.header.Get("Like-Mode")); err == nil {
 		mode = m
@@ -73,7 +89,10 @@ func (r *outageRun) note(a answer, add func(p *Phase)) {
 	defer r.mu.Unlock()
 	if a.status != 0 {
 		r.now.Modes[mode]++
+		c.mode = mode
 	}
+	c.to = r.h.Now()
+	r.calls = append(r.calls, c)
 	add(r.now)
 }
 
@@ -81,13 +100,12 @@ func (r *outageRun) call(ctx context.Context, url, method, path, body string, he
 	return client{http: r.http, base: url, token: r.fleet.ServiceToken}.do(ctx, method, path, body, headers...)
 }
 
-// client likes, unlikes and reads for its own user until the context ends, about 200
-// times a second.
+// client likes, unlikes and reads for its own user until the context ends.
 func (r *outageRun) client(ctx context.Context, n int) {
 	rng := rand.New(rand.NewPCG(r.report.Seed, uint64(n)))
 	user := likes.UserID(1 + n)
 	call := context.WithoutCancel(ctx) // the last one is answered too
-	tick := time.NewTicker(5 * time.Millisecond)
+	tick := time.NewTicker(pace(5 * time.Millisecond))
 	defer tick.Stop()
 	for {
 		select {
@@ -122,47 +140,56 @@ func (r *outageRun) write(ctx context.Context, url string, n int, user likes.Use
 	if err == nil {
 		reply, err = a.reply()
 	}
+	done := call{part: part{from: e.Call}, write: true}
+	failed := done
+	failed.failure = errors.Join(fmt.Errorf("%s /v1/like: %d %.200s", method, a.status, a.body), err)
 	switch {
 	case err == nil && a.status == http.StatusOK:
 		// A load balancer may have sent it twice, so that changed and the count are
 		// those of the second.
 		r.h.End(&e)
-		r.note(a, func(p *Phase) { p.Writes++; r.took[p] = append(r.took[p], took) })
+		r.note(done, a, func(p *Phase) { p.Writes++; r.took[p] = append(r.took[p], took) })
 		return a.header.Get("Like-Version"), nil
 	case err == nil && a.status == http.StatusAccepted:
 		e.Accepted = true
 		r.h.End(&e)
-		r.note(a, func(p *Phase) { p.Accepted++; r.took[p] = append(r.took[p], took) })
+		r.note(done, a, func(p *Phase) { p.Accepted++; r.took[p] = append(r.took[p], took) })
 	case neverSent(err), err == nil && nothingApplied(reply.Error):
 		r.h.End()
-		r.note(a, func(p *Phase) { p.Refused++; r.lastErr = errors.Join(err, fmt.Errorf("%d %s", a.status, reply.Error)) })
+		r.note(failed, a, func(p *Phase) { p.Refused++ })
 	case err == nil && a.status < http.StatusInternalServerError:
 		r.h.End()
 		r.violation(fmt.Errorf("%s of a valid like: %d %.200s", method, a.status, a.body))
 	default: // the connection broke, or whoever answered does not know either
 		e.Uncertain = true
 		r.h.End(&e)
-		r.note(a, func(p *Phase) {
-			p.Uncertain++
-			r.lastErr = errors.Join(err, fmt.Errorf("%d %s", a.status, reply.Error))
-		})
+		r.note(failed, a, func(p *Phase) { p.Uncertain++ })
 	}
 	return "", err
 }
 
-func (r *outageRun) read(a answer, err error) (ok, stale bool) {
+// read sends a read and records how it ended. An entry of a batch that carries an error counts
+// as a failure, though the others are answers.
+func (r *outageRun) read(ctx context.Context, url, method, path, body string, headers ...string) (a answer, stale bool, err error) {
+	c := call{part: part{from: r.h.Now()}}
+	a, err = r.call(ctx, url, method, path, body, headers...)
 	stale = err == nil && a.header.Get("X-Stale-Data") != ""
-	ok = err == nil && a.status == http.StatusOK
-	r.note(a, func(p *Phase) {
+	if err == nil && a.status != http.StatusOK {
+		err = fmt.Errorf("%s %s: %d %.200s", method, path, a.status, a.body)
+	}
+	if c.stale, c.failure = stale, err; err == nil && bytes.Contains(a.body, []byte(`"error":`)) {
+		c.failure = fmt.Errorf("%s %s: %.300s", method, path, a.body)
+	}
+	r.note(c, a, func(p *Phase) {
 		p.Reads++
 		switch {
-		case !ok:
+		case c.failure != nil:
 			p.ReadErrors++
 		case stale:
 			p.StaleReads++
 		}
 	})
-	return ok, stale
+	return a, stale, err
 }
 
 func (r *outageRun) readCounts(ctx context.Context, n int) {
@@ -203,10 +230,9 @@ func (r *outageRun) countsOf(ctx context.Context, url string) (map[likes.ItemID]
 		b.WriteString(likeBody(item))
 	}
 	b.WriteString("]}")
-	a, err := r.call(ctx, url, http.MethodPost, "/v1/counts", b.String())
-	ok, stale := r.read(a, err)
-	if !ok {
-		return nil, false, errors.Join(err, fmt.Errorf("counts: %d %.200s", a.status, a.body))
+	a, stale, err := r.read(ctx, url, http.MethodPost, "/v1/counts", b.String())
+	if err != nil {
+		return nil, false, err
 	}
 	var reply struct {
 		Counts map[string]map[string]int64 `json:"counts"`
@@ -230,10 +256,9 @@ func (r *outageRun) hasOf(ctx context.Context, url string, user likes.UserID) (m
 		ids[i] = fmt.Sprintf(`"%d"`, item)
 	}
 	body := fmt.Sprintf(`{"user_id":"%d","item_type":"%s","item_ids":[%s]}`, user, typeName, strings.Join(ids, ","))
-	a, err := r.call(ctx, url, http.MethodPost, "/v1/has_liked", body)
-	ok, stale := r.read(a, err)
-	if !ok {
-		return nil, false, errors.Join(err, fmt.Errorf("has_liked: %d %.200s", a.status, a.body))
+	a, stale, err := r.read(ctx, url, http.MethodPost, "/v1/has_liked", body)
+	if err != nil {
+		return nil, false, err
 	}
 	reply, err := a.reply()
 	if err != nil {
@@ -248,12 +273,12 @@ func (r *outageRun) hasOf(ctx context.Context, url string, user likes.UserID) (m
 	return out, stale, nil
 }
 
-// poll reads the count of the first item 1,000 times a second.
+// poll reads the count of the first item, at night 1,000 times a second.
 func (r *outageRun) poll(ctx context.Context) {
 	const most = 64 // in flight; beyond it polls are left out, which the report shows
 	slots := make(chan struct{}, most)
 	call := context.WithoutCancel(ctx)
-	tick := time.NewTicker(time.Millisecond)
+	tick := time.NewTicker(pace(time.Millisecond))
 	defer tick.Stop()
 	var polls sync.WaitGroup
 	defer polls.Wait()
@@ -273,12 +298,11 @@ func (r *outageRun) poll(ctx context.Context) {
 
 func (r *outageRun) pollOnce(ctx context.Context) {
 	e := Event{Client: r.clients, Kind: KindCount, Edge: edgeOf(0, r.items[0]), Call: r.h.Begin()}
-	a, err := r.call(ctx, r.fleet.URL, http.MethodGet, fmt.Sprintf("/v1/count?item_id=%d&item_type=%s", r.items[0], typeName), "")
-	ok, stale := r.read(a, err)
-	if ok {
+	a, stale, err := r.read(ctx, r.fleet.URL, http.MethodGet, fmt.Sprintf("/v1/count?item_id=%d&item_type=%s", r.items[0], typeName), "")
+	if err == nil {
 		e.N, err = a.count()
 	}
-	if !ok || err != nil {
+	if err != nil {
 		r.h.End()
 		return
 	}

@@ -33,6 +33,8 @@ type OutageReport struct {
 	Seed   uint64
 	Phases []*Phase
 	Events int
+	// Stalls is how often the machine stood still.
+	Stalls int
 	// OwnReads were made with a token and showed the write.
 	OwnReads int
 	// Staleness is how far counts were behind at most, of those that did not say so.
@@ -56,26 +58,23 @@ func (r *outageRun) edit(f func(now *Phase)) {
 	f(r.now)
 }
 
-// met returns what the present phase has met so far.
-func (r *outageRun) met() (p Phase) {
+// percentiles fills in those of the present phase.
+func (r *outageRun) percentiles() {
 	r.edit(func(now *Phase) {
 		took := r.took[now]
 		slices.Sort(took)
 		if len(took) > 0 {
 			now.P50, now.P99 = took[len(took)/2], took[len(took)*99/100]
 		}
-		p = *now
-		p.Modes = maps.Clone(now.Modes)
 	})
-	return p
 }
 
 // WriteTo prints the report as a table.
 func (r OutageReport) WriteTo(w io.Writer) (int64, error) {
 	var b strings.Builder
 	tw := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(&b, "seed %d: %d events, %d reads with a token showed the write; counts at most %v behind; %d edges lost, %d counts wrong at rest\n",
-		r.Seed, r.Events, r.OwnReads, r.Staleness, r.Lost, r.Wrong)
+	fmt.Fprintf(&b, "seed %d: %d events, %d reads with a token showed the write; counts at most %v behind; %d edges lost, %d counts wrong at rest; %d stalls\n",
+		r.Seed, r.Events, r.OwnReads, r.Staleness, r.Lost, r.Wrong, r.Stalls)
 	row := func(columns ...any) { _, _ = fmt.Fprintln(tw, columns...) } // tw writes to memory
 	row("phase\tlasted\tback after\tmode 1 after\tapplied\taccepted\trefused\tuncertain\tP50\tP99\treads\tfailed\tstale\tmodes")
 	for _, p := range r.Phases {

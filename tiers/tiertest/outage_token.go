@@ -16,7 +16,7 @@ func (r *outageRun) carry(ctx context.Context, n int) {
 	user := likes.UserID(800_000 + n)
 	item := likes.ItemID(800_000 + n)
 	call := context.WithoutCancel(ctx)
-	tick := time.NewTicker(10 * time.Millisecond)
+	tick := time.NewTicker(pace(15 * time.Millisecond))
 	defer tick.Stop()
 	for like := true; ; like = !like {
 		select {
@@ -39,15 +39,15 @@ func (r *outageRun) carry(ctx context.Context, n int) {
 // later, so an answer is held against the token's write only while there is none.
 func (r *outageRun) readOwn(ctx context.Context, url, token string, user likes.UserID, item likes.ItemID, like bool) {
 	body := fmt.Sprintf(`{"user_id":"%d","item_type":"%s","item_ids":["%d"]}`, user, typeName, item)
-	a, err := r.call(ctx, url, http.MethodPost, "/v1/has_liked", body, "Like-Min-Version", token)
-	if ok, stale := r.read(a, err); ok && !stale {
+	a, stale, err := r.read(ctx, url, http.MethodPost, "/v1/has_liked", body, "Like-Min-Version", token)
+	if err == nil && !stale {
 		reply, err := a.reply()
 		if yes, there := reply.Liked[fmt.Sprint(item)]; err != nil || there && yes != like {
 			r.violation(fmt.Errorf("%s: with the token of its own write of %v, user %d reads liked = %v (%w)", url, like, user, yes, err))
 		}
 	}
-	a, err = r.call(ctx, url, http.MethodGet, fmt.Sprintf("/v1/count?item_id=%d&item_type=%s", item, typeName), "", "Like-Min-Version", token)
-	if ok, stale := r.read(a, err); ok && !stale {
+	a, stale, err = r.read(ctx, url, http.MethodGet, fmt.Sprintf("/v1/count?item_id=%d&item_type=%s", item, typeName), "", "Like-Min-Version", token)
+	if err == nil && !stale {
 		n, err := a.count()
 		want := int64(0)
 		if like {

@@ -15,6 +15,7 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/memory"
 	"likectl/pkg/store"
 	"likectl/pkg/version"
@@ -173,6 +174,7 @@ func (r *rewriter) WriteHeader(status int) {
 // What tells items apart by the clock notices 50 µs, or up to four times that on a
 // machine that is as much slower.
 func TestPlantedDelayIsCaught(t *testing.T) {
+	longtest.Only(t, "timing")
 	const least, most = 50 * time.Microsecond, 200 * time.Microsecond
 	for delay := least; ; delay *= 2 {
 		got := toldApart(t, delay)

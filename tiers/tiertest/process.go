@@ -18,30 +18,6 @@ import (
 	"likectl/pkg/porttest"
 )
 
-// Build builds the real binary, with build tags if any, and returns its path. All tests
-// of a user build it in one place: linking takes seconds, and where what is there is up to
-// date there is nothing to link.
-func Build(tb testing.TB, tags ...string) string {
-	tb.Helper()
-	folder, err := os.UserCacheDir()
-	require.NoError(tb, err)
-	folder = filepath.Join(folder, "likectl-tests")
-	require.NoError(tb, os.MkdirAll(folder, 0o700))
-	bin := filepath.Join(folder, strings.Join(append([]string{"likectl"}, tags...), "-"))
-	lock, err := os.Create(bin + ".lock") // packages are tested at the same time
-	require.NoError(tb, err)
-	defer func() { require.NoError(tb, lock.Close()) }()
-	require.NoError(tb, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
-	out, err := exec.CommandContext(tb.Context(), "go", "build", "-tags", strings.Join(tags, ","), "-o", bin, "likectl/cmd/likectl").CombinedOutput()
-	require.NoError(tb, err, "%s", out)
-	own, err := os.MkdirTemp(folder, "run-") //nolint:usetesting // a link needs the same file system
-	require.NoError(tb, err)
-	tb.Cleanup(func() { require.NoError(tb, os.RemoveAll(own)) })
-	mine := filepath.Join(own, "likectl")
-	require.NoError(tb, os.Link(bin, mine)) // what is built from other code meanwhile is another file
-	return mine
-}
-
 // Likectl runs a command of the binary and returns what it printed to standard
 // output, without the space around it.
 func Likectl(tb testing.TB, bin string, env []string, args ...string) string {
@@ -174,7 +150,7 @@ func (s *Server) Stop() error {
 func (s *Server) Ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	tick := time.NewTicker(2 * time.Millisecond)
+	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		last := s.ready(ctx)

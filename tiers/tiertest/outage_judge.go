@@ -1,0 +1,73 @@
+package tiertest
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// An outage lasts until the service has answered so many reads and writes in a row as it
+// should, and so does the rest after it.
+const steadyReads, steadyWrites = 100, 20
+
+// call is how one request of an outage run ended.
+type call struct {
+	part
+	write, stale bool
+	// mode is the one that the answer showed; 0 without an answer.
+	mode int
+	// failure is nil for a read that was answered and a write that was acknowledged.
+	failure error
+}
+
+// unmet says what the calls since the start of an outage lack to show that it was in force
+// and that the service went on.
+func (o Outage) unmet(calls []call) error {
+	modes := map[int]bool{}
+	var reads, writes int
+	var steady bool
+	var last error
+	for _, c := range calls {
+		modes[c.mode] = true
+		switch {
+		case c.failure != nil:
+			reads, writes, last = 0, 0, c.failure
+		case c.stale && !o.Stale:
+			reads, writes, last = 0, 0, errors.New("a read was marked stale")
+		case c.write:
+			writes++
+		default:
+			reads++
+		}
+		// Answers from before the outage had shown say nothing about it.
+		if slices.ContainsFunc(o.Modes, func(mode int) bool { return mode > 1 && !modes[mode] }) {
+			reads, writes = 0, 0
+		}
+		steady = steady || reads >= steadyReads && writes >= steadyWrites
+	}
+	for _, mode := range o.Modes {
+		if mode > 1 && !modes[mode] {
+			return fmt.Errorf("%s: no answer showed mode %d, only %v", o.Name, mode, slices.Sorted(maps.Keys(modes)))
+		}
+	}
+	if !steady {
+		return errors.Join(fmt.Errorf("%s: never %d reads and %d writes in a row succeeded", o.Name, steadyReads, steadyWrites), last)
+	}
+	return nil
+}
+
+// violations returns the calls that the outage does not explain, and no stall of the machine.
+func (o Outage) violations(calls []call, excused func(part) bool) error {
+	var errs []error
+	for _, c := range calls {
+		switch {
+		case excused(c.part):
+		case c.failure != nil && !o.Fails:
+			errs = append(errs, fmt.Errorf("%s: %w", o.Name, c.failure))
+		case c.mode > 1 && !slices.Contains(o.Modes, c.mode) && !slices.Contains(o.May, c.mode):
+			errs = append(errs, fmt.Errorf("%s: an answer showed mode %d, want %v", o.Name, c.mode, o.Modes))
+		}
+	}
+	return joinSome(errs)
+}
