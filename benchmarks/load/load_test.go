@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+
+	"likectl/pkg/longtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -69,6 +71,7 @@ func stalling(delay, at, stall time.Duration) http.HandlerFunc {
 // much: on a machine with other work hardly a line forms but that of the stall. What else
 // stands still there is charged as well, so the longest is compared with the longest answer.
 func TestAStallIsChargedToAllWhoCameInIt(t *testing.T) {
+	longtest.Only(t, "benchmarks")
 	const delay, at, stall, connections = 5 * time.Millisecond, 2 * time.Second, 500 * time.Millisecond, 16
 	// A machine that stops the generator itself spoils an attempt; an omission spoils all.
 	const attempts, slack = 3, 60 * time.Millisecond
@@ -123,6 +126,7 @@ func TestErrorsAreApartFromLatency(t *testing.T) {
 // With answers that take 20 ms, one connection has room for 50 requests a second, a
 // third of those that are due; the impatient are not sent, and nobody waits longer.
 func TestTheImpatientAreNotSent(t *testing.T) {
+	longtest.Only(t, "benchmarks")
 	cfg := config(serve(t, stalling(20*time.Millisecond, time.Hour, 0)), 150, 1, 2*time.Second)
 	cfg.Patience = 100 * time.Millisecond
 	got, err := Run(t.Context(), cfg)

@@ -12,6 +12,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+
+	"likectl/pkg/longtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -19,9 +21,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // servers opens the Postgres server of a test.
 func servers(t *testing.T) *lab {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a real server in a container; run without -short")
-	}
+	longtest.Only(t, "benchmarks")
 	pg, err := openDatabases(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, pg.close(context.WithoutCancel(t.Context()))) })
@@ -99,9 +99,7 @@ func TestOneWrongCountFailsTheRound(t *testing.T) {
 }
 
 func TestOneWrongCountInRedisFailsTheRound(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a real server in a container; run without -short")
-	}
+	longtest.Only(t, "benchmarks")
 	r, err := openRedis(t.Context(), "always")
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, r.close()) })

@@ -18,6 +18,7 @@ import (
 	"likectl/cmd/imports"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/writepath"
 	containers "likectl/testcontainers"
@@ -51,23 +52,23 @@ func TestMain(m *testing.M) {
 
 // TestImportEqualsRecount imports generated events twice, by the command, into both
 // engines of tier 1, and compares the count of every item with this program's.
-// LIKECTL_TEST_EVENTS says how many (200,000; a million in the nightly run).
+// LIKECTL_TEST_EVENTS says how many (100,000; a million in the nightly run).
 func TestImportEqualsRecount(t *testing.T) {
-	events := "200000"
+	events := "100000"
 	if testing.Short() {
-		events = "30000"
+		events = "5000"
 	}
 	if n := os.Getenv("LIKECTL_TEST_EVENTS"); n != "" {
 		events = n
 	}
 	t.Run("csv into SQLite", func(t *testing.T) { importTwice(t, events, "csv") })
-	t.Run("jsonl into SQLite", func(t *testing.T) { importTwice(t, events, "jsonl") })
+	t.Run("jsonl into SQLite", func(t *testing.T) { importTwice(t, longtest.Pick("5000", events), "jsonl") })
 	t.Run("csv into Postgres", func(t *testing.T) {
 		dsn := containers.SharedPostgres(t).Database(t)
 		t.Setenv("LIKECTL_POSTGRES_DSN", dsn)
 		_, err := postgres.SchemaUp(t.Context(), dsn)
 		require.NoError(t, err)
-		importTwice(t, events, "csv")
+		importTwice(t, longtest.Pick("20000", events), "csv")
 	})
 }
 

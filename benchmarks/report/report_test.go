@@ -20,6 +20,7 @@ import (
 
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/result"
+	"likectl/pkg/longtest"
 )
 
 type get struct{}
@@ -58,6 +59,7 @@ func measure(ctx context.Context, delay time.Duration, rate float64, d time.Dura
 }
 
 func TestCompareSeesAFifthMoreDelayAndNothingElse(t *testing.T) {
+	longtest.Only(t, "benchmarks")
 	var old, same, slower result.Run
 	var runs errgroup.Group // at once: what else the machine does meets all of them
 	for run, delay := range map[*result.Run]time.Duration{&old: 30 * time.Millisecond, &same: 30 * time.Millisecond, &slower: 36 * time.Millisecond} {

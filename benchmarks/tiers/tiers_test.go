@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/longtest"
 )
 
 // One short round of what has the most parts: that everything works, not what it says.
 func TestTier3IsMeasured(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real servers in containers; run without -short")
-	}
+	longtest.Only(t, "benchmarks")
 	l, err := openLab(t.Context())
 	require.NoError(t, err)
 	defer func() { require.NoError(t, l.Close()) }()

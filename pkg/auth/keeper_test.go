@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/logtest"
+	"likectl/pkg/longtest"
 )
 
 // hammer verifies tokens in the background until the test ends.
@@ -259,7 +260,7 @@ func TestKeys_AProviderThatHangsHoldsNeitherTokensNorClose(t *testing.T) {
 	require.NoError(t, err, "the last keys stay after Close")
 	_, err = a.Verify(ec.token(t, time.Now(), nil, map[string]any{"kid": "y"}))
 	require.ErrorIs(t, err, ErrToken)
-	require.Less(t, time.Since(began), awaitMax)
+	require.Less(t, time.Since(began), longtest.Pick(time.Minute, awaitMax))
 }
 
 func TestOpen_StartsWithAProviderThatIsAway(t *testing.T) {

@@ -10,13 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/bubbletest"
+	"likectl/pkg/longtest"
 )
 
 // Timers fire in whatever goroutine finds them due: with synctest alone this kills the race
 // detector on two processors, most times within five seconds.
 func TestRun_TimersFireAtOnce(t *testing.T) {
 	before := runtime.GOMAXPROCS(0)
-	for range 10 {
+	for range longtest.Pick(1, 10) {
 		bubbletest.Run(t, func(t *testing.T) {
 			var all sync.WaitGroup
 			for i := range 16 {

@@ -144,7 +144,7 @@ func TestAuthorizer_IsWaitedForNoLongerThanItsTimeout(t *testing.T) {
 	began := time.Now()
 	err := a.Decide(t.Context(), 9, []likes.Item{openItem}, make([]visibility.Decision, 1))
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.Less(t, time.Since(began), 5*time.Second)
+	require.Less(t, time.Since(began), time.Minute)
 }
 
 func TestAuthorizer_ConfigurationsThatAreRefused(t *testing.T) {

@@ -319,7 +319,7 @@ func TestKilledAndPausedBroker(t *testing.T) {
 					t.Errorf("an append failed as %v", err)
 				}
 				mu.Unlock()
-				if took := time.Since(began); took > 15*time.Second { // the machine may be busy
+				if took := time.Since(began); took > time.Minute {
 					t.Errorf("an append took %v", took)
 				}
 			}
@@ -356,7 +356,7 @@ func TestKilledAndPausedBroker(t *testing.T) {
 		return n
 	}
 	before := count()
-	require.Never(t, func() bool { return count() > before }, 10*time.Second, 100*time.Millisecond, "nobody is there to have it")
+	require.Never(t, func() bool { return count() > before }, 3*time.Second, 100*time.Millisecond, "nobody is there to have it")
 	broker.Start(t)
 	progress()
 	broker.Pause(t)

@@ -79,7 +79,7 @@ func transaction(t *testing.T, addr, topic string) {
 		var err error
 		begun, err = client.InitProducerID(t.Context(), &driver.InitProducerIDRequest{TransactionalID: id, TransactionTimeoutMs: 60_000})
 		return err == nil && begun.Error == nil
-	}, 30*time.Second, 100*time.Millisecond)
+	}, time.Minute, 100*time.Millisecond)
 	with := begun.Producer
 	added, err := client.AddPartitionsToTxn(t.Context(), &driver.AddPartitionsToTxnRequest{
 		TransactionalID: id, ProducerID: with.ProducerID, ProducerEpoch: with.ProducerEpoch,

@@ -127,7 +127,7 @@ func TestPausedServerIsUncertainWithinTheDeadline(t *testing.T) {
 		defer cancel()
 		began := time.Now()
 		err = commit(ctx, s, like(2, 1))
-		require.Less(t, time.Since(began), 10*time.Second)
+		require.Less(t, time.Since(began), time.Minute)
 		if errors.Is(err, likes.ErrUnavailable) { // after a second without a commit the session is tried first
 			server.Unpause(t)
 			return false

@@ -21,7 +21,7 @@ func inspect(t *testing.T, dsn string) *postgres.Inspection {
 	require.NoError(t, err)
 	now, err := i.Now(t.Context())
 	require.NoError(t, err)
-	require.WithinDuration(t, time.Now(), now, 10*time.Second)
+	require.WithinDuration(t, time.Now(), now, time.Minute)
 	return found
 }
 

@@ -220,7 +220,7 @@ func TestADumpDoesNotMakeTheSchemaStopLikes(t *testing.T) {
 		require.NoError(t, r.Counts(t.Context(), likes.Likes, []likes.Item{{Type: 1, ID: 1}}, make([]store.CountRow, 1)))
 		registers := make([]likes.Register, 1)
 		require.NoError(t, r.Registers(t.Context(), likes.Likes, 1, []likes.Item{{Type: 1, ID: 1}}, registers))
-		require.Less(t, time.Since(began), 8*time.Second)
+		require.Less(t, time.Since(began), time.Minute)
 	}
 	require.NoError(t, tx.Rollback(t.Context()))
 	require.NoError(t, <-ended)

@@ -134,7 +134,7 @@ func TestReadersDoNotHoldUpAnErasure(t *testing.T) {
 	require.NoError(t, err)
 	_, err = reader.Exec(t.Context(), "select count(*) from edges")
 	require.NoError(t, err)
-	soon, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	soon, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	require.NoError(t, r.BeginErase(soon, []likes.UserID{7}, 0))
 	finish(t, r.Store)

@@ -137,7 +137,7 @@ func TestReadsLeaveConnectionsToWrites(t *testing.T) {
 			errs <- s.Counts(t.Context(), key.Counter, []likes.Item{key.Item}, make([]store.CountRow, 1))
 		})
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	_, err = s.Now(ctx)
 	require.NoError(t, err)

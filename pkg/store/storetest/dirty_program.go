@@ -6,11 +6,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 )
 
@@ -100,7 +100,7 @@ func (p *dirtyProgram) erase(t *testing.T) string {
 // told.
 func testDirtyProgram(t *testing.T, s Store) {
 	const steps = 300
-	seed := uint64(time.Now().UnixNano())
+	seed := longtest.Seed()
 	t.Logf("seed %d", seed)
 	p := dirtyProgram{s: s, random: rand.New(rand.NewPCG(seed, 5)), users: 12}
 	keys := p.cells()

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 )
 
@@ -133,7 +134,7 @@ func windowOf(share store.Share, rs []record) store.Window {
 // testLedgerProgram applies a random log in random windows; some are given up half-way,
 // some come again from a holder that was replaced, and some after a rewind.
 func testLedgerProgram(t *testing.T, s LedgerStore) {
-	seed := uint64(time.Now().UnixNano())
+	seed := longtest.Seed()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 11))
 	log := randomLog(random, 500, func() int64 { return 1 + random.Int64N(3) })
@@ -201,7 +202,7 @@ func (m *ledgerModel) compareLedger(t *testing.T, s LedgerStore, partition int) 
 // is the one of the log up to there.
 func testManyHolders(t *testing.T, s LedgerStore) {
 	const partitions, records, members, most = 3, 400, 4, 12
-	seed := uint64(time.Now().UnixNano())
+	seed := longtest.Seed()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 12))
 	var logs [partitions][]record

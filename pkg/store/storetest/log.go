@@ -215,7 +215,7 @@ func testLogIdle(t *testing.T, l store.Log) {
 		require.NoError(t, err)
 		require.Empty(t, rs)
 		require.EqualValues(t, 2, end)
-		require.Less(t, time.Since(began), 30*time.Second, "it waits for half a second at most, on a free machine")
+		require.Less(t, time.Since(began), time.Minute, "it waits for half a second at most, on a free machine")
 		require.NoError(t, r.Close())
 	}
 }

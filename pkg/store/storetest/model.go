@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 )
 
@@ -33,7 +34,7 @@ func (m *model) count(k store.Key) (n int64) {
 // that most writes meet a row, and compares everything after each.
 func testModel(t *testing.T, s Store) {
 	const rounds, most = 120, 24
-	seed := uint64(time.Now().UnixNano())
+	seed := longtest.Seed()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 1))
 	m := model{registers: map[likes.Edge]likes.Register{}, versions: map[store.Key]likes.CountVersion{}}

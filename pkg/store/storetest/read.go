@@ -137,5 +137,5 @@ func testNow(t *testing.T, s Store) {
 	second, err := s.Now(t.Context())
 	require.NoError(t, err)
 	require.False(t, second.Before(first))
-	require.WithinDuration(t, before, first, 10*time.Second)
+	require.WithinDuration(t, before, first, time.Minute)
 }

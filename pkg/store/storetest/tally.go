@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 )
 
@@ -43,7 +44,7 @@ func tally(t testing.TB, s Store, k store.Key) store.CountRow {
 // testAddModel adds random batches of few events and compares with a set.
 func testAddModel(t *testing.T, s Store) {
 	const rounds, most = 80, 30
-	seed := uint64(time.Now().UnixNano())
+	seed := longtest.Seed()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 3))
 	type key struct {

@@ -33,7 +33,7 @@ func testTurns(t *testing.T, s Store) {
 		ok, err := s.Turn(t.Context(), "a", 10*time.Millisecond)
 		require.NoError(t, err)
 		return ok
-	}, 30*time.Second, time.Millisecond, "a turn comes back")
+	}, time.Minute, time.Millisecond, "a turn comes back")
 }
 
 func testSample(t *testing.T, s Store) {

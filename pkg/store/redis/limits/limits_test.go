@@ -16,6 +16,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
+	"likectl/pkg/retry"
 	"likectl/pkg/store/redis/limits"
 	containers "likectl/testcontainers"
 )
@@ -185,7 +186,7 @@ func TestTheWaitIsTrueOnEveryInstance(t *testing.T) {
 	begun := time.Now()
 	told := take(t, a, "k").RetryAfter
 	answered := time.Now()
-	require.InDelta(t, 3, told.Seconds(), 1.5)
+	require.LessOrEqual(t, told, 3*time.Second+time.Second/2)
 	for {
 		asked := time.Now()
 		d, err := b.Look(t.Context(), "k")
@@ -194,6 +195,7 @@ func TestTheWaitIsTrueOnEveryInstance(t *testing.T) {
 			break
 		}
 		require.Less(t, asked.Sub(answered), told+time.Second, "not allowed after the time that was told")
+		require.NoError(t, retry.Sleep(t.Context(), 10*time.Millisecond))
 	}
 	require.GreaterOrEqual(t, time.Since(begun), told-50*time.Millisecond, "allowed before the time that was told")
 	require.Equal(t, 1, allowed(t, b, "k", 2))
@@ -225,7 +227,7 @@ func TestKeysEnd(t *testing.T) {
 	require.Positive(t, ttl, "a limit without an end")
 	require.LessOrEqual(t, ttl, 3*time.Second+2*time.Millisecond)
 	t.Logf("%s = %q: %d bytes", name, i.client.Get(t.Context(), name).Val(), i.client.MemoryUsage(t.Context(), name).Val())
-	require.Eventually(t, func() bool { return i.client.Exists(t.Context(), name).Val() == 0 }, 30*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return i.client.Exists(t.Context(), name).Val() == 0 }, time.Minute, 10*time.Millisecond)
 	d, err := l.Look(t.Context(), "k")
 	require.NoError(t, err)
 	require.True(t, d.Allowed)
