@@ -1,0 +1,200 @@
+package released_test
+
+import (
+	"archive/zip"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/retry"
+	containers "likectl/testcontainers"
+	"likectl/tiers/tiertest"
+)
+
+// A store is a zip file of a data folder and of these files.
+const (
+	expectedFile = "expected.json"
+	receiptFile  = "receipt.json"
+	dumpFile     = "postgres.sql"
+)
+
+// stores are recorded with these arguments of serve. The spool of tier 2 and the log of tier 3
+// hold operations that are not applied yet.
+var stores = map[string][]string{
+	"sqlite":         {"--tier", "1", "--embedded"},
+	"postgres-spool": {"--tier", "2"},
+	"embedded-log":   {"--tier", "3", "--embedded"},
+}
+
+// lasting keeps recorded events from expiring.
+var lasting = []string{"LIKECTL_KAFKA_RETENTION=87600h", "LIKECTL_EVENTS_RETENTION=87600h", "LIKECTL_KAFKA_PARTITIONS=4"}
+
+// expected is what the release itself made of a store.
+type expected struct {
+	// Calls carry the release's tokens, version tokens, cursors and event ids.
+	Calls  []exchange
+	Export []string
+	// Expires is when its tokens do; new ones take their place then.
+	Expires time.Time
+}
+
+type exchange struct {
+	Request request
+	Status  int
+	Answer  any
+}
+
+// TestWhatTheReleaseStoredOpensWhole serves each store, and wants the release's answers and export.
+func TestWhatTheReleaseStoredOpensWhole(t *testing.T) {
+	t.Parallel()
+	bin := tiertest.Build(t)
+	eachRelease(t, func(t *testing.T, folder string) {
+		for _, name := range slices.Sorted(maps.Keys(stores)) {
+			t.Run(name, func(t *testing.T) {
+				data := unpack(t, filepath.Join(folder, name+".zip"))
+				text, err := os.ReadFile(filepath.Join(data, expectedFile))
+				require.NoError(t, err)
+				var want expected
+				require.NoError(t, json.Unmarshal(text, &want))
+				require.NotEmpty(t, want.Calls)
+
+				s := serve(t, bin, name, data)
+				for _, call := range want.Calls {
+					if call.Request.Token != "" && time.Until(want.Expires) < 24*time.Hour {
+						call.Request.Token = token(t, bin, data, "service")
+					}
+					eventually(t, func() error { return call.repeat(t, s.URL) })
+				}
+				require.Equal(t, want.Export, export(t, bin, s, data))
+				admin := []string{"--admin", s.AdminURL, "--data", data}
+				tiertest.Likectl(t, bin, nil, append([]string{"erase", "verify", "--user", erased, "--receipt", filepath.Join(data, receiptFile)}, admin...)...)
+				tiertest.Likectl(t, bin, nil, append([]string{"reconcile", "--all", "--dry-run"}, admin...)...)
+			})
+		}
+	})
+}
+
+func unpack(t *testing.T, file string) string {
+	t.Helper()
+	packed, err := zip.OpenReader(file)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, packed.Close()) }()
+	data := t.TempDir()
+	require.NoError(t, os.CopyFS(data, packed))
+	for _, f := range packed.File {
+		require.NoError(t, os.Chmod(filepath.Join(data, f.Name), f.Mode().Perm()))
+	}
+	require.NoError(t, os.Chmod(data, 0o700))
+	return data
+}
+
+// serve starts a server on an unpacked store, as after an upgrade.
+func serve(t *testing.T, bin, name, data string) *tiertest.Server {
+	t.Helper()
+	env := lasting
+	if dump, err := os.ReadFile(filepath.Join(data, dumpFile)); err == nil {
+		server := containers.SharedPostgres(t)
+		dsn := server.Database(t)
+		require.NoError(t, server.Copy(t.Context(), "/tmp/"+dumpFile, dump))
+		_, err := server.Exec(t.Context(), "psql", "-U", "postgres", "-v", "ON_ERROR_STOP=1", "-1qf", "/tmp/"+dumpFile, database(dsn))
+		require.NoError(t, err)
+		env = onServers(t, dsn)
+		tiertest.Likectl(t, bin, env, "schema", "up", "--data", data)
+	}
+	return tiertest.StartServer(t, bin, env, append([]string{"--data", data}, stores[name]...)...)
+}
+
+func onServers(t *testing.T, dsn string) []string {
+	t.Helper()
+	return append([]string{"LIKECTL_POSTGRES_DSN=" + dsn, "LIKECTL_REDIS_ADDRS=" + containers.StartRedis(t).Addr()}, lasting...)
+}
+
+func database(dsn string) string {
+	name, _, _ := strings.Cut(path.Base(dsn), "?")
+	return name
+}
+
+func export(t *testing.T, bin string, s *tiertest.Server, data string) []string {
+	t.Helper()
+	lines := strings.Split(tiertest.Likectl(t, bin, nil, "export", "--admin", s.AdminURL, "--data", data), "\n")
+	slices.Sort(lines)
+	return lines
+}
+
+// repeat sends the request again. The answer may have more members than the recorded one.
+func (e exchange) repeat(t *testing.T, base string) error {
+	t.Helper()
+	a := e.Request.send(t, base)
+	var got any
+	if json.Unmarshal([]byte(a.body), &got) != nil || a.status != e.Status || !includes(got, e.Answer) {
+		return fmt.Errorf("%s %s: %d %s; the release answered %d %v", e.Request.Method, e.Request.Path, a.status, a.body, e.Status, e.Answer)
+	}
+	return nil
+}
+
+// varying are the members that differ from one answer to the next.
+var varying = []string{"as_of", "cached", "took_ms", "request_id", "title", "detail"}
+
+func includes(got, want any) bool {
+	switch want := want.(type) {
+	case map[string]any:
+		members, _ := got.(map[string]any)
+		for name, value := range want {
+			if !slices.Contains(varying, name) && !includes(members[name], value) {
+				return false
+			}
+		}
+		return members != nil
+	case []any:
+		list, _ := got.([]any)
+		return slices.EqualFunc(list, want, includes)
+	default:
+		return got == want
+	}
+}
+
+// eventually waits for what is spooled, logged or cached.
+func eventually(t *testing.T, try func() error) {
+	t.Helper()
+	err := try()
+	for limit := time.Now().Add(time.Minute); err != nil && time.Now().Before(limit); err = try() {
+		require.NoError(t, retry.Sleep(t.Context(), 100*time.Millisecond))
+	}
+	require.NoError(t, err)
+}
+
+// write repeats a request until it has the status: a backend may be away for a moment.
+func write(t *testing.T, s *tiertest.Server, r request, status int) (a answer) {
+	t.Helper()
+	eventually(t, func() error {
+		if a = r.send(t, s.URL); a.status != status {
+			return fmt.Errorf("%s %s %s: %d %s, want %d", r.Method, r.Path, r.Body, a.status, a.body, status)
+		}
+		return nil
+	})
+	return a
+}
+
+func token(t *testing.T, bin, data, scope string) string {
+	t.Helper()
+	return tiertest.Likectl(t, bin, nil, "token", "--data", data, "--user", "1", "--scope", scope, "--ttl", "3650d")
+}
+
+// edge is a write on a post.
+func edge(method, route, token, members string) request {
+	return request{Method: method, Path: "/v1/" + route, Token: token, Body: `{"item_type":"post",` + members + `}`}
+}
+
+func like(token, user, item string) request {
+	return edge(http.MethodPost, "like", token, fmt.Sprintf(`"user_id":%q,"item_id":%q`, user, item))
+}
