@@ -1,16 +1,33 @@
 #!/bin/bash
-# Runs the commands that README.md shows: every ```sh block that follows a line `<!-- tested -->`, in order, in one shell at
-# the root of the clone with bin/ first in PATH. The first command that fails, fails. Background jobs end with the shell.
+# Runs the commands that the manual shows: every ```sh block that follows a line `<!-- tested -->`.
+#   readme.sh [PAGE...]      default: README.md and docs/*.md
+# The blocks of a page run in order in one shell, at the root of the clone with bin/ first in PATH. The first command that
+# fails ends the page, and its output is shown. Background jobs end with the shell.
 set -euo pipefail
+shopt -s nullglob
 cd "$(dirname "$0")/.."
-script=$(awk '
-  /^<!-- tested -->$/ { tested = 1; next }
-  tested && /^```sh$/ { inside = 1; tested = 0; next }
-  inside && /^```$/   { inside = 0; next }
-  inside              { print }
-  /[^[:space:]]/      { tested = 0 }' README.md)
-[ -n "$script" ] || { echo "README.md shows no tested command" >&2; exit 1; }
+[ $# -gt 0 ] || set -- README.md docs/*.md
 export PATH=$PWD/bin:$PATH
-# A server that does not come up would be waited for without end.
-timeout 1800 bash -euxo pipefail -c 'trap "kill \$(jobs -p) 2>/dev/null || true" EXIT
-'"$script"
+log=$(mktemp); trap 'rm -f "$log"' EXIT
+pages=0 code=0
+for page; do
+  script=$(awk '
+    /^<!-- tested -->$/ { tested = 1; next }
+    tested && /^```sh$/ { inside = 1; tested = 0; next }
+    inside && /^```$/   { inside = 0; next }
+    inside              { print }
+    /[^[:space:]]/      { tested = 0 }' "$page")
+  [ -n "$script" ] || continue
+  pages=$((pages + 1)) begun=$SECONDS
+  # A server that does not come up would be waited for without end.
+  if timeout 600 bash -euxo pipefail -c 'trap "kill \$(jobs -p) 2>/dev/null || true; wait" EXIT
+'"$script" >"$log" 2>&1; then
+    printf 'ok   %4d s  %s\n' $((SECONDS - begun)) "$page"
+  else
+    tail -n 80 "$log"
+    echo "FAILED: $page"
+    code=1
+  fi
+done
+[ $pages -gt 0 ] || { echo "no page shows a tested command" >&2; exit 1; }
+exit $code

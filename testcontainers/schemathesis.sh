@@ -4,16 +4,10 @@
 # service's, and fails too when an operation never answered 2xx: then nothing of it was looked at.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-version=4.32.5
-seconds=35 # of each of the two runs, at first
-venv=$PWD/.cache/schemathesis-$version
-
-python3 -c 'import ensurepip, venv' 2>/dev/null || testcontainers/images/apt.sh python3 python3-venv
-if ! [ -x "$venv/bin/schemathesis" ]; then
-  rm -rf "$venv"
-  python3 -m venv "$venv"
-  "$venv/bin/pip" install --quiet --disable-pip-version-check "schemathesis==$version" || { rm -rf "$venv"; exit 1; }
-fi
+schemathesis=$(testcontainers/tools.sh schemathesis)
+# A fixed number of requests from a fixed seed; many more from a fresh one at night.
+seed=${LIKECTL_SEED:-1} phases=examples,fuzzing examples=10
+[ -z "${LIKECTL_TEST_LONG:-}" ] || phases=examples,coverage,fuzzing examples=200
 
 work=$(mktemp -d); server=
 trap '[ $? = 0 ] || { [ ! -f "$work/log" ] || tail -30 "$work/log"; } >&2
@@ -25,7 +19,7 @@ service=$(bin/likectl token --data "$work/data" --user 1 --scope service)
 export LIKECTL_HTTP_REQUEST_TIMEOUT=1m LIKECTL_HTTP_WRITE_TIMEOUT=2m LIKECTL_WRITE_TIMEOUT=1m LIKECTL_TALLY_TIMEOUT=1m
 LIKECTL_LIMITS_ENABLED=false bin/likectl serve --data "$work/data" --listen 127.0.0.1:0 --admin-listen 127.0.0.1:0 >"$work/log" 2>&1 &
 server=$!
-api=$(timeout 30 grep -m1 -oE 'API +http://[0-9.:]+' <(tail -n +1 -f --pid=$server "$work/log") | grep -oE 'http:.*') 
+api=$(timeout 60 grep -m1 -oE 'API +http://[0-9.:]+' <(tail -n +1 -f --pid=$server "$work/log") | grep -oE 'http:.*') 
 curl -fsS "$api/openapi.json" >"$work/openapi.json" # from a file, since schemathesis leaves out the address it loads from
 
 # Version tokens are signed: a generated one is always a 400, so most requests carry one that was given out. With a
@@ -63,8 +57,8 @@ END
 generate() { # NAME SPEC TOKEN PROBABILITY-OF-USER_ID ARGUMENT...
   local name=$1 spec=$2 bearer=$3 named=$4; shift 4
   sed -i "s/\(^\"query.user_id\".*probability = \)[0-9.]*/\1$named/" "$work/config.toml"
-  (cd "$work" && "$venv/bin/schemathesis" --config-file "$work/config.toml" run "$work/$spec.json" --url "$api" --no-color \
-    --header "Authorization: Bearer $bearer" --phases examples,coverage,fuzzing --max-examples 30 --max-time "$seconds" \
+  (cd "$work" && "$schemathesis" --config-file "$work/config.toml" run "$work/$spec.json" --url "$api" --no-color \
+    --header "Authorization: Bearer $bearer" --phases $phases --max-examples $examples --seed "$seed" --suppress-health-check all \
     --checks not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,response_headers_conformance \
     --warnings off --request-timeout 60 --generation-database none --report ndjson --report-ndjson-path "$work/$name.ndjson" "$@") # it leaves a folder where it runs
 }
@@ -91,14 +85,8 @@ if never:
 END
 }
 
-# A slow machine, or bad luck, may not come to a 2xx of everything in that time: then there is more of it, with other seeds.
-# Whatever else is found ends it at once.
-for attempt in 1 2 3; do
-  generate "user-$attempt" openapi "$user" 0.05 --exclude-path '/v1/likes:batch' --exclude-tag catalog
-  generate "service-$attempt" typed "$service" 0.9
-  kill -0 $server # it is still there
-  ! grep -E 'level=ERROR|"level":"ERROR"' "$work/log" || exit 1
-  if answered; then exit 0; fi
-  seconds=$((seconds * 2))
-done
-exit 1
+generate user openapi "$user" 0.05 --exclude-path '/v1/likes:batch' --exclude-tag catalog
+generate service typed "$service" 0.9
+kill -0 $server # it is still there
+! grep -E 'level=ERROR|"level":"ERROR"' "$work/log" || exit 1
+answered

@@ -1,104 +1,87 @@
 #!/bin/bash
-# Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it. The cheapest checks come first, but
-# for those that need nothing but the processor: they get what the suites leave of it while these wait for their servers. A
-# failure ends the run only where the rest depends on it, so that one run shows all; a table of the parts and their times is
-# printed in any case. Nothing is skipped.
-# To add a part, add a `part NAME COMMAND...` line below.
+# Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it.
+#   test.sh [PART...]        default: all parts
+# After everything is installed and compiled, three lanes run side by side, since many tests mostly wait for their servers.
+# A failed part does not end the run. The run ends with the skipped tests, the slowest ones, and the time of each part.
+# New packages and tests are found without a change here. Logs are kept in .cache/test.
 set -uo pipefail
-cd "$(dirname "$0")/.."
-logs=.cache/test; mkdir -p "$logs"
-export PATH=$PATH:/usr/sbin:/sbin
+source "$(dirname "$0")/env.sh"
+export RAPID_SEED=${RAPID_SEED:-1}
+logs=.cache/test; rm -rf "$logs"; mkdir -p "$logs"; : >"$work/parts"
+wanted=" $* "
 
-names=() seconds=() results=()
-started=$SECONDS
-table() {
+finish() {
   local code=$?
-  local job; for job in $(jobs -p); do kill -- "-$job" || kill "$job"; done 2>/dev/null # background parts that the run no longer waits for
-  printf '\n%-34s %8s  %s\n' part seconds result
-  local i; for i in "${!names[@]}"; do printf '%-34s %8d  %s\n' "${names[i]}" "${seconds[i]}" "${results[i]}"; done
-  printf '%-34s %8d  %s\n' total $((SECONDS - started)) "$([ $code = 0 ] && echo ok || echo FAILED)"
+  local job; for job in $(jobs -p); do kill -- "-$job"; done 2>/dev/null
+  wait
+  if compgen -G "$logs/*.json" >/dev/null; then "$work/report" "$logs"/*.json; fi
+  printf '\n%-14s %8s  %s\n' part seconds result
+  cat "$work/parts"
+  printf '%-14s %8d  %s\n' total $SECONDS "$([ $code = 0 ] && echo ok || echo FAILED)"
+  clean_up
 }
-trap table EXIT
+trap finish EXIT
 trap 'exit 130' INT TERM
 
-part() { # NAME COMMAND...
-  local name=$1 begun=$SECONDS; shift
-  printf '\n=== %s\n' "$name"
-  "$@"; local code=$?
-  names+=("$name") seconds+=($((SECONDS - begun))) results+=("$([ $code = 0 ] && echo ok || echo FAILED)")
-  return $code
+step() { # NAME COMMAND...: its output is shown when it ends, so that lanes do not mix theirs
+  local name=$1 begun=$SECONDS result=ok; shift
+  echo "--- $name begins; see $logs/$name.log"
+  "$@" >"$logs/$name.log" 2>&1 </dev/null || result=FAILED
+  printf '%-14s %8d  %s\n' "$name" $((SECONDS - begun)) $result >>"$work/parts"
+  { printf '\n=== %s: %s\n' "$name" $result; cat "$logs/$name.log"; } >"$work/$name.out"
+  flock "$work/parts" cat "$work/$name.out"
+  [ $result = ok ]
 }
-background() { # NAME COMMAND...: starts now, in its own part later
+part() { [[ $wanted != "  " && $wanted != *" $1 "* ]] || step "$@"; }
+lane() { set -m; "$@" & set +m; } # a process group of its own, which finish can end
+failed() { grep -q FAILED "$work/parts"; }
+
+tests() { # NAME ARGUMENT...: go test, with a report of what fails
   local name=$1; shift
-  "$@" >"$logs/$name.log" 2>&1 &
-  declare -g "pid_$name=$!"
-}
-# Where the kernel groups processes by session (sched(7), autogroup), nice alone yields to no server in a container.
-spare() { # PROGRAM ARGUMENT...: for `background`; it gets the processor time that nobody else wants
-  exec setsid -w sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' sh "$@"
-}
-finish() { # NAME: waits for a background command and shows what it said
-  local pid=pid_$1 code
-  wait "${!pid}"; code=$?
-  cat "$logs/$1.log"
-  return $code
+  go test -json -count=1 -vet=off -timeout 30m "$@" | tee "$logs/$name.json" | "$work/report"
 }
 
-# Packages whose tests reach the containers package, directly or through a suite.
-container_packages() {
-  go list -test -f '{{$p := .ImportPath}}{{range .Deps}}{{if eq . "likectl/testcontainers"}}{{$p}}{{"\n"}}{{end}}{{end}}' ./... |
-    sed -n 's/\.test$//p' | sort -u
+# Fleets run likectl in processes of their own, which the race detector would not see. Nor does it need to see test support.
+fleets='^likectl/tiers/balancetest$'
+plain='^likectl/(tiers/tiertest|testcontainers|benchmarks)(/|$)'
+# Packages that need servers come first: they take longest.
+tested=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... |
+  awk '{ print ($0 ~ /[[ ]likectl\/testcontainers[] ]/ ? 0 : 1), $1 }' | sort -k1,1 -k2,2r | cut -d' ' -f2) || exit
+raced=$(grep -vE "$fleets|$plain" <<<"$tested")
+
+# Compiling beside the tests would take their processor time.
+compile() {
+  make -s build && go build -o "$work/report" ./testcontainers/report &&
+    go list -export -deps -test ./... >/dev/null && go list -export -deps -test "${race[@]}" $raced >/dev/null
 }
-plain() { go test -count=1 -timeout 45m -vet=off "$@"; } # vet is a part of its own
-# SQLite's translated C is left out: its memory is not Go's, so the detector sees nothing there and makes it ten times slower.
-uninstrumented=(-gcflags=modernc.org/{sqlite/lib,libc,memory}='-race=false -d=checkptr=0')
-race() { plain -race "${uninstrumented[@]}" "$@"; }
+install() { step images testcontainers/images/setup.sh; step tools testcontainers/tools.sh; } # both use apt
 
-# The race detector needs a C compiler, durability is shown by a trace of system calls, README uses curl.
-packages=()
-command -v gcc >/dev/null || packages+=(gcc libc6-dev)
-command -v strace >/dev/null || packages+=(strace)
-command -v curl >/dev/null || packages+=(curl ca-certificates)
-[ ${#packages[@]} = 0 ] || part packages testcontainers/images/apt.sh "${packages[@]}" || exit
-background tools make -s tools
-background images testcontainers/images/setup.sh
+servers() {
+  part fleets tests fleets -parallel 3 $(grep -E "$fleets" <<<"$tested")
+  part plain tests plain -p 2 $(grep -E "$plain" <<<"$tested")
+  part manual testcontainers/readme.sh
+  part schemathesis testcontainers/schemathesis.sh
+}
+detector() { part race tests race -p 3 "${race[@]}" -skip "$simulations" $raced; }
+# These need only the processor, and get what the others leave of it.
+spare() {
+  renice -n 19 -p $BASHPID >/dev/null
+  part modules go mod tidy -diff
+  part vet go vet ./...
+  part lint make -s lint
+  part api testcontainers/released/api.sh
+  part alerts testcontainers/alerts.sh
+  part simulations tests simulations -p 1 -run "$simulations" $(packages_with "${simulations//[$^]/}")
+}
 
-part format make -s format-check
-part modules go mod tidy -diff
-part build make -s build || exit
-part vet go vet ./... || exit
-# Benchmarks measure: they have a part of their own, without the race detector.
-with_containers=$(container_packages | grep -v '^likectl/benchmarks/')
-part unit race $(comm -23 <(go list ./... | grep -v '^likectl/benchmarks/' | sort) <(echo "$with_containers"))
-part tools finish tools
-part fuzz make -s fuzz
-part images finish images || exit
-# Simulated worlds of tiers 2 and 3, in virtual time: under the race detector they take six times as long.
-simulated='TestSimulation|TestEveryRuleIsNeeded'
-background simulations spare go test -count=1 -timeout 1h -vet=off -v -run "^($simulated)\$" ./tiers/tier2 ./tiers/tier3
-background lint spare make -s lint
-# One row per folder (testcontainers, pkg/store, tiers/tier1 ...), one package at a time: they share two cores with the servers.
-# In two of them likectl runs in processes of its own, which the race detector would not see, only slow down.
-# So it does in the tests that measure it, whose load would take the processor that is measured.
-# The stores and the write path are under the detector in tiers 2 and 3; their own long suites are at night (make nightly).
-measured='TestOverload|TestAHotItemDoesNotSlowColdOnes|TestSlowClients.*'
-for group in $(cut -d/ -f2-3 <<<"$with_containers" | sort -u); do
-  case $group in
-    tiers/balancetest | tiers/tiertest) run=plain ;;
-    pkg/store | tiers/tier1 | cmd/reconcile | testcontainers) run=plain ;;
-    *) run=race ;;
-  esac
-  part "containers: $group" $run -p 1 -skip "^(TestCrash|($simulated|$measured)\$)" $(grep -E "^likectl/$group(/|\$)" <<<"$with_containers")
-done
-part lint finish lint
-part simulations finish simulations
-part "under load" plain -v -run "^($measured)\$" ./tiers/tier1
-# These print what they did: each kill with what it met, and which cases are covered or due.
-part "crashes" plain -v -run '^(TestCrash|TestEveryCase)' ./tiers/tiertest
-# One package at a time: some compare what they measure.
-part "benchmarks and imports" plain -p 1 -v ./benchmarks/...
-part alerts testcontainers/alerts.sh
-# Generated requests against the built server: 70 s, and the time to get schemathesis the first time.
-part schemathesis testcontainers/schemathesis.sh
-part readme testcontainers/readme.sh
-[[ ${results[*]} != *FAILED* ]]
+step packages system_packages || exit
+lane install
+step compile compile
+wait
+! failed || exit
+lane servers
+lane detector
+lane spare
+wait
+[ $# = 0 ] || for name; do grep -q "^$name " "$work/parts" || { echo "there is no part $name" >&2; exit 2; }; done
+! failed

@@ -1,0 +1,35 @@
+# Sourced by test.sh and nightly.sh: the environment of a run, and how it calls `go test`.
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+export PATH=$PATH:/usr/sbin:/sbin
+# Without -trimpath every clone would compile the project anew.
+GOFLAGS="$(go env GOFLAGS) -trimpath"; export GOFLAGS
+export GORACE=atexit_sleep_ms=0
+work=$(mktemp -d)
+export LIKECTL_TEST_POOL=$work/servers LIKECTL_TEST_BIN=$work/bin
+mkdir "$LIKECTL_TEST_POOL" "$LIKECTL_TEST_BIN"
+
+clean_up() { # the servers that the packages have shared, and those of a package that crashed
+  docker ps -aq --filter "label=likectl.pool=$LIKECTL_TEST_POOL" 2>/dev/null | xargs -r docker rm -fv >/dev/null
+  rm -rf "$work"
+}
+
+# The race detector needs a C compiler, durability is shown by a trace of system calls, the manual uses curl,
+# the released API is packed with xz.
+system_packages() {
+  local missing=()
+  command -v gcc >/dev/null || missing+=(gcc libc6-dev)
+  command -v strace >/dev/null || missing+=(strace)
+  command -v xz >/dev/null || missing+=(xz-utils)
+  command -v curl >/dev/null || missing+=(curl ca-certificates)
+  [ ${#missing[@]} = 0 ] || testcontainers/images/apt.sh "${missing[@]}"
+}
+
+# SQLite's translated C is left out: its memory is not Go's, so the detector sees nothing there and makes it ten times slower.
+race=(-race -gcflags=modernc.org/{sqlite/lib,libc,memory}='-race=false -d=checkptr=0')
+
+# Simulations run in virtual time, and take six times as long under the race detector.
+simulations='^(TestSimulation|TestEveryRuleIsNeeded)$'
+packages_with() { # PATTERN: the packages that have a test function of that name
+  grep -rlE --include='*_test.go' "^func $1\(" cmd tiers pkg benchmarks testcontainers $([ -d migrate ] && echo migrate) |
+    xargs -r dirname | sort -u | sed 's|^|./|'
+}

@@ -1,0 +1,49 @@
+#!/bin/bash
+# The long and random runs, in shards of at most 30 minutes each; `make nightly` calls it.
+#   nightly.sh [SHARD...]    default: all, one after the other
+#   nightly.sh --list
+# To add a shard, add a function shard_NAME. A test that only runs here calls longtest.Only(t, "NAME").
+set -uo pipefail
+source "$(dirname "$0")/env.sh"
+trap clean_up EXIT
+
+# One package and one test at a time: these load the machine, and some measure it.
+long() { LIKECTL_TEST_LONG=1 go test -count=1 -vet=off -timeout 30m -p 1 -parallel 1 -v "$@"; }
+shuffled() { go test -count=2 -vet=off -timeout 30m -p 2 -shuffle=on "${race[@]}" -skip "$simulations" "$@"; }
+
+shard_crashes() { LIKECTL_KILLS=200 long -run '^TestCrash' ./tiers/tiertest; }
+shard_outages1() { long -skip '^TestTier' ./tiers/balancetest; }
+shard_outages2() { long -run '^TestTier2' -skip UnderOverload ./tiers/balancetest; }
+shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetest; }
+shard_simulations() { LIKECTL_RUNS=500 long -run '^TestSimulation$' $(packages_with TestSimulation); }
+shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
+shard_tiers() { long -skip "$simulations" $(go list ./tiers/... | grep -vE 'test$|/tier1$'); }
+shard_stores() { long ./pkg/store/... ./testcontainers/...; }
+shard_commands() { long $(go list ./... | grep -E '^likectl/(cmd|pkg|migrate)(/|$)' | grep -v /pkg/store); }
+shard_million() {
+  LIKECTL_TEST_EVENTS=1000000 long -run TestImportEqualsRecount ./benchmarks/recount &&
+    LIKECTL_TEST_ERASE=1000000 long -run TestEraseAUser ./tiers/tier1
+}
+shard_timing() { long -run 'Overload|DoesNotSlow|DoNotSlow|Unseen|PlantedDelay' ./tiers/tier1 ./tiers/tiertest ./tiers/balancetest; }
+shard_benchmarks() { long ./benchmarks/...; }
+shard_shuffle() { shuffled $(go list ./... | grep -vE '/(benchmarks|testcontainers|balancetest|tiertest)(/|$)'); }
+shard_fuzz() { make -s fuzz FUZZ_INPUTS=50000 FUZZ_SECONDS=45; }
+shard_api() { make -s build && LIKECTL_TEST_LONG=1 testcontainers/schemathesis.sh; }
+
+shards=$(compgen -A function shard_ | sed 's/^shard_//')
+if [ "${1:-}" = --list ]; then echo "$shards"; exit; fi
+[ $# -gt 0 ] || set -- $shards
+for name; do
+  grep -qxF -- "$name" <<<"$shards" || { echo "there is no shard $name; there are:" $shards >&2; exit 2; }
+done
+system_packages && testcontainers/images/setup.sh || exit
+export LIKECTL_SEED=${LIKECTL_SEED:-$SRANDOM}
+code=0 table=
+for name; do
+  echo "=== $name, LIKECTL_SEED=$LIKECTL_SEED"
+  begun=$SECONDS result=ok
+  "shard_$name" || { code=1 result=FAILED; }
+  table+=$(printf '\n%-14s %8d  %s' "$name" $((SECONDS - begun)) $result)
+done
+printf '\n%-14s %8s  %s%s\n' shard seconds result "$table"
+exit $code

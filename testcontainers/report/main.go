@@ -1,0 +1,143 @@
+// Report makes the output of `go test -json` readable.
+//
+//	report          reads it from standard input; prints a line for each package, and the output of what fails
+//	report FILE...  prints the skipped tests, the slowest packages and the 20 slowest tests
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+)
+
+// event is one line of `go test -json`; see `go doc test2json`.
+type event struct {
+	Action, Package, Test, Output string
+	Elapsed                       float64
+}
+
+func (e event) name() string {
+	return strings.TrimSpace(strings.TrimPrefix(e.Package, "likectl/") + " " + e.Test)
+}
+
+func main() {
+	var err error
+	if len(os.Args) > 1 {
+		err = summarise(os.Stdout, os.Args[1:])
+	} else {
+		err = follow(os.Stdout, os.Stdin)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+// read calls ended for each test and package that ends, with what it printed. Tests that never
+// ended, as after a timeout, count as output of their package.
+func read(r io.Reader, ended func(e event, output string)) error {
+	output := map[string][]string{}
+	lines := bufio.NewScanner(r)
+	lines.Buffer(nil, 64<<20)
+	for lines.Scan() {
+		var e event
+		if json.Unmarshal(lines.Bytes(), &e) != nil {
+			e = event{Action: "build-output", Output: lines.Text() + "\n"}
+		}
+		switch name := e.name(); e.Action {
+		case "build-output":
+			ended(e, e.Output)
+		case "output":
+			if !strings.HasPrefix(e.Output, "=== ") {
+				output[name] = append(output[name], e.Output)
+			}
+		case "pass", "fail", "skip":
+			var text []string
+			for _, other := range slices.Sorted(maps.Keys(output)) {
+				if other == name || e.Test == "" && strings.HasPrefix(other, name+" ") {
+					text = append(text, output[other]...)
+					delete(output, other)
+				}
+			}
+			ended(e, strings.Join(text, ""))
+		}
+	}
+	return lines.Err()
+}
+
+func follow(w io.Writer, r io.Reader) error {
+	return read(r, func(e event, output string) {
+		switch {
+		case e.Action == "fail" || e.Action == "build-output":
+			_, _ = io.WriteString(w, output)
+		case e.Action == "pass" && e.Test == "":
+			_, _ = fmt.Fprintf(w, "ok   %6.1f s  %s\n", e.Elapsed, e.name())
+		}
+	})
+}
+
+func summarise(w io.Writer, files []string) error {
+	var packages, tests, failed []event
+	skipped := map[string][]string{} // by reason
+	for _, name := range files {
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		err = read(f, func(e event, output string) {
+			top := e.Test != "" && !strings.Contains(e.Test, "/")
+			switch {
+			case e.Action == "skip" && e.Test != "":
+				skipped[reason(output)] = append(skipped[reason(output)], e.name())
+			case top:
+				tests = append(tests, e)
+			case e.Test == "":
+				packages = append(packages, e)
+			}
+			if e.Action == "fail" && (top || e.Test == "") {
+				failed = append(failed, e)
+			}
+		})
+		if err := errors.Join(err, f.Close()); err != nil {
+			return err
+		}
+	}
+	var b strings.Builder
+	for _, why := range slices.Sorted(maps.Keys(skipped)) {
+		fmt.Fprintf(&b, "\nskipped (%s):\n  %s\n", why, strings.Join(skipped[why], "\n  "))
+	}
+	slowest(&b, "slowest packages", packages, 10)
+	slowest(&b, fmt.Sprintf("slowest of %d tests", len(tests)), tests, 20)
+	slowest(&b, "FAILED", failed, len(failed))
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// reason returns the last thing that a skipped test logged.
+func reason(output string) string {
+	why := "no reason given"
+	for line := range strings.Lines(output) {
+		if _, logged, ok := strings.Cut(line, ".go:"); ok {
+			_, why, _ = strings.Cut(strings.TrimSpace(logged), ": ")
+		}
+	}
+	return why
+}
+
+func slowest(b *strings.Builder, title string, events []event, n int) {
+	if len(events) == 0 {
+		return
+	}
+	slices.SortStableFunc(events, func(x, y event) int { return cmp.Compare(y.Elapsed, x.Elapsed) })
+	fmt.Fprintf(b, "\n%s:\n", title)
+	for _, e := range events[:min(n, len(events))] {
+		fmt.Fprintf(b, "%7.1f s  %s\n", e.Elapsed, e.name())
+	}
+}

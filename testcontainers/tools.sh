@@ -1,0 +1,37 @@
+#!/bin/bash
+# Installs the pinned tools where they are missing, and prints their paths. They are kept outside the clone, so that a fresh
+# clone finds them again; LIKECTL_TOOLS moves them.
+#   tools.sh [TOOL...]       default: all
+#   tools.sh --path TOOL     only prints where it would be
+set -euo pipefail
+cd "$(dirname "$0")/.."
+home=${LIKECTL_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/likectl-tools}
+declare -A version=([golangci-lint]=v2.15.0 [apidiff]=v0.0.0-20261211212107-2c960c75c82f [schemathesis]=4.32.5 [promtool]=debian)
+
+fetch() { # TOOL FOLDER
+  case $1 in
+    golangci-lint) GOBIN=$2/bin go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@${version[$1]}" ;;
+    apidiff) GOBIN=$2/bin go install "golang.org/x/exp/cmd/apidiff@${version[$1]}" ;;
+    schemathesis)
+      python3 -c 'import ensurepip, venv' 2>/dev/null || testcontainers/images/apt.sh python3 python3-venv
+      python3 -m venv --clear "$2"
+      "$2/bin/pip" install --quiet --disable-pip-version-check "schemathesis==${version[$1]}" ;;
+    promtool) # taken out of Debian's package, which would start a server if it were installed
+      local work; work=$(mktemp -d)
+      chmod 755 "$work" # for apt's own user
+      (cd "$work" && apt-get update -qq && apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb .)
+      install -D "$work/usr/bin/promtool" "$2/bin/promtool"
+      rm -rf "$work" ;;
+  esac
+}
+
+if [ "${1:-}" = --path ]; then echo "$home/$2-${version[$2]}/bin/$2"; exit; fi
+[ $# -gt 0 ] || set -- "${!version[@]}"
+mkdir -p "$home"
+exec 9>"$home/lock"
+for tool; do
+  folder=$home/$tool-${version[$tool]}
+  [ -x "$folder/bin/$tool" ] || flock 9
+  [ -x "$folder/bin/$tool" ] || fetch "$tool" "$folder" >&2
+  echo "$folder/bin/$tool"
+done
