@@ -9,7 +9,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 W=${LIKECTL_DOCKER:-/var/tmp/likectl-docker}
 mkdir -p "$W"
 export PATH=$PATH:/usr/sbin:/sbin
-known=(postgres:15 redis:7 haproxy:2.6 nginx:1.22 apache/kafka:4.1.2 cassandra:5.0)
+known=(postgres:15 redis:7 haproxy:2.6 nginx:1.22 likectl/pgbouncer:1 apache/kafka:4.1.2 cassandra:5.0)
 images=("$@"); [ $# -gt 0 ] || images=("${known[@]}")
 
 t0=${EPOCHREALTIME/./}
@@ -30,6 +30,7 @@ dir_of() {
     redis:7) echo redis ;;
     haproxy:2.6) echo haproxy ;;
     nginx:1.22) echo nginx ;;
+    likectl/pgbouncer:1) echo pgbouncer ;;
     apache/kafka:4.1.2) echo kafka ;;
     cassandra:5.0) echo cassandra ;;
     *) echo "unknown image $1: known are ${known[*]}" >&2; exit 2 ;;
@@ -53,6 +54,7 @@ if [ ${#missing[@]} -eq 0 ]; then say "all ${#images[@]} images are there"; exit
 # The first pull decides: where it fails at once or hangs there is no registry, and the rest is not tried.
 registry=unknown
 pull() {
+  [[ $1 != likectl/* ]] || return 1 # has no official image, and is always built
   [ "$registry" != no ] && ! built_here "$1" || return 1
   local patience=600; [ "$registry" = yes ] || patience=30
   if timeout "$patience" docker pull -q "$1" >"$W/pull.log" 2>&1 9>&-; then registry=yes; say "pulled $1"; return 0; fi

@@ -21,7 +21,8 @@ type Config struct {
 	// other variables of libpq fill in what it leaves out. It may name several hosts,
 	// a primary and its replicas: each connection goes to the first one that takes
 	// writes, so a replica that was promoted is found without a restart. One that
-	// has been silent is tried after the others.
+	// has been silent is tried after the others. It may name a pooler in any mode. Its
+	// search_path parameter says in which schema the tables are.
 	DSN string
 	// MaxConns bounds the pool, 1 or more. Every lane of writes uses one.
 	MaxConns int
@@ -49,6 +50,9 @@ type Config struct {
 	// looked at before the first connection then, and until it is found good every call is
 	// ErrUnavailable and says why. It excludes FollowCached: what is prepared depends on it.
 	Late bool
+	// Passive keeps Open from writing to the database, for checks. Otherwise the first
+	// connection after each start of a server records which server it is.
+	Passive bool
 	// Accept, unless nil, is asked about the hash of user 1 before the store is used, and
 	// may refuse the database: of several that make up one store all have one key.
 	Accept func(store.UserHash) error
@@ -103,6 +107,9 @@ func (c Config) pool() (*pgxpool.Config, error) {
 // dial bounds how long a connection may take to open, and names it to the server
 // unless the DSN or PGAPPNAME does.
 func dial(c *pgx.ConnConfig) {
+	if c.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
+		c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe // no named statements, see settings.go
+	}
 	if c.RuntimeParams["application_name"] == "" {
 		c.RuntimeParams["application_name"] = "likectl"
 	}

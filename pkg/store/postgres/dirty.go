@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -39,7 +37,7 @@ select exists (select from pg_sequences s
 
 // followCached keeps the log of dirty cells, or warns, where the configuration says
 // that there is no cache and somebody else's has said that there is one.
-func (s *Store) followCached(ctx context.Context, c Config, conn *pgx.Conn) error {
+func (s *Store) followCached(ctx context.Context, c Config, conn querier) error {
 	if c.Cached || s.replica {
 		return nil
 	}

@@ -73,6 +73,6 @@
 // Each connection sets the isolation level, synchronous_commit and the statement
 // timeout, prepares the statements once, and pins their plans to nested loops
 // over the primary keys: a plan made while a table is small would otherwise be
-// kept, with its table scan, while the table grows. Connection poolers in front
-// must keep a session per client.
+// kept, with its table scan, while the table grows. Behind a connection pooler
+// each transaction does so for itself: see settings.go.
 package postgres

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/jackc/pgx/v5"
-
 	"likectl/pkg/likes"
 )
 
@@ -27,24 +25,23 @@ type Finding struct {
 // CheckDurability reads the settings that decide whether an acknowledged like
 // survives a crash of the server.
 func (s *Store) CheckDurability(ctx context.Context) ([]Finding, error) {
-	conn, err := s.pool.Acquire(ctx)
-	if err != nil {
-		return nil, s.readErr("check durability", err)
-	}
-	defer conn.Release()
-	found, err := durability(ctx, conn.Conn())
+	found, err := durability(ctx, s.pool)
 	if err != nil {
 		return nil, s.readErr("check durability", err)
 	}
 	return found, nil
 }
 
-func durability(ctx context.Context, conn *pgx.Conn) ([]Finding, error) {
+// serviceSQL names a service that replaces Postgres's storage with a replicated one, or is "".
+const serviceSQL = `case when coalesce(current_setting('neon.timeline_id', true), '') <> '' then 'Neon'
+	when to_regproc('aurora_version') is not null then 'Aurora' else '' end`
+
+func durability(ctx context.Context, conn querier) ([]Finding, error) {
 	const query = `select current_setting('fsync'), current_setting('full_page_writes'),
 		coalesce((select reset_val from pg_settings where name = 'synchronous_commit'), ''),
-		current_setting('synchronous_standby_names'), current_setting('server_version_num')`
-	var fsync, pages, commit, standbys, version string
-	if err := conn.QueryRow(ctx, query).Scan(&fsync, &pages, &commit, &standbys, &version); err != nil {
+		current_setting('synchronous_standby_names'), current_setting('server_version_num'), ` + serviceSQL
+	var fsync, pages, commit, standbys, version, service string
+	if err := conn.QueryRow(ctx, query).Scan(&fsync, &pages, &commit, &standbys, &version, &service); err != nil {
 		return nil, err
 	}
 	number, err := strconv.Atoi(version)
@@ -70,6 +67,11 @@ func durability(ctx context.Context, conn *pgx.Conn) ([]Finding, error) {
 	if pages != "on" {
 		found[1].Means = "a crash of the server's machine can ruin the database, unless the file system never tears a page"
 	}
+	if service != "" {
+		for _, i := range []int{0, 1, 3} {
+			found[i].Unsafe, found[i].Means = false, "does not decide durability on "+service+", whose storage service keeps each commit on several machines"
+		}
+	}
 	if number < oldestVersion {
 		found[4].Means = "older than 14, the oldest version that likectl is written for"
 	}
@@ -85,7 +87,7 @@ func (c Config) refuseUnsafe(ctx context.Context, found []Finding) error {
 		case c.AllowUnsafe:
 			c.Logger.WarnContext(ctx, "postgres is not durable", "setting", f.Setting, "value", f.Value, "means", f.Means)
 		default:
-			return fmt.Errorf("the server has %s = %s: %s; change it, or set postgres.allow_unsafe to accept the loss",
+			return fmt.Errorf("the server has %s = %s: %s; change it, or set postgres.allow_unsafe if you accept the risk or your provider's storage makes commits durable",
 				f.Setting, f.Value, f.Means)
 		}
 	}

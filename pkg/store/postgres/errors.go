@@ -39,7 +39,8 @@ func rolledBack(err error) (*pgconn.PgError, bool) {
 	if severity == "" {
 		severity = pgErr.Severity
 	}
-	return pgErr, severity == "ERROR"
+	// A pooler that has lost its server reports class 08, whatever became of the transaction.
+	return pgErr, severity == "ERROR" && !strings.HasPrefix(pgErr.Code, "08")
 }
 
 // unsent reports whether surely nothing was sent.
@@ -51,7 +52,7 @@ func unsent(err error) bool {
 // again reports whether repeating can help and surely applies nothing twice.
 func again(err error) bool {
 	if pgErr, ok := rolledBack(err); ok {
-		return pgErr.Code == "40001" || pgErr.Code == "40P01" // serialisation failure, deadlock
+		return pgErr.Code == "40001" || pgErr.Code == "40P01" || serverChanged(err) // serialisation failure, deadlock
 	}
 	if errors.Is(err, errLate) {
 		return true // the server's clock has been read anew

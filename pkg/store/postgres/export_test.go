@@ -40,7 +40,7 @@ const AuditTimeout = auditTimeout
 func SeeEpoch(s *Store, epoch likes.Epoch) { s.history.newest.Store(age(epoch)) }
 
 // CloseIdle closes the connections that no call uses.
-func CloseIdle(s *Store) { s.pool.Reset() }
+func CloseIdle(s *Store) { s.pool.driver.Reset() }
 
 // StatementSQL is a prepared statement of a store with a cache in front of it.
 func StatementSQL(name string) string {
@@ -53,4 +53,4 @@ func StatementSQL(name string) string {
 }
 
 // Constructing returns how many sessions the pool waits for.
-func (s *Store) Constructing() int32 { return s.pool.Stat().ConstructingConns() }
+func (s *Store) Constructing() int32 { return s.pool.driver.Stat().ConstructingConns() }

@@ -1,9 +1,11 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -16,7 +18,7 @@ import (
 // Inspector looks at a server without using it as a store, so that it can also
 // look at one that [Open] refuses. It is not safe for concurrent use.
 type Inspector struct {
-	conn  *pgx.Conn
+	conn  session
 	place string
 }
 
@@ -41,6 +43,8 @@ type Inspection struct {
 	Replicas, Synchronous int
 	// Visible is of how many replicas the role may see whether they are synchronous.
 	Visible int
+	// ReplicasHidden: the role may not even count them.
+	ReplicasHidden bool
 	// Archiving: the log is archived, so that a backup can be rolled forward.
 	Archiving  bool
 	Autovacuum bool
@@ -53,6 +57,17 @@ type Inspection struct {
 	Erased   int64
 	// Secret is the fingerprint of the instances' secret, empty before the first has started.
 	Secret string
+	// Pooled: a pooler stands between, so the server's limit on connections is the pooler's concern.
+	Pooled bool
+	// Service is Neon or Aurora, whose storage is replicated below Postgres; else "".
+	Service string
+	// NoTimeline: the role may not read the timeline, so every restart counts as a failover.
+	NoTimeline bool
+	// Grantees are the roles, other than this one and the owner, with privileges on the tables
+	// in the schema Namespace. Denied are the privileges that this role lacks, such as
+	// "update on edges". Both only where Schema is nil.
+	Grantees, Denied []string
+	Namespace        string
 }
 
 // TableHealth are the statistics of one table.
@@ -80,15 +95,22 @@ select current_setting('server_version'),
 	(select count(*) from pg_stat_activity where coalesce(backend_type, 'client backend') = 'client backend'
 		and datname is not null and not (usename = current_user and datname = current_database())),
 	current_setting('synchronous_standby_names'),
-	(select count(*) from pg_stat_replication),
-	(select count(*) from pg_stat_replication where sync_state in ('sync', 'quorum')),
-	(select count(sync_state) from pg_stat_replication),
 	current_setting('archive_mode') <> 'off', current_setting('autovacuum') = 'on',
 	coalesce((select extract(epoch from max(clock_timestamp() - xact_start)) from pg_stat_activity
 		where datname = current_database() and pid <> pg_backend_pid()), 0)::float8`
 
+	replicasSQL = "select count(*), count(*) filter (where sync_state in ('sync', 'quorum')), count(sync_state) from pg_stat_replication"
+
 	erasedSQL = `
 select user_hash_key, (select count(*) from erasures where finished_at is not null), coalesce(secret, '') from likectl_meta`
+
+	grantsSQL = `
+with t as (select * from pg_class where oid in (select to_regclass(name) from unnest($1::text[]) as name) or oid in (` + edgeTablesSQL + `))
+select (select relnamespace::regnamespace::text from t where relname = 'edges'),
+	array(select distinct case a.grantee when 0 then 'public' else a.grantee::regrole::text end from t, aclexplode(t.relacl) a
+		where a.grantee not in (t.relowner, (select oid from pg_roles where rolname = current_user)) order by 1),
+	array(select p || ' on ' || relname from t, unnest('{select,insert,update,delete}'::text[]) as p
+		where not relispartition and not has_table_privilege(t.oid, p) order by relname)`
 
 	// The partitions of a table count as one.
 	tablesSQL = `
@@ -110,12 +132,9 @@ func Inspect(ctx context.Context, c Config) (*Inspector, error) {
 	}
 	primary(config.ConnConfig)
 	i := &Inspector{place: place(config.ConnConfig)}
-	if i.conn, err = pgx.ConnectConfig(ctx, config.ConnConfig); err != nil {
-		return nil, likes.Errorf(likes.ErrUnavailable, "open %s: %w", i.place, attempt(err))
-	}
-	setup := fmt.Sprintf("set statement_timeout = %d; set default_transaction_read_only = on", c.StatementTimeout.Milliseconds())
-	if _, err := i.conn.PgConn().Exec(ctx, setup).ReadAll(); err != nil {
-		return nil, errors.Join(likes.Errorf(likes.ErrUnavailable, "open %s: %w", i.place, err), i.Close(ctx))
+	settings := fmt.Sprintf("set local transaction_read_only = on; select set_config('statement_timeout', '%d', true)", c.StatementTimeout.Milliseconds())
+	if i.conn, err = connect(ctx, config.ConnConfig, takePath(config.ConnConfig), settings); err != nil {
+		return nil, likes.Errorf(likes.ErrUnavailable, "open %s: %w", i.place, err)
 	}
 	return i, nil
 }
@@ -128,7 +147,7 @@ func (i *Inspector) Close(ctx context.Context) error { return i.conn.Close(ctx) 
 
 // Now reads the server's clock.
 func (i *Inspector) Now(ctx context.Context) (now time.Time, err error) {
-	err = i.conn.QueryRow(ctx, "select clock_timestamp()").Scan(&now)
+	err = i.conn.Conn.QueryRow(ctx, "select clock_timestamp()").Scan(&now)
 	return now, err
 }
 
@@ -142,8 +161,12 @@ func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 	var found Inspection
 	var longest float64
 	err := i.conn.QueryRow(ctx, serverSQL).Scan(&found.Version, &found.ReadOnly, &found.Connections, &found.Others,
-		&found.Standbys, &found.Replicas, &found.Synchronous, &found.Visible, &found.Archiving, &found.Autovacuum, &longest)
+		&found.Standbys, &found.Archiving, &found.Autovacuum, &longest)
 	if err != nil {
+		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
+	}
+	err = i.conn.QueryRow(ctx, replicasSQL).Scan(&found.Replicas, &found.Synchronous, &found.Visible)
+	if found.ReplicasHidden = forbidden(err); err != nil && !found.ReplicasHidden {
 		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
 	}
 	found.Longest = time.Duration(longest * float64(time.Second))
@@ -151,7 +174,10 @@ func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
 	}
 	found.Schema = checkSchema(ctx, i.conn, "likectl schema up")
-	if found.Schema == nil {
+	if err := i.access(ctx, &found); err != nil {
+		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
+	}
+	if found.Schema == nil && !slices.ContainsFunc(found.Denied, func(p string) bool { return strings.HasPrefix(p, "select") }) {
 		var key userhash.Key
 		if err := i.conn.QueryRow(ctx, erasedSQL).Scan((*[16]byte)(&key), &found.Erased, &found.Secret); err != nil {
 			return nil, fmt.Errorf("inspect %s: %w", i.place, err)
@@ -179,4 +205,30 @@ func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
 	}
 	return &found, nil
+}
+
+// access finds out how the server is reached, and who may do what there.
+func (i *Inspector) access(ctx context.Context, found *Inspection) (err error) {
+	if found.Pooled, err = pooled(ctx, i.conn.PgConn()); err != nil {
+		return err
+	}
+	server, err := identify(ctx, i.conn.PgConn())
+	if err != nil {
+		return err
+	}
+	found.NoTimeline = server.timeline == 0
+	if err := i.conn.QueryRow(ctx, "select "+serviceSQL).Scan(&found.Service); err != nil {
+		return err
+	}
+	if found.Schema != nil {
+		if applied, err := appliedSteps(ctx, i.conn); err == nil {
+			found.Schema = cmp.Or(refuseClashes(ctx, i.conn, pendingSteps(applied)), found.Schema)
+		}
+		return nil
+	}
+	var tables []string
+	for _, s := range steps() {
+		tables = append(tables, s.tables...)
+	}
+	return i.conn.QueryRow(ctx, grantsSQL, tables).Scan(&found.Namespace, &found.Grantees, &found.Denied)
 }

@@ -67,7 +67,7 @@ func (s *Store) inTime(ctx context.Context) int64 {
 // is another server's.
 func (s *Store) observe(ctx context.Context, conn *pgx.Conn) error {
 	var now time.Time
-	if err := conn.QueryRow(ctx, nowStatement).Scan(&now); err != nil {
+	if err := conn.QueryRow(ctx, "select clock_timestamp()").Scan(&now); err != nil {
 		return err
 	}
 	s.server.read(now)

@@ -16,11 +16,8 @@ const selectTypes = "select name, type from item_types"
 func (s *Store) ItemTypes(ctx context.Context) (map[string]likes.ItemType, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	rows, err := s.pool.Query(ctx, selectTypes)
-	if err != nil {
-		return nil, s.readErr("read the item types", err)
-	}
-	types, err := collectTypes(rows)
+	var types map[string]likes.ItemType
+	err := s.pool.collect(ctx, func(rows pgx.Rows) (err error) { types, err = collectTypes(rows); return err }, selectTypes)
 	if err != nil {
 		return nil, s.readErr("read the item types", err)
 	}
@@ -32,7 +29,7 @@ func (s *Store) ItemTypes(ctx context.Context) (map[string]likes.ItemType, error
 func (s *Store) RegisterItemTypes(ctx context.Context, types map[string]likes.ItemType) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+	err := s.pool.transact(ctx, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, "select pg_advisory_xact_lock(hashtextextended('likectl item types', 0))"); err != nil {
 			return err
 		}

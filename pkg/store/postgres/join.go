@@ -78,22 +78,8 @@ func Join(ctx context.Context, first, dsn string) (copied int64, err error) {
 	return copied, nil
 }
 
-func connectTo(ctx context.Context, dsn string) (*pgx.Conn, error) {
-	c, err := pgx.ParseConfig(dsn)
-	if err != nil {
-		return nil, err
-	}
-	dial(c)
-	primary(c)
-	conn, err := pgx.ConnectConfig(ctx, c)
-	if err != nil {
-		return nil, likes.Errorf(likes.ErrUnavailable, "%s: %w", place(c), attempt(err))
-	}
-	return conn, nil
-}
-
 // takeKey gives the second database the key of the first one while it has erased nobody.
-func takeKey(ctx context.Context, from, to *pgx.Conn) (key userhash.Key, err error) {
+func takeKey(ctx context.Context, from, to session) (key userhash.Key, err error) {
 	if err := from.QueryRow(ctx, "select user_hash_key from likectl_meta").Scan((*[16]byte)(&key)); err != nil {
 		return key, err
 	}
@@ -117,7 +103,7 @@ func takeKey(ctx context.Context, from, to *pgx.Conn) (key userhash.Key, err err
 
 // eraseAgain records in the second database, as begun, the erasures of users who have rows
 // there and whom the first has erased. Copied as they are they would say that all is done.
-func eraseAgain(ctx context.Context, from, to *pgx.Conn, key userhash.Key) (begun int64, err error) {
+func eraseAgain(ctx context.Context, from, to session, key userhash.Key) (begun int64, err error) {
 	var all, there int64
 	const count = "select count(*) from erasures"
 	if err := errors.Join(from.QueryRow(ctx, count).Scan(&all), to.QueryRow(ctx, count).Scan(&there)); err != nil || there >= all {
@@ -162,7 +148,7 @@ type erasedRow struct {
 }
 
 // copyErasures goes over the records in the order of their hashes.
-func copyErasures(ctx context.Context, from, to *pgx.Conn) (copied int64, err error) {
+func copyErasures(ctx context.Context, from, to session) (copied int64, err error) {
 	const columns = "user_hash, begun_at, finished_at, user_id, into_id, merged, edges, tombstones, relations"
 	var after [16]byte // no user's hash, or one in 2^128
 	for {

@@ -44,13 +44,13 @@ func (s *Store) CommitWindow(ctx context.Context, w store.Window) (done store.Co
 		func(ctx context.Context, p *params) error {
 			return s.withServer(ctx, func(on session) error {
 				done = store.Committed{Changed: done.Changed[:0]}
-				batch := &pgconn.Batch{}
-				batch.ExecPrepared(advanceStatement, p.all(), binaryFormat(), binaryFormat())
+				batch := on.pipeline()
+				batch.add(advanceStatement, p)
 				if len(w.Writes) > 0 {
-					batch.ExecPrepared(windowStatement, writes.all(), binaryFormat(), binaryFormat())
+					batch.add(windowStatement, writes)
 				}
 				if len(w.Adds) > 0 {
-					batch.ExecPrepared(windowAddStatement, adds.all(), binaryFormat(), binaryFormat())
+					batch.add(windowAddStatement, adds)
 				}
 				return on.window(ctx, batch, &done)
 			})
@@ -67,27 +67,17 @@ func (s *Store) CommitWindow(ctx context.Context, w store.Window) (done store.Co
 
 // window runs the statements of a window. Only the end of the whole says that it is
 // committed.
-func (c session) window(ctx context.Context, batch *pgconn.Batch, done *store.Committed) error {
-	results := c.PgConn().ExecBatch(ctx, batch)
-	for first := true; results.NextResult(); first = false {
-		rows := results.ResultReader()
-		for rows.NextRow() {
-			v := rows.Values()
-			switch {
-			case first:
-				done.Epoch = c.epochOf(bigint(v[0]))
-			case smallint(v[0]) == 0:
-				done.Applied += int(bigint(v[3]))
-			default:
-				done.Changed = append(done.Changed, store.Counted{Key: keyOf(v), N: bigint(v[3])})
-			}
+func (c session) window(ctx context.Context, batch *pipeline, done *store.Committed) error {
+	return batch.run(ctx, func(statement int, v [][]byte) {
+		switch {
+		case statement == 0:
+			done.Epoch = c.epochOf(bigint(v[0]))
+		case smallint(v[0]) == 0:
+			done.Applied += int(bigint(v[3]))
+		default:
+			done.Changed = append(done.Changed, store.Counted{Key: keyOf(v), N: bigint(v[3])})
 		}
-		if _, err := rows.Close(); err != nil {
-			_ = results.Close() // the same
-			return err
-		}
-	}
-	return results.Close()
+	})
 }
 
 // epochOf returns the epoch of what was read beside the one in likectl_meta.
@@ -198,7 +188,7 @@ func (s *Store) Progress(ctx context.Context, topic string) (all []store.Progres
 
 // checkTopic refuses a database that applies another log, unless topic is "". Missing topics
 // are made, so nothing else would stop a misspelt one.
-func checkTopic(ctx context.Context, conn *pgx.Conn, topic string) error {
+func checkTopic(ctx context.Context, conn querier, topic string) error {
 	if topic == "" {
 		return nil
 	}

@@ -2,10 +2,7 @@ package postgres
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
-
-	"github.com/jackc/pgx/v5"
 
 	"likectl/pkg/likes"
 )
@@ -36,59 +33,43 @@ select coalesce((select case when relkind = 'p' then (select count(*) from pg_in
 // Partitions returns in how many partitions a database keeps its edges: 1 is one
 // table, 0 a database without the schema.
 func Partitions(ctx context.Context, dsn string) (n int, err error) {
-	c, err := pgx.ParseConfig(dsn)
+	on, err := connectTo(ctx, dsn)
 	if err != nil {
-		return 0, fmt.Errorf("partitions: %w", err)
+		return 0, fmt.Errorf("partitions of %w", err)
 	}
-	dial(c)
-	primary(c)
-	conn, err := pgx.ConnectConfig(ctx, c)
-	if err != nil {
-		return 0, likes.Errorf(likes.ErrUnavailable, "partitions of %s: %w", place(c), attempt(err))
-	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	if err := conn.QueryRow(ctx, partitionsSQL).Scan(&n); err != nil {
-		return 0, likes.Errorf(likes.ErrUnavailable, "partitions of %s: %w", place(c), err)
+	defer func() { _ = on.Close(context.WithoutCancel(ctx)) }()
+	if err := on.QueryRow(ctx, partitionsSQL).Scan(&n); err != nil {
+		return 0, likes.Errorf(likes.ErrUnavailable, "partitions of %s: %w", place(on.Config()), err)
 	}
 	return n, nil
 }
 
-// rower is a database or a transaction of database/sql.
-type rower interface {
-	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
-}
-
 // dividable says whether the edges are one table, and empty.
-func dividable(ctx context.Context, q rower) (ok bool, err error) {
-	err = q.QueryRowContext(ctx, "select ("+partitionsSQL+") = 1 and not exists(select from edges)").Scan(&ok)
+func dividable(ctx context.Context, q querier) (ok bool, err error) {
+	err = q.QueryRow(ctx, "select ("+partitionsSQL+") = 1 and not exists(select from edges)").Scan(&ok)
 	return ok, err
 }
 
-// partition divides the table of edges if it is one table and empty, and says
-// whether it did. A table with edges stays as it is, and so do other partitions:
-// moving edges while they are written is not a matter of the schema.
-func partition(ctx context.Context, db *sql.DB, n int) (done bool, err error) {
+// partition divides the table of edges in the open transaction if it is one table and
+// empty, and says whether it did. A table with edges stays as it is, and so do other
+// partitions: moving edges while they are written is not a matter of the schema.
+func partition(ctx context.Context, on session, n int) (done bool, err error) {
 	// First without the lock, for which everybody else would wait: mostly it is done.
-	if ok, err := dividable(ctx, db); err != nil || !ok {
+	if ok, err := dividable(ctx, on); err != nil || !ok || n == 1 {
 		return false, err
 	}
-	tx, err := db.BeginTx(ctx, nil)
-	if err != nil {
+	if _, err := on.Exec(ctx, "lock table edges in access exclusive mode"); err != nil {
 		return false, err
 	}
-	defer func() { _ = tx.Rollback() }() // after a commit it does nothing
-	if _, err := tx.ExecContext(ctx, "lock table edges in access exclusive mode"); err != nil {
-		return false, err
-	}
-	if ok, err := dividable(ctx, tx); err != nil || !ok {
+	if ok, err := dividable(ctx, on); err != nil || !ok {
 		return false, err
 	}
 	for _, statement := range partitionSQL(n) {
-		if _, err := tx.ExecContext(ctx, statement); err != nil {
+		if _, err := on.Exec(ctx, statement); err != nil {
 			return false, fmt.Errorf("divide the table of edges: %w", err)
 		}
 	}
-	return true, tx.Commit()
+	return true, nil
 }
 
 // partitionSQL puts a divided table in the place of the empty one, with the same

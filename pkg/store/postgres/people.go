@@ -166,12 +166,10 @@ func (s *Store) Unfinished(ctx context.Context, limit int) (users []likes.UserID
 		return nil, err
 	}
 	err = s.ask(ctx, "read unfinished erasures", func(ctx context.Context) error {
-		rows, err := s.pool.Query(ctx, unfinishedSQL, limit)
-		if err != nil {
+		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
+			users, err = pgx.CollectRows(rows, pgx.RowTo[likes.UserID])
 			return err
-		}
-		users, err = pgx.CollectRows(rows, pgx.RowTo[likes.UserID])
-		return err
+		}, unfinishedSQL, limit)
 	})
 	return users, err
 }

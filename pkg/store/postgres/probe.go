@@ -18,14 +18,27 @@ const probeSQL = `
 select case when pg_is_in_recovery() or current_setting('transaction_read_only')::bool then null
 	else pg_logical_emit_message(true, 'likectl', 'probe') end is not null`
 
+// probeRowSQL is for services that do not permit such messages.
+const probeRowSQL = `
+insert into likectl_turns (name, taken_at) values ('probe', clock_timestamp())
+on conflict (name) do update set taken_at = excluded.taken_at returning true`
+
 var errReadOnly = errors.New("the server is read-only: a standby, or default_transaction_read_only is on")
 
 // ProbeWrite implements [store.WriteProber].
 func (s *Store) ProbeWrite(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
+	statement := probeSQL
+	if s.probeRow.Load() {
+		statement = probeRowSQL
+	}
 	var wrote bool
-	if err := s.pool.QueryRow(ctx, probeSQL).Scan(&wrote); err != nil {
+	err := s.pool.QueryRow(ctx, statement).Scan(&wrote)
+	if forbidden(err) && !s.probeRow.Swap(true) {
+		return s.ProbeWrite(ctx)
+	}
+	if err != nil {
 		return s.readErr("probe a write", err)
 	}
 	if !wrote {

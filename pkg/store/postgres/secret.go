@@ -17,7 +17,7 @@ func (s *Store) ClaimSecret(ctx context.Context, fingerprint string, replace boo
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	var recorded string
-	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+	err := s.pool.transact(ctx, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, "update likectl_meta set secret = $1 where secret is null or $2", fingerprint, replace); err != nil {
 			return err
 		}

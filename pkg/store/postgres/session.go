@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
@@ -18,10 +16,11 @@ import (
 
 // A history of the database is a stretch in which versions and clocks only grow. A
 // replica that is promoted begins another one, since it may not have all that its
-// primary acknowledged; the server counts it as a timeline. So the epoch of whatever
-// is read is the epoch in likectl_meta, which migrations raise, and the timeline
-// below it, and it belongs to the connection that has read it: for a while after a
-// promotion a pool holds connections of both servers.
+// primary acknowledged, and so does a copy on another cluster (history.go). So the epoch of
+// whatever is read is the epoch in likectl_meta, which migrations raise, and the number of
+// the history below it. That number is called the timeline here: it is the server's until
+// the first upgrade. The epoch belongs to the connection that has read it: for a while after
+// a promotion a pool holds connections of both servers.
 //
 // Which of two histories is the newer one is decided by the timeline before the epoch in
 // likectl_meta: a rewind of the log raises that one ([Store.Rewind]), and a replica may
@@ -29,18 +28,6 @@ import (
 
 // timelineBits is where the timeline ends in an epoch.
 const timelineBits = 32
-
-// epochSQL reads both parts, and whether the server takes writes.
-const epochSQL = `
-select epoch, pg_is_in_recovery(), current_setting('transaction_read_only'), ` + timelineSQL + `
-from likectl_meta`
-
-// timelineSQL is the server's timeline. A segment of the log begins its name with it, in 8
-// hexadecimal digits; a standby writes none, and follows the newer one of those that it was
-// sent and that it has begun to replay. It is sent only what goes on from where it is.
-const timelineSQL = `case when pg_is_in_recovery()
-	then greatest((select timeline_id from pg_control_checkpoint()), (select max(received_tli) from pg_stat_wal_receiver))
-	else ('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::bigint end`
 
 // errStandby: a server that replays another one's log, so neither takes writes nor
 // knows the newest ones.
@@ -50,18 +37,28 @@ var errStandby = errors.New("the server is a standby, and has not been promoted"
 var errOldHistory = errors.New("the server is in an older history than another one that has answered: a replica was promoted, " +
 	"and this is the primary from before, whose later writes are lost")
 
-// session is a connection and the history that it reads and writes.
+// session is a connection and what is known of it.
 type session struct {
 	*pgx.Conn
-	epoch likes.Epoch
+	*link
 }
 
-// epochKey is where a connection keeps its epoch.
-const epochKey = "likectl epoch"
+// link is found out when a connection is opened.
+type link struct {
+	epoch likes.Epoch // of what it reads and writes
+	// local is the select with which each transaction sets its settings, and texts are the
+	// statements by name. Both are empty where the server's session keeps them.
+	local string
+	texts map[string]string
+	path  searchPath
+}
+
+// linkKey is where a connection of the pool keeps its link.
+const linkKey = "likectl link"
 
 func sessionOf(conn *pgx.Conn) session {
-	epoch, _ := conn.PgConn().CustomData()[epochKey].(likes.Epoch)
-	return session{conn, epoch}
+	l, _ := conn.PgConn().CustomData()[linkKey].(*link)
+	return session{conn, l}
 }
 
 // timeline and metaEpoch are the parts of an epoch.
@@ -109,37 +106,38 @@ func (h *histories) lost(epoch likes.Epoch) (meta int64, lost bool) {
 // enter finds out which history a new connection is in. It belongs to dialling: where
 // one host is refused, the next one is tried.
 func (s *Store) enter(ctx context.Context, conn *pgconn.PgConn) error {
-	results, err := conn.Exec(ctx, epochSQL).ReadAll()
-	if err != nil {
-		return fmt.Errorf("read the epoch: %w", err)
-	}
-	if len(results) != 1 || len(results[0].Rows) != 1 {
-		return errors.New("read the epoch: likectl_meta has not one row")
-	}
-	row := results[0].Rows[0]
-	if standby := string(row[1]) == "t"; standby && !s.replica {
+	r, err := locate(ctx, conn, s.path.scope(), !s.replica && !s.passive)
+	switch {
+	case err != nil:
+		return err
+	case r.standby && !s.replica:
 		return errStandby
-	}
-	if s.hosts > 1 && !s.replica && string(row[2]) == "on" {
+	case s.hosts > 1 && !s.replica && r.readOnly:
 		return errReadOnly
 	}
-	meta, err1 := strconv.ParseInt(string(row[0]), 10, 63-timelineBits)
-	line, err2 := strconv.ParseInt(string(row[3]), 10, timelineBits+1)
-	if err := errors.Join(err1, err2); err != nil {
-		return fmt.Errorf("read the epoch: %w", err)
-	}
-	epoch := likes.Epoch(meta<<timelineBits | line)
-	if raised, lost := s.history.lost(epoch); lost && !s.replica {
+	l := &link{epoch: likes.Epoch(r.meta<<timelineBits | r.history), path: s.path}
+	if raised, lost := s.history.lost(l.epoch); lost && !s.replica && !s.passive {
 		raise := fmt.Sprintf("update likectl_meta set epoch = greatest(epoch, %d)", raised)
-		if _, err := conn.Exec(ctx, raise).ReadAll(); err != nil {
+		if _, err := conn.Exec(ctx, s.path.scope()+raise).ReadAll(); err != nil {
 			return fmt.Errorf("raise the epoch to what it was before the promotion: %w", err)
 		}
 		return s.enter(ctx, conn)
 	}
-	if err := s.history.see(epoch); err != nil {
+	if err := s.history.see(l.epoch); err != nil {
 		return err
 	}
-	conn.CustomData()[epochKey] = epoch
+	behindPooler, err := pooled(ctx, conn)
+	if err != nil {
+		return err
+	}
+	if behindPooler {
+		l.local = settingsSQL(s.timeout-grace, true) + s.path.column(true) + ", " + sameServerSQL(r.started)
+		l.texts = make(map[string]string)
+		for _, st := range statements(s.cached) {
+			l.texts[st.name] = st.sql
+		}
+	}
+	conn.CustomData()[linkKey] = l
 	return nil
 }
 
@@ -163,17 +161,12 @@ func (s *Store) withServer(ctx context.Context, f func(session) error) error {
 
 func (s *Store) lend(ctx context.Context, f func(session) error, still func(likes.Epoch) error) error {
 	s.slowStart(ctx)
-	conn, err := s.pool.Acquire(ctx)
-	if err != nil {
-		return &unsentError{err}
-	}
-	defer conn.Release()
-	c := sessionOf(conn.Conn())
-	if err := f(c); err != nil {
-		drop(ctx, conn, err)
-		return err
-	}
-	return still(c.epoch)
+	return s.pool.use(ctx, func(c session) error {
+		if err := f(c); err != nil {
+			return err
+		}
+		return still(c.epoch)
+	})
 }
 
 // slowStart lets the pool grow by one session at a time. The pool opens one for every caller
@@ -183,19 +176,9 @@ func (s *Store) lend(ctx context.Context, f func(session) error, still func(like
 func (s *Store) slowStart(ctx context.Context) {
 	const look, looks = 2 * time.Millisecond, 100
 	for range looks {
-		pool := s.pool.Stat()
+		pool := s.pool.driver.Stat()
 		if pool.ConstructingConns() == 0 || pool.IdleConns() > 0 || pool.AcquiredConns() == 0 || retry.Sleep(ctx, look) != nil {
 			return
 		}
-	}
-}
-
-// drop closes a connection over which a write was refused because its server is
-// read-only: a primary that has become a standby keeps nobody from finding the new
-// one, and if all of them are read-only it costs a dial for each write that fails.
-func drop(ctx context.Context, conn *pgxpool.Conn, err error) {
-	var refused *pgconn.PgError
-	if errors.As(err, &refused) && refused.Code == "25006" { // read_only_sql_transaction
-		_ = conn.Conn().Close(context.WithoutCancel(ctx)) // the pool opens another one
 	}
 }

@@ -36,9 +36,10 @@ from likectl_meta l left join likectl_slots m on true`
 select o, e from likectl_place($1::smallint, $2::bigint, $3::bytea, $4::bytea, $5::bigint[], $6::text, $7::int,
 	$8::smallint[], $9::bigint[], $10::bool[], $11::bigint)`
 
-	lockMoveSQL = "select pg_try_advisory_lock(hashtextextended('likectl_move', 0))"
+	lockMoveSQL = `
+begin isolation level read committed; set local idle_in_transaction_session_timeout = 0;
+select pg_try_advisory_xact_lock(hashtextextended('likectl_move', 0))`
 	// The lock is one of the session.
-	unlockMoveSQL = "select pg_advisory_unlock(hashtextextended('likectl_move', 0))"
 
 	putMoveSQL = "insert into likectl_move (record) values ($1::jsonb) on conflict (id) do update set record = excluded.record"
 )
@@ -116,9 +117,10 @@ func (s *Store) PlaceSlots(ctx context.Context, p store.Placing) (placed store.P
 	}
 }
 
-// LockMove implements [store.SlotMover] by a lock of a session of its own.
+// LockMove implements [store.SlotMover] by a transaction that stays open on a connection of
+// its own. It holds no snapshot, so it does not hold up vacuum.
 func (s *Store) LockMove(ctx context.Context) (release func(), err error) {
-	conn, err := s.pool.Acquire(ctx)
+	conn, err := s.pool.driver.Acquire(ctx)
 	if err != nil {
 		return nil, s.readErr("lock the move of slots", &unsentError{err})
 	}
@@ -126,15 +128,15 @@ func (s *Store) LockMove(ctx context.Context) (release func(), err error) {
 	release = func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
 		defer cancel()
-		_, _ = own.Exec(ctx, unlockMoveSQL) // the end of the session ends the lock too, a moment later
+		_, _ = own.Exec(ctx, "rollback") // the end of the session ends the lock too, a moment later
 		_ = own.Close(ctx)
 	}
-	var locked bool
-	if err := own.QueryRow(ctx, lockMoveSQL).Scan(&locked); err != nil {
+	locked, err := texts(ctx, own.PgConn(), lockMoveSQL)
+	if err != nil {
 		release()
 		return nil, s.readErr("lock the move of slots", err)
 	}
-	if !locked {
+	if locked[0] != "t" {
 		release()
 		return nil, likes.Errorf(likes.ErrOverloaded, "slots are being moved by somebody else (a session of %s has the lock likectl_move); nothing was changed", s.place)
 	}

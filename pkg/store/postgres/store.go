@@ -22,7 +22,9 @@ import (
 
 // Store keeps edges and counters in one Postgres database.
 type Store struct {
-	pool    *pgxpool.Pool
+	pool    pool
+	path    searchPath
+	passive bool
 	place   string
 	cached  bool
 	replica bool                         // a standby will do, and nothing is written
@@ -35,6 +37,8 @@ type Store struct {
 	reading chan struct{} // holds a value per read in flight; its size is what writes leave
 	params  sync.Pool     // of *params
 	log     *slog.Logger
+
+	probeRow atomic.Bool // see probeRowSQL
 
 	look    func(context.Context) error // at the database
 	looking chan struct{}               // taken by the look under way
@@ -73,7 +77,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	s := &Store{
 		place: place(config.ConnConfig), hosts: hosts(config.ConnConfig), replica: replica, cached: c.Cached, timeout: c.StatementTimeout + grace,
 		reading: make(chan struct{}, int(config.MaxConns)-c.Writers), server: serverClock{started: time.Now()},
-		log: c.Logger, looking: make(chan struct{}, 1),
+		path: takePath(config.ConnConfig), passive: c.Passive, log: c.Logger, looking: make(chan struct{}, 1),
 	}
 	s.params.New = func() any { return new(params) }
 	plain := config.ConnConfig.Copy()
@@ -100,7 +104,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		}
 		return s.enter(ctx, conn)
 	}
-	setup := sessionSQL(c.StatementTimeout)
+	setup := sessionSQL(c.StatementTimeout) + s.path.column(false)
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		if err := s.prepare(ctx, conn, setup); err != nil {
 			return err
@@ -108,16 +112,16 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		return s.soon(ctx, func(ctx context.Context) error { return s.observe(ctx, conn) })
 	}
 	config.PrepareConn = s.current
-	s.pool, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
+	s.pool.driver, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", s.place, err)
 	}
 	if away != nil {
-		c.Logger.WarnContext(ctx, "the database is away: it is opened when it is back", "database", s.place, "error", away)
+		c.Logger.WarnContext(ctx, "the database is down; it will be opened when it is back", "database", s.place, "error", away)
 		return s, nil
 	}
-	if err := s.pool.Ping(ctx); err != nil {
-		s.pool.Close()
+	if err := s.pool.driver.Ping(ctx); err != nil {
+		s.pool.driver.Close()
 		return nil, fmt.Errorf("open %w", s.readErr("a session", err))
 	}
 	return s, nil
@@ -126,9 +130,9 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 // inspect looks at the database over a plain connection before any session is
 // set up for it.
 func (s *Store) inspect(ctx context.Context, c Config, config *pgx.ConnConfig) error {
-	conn, err := pgx.ConnectConfig(ctx, config)
+	conn, err := connect(ctx, config, s.path, "select 1")
 	if err != nil {
-		return likes.Errorf(likes.ErrUnavailable, "%w", attempt(err))
+		return likes.Errorf(likes.ErrUnavailable, "%w", err)
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
 	ctx, cancel := context.WithTimeout(ctx, s.timeout) // as for a session: who waits for a late database may have none
@@ -167,7 +171,7 @@ func (s *Store) inspect(ctx context.Context, c Config, config *pgx.ConnConfig) e
 
 // Close waits for the calls in flight and closes all connections.
 func (s *Store) Close() error {
-	s.pool.Close()
+	s.pool.driver.Close()
 	return nil
 }
 
@@ -184,25 +188,11 @@ func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	return now, err
 }
 
-// sessionSQL is what every connection starts with. synchronous_commit becomes
-// on, unless the server waits for even more. Without the keepalives, the locks of a machine
-// that vanishes in the middle of a pipeline stay for two hours: no timeout of the server
-// runs while it waits for the next message of one.
-func sessionSQL(timeout time.Duration) string {
-	return fmt.Sprintf(`
-		set default_transaction_isolation = 'read committed';
-		set statement_timeout = %[1]d;
-		set idle_in_transaction_session_timeout = %[1]d;
-		set plan_cache_mode = force_generic_plan;
-		set enable_seqscan = off; set enable_hashjoin = off; set enable_mergejoin = off;
-		set max_parallel_workers_per_gather = 0;
-		set jit = off;
-		set tcp_keepalives_idle = 5; set tcp_keepalives_interval = 2; set tcp_keepalives_count = 3;
-		select set_config('synchronous_commit', case current_setting('synchronous_commit')
-			when 'remote_apply' then 'remote_apply' else 'on' end, false)`, timeout.Milliseconds())
-}
-
+// prepare gives a direct connection its settings and statements.
 func (s *Store) prepare(ctx context.Context, conn *pgx.Conn, setup string) error {
+	if sessionOf(conn).local != "" {
+		return nil
+	}
 	err := s.soon(ctx, func(ctx context.Context) error { _, err := conn.PgConn().Exec(ctx, setup).ReadAll(); return err })
 	if err != nil {
 		return fmt.Errorf("set up the session: %w", err)

@@ -43,16 +43,14 @@ where counter = any($2::smallint[]) limit $1::int`
 func (s *Store) Sample(ctx context.Context, n int) (keys []store.Key, err error) {
 	err = s.ask(ctx, "pick counters", func(ctx context.Context) error {
 		keys = keys[:0]
-		rows, err := s.pool.Query(ctx, sampleSQL, n, setCounters())
-		if err != nil {
+		return s.pool.collect(ctx, func(rows pgx.Rows) error {
+			var k store.Key
+			_, err := pgx.ForEachRow(rows, []any{&k.Counter, &k.Item.Type, &k.Item.ID}, func() error {
+				keys = append(keys, k)
+				return nil
+			})
 			return err
-		}
-		var k store.Key
-		_, err = pgx.ForEachRow(rows, []any{&k.Counter, &k.Item.Type, &k.Item.ID}, func() error {
-			keys = append(keys, k)
-			return nil
-		})
-		return err
+		}, sampleSQL, n, setCounters())
 	})
 	return keys, err
 }

@@ -5,15 +5,13 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"likectl/pkg/likes"
 )
 
 // WAL reads how much a server has written to its log, for measurements. It is not
 // safe for concurrent use.
 type WAL struct {
-	conn *pgx.Conn
+	conn session
 }
 
 // walTimeout bounds one reading, and the dialling.
@@ -23,7 +21,7 @@ const walTimeout = 5 * time.Second
 func OpenWAL(ctx context.Context, dsn string) (*WAL, error) {
 	ctx, cancel := context.WithTimeout(ctx, walTimeout)
 	defer cancel()
-	conn, err := pgx.Connect(ctx, dsn)
+	conn, err := connectTo(ctx, dsn)
 	if err != nil {
 		return nil, likes.Errorf(likes.ErrUnavailable, "read the server's log: %w", err)
 	}

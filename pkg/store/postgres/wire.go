@@ -170,6 +170,11 @@ func (s *Store) run(ctx context.Context, statement string, p *params, row func([
 // statement: by then the transaction has committed. The end of the command alone
 // does not say so, since it is sent before the commit.
 func (c session) run(ctx context.Context, statement string, p *params, row func([][]byte)) error {
+	if c.local != "" {
+		pipe := c.pipeline()
+		pipe.add(statement, p)
+		return pipe.run(ctx, func(_ int, values [][]byte) { row(values) })
+	}
 	rows := c.PgConn().ExecPrepared(ctx, statement, p.all(), binaryFormat(), binaryFormat())
 	for rows.NextRow() {
 		row(rows.Values())

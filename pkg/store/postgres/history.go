@@ -1,0 +1,162 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+const (
+	// startedSQL tells one run of a server from every other. Any role may call it.
+	startedSQL = "(extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint"
+
+	// timelineSQL is the server's timeline. On a primary it is the first 8 hexadecimal digits
+	// of a WAL segment's name. A standby writes no WAL: it follows the newer of the timeline
+	// that it receives and the one that it has begun to replay.
+	timelineSQL = `case when pg_is_in_recovery()
+	then greatest((select timeline_id from pg_control_checkpoint()), (select max(received_tli) from pg_stat_wal_receiver))
+	else ('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::bigint end`
+
+	systemSQL = "(select system_identifier from pg_control_system())"
+
+	recordSQL = `
+select epoch, pg_is_in_recovery(), current_setting('transaction_read_only')::bool, ` + startedSQL + `,
+	history, server_started, server_id, server_timeline from likectl_meta`
+
+	// The record does not wait for a synchronous standby, or nothing could be read while that
+	// is down. A standby that is promoted without it derives a history from the record before.
+	putRecordSQL = `
+set local synchronous_commit = local;
+update likectl_meta set history = %d, server_started = %d, server_id = nullif(%s, ''), server_timeline = nullif(%d, 0)
+where server_started is distinct from %[2]d`
+)
+
+// incarnation identifies a running server. What could not be read is zero.
+type incarnation struct {
+	started  int64
+	system   string
+	timeline int64
+}
+
+// record is the row of likectl_meta, and the state of the server that it was read on.
+type record struct {
+	meta              int64
+	history           int64
+	last              incarnation // where history was recorded
+	started           int64
+	standby, readOnly bool
+}
+
+// next returns the history on a server that is not the recorded one. A restart keeps it.
+// A promotion raises it with the timeline. Everything else raises it by one: an upgrade, a
+// restore into another cluster, and any restart where the timeline cannot be read, since
+// that may have been a failover.
+func (r record) next(now incarnation) int64 {
+	switch sameCluster := now.system == r.last.system || now.system == "" || r.last.system == ""; {
+	case r.history == 0:
+		return cmp.Or(now.timeline, 1)
+	case sameCluster && r.last.timeline > 0 && now.timeline >= r.last.timeline:
+		return r.history + now.timeline - r.last.timeline
+	case r.standby: // it begins no history of its own
+		return r.history
+	default:
+		return r.history + 1
+	}
+}
+
+// locate reads the record and brings its history up to date, in the database too if write is
+// set and the role may. The first connection after each start of a primary does so.
+func locate(ctx context.Context, conn *pgconn.PgConn, scope string, write bool) (record, error) {
+	r, err := readRecord(ctx, conn, scope)
+	if err != nil || r.started == r.last.started {
+		return r, err
+	}
+	now, err := identify(ctx, conn)
+	if err != nil {
+		return r, err
+	}
+	r.history = r.next(now)
+	if !write || r.standby || r.readOnly {
+		return r, nil
+	}
+	put := fmt.Sprintf(putRecordSQL, r.history, r.started, literal(now.system), now.timeline)
+	if _, err = conn.Exec(ctx, scope+put).ReadAll(); forbidden(err) {
+		return r, nil
+	} else if err != nil {
+		return r, fmt.Errorf("record the history: %w", err)
+	}
+	return readRecord(ctx, conn, scope) // another connection may have been first
+}
+
+func readRecord(ctx context.Context, conn *pgconn.PgConn, scope string) (record, error) {
+	v, err := texts(ctx, conn, scope+recordSQL)
+	if err != nil {
+		return record{}, fmt.Errorf("read likectl_meta: %w", err)
+	}
+	return record{
+		meta: number(v[0]), standby: v[1] == "t", readOnly: v[2] == "t", started: number(v[3]),
+		history: number(v[4]), last: incarnation{number(v[5]), v[6], number(v[7])},
+	}, nil
+}
+
+// identify reads as much of the server's identity as the role and the service permit.
+func identify(ctx context.Context, conn *pgconn.PgConn) (incarnation, error) {
+	ask := func(expression string) (string, error) {
+		v, err := texts(ctx, conn, "select "+expression)
+		if forbidden(err) {
+			return "", nil
+		} else if err != nil {
+			return "", fmt.Errorf("identify the server: %w", err)
+		}
+		return v[0], nil
+	}
+	system, err := ask(systemSQL)
+	if err != nil {
+		return incarnation{}, err
+	}
+	timeline, err := ask(timelineSQL)
+	return incarnation{system: system, timeline: number(timeline)}, err
+}
+
+// forbidden reports whether the server will never run a statement for this role: it lacks a
+// privilege, or the service has removed or disabled a function.
+func forbidden(err error) bool {
+	pgErr, ok := rolledBack(err)
+	if !ok {
+		return false
+	}
+	switch pgErr.Code {
+	case "42501", "42883", "42P01", "0A000", "55000", "XX000":
+		return true
+	default:
+		return false
+	}
+}
+
+// texts runs statements as one transaction and returns the single row of the last one.
+// A null is "".
+func texts(ctx context.Context, conn *pgconn.PgConn, sql string) ([]string, error) {
+	results, err := conn.Exec(ctx, sql).ReadAll()
+	if err != nil {
+		return nil, err
+	}
+	rows := results[len(results)-1].Rows
+	if len(rows) != 1 {
+		return nil, errors.New("want exactly one row")
+	}
+	values := make([]string, len(rows[0]))
+	for i, v := range rows[0] {
+		values[i] = string(v)
+	}
+	return values, nil
+}
+
+// number parses a bigint that the server has printed; null is 0.
+func number(text string) int64 {
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
+}

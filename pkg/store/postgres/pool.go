@@ -1,0 +1,88 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"likectl/pkg/likes"
+)
+
+// pool is the driver's pool without the methods that would bypass a session's settings.
+type pool struct{ driver *pgxpool.Pool }
+
+// use lends a connection. One that has led to another server spoils all the others.
+func (p pool) use(ctx context.Context, f func(session) error) error {
+	conn, err := p.driver.Acquire(ctx)
+	if err != nil {
+		return &unsentError{err}
+	}
+	defer conn.Release()
+	err = f(sessionOf(conn.Conn()))
+	switch pgErr, _ := rolledBack(err); {
+	case serverChanged(err):
+		p.driver.Reset()
+	case pgErr != nil && pgErr.Code == "25006": // read_only_sql_transaction
+		// The primary may have become a standby; a new connection finds its successor.
+		_ = conn.Conn().Close(context.WithoutCancel(ctx))
+	}
+	return err
+}
+
+// useCurrent is use that tries once more where the server behind a pooler has changed.
+func (p pool) useCurrent(ctx context.Context, f func(session) error) error {
+	err := p.use(ctx, f)
+	if serverChanged(err) {
+		return p.use(ctx, f)
+	}
+	return err
+}
+
+// QueryRow runs a statement when its row is scanned.
+func (p pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	return lazyRow(func(dest ...any) error {
+		return p.useCurrent(ctx, func(on session) error { return on.QueryRow(ctx, sql, args...).Scan(dest...) })
+	})
+}
+
+// collect runs a statement that changes nothing and hands its rows to f.
+func (p pool) collect(ctx context.Context, f func(pgx.Rows) error, sql string, args ...any) error {
+	return p.useCurrent(ctx, func(on session) error {
+		rows, err := on.Query(ctx, sql, args...)
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		return f(rows)
+	})
+}
+
+// transact runs f in a transaction.
+func (p pool) transact(ctx context.Context, f func(pgx.Tx) error) error {
+	return p.useCurrent(ctx, func(on session) error { return pgx.BeginFunc(ctx, on, f) })
+}
+
+// connectTo opens a connection outside any pool, for commands. It sets nothing for its session.
+func connectTo(ctx context.Context, dsn string) (session, error) {
+	c, err := pgx.ParseConfig(dsn)
+	if err != nil {
+		return session{}, err
+	}
+	dial(c)
+	primary(c)
+	on, err := connect(ctx, c, takePath(c), "select 1")
+	if err != nil {
+		return session{}, likes.Errorf(likes.ErrUnavailable, "%s: %w", place(c), err)
+	}
+	return on, nil
+}
+
+// connect opens a connection whose transactions begin with a select of local settings.
+func connect(ctx context.Context, c *pgx.ConnConfig, path searchPath, settings string) (session, error) {
+	conn, err := pgx.ConnectConfig(ctx, c)
+	if err != nil {
+		return session{}, attempt(err)
+	}
+	return session{conn, &link{local: settings + path.column(true), path: path}}, nil
+}

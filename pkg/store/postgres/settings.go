@@ -1,0 +1,223 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// A pooler in transaction mode lends each transaction whichever server session is free, and
+// the next borrower may be another application. So behind a pooler nothing may outlive a
+// transaction: no SET, no named statement, no session lock. Its mode cannot be asked for, so
+// every pooler is treated that way. Each transaction then brings its settings along, in the
+// same round trip, and its statement is planned anew.
+
+// pooled reports whether a connection ends at a pooler: the process id that the client was
+// given for cancellations is then the pooler's invention.
+func pooled(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
+	v, err := texts(ctx, conn, "select pg_backend_pid()")
+	if err != nil {
+		return false, err
+	}
+	return number(v[0]) != int64(conn.PID()), nil
+}
+
+// settingsSQL is what statements of a store run under, for the session or, if local, for the
+// transaction. synchronous_commit becomes on, unless the server waits for even more.
+func settingsSQL(timeout time.Duration, local bool) string {
+	return fmt.Sprintf(`select set_config('statement_timeout', '%[1]d', %[2]t),
+	set_config('idle_in_transaction_session_timeout', '%[1]d', %[2]t),
+	set_config('plan_cache_mode', 'force_generic_plan', %[2]t), set_config('enable_seqscan', 'off', %[2]t),
+	set_config('enable_hashjoin', 'off', %[2]t), set_config('enable_mergejoin', 'off', %[2]t),
+	set_config('max_parallel_workers_per_gather', '0', %[2]t), set_config('jit', 'off', %[2]t),
+	set_config('synchronous_commit', case current_setting('synchronous_commit') when 'remote_apply' then 'remote_apply' else 'on' end, %[2]t)`,
+		timeout.Milliseconds(), local)
+}
+
+// sessionSQL is what a direct connection starts with. Without the keepalives, the locks of a
+// machine that vanishes in the middle of a pipeline stay for two hours: no timeout of the
+// server runs while it waits for the next message of one.
+func sessionSQL(timeout time.Duration) string {
+	return `set default_transaction_isolation = 'read committed';
+	set tcp_keepalives_idle = 5; set tcp_keepalives_interval = 2; set tcp_keepalives_count = 3;
+	` + settingsSQL(timeout, false)
+}
+
+// isolationSQL fixes the level of a transaction that has no BEGIN. It ends with it.
+const isolationSQL = "set transaction_isolation = 'read committed'"
+
+// changedSetting does not exist: asking for it is how a statement fails on purpose.
+const changedSetting = "likectl_server_changed"
+
+// sameServerSQL is a column that fails a transaction unless it runs on the server that the
+// connection's epoch was read on. A connection to a pooler survives failovers and upgrades.
+func sameServerSQL(started int64) string {
+	return fmt.Sprintf("case when %s <> %d then current_setting('%s') end", startedSQL, started, changedSetting)
+}
+
+// serverChanged reports whether sameServerSQL has failed. Nothing was applied.
+func serverChanged(err error) bool {
+	pgErr, ok := rolledBack(err)
+	return ok && pgErr.Code == "42704" && strings.Contains(pgErr.Message, changedSetting)
+}
+
+// searchPath is where the tables are; "" leaves it to the server.
+type searchPath string
+
+// takePath removes search_path from the start-up parameters, where poolers refuse it.
+func takePath(c *pgx.ConnConfig) searchPath {
+	path := c.RuntimeParams["search_path"]
+	delete(c.RuntimeParams, "search_path")
+	return searchPath(path)
+}
+
+// column sets the path as one more column of a select; "" if there is none to set.
+func (p searchPath) column(local bool) string {
+	if p == "" {
+		return ""
+	}
+	return fmt.Sprintf(", set_config('search_path', %s, %t)", literal(string(p)), local)
+}
+
+// scope is a statement that sets the path for the statements sent along with it.
+func (p searchPath) scope() string { return "select 1" + p.column(true) + ";" }
+
+func literal(s string) string {
+	return "E'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(s) + "'"
+}
+
+// The methods below stand in for those of the driver's connection. Where the session has
+// local settings, they run each statement in a transaction that begins with those.
+
+// Begin starts a transaction.
+func (c session) Begin(ctx context.Context) (pgx.Tx, error) { return c.BeginTx(ctx, pgx.TxOptions{}) }
+
+// BeginTx starts a transaction.
+func (c session) BeginTx(ctx context.Context, o pgx.TxOptions) (pgx.Tx, error) {
+	if c.local == "" {
+		return c.Conn.BeginTx(ctx, o)
+	}
+	if o.IsoLevel == "" {
+		o.IsoLevel = pgx.ReadCommitted
+	}
+	o.BeginQuery = fmt.Sprintf("begin isolation level %s %s %s; %s", o.IsoLevel, o.AccessMode, o.DeferrableMode, c.local)
+	return c.Conn.BeginTx(ctx, o)
+}
+
+// scoped runs f, whose statements go to c.Conn, under the session's settings.
+func (c session) scoped(ctx context.Context, f func() error) error {
+	if c.local == "" || c.PgConn().TxStatus() != 'I' {
+		return f()
+	}
+	return pgx.BeginFunc(ctx, c, func(pgx.Tx) error { return f() })
+}
+
+// Exec runs a statement.
+func (c session) Exec(ctx context.Context, sql string, args ...any) (tag pgconn.CommandTag, err error) {
+	err = c.scoped(ctx, func() error { tag, err = c.Conn.Exec(ctx, sql, args...); return err })
+	return tag, err
+}
+
+// QueryRow runs a statement when its row is scanned.
+func (c session) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	return lazyRow(func(dest ...any) error {
+		return c.scoped(ctx, func() error { return c.Conn.QueryRow(ctx, sql, args...).Scan(dest...) })
+	})
+}
+
+// Query runs a statement that changes nothing.
+func (c session) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	if c.local == "" || c.PgConn().TxStatus() != 'I' {
+		return c.Conn.Query(ctx, sql, args...)
+	}
+	tx, err := c.Begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := tx.Query(ctx, sql, args...)
+	return closing(rows, err, func() { _ = tx.Rollback(ctx) })
+}
+
+type lazyRow func(dest ...any) error
+
+func (r lazyRow) Scan(dest ...any) error { return r(dest...) }
+
+// closingRows call a function once they are closed or read to the end.
+type closingRows struct {
+	pgx.Rows
+	done func()
+}
+
+func closing(rows pgx.Rows, err error, done func()) (pgx.Rows, error) {
+	if err != nil {
+		done()
+		return nil, err
+	}
+	return &closingRows{rows, done}, nil
+}
+
+func (r *closingRows) Next() bool {
+	if r.Rows.Next() {
+		return true
+	}
+	r.Close()
+	return false
+}
+
+func (r *closingRows) Close() {
+	r.Rows.Close()
+	if done := r.done; done != nil {
+		r.done = nil
+		done()
+	}
+}
+
+// pipeline is statements of [statements] that are sent together as one transaction.
+type pipeline struct {
+	on    session
+	batch pgconn.Batch
+}
+
+func (c session) pipeline() *pipeline {
+	p := &pipeline{on: c}
+	if c.local != "" {
+		p.batch.ExecParams(isolationSQL, nil, nil, nil, nil)
+		p.batch.ExecParams(c.local, nil, nil, nil, nil)
+	}
+	return p
+}
+
+func (p *pipeline) add(statement string, values *params) {
+	if p.on.local == "" {
+		p.batch.ExecPrepared(statement, values.all(), binaryFormat(), binaryFormat())
+		return
+	}
+	p.batch.ExecParams(p.on.texts[statement], values.all(), nil, binaryFormat(), binaryFormat())
+}
+
+// run hands each row to a function, with the number of its statement. Nil means that the
+// transaction has committed.
+func (p *pipeline) run(ctx context.Context, row func(statement int, values [][]byte)) error {
+	results := p.on.PgConn().ExecBatch(ctx, &p.batch)
+	n := 0
+	if p.on.local != "" {
+		n = -2
+	}
+	for ; results.NextResult(); n++ {
+		rows := results.ResultReader()
+		for rows.NextRow() {
+			if n >= 0 {
+				row(n, rows.Values())
+			}
+		}
+		if _, err := rows.Close(); err != nil {
+			_ = results.Close() // the same error
+			return err
+		}
+	}
+	return results.Close()
+}
