@@ -19,9 +19,11 @@ const (
 	// which RFC 7518 (3.2) forbids to go.
 	SecretSize = 32
 
-	// MaxToken is the longest token that is looked at, in bytes. Ours have
-	// about 250; other issuers add claims.
+	// MaxToken is the longest token that is cached, in bytes; the signature of a longer
+	// one is checked at every request. Ours have about 250.
 	MaxToken = 4096
+	// maxRead is the longest token that is accepted. Providers list a user's groups in it.
+	maxRead = 64 << 10
 
 	// maxLeeway bounds the tolerated clock difference: more would keep expired
 	// tokens alive rather than forgive a clock.
@@ -127,8 +129,8 @@ func (a *Authority) Verify(token string) (Identity, error) {
 	if id, ok := s.cache.get(token, a.now().UnixNano()); ok {
 		return id, nil
 	}
-	if len(token) > MaxToken {
-		return Identity{}, fmt.Errorf("%w: it has %d bytes, at most %d are read", ErrToken, len(token), MaxToken)
+	if len(token) > maxRead {
+		return Identity{}, fmt.Errorf("%w: it has %d bytes, at most %d are read", ErrToken, len(token), maxRead)
 	}
 	if strings.ContainsAny(token, "\r\n") {
 		// base64 decoders skip line breaks: one token would have many spellings.
@@ -155,7 +157,9 @@ func (a *Authority) verify(s *state, token string) (issuer string, id Identity, 
 	if err != nil {
 		return c.iss, Identity{}, err
 	}
-	s.cache.put(token, id, c.exp.Add(a.cfg.Leeway).UnixNano())
+	if len(token) <= MaxToken {
+		s.cache.put(token, id, c.exp.Add(a.cfg.Leeway).UnixNano())
+	}
 	return c.iss, id, nil
 }
 

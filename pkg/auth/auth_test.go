@@ -167,7 +167,7 @@ func TestVerify_RefusesHostileTokens(t *testing.T) {
 		"two tokens, blank":      valid + " " + valid,
 		"empty":                  "",
 		"dots":                   "..",
-		"huge":                   hs256(t, with(jwt.MapClaims{"pad": strings.Repeat("x", MaxToken)})),
+		"huge":                   hs256(t, with(jwt.MapClaims{"pad": strings.Repeat("x", maxRead)})),
 		"iss missing":            hs256(t, with(jwt.MapClaims{"iss": nil})),
 		"iss of another":         hs256(t, with(jwt.MapClaims{"iss": "likectl2"})),
 		"aud missing":            hs256(t, with(jwt.MapClaims{"aud": nil})),

@@ -9,26 +9,29 @@ import (
 // ErrNoToken says that the request carries no bearer token.
 var ErrNoToken = errors.New("no bearer token: send the header Authorization: Bearer TOKEN")
 
-// Bearer returns the token of a request's Authorization headers (RFC 6750, 2.1).
-// The scheme is matched in any case (RFC 9110, 11.1). Two headers are refused:
-// a proxy and this server could each believe another one.
+// Bearer returns the token of a request's Authorization headers (RFC 6750, 2.1). The scheme is
+// matched in any case (RFC 9110, 11.1). Proxies add credentials of their own, repeat the header
+// and join its lines with commas, so other schemes are ignored. Two different tokens are
+// refused: a proxy and this server could each believe another one.
 func Bearer(headers []string) (string, error) {
-	switch {
-	case len(headers) == 0:
+	found := ""
+	for _, line := range headers {
+		for credentials := range strings.SplitSeq(line, ",") {
+			scheme, token, _ := strings.Cut(strings.TrimSpace(credentials), " ")
+			switch token = strings.TrimSpace(token); {
+			case !strings.EqualFold(scheme, "Bearer"):
+			case token == "", token == "null", token == "undefined": // what scripts send for a visitor who is not signed in
+			case strings.ContainsAny(token, " \t"):
+				return "", fmt.Errorf("%w: it must be one token without blanks", ErrToken)
+			case found != "" && token != found:
+				return "", fmt.Errorf("%w: the Authorization headers hold different tokens", ErrToken)
+			default:
+				found = token
+			}
+		}
+	}
+	if found == "" {
 		return "", ErrNoToken
-	case len(headers) > 1:
-		return "", fmt.Errorf("%w: there are %d Authorization headers", ErrToken, len(headers))
 	}
-	scheme, token, _ := strings.Cut(headers[0], " ")
-	if !strings.EqualFold(scheme, "Bearer") {
-		return "", ErrNoToken
-	}
-	token = strings.TrimLeft(token, " ")
-	if token == "" {
-		return "", ErrNoToken
-	}
-	if strings.ContainsAny(token, " ,\t") {
-		return "", fmt.Errorf("%w: it must be one token without blanks", ErrToken)
-	}
-	return token, nil
+	return found, nil
 }

@@ -149,3 +149,10 @@ func (f *feed) end(reading chan struct{}) {
 	f.reading = nil
 	close(reading)
 }
+
+// Inspect reads a source once, as a server does. It returns the ids of the keys that are
+// accepted, and why others that are meant for this source are not.
+func (s *Source) Inspect(ctx context.Context) (ids []string, rejected []error, err error) {
+	keys, rejected, err := (&feed{source: s, policy: newPolicy(s, 0, time.Now)}).read(ctx)
+	return kids(keys), rejected, err
+}

@@ -217,7 +217,7 @@ func hostile(tb testing.TB) map[string]string {
 		"sub 4_2":                     say(ec, jwt.MapClaims{"sub": "4_2"}),
 		"sub 0x2a":                    say(ec, jwt.MapClaims{"sub": "0x2a"}),
 		"sub 42.0":                    say(ec, jwt.MapClaims{"sub": "42.0"}),
-		"sub a number":                say(ec, jwt.MapClaims{"sub": 42}),
+		"sub a fraction":              say(ec, jwt.MapClaims{"sub": 42.5}),
 		"sub a provider's id":         say(ec, jwt.MapClaims{"sub": "auth0|42"}),
 		"sub missing":                 say(ec, jwt.MapClaims{"sub": nil}),
 		// One spelling of one token.

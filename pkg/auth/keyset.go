@@ -12,8 +12,10 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"maps"
 	"math/big"
 	"slices"
+	"strings"
 
 	"github.com/golang-jwt/jwt/v5"
 )
@@ -25,13 +27,13 @@ const (
 	maxRSA = 8192
 )
 
-// parseKeys returns the keys in a document: PEM, a JWK, or a JWKS. A key of a set
+// parseKeys returns the keys in a document: PEM, a JWK, a JWKS, or PEM by key id. A key of a set
 // that is meant for something else is passed over; one that ought to be good and
 // is not is named in bad. The error says that the document itself is not read.
 func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err error) {
-	doc = bytes.TrimSpace(doc)
+	doc = bytes.TrimSpace(bytes.TrimPrefix(doc, []byte("\ufeff")))
 	if !bytes.HasPrefix(doc, []byte("{")) {
-		k, err := parsePEM(doc, s, p)
+		k, err := parsePEM(doc, s.KID, s.Alg, p)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -46,7 +48,7 @@ func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err 
 	case !isSet:
 		set = []json.RawMessage{doc}
 		if _, isKey := members["kty"]; !isKey {
-			return nil, nil, errors.New("it is neither a JWK nor a JWKS: it has neither kty nor keys")
+			return parseCertificates(members, s, p)
 		}
 	case list[0] != '[' || json.Unmarshal(list, &set) != nil:
 		return nil, nil, errors.New("keys is no list")
@@ -66,22 +68,57 @@ func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err 
 	return keys, bad, nil
 }
 
-// parsePEM reads the one public key of a PEM file.
-func parsePEM(doc []byte, s *Source, p *policy) (*key, error) {
+// parseCertificates reads an object of PEM texts by key id.
+func parseCertificates(members map[string]json.RawMessage, s *Source, p *policy) (keys []*key, bad []error, err error) {
+	errShape := errors.New("it is neither a JWK nor a JWKS: it has neither kty nor keys, nor certificates by key id")
+	if len(members) == 0 {
+		return nil, nil, errShape
+	}
+	for _, kid := range slices.Sorted(maps.Keys(members)) {
+		doc, err := text(members, kid)
+		if err != nil || !strings.HasPrefix(doc, "-----BEGIN ") {
+			return nil, nil, errShape
+		}
+		switch k, err := parsePEM([]byte(doc), kid, s.Alg, p); {
+		case s.KID != "" && kid != s.KID:
+		case err != nil:
+			bad = append(bad, fmt.Errorf("key %.80q: %w", kid, err))
+		default:
+			keys = append(keys, k)
+		}
+	}
+	return keys, bad, nil
+}
+
+// parsePEM reads the one public key of a PEM text. A certificate only carries the key: it is
+// trusted for where it came from, so its signer and dates are not checked.
+func parsePEM(doc []byte, kid, alg string, p *policy) (_ *key, err error) {
 	block, rest := pem.Decode(doc)
+	var public any
 	switch {
 	case block == nil:
 		return nil, errors.New("it is neither PEM nor JSON")
-	case block.Type != "PUBLIC KEY":
+	case block.Type == "PUBLIC KEY":
+		public, err = x509.ParsePKIXPublicKey(block.Bytes)
+	case block.Type == "RSA PUBLIC KEY":
+		public, err = x509.ParsePKCS1PublicKey(block.Bytes)
+	case block.Type == "CERTIFICATE":
+		var certificate *x509.Certificate
+		if certificate, err = x509.ParseCertificate(block.Bytes); err == nil {
+			public = certificate.PublicKey
+		} else {
+			err = fmt.Errorf("it holds a CERTIFICATE that cannot be read: %w", err)
+		}
+	default:
 		return nil, fmt.Errorf("it holds a %s, want a PUBLIC KEY: openssl pkey -in PRIVATE -pubout makes one", block.Type)
-	case len(bytes.TrimSpace(rest)) > 0:
-		return nil, errors.New("something follows the key: want one key in a PEM file")
 	}
-	public, err := x509.ParsePKIXPublicKey(block.Bytes)
 	if err != nil {
 		return nil, err
 	}
-	return newKey(s.KID, s.Alg, public, p)
+	if len(bytes.TrimSpace(rest)) > 0 {
+		return nil, errors.New("something follows the key: want one key in a PEM file")
+	}
+	return newKey(kid, alg, public, p)
 }
 
 // newKey returns the key if it is one of the algorithm and strong enough.

@@ -42,6 +42,21 @@ func object(b []byte) (map[string]json.RawMessage, error) {
 	return members, nil
 }
 
+// holder returns the object that holds a claim, and the claim's name there. A path is divided
+// at dots, but names may have dots too: https://hasura.io/jwt/claims.x-hasura-user-id.
+func holder(members map[string]json.RawMessage, path string) (map[string]json.RawMessage, string) {
+	if _, ok := members[path]; ok {
+		return members, path
+	}
+	for i := len(path) - 1; i > 0; i-- {
+		if raw, ok := members[path[:i]]; ok && path[i] == '.' {
+			inner, _ := object(raw) // what is no object holds nothing
+			return holder(inner, path[i+1:])
+		}
+	}
+	return nil, path
+}
+
 // text returns a member that is a string, "" if there is none.
 func text(members map[string]json.RawMessage, name string) (string, error) {
 	raw, ok := members[name]

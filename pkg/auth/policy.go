@@ -19,6 +19,8 @@ type policy struct {
 	now    func() time.Time
 	// user is the claim with the user id.
 	user string
+	// audience must be in audienceClaim, unless that is "" and times checks aud.
+	audience, audienceClaim string
 	// scope is the claim with the scopes, or "": then each token has grants[0].
 	scope string
 	// names maps what stands in the claim.
@@ -34,15 +36,15 @@ func newPolicy(s *Source, leeway time.Duration, now func() time.Time) *policy {
 	p := &policy{
 		issuer: s.Issuer, now: now, user: s.UserClaim, scope: s.ScopeClaim,
 		names: make(map[string]Scope), grants: slices.Clone(s.Scopes),
-		times: jwt.NewValidator(
-			jwt.WithIssuer(s.Issuer),
-			jwt.WithAudience(s.Audience),
-			jwt.WithLeeway(leeway),
-			jwt.WithExpirationRequired(),
-			jwt.WithIssuedAt(),
-			jwt.WithTimeFunc(now),
-		),
+		audience: s.Audience, audienceClaim: s.AudienceClaim,
 	}
+	checks := []jwt.ParserOption{
+		jwt.WithIssuer(s.Issuer), jwt.WithLeeway(leeway), jwt.WithExpirationRequired(), jwt.WithIssuedAt(), jwt.WithTimeFunc(now),
+	}
+	if p.audienceClaim == "" {
+		checks = append(checks, jwt.WithAudience(s.Audience))
+	}
+	p.times = jwt.NewValidator(checks...)
 	if p.user == "" {
 		p.user = "sub"
 	}
@@ -64,7 +66,16 @@ func (p *policy) identity(c *claims) (Identity, error) {
 	if c.exp.Sub(p.now()) > MaxTTL+maxLeeway {
 		return Identity{}, fmt.Errorf("%w: its exp is more than ten years ahead", ErrToken)
 	}
-	name, err := text(c.members, p.user)
+	if p.audienceClaim != "" {
+		if named, err := texts(holder(c.members, p.audienceClaim)); err != nil || !slices.Contains(named, p.audience) {
+			return Identity{}, fmt.Errorf("%w: its %s is another audience", ErrToken, p.audienceClaim)
+		}
+	}
+	members, member := holder(c.members, p.user)
+	name, err := text(members, member)
+	if err != nil && !p.exact && members[member][0] >= '0' && members[member][0] <= '9' {
+		name, err = string(members[member]), nil // the digits as written: a float would round them
+	}
 	if err != nil {
 		return Identity{}, fmt.Errorf("%w: %w", ErrToken, err)
 	}
@@ -96,7 +107,7 @@ func (p *policy) scopeOf(c *claims) (Scope, error) {
 			return 0, err
 		}
 	} else {
-		values, err := texts(c.members, p.scope)
+		values, err := texts(holder(c.members, p.scope))
 		if err != nil {
 			return 0, err
 		}

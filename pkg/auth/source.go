@@ -22,7 +22,8 @@ const (
 type Source struct {
 	// Name is what errors and logs call the source, such as "auth.keys[0]".
 	Name string
-	// File holds one public key in PEM, a JWK or a JWKS; URL answers a JWKS. One
+	// File holds one public key or certificate in PEM, a JWK, a JWKS, or a JSON object of
+	// certificates by key id, as Firebase publishes; URL returns one of the last two. One
 	// of the two is set.
 	File, URL string
 	// Alg is the algorithm of the keys. Keys in a set that are for others, or not
@@ -32,6 +33,9 @@ type Source struct {
 	KID string
 	// Issuer and Audience are what iss must be and aud must contain.
 	Issuer, Audience string
+	// AudienceClaim is the claim that must contain Audience, for providers that name the
+	// application in client_id or azp. Empty: aud.
+	AudienceClaim string
 	// Scopes are those that the keys may give, at least one.
 	Scopes []Scope
 	// ScopeClaim is the claim with the scope: a text of words, or a list. Empty:
@@ -40,8 +44,9 @@ type Source struct {
 	// ScopeValues says what stands in the claim for a scope: its own name unless
 	// it is in here.
 	ScopeValues map[Scope]string
-	// UserClaim is the claim with the user id, a text in the form that
-	// likes.ParseID reads. Empty: sub.
+	// UserClaim is the claim with the user id, a number or a text in the form that
+	// likes.ParseID reads. Empty: sub. Like the other claims it may be a path into
+	// objects, such as app_metadata.user_id.
 	UserClaim string
 }
 

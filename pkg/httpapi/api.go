@@ -78,6 +78,9 @@ type Config struct {
 	DeviceHeader string
 	OwnerOf      abuse.OwnerFunc
 	CORS         CORS
+	// BasePath, such as /likes, is removed from the paths that begin with it: for a proxy
+	// that mounts the API there and cannot rewrite paths.
+	BasePath string
 	// Gzip: long answers are compressed for clients that accept it.
 	Gzip     bool
 	Observer Observer
@@ -113,7 +116,7 @@ type access uint8
 const (
 	// public routes take no token and ignore one.
 	public access = iota
-	// anyone's routes take a token or none; one that is sent must be good.
+	// anyone's routes take a bearer token or none; one that is sent must be good.
 	anyone
 	caller
 	service
@@ -126,7 +129,7 @@ type target struct{ method, path string }
 type route struct {
 	method, path string
 	access       access
-	body         bool
+	input        input
 	serve        func(context.Context, *call) error
 }
 
@@ -157,40 +160,40 @@ func New(cfg Config) (*API, error) {
 	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), exact: make(map[target]http.HandlerFunc), ids: newRequestIDs(), gate: gate, document: doc}
 	a.calls.New = func() any { return &call{api: a} }
 	routes := []route{
-		{"POST", "/v1/like", caller, true, a.mutate(likes.Likes, likes.Set)},
-		{"DELETE", "/v1/like", caller, true, a.mutate(likes.Likes, likes.Clear)},
-		{"POST", "/v1/save", caller, true, a.mutate(likes.Saves, likes.Set)},
-		{"DELETE", "/v1/save", caller, true, a.mutate(likes.Saves, likes.Clear)},
-		{"POST", "/v1/view", anyone, true, a.tally(likes.Views)},
-		{"POST", "/v1/share", caller, true, a.tally(likes.Shares)},
-		{"GET", "/v1/count", anyone, false, a.count},
-		{"GET", "/v1/counts", anyone, false, a.counts},
-		{"POST", "/v1/counts", anyone, true, a.counts},
-		{"GET", "/v1/has_liked", caller, false, a.hasLiked},
-		{"POST", "/v1/has_liked", caller, true, a.hasLiked},
-		{"GET", "/v1/likers", caller, false, a.likers},
-		{"GET", "/v1/me/likes", caller, false, a.likedBy},
-		{"POST", "/v1/likes:batch", service, true, a.batch},
-		{"GET", "/openapi.json", public, false, a.openAPI},
+		{"POST", "/v1/like", caller, jsonBody, a.mutate(likes.Likes, likes.Set)},
+		{"DELETE", "/v1/like", caller, bodyOrQuery, a.mutate(likes.Likes, likes.Clear)},
+		{"POST", "/v1/save", caller, jsonBody, a.mutate(likes.Saves, likes.Set)},
+		{"DELETE", "/v1/save", caller, bodyOrQuery, a.mutate(likes.Saves, likes.Clear)},
+		{"POST", "/v1/view", anyone, beacon, a.tally(likes.Views)},
+		{"POST", "/v1/share", caller, jsonBody, a.tally(likes.Shares)},
+		{"GET", "/v1/count", anyone, noBody, a.count},
+		{"GET", "/v1/counts", anyone, noBody, a.counts},
+		{"POST", "/v1/counts", anyone, jsonBody, a.counts},
+		{"GET", "/v1/has_liked", caller, noBody, a.hasLiked},
+		{"POST", "/v1/has_liked", caller, jsonBody, a.hasLiked},
+		{"GET", "/v1/likers", caller, noBody, a.likers},
+		{"GET", "/v1/me/likes", caller, noBody, a.likedBy},
+		{"POST", "/v1/likes:batch", service, jsonBody, a.batch},
+		{"GET", "/openapi.json", public, noBody, a.openAPI},
 	}
 	if cfg.Catalog != nil {
 		routes = append(routes, a.catalogRoutes()...)
 	}
 	a.register(routes)
-	a.entry = corsHandler(cfg.CORS, a.methods, cfg.DeviceHeader, http.HandlerFunc(a.known))
+	a.entry = corsHandler(cfg.CORS, a.methods, http.HandlerFunc(a.known))
 	return a, nil
 }
 
 // catalogRoutes are those that need a catalog.
 func (a *API) catalogRoutes() []route {
 	return []route{
-		{"PUT", "/v1/items", service, true, a.putItem},
-		{"DELETE", "/v1/items", service, true, a.deleteItem},
-		{"PUT", "/v1/blocks", service, true, a.block(true)},
-		{"DELETE", "/v1/blocks", service, true, a.block(false)},
-		{"PUT", "/v1/follows", service, true, a.follow(true)},
-		{"DELETE", "/v1/follows", service, true, a.follow(false)},
-		{"GET", "/v1/users/{id}/totals", service, false, a.userTotals},
+		{"PUT", "/v1/items", service, jsonBody, a.putItem},
+		{"DELETE", "/v1/items", service, bodyOrQuery, a.deleteItem},
+		{"PUT", "/v1/blocks", service, jsonBody, a.block(true)},
+		{"DELETE", "/v1/blocks", service, bodyOrQuery, a.block(false)},
+		{"PUT", "/v1/follows", service, jsonBody, a.follow(true)},
+		{"DELETE", "/v1/follows", service, bodyOrQuery, a.follow(false)},
+		{"GET", "/v1/users/{id}/totals", service, noBody, a.userTotals},
 	}
 }
 
@@ -252,6 +255,11 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.entry.ServeH
 // unknown: the mux would answer it with a redirect that no client of an API follows.
 // So is a target without a path, as of CONNECT.
 func (a *API) known(w http.ResponseWriter, r *http.Request) {
+	if base := a.cfg.BasePath; base != "" {
+		if rest, ok := strings.CutPrefix(r.URL.Path, base); ok && strings.HasPrefix(rest, "/") {
+			r.URL.Path, r.URL.RawPath = rest, ""
+		}
+	}
 	if serve, ok := a.exact[target{r.Method, r.URL.Path}]; ok {
 		serve(w, r)
 		return
@@ -299,11 +307,8 @@ func (a *API) run(ctx context.Context, c *call, rt *route) error {
 	if refused != nil {
 		return refused
 	}
-	if rt.body {
-		if c.r.URL.RawQuery != "" {
-			return likes.Errorf(likes.ErrInvalid, "query: none is read here, everything belongs in the body")
-		}
-		if err := c.readBody(a.cfg.Limits.MaxBody); err != nil {
+	if rt.input != noBody {
+		if err := c.readInput(rt.input); err != nil {
 			return err
 		}
 	}

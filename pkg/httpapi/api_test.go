@@ -135,7 +135,7 @@ func TestAPI_RefusesBadRequestsBeforeAnyStoreIsAsked(t *testing.T) {
 		{"no token", f.request("POST", "/v1/like", goodLike, ""), 401, "unauthorized"},
 		{"bad token", f.request("POST", "/v1/like", goodLike, user+"x"), 401, "token_invalid"},
 		{"basic auth", f.request("POST", "/v1/like", goodLike, "", "Authorization", "Basic eDp5"), 401, "unauthorized"},
-		{"two tokens", f.request("POST", "/v1/like", goodLike, user, "Authorization", "Bearer "+svc), 401, "2 Authorization headers"},
+		{"two tokens", f.request("POST", "/v1/like", goodLike, user, "Authorization", "Bearer "+svc), 401, "different tokens"},
 		{"no token, unlike", f.request("DELETE", "/v1/like", goodLike, ""), 401, "unauthorized"},
 		{"no token, has_liked", f.request("GET", "/v1/has_liked?item_ids=1&item_type=post", "", ""), 401, "unauthorized"},
 		{"no token, likers", f.request("GET", "/v1/likers?item_id=1&item_type=post", "", ""), 401, "unauthorized"},

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"mime"
 	"net/http"
 	"os"
 	"runtime"
@@ -90,10 +89,13 @@ func (c *call) release() {
 
 // authorise finds out who calls, where the route asks for it.
 func (c *call) authorise(a access) error {
-	if a == public || a == anyone && len(c.r.Header["Authorization"]) == 0 {
+	if a == public {
 		return nil
 	}
 	token, err := auth.Bearer(c.r.Header["Authorization"])
+	if a == anyone && errors.Is(err, auth.ErrNoToken) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -129,9 +131,6 @@ func (c *call) actor(named likes.UserID) (likes.UserID, error) {
 
 // readBody reads the body into c.in.
 func (c *call) readBody(limit int64) error {
-	if err := checkMedia(c.r.Header); err != nil {
-		return err
-	}
 	if c.r.ContentLength > limit {
 		return c.tooLarge(limit)
 	}
@@ -154,7 +153,7 @@ func (c *call) readBody(limit int64) error {
 			return errSlow
 		case err != nil:
 			c.w.Header()["Connection"] = closing
-			return likes.Errorf(likes.ErrInvalid, "body: it broke off after %d bytes", len(c.in))
+			return likes.Errorf(likes.ErrInvalid, "body: cut off after %d bytes", len(c.in))
 		}
 	}
 }
@@ -163,25 +162,6 @@ func (c *call) readBody(limit int64) error {
 func (c *call) tooLarge(limit int64) error {
 	c.w.Header()["Connection"] = closing
 	return &problemError{kind: errTooLarge, detail: fmt.Sprintf("the body has more than %d bytes", limit)}
-}
-
-// checkMedia accepts JSON in UTF-8, and bodies that do not say what they are.
-func checkMedia(h http.Header) error {
-	if e := h["Content-Encoding"]; len(e) > 0 && !strings.EqualFold(e[0], "identity") {
-		return &problemError{kind: errMedia, detail: "content-encoding is not supported: send the body as it is"}
-	}
-	values := h["Content-Type"]
-	if len(values) == 0 || len(values) == 1 && values[0] == "application/json" {
-		return nil
-	}
-	if len(values) == 1 {
-		media, params, err := mime.ParseMediaType(values[0])
-		charset := params["charset"]
-		if err == nil && media == "application/json" && (charset == "" || strings.EqualFold(charset, "utf-8")) {
-			return nil
-		}
-	}
-	return errMedia
 }
 
 // maxVersions is the number of version tokens that a request may carry.

@@ -106,7 +106,7 @@ func (c *call) changed(changed bool, err error) error {
 // userTotals answers GET /v1/users/{id}/totals.
 func (a *API) userTotals(ctx context.Context, c *call) error {
 	if c.r.URL.RawQuery != "" {
-		return likes.Errorf(likes.ErrInvalid, "query: none is read here")
+		return likes.Errorf(likes.ErrInvalid, "query: not read on this route")
 	}
 	id, err := likes.ParseID(c.r.PathValue("id"))
 	if err != nil {
@@ -115,6 +115,13 @@ func (a *API) userTotals(ctx context.Context, c *call) error {
 	t, err := a.cfg.Catalog.Totals(ctx, likes.UserID(id))
 	if err != nil {
 		return err
+	}
+	for _, sums := range []map[likes.Counter]int64{t.Received, t.ReceivedHidden} {
+		for _, n := range sums {
+			if !a.possible(n) {
+				return errImpossible
+			}
+		}
 	}
 	all := []likes.Counter{likes.Likes, likes.Saves, likes.Views, likes.Shares}
 	b := appendID(append(c.out, `{"user_id":`...), id)

@@ -16,8 +16,8 @@ import (
 // and adds no header. Cookies and other credentials of the browser are never asked
 // for: a page sends its token itself.
 type CORS struct {
-	// Origins are exact origins, such as https://app.example.com, or "*" alone
-	// for every page.
+	// Origins are exact origins, such as https://app.example.com, patterns for all
+	// subdomains, such as https://*.example.com, or "*" alone for every page.
 	Origins []string
 	// MaxAge is how long a browser may remember a preflight's answer, in whole
 	// seconds; browsers cap it (Chromium at 2 hours).
@@ -31,8 +31,8 @@ func (c CORS) Check() error {
 		switch {
 		case o == "*" && len(c.Origins) > 1:
 			return likes.Errorf(likes.ErrInvalid, `origins[%d]: "*" allows every origin and stands alone`, i)
-		case o != "*" && !isOrigin(o):
-			return likes.Errorf(likes.ErrInvalid, "origins[%d]: %q: want an origin as browsers send it, such as https://app.example.com, or \"*\" alone", i, o)
+		case o != "*" && !isOrigin(o) && !isPattern(o):
+			return likes.Errorf(likes.ErrInvalid, "origins[%d]: %q: want an origin as browsers send it, such as https://app.example.com, a pattern such as https://*.example.com, or \"*\" alone", i, o)
 		}
 	}
 	if len(c.Origins) > 0 && (c.MaxAge < time.Second || c.MaxAge > maxPreflight) {
@@ -57,24 +57,26 @@ func isOrigin(text string) bool {
 		(u.Scheme != "https" || port != "443") && (u.Scheme != "http" || port != "80")
 }
 
+// isPattern says whether the text is an origin with one * that ends the first label, below a
+// domain that somebody owns: https://*.example.com or https://pr-*.example.com.
+func isPattern(text string) bool {
+	head, domain, ok := strings.Cut(text, "*.")
+	owned := strings.Contains(domain, ".") || strings.HasPrefix(domain, "localhost")
+	return ok && owned && strings.Contains(head, "://") && !strings.Contains(head, ".") && isOrigin(head+"x."+domain)
+}
+
 // corsHandler puts CORS in front of a handler. A preflight is answered here: it
 // carries no token, takes from no limit and reaches no service. The methods are
-// those of the routes, the headers what the API reads or an answer carries; device
-// is the one that names the client's device, "" if none does.
-func corsHandler(c CORS, methods []string, device string, next http.Handler) http.Handler {
+// those of the routes. Any request header is allowed: tracing and monitoring libraries
+// add their own to every request of a page, and the API ignores what it does not know.
+func corsHandler(c CORS, methods []string, next http.Handler) http.Handler {
 	if len(c.Origins) == 0 {
 		return next
-	}
-	headers := []string{
-		"Authorization", "Content-Type", "If-None-Match", "Like-Min-Version", "Like-Version", "Traceparent", "Tracestate", "X-Request-Id",
-	}
-	if device != "" {
-		headers = append(headers, device)
 	}
 	return cors.New(cors.Options{
 		AllowedOrigins: c.Origins,
 		AllowedMethods: methods,
-		AllowedHeaders: headers,
+		AllowedHeaders: []string{"*"},
 		ExposedHeaders: []string{
 			"ETag", "Like-Mode", "Like-Version", "RateLimit", "RateLimit-Policy", "Retry-After", "X-Request-Id", "X-Stale-Data",
 		},

@@ -70,12 +70,22 @@ func TestCORS_PreflightAllowsWhatEveryRouteTakes(t *testing.T) {
 	require.Equal(t, 429, f.do(f.request("GET", "/v1/count?item_id=1&item_type=post", "", "")).status)
 }
 
-// A page has to be able to send the header by which its device is limited.
-func TestCORS_PreflightAllowsTheHeaderThatNamesTheDevice(t *testing.T) {
-	f := newFixture(t, withOrigins(page), func(c *Config) { c.DeviceHeader = "x-device-id" })
-	rec := preflight(f, page, "POST", "/v1/like", "authorization,content-type,x-device-id")
-	require.Equal(t, "authorization,content-type,x-device-id", rec.Header().Get("Access-Control-Allow-Headers"))
-	require.Empty(t, accessControl(preflight(f, page, "POST", "/v1/like", "like-device").Header()))
+func TestCORS_PreflightAllowsTheHeadersThatLibrariesAdd(t *testing.T) {
+	const sent = "authorization,baggage,cache-control,sentry-trace,x-datadog-trace-id,x-device-id"
+	rec := preflight(newFixture(t, withOrigins(page)), page, "POST", "/v1/like", sent)
+	require.Equal(t, sent, rec.Header().Get("Access-Control-Allow-Headers"))
+}
+
+func TestCORS_PatternsMatchSubdomainsOnly(t *testing.T) {
+	f := newFixture(t, withOrigins("https://*.preview.example", "https://pr-*.example.com"))
+	for origin, allowed := range map[string]bool{
+		"https://a.preview.example": true, "https://a.b.preview.example": true, "https://pr-7.example.com": true,
+		"https://preview.example": false, "https://notpreview.example": false, "http://a.preview.example": false,
+		"https://a.preview.example.evil.example": false, "https://a.preview.example:8443": false, "https://www.example.com": false,
+	} {
+		got := preflight(f, origin, "POST", "/v1/like", "authorization").Header().Get("Access-Control-Allow-Origin")
+		require.Equal(t, allowed, got == origin, origin)
+	}
 }
 
 func TestCORS_PreflightAllowsNothingElse(t *testing.T) {
@@ -89,7 +99,6 @@ func TestCORS_PreflightAllowsNothingElse(t *testing.T) {
 		{"null", "POST", ""},
 		{"*", "POST", ""},
 		{page, "PATCH", ""},
-		{page, "POST", "authorization,x-evil"},
 	} {
 		rec := preflight(f, c[0], c[1], "/v1/like", c[2])
 		require.Empty(t, accessControl(rec.Header()), "%v", c)
@@ -140,7 +149,8 @@ func TestCORS_StarAllowsEveryPageWithoutCredentials(t *testing.T) {
 
 func TestCORS_RefusesOriginsThatNoBrowserSends(t *testing.T) {
 	for _, bad := range []string{
-		"", "null", "app.example.com", "https://", "https://app.example.com/", "https://app.example.com/x", "https://*.example.com",
+		"", "null", "app.example.com", "https://", "https://app.example.com/", "https://app.example.com/x",
+		"https://*.com", "https://*example.com", "https://a.*.example.com", "https://*.*.example.com", "*.example.com",
 		"https://App.example.com", "HTTPS://app.example.com", "https://u@app.example.com", "https://app.example.com:443", "http://a.example:80",
 		"https://a.example?x", "https://a.example#x", "https://a.example, https://b.example", "https://a.example:", "//a.example", "https:a.example",
 	} {

@@ -79,7 +79,7 @@ func (w words) status(op likes.Op, o likes.Outcome) string {
 func (a *API) appendResult(b []byte, m likes.Mutation, r likes.Result, shown bool) []byte {
 	w := wordsOf(m.Edge.Counter)
 	b = append(append(append(b, `{"status":"`...), w.status(m.Op, r.Outcome)...), '"')
-	b = appendCountOf(b, r, shown)
+	b = a.appendCountOf(b, r, shown)
 	b = appendBool(append(b, ','), w.now, m.Op == likes.Set)
 	if a.contract.ExactChanged && r.Outcome != likes.Accepted {
 		b = appendBool(append(b, ','), "changed", r.Outcome == likes.Changed)
@@ -88,9 +88,9 @@ func (a *API) appendResult(b []byte, m likes.Mutation, r likes.Result, shown boo
 }
 
 // appendCountOf appends the count of a result that has one, or that it is hidden.
-func appendCountOf(b []byte, r likes.Result, shown bool) []byte {
+func (a *API) appendCountOf(b []byte, r likes.Result, shown bool) []byte {
 	switch {
-	case r.Outcome == likes.Accepted || r.Count.Err != nil:
+	case r.Outcome == likes.Accepted || r.Count.Err != nil || !a.possible(r.Count.N):
 		return b
 	case !shown:
 		return append(b, `,"hidden":true`...)

@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/abuse"
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
 // The kinds of errors that only HTTP has.
@@ -25,7 +26,7 @@ var (
 )
 
 // errRequest is what cannot be read as a request.
-var errRequest = likes.Errorf(likes.ErrInvalid, "this is not an HTTP/1.1 request: its first line, a header or what frames its body is malformed")
+var errRequest = likes.Errorf(likes.ErrInvalid, "this is not an HTTP/1.1 request: its request line, a header or its body framing is malformed")
 
 // problemError is one of these kinds with what only this request knows.
 type problemError struct {
@@ -58,35 +59,36 @@ type row struct {
 // else it wraps, since the client must not be told that nothing was.
 var table = [...]row{
 	{likes.ErrUncertain, 503, "uncertain", "The outcome is uncertain", "the operation may have been applied; repeating it is safe", false, 1},
+	{store.ErrRefused, 500, "internal", "Internal error", "the store refused the operation; nothing was applied; the server's log has the cause", false, 0},
 	{likes.ErrInvalid, 400, "invalid", "The request is invalid", "", true, 0},
-	{likes.ErrNotFound, 404, "not_found", "There is no such item", "there is no such item, or it is not for you to see", false, 0},
+	{likes.ErrNotFound, 404, "not_found", "There is no such item", "there is no such item, or you may not see it", false, 0},
 	{likes.ErrErased, 403, "erased", "The user has been erased", "this user has been erased; nothing was applied, now or later", false, 0},
-	{likes.ErrOverloaded, 503, "overloaded", "The service is overloaded", "refused to protect what is in flight; nothing was applied", false, 1},
-	{likes.ErrFenced, 503, "fenced", "This instance may not write now", "this instance has lost its lease; nothing was applied; another one or a later try can do it", false, 1},
-	{likes.ErrNotYet, 503, "version_not_reached", "The version has not arrived here", "the state that the version token names is not readable here yet", false, 1},
-	{likes.ErrUnavailable, 503, "unavailable", "A store is away", "a store does not answer; nothing was applied", false, 1},
+	{likes.ErrOverloaded, 503, "overloaded", "The service is overloaded", "the request was rejected to protect those in progress; nothing was applied", false, 1},
+	{likes.ErrFenced, 503, "fenced", "This instance may not write now", "this instance has lost its lease; nothing was applied; retry, here or on another instance", false, 1},
+	{likes.ErrNotYet, 503, "version_not_reached", "The version is not readable yet", "the write that the version token names is not visible on this instance yet", false, 1},
+	{likes.ErrUnavailable, 503, "unavailable", "A store is unavailable", "a store is not responding; nothing was applied", false, 1},
 
 	{auth.ErrNoToken, 401, "unauthorized", "A token is needed", "send the header Authorization: Bearer TOKEN", false, 0},
 	{auth.ErrExpired, 401, "token_expired", "The token has expired", "get a new token", false, 0},
 	{auth.ErrToken, 401, "token_invalid", "The token is not accepted", "", true, 0},
-	{errScope, 403, "forbidden", "The token's scope is too small", "this route needs a token with the scope service", false, 0},
-	{abuse.ErrRefused, 403, "refused", "The like is refused", "this is not accepted from this user, address or device; nothing was applied; a like can still be taken back", false, 0},
+	{errScope, 403, "forbidden", "The token's scope is insufficient", "this route needs a token with the scope service", false, 0},
+	{abuse.ErrRefused, 403, "refused", "The like is refused", "this is not accepted from this user, address or device; nothing was applied; unlikes are still accepted", false, 0},
 	{errRoute, 404, "no_such_route", "There is no such route", "there is nothing at this path; GET /openapi.json lists the routes", false, 0},
 	{errMethod, 405, "method_not_allowed", "The method is not allowed here", "the header Allow names the methods of this path", false, 0},
 	{errSlow, 408, "body_timeout", "The body came too slowly", "the body did not arrive in time; nothing was applied", false, 0},
 	{errTooLarge, 413, "body_too_large", "The body is too large", "the body is too large", false, 0},
-	{errHeader, 431, "header_too_large", "The header is too large", "the first line and the headers are larger than the server takes; send long lists in a body", false, 0},
+	{errHeader, 431, "header_too_large", "The header is too large", "the request line and headers exceed the server's limit; send long lists in a body", false, 0},
 	{errMedia, 415, "unsupported_media_type", "The body is not JSON", "send Content-Type: application/json in UTF-8", false, 0},
-	{errRate, 429, "rate_limited", "Too many calls", "a limit is used up; nothing was applied", false, 1},
+	{errRate, 429, "rate_limited", "Too many requests", "a rate limit is exceeded; nothing was applied", false, 1},
 
 	// Services answer the end of a context with a kind of their own; these two
 	// are for one that does not.
-	{context.DeadlineExceeded, 503, "timeout", "The time is over", "there was no answer in time; a write may have been applied; repeating it is safe", false, 1},
-	{context.Canceled, 503, "timeout", "The request was cancelled", "the request was given up; a write may have been applied; repeating it is safe", false, 1},
+	{context.DeadlineExceeded, 503, "timeout", "The request timed out", "the store did not respond in time; a write may have been applied; repeating it is safe", false, 1},
+	{context.Canceled, 503, "timeout", "The request was cancelled", "the request was cancelled; a write may have been applied; repeating it is safe", false, 1},
 }
 
 // internal is the row of everything else: a defect of ours.
-var internal = row{errPanic, 500, "internal", "Something is broken here", "this is a defect of the service; a write may have been applied; repeating it is safe", false, 0}
+var internal = row{errPanic, 500, "internal", "Internal error", "this is a bug in the service; a write may have been applied; repeating it is safe", false, 0}
 
 // find returns the row of an error.
 func find(err error) *row {

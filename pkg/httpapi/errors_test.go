@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/abuse"
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
 // The whole mapping, written down a second time.
@@ -46,6 +47,7 @@ var wantTable = []struct {
 	{errMedia, 415, "unsupported_media_type", false},
 	{errHeader, 431, "header_too_large", false},
 	{errRate, 429, "rate_limited", true},
+	{store.ErrRefused, 500, "internal", false},
 	{errPanic, 500, "internal", false},
 	{io.ErrUnexpectedEOF, 500, "internal", false}, // an error that nobody knows
 	{context.DeadlineExceeded, 503, "timeout", true},

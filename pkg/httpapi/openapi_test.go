@@ -216,7 +216,7 @@ func TestOpenAPI_HasTheAccessOfTheAPI(t *testing.T) {
 	}
 	source, err := os.ReadFile("api.go")
 	require.NoError(t, err)
-	rows := regexp.MustCompile(`\{"([A-Z]+)", "(/[^"]+)", (\w+), (true|false),`).FindAllStringSubmatch(string(source), -1)
+	rows := regexp.MustCompile(`\{"([A-Z]+)", "(/[^"]+)", (\w+), (\w+),`).FindAllStringSubmatch(string(source), -1)
 	require.GreaterOrEqual(t, len(rows), 15)
 	for _, m := range rows {
 		op := operations(spec())[m[1]+" "+m[2]]
@@ -224,9 +224,9 @@ func TestOpenAPI_HasTheAccessOfTheAPI(t *testing.T) {
 		got, err := json.Marshal(op.Security)
 		require.NoError(t, err)
 		require.JSONEq(t, want[m[3]], string(got), m[0])
-		require.Equal(t, m[4] == "true", op.RequestBody != nil, m[0])
+		require.Equal(t, m[4] != "noBody", op.RequestBody != nil, m[0])
 		edge := m[2] == "/v1/like" || m[2] == "/v1/save" // what an erased user is refused
-		statuses := map[string]bool{"401": m[3] != "public", "403": m[3] == "service" || edge, "413": m[4] == "true", "415": m[4] == "true"}
+		statuses := map[string]bool{"401": m[3] != "public", "403": m[3] == "service" || edge, "413": m[4] != "noBody", "415": m[4] != "noBody"}
 		for status, has := range statuses {
 			require.Equal(t, has, op.Responses.Value(status) != nil, "%s: %s", m[0], status)
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
-	"strings"
 
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
@@ -132,70 +131,4 @@ func addrKey(a netip.Addr) string {
 	default:
 		return ""
 	}
-}
-
-// warnOfProxy says once that a proxy may be missing from the configuration.
-func (c *call) warnOfProxy(peer netip.Addr) {
-	if len(c.r.Header["X-Forwarded-For"]) == 0 || !peer.IsPrivate() && !peer.IsLoopback() {
-		return
-	}
-	c.api.proxy.Do(func() {
-		c.api.cfg.Logger.Warn("X-Forwarded-For is not believed: all clients of this peer share the limits of one address; if it is a proxy of yours, add it to limits.trusted_proxies",
-			"peer", peer.String(), "request_id", c.id)
-	})
-}
-
-// client returns the address of the client: the connection's, and behind proxies
-// that are trusted the last one in X-Forwarded-For that is not a trusted proxy.
-// What stands before it the client can have written.
-func (c *call) client() netip.Addr {
-	peer := parseAddr(c.r.RemoteAddr)
-	proxies := c.api.cfg.Rates.Proxies
-	if !within(proxies, peer) {
-		c.warnOfProxy(peer)
-		return peer
-	}
-	lines := c.r.Header["X-Forwarded-For"]
-	for i := len(lines) - 1; i >= 0; i-- {
-		for rest, more := lines[i], true; more; {
-			var last string
-			rest, last, more = cutLast(rest)
-			addr := parseAddr(last)
-			if !addr.IsValid() {
-				return peer // the last proxy that spoke is known, who called it is not
-			}
-			if peer = addr; !within(proxies, peer) {
-				return peer
-			}
-		}
-	}
-	return peer
-}
-
-// cutLast splits a list at its last comma.
-func cutLast(list string) (rest, last string, more bool) {
-	if i := strings.LastIndexByte(list, ','); i >= 0 {
-		return list[:i], strings.TrimSpace(list[i+1:]), true
-	}
-	return "", strings.TrimSpace(list), false
-}
-
-// parseAddr reads an address with or without a port; IPv4 in IPv6 becomes IPv4.
-func parseAddr(text string) netip.Addr {
-	if a, err := netip.ParseAddr(text); err == nil {
-		return a.Unmap().WithZone("")
-	}
-	if a, err := netip.ParseAddrPort(text); err == nil {
-		return a.Addr().Unmap().WithZone("")
-	}
-	return netip.Addr{}
-}
-
-func within(networks []netip.Prefix, a netip.Addr) bool {
-	for _, n := range networks {
-		if n.Contains(a) {
-			return true
-		}
-	}
-	return false
 }

@@ -141,6 +141,11 @@ func (c *call) totals(
 				return c.api.cfg.Service.Counts(ctx, counter, items, seen)
 			}, func(n likes.Count) error { return n.Err })
 		}
+		for j, n := range counts {
+			if n.Err == nil && !c.api.possible(n.N) {
+				counts[j] = likes.Count{Err: errImpossible}
+			}
+		}
 		t.counts[i] = spread(len(items), at, counts, likes.Count{Err: likes.ErrNotFound})
 	}
 	return t
@@ -373,7 +378,7 @@ func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, view
 		if from == l.from && len(page) == all {
 			return page, more, nil
 		}
-		if shown = append(shown, page...); len(shown) >= l.limit && (len(shown) > l.limit || more != "") {
+		if shown = append(shown, page...); len(shown) > l.limit {
 			shown = shown[:l.limit]
 			return shown, cursor.Likers(l.counter, item, shown[l.limit-1].Edge.User), nil
 		}

@@ -46,7 +46,7 @@ func (a *API) tally(counter likes.Counter) func(context.Context, *call) error {
 		case r.Outcome == likes.Accepted:
 			c.status = http.StatusAccepted
 		}
-		c.out = appendAdded(c.out, r, sight.CountsShown)
+		c.out = a.appendAdded(c.out, r, sight.CountsShown)
 		return nil
 	}
 }
@@ -78,7 +78,7 @@ func repeatable(err error, event likes.EventID) error {
 
 // appendAdded appends the answer to an Add that has no error, to somebody who may or
 // may not know the count.
-func appendAdded(b []byte, r likes.Result, shown bool) []byte {
+func (a *API) appendAdded(b []byte, r likes.Result, shown bool) []byte {
 	status := "duplicate"
 	switch r.Outcome {
 	case likes.Changed:
@@ -88,5 +88,5 @@ func appendAdded(b []byte, r likes.Result, shown bool) []byte {
 	default:
 	}
 	b = append(append(append(b, `{"status":"`...), status...), '"')
-	return append(appendCountOf(b, r, shown), '}')
+	return append(a.appendCountOf(b, r, shown), '}')
 }

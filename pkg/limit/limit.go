@@ -2,11 +2,10 @@
 // something: so many calls in a window, by the generic cell rate algorithm of
 // ATM (ITU-T I.371) in github.com/throttled/throttled.
 //
-// A key has its whole limit at once when it begins and gets it back evenly: with
-// 100 in a minute one more every 0.6 s. Two things follow that a counter per
-// calendar minute cannot give: nobody has twice the limit around a full minute,
-// and the time to wait is known exactly and is short. In any window that begins
-// with nothing used, no more than the limit and what came back meanwhile pass.
+// A key may make a burst of calls at once, by default its whole limit, and gets them back
+// evenly: with 100 in a minute one more every 0.6 s. So the time to wait is known exactly
+// and is short. The limit is the sustained rate: one window that begins with nothing used
+// lets up to limit + burst - 1 calls pass.
 //
 // A limiter lives in its process and forgets with it, unless it counts in a [Store]
 // that all instances ask: see [Shared]. It starts no goroutine, and its memory is
@@ -14,6 +13,7 @@
 package limit
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -28,7 +28,12 @@ import (
 type Limit struct {
 	Max    int
 	Window time.Duration
+	// Burst is how many calls may come at once, 1 to Max; 0 means Max.
+	Burst int
 }
+
+// AtOnce returns how many calls a key that has been idle may make at once.
+func (l Limit) AtOnce() int { return cmp.Or(l.Burst, l.Max) }
 
 // The bounds of a limit: whole seconds, since headers tell windows in seconds; at
 // most 1e9 calls, so that one of a second still has a nanosecond each.
@@ -48,6 +53,9 @@ func Check(limits []Limit) error {
 	for i, l := range limits {
 		if l.Max < 1 || l.Max > MaxCalls {
 			return likes.Errorf(likes.ErrInvalid, "limit %d, want 1 to %d", l.Max, MaxCalls)
+		}
+		if l.Burst < 0 || l.Burst > l.Max {
+			return likes.Errorf(likes.ErrInvalid, "burst %d, want 1 to the limit of %d", l.Burst, l.Max)
 		}
 		if l.Window < time.Second || l.Window > MaxWindow || l.Window%time.Second != 0 {
 			return likes.Errorf(likes.ErrInvalid, "window %v, want whole seconds, 1s to %v", l.Window, MaxWindow)
@@ -121,7 +129,7 @@ func (l *Limiter) SetLimits(limits ...Limit) error {
 		}
 		var err error
 		w.gcra, err = throttled.NewGCRARateLimiterCtx(w.store, throttled.RateQuota{
-			MaxRate: throttled.PerDuration(limit.Max, limit.Window), MaxBurst: limit.Max - 1,
+			MaxRate: throttled.PerDuration(limit.Max, limit.Window), MaxBurst: limit.AtOnce() - 1,
 		})
 		if err != nil {
 			return likes.Errorf(likes.ErrInvalid, "%s: %w", l.name, err)

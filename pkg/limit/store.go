@@ -71,7 +71,7 @@ func (s *store) carry(from *store, old, limit Limit) {
 			continue
 		}
 		used := float64(left) / float64(old.interval())
-		left = time.Duration(min(used*float64(limit.interval()), float64(limit.interval())*float64(limit.Max)))
+		left = time.Duration(min(used*float64(limit.interval()), float64(limit.interval())*float64(limit.AtOnce())))
 		s.keys.Add(key, now.Add(left).UnixNano())
 	}
 }

@@ -64,11 +64,11 @@ func Likers(ctx context.Context, s Store, c likes.Counter, item likes.Item, cur 
 	if err != nil {
 		return nil, "", err
 	}
-	page, err := s.Likers(ctx, c, item, after, limit)
-	if err != nil || len(page) < limit {
+	page, err := s.Likers(ctx, c, item, after, limit+1) // one more tells whether there is another page
+	if err != nil || len(page) <= limit {
 		return page, "", err
 	}
-	return page, cursor.Likers(c, item, page[len(page)-1].Edge.User), nil
+	return page[:limit], cursor.Likers(c, item, page[limit-1].Edge.User), nil
 }
 
 // LikedBy returns a page as [likes.Service] does.
@@ -83,9 +83,9 @@ func LikedBy(ctx context.Context, s Store, c likes.Counter, user likes.UserID, c
 	if err != nil {
 		return nil, "", err
 	}
-	page, err := s.LikedBy(ctx, c, user, after, limit)
-	if err != nil || len(page) < limit {
+	page, err := s.LikedBy(ctx, c, user, after, limit+1) // one more tells whether there is another page
+	if err != nil || len(page) <= limit {
 		return page, "", err
 	}
-	return page, cursor.LikedBy(c, user, page[len(page)-1].Edge.Item), nil
+	return page[:limit], cursor.LikedBy(c, user, page[limit-1].Edge.Item), nil
 }

@@ -47,8 +47,15 @@ func newDrift(r prometheus.Registerer) *drift {
 	for _, cause := range reconcile.Causes() {
 		d.found.WithLabelValues(cause)
 	}
+	d.found.WithLabelValues(impossible)
 	return d
 }
+
+// impossible is the cause of drift that a read has found.
+const impossible = "impossible"
+
+// ImpossibleCount records a read of a counter that is negative or absurdly large.
+func (m *Metrics) ImpossibleCount() { m.drift.found.WithLabelValues(impossible).Inc() }
 
 // Drifted records a counter that differed from its edges.
 func (m *Metrics) Drifted(f reconcile.Found) {

@@ -10,6 +10,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol/produce"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
 // refusals are the answers of a broker that has not appended anything. That it is not, or no
@@ -48,7 +49,7 @@ func (l *Log) appendErr(partition, n int, err error) error {
 	var code driver.Error
 	switch {
 	case errors.Is(err, driver.MessageSizeTooLarge), errors.Is(err, driver.RecordListTooLarge), errors.Is(err, driver.InvalidRecord):
-		return likes.Errorf(likes.ErrInvalid, "append %d records to partition %d of %s: refused, nothing was appended: %w", n, partition, &l.cfg, err)
+		return store.Refusedf("append %d records to partition %d of %s: refused, nothing was appended: %w", n, partition, &l.cfg, err)
 	case errors.As(err, &code) && refusals[code]:
 		return likes.Errorf(likes.ErrUnavailable, "append %d records to partition %d of %s: refused, nothing was appended: %w", n, partition, &l.cfg, err)
 	case unsent(err):

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
 // oldestVersion is the oldest server that the statements are written for.
@@ -98,7 +99,7 @@ func (c Config) refuseUnsafe(ctx context.Context, found []Finding) error {
 // database is as it was.
 func (s *Store) readErr(what string, err error) error {
 	if ofData(err) {
-		return likes.Errorf(likes.ErrInvalid, "%s in %s: refused for its data, and repeating will not help: %w", what, s.place, attempt(err))
+		return store.Refusedf("%s in %s: refused for its data, and repeating will not help: %w", what, s.place, attempt(err))
 	}
 	return likes.Errorf(likes.ErrUnavailable, "%s in %s: no answer, nothing was changed: %w", what, s.place, attempt(err))
 }

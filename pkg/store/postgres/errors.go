@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
 // Bounds of the repetition of transactions that the server rolled back, and of
@@ -117,7 +118,7 @@ func ofData(err error) bool {
 func (s *Store) writeErr(what string, err error) error {
 	cause := attempt(err)
 	if ofData(err) {
-		return likes.Errorf(likes.ErrInvalid, "%s in %s: refused for its data and rolled back, nothing was applied, and repeating will not help: %w", what, s.place, cause)
+		return store.Refusedf("%s in %s: refused for its data and rolled back, nothing was applied, and repeating will not help: %w", what, s.place, cause)
 	}
 	if _, ok := rolledBack(err); ok || errors.Is(err, errLate) {
 		return likes.Errorf(likes.ErrUnavailable, "%s in %s: refused and rolled back, nothing was applied: %w", what, s.place, cause)

@@ -76,10 +76,10 @@ func (s *Store) run(ctx context.Context, ops []op, groups []*group, eval evalFun
 		if first.Look {
 			calls, look = 1, 1
 		}
-		args := make([]any, 0, 2+2*limit.MaxWindows)
+		args := make([]any, 0, 2+3*limit.MaxWindows)
 		args = append(args, calls, look)
 		for _, l := range first.Limits {
-			args = append(args, int64(l.Window/time.Second), l.Max)
+			args = append(args, int64(l.Window/time.Second), l.Max, l.AtOnce())
 		}
 		g.cmd = eval(ctx, pipe, []string{first.key}, args...)
 	}

@@ -4,7 +4,7 @@
 --
 --   KEYS[1]  the key
 --   ARGV     calls wanted, 1 to look, look (1 or 0), then for each limit: window
---            in seconds, calls in it
+--            in seconds, calls in it, calls at once
 --
 -- The value is the time of the last change and the limits' levels:
 --
@@ -65,10 +65,11 @@ local function level(window, max)
 end
 
 local windows, granted = {}, wanted
-for i = 3, #ARGV, 2 do
+for i = 3, #ARGV, 3 do
   local window, max = tonumber(ARGV[i]), tonumber(ARGV[i + 1])
   local w = {window = window, max = max, call = window * 1000000, level = level(window, max)}
-  w.brim = max * w.call
+  w.brim = tonumber(ARGV[i + 2]) * w.call
+  w.level = math.min(w.level, w.brim)
   granted = math.min(granted, math.floor((w.brim - w.level) / w.call))
   windows[#windows + 1] = w
 end

@@ -1,0 +1,68 @@
+package auth
+
+import (
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"math/big"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+)
+
+func TestVerify_ClaimsAsProvidersWriteThem(t *testing.T) {
+	ec := issuers()["ec"]
+	type object = map[string]any
+	user := func(path string) func(*Source) { return func(s *Source) { s.UserClaim = path } }
+	client := func(s *Source) { s.AudienceClaim = "client_id" }
+	for name, c := range map[string]struct {
+		source func(*Source)
+		claims jwt.MapClaims
+		want   likes.UserID // 0: refused
+	}{
+		"a number":               {user("uid"), jwt.MapClaims{"uid": int64(9007199254740993)}, 9007199254740993},
+		"a negative number":      {user("uid"), jwt.MapClaims{"uid": -1}, 0},
+		"inside an object":       {user("app_metadata.id"), jwt.MapClaims{"app_metadata": object{"id": 7}}, 7},
+		"not inside that object": {user("app_metadata.sub"), jwt.MapClaims{"app_metadata": "7"}, 0},
+		"a name with dots":       {user("https://app.example/id"), jwt.MapClaims{"https://app.example/id": "7"}, 7},
+		"inside such a name":     {user("https://hasura.io/jwt/claims.x-id"), jwt.MapClaims{"https://hasura.io/jwt/claims": object{"x-id": "7"}}, 7},
+		"nested roles": {
+			func(s *Source) { s.ScopeClaim = "realm_access.roles" },
+			jwt.MapClaims{"scope": nil, "realm_access": object{"roles": []string{"offline", "user"}}},
+			42,
+		},
+		"client_id for aud":    {client, jwt.MapClaims{"aud": nil, "client_id": "likes"}, 42},
+		"another client_id":    {client, jwt.MapClaims{"client_id": "other"}, 0},
+		"no client_id":         {client, nil, 0},
+		"client_id not set up": {user(""), jwt.MapClaims{"aud": nil, "client_id": "likes"}, 0},
+		"many groups":          {user(""), jwt.MapClaims{"groups": strings.Repeat("g", 3*MaxToken)}, 42},
+	} {
+		a := opened(t, ec.source(in(file(t, "keys", jwks(ec.jwk()))), c.source))
+		id, err := a.Verify(ec.token(t, time.Now(), c.claims, nil))
+		require.Equal(t, c.want, id.User, "%s: %v", name, err)
+		require.Equal(t, c.want == 0, err != nil, name)
+	}
+}
+
+func TestOpen_CertificatesByKeyID(t *testing.T) {
+	rsa := issuers()["rsa"]
+	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
+	der := must(x509.CreateCertificate(rand.Reader, template, template, rsa.key.Public(), rsa.key))
+	doc := must(json.Marshal(map[string]string{rsa.kid: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))}))
+	source := rsa.source(at(newProvider(t, doc).URL))
+	a := opened(t, source)
+	_, err := a.Verify(rsa.token(t, time.Now(), nil, nil))
+	require.NoError(t, err)
+	_, err = a.Verify(issuers()["evil"].token(t, time.Now(), nil, nil))
+	require.ErrorIs(t, err, ErrToken)
+	ids, rejected, err := source.Inspect(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, rejected)
+	require.Equal(t, []string{`"r1"`}, ids)
+}

@@ -1,0 +1,104 @@
+package httpapi
+
+import (
+	"net/http"
+	"net/netip"
+	"strconv"
+	"strings"
+)
+
+// client returns the address of the client: the connection's, and behind trusted proxies the
+// last forwarded one that is not a trusted proxy. The client can have written those before it.
+func (c *call) client() netip.Addr {
+	peer := parseAddr(c.r.RemoteAddr)
+	proxies := c.api.cfg.Rates.Proxies
+	lines := forwarded(c.r.Header)
+	if !within(proxies, peer) {
+		if len(lines) > 0 {
+			c.warnOfProxy(peer)
+		}
+		return peer
+	}
+	for i := len(lines) - 1; i >= 0; i-- {
+		for rest := lines[i]; rest != ""; {
+			at := strings.LastIndexByte(rest, ',')
+			last := strings.TrimSpace(rest[at+1:])
+			if rest = rest[:max(at, 0)]; last == "" {
+				continue
+			}
+			addr := parseHop(last)
+			if !addr.IsValid() {
+				return peer // such as "unknown": this proxy did not say who called it
+			}
+			if peer = addr; !within(proxies, peer) {
+				return peer
+			}
+		}
+	}
+	return peer
+}
+
+// forwarded returns the lines of the first header in which proxies name their clients.
+func forwarded(h http.Header) []string {
+	for _, name := range [...]string{"X-Forwarded-For", "X-Real-Ip", "Forwarded"} {
+		if lines := h[name]; len(lines) > 0 {
+			return lines
+		}
+	}
+	return nil
+}
+
+// warnOfProxy says once that a proxy may be missing from the configuration.
+func (c *call) warnOfProxy(peer netip.Addr) {
+	if !peer.IsPrivate() && !peer.IsLoopback() {
+		return
+	}
+	c.api.proxy.Do(func() {
+		c.api.cfg.Logger.Warn("X-Forwarded-For is not trusted: all clients of this peer share the limits of one address; if it is your proxy, add it to limits.trusted_proxies",
+			"peer", peer.String(), "request_id", c.id)
+	})
+}
+
+// parseHop reads one entry as proxies write it: an address with or without port, brackets and
+// quotes, or an element of RFC 7239 such as for="[2001:db8::1]:80";proto=https.
+func parseHop(text string) netip.Addr {
+	for pair := range strings.SplitSeq(text, ";") {
+		if name, value, ok := strings.Cut(pair, "="); ok && strings.EqualFold(strings.TrimSpace(name), "for") {
+			text = value
+		}
+	}
+	text = strings.Trim(text[strings.LastIndexByte(text, ' ')+1:], `"`) // some separate entries by blanks
+	if a := parseAddr(text); a.IsValid() {
+		return a
+	}
+	if inner, ok := strings.CutPrefix(text, "["); ok {
+		inner, _, _ = strings.Cut(inner, "]")
+		return parseAddr(inner)
+	}
+	if at := strings.LastIndexByte(text, ':'); at > 0 { // Azure appends the port to IPv6 without brackets
+		if _, err := strconv.ParseUint(text[at+1:], 10, 16); err == nil {
+			return parseAddr(text[:at])
+		}
+	}
+	return netip.Addr{}
+}
+
+// parseAddr reads an address with or without a port; IPv4 in IPv6 becomes IPv4.
+func parseAddr(text string) netip.Addr {
+	if a, err := netip.ParseAddr(text); err == nil {
+		return a.Unmap().WithZone("")
+	}
+	if a, err := netip.ParseAddrPort(text); err == nil {
+		return a.Addr().Unmap().WithZone("")
+	}
+	return netip.Addr{}
+}
+
+func within(networks []netip.Prefix, a netip.Addr) bool {
+	for _, n := range networks {
+		if n.Contains(a) {
+			return true
+		}
+	}
+	return false
+}

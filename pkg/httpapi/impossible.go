@@ -1,0 +1,26 @@
+package httpapi
+
+import "likectl/pkg/likes"
+
+// maxCount is far above any real count, and far enough below 2^63 that a counter which was
+// edited by hand is found out before it wraps.
+const maxCount = 1 << 62
+
+// DriftObserver is an [Observer] that also counts stored counts that cannot be true.
+type DriftObserver interface{ ImpossibleCount() }
+
+var errImpossible = &problemError{
+	kind:   likes.Errorf(likes.ErrUnavailable, "a stored count is negative or absurdly large; likectl reconcile recounts it"),
+	detail: "the stored count of this item is damaged and is not served until it has been recounted",
+}
+
+// possible reports whether a count may be served.
+func (a *API) possible(n int64) bool {
+	if n >= 0 && n < maxCount {
+		return true
+	}
+	if o, ok := a.cfg.Observer.(DriftObserver); ok {
+		o.ImpossibleCount()
+	}
+	return false
+}

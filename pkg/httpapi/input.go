@@ -1,0 +1,106 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"mime"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"likectl/pkg/likes"
+)
+
+// input says where a route takes its members from.
+type input uint8
+
+const (
+	noBody input = iota
+	jsonBody
+	// bodyOrQuery is for DELETE, whose body many gateways and clients drop.
+	bodyOrQuery
+	// beacon also takes what navigator.sendBeacon sends without a preflight: JSON as
+	// text/plain, or a form. Any web page can send those, so it is only for a route that needs
+	// no token: a gateway that turns cookies into tokens would otherwise let pages forge likes.
+	beacon
+)
+
+// readInput leaves the members of a request in c.in as JSON, however they were sent.
+func (c *call) readInput(in input) error {
+	query := c.r.URL.RawQuery
+	if in == jsonBody && query != "" {
+		return likes.Errorf(likes.ErrInvalid, "query: not read on this route, send everything in the body")
+	}
+	if in == jsonBody || c.r.ContentLength != 0 {
+		if err := checkMedia(c.r.Header, in == beacon); err != nil {
+			return err
+		}
+	}
+	if err := c.readBody(c.api.cfg.Limits.MaxBody); err != nil || in == jsonBody {
+		return err
+	}
+	switch body := bytes.TrimSpace(c.in); {
+	case query != "" && len(body) > 0 && string(body) != "{}":
+		return likes.Errorf(likes.ErrInvalid, "query: not allowed beside a body, send one of the two")
+	case query != "":
+		return c.fromForm(query)
+	case len(body) == 0 && in == bodyOrQuery:
+		return likes.Errorf(likes.ErrInvalid, "body: missing; if a gateway drops the body of DELETE, send its members in the query string")
+	case in == beacon && len(body) > 0 && body[0] != '{' && strings.HasPrefix(c.r.Header.Get("Content-Type"), formType):
+		return c.fromForm(string(body))
+	}
+	return nil
+}
+
+// maxFormPairs is more than any route has members.
+const maxFormPairs = 16
+
+// fromForm rewrites name=value pairs as a JSON object, so that one decoder checks both.
+func (c *call) fromForm(form string) error {
+	pairs := strings.FieldsFunc(form, func(r rune) bool { return r == '&' })
+	if len(pairs) > maxFormPairs {
+		return likes.Errorf(likes.ErrInvalid, "query: more than %d parameters", maxFormPairs)
+	}
+	b := append(c.in[:0], '{')
+	for i, pair := range pairs {
+		name, value, _ := strings.Cut(pair, "=")
+		name, badName := url.QueryUnescape(name)
+		value, badValue := url.QueryUnescape(value)
+		if err := cmp.Or(badName, badValue); err != nil {
+			return likes.Errorf(likes.ErrInvalid, "query: %w", err)
+		}
+		if name == "type" { // as in the queries of GET
+			name = "item_type"
+		}
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = appendString(append(appendString(b, name), ':'), value)
+	}
+	b = append(b, '}')
+	c.in = b
+	return nil
+}
+
+const formType = "application/x-www-form-urlencoded"
+
+// checkMedia accepts JSON in UTF-8, bodies that do not say what they are, and the types of
+// a beacon where that is allowed.
+func checkMedia(h http.Header, beacon bool) error {
+	if e := h["Content-Encoding"]; len(e) > 0 && !strings.EqualFold(e[0], "identity") {
+		return &problemError{kind: errMedia, detail: "content-encoding is not supported: send the body uncompressed"}
+	}
+	values := h["Content-Type"]
+	if len(values) == 0 || len(values) == 1 && values[0] == "application/json" {
+		return nil
+	}
+	if len(values) == 1 {
+		media, params, err := mime.ParseMediaType(values[0])
+		charset := params["charset"]
+		known := media == "application/json" || beacon && (media == "text/plain" || media == formType)
+		if err == nil && known && (charset == "" || strings.EqualFold(charset, "utf-8")) {
+			return nil
+		}
+	}
+	return errMedia
+}
