@@ -36,7 +36,7 @@ func TestADatabaseThatIsAwayIsOpenedLate(t *testing.T) {
 		s, err := postgres.Open(t.Context(), c)
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, s.Close()) })
-		require.Contains(t, log.String(), "the database is away")
+		require.Contains(t, log.String(), "the database is down")
 		require.Contains(t, log.String(), "connection refused")
 		require.Zero(t, s.HashUser(1), "its key is not known")
 		return s, log
