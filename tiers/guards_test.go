@@ -132,6 +132,6 @@ func TestModeFollowsTheBackends(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		require.Contains(t, shown(), "likectl_mode 1\n")
 		require.NoError(t, l.Close(t.Context()))
-		require.Equal(t, 1, strings.Count(log.String(), "backend is away"))
+		require.Equal(t, 1, strings.Count(log.String(), "backend is down"))
 	})
 }

@@ -140,7 +140,7 @@ func TestWithoutAnAPINoRequestIsSent(t *testing.T) {
 	_, admin, data := serve(t)
 	_, code, err := execute(t, "run", "--url", "http://127.0.0.1:1", "--admin", admin, "--data", data, "--duration", "1h")
 	require.Equal(t, cli.Failure, code)
-	require.ErrorContains(t, err, "no request was sent: no API answers at http://127.0.0.1:1, name it with --url")
+	require.ErrorContains(t, err, "no request was sent: no API responds at http://127.0.0.1:1, set its address with --url")
 }
 
 func TestPreloadMakesEdgesOnce(t *testing.T) {

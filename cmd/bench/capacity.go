@@ -28,25 +28,24 @@ func newCapacityCmd(run func(context.Context, io.Writer, io.Writer, CapacityOpti
 	var o CapacityOptions
 	cmd := &cobra.Command{
 		Use:   "capacity",
-		Short: "Find the rate up to which a running server keeps its latency",
-		Long: `Find the rate up to which a running server keeps its latency: the knee.
+		Short: "Find the highest rate that meets a latency limit",
+		Long: `Find the highest rate at which a running server meets its latency limits: the knee.
 
-The rate grows until a limit is missed in two runs; then the gap is halved until the
-knee is known to --precision. A last run is at 70 % of the knee, where a system should
-be run. A rate is missed too if less than 99 % of it was answered as wanted, or if
-a count differs from its edges.
+The rate grows until two runs miss a limit. A binary search then narrows the knee to
+--precision. The last run is at 70 % of the knee, a sensible operating load. A rate also
+fails if fewer than 99 % of its requests succeed, or if a count differs from its likes.
 
-Each run takes --warmup and --duration and sends what ` + "`likectl bench run`" + ` sends.`,
+Each run lasts --warmup plus --duration and sends the same workload as likectl bench run.`,
 		Example: `  likectl bench capacity --workload write
   likectl bench capacity --workload default --limit 'write.p99<=50ms' --limit 'counts.p99<=20ms' --out capacity.json`,
 		Args: cobra.NoArgs,
 	}
 	f.add(cmd)
 	set := cmd.Flags()
-	set.Float64Var(&o.From, "from", 500, "the first rate, per second")
-	set.Float64Var(&o.To, "to", 200_000, "the greatest rate to try")
-	set.Float64Var(&o.Precision, "precision", 0.1, "how exactly to find the knee, as a part of it")
-	set.StringArrayVar(&o.Expect, "limit", nil, "`BOUND` to be kept; default: the aims of tier 1, a P99 of 50ms for writes and 20ms for reads")
+	set.Float64Var(&o.From, "from", 500, "starting rate, in requests per second")
+	set.Float64Var(&o.To, "to", 200_000, "highest rate to try")
+	set.Float64Var(&o.Precision, "precision", 0.1, "precision of the result, as a fraction of the knee")
+	set.StringArrayVar(&o.Expect, "limit", nil, "latency `BOUND` to meet; default: a P99 of 50ms for writes and 20ms for reads")
 	set.StringVar(&o.Out, "out", "", "store all runs in this `FILE`, for bench report")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -98,7 +97,7 @@ func RunCapacity(ctx context.Context, out, errOut io.Writer, o CapacityOptions) 
 	}
 	switch {
 	case errors.Is(err, context.Canceled):
-		return cli.WithCode(cli.Interrupted, errors.New("interrupted: the knee was not found; the likes that were sent stay"))
+		return cli.WithCode(cli.Interrupted, errors.New("interrupted before the knee was found; the likes already sent remain"))
 	case err != nil:
 		return err
 	}
@@ -147,7 +146,7 @@ func within(r *result.Run, limits []expectation) string {
 func printCapacity(out io.Writer, o CapacityOptions, found bench.Capacity) error {
 	var none error
 	if found.Knee == 0 {
-		none = cli.WithCode(cli.Threshold, fmt.Errorf("no rate down to %.0f/s was carried: %s", found.Missed, found.Why))
+		none = cli.WithCode(cli.Threshold, fmt.Errorf("the server met its limits at no rate down to %.0f/s: %s", found.Missed, found.Why))
 	}
 	if o.Output == cli.JSON {
 		err := json.NewEncoder(out).Encode(struct {
@@ -176,7 +175,7 @@ func printCapacity(out io.Writer, o CapacityOptions, found bench.Capacity) error
 	case none != nil:
 		return none
 	case found.Missed == 0:
-		verdict = fmt.Sprintf("%.0f/s was carried, the greatest rate that was to be tried (--to)", found.Knee)
+		verdict = fmt.Sprintf("the server sustained %.0f/s, the highest rate to try (--to)", found.Knee)
 	}
 	_, err := fmt.Fprintln(out, verdict)
 	return err

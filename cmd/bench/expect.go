@@ -79,7 +79,7 @@ func (e expectation) missed(r *result.Run) string {
 		return fmt.Sprintf("%s: there were no requests of this kind", e.text)
 	}
 	if e.unit == "ms" && k.Sent > 0 && k.OK == 0 {
-		return e.text + ": none was answered as wanted"
+		return e.text + ": no request succeeded"
 	}
 	got := e.of(k)
 	if e.least && got >= e.bound || !e.least && got <= e.bound {

@@ -20,12 +20,11 @@ func newReportCmd() *cobra.Command {
 	var format, file string
 	cmd := &cobra.Command{
 		Use:   "report FILE...",
-		Short: "Turn stored runs into text, Markdown, HTML with plots, or lines for benchstat",
-		Long: `Turn stored runs into text, Markdown, HTML with plots, or lines for benchstat.
+		Short: "Render stored runs as text, Markdown, HTML or benchstat input",
+		Long: `Render stored runs as text, Markdown, HTML with plots, or benchstat input.
 
-The HTML page needs nothing but itself: latency by quantile, rate against latency
-where there are several rates, and latency, answers, failures and processors by
-second.`,
+The HTML page is self-contained. It plots latency by quantile, latency against rate if
+there are several rates, and latency, responses, failures and CPU over time.`,
 		Example: `  likectl bench report run.json
   likectl bench report --out report.html capacity.json
   likectl bench report --format go old.json > old.txt`,
@@ -78,16 +77,16 @@ func newCompareCmd() *cobra.Command {
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "compare OLD NEW",
-		Short: "Say whether two sets of runs differ",
-		Long: `Say whether two sets of runs of the same workload differ.
+		Short: "Test whether two sets of runs differ",
+		Long: `Test whether two sets of runs of the same workload differ.
 
-With eight runs or more in each file, runs are compared; with fewer, the seconds of
-them. Medians are shown with their 95 % confidence intervals; a measure differs if
-the Mann-Whitney U test says so at a level of 1 % for all measures together, and by
-3 % at least. Seconds of one run resemble each other more than runs do: to be sure of
-a small difference, make eight runs of each.
+With at least eight runs in each file, whole runs are compared. With fewer, their
+one-second samples are compared. Medians are shown with 95 % confidence intervals.
+A measure differs if it changed by at least 3 % and the Mann-Whitney U test is
+significant at 1 % across all measures. Samples of one run are correlated, so use
+eight runs each to confirm a small difference.
 
-The exit code is 0 if nothing differs, 3 if something does.`,
+The exit code is 0 if nothing differs, 3 otherwise.`,
 		Example: `  for i in 1 2 3 4 5 6 7 8; do likectl bench run --out old-$i.json; done
   likectl bench compare <(cat old-*.json) <(cat new-*.json)`,
 		Args: cobra.ExactArgs(2),

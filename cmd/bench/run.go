@@ -46,23 +46,22 @@ func newRunCmd(run func(context.Context, io.Writer, io.Writer, Options) error) *
 	var o Options
 	cmd := &cobra.Command{
 		Use:   "run",
-		Short: "Send a workload to a running server and report what came of it",
-		Long: `Send a workload to a running server and report what came of it.
+		Short: "Send a workload to a running server and report the results",
+		Long: `Send a workload to a running server and report the results.
 
-Requests are due at the wanted rate, whatever the server does, and latency counts
-from when a request was due: a server that stands still is charged with everyone
-who would have come meanwhile. --rate 0 instead sends as fast as the connections go.
+The load is open-loop: requests are scheduled at --rate whatever the server does, and
+latency is measured from the scheduled time. --rate 0 instead sends as fast as the
+connections allow.
 
-At the end every count is compared with its edges. A run is INVALID, and exits
-with 3, if counts differ, if less than 99 % of what was due was answered as wanted,
-or if the generator itself was the limit. --expect sets bounds of your own, which
-exit with 3 too.
+At the end every count is compared with its likes. A run is INVALID, with exit code 3,
+if counts differ, if fewer than 99 % of the scheduled requests succeeded, or if the
+generator itself was the bottleneck. A missed --expect bound also exits with 3.
 
-With -c of a server on Postgres, or LIKECTL_POSTGRES_DSN, it is noted too what the
-database writes to its log and how often it flushes it.
+With the -c file of a server on Postgres, or LIKECTL_POSTGRES_DSN, the result includes
+WAL bytes and flushes.
 
-It writes likes to the server: use one that may be filled with them. The admin
-token and the one for the API are made with the secret in the data folder.
+The run writes test likes, so do not use a server with production data. Tokens are
+signed with the secret in the data folder.
 
 Workloads:
 ` + workload.Describe(),
@@ -73,8 +72,8 @@ Workloads:
 	}
 	f.add(cmd)
 	set := cmd.Flags()
-	set.Float64Var(&o.Bench.Rate, "rate", 1000, "requests per second; 0: as fast as the connections go")
-	set.StringArrayVar(&o.Expect, "expect", nil, "`BOUND` that the run must keep, such as write.p99<=50ms; may be given several times")
+	set.Float64Var(&o.Bench.Rate, "rate", 1000, "requests per second; 0: as fast as the connections allow")
+	set.StringArrayVar(&o.Expect, "expect", nil, "`BOUND` that the run must meet, such as write.p99<=50ms; repeatable")
 	set.StringVar(&o.Out, "out", "", "store the result in this `FILE` too, for bench report and compare")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -99,7 +98,7 @@ func Run(ctx context.Context, out, errOut io.Writer, o Options) error {
 	r, err := measure(ctx, errOut, o)
 	switch {
 	case errors.Is(err, context.Canceled):
-		return cli.WithCode(cli.Interrupted, errors.New("interrupted: there is no result; the likes that were sent stay"))
+		return cli.WithCode(cli.Interrupted, errors.New("interrupted without a result; the likes already sent remain"))
 	case err != nil:
 		return err
 	}
@@ -163,7 +162,7 @@ func measure(ctx context.Context, errOut io.Writer, o Options) (result.Run, erro
 func answers(ctx context.Context, url string) error {
 	api, err := client.Open(ctx, client.Default(url, nil))
 	if err != nil {
-		return fmt.Errorf("no request was sent: no API answers at %s, name it with --url: %w", url, err)
+		return fmt.Errorf("no request was sent: no API responds at %s, set its address with --url: %w", url, err)
 	}
 	api.Close()
 	return nil

@@ -93,7 +93,7 @@ func (o *Output) Type() string { return "table|json" }
 // OutputFlag adds --output to a command and completes it.
 func OutputFlag(cmd *cobra.Command, o *Output) {
 	*o = Table
-	cmd.Flags().VarP(o, "output", "o", "form of the output")
+	cmd.Flags().VarP(o, "output", "o", "output format")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("output",
 		cobra.FixedCompletions([]string{string(Table), string(JSON)}, cobra.ShellCompDirectiveNoFileComp)))
 }

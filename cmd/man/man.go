@@ -13,7 +13,7 @@ import (
 func NewCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:     "man DIR",
-		Short:   "Write a manual page per command into a folder",
+		Short:   "Write a man page for each command into a directory",
 		Example: "  likectl man /usr/local/share/man/man1",
 		Hidden:  true,
 		Args:    cobra.ExactArgs(1),

@@ -47,20 +47,20 @@ func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command 
 	var o Options
 	cmd := &cobra.Command{
 		Use:   "ready",
-		Short: "Say whether a running server can serve, and what is away",
-		Long: `Ask a running server's /readyz: whether it can serve, in which mode, which backends are
-away and what that means for the likes. For health checks of containers without a
-shell, and for scripts that have started a server.
+		Short: "Check whether a running server is ready, and which backends are down",
+		Long: `Query a running server's /readyz. The output shows whether it can serve, its mode, which
+backends are down and what that means for the data. Use it as a container health check,
+or to wait for a server in a script.
 
-A degraded server is ready: it serves what it can, and says so. The exit code is 0 if it
-is ready, 1 if it is not or does not answer.`,
+A degraded server is still ready. The exit code is 0 if the server is ready, and 1 if it
+is not ready or does not respond.`,
 		Example: `  likectl ready
   likectl ready --wait 30s
   likectl ready --admin http://127.0.0.1:9090 --output json`,
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().StringVar(&o.URL, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener; that of the API will do")
-	cmd.Flags().DurationVar(&o.Wait, "wait", 0, "wait for so long until it is ready, at most 1h; 0s: ask once")
+	cmd.Flags().StringVar(&o.URL, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener, or of its API")
+	cmd.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait for the server to become ready, at most 1h; 0s: check once")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if o.Wait < 0 || o.Wait > maxWait {
@@ -98,7 +98,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 		case ctx.Err() != nil:
 			return cli.WithCode(cli.Interrupted, errors.New("interrupted"))
 		case err != nil:
-			return fmt.Errorf("%w; --admin wants the address that the server prints as admin", err)
+			return fmt.Errorf("%w; set --admin to the admin address that the server prints at startup", err)
 		}
 		err = s.print(w, o.Output)
 		if !s.ready {
@@ -140,14 +140,14 @@ func ask(ctx context.Context, client *http.Client, base string) (s status, err e
 	}
 	response, err := client.Do(r)
 	if err != nil {
-		return s, fmt.Errorf("no server answers: %w", err)
+		return s, fmt.Errorf("no server responds: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	if s.text, err = io.ReadAll(io.LimitReader(response.Body, maxAnswer)); err != nil {
-		return s, fmt.Errorf("%s/readyz: read the answer: %w", base, err)
+		return s, fmt.Errorf("%s/readyz: read the response: %w", base, err)
 	}
 	if err := json.Unmarshal(s.text, &s); err != nil || s.Status == "" {
-		return s, fmt.Errorf("%s/readyz answers %s, and is no likectl", base, response.Status)
+		return s, fmt.Errorf("%s/readyz returned %s; this is not a likectl server", base, response.Status)
 	}
 	s.ready = response.StatusCode == http.StatusOK
 	return s, nil
@@ -163,7 +163,7 @@ func (s *status) print(w io.Writer, output cli.Output) error {
 	fmt.Fprintf(&b, "%s, mode %d\n", strings.ReplaceAll(s.Status, "_", " "), s.Mode)
 	for _, name := range slices.Sorted(maps.Keys(s.Dependencies)) {
 		if d := s.Dependencies[name]; !d.OK {
-			fmt.Fprintf(&b, "%s is away since %s: %s\n", name, d.Since.UTC().Format(time.RFC3339), d.Means)
+			fmt.Fprintf(&b, "%s is down since %s: %s\n", name, d.Since.UTC().Format(time.RFC3339), d.Means)
 		}
 	}
 	if s.Spool != nil {

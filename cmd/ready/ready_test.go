@@ -42,7 +42,7 @@ const (
 func TestItSaysWhatIsAway(t *testing.T) {
 	var out bytes.Buffer
 	require.NoError(t, Run(t.Context(), &out, Options{URL: serve(t, ready), Output: cli.Table}))
-	require.Equal(t, "ready, mode 2\nkafka is away since 2026-12-01T04:01:00Z: likes are kept\n1 operation in the spool, the oldest for 7 s\n", out.String())
+	require.Equal(t, "ready, mode 2\nkafka is down since 2026-12-01T04:01:00Z: likes are kept\n1 operation in the spool, the oldest for 7 s\n", out.String())
 
 	out.Reset()
 	require.NoError(t, Run(t.Context(), &out, Options{URL: serve(t, ready), Output: cli.JSON}))
@@ -69,10 +69,10 @@ func TestItWaits(t *testing.T) {
 // TestWhatIsNoServer: nobody there, or somebody else.
 func TestWhatIsNoServer(t *testing.T) {
 	err := Run(t.Context(), io.Discard, Options{URL: "http://127.0.0.1:1"})
-	require.ErrorContains(t, err, "no server answers")
+	require.ErrorContains(t, err, "no server responds")
 	require.ErrorContains(t, err, "--admin")
-	require.ErrorContains(t, Run(t.Context(), io.Discard, Options{URL: serve(t, "<html>")}), "is no likectl")
-	require.ErrorContains(t, Run(t.Context(), io.Discard, Options{URL: serve(t, "{}")}), "is no likectl")
+	require.ErrorContains(t, Run(t.Context(), io.Discard, Options{URL: serve(t, "<html>")}), "is not a likectl server")
+	require.ErrorContains(t, Run(t.Context(), io.Discard, Options{URL: serve(t, "{}")}), "is not a likectl server")
 }
 
 // TestTheRealAnswerIsUnderstood holds the two ends together.

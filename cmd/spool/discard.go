@@ -34,11 +34,11 @@ type discard struct {
 func newDiscardCmd(file, data *string) *cobra.Command {
 	var d discard
 	cmd := &cobra.Command{
-		Use: "discard [ID...]", Short: "Remove operations that were moved aside, for good",
-		Long: `Remove operations that were moved aside, for good, by the ids that likectl spool
-rejected lists, or all of them. They could never be applied. What waits is not
-touched: it has been acknowledged. While a server runs on the data folder, discard
-through it with --admin.`,
+		Use: "discard [ID...]", Short: "Permanently delete rejected operations",
+		Long: `Permanently delete rejected operations: those with the ids that likectl spool rejected
+lists, or all of them. Operations that still wait to be applied are never deleted.
+
+If a server is running on the data folder, use --admin.`,
 		Example: "  likectl spool discard 17 18\n  likectl spool discard --all --admin http://127.0.0.1:9090",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -67,8 +67,8 @@ through it with --admin.`,
 			return d.run(cmd.Context(), cmd.OutOrStdout())
 		},
 	}
-	cmd.Flags().BoolVar(&d.all, "all", false, "all that were moved aside")
-	cmd.Flags().StringVar(&d.admin, "admin", "", "discard in the running server with this admin listener, such as http://127.0.0.1:9090")
+	cmd.Flags().BoolVar(&d.all, "all", false, "discard all rejected operations")
+	cmd.Flags().StringVar(&d.admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
 	cli.OutputFlag(cmd, &d.output)
 	return cmd
 }

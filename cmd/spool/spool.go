@@ -33,20 +33,18 @@ type Options struct {
 func NewCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "spool",
-		Short: "Look at operations that wait for the database",
-		Long: `Look at operations that a server acknowledged ("accepted") while the database was
-away. They are in DATA/spool/spool.db and are applied by the server itself, oldest
-first, once the database is back. The server may be running; only discard changes
-anything.
+		Short: "Inspect writes that were accepted during an outage",
+		Long: `Inspect the operations that a server acknowledged with 202 "accepted" while the database
+(at tier 3, Kafka) was down. They are stored in DATA/spool/spool.db. The server applies
+them, oldest first, when the backend is back. These commands are safe while it runs.
 
-What can never be applied, such as a like of an item that is not registered, is
-moved aside and listed by likectl spool rejected. It takes room in the spool until
-likectl spool discard removes it.`,
+An operation that can never be applied, such as a like of an unregistered item, is
+marked as rejected. It takes space in the spool until likectl spool discard deletes it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	file := cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for its data folder and item types")
-	data := cmd.PersistentFlags().String("data", config.Default().Data, "data folder that the spool is in")
+	data := cmd.PersistentFlags().String("data", config.Default().Data, "data folder that contains the spool")
 	sub := func(use, short, example string, list bool, run func(context.Context, io.Writer, Options) error) {
 		var o Options
 		c := &cobra.Command{
@@ -74,16 +72,16 @@ likectl spool discard removes it.`,
 		}
 		cli.OutputFlag(c, &o.Output)
 		if list {
-			c.Flags().Int64Var(&o.After, "after", 0, "list what comes after this id")
-			c.Flags().IntVar(&o.Limit, "limit", 100, "list at most so many")
+			c.Flags().Int64Var(&o.After, "after", 0, "start after this id")
+			c.Flags().IntVar(&o.Limit, "limit", 100, "maximum number of entries to list")
 		}
 		cmd.AddCommand(c)
 	}
-	sub("status", "Print how many operations wait, since when, and how many were moved aside",
+	sub("status", "Print the number and age of waiting and rejected operations",
 		"  likectl spool status --data likectl-data\n  likectl spool status -c configs/tier1.yaml -o json", false, Status)
 	sub("list", "List waiting operations, oldest first",
 		"  likectl spool list --limit 20", true, List)
-	sub("rejected", "List operations that were moved aside, and why",
+	sub("rejected", "List rejected operations, with the reason",
 		"  likectl spool rejected -o json", true, ListRejected)
 	cmd.AddCommand(newDiscardCmd(file, data))
 	return cmd

@@ -43,13 +43,12 @@ func newCmd(run func(io.Writer, Options) error) *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
 		Use:   "token --user ID",
-		Short: "Print a token for the API and nothing else",
-		Long: `Print a token for the API and nothing else.
+		Short: "Print an API token",
+		Long: `Print an API token.
 
-It is signed with the secret in the data folder, so it is good for every server
-that uses this folder. A running server need not be asked. Whoever has the token
-can act for the user until it expires; there is no way to take it back but a new
-secret.`,
+The token is signed with the secret in the data folder, so every server with that secret
+accepts it. No server needs to be running. Anyone who has the token can act as the user
+until it expires. The only way to revoke it is to replace the secret.`,
 		Example: `  # act as user 42 for a day
   likectl token --user 42
 
@@ -68,12 +67,12 @@ secret.`,
 		},
 	}
 	set := cmd.Flags()
-	set.StringVar(&f.user, "user", "", "the token speaks for the user with this `ID`")
-	set.StringVar(&f.scope, "scope", auth.User.String(), "what it is good for {user|service|admin}")
+	set.StringVar(&f.user, "user", "", "`ID` of the user that the token acts for")
+	set.StringVar(&f.scope, "scope", auth.User.String(), "scope of the token {user|service|admin}")
 	f.ttl = cli.Days(24 * time.Hour)
 	set.Var(&f.ttl, "ttl", "how long it is valid, such as 30d or 12h, at least 1s")
 	set.StringVar(&f.data, "data", config.Default().Data, "data folder with the secret")
-	set.BoolVar(&f.create, "create", false, "make a data folder with a new secret if there is none")
+	set.BoolVar(&f.create, "create", false, "create the data folder and secret if they do not exist")
 	set.StringVarP(&f.file, "config", "c", "", "configuration file, for its data folder, issuer and audience")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("scope", cobra.FixedCompletions(
 		[]string{auth.User.String(), auth.Service.String(), auth.Admin.String()}, cobra.ShellCompDirectiveNoFileComp)))
@@ -83,7 +82,7 @@ secret.`,
 // options parses what was typed.
 func (f *flags) options(given func(string) bool) (Options, error) {
 	if !given("user") {
-		return Options{}, cli.Usagef("--user is missing: whose token shall it be?")
+		return Options{}, cli.Usagef("--user is missing: give the id of the token's user")
 	}
 	user, err := likes.ParseID(f.user)
 	if err != nil {

@@ -58,7 +58,7 @@ func hotText(v view) string {
 		return "\n  hot items: none, nothing was written in the last minute\n"
 	}
 	var b strings.Builder
-	b.WriteString("\n  hot items of the last minute, writes a second\n")
+	b.WriteString("\n  hot items of the last minute, writes per second\n")
 	for _, i := range v.Hot {
 		// Most rates are known to less than what is printed of them.
 		less := ""

@@ -45,29 +45,27 @@ func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command 
 	var file, data string
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Watch what a running server does: rates, latencies, batches, queue, mode",
-		Long: `Watch what a running server does, from the metrics of its admin listener. On a
-terminal the view is redrawn; elsewhere there is a line per interval.
+		Short: "Watch a running server: rates, latencies, batches, queue, mode",
+		Long: `Show live metrics of a running server. On a terminal the view is redrawn; otherwise one
+line is printed per interval.
 
-  LIKES/S     operations on edges that went into transactions, at tier 3 into the log;
-              REPLAYS/S of imports
-  WRITES/S    requests that write, with the time that 50 and 99 of 100 took at most
-  READS/S     the same of requests that read
-  ERR/S       answers with a 5xx; REFUSED/S with a 4xx
-  COMMITS/S   durable transactions, BATCH operations in each, QUEUED waiting now
-  SPOOLED     operations that were answered "accepted" and wait on this server's disk
-              for the database, at tier 3 for the log; see likectl spool status
-  LAG         seconds, at tier 3: the age of the oldest operation in the log that this
-              server has yet to apply to a database
-  MODE        1 is normal; 2 to 5 are degraded, see /readyz for what that means.
-              AWAY names the backends that do not answer
+  LIKES/S     likes, unlikes, saves and unsaves committed (at tier 3, appended to the log);
+              REPLAYS/S counts imported ones
+  WRITES/S    write requests, with their P50 and P99 latency
+  READS/S     read requests, with their P50 and P99 latency
+  ERR/S       5xx responses; REFUSED/S counts 4xx responses
+  COMMITS/S   transactions; BATCH is operations per transaction, QUEUED those waiting
+  SPOOLED     operations acknowledged with 202 that wait on this server's disk;
+              see likectl spool status
+  LAG         at tier 3, the age in seconds of the oldest log record that this server
+              has yet to apply
+  MODE        1 is normal; 2 to 5 are degraded, see likectl ready.
+              AWAY lists the backends that are down
 
-On a terminal, with --once and as JSON, the ten items follow that took the most
-likes, unlikes, saves and unsaves in the last minute. The server tells them to
-administrators only: for a token its secret is read in the folder --data.
+On a terminal, with --once and in JSON, the ten most written items of the last minute
+are shown too. That needs an admin token, which is signed with the secret in --data.
 
-Times are interpolated between the bounds of the histograms; the greatest that
-can be shown is 5 s.`,
+Latencies are interpolated from histogram buckets, up to a maximum of 5 s.`,
 		Example: `  likectl top
   likectl top --admin http://127.0.0.1:9090 --interval 5s
   likectl top --once --output json --data likectl-data`,
@@ -75,8 +73,8 @@ can be shown is 5 s.`,
 	}
 	set := cmd.Flags()
 	set.StringVar(&o.Admin, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener")
-	set.DurationVar(&o.Interval, "interval", time.Second, "time between two views, 100ms to 1h")
-	set.BoolVar(&o.Once, "once", false, "one view, after one interval")
+	set.DurationVar(&o.Interval, "interval", time.Second, "refresh interval, 100ms to 1h")
+	set.BoolVar(&o.Once, "once", false, "print one view after one interval, then exit")
 	set.StringVarP(&file, "config", "c", "", "configuration file that names the data folder")
 	set.StringVar(&data, "data", config.Default().Data, "the server's data folder, with its secret")
 	cli.OutputFlag(cmd, &o.Output)
@@ -215,7 +213,7 @@ func screen(admin string, v scrape.View) string {
 	line := func(name, perSecond string, l scrape.Latency) string {
 		return fmt.Sprintf("  %-8s %10s/s   p50 %8s ms   p99 %8s ms\n", name, perSecond, optional(l.P50), optional(l.P99))
 	}
-	return fmt.Sprintf("likectl %s  %s UTC, over %.1f s; Ctrl-C ends\n\n", admin, v.At.Format(time.TimeOnly), v.Seconds) +
+	return fmt.Sprintf("likectl %s  %s UTC, over %.1f s; Ctrl-C to quit\n\n", admin, v.At.Format(time.TimeOnly), v.Seconds) +
 		fmt.Sprintf("  %-8s %10s/s   replays %s/s\n", "likes", rate(v.Likes), rate(v.Replays)) +
 		line("writes", rate(v.Writes), v.WriteLatency) +
 		line("reads", rate(v.Reads), v.ReadLatency) +
@@ -223,7 +221,7 @@ func screen(admin string, v scrape.View) string {
 		fmt.Sprintf("  %-8s %10s     operations per commit\n", "batch", optional(v.Batch)) +
 		fmt.Sprintf("  %-8s %10s     operations waiting\n", "queued", whole(v.Queued)) +
 		fmt.Sprintf("  %-8s %10s     operations accepted for later, on this server's disk\n", "spooled", whole(v.Spooled)) +
-		fmt.Sprintf("  %-8s %10s     records of the log to apply, the oldest %s s old; the cache was told all until %s s ago\n", "lag",
+		fmt.Sprintf("  %-8s %10s     unapplied log records, the oldest %s s old; last aggregator heartbeat %s s ago\n", "lag",
 			whole(v.Lag), rate(v.LagSeconds), rate(v.Told)) +
 		fmt.Sprintf("  %-8s %10d     away: %s\n", "mode", v.Mode, away(v)) +
 		fmt.Sprintf("  %-8s %10s/s   refused %s/s, failed commits %s/s\n", "errors", rate(v.Errors), rate(v.Refused), rate(v.FailedCommits))

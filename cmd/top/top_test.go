@@ -65,7 +65,7 @@ func TestATerminalIsRedrawnAndAPipeGetsLines(t *testing.T) {
 	screens := watch(t, 2, Options{Admin: s.URL, Terminal: true, Output: cli.Table})
 	require.Equal(t, 2, strings.Count(screens, redraw))
 	require.Regexp(t, `queued +7 +operations waiting`, screens)
-	require.Regexp(t, `lag +0 +records of the log to apply`, screens)
+	require.Regexp(t, `lag +0 +unapplied log records`, screens)
 	require.Regexp(t, `mode +2 +away: primary,redis\n`, screens)
 	require.Regexp(t, `spooled +5 +operations accepted`, screens)
 

@@ -1,16 +1,16 @@
-# Alerts for Prometheus. The admin listener is on loopback, so an agent beside each
-# instance scrapes it and sends on:
+# Alerts for Prometheus. The admin listener is on loopback, so run an agent beside
+# each instance to scrape it and forward the samples:
 #
 #   scrape_configs:
 #     - job_name: likectl
 #       scrape_interval: 15s
 #       static_configs: [{targets: ["127.0.0.1:9090"], labels: {instance: likectl-1}}]
-#   rule_files: [likectl.rules.yml]   # where all of it arrives
+#   rule_files: [likectl.rules.yml]   # on the central Prometheus
 #
-# severity: page wakes somebody, ticket waits for the morning. Every alert says what
+# severity: page is urgent, ticket can wait for working hours. Every alert says what
 # happened (summary), what that means for the likes (data) and what to run on the
 # instance's machine (run): DIR is its data folder, FILE its configuration.
-# What P99 is compared with is a bound of a bucket, so the comparison is exact: P99 is
+# Each P99 threshold is a bucket boundary, so the comparison is exact: P99 is
 # above 100 ms when more than 1 % took longer.
 groups:
   - name: likectl-service
@@ -20,24 +20,24 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus"
-          data: "Nothing that was answered is lost: it is in the database, or on the instance's disk until it starts again. Keep its data folder."
-          run: "curl -s http://127.0.0.1:9090/healthz; journalctl -u likectl; start it again, that is safe"
+          summary: "{{ $labels.instance }} is not responding to Prometheus"
+          data: "No acknowledged write is lost. Each is in the database, the log or this instance's spool. Keep its data folder."
+          run: "curl -s http://127.0.0.1:9090/healthz; journalctl -u likectl; restarting it is safe"
       - alert: LikectlDegraded
         expr: likectl_mode > 1 and likectl_mode < 4
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} serves in mode {{ $value }}"
-          data: "Likes are kept durably and counted later; reads may be old and say so (X-Stale-Data). Nothing is lost."
-          run: "curl -s http://127.0.0.1:9090/readyz names who is away; likectl doctor -c FILE says why"
+          data: "Likes are stored durably and counted later. Reads may be stale (X-Stale-Data). Nothing is lost."
+          run: "curl -s http://127.0.0.1:9090/readyz names the backend that is down; likectl doctor -c FILE says why"
       - alert: LikectlWithoutDatabase
         expr: likectl_mode >= 4
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} is without its database (mode {{ $value }})"
-          data: "Tier 1 refuses likes with 503; tiers with a spool keep them on the instance's disk (202) and show last known counts. Nothing that was answered is lost."
+          summary: "{{ $labels.instance }} cannot reach its database (mode {{ $value }})"
+          data: "Tier 1 refuses likes with 503; higher tiers accept them (202) and serve last known counts. No acknowledged write is lost."
           run: "curl -s http://127.0.0.1:9090/readyz; bring the database back: likectl reconnects by itself; then likectl doctor -c FILE"
       - alert: LikectlHighErrorRate
         expr: |
@@ -48,7 +48,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests fail (target: below 0.01 %)"
-          data: "unavailable and overloaded: nothing was applied. uncertain and timeout: perhaps; clients may repeat, that is safe."
+          data: "unavailable and overloaded: nothing was applied. uncertain and timeout: the write may have been applied; retrying is safe."
           run: "likectl top --data DIR --admin http://127.0.0.1:9090; the log has every failed request by its id"
       - alert: HighWriteLatency
         expr: |
@@ -58,8 +58,8 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "P99 of likes is above 100 ms: {{ $value | humanizePercentage }} take longer (target: P99 below 50 ms)"
-          data: "No risk: a like is answered when it is durable, only later."
-          run: "likectl top --data DIR --admin http://127.0.0.1:9090 shows how long commits take; if that is it, the database or its disk is slow: likectl doctor -c FILE"
+          data: "No data is at risk: a like is acknowledged only when it is durable."
+          run: "likectl top --data DIR --admin http://127.0.0.1:9090 shows how long commits take; if they are slow, the database or its disk is slow: likectl doctor -c FILE"
       - alert: HighReadLatency
         expr: |
           1 - sum by (job) (rate(likectl_http_request_duration_seconds_bucket{route=~"GET /v1/count|(GET|POST) /v1/(counts|has_liked)",le="0.05"}[2m]))
@@ -68,15 +68,15 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "P99 of reads is above 50 ms: {{ $value | humanizePercentage }} take longer (target: P99 below 20 ms)"
-          data: "None: reads change nothing."
-          run: "likectl top --data DIR --admin http://127.0.0.1:9090; is the cache away? curl -s http://127.0.0.1:9090/readyz"
+          data: "No data is at risk."
+          run: "likectl top --data DIR --admin http://127.0.0.1:9090; is Redis down? curl -s http://127.0.0.1:9090/readyz"
       - alert: LikectlQueueFilling
         expr: likectl_queued_operations > 8192
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} operations wait on {{ $labels.instance }}: half of what the default write.max_queue and write.lanes hold"
-          data: "None is lost; beyond the limit calls are refused at once (503 overloaded, nothing applied)."
+          data: "Nothing is lost. When the queue is full, writes are refused at once (503 overloaded, nothing applied)."
           run: "likectl doctor -c FILE; likectl top --data DIR --admin http://127.0.0.1:9090 names hot items"
       - alert: LikectlCommitFailures
         expr: sum by (job, instance, kind, reason) (increase(likectl_commit_failures_total[5m])) > 0
@@ -84,15 +84,15 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "transactions ({{ $labels.kind }}) of {{ $labels.instance }} fail: {{ $labels.reason }}"
-          data: "unavailable: nothing applied. uncertain: perhaps applied, and the caller was told so. Repeating is safe."
-          run: "likectl doctor -c FILE; the log of {{ $labels.instance }} has the database's words"
+          data: "unavailable: nothing applied. uncertain: the write may have been applied, and the client got 503. Retrying is safe."
+          run: "likectl doctor -c FILE; the log of {{ $labels.instance }} has the database's error"
       - alert: LikectlFilesRunOut
         expr: process_open_fds{job="likectl"} / process_max_fds{job="likectl"} > 0.8
         for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its files open"
-          data: "None: connections beyond the limit are closed before they are read."
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
+          data: "No data is at risk: connections beyond the limit are closed before they are read."
           run: "ulimit -n; raise LimitNOFILE, or lower http.idle_timeout"
 
   - name: likectl-counts
@@ -103,29 +103,29 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the counters differ from their likes (target: below 0.1 %)"
-          data: "The likes themselves are right, and they are the truth: reconcile repairs every counter from them, under load."
-          run: "likectl reconcile --all --data DIR --admin http://127.0.0.1:9090 repairs them; --dry-run in place of --all then sees that all are right, which ends this alert"
+          data: "The stored likes are correct. Reconcile recounts them, and is safe under load."
+          run: "likectl reconcile --all --data DIR --admin http://127.0.0.1:9090 repairs them; then run it with --dry-run instead of --all, which clears this alert"
       - alert: LikectlDriftFound
         expr: increase(likectl_drift_found_total[1h]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} found counters that differ from their likes: {{ $labels.cause }}"
-          data: "likectl changes both in one transaction: something else writes to the tables, or the cache missed a repair. The likes are the truth."
-          run: "likectl reconcile --dry-run --data DIR --admin http://127.0.0.1:9090 lists them and says how old they are at most"
+          data: "likectl changes both in one transaction: something else writes to the tables, or the cache missed a repair. The stored likes are correct."
+          run: "likectl reconcile --dry-run --data DIR --admin http://127.0.0.1:9090 lists them and bounds the age of the drift"
       - alert: LikectlDriftLeft
         expr: likectl_drift_left > 0
         for: 30m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} counters were left different by the last comparison of {{ $labels.instance }}"
+          summary: "{{ $value }} counters were left wrong by the last reconciliation on {{ $labels.instance }}"
           data: "These counts are wrong until they are repaired; the likes behind them are right."
-          run: "likectl reconcile --all --data DIR --admin http://127.0.0.1:9090 repairs them; --dry-run in place of --all then sees that all are right, which ends this alert"
+          run: "likectl reconcile --all --data DIR --admin http://127.0.0.1:9090 repairs them; then run it with --dry-run instead of --all, which clears this alert"
       - alert: LikectlReconcileOverdue
         expr: time() - (max by (job) (likectl_reconcile_last_end_timestamp_seconds) > 0) > 86400
         labels: {severity: ticket}
         annotations:
-          summary: "the last complete comparison of counters is {{ $value | humanizeDuration }} old"
-          data: "None known: nobody has looked."
+          summary: "the last full reconciliation is {{ $value | humanizeDuration }} old"
+          data: "No damage is known, but drift would go unnoticed."
           run: "likectl reconcile --dry-run --data DIR --admin http://127.0.0.1:9090"
 
   - name: likectl-traffic
@@ -136,7 +136,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} items are liked more often than hot.threshold (target: below 1000)"
-          data: "None: counts stay exact. One item in the news is normal, thousands are an attack."
+          data: "No data is at risk: counts stay exact. One item in the news is normal, thousands are an attack."
           run: "likectl top --data DIR --admin http://127.0.0.1:9090 names them; lower limits.ip, or list the senders in abuse.reputation.file"
       - alert: LikectlDedupRate
         expr: |
@@ -146,8 +146,8 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the likes were there already (normal: 5 %)"
-          data: "None: a like counts once. A client repeats without end, or somebody tries accounts."
+          summary: "{{ $value | humanizePercentage }} of likes are repeats (normal: 5 %)"
+          data: "No data is at risk: a like counts once. A client is retrying in a loop, or someone is probing accounts."
           run: "likectl top --data DIR --admin http://127.0.0.1:9090; then limits.like, or abuse.velocity"
       - alert: LikectlManyRefused
         expr: |
@@ -157,7 +157,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests are refused by limits.{{ $labels.bucket }}"
-          data: "None: a refused call changes nothing."
+          data: "No data is at risk: a refused call changes nothing."
           run: "likectl config print -c FILE; with bucket ip: is the load balancer in limits.trusted_proxies?"
       - alert: LikectlKeysNotRead
         expr: |
@@ -166,16 +166,16 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} cannot read the token keys of {{ $labels.source }}"
-          data: "None. The last good keys stay in force; new ones are not accepted, withdrawn ones still are."
-          run: "likectl config validate -c FILE; ask the source that {{ $labels.source }} names"
+          data: "No data is at risk. The last good keys stay in use: new keys are not accepted, and revoked ones still are."
+          run: "likectl config validate -c FILE; check the key source that {{ $labels.source }} names"
       - alert: LikectlListNotRead
         expr: |
           increase(likectl_abuse_file_reads_total{result="failed"}[15m]) > 0
           unless ignoring (result) increase(likectl_abuse_file_reads_total{result="ok"}[15m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} cannot read its file {{ $labels.file }} against abuse"
-          data: "None. The last good version stays in force."
+          summary: "{{ $labels.instance }} cannot reload its abuse file {{ $labels.file }}"
+          data: "No data is at risk. The last good version stays in use."
           run: "the log of {{ $labels.instance }} names the line; likectl config validate -c FILE"
       - alert: LikectlScorerAway
         expr: |
@@ -184,9 +184,9 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "abuse.scorer does not answer {{ $value | humanizePercentage }} of its questions"
+          summary: "{{ $value | humanizePercentage }} of calls to abuse.scorer fail"
           data: "Likes pass or are refused as abuse.scorer.on_error says; counts stay exact."
-          run: "likectl config print -c FILE shows abuse.scorer.url; ask it"
+          run: "likectl config print -c FILE shows abuse.scorer.url; check that service"
 
   # From tier 2 on.
   - name: likectl-backends
@@ -196,15 +196,15 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.backend }} is away for {{ $labels.instance }}"
-          data: "Without Redis everything stays exact, and slower. Without a database or Kafka likes are kept durably (202) and reads are old and say so; tier 1 answers 503 and applies nothing."
+          summary: "{{ $labels.backend }} is down for {{ $labels.instance }}"
+          data: "Without Redis everything stays exact, and slower. Without a database or Kafka likes are accepted (202) and reads are marked stale; tier 1 returns 503 and applies nothing."
           run: "curl -s http://127.0.0.1:9090/readyz; likectl doctor -c FILE"
       - alert: LikectlSpoolWaits
         expr: likectl_spool_oldest_seconds > 300
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} keeps likes that were accepted {{ $value | humanizeDuration }} ago and are not counted yet"
+          summary: "{{ $labels.instance }} has spooled likes that were accepted {{ $value | humanizeDuration }} ago and are not counted yet"
           data: "They are on this instance's disk only. Do not delete its data folder; they are applied when the database is back."
           run: "curl -s http://127.0.0.1:9090/readyz; bring the database back"
       - alert: LikectlSpoolStuck
@@ -212,16 +212,16 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} does not apply its {{ $value }} accepted likes although nothing is away"
+          summary: "{{ $labels.instance }} is not replaying its {{ $value }} spooled likes although all backends are up"
           data: "They are on this instance's disk only, and not counted. Do not delete its data folder."
           run: "the log of {{ $labels.instance }} says why; likectl doctor -c FILE"
       - alert: LikectlSpoolRefuses
         expr: increase(likectl_spool_accepted_total{result="failed"}[5m]) > 0
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} cannot keep likes while the database is away: its spool or its disk is full"
-          data: "Those likes were refused with 503 and are not kept. What was answered 202 is on this instance's disk: do not delete its data folder."
-          run: "df; likectl spool status --data DIR; make room on the disk, or bring the database back. Do not restart it to raise spool.max_bytes: at tier 2 an instance does not start while Postgres is away"
+          summary: "{{ $labels.instance }} cannot spool likes during an outage: its spool or its disk is full"
+          data: "Those likes were refused with 503 and are not stored. Those acknowledged with 202 are on this instance's disk: do not delete its data folder."
+          run: "df; likectl spool status --data DIR; make room on the disk, or bring the database back. Do not restart it to raise spool.max_bytes: at tier 2 an instance does not start while Postgres is down"
       - alert: LikectlCacheUnread
         expr: |
           increase(likectl_cache_passes_total{result="failed"}[1m]) > 0
@@ -229,8 +229,8 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} cannot tell the cache what it missed, and does not read it"
-          data: "None: counts are read from the database, exact and slower."
+          summary: "{{ $labels.instance }} cannot repair the cache, and has stopped reading from it"
+          data: "No data is at risk: counts are read from the database, exact and slower."
           run: "curl -s http://127.0.0.1:9090/readyz; likectl doctor -c FILE"
       - alert: LikectlCacheWrong
         expr: increase(likectl_cache_wrong_total[1h]) > 0
@@ -246,47 +246,47 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the limits are decided by one instance alone"
-          data: "None: of N instances each lets the whole limit pass."
-          run: "curl -s http://127.0.0.1:9090/readyz; bring Redis back, counting together goes on by itself"
+          summary: "{{ $value | humanizePercentage }} of rate-limit decisions are local instead of shared"
+          data: "No data is at risk, but N instances allow up to N times each limit."
+          run: "curl -s http://127.0.0.1:9090/readyz; bring Redis back; shared counting resumes by itself"
       - alert: LikectlCacheBacklog
         expr: likectl_cache_dirty_rows > 100000
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} changes wait to reach the cache"
-          data: "None is lost; the table cache_dirty grows while Redis is away."
-          run: "curl -s http://127.0.0.1:9090/readyz; bring Redis back, they are worked off by themselves"
+          data: "Nothing is lost. The table cache_dirty grows while Redis is down."
+          run: "curl -s http://127.0.0.1:9090/readyz; bring Redis back; the backlog drains by itself"
       - alert: LikectlLogLag
         expr: max by (job) (likectl_log_lag_seconds) > 10
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "counts are {{ $value | humanizeDuration }} behind the log"
-          data: "Likes are in the log and not lost. If a database is away for longer than kafka.retention, its part of the log expires unread."
+          data: "Likes are in the log and not lost. If a database is down for longer than kafka.retention, its part of the log expires unread."
           run: "curl -s http://127.0.0.1:9090/readyz; likectl top --data DIR --admin http://127.0.0.1:9090; bring the database back, or add instances with --roles aggregator"
       - alert: LikectlLogUnread
-        # Nobody is behind who holds nothing: what instances hear of the aggregators says it.
+        # With no aggregator running there is no lag metric, so this uses the heartbeats.
         expr: likectl_cache_told_age_seconds > 10 and on (job, instance) likectl_backend_up{backend="redis"} == 1
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} has not heard for {{ $value | humanizeDuration }} that counts are up to date"
-          data: "Likes are in the log and not lost; counts come from the databases, and stand still if nobody applies the log."
+          summary: "{{ $labels.instance }} has seen no aggregator heartbeat for {{ $value | humanizeDuration }}"
+          data: "Likes are in the log and not lost; counts come from the databases, and stop advancing if no aggregator runs."
           run: "does an instance with --roles aggregator run, and reach Redis and each database? curl -s http://127.0.0.1:9090/readyz on each"
       - alert: LikectlOutOfLog
         expr: increase(likectl_out_of_log_total[1h]) > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} found records missing in the log ({{ $labels.what }})"
-          data: "expired: a database lacks likes that were answered, others have theirs. lost: likes that no database had yet may be lost."
+          data: "expired: one database lacks acknowledged likes. lost: likes that no database had yet may be lost."
           run: "the log of {{ $labels.instance }} names the partition; check kafka.retention, the topic's replicas and min.insync.replicas"
       - alert: LikectlDeadLetters
         expr: increase(likectl_dead_letters_total[1h]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} cannot apply {{ $value }} records (set aside: {{ $labels.result }})"
-          data: "What they ask for has no effect; they are in the topic of dead letters. failed: their partition waits until they are."
+          summary: "{{ $labels.instance }} cannot apply {{ $value }} records (dead-lettered: {{ $labels.result }})"
+          data: "These records had no effect and are in the dead-letter topic. If writing them there failed, their partition is blocked until it succeeds."
           run: "likectl dlq list -c FILE; the log of {{ $labels.instance }} has the reasons"
       - alert: CacheHitRateDrop
         expr: |
@@ -297,7 +297,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "only {{ $value | humanizePercentage }} of the counts come from the cache (target: above 95 %)"
-          data: "None: misses are read from the database, which carries the load."
+          data: "No data is at risk: misses are read from the database, which carries the load."
           run: "likectl doctor -c FILE shows Redis' memory and evictions; likectl top --data DIR --admin http://127.0.0.1:9090"
       - alert: LikectlReplicaLag
         # Without writes the age of the last one grows and means nothing.
@@ -308,5 +308,5 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "the read replica is {{ $value | humanizeDuration }} behind"
-          data: "What was answered is on the primary. If the replica is the synchronous one, likes wait for it."
+          data: "Every acknowledged write is on the primary. If the replica is the synchronous one, likes wait for it."
           run: "likectl doctor -c FILE; on the primary: select * from pg_stat_replication"

@@ -1,4 +1,4 @@
-# Tier 2 on one machine, to see it whole: Postgres with a synchronous replica, a Redis
+# All of tier 2 on one machine: Postgres with a synchronous replica, a Redis
 # Cluster of six nodes, three likectl, a load balancer and a cache in front.
 #
 #   export POSTGRES_PASSWORD=... # letters and digits
@@ -6,7 +6,7 @@
 #   curl 'http://127.0.0.1:8080/v1/count?item_id=1&item_type=post'
 #   docker compose -f configs/deploy/compose.tier2.yaml exec likectl-1 /likectl token --user 42
 #
-# One machine is one failure: in earnest each part runs on its own.
+# One machine is a single point of failure. In production, run each part separately.
 name: likectl-tier2
 
 x-likectl: &likectl
@@ -48,7 +48,7 @@ services:
       interval: 1s
       start_period: 30s
 
-  # A like is answered when it is on both disks. To promote for good, with POSTGRES_PASSWORD set:
+  # A like is acknowledged when it is on both disks. To promote the replica, with POSTGRES_PASSWORD set:
   #   export COMPOSE_FILE=configs/deploy/compose.tier2.yaml
   #   docker compose stop postgres
   #   docker compose exec -u postgres replica pg_ctl promote -D /var/lib/postgresql/data/replica

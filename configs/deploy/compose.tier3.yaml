@@ -1,5 +1,5 @@
-# Tier 3 on one machine, to see it whole: a Kafka, two Postgres, a Redis Cluster of six
-# nodes, three likectl that answer, two that apply the log, one that compares counters, and
+# All of tier 3 on one machine: a Kafka, two Postgres, a Redis Cluster of six
+# nodes, three API instances, two aggregators, a reconciler, and
 # a load balancer in front.
 #
 #   export POSTGRES_PASSWORD=... # any text; in this shell or in an .env file of your own
@@ -10,18 +10,18 @@
 #   docker compose -f configs/deploy/compose.tier3.yaml exec aggregator-1 /likectl top
 #   docker compose -f configs/deploy/compose.tier3.yaml exec likectl-1 /likectl doctor -c /tier3.yaml --instances 6
 #
-# One machine is one failure: in earnest each part runs on its own, and
+# One machine is a single point of failure. In production, run each part separately, and
 #   - Kafka has three brokers: see the service kafka;
 #   - each Postgres has a synchronous standby, as in compose.tier2.yaml; its dsn then names
 #     both: postgres://postgres@postgres-0,standby-0/likectl;
-#   - a cache for public counts stands before the load balancer: nginx.conf.
+#   - a cache for public counts is in front of the load balancer: nginx.conf.
 # Only the load balancer is published, and on this machine's loopback; the admin listeners
 # (metrics, erasures, imports) are on the loopback of their own containers. A Prometheus gets
 # to one from a container with network_mode: service:likectl-1.
 name: likectl-tier3
 
 # The limits below are for a machine with 8 GB. GOMEMLIMIT keeps the garbage collector
-# within the limit of the container, so that it is not ended for want of memory.
+# within the limit of the container, so that it is not OOM-killed.
 x-likectl: &likectl
   image: likectl
   restart: unless-stopped
@@ -70,11 +70,11 @@ x-redis: &redis
   deploy: {resources: {limits: {cpus: "1", memory: 400M}}}
 
 services:
-  # One broker: the loss of its disk loses what was answered and not yet counted. In earnest
+  # One broker: the loss of its disk loses likes that are not yet counted. In production
   # there are three, each with its own KAFKA_NODE_ID and advertised name and all three in
   # KAFKA_CONTROLLER_QUORUM_VOTERS; the three replication factors below are then 3 and the
-  # two MIN_ISR 2, and replication and min_isr go from the configuration below, whose defaults
-  # are 3 and 2. Topics that are there already keep what they were made with:
+  # two MIN_ISR 2, and you remove replication and min_isr from the configuration below (the
+  # defaults are 3 and 2). Existing topics keep their settings:
   # kafka-reassign-partitions.sh and kafka-configs.sh change them, doctor says what they have.
   kafka:
     image: apache/kafka:4.1.2
@@ -122,7 +122,7 @@ services:
     depends_on: [redis-1, redis-2, redis-3, redis-4, redis-5, redis-6]
 
   # All instances sign with one secret; each has a data folder of its own, with its spool:
-  # what it has answered while Kafka was away waits there.
+  # likes accepted while Kafka was down wait there.
   secret:
     image: redis:7
     user: root
@@ -150,7 +150,7 @@ services:
       postgres-0: {condition: service_healthy}
       postgres-1: {condition: service_healthy}
 
-  # Any number of each; haproxy.cfg names those that answer.
+  # Any number of each; haproxy.cfg lists the API instances.
   likectl-1: {<<: *likectl, command: &api [serve, -c, /tier3.yaml, --roles, api], volumes: ["likectl-1:/data"]}
   likectl-2: {<<: *likectl, command: *api, volumes: ["likectl-2:/data"]}
   likectl-3: {<<: *likectl, command: *api, volumes: ["likectl-3:/data"]}
@@ -185,7 +185,7 @@ configs:
         addrs: ["172.30.8.11:6379", "172.30.8.12:6379", "172.30.8.13:6379"]
       kafka:
         addrs: ["kafka:9092"]
-        # Of one broker. In earnest there are three, and neither line: 3 and 2.
+        # For one broker. With three, remove both lines: the defaults are 3 and 2.
         replication: 1
         min_isr: 1
       limits:

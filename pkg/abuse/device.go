@@ -48,10 +48,10 @@ func listedDevice(text string) (d Device, err error) {
 		return ParseDevice(text)
 	}
 	if len(digits) != hex.EncodedLen(len(d)) {
-		return d, likes.Errorf(likes.ErrInvalid, "%d digits behind %s, want %d", len(digits), devicePrefix, hex.EncodedLen(len(d)))
+		return d, likes.Errorf(likes.ErrInvalid, "%d digits after %s, want %d", len(digits), devicePrefix, hex.EncodedLen(len(d)))
 	}
 	if _, err := hex.Decode(d[:], []byte(digits)); err != nil {
-		return Device{}, likes.Errorf(likes.ErrInvalid, "want hexadecimal digits behind %s", devicePrefix)
+		return Device{}, likes.Errorf(likes.ErrInvalid, "want hexadecimal digits after %s", devicePrefix)
 	}
 	return d, nil
 }

@@ -107,7 +107,7 @@ func (l *list) add(fields []string) error {
 	}
 }
 
-var errTwice = likes.Errorf(likes.ErrInvalid, "stands in an earlier line too")
+var errTwice = likes.Errorf(likes.ErrInvalid, "duplicates an earlier line")
 
 func put[K comparable](m map[K]standing, key K, s standing) error {
 	if _, twice := m[key]; twice {
@@ -126,9 +126,9 @@ func parseNet(text string) (netip.Prefix, error) {
 	}
 	switch {
 	case err != nil:
-		return net, fmt.Errorf("ip: %.60q is no address and no network, such as 192.0.2.0/24", text)
+		return net, fmt.Errorf("ip: %.60q is not an address or a network such as 192.0.2.0/24", text)
 	case net.Bits() == 0:
-		return net, fmt.Errorf("ip: %s is everybody", net)
+		return net, fmt.Errorf("ip: %s matches every address", net)
 	case net.Addr().Is4In6():
 		return net, fmt.Errorf("ip: %s: write it as IPv4", net)
 	case net != net.Masked():

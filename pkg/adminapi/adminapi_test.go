@@ -321,7 +321,7 @@ func TestABrokenConnectionIsNotTheEndOfAWalk(t *testing.T) {
 	defer server.Close()
 	c := client(t, server.URL)
 	sum, err := c.Reconcile(t.Context(), reconcile.Config{PerSecond: 1}, func(int64, int64) {}, nil)
-	require.ErrorContains(t, err, "the walk's end was not reported")
+	require.ErrorContains(t, err, "the scan ended without a summary")
 	require.EqualValues(t, 5, sum.Checked)
 }
 
@@ -352,13 +352,13 @@ func TestTheClientKnowsWhatMayHaveHappened(t *testing.T) {
 	}
 	other := httptest.NewServer(http.NotFoundHandler())
 	defer other.Close()
-	require.ErrorContains(t, apply(other.URL), "no likectl admin listener answers there")
+	require.ErrorContains(t, apply(other.URL), "this is not a likectl admin listener")
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusNotFound)
 		_, _ = io.WriteString(w, `{"title":"There is no such route","status":404,"error":"no_such_route","detail":"there is nothing at this path"}`)
 	}))
 	defer api.Close()
-	require.ErrorContains(t, apply(api.URL), "--admin wants the address that the server prints as admin, not that of its API")
+	require.ErrorContains(t, apply(api.URL), "set --admin to the admin address that the server prints at startup, not to its API")
 	strange := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") }))
 	defer strange.Close()
 	require.ErrorIs(t, apply(strange.URL), likes.ErrUncertain)

@@ -79,7 +79,7 @@ func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	var answer replayAnswer
 	err := c.call(ctx, http.MethodPost, pathReplay, request, &answer)
 	if err == nil && len(answer.Results) != len(ms) {
-		err = likes.Errorf(likes.ErrUncertain, "%s: %d answers to %d replays", c.base, len(answer.Results), len(ms))
+		err = likes.Errorf(likes.ErrUncertain, "%s: %d results for %d replays", c.base, len(answer.Results), len(ms))
 	}
 	for i, m := range ms {
 		switch {
@@ -114,7 +114,7 @@ func (c *Client) Reconcile(ctx context.Context, config reconcile.Config, at func
 	for {
 		var e event
 		if err := events.Decode(&e); err != nil {
-			return sum, fmt.Errorf("%s: the walk's end was not reported; repairs made so far stay made: %w", c.base, ended(ctx, err))
+			return sum, fmt.Errorf("%s: the scan ended without a summary; repairs made so far are kept: %w", c.base, ended(ctx, err))
 		}
 		switch {
 		case e.Summary != nil:
@@ -150,7 +150,7 @@ func (c *Client) call(ctx context.Context, method, path string, request, answer 
 	}
 	defer func() { _ = response.Body.Close() }()
 	if err := json.NewDecoder(response.Body).Decode(answer); err != nil {
-		return likes.Errorf(likes.ErrUncertain, "%s%s: read the answer: %w", c.base, path, err)
+		return likes.Errorf(likes.ErrUncertain, "%s%s: read the response: %w", c.base, path, err)
 	}
 	// The connection is used again only if the body was read to its end.
 	_, _ = io.Copy(io.Discard, response.Body)
@@ -188,9 +188,9 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 func transport(err error) error {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {
-		return likes.Errorf(likes.ErrUnavailable, "no server answers, nothing was applied: %w; --admin wants the address that the server prints as admin", err)
+		return likes.Errorf(likes.ErrUnavailable, "no server responds, nothing was applied: %w; set --admin to the admin address that the server prints at startup", err)
 	}
-	return likes.Errorf(likes.ErrUncertain, "the connection to the admin listener broke, repeating is safe: %w", err)
+	return likes.Errorf(likes.ErrUncertain, "the connection to the admin listener broke, retrying is safe: %w", err)
 }
 
 // noRoute is how the API refuses what it does not have: it is not the admin listener.
@@ -200,16 +200,17 @@ const noRoute = "no_such_route"
 func (c *Client) refused(path string, response *http.Response) error {
 	var p problem
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxBody)).Decode(&p); err != nil || p.Detail == "" {
-		p.Error, p.Detail = noRoute, "no likectl admin listener answers there"
+		p.Error, p.Detail = noRoute, "this is not a likectl admin listener"
 	}
 	if response.StatusCode == http.StatusNotFound && p.Error == noRoute {
-		return fmt.Errorf("%s%s: %s: no likectl admin listener answers there; --admin wants the address that the server prints as admin, not that of its API",
+		return fmt.Errorf("%s%s: %s: this is not a likectl admin listener; set --admin to the admin address that the server prints at startup, not to "+
+			"its API",
 			c.base, path, response.Status)
 	}
 	text := fmt.Sprintf("%s%s: %s: %s", c.base, path, response.Status, p.Detail)
 	switch status := response.StatusCode; {
 	case status == http.StatusUnauthorized:
-		return fmt.Errorf("%s; tokens are made from the secret in the data folder: name the server's with --data", text)
+		return fmt.Errorf("%s; the admin token is signed with the secret in the data folder: name the server's with --data", text)
 	case status == http.StatusBadRequest:
 		return likes.Errorf(likes.ErrInvalid, "%s", text)
 	case status == http.StatusTooManyRequests:

@@ -86,7 +86,7 @@ func (e erasure) store() (store.Erasure, error) {
 		Waits: e.Waits,
 	}
 	if n, err := hex.Decode(out.User[:], []byte(e.Hash)[:min(len(e.Hash), 2*len(out.User))]); err != nil || n != len(out.User) {
-		return out, fmt.Errorf("the user's hash %.40q is not one", e.Hash)
+		return out, fmt.Errorf("%.40q is not a user hash", e.Hash)
 	}
 	return out, nil
 }

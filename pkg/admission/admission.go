@@ -80,7 +80,7 @@ func (g *Gate) Enter(ctx context.Context) error {
 	default:
 	}
 	g.line.Remove(place)
-	return likes.Errorf(likes.ErrOverloaded, "%d requests are served and %d wait; nothing was applied", g.in, g.line.Len())
+	return likes.Errorf(likes.ErrOverloaded, "%d requests are in flight and %d are queued; nothing was applied", g.in, g.line.Len())
 }
 
 // Leave makes room for the next one.

@@ -85,7 +85,7 @@ func (c *call[Op, Res]) answerUnfinished(out []Answer[Res], cause error) {
 		if e := &c.entries[i]; e.done.Load() && !time.Now().Before(e.due) {
 			out[i] = e.answer
 		} else {
-			out[i] = Answer[Res]{Err: likes.Errorf(likes.ErrUncertain, "gave up waiting for the commit, which goes on: %w", cause)}
+			out[i] = Answer[Res]{Err: likes.Errorf(likes.ErrUncertain, "stopped waiting for the commit, which may still succeed: %w", cause)}
 		}
 	}
 }

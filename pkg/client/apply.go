@@ -81,9 +81,9 @@ func (c *Client) check(m likes.Mutation) error {
 	}
 	switch own := c.cfg.User; {
 	case m.Fixed != 0:
-		return likes.Errorf(likes.ErrInvalid, "a replay of %v: the API takes none; replays go through import", m.Edge)
+		return likes.Errorf(likes.ErrInvalid, "a replay of %v: the API does not accept replays; use likectl import", m.Edge)
 	case !m.LikedAt.IsZero():
-		return likes.Errorf(likes.ErrInvalid, "liked_at of %v: the API takes none; what began earlier goes through import", m.Edge)
+		return likes.Errorf(likes.ErrInvalid, "liked_at of %v: the API does not accept it; use likectl import for past likes", m.Edge)
 	case m.After != 0:
 		return likes.Errorf(likes.ErrInvalid, "after clock of %v: a client has no clocks, only versions; see Client.After", m.Edge)
 	case own != 0 && m.Edge.User != own && (m.Op != likes.Add || m.Edge.User != 0):
@@ -93,14 +93,14 @@ func (c *Client) check(m likes.Mutation) error {
 }
 
 func errOther(user, own likes.UserID) error {
-	return likes.Errorf(likes.ErrInvalid, "user %d: the token is user %d's, who acts for nobody else", user, own)
+	return likes.Errorf(likes.ErrInvalid, "user %d: the token belongs to user %d and cannot act for anyone else", user, own)
 }
 
 func (c *Client) checkType(t likes.ItemType) error {
 	if known, _ := c.types.Type(c.types.Name(t)); known == t && t != 0 {
 		return nil
 	}
-	return likes.Errorf(likes.ErrInvalid, "item_type %d: the server has none of that number", t)
+	return likes.Errorf(likes.ErrInvalid, "item_type %d: the server has no type with that number", t)
 }
 
 // inRows puts mutations that must keep their order into a row, as positions.
@@ -130,7 +130,7 @@ func (c *Client) oneByOne(ctx context.Context, ms []likes.Mutation, at []int, ou
 			continue
 		}
 		for _, later := range at[n+1:] {
-			out[later].Err = likes.Errorf(likes.ErrUnavailable, "%v: not sent, nothing was applied: what stands before it is uncertain", ms[later].Edge)
+			out[later].Err = likes.Errorf(likes.ErrUnavailable, "%v: not sent, nothing was applied: an earlier operation is uncertain", ms[later].Edge)
 		}
 		return
 	}
@@ -215,13 +215,13 @@ func (a *applied) result(q *request, m likes.Mutation, token likes.Mark) likes.R
 	case a.Status == "already_liked", a.Status == "not_liked", a.Status == "already_saved", a.Status == "not_saved", a.Status == "duplicate":
 		r.Outcome = likes.Unchanged
 	default:
-		return likes.Result{Err: q.unclear("the answer's status is %.40q", a.Status)}
+		return likes.Result{Err: q.unclear("the response has the status %.40q", a.Status)}
 	}
 	switch {
 	case a.Hidden:
 		r.Count.Err = errHidden(m.Edge.Item)
 	case a.Count == nil:
-		r.Count.Err = likes.Errorf(likes.ErrUnavailable, "%v: the answer has no count", q)
+		r.Count.Err = likes.Errorf(likes.ErrUnavailable, "%v: the response has no count", q)
 	default:
 		r.Count = likes.Count{N: *a.Count, Source: likes.FromStore}
 	}
@@ -229,5 +229,5 @@ func (a *applied) result(q *request, m likes.Mutation, token likes.Mark) likes.R
 }
 
 func errHidden(item likes.Item) error {
-	return likes.Errorf(ErrHidden, "the numbers of item %d:%d are for its owner alone", item.Type, item.ID)
+	return likes.Errorf(ErrHidden, "the counts of item %d:%d are visible only to its owner", item.Type, item.ID)
 }

@@ -48,7 +48,7 @@ func (q *request) unclear(format string, args ...any) error {
 	if !q.write {
 		return likes.Errorf(likes.ErrUnavailable, "%v: %w", q, fmt.Errorf(format, args...))
 	}
-	return likes.Errorf(likes.ErrUncertain, "%v: it may have been applied, repeating it is safe: %w", q, fmt.Errorf(format, args...))
+	return likes.Errorf(likes.ErrUncertain, "%v: it may have been applied, retrying is safe: %w", q, fmt.Errorf(format, args...))
 }
 
 // attempt watches whether a request can have left. Before a connection was there
@@ -81,7 +81,7 @@ func (c *Client) call(ctx context.Context, q request, into any) (http.Header, er
 	response, err := c.http.Do(r)
 	switch {
 	case err != nil && a.left():
-		return nil, q.unclear("no answer: %w", err)
+		return nil, q.unclear("no response: %w", err)
 	case err != nil:
 		return nil, q.unsent(err)
 	}
@@ -89,14 +89,14 @@ func (c *Client) call(ctx context.Context, q request, into any) (http.Header, er
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
 	switch {
 	case err != nil:
-		return nil, q.unclear("the answer broke off after %d bytes: %w", len(body), err)
+		return nil, q.unclear("the response was cut off after %d bytes: %w", len(body), err)
 	case len(body) > maxAnswer:
-		return nil, q.unclear("the answer has more than %d bytes", maxAnswer)
+		return nil, q.unclear("the response has more than %d bytes", maxAnswer)
 	case response.StatusCode != http.StatusOK && response.StatusCode != http.StatusAccepted:
 		return nil, refused(&q, response, body)
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return nil, q.unclear("the answer is not likectl's: %w", err)
+		return nil, q.unclear("the response is not from likectl: %w", err)
 	}
 	return response.Header, nil
 }
@@ -129,7 +129,7 @@ func (c *Client) newRequest(ctx context.Context, q *request) (*http.Request, err
 	}
 	for _, b := range []byte(token) {
 		if b <= ' ' || b > '~' {
-			return nil, likes.Errorf(likes.ErrInvalid, "%v: not sent: the token has the byte %#x, which no token has", q, b)
+			return nil, likes.Errorf(likes.ErrInvalid, "%v: not sent: the token contains the invalid byte %#x", q, b)
 		}
 	}
 	r.Header.Set("Authorization", "Bearer "+token)

@@ -78,16 +78,16 @@ func refused(q *request, r *http.Response, body []byte) error {
 		return p.err(q, r.StatusCode)
 	}
 	e := &Error{Status: r.StatusCode, kind: likes.ErrUnavailable, where: q.String(), RetryAfter: seconds(headerSeconds(r.Header))}
-	e.Detail = fmt.Sprintf("something that is not likectl answered: %.100q", body)
+	e.Detail = fmt.Sprintf("the response is not from likectl: %.100q", body)
 	if to := r.Header.Get("Location"); to != "" {
-		e.Detail = fmt.Sprintf("something that is not likectl answered: go to %.100q", to)
+		e.Detail = fmt.Sprintf("the response is not from likectl: a redirect to %.100q", to)
 	}
 	switch {
 	case r.StatusCode == http.StatusTooManyRequests:
 		e.kind = likes.ErrOverloaded
 	case q.write:
 		e.kind = likes.ErrUncertain
-		e.Detail += "; it may have been applied, repeating it is safe"
+		e.Detail += "; it may have been applied, retrying is safe"
 	}
 	return e
 }

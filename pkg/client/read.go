@@ -109,7 +109,7 @@ func (c *Client) countPart(ctx context.Context, counter likes.Counter, items []l
 		case entry.Hidden:
 			out[i].Err = errHidden(items[i])
 		case n == nil:
-			out[i].Err = q.unclear("the answer has no %v of %s", counter, key)
+			out[i].Err = q.unclear("the response has no %v of %s", counter, key)
 		default:
 			out[i] = likes.Count{N: *n, AsOf: a.AsOf, Source: source}
 		}
@@ -168,7 +168,7 @@ func (c *Client) hasPart(ctx context.Context, counter likes.Counter, user likes.
 		case failed.Code != "":
 			out[i].Err = failed.err(&q, 0)
 		case !answered:
-			out[i].Err = q.unclear("the answer has no item %s", key)
+			out[i].Err = q.unclear("the response has no item %s", key)
 		default:
 			out[i].Liked = liked
 		}
@@ -205,13 +205,13 @@ func (c *Client) Likers(ctx context.Context, counter likes.Counter, item likes.I
 	case p.Hidden:
 		return nil, "", errHidden(item)
 	case p.Likers == nil:
-		return nil, "", q.unclear("the answer has no likers")
+		return nil, "", q.unclear("the response has no likers")
 	}
 	members := make([]likes.Member, len(p.Likers))
 	for i, l := range p.Likers {
 		user, err := likes.ParseID(l.UserID)
 		if err != nil {
-			return nil, "", q.unclear("likers[%d].user_id is %.40q, which is no id", i, l.UserID)
+			return nil, "", q.unclear("likers[%d].user_id is %.40q, which is not an id", i, l.UserID)
 		}
 		members[i] = likes.Member{Edge: likes.Edge{Counter: counter, Item: item, User: likes.UserID(user)}, LikedAt: l.LikedAt}
 	}
@@ -237,13 +237,13 @@ func (c *Client) LikedBy(ctx context.Context, counter likes.Counter, user likes.
 	case err != nil:
 		return nil, "", err
 	case p.Likes == nil:
-		return nil, "", q.unclear("the answer has no likes")
+		return nil, "", q.unclear("the response has no likes")
 	}
 	members := make([]likes.Member, len(p.Likes))
 	for i, l := range p.Likes {
 		id, err := likes.ParseID(l.ItemID)
 		if err != nil {
-			return nil, "", q.unclear("likes[%d].item_id is %.40q, which is no id", i, l.ItemID)
+			return nil, "", q.unclear("likes[%d].item_id is %.40q, which is not an id", i, l.ItemID)
 		}
 		t, ok := c.types.Type(l.ItemType)
 		if !ok {

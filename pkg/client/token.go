@@ -24,7 +24,7 @@ func tokenOf(v likes.Version) (string, error) {
 }
 
 func errVersion(v likes.Version) error {
-	return likes.Errorf(likes.ErrInvalid, "version of %v: it is of another service: only the versions in this client's results can be sent", v.Edge)
+	return likes.Errorf(likes.ErrInvalid, "version of %v: it comes from another service; send only versions that this client returned", v.Edge)
 }
 
 // tokensOf returns the tokens of the items. Versions of other items are not sent:

@@ -69,7 +69,7 @@ func (r *Reader[K, V]) Read(ctx context.Context, keys []K, out []V) error {
 	case <-g.done:
 	case <-ctx.Done():
 		r.leave(g)
-		return likes.Errorf(likes.ErrUnavailable, "the store did not answer a read in time: %w", ctx.Err())
+		return likes.Errorf(likes.ErrUnavailable, "a read from the store timed out: %w", ctx.Err())
 	}
 	if g.err != nil {
 		return g.err

@@ -113,13 +113,13 @@ func Append(ctx context.Context, log store.Log, letters []Letter) error {
 		r := l.record()
 		if b.full(&r) {
 			if err := b.append(ctx, log); err != nil {
-				return fmt.Errorf("set records aside: %w", err)
+				return fmt.Errorf("write dead letters: %w", err)
 			}
 		}
 		b.add(max(l.Partition, 0)%log.Partitions(), r)
 	}
 	if err := b.append(ctx, log); err != nil {
-		return fmt.Errorf("set records aside: %w", err)
+		return fmt.Errorf("write dead letters: %w", err)
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func ParseCursor(s string) (c Cursor, err error) {
 		}
 	}
 	if err != nil || len(parts) != len(n) || n[1] > 1<<31-1 {
-		return Cursor{}, likes.Errorf(likes.ErrInvalid, "%.60q is no place in the list, want one that the list has printed", s)
+		return Cursor{}, likes.Errorf(likes.ErrInvalid, "%.60q is not a list position; use one that the list printed", s)
 	}
 	return Cursor{n[0], Place{int(n[1]), n[2]}}, nil
 }

@@ -67,7 +67,7 @@ func parse(value []byte) (Event, error) {
 			return Event{}, err
 		}
 		if have&bit != 0 {
-			return Event{}, poison("member %q comes twice", name)
+			return Event{}, poison("field %q appears twice", name)
 		}
 		have |= bit
 	}
@@ -124,13 +124,13 @@ func (e *Event) member(s *scanner, name []byte, at *time.Time) (bit int, err err
 		case ok && later(n):
 			return 0, errVersion(n)
 		case !ok || string(n) != "1":
-			return 0, poison("v is no version: %s", s.near())
+			return 0, poison("v is not a version: %s", s.near())
 		}
 		return hasV, nil
 	case "type":
 		n, ok := s.number()
 		if !ok {
-			return 0, poison("type is no number: %s", s.near())
+			return 0, poison("type is not a number: %s", s.near())
 		}
 		e.Edge.Item.Type, err = parseType(n)
 		return hasType, err
@@ -147,13 +147,13 @@ func (e *Event) member(s *scanner, name []byte, at *time.Time) (bit int, err err
 			text, ok = s.text()
 		}
 		if !ok {
-			return 0, poison("%s is no integer, and no string of one: %s", name, s.near())
+			return 0, poison("%s is not an integer or a string of digits: %s", name, s.near())
 		}
 		return e.textMember(name, text, at)
 	case "event_id", "action", "counter", "timestamp":
 		text, ok := s.text()
 		if !ok {
-			return 0, poison("%s is no string: %s", name, s.near())
+			return 0, poison("%s is not a string: %s", name, s.near())
 		}
 		return e.textMember(name, text, at)
 	case "item_type":

@@ -144,7 +144,7 @@ func (b *Backend) execute(parent context.Context, timeout time.Duration, step fu
 	})
 	if errors.Is(refused, gobreaker.ErrOpenState) || errors.Is(refused, gobreaker.ErrTooManyRequests) {
 		if err = b.Err(); err == nil { // it came back this instant
-			err = &refusal{likes.Errorf(likes.ErrUnavailable, "%s: it was not asked", b.cfg.Name)}
+			err = &refusal{likes.Errorf(likes.ErrUnavailable, "%s: the call was not attempted", b.cfg.Name)}
 		}
 	}
 	return err
@@ -159,7 +159,7 @@ func (b *Backend) outcome(parent, ctx context.Context, err *error) error {
 	case parent.Err() != nil:
 		return errExcluded
 	case ctx.Err() != nil && !failed(*err):
-		*err = likes.Errorf(likes.ErrUncertain, "%s: no answer in %v: %w", b.cfg.Name, b.cfg.Policy.Timeout, *err)
+		*err = likes.Errorf(likes.ErrUncertain, "%s: no response within %v: %w", b.cfg.Name, b.cfg.Policy.Timeout, *err)
 	case !failed(*err):
 		b.proven.Store(true)
 		return nil
@@ -185,7 +185,7 @@ func (b *Backend) moved(_ string, from, to gobreaker.State) {
 		if last := b.last.Load(); last != nil {
 			cause = *last
 		}
-		b.state.Store(&state{since: now, cause: cause, err: &refusal{likes.Errorf(likes.ErrUnavailable, "%s is away since %s: %s: %w",
+		b.state.Store(&state{since: now, cause: cause, err: &refusal{likes.Errorf(likes.ErrUnavailable, "%s is down since %s: %s: %w",
 			b.cfg.Name, now.UTC().Format(time.RFC3339), b.cfg.Means, cause)}})
 		b.opened.Add(1)
 		b.changed.Store(true)
@@ -203,7 +203,7 @@ func (b *Backend) tell() {
 }
 
 var (
-	errSilent   = errors.New("no answer in time")
+	errSilent   = errors.New("timed out")
 	errPanicked = errors.New("a step panicked")
 )
 

@@ -84,7 +84,7 @@ func TestBackend_OpensAfterFailuresInARowAndSaysWhatItMeans(t *testing.T) {
 		require.Equal(t, b.Err(), err)
 		require.True(t, ladder.Refused(err))
 		require.False(t, ladder.Refused(errAway), "that one was asked")
-		require.EqualError(t, err, "postgres is away since 2000-01-01T00:00:00Z: less than all: connection refused")
+		require.EqualError(t, err, "postgres is down since 2000-01-01T00:00:00Z: less than all: connection refused")
 	})
 }
 
@@ -132,7 +132,7 @@ func TestBackend_AnIdleProcessKnowsTooAndAHangingProbeCostsOneGoroutine(t *testi
 		hang.Store(true)
 		time.Sleep(4 * time.Second)
 		require.False(t, b.Up())
-		require.ErrorContains(t, b.Err(), "no answer in time")
+		require.ErrorContains(t, b.Err(), "timed out")
 		time.Sleep(time.Minute)
 		require.EqualValues(t, 1, most.Load())
 		hang.Store(false)
@@ -185,7 +185,7 @@ func TestBackend_TheTimeoutIsUncertainAndTheCallersEndSaysNothing(t *testing.T) 
 			began := time.Now()
 			err := b.Do(t.Context(), hangs)
 			require.ErrorIs(t, err, likes.ErrUncertain)
-			require.EqualError(t, err, "redis: no answer in 50ms: context deadline exceeded")
+			require.EqualError(t, err, "redis: no response within 50ms: context deadline exceeded")
 			require.Equal(t, 50*time.Millisecond, time.Since(began))
 		}
 		require.False(t, b.Up())

@@ -151,9 +151,9 @@ func (l *Ladder) notice() {
 		l.known[i] = is
 		switch {
 		case is.err != nil && was.err == nil:
-			l.cfg.Log.Warn("backend is away", "backend", b.Name(), "means", b.means(), "error", is.cause)
+			l.cfg.Log.Warn("backend is down", "backend", b.Name(), "means", b.means(), "error", is.cause)
 		case is.err == nil && was.err != nil:
-			l.cfg.Log.Info("backend is back", "backend", b.Name(), "away", is.since.Sub(was.since))
+			l.cfg.Log.Info("backend is up again", "backend", b.Name(), "away", is.since.Sub(was.since))
 		}
 	}
 }

@@ -321,10 +321,10 @@ func TestLadder_StatusShowsWhatIsAwaySinceWhenAndWhatItMeans(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.True(t, l.Status().Ready())
 		for _, want := range []string{
-			`msg="backend is away" backend=redis`,
-			`msg="backend is away" backend=postgres means="less than all" error="probe: connection refused"`,
+			`msg="backend is down" backend=redis`,
+			`msg="backend is down" backend=postgres means="less than all" error="probe: connection refused"`,
 			`level=WARN msg="mode changed" from=1 to=4 away=[postgres] lasted=10.`,
-			`msg="backend is back" backend=postgres away=`,
+			`msg="backend is up again" backend=postgres away=`,
 			`level=INFO msg="mode changed" from=4 to=1 away=[] lasted=`,
 		} {
 			require.Contains(t, log.String(), want)

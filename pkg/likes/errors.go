@@ -28,7 +28,7 @@ var (
 
 // ErasedError returns the ErrErased of a mutation.
 func ErasedError(user UserID) error {
-	return Errorf(ErrErased, "user %d has been erased: nothing was applied, and nothing of this user will be", user)
+	return Errorf(ErrErased, "user %d has been erased: nothing was applied, and all later writes for this user are refused", user)
 }
 
 // kindError is a message with the kind that programs test for.

@@ -81,7 +81,7 @@ func (m Mutation) validateAdd() error {
 	case !m.Edge.Counter.IsTally():
 		return Errorf(ErrInvalid, "counter %d is not a tally: nothing can be added to it", int(m.Edge.Counter))
 	case m.Event == EventID{}:
-		return Errorf(ErrInvalid, "event id is missing: without one a repeat would count again")
+		return Errorf(ErrInvalid, "event id is missing: without one a retry would count twice")
 	case m.Edge.User < 0:
 		return Errorf(ErrInvalid, "user_id %d is negative, want 0 for nobody or a positive integer", m.Edge.User)
 	default:

@@ -80,7 +80,7 @@ func (s seat[V]) wait(ctx context.Context) Answer[V] {
 	case <-s.flight.landed:
 		return s.flight.answers[s.at]
 	case <-ctx.Done():
-		return Answer[V]{Err: likes.Errorf(likes.ErrUnavailable, "the answer that others wait for too did not come in time: %w", ctx.Err())}
+		return Answer[V]{Err: likes.Errorf(likes.ErrUnavailable, "a shared fetch timed out: %w", ctx.Err())}
 	}
 }
 
@@ -114,7 +114,7 @@ func (f *Flights[K, V]) fly(own *flight[V], keys []K, fetch func([]K, []Answer[V
 	defer func() {
 		for i := range own.answers {
 			if !done {
-				own.answers[i] = Answer[V]{Err: likes.Errorf(likes.ErrUnavailable, "whoever was to fetch the answer broke off")}
+				own.answers[i] = Answer[V]{Err: likes.Errorf(likes.ErrUnavailable, "a shared fetch was aborted")}
 			}
 		}
 		f.mu.Lock()

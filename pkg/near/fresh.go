@@ -11,7 +11,7 @@ import (
 // that a contract allows if that is 0. ErrInvalid if it is longer, or below 0.
 func FreshFor(asked, most time.Duration) (time.Duration, error) {
 	if asked < 0 || asked > most {
-		return 0, likes.Errorf(likes.ErrInvalid, "near values are fresh for %v: want at most %v", asked, most)
+		return 0, likes.Errorf(likes.ErrInvalid, "in-process cache entries are fresh for %v: want at most %v", asked, most)
 	}
 	return cmp.Or(asked, most), nil
 }

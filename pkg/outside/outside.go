@@ -20,9 +20,9 @@ import (
 // What keeps a question from being answered, besides a service that fails.
 var (
 	// ErrBusy: there was no turn within the timeout. The service was not asked.
-	ErrBusy = errors.New("too many questions at once")
+	ErrBusy = errors.New("too many concurrent calls")
 	// ErrOpen: it failed so often that it is left alone. The service was not asked.
-	ErrOpen = errors.New("it has failed and is left alone for a while")
+	ErrOpen = errors.New("the circuit breaker is open after repeated failures")
 	// ErrGone: who asked has gone, or has no time left, which says nothing about
 	// the service. It wraps the context's error.
 	ErrGone = errors.New("the request has ended")
@@ -104,9 +104,9 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 func (s *Service) changed(_ string, from, to gobreaker.State) {
 	switch {
 	case from == gobreaker.StateClosed:
-		s.cfg.Log.Warn("an outside service fails and is asked only now and then", "every", s.cfg.OpenFor, "error", s.last.Load())
+		s.cfg.Log.Warn("an external service is failing; its circuit breaker is open", "every", s.cfg.OpenFor, "error", s.last.Load())
 	case to == gobreaker.StateClosed:
-		s.cfg.Log.Info("an outside service answers again")
+		s.cfg.Log.Info("an external service has recovered")
 	}
 }
 
@@ -185,14 +185,14 @@ func (s *Service) post(ctx context.Context, question, answer any) error {
 	}
 	defer resp.Body.Close() //nolint:errcheck // it has been read
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("it answered %s, want 200", resp.Status)
+		return fmt.Errorf("it returned %s, want 200", resp.Status)
 	}
 	body, err = bounded.ReadAll(resp.Body, s.cfg.MaxAnswer)
 	if err == nil {
 		err = json.Unmarshal(body, answer)
 	}
 	if err != nil {
-		return fmt.Errorf("read its answer: %w", err)
+		return fmt.Errorf("read its response: %w", err)
 	}
 	return nil
 }

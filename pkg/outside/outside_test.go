@@ -214,7 +214,7 @@ func TestAsk_ASlowServiceCostsItsTimeoutAndThenNothing(t *testing.T) {
 		require.ErrorIs(t, ask(t.Context(), s), ErrOpen)
 	}
 	require.LessOrEqual(t, len(slow.in), tripAfter, "a service that does not answer is asked on and on")
-	require.Equal(t, 1, strings.Count(l.String(), "fails and is asked only now and then"))
+	require.Equal(t, 1, strings.Count(l.String(), "its circuit breaker is open"))
 	require.Contains(t, l.String(), "service=oracle")
 	require.Contains(t, l.String(), "deadline exceeded")
 }
@@ -330,8 +330,8 @@ func TestAsk_AServiceThatComesBackIsAskedAgain(t *testing.T) {
 			require.NoError(t, ask(t.Context(), s))
 		}
 		require.Equal(t, tripAfter+3+50, asked)
-		require.Equal(t, 1, strings.Count(l.String(), "fails"), "once, and not every few seconds")
-		require.Equal(t, 1, strings.Count(l.String(), "answers again"))
+		require.Equal(t, 1, strings.Count(l.String(), "is failing"), "once, and not every few seconds")
+		require.Equal(t, 1, strings.Count(l.String(), "has recovered"))
 	})
 }
 

@@ -105,7 +105,7 @@ func (r *Reporter) text(s Sample) string {
 		return "waiting for " + s.Waits
 	}
 	if s.Stalled != "" {
-		return fmt.Sprintf("%d %s; nothing gets through, trying again: %s", s.Done, r.unit, s.Stalled)
+		return fmt.Sprintf("%d %s; no progress, retrying: %s", s.Done, r.unit, s.Stalled)
 	}
 	rate := float64(s.Done) / time.Since(r.began).Seconds()
 	text := fmt.Sprintf("%d %s, %.0f/s", s.Done, r.unit, rate)

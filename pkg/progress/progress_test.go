@@ -49,7 +49,7 @@ func TestStalledWorkHasNoTimeLeft(t *testing.T) {
 		r := start(&out, "lines", func() Sample { return Sample{Done: 7, Total: 9, Stalled: "no route to host"} }, false)
 		time.Sleep(3 * time.Second)
 		r.Stop()
-		require.Equal(t, "7 lines; nothing gets through, trying again: no route to host\n", out.String())
+		require.Equal(t, "7 lines; no progress, retrying: no route to host\n", out.String())
 	})
 }
 

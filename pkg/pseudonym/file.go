@@ -75,13 +75,11 @@ func load(f *os.File, after time.Duration, now time.Time) (Salt, bool, error) {
 	if len(text) > 0 {
 		salt, err := parse(text)
 		if err != nil {
-			return Salt{}, false, fmt.Errorf("%w; nothing was changed: put it back from a copy, or remove it to get a new "+
-				"salt, under which everybody has another pseudonym", err)
+			return Salt{}, false, fmt.Errorf("%w; nothing was changed: restore it from a copy, or remove it to get a new salt, which changes every pseudonym", err)
 		}
 		age := now.Sub(salt.Made)
 		if age < 0 {
-			return Salt{}, false, fmt.Errorf("its salt was made at %s, which is not yet; set this machine's clock, "+
-				"or remove the file to get a new salt", salt.Made.Format(time.RFC3339))
+			return Salt{}, false, fmt.Errorf("its salt was created at %s, which is in the future; correct this machine's clock, or remove the file to get a new salt", salt.Made.Format(time.RFC3339))
 		}
 		if age < after {
 			return salt, false, nil

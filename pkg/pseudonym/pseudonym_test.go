@@ -95,7 +95,7 @@ func TestWhatIsNoSaltFileIsRefusedAndLeftAlone(t *testing.T) {
 		"hello": "not a salt file",
 		`{"salt":"00","made_at":"2026-11-30T00:00:00Z"}`:                                                               "damaged",
 		`{"salt":"000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"}`:                                  "damaged",
-		`{"salt":"000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f","made_at":"2027-01-01T00:00:00Z"}`: "not yet",
+		`{"salt":"000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f","made_at":"2027-01-01T00:00:00Z"}`: "in the future",
 	} {
 		path := filepath.Join(t.TempDir(), "salt")
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))

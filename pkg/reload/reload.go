@@ -91,9 +91,9 @@ func (f *File) refresh() {
 	}
 	switch {
 	case err != nil && complaint != f.complaint:
-		f.cfg.Log.Error("a file is not read; its last good version stays in force", "file", f.cfg.Name, "error", err)
+		f.cfg.Log.Error("cannot reload a file; its last good version stays in use", "file", f.cfg.Name, "error", err)
 	case err == nil && (changed || f.complaint != ""):
-		f.cfg.Log.Info("a file is read again", "file", f.cfg.Name, "changed", changed)
+		f.cfg.Log.Info("a file was reloaded", "file", f.cfg.Name, "changed", changed)
 	}
 	f.complaint = complaint
 }

@@ -118,7 +118,7 @@ func TestFile_TheLastGoodVersionIsInForce(t *testing.T) {
 		write(t, name, "") // as the version in force
 		used, _, log = twice()
 		require.Empty(t, used)
-		require.Contains(t, log, "read again", "nothing says that it is good again")
+		require.Contains(t, log, "was reloaded", "nothing says that it is good again")
 
 		file.Close()
 		write(t, name, "last")

@@ -52,15 +52,15 @@ func (c *Client) Read(ctx context.Context) (*Reading, error) {
 	}
 	response, err := c.http.Do(r)
 	if err != nil {
-		return nil, likes.Errorf(likes.ErrUnavailable, "no answer: %w", err)
+		return nil, likes.Errorf(likes.ErrUnavailable, "no response: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
-		return nil, likes.Errorf(likes.ErrUnavailable, "%s: %s; want the admin listener of a likectl", c.url, response.Status)
+		return nil, likes.Errorf(likes.ErrUnavailable, "%s: %s; want a likectl admin listener", c.url, response.Status)
 	}
 	families, err := parse(io.LimitReader(response.Body, maxAnswer), expfmt.ResponseFormat(response.Header))
 	if err == nil && families[requests] == nil && families[operations] == nil && families[queued] == nil {
-		err = errors.New("these are no metrics of likectl")
+		err = errors.New("these are not likectl metrics")
 	}
 	if err != nil {
 		return nil, likes.Errorf(likes.ErrUnavailable, "%s: %w", c.url, err)
@@ -70,7 +70,7 @@ func (c *Client) Read(ctx context.Context) (*Reading, error) {
 
 func parse(r io.Reader, format expfmt.Format) (map[string]*dto.MetricFamily, error) {
 	if format.FormatType() == expfmt.TypeUnknown {
-		return nil, errors.New("the answer is not in a format of Prometheus")
+		return nil, errors.New("the response is not in a Prometheus format")
 	}
 	decoder := expfmt.NewDecoder(r, format)
 	families := make(map[string]*dto.MetricFamily)

@@ -171,7 +171,7 @@ func TestQuantiles(t *testing.T) {
 
 func TestOtherServersAreRefused(t *testing.T) {
 	for body, want := range map[string]string{
-		"up 1\n":             "no metrics of likectl",
+		"up 1\n":             "not likectl metrics",
 		"<html>hello":        "read the metrics",
 		"a{b=\"c\"} seven\n": "read the metrics",
 	} {

@@ -240,7 +240,7 @@ func TestFailedFlushIsUncertain(t *testing.T) {
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	require.Error(t, err)
-	require.Contains(t, stderr.String(), "it may have been kept, repeating it is safe")
+	require.Contains(t, stderr.String(), "it may have been kept, retrying is safe")
 	acks := strings.Count(string(out), "ack ")
 	require.Positive(t, acks)
 	var want []likes.Mutation

@@ -203,7 +203,7 @@ func (s *Spool) report(gone []judged, erased int) {
 		}
 	}
 	if n > 0 {
-		s.cfg.Log.Warn("spooled operations cannot be applied and were moved aside; likectl spool rejected lists them",
+		s.cfg.Log.Warn("spooled operations cannot be applied and were marked as rejected; likectl spool rejected lists them",
 			"entries", n, "first_reason", reason, "moved_aside_in_all", s.Aside(), "spool", s.path)
 	}
 	if erased > 0 {

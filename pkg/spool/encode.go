@@ -76,7 +76,7 @@ func decode(b []byte) (likes.Mutation, error) {
 		return likes.Mutation{}, err
 	}
 	if err := check(m); err != nil {
-		return likes.Mutation{}, fmt.Errorf("the entry is no operation to spool: %w", err)
+		return likes.Mutation{}, fmt.Errorf("the entry is not a valid operation: %w", err)
 	}
 	return m, nil
 }

@@ -50,7 +50,7 @@ func (s *Spool) RejectedUsers(ctx context.Context, after likes.UserID, limit int
 	}
 	users, err := usersOf(ctx, s.db, "SELECT DISTINCT user_id FROM rejected WHERE user_id > ? ORDER BY user_id LIMIT ?", int64(after), limit)
 	if err != nil {
-		return nil, likes.Errorf(likes.ErrUnavailable, "read whose entries were moved aside: %w", sqlite.Explain(s.path, err))
+		return nil, likes.Errorf(likes.ErrUnavailable, "read the users of rejected entries: %w", sqlite.Explain(s.path, err))
 	}
 	return users, nil
 }
@@ -62,7 +62,7 @@ func (s *Spool) Discard(ctx context.Context, ids ...int64) (int, error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	var now deletion
-	err := s.write(ctx, "discard entries that were moved aside", func(tx *sql.Tx) (err error) {
+	err := s.write(ctx, "discard rejected entries", func(tx *sql.Tx) (err error) {
 		ctx := context.WithoutCancel(ctx)
 		if len(ids) == 0 {
 			err = now.from(ctx, tx, "rejected", &now.aside, "TRUE")

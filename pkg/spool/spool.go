@@ -134,7 +134,7 @@ func Open(ctx context.Context, path string, cfg Config) (*Spool, error) {
 		return nil, errors.Join(fmt.Errorf("open spool: %w", err), s.drop())
 	}
 	if s.Len() > 0 || s.Aside() > 0 {
-		cfg.Log.Info("the spool has operations of an earlier run; those that wait are applied as soon as they can be",
+		cfg.Log.Info("the spool has operations from an earlier run; waiting ones will be applied as soon as possible",
 			"operations", s.Len(), "oldest", s.Oldest().Round(time.Second), "moved_aside", s.Aside(), "spool", path)
 	}
 	return s, nil
@@ -229,8 +229,8 @@ func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) err
 	room, fits := s.state.room(s.cfg), rs[:0:0]
 	for i, r := range rs {
 		if !room.take(r) {
-			out[i] = likes.Errorf(likes.ErrOverloaded, "the spool %s is full: it has %s, and takes %d operations in %d bytes; nothing was kept; "+
-				"it empties by itself when the database is back", s.path, s.state.describe(), s.cfg.MaxEntries, s.cfg.MaxBytes)
+			out[i] = likes.Errorf(likes.ErrOverloaded, "the spool %s is full: it has %s, and its limits are %d operations and %d bytes; nothing was kept; it drains by itself when "+
+				"the database is back", s.path, s.state.describe(), s.cfg.MaxEntries, s.cfg.MaxBytes)
 			s.sayFull()
 			continue
 		}
@@ -259,8 +259,8 @@ func (s *Spool) sayFull() {
 		return
 	}
 	s.saidFull = time.Now()
-	s.cfg.Log.Error("the spool is full: new operations are refused, those in it are kept; bring back what /readyz says is away; "+
-		"likectl spool status says what takes the room", "max_entries", s.cfg.MaxEntries, "max_bytes", s.cfg.MaxBytes, "spool", s.path)
+	s.cfg.Log.Error("the spool is full: new operations are refused, spooled ones are kept; restore the backend that /readyz reports as down; "+
+		"likectl spool status shows what uses the space", "max_entries", s.cfg.MaxEntries, "max_bytes", s.cfg.MaxBytes, "spool", s.path)
 }
 
 // write runs fn in a transaction. Once it has begun, the end of ctx no longer
@@ -277,7 +277,7 @@ func (s *Spool) write(ctx context.Context, op string, fn func(*sql.Tx) error) er
 	}
 	if err := tx.Commit(); err != nil {
 		if sqlite.MayHaveCommitted(err) {
-			return likes.Errorf(likes.ErrUncertain, "%s: it may have been kept, repeating it is safe: %w", op, sqlite.Explain(s.path, err))
+			return likes.Errorf(likes.ErrUncertain, "%s: it may have been kept, retrying is safe: %w", op, sqlite.Explain(s.path, err))
 		}
 		return likes.Errorf(likes.ErrUnavailable, "%s: nothing was kept: %w", op, sqlite.Explain(s.path, err))
 	}

@@ -63,7 +63,7 @@ func (s *state) room(c Config) room {
 func (s *state) describe() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return fmt.Sprintf("%d operations and %d moved aside, of %d bytes", s.entries, s.aside, s.bytes)
+	return fmt.Sprintf("%d operations and %d rejected ones, in %d bytes", s.entries, s.aside, s.bytes)
 }
 
 func (s *state) nextID() int64 {

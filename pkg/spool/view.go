@@ -26,11 +26,11 @@ func OpenView(ctx context.Context, path string) (*View, error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil, &missingError{path}
 	} else if err != nil {
-		return nil, fmt.Errorf("look at the spool: %w", err)
+		return nil, fmt.Errorf("inspect the spool: %w", err)
 	}
 	db, err := sqlite.ViewFile(ctx, path)
 	if err != nil {
-		return nil, fmt.Errorf("look at the spool: %w", err)
+		return nil, fmt.Errorf("inspect the spool: %w", err)
 	}
 	v := &View{path, db}
 	version := 0
@@ -46,7 +46,7 @@ func OpenView(ctx context.Context, path string) (*View, error) {
 type missingError struct{ path string }
 
 func (e *missingError) Error() string {
-	return fmt.Sprintf("there is no spool %s: no server that spools has run with this data folder; name another one with --data", e.path)
+	return fmt.Sprintf("there is no spool %s: no server of tier 2 or higher has run with this data folder; set another one with --data", e.path)
 }
 
 func (e *missingError) Unwrap() error { return fs.ErrNotExist }

@@ -13,13 +13,13 @@ type abuseMetrics struct {
 func (m *Metrics) Abuse(reasons, results []string) {
 	m.abuse = abuseMetrics{
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "likectl_abuse_refused_total", Help: "Likes and saves refused as fake, by the reason: a list, a velocity limit, the scorer.",
+			Name: "likectl_abuse_refused_total", Help: "Likes and saves refused as fake, by reason: the reputation list, a velocity limit or the scorer.",
 		}, []string{"reason"}),
 		scored: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "likectl_abuse_scorer_requests_total", Help: "Questions to the scorer, by how they ended.",
+			Name: "likectl_abuse_scorer_requests_total", Help: "Calls to the abuse scorer, by result.",
 		}, []string{"result"}),
 		reads: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "likectl_abuse_file_reads_total", Help: "Readings of the files against abuse.",
+			Name: "likectl_abuse_file_reads_total", Help: "Reloads of the reputation list and the scorer's token, by result.",
 		}, []string{"file", "result"}),
 	}
 	m.registry.MustRegister(m.abuse.refused, m.abuse.scored, m.abuse.reads)

@@ -45,7 +45,7 @@ func ReadBuild() Build {
 func buildInfo() prometheus.Collector {
 	b := ReadBuild()
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "likectl_build_info", Help: "Always 1; the labels say what this program was built from.",
+		Name: "likectl_build_info", Help: "Always 1; the labels give the version, revision and Go version.",
 		ConstLabels: prometheus.Labels{"version": b.Version, "revision": b.Revision, "go": b.Go},
 	}, func() float64 { return 1 })
 }

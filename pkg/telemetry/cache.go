@@ -26,19 +26,19 @@ func newCache(r prometheus.Registerer) *cache {
 		return c
 	}
 	c := &cache{
-		reads:    counters("likectl_cache_reads_total", "Counts and memberships read, by where the answer came from.", "kind", "result"),
-		told:     counters("likectl_cache_told_total", "Cells of the shared cache that writes marked and put.", "what", "result"),
-		passes:   counters("likectl_cache_passes_total", "Passes over the transactions that the cache may not know.", "result"),
-		spooled:  counters("likectl_spool_accepted_total", "Operations that were to be kept while the database is away.", "result"),
-		replayed: counters("likectl_spool_replayed_total", "Kept operations that were given to the database.", "result"),
+		reads:    counters("likectl_cache_reads_total", "Count and membership reads, by the source of the result.", "kind", "result"),
+		told:     counters("likectl_cache_told_total", "Redis cache entries that writes leased or updated.", "what", "result"),
+		passes:   counters("likectl_cache_passes_total", "Repair passes over transactions whose cache updates may be missing.", "result"),
+		spooled:  counters("likectl_spool_accepted_total", "Attempts to spool an operation while a backend is down.", "result"),
+		replayed: counters("likectl_spool_replayed_total", "Spooled operations replayed.", "result"),
 		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "likectl_cache_told_duration_seconds", Help: "Time of one round of marks or puts.", Buckets: latencyBuckets,
+			Name: "likectl_cache_told_duration_seconds", Help: "Duration of one round trip that leases or updates cache entries.", Buckets: latencyBuckets,
 		}, []string{"what"}),
-		drained:  counter("likectl_cache_drained_total", "Transactions that the passes told the cache of, since nobody had."),
-		compared: counter("likectl_cache_compared_total", "Cached counts compared with the database on schedule."),
-		wrong:    counter("likectl_cache_wrong_total", "Of those, wrong ones, which were replaced."),
+		drained:  counter("likectl_cache_drained_total", "Transactions whose missing cache updates a repair pass made."),
+		compared: counter("likectl_cache_compared_total", "Cached counts checked by scheduled reconciliation."),
+		wrong:    counter("likectl_cache_wrong_total", "Cached counts that were wrong and were replaced."),
 		dirty: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "likectl_cache_dirty_rows", Help: "Transactions that the last pass found the cache not told of.",
+			Name: "likectl_cache_dirty_rows", Help: "Transactions whose cache updates were missing in the last repair pass.",
 		}),
 	}
 	r.MustRegister(c.took, c.dirty)

@@ -33,15 +33,14 @@ func newDrift(r prometheus.Registerer) *drift {
 	d := &drift{
 		checked:   counter("likectl_reconcile_checked_total", "Counters compared with their edges."),
 		repaired:  counter("likectl_drift_repaired_total", "Counters that differed from their edges and were repaired."),
-		magnitude: counter("likectl_drift_likes_total", "By how many likes counters differed from their edges, in sum and without the sign."),
+		magnitude: counter("likectl_drift_likes_total", "Sum of the absolute differences between counters and their edges."),
 		found: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "likectl_drift_found_total", Help: "Counters that differed from their edges, by what is known of the cause.",
+			Name: "likectl_drift_found_total", Help: "Counters that differed from their edges, by cause.",
 		}, []string{"cause"}),
-		ended: gauge("likectl_reconcile_last_end_timestamp_seconds", "When the last complete comparison of all counters ended; 0 before the first."),
-		ratio: gauge("likectl_drift_ratio", "Share of all counters that differed in the last complete comparison."),
-		left:  gauge("likectl_drift_left", "Counters that the last complete comparison left as they were, different."),
-		age: gauge("likectl_drift_age_seconds", "How old the drift of the last complete comparison was at most; 0 without drift, "+
-			"+Inf if it is not known."),
+		ended: gauge("likectl_reconcile_last_end_timestamp_seconds", "End of the last full reconciliation; 0 before the first."),
+		ratio: gauge("likectl_drift_ratio", "Share of counters that were wrong in the last full reconciliation."),
+		left:  gauge("likectl_drift_left", "Counters that the last full reconciliation left wrong."),
+		age:   gauge("likectl_drift_age_seconds", "Upper bound on the age of the drift found by the last full reconciliation; 0 without drift, +Inf if unknown."),
 	}
 	r.MustRegister(d.found)
 	for _, cause := range reconcile.Causes() {

@@ -24,10 +24,10 @@ func (m *Metrics) Ladder(status func() ladder.Status) {
 		status:      status,
 		mode:        desc("likectl_mode", "Mode of operation: 1 is normal, 2 to 5 are degraded."),
 		seconds:     desc("likectl_mode_seconds_total", "Time in each mode.", "mode"),
-		up:          desc("likectl_backend_up", "1 if the backend is up, 0 if it is away.", "backend"),
-		transitions: desc("likectl_backend_transitions_total", "How often the backend's circuit breaker opened (to down) and closed (to up).", "backend", "to"),
-		operations:  desc("likectl_spool_operations", "Operations that were accepted and are not applied yet."),
-		oldest:      desc("likectl_spool_oldest_seconds", "How long ago the oldest of them was accepted; 0 without any."),
+		up:          desc("likectl_backend_up", "1 if the backend is up, 0 if it is down.", "backend"),
+		transitions: desc("likectl_backend_transitions_total", "Times the backend's circuit breaker opened (to down) or closed (to up).", "backend", "to"),
+		operations:  desc("likectl_spool_operations", "Operations acknowledged with 202 that wait in the spool."),
+		oldest:      desc("likectl_spool_oldest_seconds", "Age of the oldest spooled operation; 0 if there is none."),
 	})
 }
 

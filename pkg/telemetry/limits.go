@@ -9,12 +9,12 @@ type sharedLimits struct {
 
 func newSharedLimits(r prometheus.Registerer) sharedLimits {
 	decisions := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "likectl_limit_decisions_total", Help: "Decisions about calls where limits are shared, by who made them: shared, or this instance alone (local).",
+		Name: "likectl_limit_decisions_total", Help: "Rate-limit decisions, by source: shared (in Redis) or local (this instance alone).",
 	}, []string{"source"})
 	s := sharedLimits{
 		byStore: decisions.WithLabelValues("shared"), alone: decisions.WithLabelValues("local"),
 		failed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "likectl_limit_failures_total", Help: "Questions about limits that Redis did not answer in time.",
+			Name: "likectl_limit_failures_total", Help: "Rate-limit queries that timed out in Redis.",
 		}),
 	}
 	r.MustRegister(decisions, s.failed)

@@ -30,19 +30,19 @@ func newLogs(r prometheus.Registerer) *logs {
 		return h
 	}
 	l := &logs{
-		took:      histogram("likectl_window_duration_seconds", "Time of one transaction that applies a window of the log.", latencyBuckets),
-		events:    histogram("likectl_window_events", "Records of the log in one window.", prometheus.ExponentialBuckets(1, 4, 9)),
-		applied:   counters("likectl_window_applied_total", "Edges and events of windows that were new to the database.", "database"),
-		failed:    counters("likectl_window_failures_total", "Windows that were not applied, and are repeated.", "database", "reason"),
-		published: counters("likectl_counters_published_total", "Counters that the cache was told of.", "result"),
-		noted:     counters("likectl_recents_noted_total", "Operations that other instances were told of before a database has them.", "result"),
-		letters:   counters("likectl_dead_letters_total", "Records of the log that cannot be applied, by whether they could be set aside.", "result"),
-		out:       counters("likectl_out_of_log_total", "Times that records to be applied were not in the log.", "what"),
+		took:      histogram("likectl_window_duration_seconds", "Duration of the transaction that applies one window of the log.", latencyBuckets),
+		events:    histogram("likectl_window_events", "Log records per window.", prometheus.ExponentialBuckets(1, 4, 9)),
+		applied:   counters("likectl_window_applied_total", "Edges and events in windows that were new to the database.", "database"),
+		failed:    counters("likectl_window_failures_total", "Windows that failed and are retried.", "database", "reason"),
+		published: counters("likectl_counters_published_total", "Counts published to the cache.", "result"),
+		noted:     counters("likectl_recents_noted_total", "Operations written to the cache before a database has them.", "result"),
+		letters:   counters("likectl_dead_letters_total", "Log records that cannot be applied, by whether they reached the dead-letter topic.", "result"),
+		out:       counters("likectl_out_of_log_total", "Times that needed records were missing from the log.", "what"),
 		watchFailed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "likectl_cache_watch_failures_total", Help: "Looks for signs of life that the cache did not answer.",
+			Name: "likectl_cache_watch_failures_total", Help: "Failed reads of aggregator heartbeats from the cache.",
 		}),
 		age: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "likectl_cache_told_age_seconds", Help: "Age of the oldest sign of life of those who tell the cache of changes.",
+			Name: "likectl_cache_told_age_seconds", Help: "Age of the oldest aggregator heartbeat.",
 		}),
 	}
 	r.MustRegister(l.watchFailed, l.age)

@@ -23,7 +23,7 @@ type operations struct {
 func newOperations(r prometheus.Registerer) *operations {
 	vec := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "likectl_operations_total",
-		Help: "Operations in committed transactions, by what they did: changed something, repeated what was so already, or were refused.",
+		Help: "Committed operations, by outcome: changed, unchanged or refused.",
 	}, []string{"operation", "outcome"})
 	r.MustRegister(vec)
 	o := &operations{}

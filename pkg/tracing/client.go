@@ -85,7 +85,7 @@ func (c *client) post(ctx context.Context, body []byte) error {
 	const most = 64 << 10 // so that the connection can be used again
 	_, _ = io.CopyN(io.Discard, resp.Body, most)
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("the collector answers %s", resp.Status)
+		return fmt.Errorf("the collector returned %s", resp.Status)
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func (c *client) complain(err error, spans []*tracepb.ResourceSpans) {
 	defer c.mu.Unlock()
 	c.lost += n
 	if now := time.Now(); now.After(c.next) {
-		c.log.Warn("traces not sent; requests go on without", "error", err, "spans_lost", c.lost)
+		c.log.Warn("traces were not sent; requests are not affected", "error", err, "spans_lost", c.lost)
 		c.next, c.lost = now.Add(complainEvery), 0
 	}
 }

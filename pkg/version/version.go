@@ -193,5 +193,5 @@ func check(v likes.Version) error {
 }
 
 func errToken() error {
-	return likes.Errorf(likes.ErrInvalid, "version token is not one of this service's: send back what Like-Version said, unchanged")
+	return likes.Errorf(likes.ErrInvalid, "the version token was not issued by this service: send back the value of Like-Version unchanged")
 }
