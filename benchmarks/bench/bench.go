@@ -215,7 +215,7 @@ func judge(r *result.Run, got load.Result, sent, ok int64) {
 		}
 	}
 	if r.Wanted > 0 && float64(ok) < minAchieved*float64(got.Due) {
-		add("%d of %d requests that were due were answered as wanted, less than %.0f %%", ok, got.Due, 100*minAchieved)
+		add("%d of %d scheduled requests succeeded, less than %.0f %%", ok, got.Due, 100*minAchieved)
 	}
 	if r.Wanted > 0 && r.Seconds > 1.05*r.Workload.Duration+0.1 {
 		add("the answers took %.1f s, for requests due within %.1f s: the server is slower than the wanted rate", r.Seconds, r.Workload.Duration)

@@ -34,7 +34,7 @@ type Report struct {
 
 // name is the report's file name without its ending.
 func (r *Report) name() string {
-	name := r.Started.Format("2006-01-02") + "-peers"
+	name := "peers"
 	if !r.Full {
 		name += "-short"
 	}

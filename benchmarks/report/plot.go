@@ -139,7 +139,7 @@ func named(runs []result.Run, i int, kind string) string {
 // overTime shows a run second by second.
 func overTime(r *result.Run) []chart {
 	latency := chart{title: "Latency by second", x: "s", y: "ms", logY: true, lines: []line{{name: "P50"}, {name: "P99"}}}
-	rate := chart{title: "Answers by second", x: "s", y: "per second", lines: []line{{name: "as wanted"}, {name: "failed"}}}
+	rate := chart{title: "Responses by second", x: "s", y: "per second", lines: []line{{name: "succeeded"}, {name: "failed"}}}
 	cpu := chart{title: "Processors", x: "s", y: "cores"}
 	log := chart{title: "The database's log", x: "s", y: "per second", logY: true, lines: []line{{name: "bytes"}, {name: "flushes"}}}
 	byName := map[string]int{}
@@ -175,7 +175,7 @@ func overTime(r *result.Run) []chart {
 
 // knee shows what rates cost in latency, where runs have different ones.
 func knee(runs []result.Run) (chart, bool) {
-	c := chart{title: "Rate and latency", x: "answers per second", y: "P99, ms", logY: true}
+	c := chart{title: "Rate and latency", x: "responses per second", y: "P99, ms", logY: true}
 	rates := map[float64]bool{}
 	byKind := map[string]plotter.XYs{}
 	for i := range runs {

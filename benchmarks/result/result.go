@@ -142,10 +142,10 @@ func CheckPath(path string) error {
 	if in, err := os.Stat(filepath.Dir(path)); err != nil {
 		return err
 	} else if !in.IsDir() {
-		return fmt.Errorf("%s is no folder", filepath.Dir(path))
+		return fmt.Errorf("%s is not a folder", filepath.Dir(path))
 	}
 	if there, err := os.Stat(path); err == nil && !there.Mode().IsRegular() {
-		return fmt.Errorf("%s is there, and is no file", path)
+		return fmt.Errorf("%s exists and is not a file", path)
 	}
 	return nil
 }

@@ -79,7 +79,7 @@ func run(ctx context.Context, o options) (err error) {
 	if r.space, err = l.space(ctx, 1); err != nil {
 		return fmt.Errorf("nothing is published: space: %w", err)
 	}
-	name := filepath.Join(o.out, time.Now().UTC().Format(time.DateOnly)+"-tiers.md")
+	name := filepath.Join(o.out, "tiers.md")
 	text := r.markdown()
 	if _, err := io.WriteString(os.Stdout, text); err != nil {
 		return err

@@ -75,23 +75,23 @@ func mixes() []Mix {
 	}
 	only := func(k load.Kind) func(*Mix) { return func(m *Mix) { m.Weights[k] = 1 } }
 	return []Mix{
-		with("default", "reads and writes 100 to 1, pages of 50, a thousandth of the items takes half of it", func(m *Mix) {
+		with("default", "100 reads per write, pages of 50; a thousandth of the items get half of the traffic", func(m *Mix) {
 			m.Weights = [kinds]float64{Write: 1, Count: 10, Counts: 60, Has: 30}
 		}),
-		with("write", "likes and unlikes alone, half of them on a thousandth of the items", only(Write)),
+		with("write", "only likes and unlikes, half of them on a thousandth of the items", only(Write)),
 		with("hot", "all writes on one item", func(m *Mix) { m.Weights[Write], m.Hot, m.HotItems = 1, 1, 0 }),
 		with("cold", "first likes, evenly over all items", func(m *Mix) {
 			m.Weights[Write], m.Hot, m.Liked, m.Unlike, m.Repeat = 1, 0, 1, 0, 0
 		}),
-		with("toggles", "every like is taken back", func(m *Mix) { m.Weights[Write], m.Unlike, m.Repeat = 1, 0.5, 0 }),
+		with("toggles", "every like is followed by an unlike", func(m *Mix) { m.Weights[Write], m.Unlike, m.Repeat = 1, 0.5, 0 }),
 		with("duplicates", "nine of ten writes repeat a like", func(m *Mix) { m.Weights[Write], m.Unlike, m.Repeat = 1, 0, 0.9 }),
-		with("burst", "write, ten times as much for a second of every ten", func(m *Mix) {
+		with("burst", "as write, with a tenfold burst for one second in ten", func(m *Mix) {
 			m.Weights[Write], m.Burst = 1, load.Burst{Factor: 10, Every: 10e9, Length: 1e9}
 		}),
-		with("batch", "writes of a backend, 50 a call", only(Batch)),
-		with("count", "one item's count, half of the calls for a thousandth of the items", only(Count)),
+		with("batch", "likes:batch requests of 50 likes", only(Batch)),
+		with("count", "single counts, half of them for a thousandth of the items", only(Count)),
 		with("counts", "counts of pages of 50", only(Counts)),
-		with("has", "which of 50 items a user likes", only(Has)),
+		with("has", "has_liked for pages of 50", only(Has)),
 	}
 }
 

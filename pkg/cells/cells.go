@@ -59,7 +59,7 @@ func New(c store.Cells, guard ladder.Guard, told Told) *Cache {
 }
 
 // Shared lets concurrent calls of a function that reads or fills cells share its round trips.
-// One costs as much as some 50 cells in it (pkg/store/redis, README).
+// One costs as much as some 50 cells in it.
 func Shared[K comparable, V any](read coalesce.ReadFunc[K, V]) *coalesce.Reader[K, V] {
 	const (
 		concurrency = 2   // the server works on one while the other is on its way

@@ -2,7 +2,7 @@
 # From a fresh Debian machine (root) to a running Docker engine that has the images the tests use:
 #   setup.sh [IMAGE...]        default: all that are known
 # An image that is there is left alone. Else it is pulled, and where no image registry answers it is built here under the
-# same name from Debian packages and Maven Central jars (a stand-in with the real server binaries, see ../README.md).
+# same name from Debian packages and Maven Central jars (a stand-in with the real server binaries, see docs/testing.md).
 # Idempotent; about 2 minutes from nothing, well under a second when all is there.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

@@ -1,6 +1,6 @@
 // Package tier1 is the tier of one database: the edge table's primary key is
 // what makes a user count once, and the transaction is what makes the count
-// exact. See README.md beside this file for settings and what a loss costs.
+// exact. See docs/tier-1.md for settings and what a loss costs.
 //
 // # Problem
 //

@@ -1,7 +1,7 @@
 // Package tier2 is the tier of one database with a shared cache in front of it and
 // several instances: counts and the state of edges written lately come from Redis,
 // the truth stays in Postgres, and what the cache says is at most two seconds old,
-// whatever fails. README.md beside this file says what the loss of each part costs.
+// whatever fails. docs/tier-2.md says what the loss of each part costs.
 //
 // # Problem
 //

@@ -61,7 +61,7 @@ type Event struct {
 
 // own returns Own of the count beside a write. A tier that does not know what a write has
 // changed applies it later, and answers with an earlier count and the caller's change: where
-// others have written since, a sum that never was (tiers/tier3/README.md).
+// others have written since, a sum that never was (docs/tier-3.md).
 func (e Event) own() int64 {
 	switch {
 	case e.Exact:

@@ -37,5 +37,5 @@
 // Readers at the ends of a broker's partitions share one fetch, which waits 50 ms for them to
 // join: so likes reach an aggregator in batches, and an idle one asks twice a second. A reader
 // that is behind fetches alone and at once. Batches are decoded one at a time, so a reader holds
-// a few times MaxFetch however small they are (benchmarks/results/2026-12-25-tier3.md).
+// a few times MaxFetch however small they are.
 package kafka

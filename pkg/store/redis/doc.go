@@ -1,6 +1,6 @@
 // Package redis keeps the cells of a shared cache ([store.Cells]) in Redis 7 or
 // Redis Cluster, by go-redis. Nothing is ever only here: whatever is lost costs a
-// read of the database. README.md has the table of keys.
+// read of the database. docs/redis.md has the table of keys.
 //
 // # One key per cell
 //
