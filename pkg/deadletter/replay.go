@@ -23,6 +23,8 @@ type Options struct {
 	// again, or would be; an error is why it still cannot be. The letter is Each's until it
 	// returns. nil is none.
 	Each func(l *Letter, err error)
+	// Stripes are those of the log, as in [shard.Layout].
+	Stripes int
 }
 
 // Report says what a replay did.
@@ -114,7 +116,11 @@ func (r *replay) take(ctx context.Context, l *Letter, f fingerprint, item likes.
 		r.tell(l, nil)
 		return nil
 	}
-	h := heldLetter{Letter: l.clone(), fingerprint: f, partition: shard.Partition(item, r.log.Partitions())}
+	e, err := event.Parse(l.Value)
+	if err != nil {
+		return err
+	}
+	h := heldLetter{Letter: l.clone(), fingerprint: f, partition: shard.Layout{Partitions: r.log.Partitions(), Stripes: r.o.Stripes}.Partition(e.Edge)}
 	if _, refused := r.refused[h.partition]; refused {
 		return nil
 	}

@@ -144,14 +144,19 @@ func ParseKey(key []byte) (likes.Item, error) {
 // or why that can never be done, as ErrVersion, ErrPoison or likes.ErrInvalid. item is
 // what the record's key says, and partition is where it lies.
 func ParseRecord(item likes.Item, value []byte, partition, partitions int) (likes.Mutation, error) {
+	return ParseIn(shard.Layout{Partitions: partitions}, item, value, partition)
+}
+
+// ParseIn is [ParseRecord] for a log that may have stripes.
+func ParseIn(l shard.Layout, item likes.Item, value []byte, partition int) (likes.Mutation, error) {
 	e, err := Parse(value)
 	switch {
 	case err != nil:
 		return likes.Mutation{}, err
 	case e.Edge.Item != item:
 		return likes.Mutation{}, likes.Errorf(likes.ErrInvalid, "the key names item %d:%d and the event item %d:%d", item.Type, item.ID, e.Edge.Item.Type, e.Edge.Item.ID)
-	case shard.Partition(item, partitions) != partition:
-		return likes.Mutation{}, likes.Errorf(likes.ErrInvalid, "item %d:%d belongs to partition %d", item.Type, item.ID, shard.Partition(item, partitions))
+	case l.Partition(e.Edge) != partition:
+		return likes.Mutation{}, likes.Errorf(likes.ErrInvalid, "item %d:%d belongs to partition %d", item.Type, item.ID, l.Partition(e.Edge))
 	}
 	return e.Mutation, nil
 }

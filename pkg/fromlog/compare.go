@@ -124,7 +124,7 @@ func (p *pass) lostEdges(ctx context.Context, c int, ops []op, writes []store.Wr
 				continue
 			}
 			// Offsets that have gone back since are applied again by others.
-			if offset := offsetOf(w); offset < e.Count.Version.N && p.list(w.Edge) {
+			if offset := offsetOf(w); offset < e.Count.Offset() && p.list(w.Edge) {
 				lost = append(lost, lostEdge{w, offset, e.Register})
 			}
 		}

@@ -99,6 +99,8 @@ type Stores struct {
 	// Moved returns an error once Slots are not the databases' any more; nil: they always
 	// are.
 	Moved func() error
+	// Stripes are those of the log, as in [shard.Layout].
+	Stripes int
 }
 
 // moved returns the error of Moved.
@@ -247,7 +249,7 @@ func (w *Walk) plan(ctx context.Context) error {
 			end = min(end, until[p])
 		}
 		for c := range w.Databases {
-			if w.Slots.Holds(c, p, w.Log.Partitions()) {
+			if w.layout(w.Log.Partitions()).Holds(&w.Slots, c, p) {
 				s.next[c] = next[c][p]
 				s.to, least = max(s.to, next[c][p]), min(least, next[c][p])
 				w.sum.Lost += max(0, next[c][p]-bounds[p].End)
@@ -272,12 +274,16 @@ func (s *Stores) Left(ctx context.Context, ends []store.LogBounds) (left int64, 
 	}
 	for c := range next {
 		for p, bounds := range ends {
-			if s.Slots.Holds(c, p, len(ends)) {
+			if s.layout(len(ends)).Holds(&s.Slots, c, p) {
 				left += max(0, bounds.End-max(bounds.First, next[c][p]))
 			}
 		}
 	}
 	return left, nil
+}
+
+func (s *Stores) layout(partitions int) shard.Layout {
+	return shard.Layout{Partitions: partitions, Stripes: s.Stripes}
 }
 
 // progress returns how far each database has applied each partition.

@@ -97,7 +97,7 @@ func (p *pass) take(r *store.Record) {
 	item, err := event.ParseKey(r.Key)
 	var m likes.Mutation
 	if err == nil {
-		m, err = event.ParseRecord(item, r.Value, p.partition, p.Log.Partitions())
+		m, err = event.ParseIn(p.layout(p.Log.Partitions()), item, r.Value, p.partition)
 	}
 	if err != nil {
 		p.add(func(sum *Summary) { sum.Unreadable++ })

@@ -108,6 +108,10 @@ func CheckRewind(topic string, partition int, to int64) error {
 type Counted struct {
 	Key
 	N int64
+	// Version and Stripe are set by a [CountLedger] instead: the row's version, and a stripe of
+	// the window that changed it.
+	Version int64
+	Stripe  int
 }
 
 // Committed is what became of a window.

@@ -15,9 +15,13 @@ type Record struct {
 	Time time.Time
 	// Key and Value are not changed by whoever is given them.
 	Key, Value []byte
-	// Headers are for records that were set aside; nil on all others.
+	// Headers are for dead letters and [Mirrored] records; nil on all others.
 	Headers map[string]string
 }
+
+// Mirrored is the header of a record that was copied from another log, or must stay in this one.
+// Such a record is never forwarded, and its time says nothing about the records around it.
+const Mirrored = "mirrored"
 
 // Part is what one Append adds to one partition.
 type Part struct {

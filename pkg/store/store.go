@@ -82,6 +82,19 @@ type Commit struct {
 type CountRow struct {
 	N       int64
 	Version likes.CountVersion
+	// OwnVersion is set by a [Ledger] whose versions count a row's changes and are no offsets.
+	// Next then has the offset.
+	OwnVersion bool
+	Next       int64
+}
+
+// Offset returns how far the partition that a [Ledger] was asked about is applied in the row's
+// snapshot.
+func (r CountRow) Offset() int64 {
+	if r.OwnVersion {
+		return r.Next
+	}
+	return r.Version.N
 }
 
 // Edges keeps registers and counters in one place, where a transaction covers
@@ -188,6 +201,9 @@ type Audit struct {
 	Checked int
 	Keys    []Key
 	Drifts  []Drift
+	// Busy are counters that could not be compared because they changed all the while. Only stores
+	// without a snapshot over edges and counters have any.
+	Busy []Key
 	// Next continues the walk; the zero Key says that it has ended.
 	Next Key
 }

@@ -31,9 +31,12 @@ const (
 const hexDigits = "0123456789abcdef"
 
 // appendKey appends the name of a cell: c:COUNTER:TYPE:ID of a count,
-// e:COUNTER:TYPE:ID:USER of an edge, in decimal.
+// e:COUNTER:TYPE:ID:USER of an edge, in decimal. That of a shard begins with a hash tag.
 func appendKey(b []byte, prefix string, k store.CellKey) []byte {
 	b = append(b, prefix...)
+	if _, stripe := (store.Key{Counter: k.Counter}).Whole(); stripe >= 0 {
+		b = append(b, shardTag(k.Item, stripe)...)
+	}
 	if k.User == 0 {
 		b = append(b, 'c', ':')
 	} else {

@@ -42,19 +42,28 @@ type sight struct {
 }
 
 // sightOf is to be called before a database is read.
-func (s *Service) sightOf(cluster, partition int) sight {
-	return sight{s.passed(), s.progressOf(cluster, partition)}
+func (s *Service) sightOf(cluster, group int) sight {
+	applied := s.progressOf(cluster, group)
+	if s.Stripes > 0 {
+		p := s.slowest(s.beats[cluster].polled, group)
+		if p != nil && (applied == nil || p.epoch > applied.epoch || p.epoch == applied.epoch && p.at > applied.at) {
+			applied = p
+		}
+	}
+	return sight{s.passed(), applied}
 }
 
 // sightOfCell is sightOf for the cache.
-func (s *Service) sightOfCell(cluster, partition int) sight {
-	return sight{s.told(cluster, partition).UnixMicro(), s.progressOf(cluster, partition)}
+func (s *Service) sightOfCell(cluster, group int) sight {
+	return sight{s.told(cluster, group).UnixMicro(), s.progressOf(cluster, group)}
 }
 
 // asOf returns an instant such that a count includes whatever the log had acknowledged
 // before it, 0 if none is known.
-func (s *Service) asOf(before sight, partition int, v store.CellValue) int64 {
-	at := s.ends.before(partition, v.Version)
+func (s *Service) asOf(before sight, group int, v store.CellValue) (at int64) {
+	if s.Stripes == 0 {
+		at = s.ends.before(group, v.Version)
+	}
 	if p := before.applied; p != nil && p.epoch == v.Epoch {
 		at = max(at, p.at)
 	}
@@ -115,6 +124,7 @@ func (s *Service) watchLog(ctx context.Context) {
 		}
 		if s.LogGuard.Up() && s.untold() {
 			s.lookAtLog(ctx)
+			s.pollProgress(ctx)
 		}
 		timer.Reset(s.timing.watchEvery)
 	}
@@ -137,17 +147,42 @@ func (s *Service) lookAtLog(ctx context.Context) {
 	}
 }
 
+// pollProgress asks the databases how far they have applied the log. With stripes a count's
+// version is no offset that could be compared with the log's end.
+func (s *Service) pollProgress(ctx context.Context) {
+	if s.Stripes == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(store.Passing(ctx), s.timing.learn)
+	defer cancel()
+	_ = s.each(func(c int) error { // without an answer, counts are as old as they are known to be
+		return s.on(ctx, c, func(ctx context.Context, db Database) error {
+			epoch, err := epochOf(ctx, db, s.Topic, s.layout) // before the offsets, which go back in a new one
+			if err != nil {
+				return err
+			}
+			next, err := s.applied(ctx, db)
+			for p := 0; err == nil && p < len(next); p++ {
+				if at := s.ends.before(p, next[p]); at > 0 {
+					s.beats[c].polled[p].Store(&progress{epoch, at})
+				}
+			}
+			return err
+		})
+	})
+}
+
 // untold says whether nobody has told lately how far some partition is applied.
 func (s *Service) untold() bool {
 	late := s.Clock.Time().Add(-s.timing.blind).UnixMicro()
 	home := &s.slots.Map().Home
 	for c := range s.beats {
 		of := &s.beats[c]
-		for p := range s.parts {
-			if !home.Holds(c, p, s.parts) {
+		for g := range s.layout.Groups() {
+			if !s.layout.Holds(home, c, g) {
 				continue
 			}
-			if a := s.progressOf(c, p); a == nil || int64(a.epoch) < of.epoch.Load() || a.at < late {
+			if a := s.progressOf(c, g); a == nil || int64(a.epoch) < of.epoch.Load() || a.at < late {
 				return true
 			}
 		}
@@ -155,15 +190,15 @@ func (s *Service) untold() bool {
 	return false
 }
 
-// late says whether what a database has of some partitions is further behind the log than
+// late says whether what a database has of some groups is further behind the log than
 // the contract allows for lists. Nothing is asked while signs of life say that it is not.
-func (s *Service) late(ctx context.Context, cluster int, partitions []int) bool {
+func (s *Service) late(ctx context.Context, cluster int, groups []int) bool {
 	bound, epoch := s.bound(), s.beats[cluster].epoch.Load()
-	partitions = slices.DeleteFunc(partitions, func(p int) bool {
-		a := s.progressOf(cluster, p)
+	groups = slices.DeleteFunc(groups, func(g int) bool {
+		a := s.progressOf(cluster, g)
 		return a != nil && int64(a.epoch) >= epoch && a.at >= bound
 	})
-	if len(partitions) == 0 {
+	if len(groups) == 0 {
 		return false
 	}
 	var next []int64
@@ -171,5 +206,10 @@ func (s *Service) late(ctx context.Context, cluster int, partitions []int) bool 
 		next, err = s.applied(ctx, db)
 		return err
 	})
-	return err != nil || slices.ContainsFunc(partitions, func(p int) bool { return s.ends.before(p, next[p]) < bound })
+	for p := range next {
+		if slices.Contains(groups, s.layout.GroupOf(p)) && s.ends.before(p, next[p]) < bound {
+			return true
+		}
+	}
+	return err != nil
 }

@@ -102,7 +102,7 @@ func startAggregator(b Backends, dead store.Log, cfg AggregatorConfig, hooks Agg
 	if err := cfg.Check(); err != nil {
 		return nil, err
 	}
-	if err := shard.CheckPartitions(b.Log.Partitions()); err != nil {
+	if err := b.logLayout().Check(); err != nil {
 		return nil, err
 	}
 	if n := b.follower().Map().Home.Clusters(); n > len(b.Clusters) {
@@ -215,6 +215,7 @@ type applier struct {
 	hooks   AggregatorHooks
 	without omit
 	parts   int
+	layout  shard.Layout
 
 	lanes   []*lane
 	sweeper *sweeper
@@ -257,7 +258,7 @@ func newApplier(n int, c Cluster, b Backends, dead store.Log, cfg AggregatorConf
 	p := &applier{
 		n: n, db: c.Database, guard: ladder.OrTrusted(c.Guard), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
 		ofCache: ladder.OrTrusted(b.CacheGuard), dead: dead,
-		cfg: cfg, hooks: hooks, without: without, parts: b.Log.Partitions(), intakes: map[int]*intake{}, looked: make([]bool, b.Log.Partitions()), leasing: make(chan struct{}, 1),
+		cfg: cfg, hooks: hooks, without: without, layout: b.logLayout(), parts: b.Log.Partitions(), intakes: map[int]*intake{}, looked: make([]bool, b.Log.Partitions()), leasing: make(chan struct{}, 1),
 	}
 	for range cfg.Lanes {
 		p.lanes = append(p.lanes, newLane(p))
@@ -319,7 +320,7 @@ func (p *applier) lease(ctx context.Context) error {
 		switch {
 		case s.Partition >= p.parts:
 			dirty = true
-		case of.home.In(s.Partition, p.parts) && !of.frozen.In(s.Partition, p.parts):
+		case p.in(&of.home, s.Partition) && !p.in(&of.frozen, s.Partition):
 			l := s.Partition % len(p.lanes)
 			granted[l] = append(granted[l], grant{s, asked, epoch, of})
 		}
@@ -330,6 +331,11 @@ func (p *applier) lease(ctx context.Context) error {
 	}
 	p.sweeper.grant(dirty)
 	return nil
+}
+
+// in says whether a partition has one of some slots.
+func (p *applier) in(set *shard.Set, partition int) bool {
+	return set.In(p.layout.GroupOf(partition), p.layout.Groups())
 }
 
 // blind says whether the log has been out of reach for longer than a lease: others may

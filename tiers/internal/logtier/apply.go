@@ -147,7 +147,7 @@ func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 		if c.ops[i].Op == likes.Add { // who caused an event is nobody's edge
 			e.User = 0
 		}
-		c.edges[i], c.lanes[i] = e, s.cluster(e.Item)*s.readLanes+s.partition(e.Item)%s.readLanes
+		c.edges[i], c.lanes[i] = e, s.cluster(e.Item)*s.readLanes+s.group(e.Item)%s.readLanes
 	}
 	limited, cancel := s.within(ctx, s.timing.learn)
 	s.reads.Do(limited, c.edges, c.lanes, c.known)
@@ -354,7 +354,7 @@ func (s *Service) awaitAhead(ctx context.Context, c *call, far likes.Clock, out 
 // edgeAt reads one edge with its count.
 func (s *Service) edgeAt(ctx context.Context, e likes.Edge) (store.EdgeAt, error) {
 	var at [1]store.EdgeAt
-	err := s.edgesAt(ctx, s.cluster(e.Item), []likes.Edge{e}, []int{s.partition(e.Item)}, at[:])
+	err := s.edgesAt(ctx, s.cluster(e.Item), []likes.Edge{e}, []int{s.partition(e)}, at[:])
 	return at[0], err
 }
 
@@ -364,7 +364,7 @@ func (s *Service) result(o *operation, bound int64) likes.Result {
 	if o.Op != likes.Add { // events have no order
 		r.Version.Clock = o.Fixed
 	}
-	r.Version.Mark = mark(o.Op == likes.Set, s.partition(o.Edge.Item), o.offset)
+	r.Version.Mark = s.mark(o.Op == likes.Set, s.partition(o.Edge), o.offset)
 	if o.offset < 0 || o.known.err != nil { // what it changes is not known
 		return r
 	}

@@ -13,10 +13,6 @@ func appendKey(b []byte, item likes.Item) []byte { return event.AppendKey(b, ite
 
 func parseKey(key []byte) (likes.Item, error) { return event.ParseKey(key) }
 
-func parseRecord(item likes.Item, value []byte, partition, partitions int) (likes.Mutation, error) {
-	return event.ParseRecord(item, value, partition, partitions)
-}
-
 func appendEvent(b []byte, m likes.Mutation) []byte {
 	return event.Append(b, event.Of(m, likes.EventID{}, "", 0))
 }

@@ -49,13 +49,13 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (r
 func (s *Service) truth(ctx context.Context, cluster int, of []store.CellKey, out []store.CellValue) error {
 	keys, parts, rows := make([]store.Key, len(of)), make([]int, len(of)), make([]store.CountRow, len(of))
 	for i, k := range of {
-		keys[i], parts[i] = keyOf(k), s.partition(k.Item)
+		keys[i], parts[i] = keyOf(k), s.group(k.Item)
 	}
 	if err := s.countsAt(ctx, cluster, keys, parts, rows); err != nil {
 		return err
 	}
 	for i := range rows {
-		out[i] = valueOf(rows[i])
+		out[i] = baseOf(valueOf(rows[i]), s.Stripes)
 	}
 	return nil
 }

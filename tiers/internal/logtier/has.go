@@ -170,15 +170,15 @@ func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of 
 	edges, parts, rows := make([]likes.Edge, len(of)), make([]int, len(of)), make([]store.EdgeAt, len(of))
 	seen := make([]sight, len(of))
 	for n, i := range of {
-		edges[n], parts[n] = keys[i], s.partition(keys[i].Item)
-		seen[n] = s.sightOf(cluster, parts[n])
+		edges[n], parts[n] = keys[i], s.partition(keys[i])
+		seen[n] = s.sightOf(cluster, s.group(keys[i].Item))
 	}
 	err := s.edgesAt(ctx, cluster, edges, parts, rows)
 	for n, i := range of {
 		switch {
 		case err == nil && rows[n].Erased:
 			out[i].Value = s.edges.Truth(keys[i], edge{erased: true}, began)
-		case err == nil && lost(out[i].Value, &rows[n], s.asOf(seen[n], parts[n], valueOf(rows[n].Count))):
+		case err == nil && lost(out[i].Value, &rows[n], s.asOf(seen[n], s.group(keys[i].Item), valueOf(rows[n].Count))):
 			out[i].Value = s.edges.Truth(keys[i], edgeOf(rows[n].Register), began)
 		default:
 			out[i].Value = s.edges.Offer(keys[i], out[i].Value, began)

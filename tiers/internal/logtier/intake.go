@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
@@ -18,6 +19,8 @@ type held struct {
 	likes.Mutation
 	offset int64
 	at     int64 // when it was appended, in milliseconds since 1970
+	// mirrored: at is from another log, and says nothing about what was acknowledged here.
+	mirrored bool
 }
 
 // intake reads a partition and holds what no window has committed. One goroutine
@@ -123,7 +126,7 @@ func (in *intake) take(ctx context.Context, rs []store.Record) error {
 			}
 		}
 		if mine {
-			events = append(events, held{m, r.Offset, r.Time.UnixMilli()})
+			events = append(events, held{m, r.Offset, r.Time.UnixMilli(), mirrored(r)})
 		}
 	}
 	return in.push(ctx, events, rs[len(rs)-1].Offset+1)
@@ -137,7 +140,7 @@ func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (m likes
 		return m, false, nil
 	}
 	if err == nil {
-		m, err = parseRecord(item, r.Value, partition, p.parts)
+		m, err = event.ParseIn(p.layout, item, r.Value, partition)
 	}
 	return m, err == nil, err
 }
@@ -158,12 +161,19 @@ func (p *applier) setAside(ctx context.Context, partition int, r store.Record, r
 	}
 }
 
+func mirrored(r *store.Record) bool {
+	_, ok := r.Headers[store.Mirrored]
+	return ok
+}
+
 // noted notes when the newest of records was appended, by the appender's clock: not later
 // than now, whatever that clock says.
 func (in *intake) noted(rs []store.Record) {
 	newest, now := time.Time{}, in.p.now()
 	for i := range rs {
-		newest = later(newest, rs[i].Time)
+		if !mirrored(&rs[i]) {
+			newest = later(newest, rs[i].Time)
+		}
 	}
 	if newest.After(now) { // also if the time is not known
 		newest = now
@@ -186,6 +196,9 @@ func (in *intake) applied() time.Time {
 		first, at = in.events[0].offset, time.UnixMilli(in.events[0].at)
 		if at.After(in.seen) { // its clock is ahead
 			at = in.seen
+		}
+		if in.events[0].mirrored {
+			at = time.Time{}
 		}
 	}
 	if first >= in.askedEnd {

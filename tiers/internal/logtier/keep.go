@@ -39,7 +39,7 @@ func (s *Service) recordOf(m *likes.Mutation) record {
 		id = likes.NewEventID(s.Clock.Time())
 	}
 	b = event.Append(b, event.Of(*m, id, name, s.own.Region))
-	return record{partition: s.partition(m.Edge.Item), key: b[:n:n], value: b[n:]}
+	return record{partition: s.partition(m.Edge), key: b[:n:n], value: b[n:]}
 }
 
 // keep makes operations durable: in the log, or else in the spool. What the log may have

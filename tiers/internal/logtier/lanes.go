@@ -70,9 +70,7 @@ type spare struct {
 	cells     []store.CellKey
 	values    []store.CellValue
 	errs      []error
-	keys      []store.Key
-	numbers   []int
-	rows      []store.CountRow
+	owners    []unpublished
 	beats     []store.Beat
 }
 

@@ -10,8 +10,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// lookBack is how many records a step back over the log looks at.
-const lookBack = 512
+// lookBack is how many records a step back over the log looks at. Stripes share it, down to
+// leastBack each: every record costs two reads of the edges' store when a partition is taken over.
+const lookBack, leastBack = 512, 32
 
 // mostEmpty is how many steps in a row may have nothing of the slots that are looked at.
 const mostEmpty = 64
@@ -26,7 +27,7 @@ const mostEmpty = 64
 func (p *applier) goesOn(ctx context.Context, of *shard.Set, partition int, next int64, log store.LogBounds) (int64, error) {
 	first := min(log.End, next)
 	for to, empty := first, 0; to > log.First && empty < mostEmpty; {
-		from := max(to-lookBack, log.First)
+		from := max(to-int64(max(lookBack/max(1, p.layout.Stripes), leastBack)), log.First)
 		missing, own, err := p.missing(ctx, of, partition, from, to)
 		if gone := (*store.OutOfLogError)(nil); errors.As(err, &gone) { // it has lost more meanwhile, at either end
 			log = gone.LogBounds

@@ -39,7 +39,10 @@ type Backends struct {
 	// Follow knows which database has each slot now; nil: as Slots says.
 	Follow *slots.Follower
 	// Topic names the log, by which the ledgers keep its offsets.
-	Topic   string
+	Topic string
+	// Stripes is over how many partitions an item's likes are spread ([shard.Layout]). From 1 on,
+	// the databases give counts versions of their own, and may shard them ([store.CountLedger]).
+	Stripes int
 	Log     store.Log
 	Cells   store.Cells
 	Recents store.Recents
@@ -47,6 +50,10 @@ type Backends struct {
 	Clock   *clock.Clock
 	// LogGuard and CacheGuard watch the two; nil: they are always asked.
 	LogGuard, CacheGuard ladder.Guard
+}
+
+func (b *Backends) logLayout() shard.Layout {
+	return shard.Layout{Partitions: b.Log.Partitions(), Stripes: b.Stripes}
 }
 
 // follower returns who knows the map.

@@ -13,31 +13,44 @@ import (
 	"likectl/pkg/store"
 )
 
-// publish tells the cache what a window has changed. Until it knows, the counters are
-// left, here and in the ledger.
+// unpublished is a counter that the cache may not know, and the share that has to publish it.
+type unpublished struct {
+	store.Key
+	share *share
+}
+
+// publish updates the cache with what a window has changed. Until that has succeeded the counters
+// are left, here and in the ledger.
 func (l *lane) publish(ctx context.Context, done store.Committed) {
-	l.cells, l.values = l.cells[:0], l.values[:0]
+	l.cells, l.values, l.owners = l.cells[:0], l.values[:0], l.owners[:0]
 	for _, c := range done.Changed {
-		s := l.of[shard.Partition(c.Item, l.parts)]
-		s.left[c.Key] = struct{}{}
-		l.cells = append(l.cells, cellOf(c.Key))
-		l.values = append(l.values, store.CellValue{Epoch: done.Epoch, Version: s.next, N: c.N})
+		k, _ := c.Whole()
+		s := l.of[l.layout.At(k.Item, c.Stripe)]
+		s.left[k] = struct{}{}
+		if l.layout.Stripes == 0 {
+			c.Version = s.next
+		}
+		l.add(unpublished{k, s}, c.Key, store.CellValue{Epoch: done.Epoch, Version: c.Version, N: c.N})
 	}
 	l.offer(ctx)
 }
 
-// publishLeft tells the cache of counters that were left, by this lane when the cache
-// was away or by the holder before, as the database has them now. New shares do so
-// before their first window: the holder before may have died between its commit and
-// its word.
+// add adds a cache entry to the next offer. Those of one counter and share follow each other.
+func (l *lane) add(of unpublished, k store.Key, v store.CellValue) {
+	l.cells, l.values, l.owners = append(l.cells, cellOf(k)), append(l.values, v), append(l.owners, of)
+}
+
+// publishLeft publishes, as the database has them now, the counters that were left: by this lane
+// while the cache was down, or by the previous holder. New shares do so before their first window,
+// since that holder may have died between its commit and its publication.
 func (l *lane) publishLeft(ctx context.Context) {
-	l.keys = l.keys[:0]
+	var todo []unpublished
 	again, left := !time.Now().Before(l.leftDue), 0
 	for _, s := range l.shares {
 		left += len(s.left)
 		if again || s.new {
 			for k := range s.left {
-				l.keys = append(l.keys, k)
+				todo = append(todo, unpublished{k, s})
 			}
 		}
 		s.new = false
@@ -45,30 +58,11 @@ func (l *lane) publishLeft(ctx context.Context) {
 	if left == 0 {
 		l.leftDue = time.Time{}
 	}
-	if len(l.keys) == 0 {
-		return
-	}
-	slices.SortFunc(l.keys, store.Key.Compare)
-	if !l.ofCache.Up() {
-		l.leftDue = time.Now().Add(l.leftWait.next())
-		return
-	}
-	for keys := range slices.Chunk(l.keys, putKeys) {
-		l.numbers = l.numbers[:0]
-		for _, k := range keys {
-			l.numbers = append(l.numbers, shard.Partition(k.Item, l.parts))
-		}
-		l.rows = slices.Grow(l.rows[:0], len(keys))[:len(keys)]
-		err := l.guard.Do(ctx, func(ctx context.Context) error { return l.db.CountsAt(ctx, l.topic, keys, l.numbers, l.rows) })
-		if err != nil {
+	slices.SortStableFunc(todo, func(a, b unpublished) int { return a.Compare(b.Key) })
+	for some := range slices.Chunk(todo, putKeys) {
+		if !l.ofCache.Up() || l.readLeft(ctx, some) != nil {
 			l.leftDue = time.Now().Add(l.leftWait.next())
 			return
-		}
-		l.cells, l.values = l.cells[:0], l.values[:0]
-		for i, k := range keys {
-			v := l.rows[i].Version
-			l.cells = append(l.cells, cellOf(k))
-			l.values = append(l.values, store.CellValue{Epoch: v.Epoch, Version: v.N, N: l.rows[i].N})
 		}
 		if !l.offer(ctx) {
 			return
@@ -76,36 +70,67 @@ func (l *lane) publishLeft(ctx context.Context) {
 	}
 }
 
-// offer puts the lane's values into its cells without a mark, so that no empty cell takes
-// one, and says whether all of them hold nothing older now.
+// readLeft prepares an offer of counters that were left. With stripes it also reads each share's
+// own shard, in the same snapshot, in case the counter has shards.
+func (l *lane) readLeft(ctx context.Context, left []unpublished) error {
+	var keys []store.Key
+	var parts []int
+	for _, u := range left {
+		keys, parts = append(keys, u.Key), append(parts, u.share.partition)
+	}
+	if l.layout.Stripes > 0 {
+		for _, u := range left {
+			keys, parts = append(keys, u.Shard(l.layout.StripeOf(u.share.partition))), append(parts, u.share.partition)
+		}
+	}
+	rows := make([]store.CountRow, len(keys))
+	if err := l.guard.Do(ctx, func(ctx context.Context) error { return l.db.CountsAt(ctx, l.topic, keys, parts, rows) }); err != nil {
+		return err
+	}
+	l.cells, l.values, l.owners = l.cells[:0], l.values[:0], l.owners[:0]
+	for i, u := range left {
+		l.add(u, u.Key, baseOf(valueOf(rows[i]), l.layout.Stripes))
+		if own := i + len(left); own < len(rows) && store.Sharded(rows[i].Version.N) {
+			l.add(u, keys[own], valueOf(rows[own]))
+		}
+	}
+	return nil
+}
+
+// offer puts the lane's values into their cache entries without a lease, so that no empty entry
+// takes one, and says whether all of them hold nothing older now.
 func (l *lane) offer(ctx context.Context) bool {
+	l.errs = size(l.errs, len(l.cells))
+	clear(l.errs)
 	ok := true
 	for from := 0; from < len(l.cells); from += putKeys {
 		to := min(from+putKeys, len(l.cells))
-		keys, values := l.cells[from:to], l.values[from:to]
-		l.errs = slices.Grow(l.errs[:0], len(keys))[:len(keys)]
-		clear(l.errs)
-		failed, began := 0, time.Now()
-		cells.Ask(ctx, l.ofCache, l.errs, func(ctx context.Context) { l.backs.Cells.Put(ctx, store.MarkID{}, keys, values, l.errs) })
-		for i, e := range l.errs {
-			k := store.Key{Counter: keys[i].Counter, Item: keys[i].Item}
-			if s := l.of[shard.Partition(k.Item, l.parts)]; s != nil && (l.without.unite || e == nil) {
-				delete(s.left, k)
-			} else {
-				failed++
-			}
+		errs, began := l.errs[from:to], time.Now()
+		_, failed := cells.Ask(ctx, l.ofCache, errs, func(ctx context.Context) {
+			l.backs.Cells.Put(ctx, store.MarkID{}, l.cells[from:to], l.values[from:to], errs)
+		})
+		if l.without.unite {
+			failed = 0
 		}
-		l.hooks.published(l.n, len(keys), failed, began)
+		l.hooks.published(l.n, len(errs), failed, began)
 		ok = ok && failed == 0
 	}
-	if !ok {
-		l.leftDue = time.Now().Add(l.leftWait.next())
-		l.outdate(ctx)
-		return false
+	for _, u := range l.owners {
+		delete(u.share.left, u.Key)
 	}
-	l.leftDue = time.Time{}
-	l.leftWait.reset()
-	return true
+	if ok {
+		l.leftDue = time.Time{}
+		l.leftWait.reset()
+		return true
+	}
+	for i, u := range l.owners {
+		if l.errs[i] != nil {
+			u.share.left[u.Key] = struct{}{}
+		}
+	}
+	l.leftDue = time.Now().Add(l.leftWait.next())
+	l.outdate(ctx)
+	return false
 }
 
 // outdate ends the cache's history for this database when a share has too many counters
@@ -165,12 +190,18 @@ func (l *lane) beat(ctx context.Context) {
 
 // readEpoch returns the database's epoch as of now: one that has lost commits, or was
 // rewound, has another.
-func (p *applier) readEpoch(ctx context.Context) (likes.Epoch, error) {
+func (p *applier) readEpoch(ctx context.Context) (epoch likes.Epoch, err error) {
+	err = p.guard.Do(ctx, func(ctx context.Context) error {
+		epoch, err = epochOf(ctx, p.db, p.topic, p.layout)
+		return err
+	})
+	return epoch, err
+}
+
+func epochOf(ctx context.Context, db Database, topic string, l shard.Layout) (likes.Epoch, error) {
 	item := likes.Item{Type: 1, ID: 1}
 	var row [1]store.CountRow
-	err := p.guard.Do(ctx, func(ctx context.Context) error {
-		return p.db.CountsAt(ctx, p.topic, []store.Key{{Counter: likes.Likes, Item: item}}, []int{shard.Partition(item, p.parts)}, row[:])
-	})
+	err := db.CountsAt(ctx, topic, []store.Key{{Counter: likes.Likes, Item: item}}, []int{l.Group(item)}, row[:])
 	if err == nil && row[0].Version.Epoch == 0 {
 		err = errors.New("the database has no epoch")
 	}

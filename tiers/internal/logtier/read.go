@@ -34,7 +34,7 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 		own := s.tokensOf(seen, k)
 		v, ok := s.counts.Fresh(k, now)
 		switch {
-		case ok && s.current(s.cluster(item), v.CellValue) && past(own, v.CellValue):
+		case ok && s.current(s.cluster(item), v.CellValue) && s.past(own, v.CellValue):
 			out[i] = v.answer(likes.FromCache, bound)
 			from.count(&from.Near, out[i])
 		case len(own) > 0:
@@ -119,7 +119,7 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	ask, at := make([]store.CellKey, 0, len(keys)), make([]int, 0, len(keys))
 	up := s.cache.Up()
 	for i, k := range keys {
-		if up && s.believed(s.cluster(k.Item), s.partition(k.Item)) {
+		if up && s.believed(s.cluster(k.Item), s.group(k.Item)) {
 			ask, at = append(ask, cellOf(k)), append(at, i)
 		} else {
 			missing = append(missing, i)
@@ -131,12 +131,12 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	began := time.Now()
 	before := make([]sight, len(ask))
 	for n, i := range at {
-		before[n] = s.sightOfCell(s.cluster(keys[i].Item), s.partition(keys[i].Item))
+		before[n] = s.sightOfCell(s.cluster(keys[i].Item), s.group(keys[i].Item))
 	}
-	for n, v := range s.cache.Get(ctx, ask) {
+	for n, v := range s.getCounts(ctx, ask) {
 		i := at[n]
 		if v.Err == nil && v.Present && s.current(s.cluster(keys[i].Item), v.CellValue) && !s.older(keys[i], v.CellValue) {
-			c := count{CellValue: v.CellValue, asOf: s.asOf(before[n], s.partition(keys[i].Item), v.CellValue)}
+			c := count{CellValue: v.CellValue, asOf: s.asOf(before[n], s.group(keys[i].Item), v.CellValue)}
 			out[i].Value = s.counts.Offer(keys[i], c, began)
 		} else {
 			missing = append(missing, i)
@@ -157,7 +157,7 @@ func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out [
 	parts, before := make([]int, len(keys)), make([]sight, len(keys))
 	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
 	for i, k := range keys {
-		b.Keys[i], parts[i] = cellOf(k), s.partition(k.Item)
+		b.Keys[i], parts[i] = cellOf(k), s.group(k.Item)
 	}
 	lease := s.cache.Mark(ctx, &b)
 	for i := range keys {
@@ -171,9 +171,11 @@ func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out [
 		b.Values[i] = valueOf(rows[i])
 		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], asOf: s.asOf(before[i], parts[i], b.Values[i])}, began)
 		out[i].stored = true
+		b.Values[i] = baseOf(b.Values[i], s.Stripes)
 	}
 	if lease.Placed() {
 		s.cache.Put(ctx, lease, &b)
+		s.fillShards(ctx, cluster, &b)
 	}
 	return nil
 }
@@ -185,10 +187,10 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	if c, ok := s.cachedAbove(ctx, k, own); ok {
 		return from.count(&from.Hit, c.answer(likes.FromCache, s.bound()))
 	}
-	cluster, part := s.cluster(k.Item), s.partition(k.Item)
+	cluster, part := s.cluster(k.Item), s.group(k.Item)
 	edges, parts := make([]likes.Edge, len(own)), make([]int, len(own))
 	for i := range own {
-		edges[i], parts[i] = own[i].Edge, part
+		edges[i], parts[i] = own[i].Edge, s.partition(own[i].Edge)
 		if own[i].Clock == 0 { // of an event: there is no edge
 			edges[i].User = 0
 		}
@@ -200,11 +202,11 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	}
 	c := count{CellValue: valueOf(rows[0].Count)}
 	c.asOf = s.asOf(before, part, c.CellValue)
-	if known := s.counts.Truth(k, c, began); c.Before(known.CellValue) && past(own, known.CellValue) {
+	if known := s.counts.Truth(k, c, began); c.Before(known.CellValue) && s.past(own, known.CellValue) {
 		return from.count(&from.Miss, known.answer(likes.FromCache, s.bound()))
 	}
 	if s.cache.Up() {
-		s.cache.Offer(ctx, &cells.Batch{Keys: []store.CellKey{cellOf(k)}, Values: []store.CellValue{c.CellValue}})
+		s.cache.Offer(ctx, &cells.Batch{Keys: []store.CellKey{cellOf(k)}, Values: []store.CellValue{baseOf(c.CellValue, s.Stripes)}})
 	}
 	n, err := overlay(rows, own)
 	if err != nil {
@@ -217,17 +219,17 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 
 // cachedAbove reads the cache, whose value answers if it is past the tokens' offsets.
 func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (count, bool) {
-	cluster, part := s.cluster(k.Item), s.partition(k.Item)
-	if !s.cache.Up() || !s.believed(cluster, part) {
+	cluster, part := s.cluster(k.Item), s.group(k.Item)
+	if s.Stripes > 0 || !s.cache.Up() || !s.believed(cluster, part) {
 		return count{}, false
 	}
 	began, before := time.Now(), s.sightOfCell(cluster, part)
-	v := s.cache.Get(ctx, []store.CellKey{cellOf(k)})[0]
-	if v.Err != nil || !v.Present || !s.current(cluster, v.CellValue) || s.older(k, v.CellValue) || !past(own, v.CellValue) {
+	v := s.getCounts(ctx, []store.CellKey{cellOf(k)})[0]
+	if v.Err != nil || !v.Present || !s.current(cluster, v.CellValue) || s.older(k, v.CellValue) || !s.past(own, v.CellValue) {
 		return count{}, false
 	}
 	c := s.counts.Offer(k, count{CellValue: v.CellValue, asOf: s.asOf(before, part, v.CellValue)}, began)
-	return c, past(own, c.CellValue)
+	return c, s.past(own, c.CellValue)
 }
 
 // overlay returns what the operations of tokens add to the count of their edges' snapshot:
@@ -241,7 +243,7 @@ func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 	for i := range own {
 		t, r := &own[i], &rows[i]
 		switch {
-		case r.Count.Version.N > t.offset, t.Clock != 0 && r.Clock >= t.Clock, r.Erased, t.lost(r.Count.Version.Epoch):
+		case r.Count.Offset() > t.offset, t.Clock != 0 && r.Clock >= t.Clock, r.Erased, t.lost(r.Count.Version.Epoch):
 			continue // it is in there, or will never be
 		case t.Clock == 0 || !t.says: // of an event nobody knows whether it is counted already
 			return 0, errNotYet(t.Version)
@@ -260,14 +262,14 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, of []int, ca
 	defer cancel()
 	ask, before := make([]store.CellKey, len(of)), make([]sight, len(of))
 	for n, i := range of {
-		ask[n], before[n] = cellOf(keys[i]), s.sightOfCell(s.cluster(keys[i].Item), s.partition(keys[i].Item))
+		ask[n], before[n] = cellOf(keys[i]), s.sightOfCell(s.cluster(keys[i].Item), s.group(keys[i].Item))
 	}
-	for n, v := range s.cache.Get(ctx, ask) {
+	for n, v := range s.getCounts(ctx, ask) {
 		i := of[n]
 		best, at, ok := s.counts.Last(keys[i])
 		if v.Err == nil && v.Present && (!ok || best.Before(v.CellValue)) {
 			best, at, ok = count{CellValue: v.CellValue}, time.Time{}, true
-			best.asOf = s.asOf(before[n], s.partition(keys[i].Item), v.CellValue)
+			best.asOf = s.asOf(before[n], s.group(keys[i].Item), v.CellValue)
 		}
 		if !ok {
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while its database is away: %w", keys[i].Item, cause)

@@ -43,15 +43,18 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 		recents.Go(func() { s.recent(ctx, edges, m.cells) })
 	}
 	for i := range edges {
-		m.parts[i] = s.partition(edges[i].Item)
-		m.seen[i] = s.sightOf(cluster, m.parts[i])
+		if m.parts[i] = s.partition(edges[i]); i > 0 && edges[i].Item == edges[i-1].Item {
+			m.seen[i] = m.seen[i-1]
+		} else {
+			m.seen[i] = s.sightOf(cluster, s.group(edges[i].Item))
+		}
 	}
 	err := s.edgesAt(ctx, cluster, edges, m.parts, m.at)
 	recents.Wait()
 	for i := range out {
 		if out[i] = (known{err: err}); err == nil {
 			out[i].EdgeAt = m.at[i]
-			out[i].asOf = s.asOf(m.seen[i], m.parts[i], valueOf(m.at[i].Count))
+			out[i].asOf = s.asOf(m.seen[i], s.group(edges[i].Item), valueOf(m.at[i].Count))
 		}
 		if c := &m.cells[i]; edges[i].User != 0 && c.Err == nil && c.Present {
 			out[i].recent, out[i].liked = likes.Clock(c.Version), c.N != 0
@@ -88,7 +91,7 @@ func (s *Service) tell(ctx context.Context, c *call, _ []likes.Result) {
 			v.since = o.LikedAt.UnixMicro()
 		}
 		s.edges.Offer(o.Edge, v, now)
-		c.notes, c.lanes = append(c.notes, note{o.Edge, v.CellValue}), append(c.lanes, s.partition(o.Edge.Item)%noteLanes)
+		c.notes, c.lanes = append(c.notes, note{o.Edge, v.CellValue}), append(c.lanes, s.partition(o.Edge)%noteLanes)
 	}
 	if len(c.notes) > 0 && s.CacheGuard.Up() {
 		c.noted = size(c.noted, len(c.notes))

@@ -32,14 +32,14 @@ func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.S
 	newest.Cluster = p.n
 	placing := store.Placing{Map: newest, Topic: p.topic, Partitions: p.parts, LeastEpoch: newest.Epoch(p.n), NewEpoch: true}
 	for part := range p.parts {
-		if !lost.In(part, p.parts) {
+		if !p.in(&lost, part) {
 			continue
 		}
 		to, err := p.goesOn(ctx, &lost, part, next[part], log[part])
 		if err != nil {
 			return err
 		}
-		placing.Fence = append(placing.Fence, store.SlotOffset{Partition: part, To: to, Ahead: !has.Home.Holds(p.n, part, p.parts)})
+		placing.Fence = append(placing.Fence, store.SlotOffset{Partition: part, To: to, Ahead: !p.layout.Holds(&has.Home, p.n, part)})
 	}
 	err = p.guard.Do(ctx, func(ctx context.Context) error {
 		_, err := p.maps.PlaceSlots(ctx, placing)

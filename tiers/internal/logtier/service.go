@@ -2,8 +2,10 @@ package logtier
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -57,7 +59,9 @@ type Service struct {
 	contract likes.Contract
 	hooks    Hooks
 	timing   timing
-	parts    int // of the log
+	layout   shard.Layout
+	parts    int     // of the log
+	topicSum [4]byte // names the log in version tokens
 
 	calls   gate      // every Apply is inside
 	scratch sync.Pool // of *call
@@ -97,11 +101,13 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 		return nil, err
 	}
 	s := &Service{Backends: b, slots: b.follower(), own: own, contract: contract, hooks: hooks, timing: t, parts: b.Log.Partitions(), calls: newGate()}
+	s.layout = b.logLayout()
+	binary.BigEndian.PutUint32(s.topicSum[:], crc32.ChecksumIEEE([]byte(b.Topic)))
 	s.countFlights, s.edgeFlights = near.NewFlights[store.Key, count](fresh), near.NewFlights[likes.Edge, edge](fresh)
 	if n := s.slots.Map().Home.Clusters(); n > len(s.Clusters) || len(s.Clusters) == 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "the slots name %d databases, and there are %d", n, len(s.Clusters))
 	}
-	if err := shard.CheckPartitions(s.parts); err != nil {
+	if err := s.layout.Check(); err != nil {
 		return nil, err
 	}
 	s.Clusters = slices.Clone(s.Clusters)
@@ -114,6 +120,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	s.beats = make([]beats, len(s.Clusters))
 	for i := range s.beats {
 		s.beats[i].at, s.beats[i].applied = make([]atomic.Int64, s.parts+1), make([]atomic.Pointer[progress], s.parts+1)
+		s.beats[i].polled = make([]atomic.Pointer[progress], s.parts)
 	}
 	s.slots.Tell(s.placed)
 	s.scratch.New = func() any { return new(call) }
@@ -183,9 +190,11 @@ func (s *Service) Queued() int { return s.reads.Queued() + s.appends.Queued() }
 // Contract implements [likes.Service].
 func (s *Service) Contract() likes.Contract { return s.contract }
 
-// partition and cluster say where an item belongs.
-func (s *Service) partition(item likes.Item) int { return shard.Partition(item, s.parts) }
-func (s *Service) cluster(item likes.Item) int   { return s.slots.Map().Home.Cluster(item) }
+// group and cluster say where an item belongs, partition where an edge does. Without stripes a
+// group is one partition.
+func (s *Service) group(item likes.Item) int   { return s.layout.Group(item) }
+func (s *Service) partition(e likes.Edge) int  { return s.layout.Partition(e) }
+func (s *Service) cluster(item likes.Item) int { return s.slots.Map().Home.Cluster(item) }
 
 // placed notes what a map, and a database that was asked for one, say about epochs: what
 // caches hold of slots from before they came to their database is of an epoch that is over.
@@ -262,7 +271,7 @@ func (s *Service) Likers(ctx context.Context, c likes.Counter, item likes.Item, 
 	if err := s.arrived(ctx, func(e likes.Edge) bool { return e.Counter == c && e.Item == item }); err != nil {
 		return nil, "", err
 	}
-	if s.late(ctx, s.cluster(item), []int{s.partition(item)}) {
+	if s.late(ctx, s.cluster(item), []int{s.group(item)}) {
 		listing.Late(ctx)
 	}
 	return listing.Likers(ctx, lister{s}, c, item, cur, limit)
@@ -276,9 +285,9 @@ func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserI
 	home := &s.slots.Map().Home
 	for cluster := range s.Clusters {
 		all := make([]int, 0, s.parts)
-		for p := range s.parts {
-			if home.Holds(cluster, p, s.parts) {
-				all = append(all, p)
+		for g := range s.layout.Groups() {
+			if s.layout.Holds(home, cluster, g) {
+				all = append(all, g)
 			}
 		}
 		if s.late(ctx, cluster, all) {
@@ -300,7 +309,7 @@ func (s *Service) arrived(ctx context.Context, of func(likes.Edge) bool) error {
 			return err
 		}
 		t := s.tokenOf(v)
-		if !at.Erased && at.Clock < v.Clock && at.Count.Version.N <= t.offset && !t.lost(at.Count.Version.Epoch) {
+		if !at.Erased && at.Clock < v.Clock && at.Count.Offset() <= t.offset && !t.lost(at.Count.Version.Epoch) {
 			return errNotYet(v)
 		}
 	}
@@ -406,9 +415,9 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 				return err
 			}
 			for p, end := range ends {
-				if home.Holds(c, p, s.parts) {
+				if s.layout.Holds(home, c, p) {
 					l.Records += max(end.End-next[p], 0)
-					l.Blind = l.Blind || !s.believed(c, p)
+					l.Blind = l.Blind || !s.believed(c, s.layout.GroupOf(p))
 				}
 			}
 			dirty, _, err := db.DirtyRows(ctx, maxDirty)

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// count is a count as it is known near. Its version is an offset: it includes every
-// record of its item's partition below that.
+// count is a count as it is known near. Without stripes its version is an offset: it
+// includes every record of its item's partition below that.
 type count struct {
 	store.CellValue
 	asOf          int64 // microseconds since 1970, by the reference clock; 0: not known
@@ -77,17 +77,19 @@ func (e edge) register() likes.Register {
 }
 
 // A mark of this tier is a byte that says so and what the operation asked for, and behind
-// it, if the log has it, the partition and the offset.
+// it, if the log has it, the partition, the offset and a checksum of the topic's name. Marks
+// without the checksum, of earlier versions, are all of tier 3.
 const (
 	markLiked = 1 << 0
 	markKind  = 1 << 7
 
 	shortMark = 1
-	longMark  = 1 + 1 + 8
+	oldMark   = shortMark + 1 + 8
+	longMark  = oldMark + 4
 )
 
 // mark returns the mark of a version. An offset below 0 is of an operation in a spool.
-func mark(liked bool, partition int, offset int64) likes.Mark {
+func (s *Service) mark(liked bool, partition int, offset int64) likes.Mark {
 	var b [longMark]byte
 	b[0] = markKind
 	if liked {
@@ -98,6 +100,7 @@ func mark(liked bool, partition int, offset int64) likes.Mark {
 	}
 	b[1] = byte(partition)                            //nolint:gosec // of at most 256
 	binary.BigEndian.PutUint64(b[2:], uint64(offset)) //nolint:gosec // the bits are the number
+	copy(b[oldMark:], s.topicSum[:])
 	return likes.Mark(b[:])
 }
 
@@ -112,14 +115,16 @@ type token struct {
 }
 
 // tokenOf reads a version. The marks of other tiers say nothing, and offsets in another
-// partition than the item's are of a log with another number of them.
+// topic or partition than the edge's say nothing about this log: then the edge's clock decides.
 func (s *Service) tokenOf(v likes.Version) token {
 	t, m := token{Version: v, offset: math.MaxInt64}, v.Mark
-	if len(m) != shortMark && len(m) != longMark || m[0]&^markLiked != markKind {
+	if len(m) != shortMark && len(m) != oldMark && len(m) != longMark || m[0]&^markLiked != markKind {
 		return t
 	}
-	t.says, t.liked = true, m[0]&markLiked != 0
-	if len(m) == longMark && int(m[1]) == s.partition(v.Edge.Item) {
+	here := len(m) == oldMark && s.Stripes == 0 || len(m) == longMark && string(m[oldMark:]) == string(s.topicSum[:])
+	// An event of another log has no clock to fall back on: it counts as that of another tier.
+	t.says, t.liked = here || v.Clock != 0 || len(m) == shortMark, m[0]&markLiked != 0
+	if here && int(m[1]) == s.partition(v.Edge) {
 		if n := int64(binary.BigEndian.Uint64([]byte(m[2:]))); n >= 0 { //nolint:gosec // checked
 			t.offset = n
 		}
@@ -131,10 +136,11 @@ func (s *Service) tokenOf(v likes.Version) token {
 // else knows of its operation: that of another tier, which had no log.
 func (t token) lost(now likes.Epoch) bool { return !t.says && t.Epoch != 0 && t.Epoch < now }
 
-// past says whether a count includes the operations of all tokens.
-func past(own []token, v store.CellValue) bool {
+// past says whether a count includes the operations of all tokens. With stripes its version
+// does not tell.
+func (s *Service) past(own []token, v store.CellValue) bool {
 	for i := range own {
-		if v.Version <= own[i].offset {
+		if s.Stripes > 0 || v.Version <= own[i].offset {
 			return false
 		}
 	}

@@ -15,6 +15,9 @@ type beats struct {
 	at      []atomic.Int64 // microseconds since 1970
 	epoch   atomic.Int64   // the newest that was told, or read
 	applied []atomic.Pointer[progress]
+	// polled is what the database itself has said while there were no heartbeats. It says nothing
+	// about the cache.
+	polled []atomic.Pointer[progress]
 }
 
 // progress is an instant, in microseconds since 1970, such that a partition's records that
@@ -72,8 +75,8 @@ func (s *Service) look(ctx context.Context) {
 func (s *Service) oldest() time.Duration {
 	first, home := s.Clock.Time(), &s.slots.Map().Home
 	for c := range s.beats {
-		for p := range s.parts {
-			if at := s.told(c, p); home.Holds(c, p, s.parts) && at.Before(first) {
+		for g := range s.layout.Groups() {
+			if at := s.told(c, g); s.layout.Holds(home, c, g) && at.Before(first) {
 				first = at
 			}
 		}
@@ -90,28 +93,45 @@ func raise(v *atomic.Int64, to int64) {
 	}
 }
 
-// told returns up to when the cache has been told of a partition's changes, all kinds.
-func (s *Service) told(cluster, partition int) time.Time {
+// told returns up to when the cache has been told of a group's changes, all kinds.
+func (s *Service) told(cluster, group int) time.Time {
 	of := &s.beats[cluster]
-	return time.UnixMicro(min(of.at[partition].Load(), of.at[s.parts].Load()))
+	at := of.at[s.parts].Load()
+	for p, step := group, s.layout.Groups(); p < s.parts; p += step {
+		at = min(at, of.at[p].Load())
+	}
+	return time.UnixMicro(at)
 }
 
-// believed says whether the cache knows what was true of a partition a moment ago. A sign of
+// believed says whether the cache knows what was true of a group a moment ago. A sign of
 // life that is later than the time can be is from before the reference clock went back.
-func (s *Service) believed(cluster, partition int) bool {
+func (s *Service) believed(cluster, group int) bool {
 	e, known := s.Clock.Bound()
-	age := s.Clock.Time().Add(e).Sub(s.told(cluster, partition))
+	age := s.Clock.Time().Add(e).Sub(s.told(cluster, group))
 	return known && age >= 0 && age < s.timing.blind
 }
 
-// progressOf returns how far a partition is applied, nil if that is not known: as believed
-// for signs of life.
-func (s *Service) progressOf(cluster, partition int) *progress {
-	p := s.beats[cluster].applied[partition].Load()
-	if e, _ := s.Clock.Bound(); p != nil && p.at > s.Clock.Time().Add(e).UnixMicro() {
-		return nil
+// progressOf returns how far all partitions of a group are applied by their heartbeats, nil if
+// that is not known.
+func (s *Service) progressOf(cluster, group int) *progress {
+	return s.slowest(s.beats[cluster].applied, group)
+}
+
+// slowest returns the least progress in a group. One that lies in the future is from before the
+// reference clock went back.
+func (s *Service) slowest(all []atomic.Pointer[progress], group int) (least *progress) {
+	e, _ := s.Clock.Bound()
+	latest := s.Clock.Time().Add(e).UnixMicro()
+	for i, step := group, s.layout.Groups(); i < s.parts; i += step {
+		p := all[i].Load()
+		if p == nil || p.at > latest || least != nil && least.epoch != p.epoch {
+			return nil
+		}
+		if least == nil || p.at < least.at {
+			least = p
+		}
 	}
-	return p
+	return least
 }
 
 // current says whether a value is of the newest history of its database that this

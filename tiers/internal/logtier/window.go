@@ -10,7 +10,6 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
 )
 
@@ -80,15 +79,10 @@ func (l *lane) gather() (w store.Window, stats WindowStats) {
 	}
 	w = store.Window{Topic: l.topic, Life: l.cfg.Life, Writes: l.folder.Replay(l.ops), Adds: l.tally.Fold(l.adds, l.backs.Clock.Time())}
 	for i := range w.Writes {
-		e := &w.Writes[i].Edge
-		if i == 0 || w.Writes[i-1].Edge.Item != e.Item || w.Writes[i-1].Edge.Counter != e.Counter {
-			l.touches(store.Key{Counter: e.Counter, Item: e.Item})
-		}
+		l.touches(keyOf(w.Writes[i].Edge), l.layout.Partition(w.Writes[i].Edge))
 	}
 	for i := range w.Adds {
-		if i == 0 || w.Adds[i-1].Key != w.Adds[i].Key {
-			l.touches(w.Adds[i].Key)
-		}
+		l.touches(w.Adds[i].Key, l.layout.Group(w.Adds[i].Item))
 	}
 	l.advances = l.advances[:0]
 	for _, s := range l.shares {
@@ -107,9 +101,12 @@ func (l *lane) gather() (w store.Window, stats WindowStats) {
 	return w, stats
 }
 
-// touches notes that the window may change a counter.
-func (l *lane) touches(k store.Key) {
-	s := l.of[shard.Partition(k.Item, l.parts)]
+// touches notes that the window may change a counter from a partition. Keys come in order.
+func (l *lane) touches(k store.Key, partition int) {
+	s := l.of[partition]
+	if len(s.keys) > 0 && s.keys[len(s.keys)-1] == k {
+		return
+	}
 	if _, ok := s.left[k]; !ok || l.without.unite {
 		s.keys = append(s.keys, k)
 	}

@@ -1,0 +1,61 @@
+package shard
+
+import "likectl/pkg/likes"
+
+// MaxStripes is the most stripes of a layout.
+const MaxStripes = 64
+
+// Layout says which partition of a log has an edge. The item's slot picks a group of partitions
+// and the user a stripe in it, so one item's likes are spread over Stripes partitions while each
+// edge stays in one. It is fixed for a topic: stored data depends on it.
+type Layout struct {
+	Partitions int
+	// Stripes is 0 at tier 3, where all of an item is in one partition.
+	Stripes int
+}
+
+// Check returns ErrInvalid unless both numbers are powers of two that fit each other.
+func (l Layout) Check() error {
+	if err := CheckPartitions(l.Partitions); err != nil {
+		return err
+	}
+	if n := l.Stripes; n < 0 || n > min(MaxStripes, l.Partitions) || n&(n-1) != 0 {
+		return likes.Errorf(likes.ErrInvalid, "%d stripes, want a power of two from 1 to %d, and at most the %d partitions", n, MaxStripes, l.Partitions)
+	}
+	return nil
+}
+
+// Groups returns how many groups of partitions there are. Group g has the partitions g,
+// g + Groups, g + 2 Groups and so on.
+func (l Layout) Groups() int { return l.Partitions / max(1, l.Stripes) }
+
+// Group returns the group of an item, which is also the partition of its stripe 0.
+func (l Layout) Group(item likes.Item) int { return Partition(item, l.Groups()) }
+
+// GroupOf returns the group of a partition.
+func (l Layout) GroupOf(partition int) int { return partition % l.Groups() }
+
+// StripeOf returns the stripe of a partition.
+func (l Layout) StripeOf(partition int) int { return partition / l.Groups() }
+
+// At returns the partition that has a stripe of an item.
+func (l Layout) At(item likes.Item, stripe int) int { return l.Group(item) + stripe*l.Groups() }
+
+// Partition returns the partition of an edge. Views and shares are in stripe 0.
+func (l Layout) Partition(e likes.Edge) int {
+	if !e.Counter.IsSet() {
+		return l.Group(e.Item)
+	}
+	return l.At(e.Item, Stripe(e.User, l.Stripes))
+}
+
+// Holds says whether a database has a slot of a partition.
+func (l Layout) Holds(m *Map, cluster, partition int) bool {
+	return m.Holds(cluster, l.GroupOf(partition), l.Groups())
+}
+
+// Stripe returns a user's stripe among n; user 0 has stripe 0. It never changes.
+func Stripe(user likes.UserID, n int) int {
+	h := uint64(user) * golden //nolint:gosec // the bits are the number
+	return Spread(h^h>>32, n)
+}

@@ -1,0 +1,81 @@
+package logtier
+
+import (
+	"context"
+
+	"likectl/pkg/cells"
+	"likectl/pkg/store"
+)
+
+// A hot counter has a cache entry for each stripe, so that its writes and reads are spread over
+// the cache's nodes. Its own entry then holds only the generation. A reader needs that and all
+// shards of the same generation; anything else is a miss. A change of generation leaves a dirty
+// row, which drops the counter's own entry.
+
+// baseOf returns what a counter's own cache entry holds for a count.
+func baseOf(v store.CellValue, stripes int) store.CellValue {
+	if stripes > 0 && store.Sharded(v.Version) {
+		v.Version, v.N = store.FirstVersion(store.Generation(v.Version)), 0
+	}
+	return v
+}
+
+// shardKeys appends the keys of all shards of a counter.
+func (s *Service) shardKeys(to []store.CellKey, k store.CellKey) []store.CellKey {
+	for stripe := range s.Stripes {
+		to = append(to, cellOf(keyOf(k).Shard(stripe)))
+	}
+	return to
+}
+
+// getCounts reads counts from the cache, and sums those that are sharded.
+func (s *Service) getCounts(ctx context.Context, keys []store.CellKey) []store.Cell {
+	out := s.cache.Get(ctx, keys)
+	var hot []*store.Cell
+	var shards []store.CellKey
+	for i := range out {
+		if s.Stripes > 0 && out[i].Present && store.Sharded(out[i].Version) {
+			hot, shards = append(hot, &out[i]), s.shardKeys(shards, keys[i])
+		}
+	}
+	if len(hot) == 0 {
+		return out
+	}
+	for i, part := range s.cache.Get(ctx, shards) {
+		sum := hot[i/s.Stripes]
+		generation := store.Generation(sum.Version)
+		if !sum.Present || !part.Present || part.Epoch != sum.Epoch || store.Generation(part.Version) != generation {
+			*sum = store.Cell{}
+			continue
+		}
+		sum.N += part.N
+		sum.Version += part.Version - store.FirstVersion(generation)
+	}
+	return out
+}
+
+// fillShards fills the shards of those counters of a batch that have some. If it fails, the next
+// read misses and tries again.
+func (s *Service) fillShards(ctx context.Context, cluster int, filled *cells.Batch) {
+	var b cells.Batch
+	for i, k := range filled.Keys {
+		if s.Stripes > 0 && store.Sharded(filled.Values[i].Version) {
+			b.Keys = s.shardKeys(b.Keys, k)
+		}
+	}
+	lease := s.cache.Mark(ctx, &b)
+	if !lease.Placed() {
+		return
+	}
+	keys, parts, rows := make([]store.Key, len(b.Keys)), make([]int, len(b.Keys)), make([]store.CountRow, len(b.Keys))
+	for i, k := range b.Keys {
+		keys[i], parts[i] = keyOf(k), s.group(k.Item)
+	}
+	if s.countsAt(ctx, cluster, keys, parts, rows) != nil {
+		return
+	}
+	for _, r := range rows {
+		b.Values = append(b.Values, valueOf(r))
+	}
+	s.cache.Put(ctx, lease, &b)
+}
