@@ -51,6 +51,11 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 	if len(s.dbs) == 1 {
 		return s.dbs[0].Totals(ctx, user)
 	}
+	return SumTotals(ctx, s, user)
+}
+
+// SumTotals adds up a user's totals by pages, for a store that has them in no one place.
+func SumTotals(ctx context.Context, s DB, user likes.UserID) (store.Totals, error) {
 	if err := likes.CheckUser(user); err != nil {
 		return store.Totals{}, err
 	}
@@ -60,14 +65,14 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 	}
 	t := store.NewTotals()
 	for _, c := range likes.SetCounters() {
-		n, err := s.given(ctx, c, user, restricts)
+		n, err := given(ctx, s, c, user, restricts)
 		if err != nil {
 			return store.Totals{}, err
 		}
 		add(t.Given, c, n)
 	}
 	if restricts {
-		if err := s.received(ctx, user, &t); err != nil {
+		if err := received(ctx, s, user, &t); err != nil {
 			return store.Totals{}, err
 		}
 	}
@@ -83,7 +88,7 @@ func add(sums map[likes.Counter]int64, c likes.Counter, n int64) {
 }
 
 // given counts a user's edges on items that are not hidden or deleted.
-func (s *Store) given(ctx context.Context, c likes.Counter, user likes.UserID, restricts bool) (n int64, err error) {
+func given(ctx context.Context, s DB, c likes.Counter, user likes.UserID, restricts bool) (n int64, err error) {
 	items, facts := make([]likes.Item, 0, likes.MaxRead), make([]visibility.Facts, likes.MaxRead)
 	for after, more := (likes.Item{}), true; more; {
 		page, err := s.LikedBy(ctx, c, user, after, totalsPage)
@@ -119,7 +124,7 @@ func (s *Store) given(ctx context.Context, c likes.Counter, user likes.UserID, r
 }
 
 // received adds up the counters of the live items that a user owns.
-func (s *Store) received(ctx context.Context, user likes.UserID, t *store.Totals) error {
+func received(ctx context.Context, s DB, user likes.UserID, t *store.Totals) error {
 	items, rows := make([]likes.Item, 0, totalsPage), make([]store.CountRow, totalsPage)
 	for after, more := (likes.Item{}), true; more; {
 		owned, err := s.Owned(ctx, user, after, totalsPage)

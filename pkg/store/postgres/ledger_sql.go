@@ -15,7 +15,7 @@ const (
 )
 
 func ledgerStatements() []statement {
-	return []statement{
+	return append(countStatements(), []statement{
 		{advanceStatement, advanceSQL},
 		{windowStatement, replayBatchSQL + windowRowsSQL},
 		{windowAddStatement, addBatchSQL + windowAddRowsSQL},
@@ -26,7 +26,7 @@ func ledgerStatements() []statement {
 		{edgesAtStatement, edgesAtSQL},
 		{countsAtStatement, countsAtSQL},
 		{eventsAtStatement, eventsAtSQL},
-	}
+	}...)
 }
 
 // A window of 512 events costs what a batch of as many replays does, 6 to 7 microseconds

@@ -30,22 +30,33 @@ func (s *Store) CommitWindow(ctx context.Context, w store.Window) (done store.Co
 		return done, err
 	}
 	err = s.write(ctx, "apply the log", func(ctx context.Context, c *conn) (err error) {
-		done = store.Committed{}
-		if err := c.advance(ctx, w); err != nil {
-			return err
-		}
-		epoch, err := c.int(ctx, selectEpoch)
-		if err != nil {
-			return err
-		}
-		done.Epoch = likes.Epoch(epoch)
-		return s.batch.window(ctx, c, s, w, &done)
+		done, err = s.applyWindow(ctx, c, w)
+		return err
 	})
+	return windowResult(w.Topic, done, err)
+}
+
+// applyWindow applies a window in the open transaction.
+func (s *Store) applyWindow(ctx context.Context, c *conn, w store.Window) (done store.Committed, err error) {
+	if err := c.advance(ctx, w); err != nil {
+		return done, err
+	}
+	epoch, err := c.int(ctx, selectEpoch)
+	if err != nil {
+		return done, err
+	}
+	done.Epoch = likes.Epoch(epoch)
+	err = s.batch.window(ctx, c, s, w, &done)
+	return done, err
+}
+
+// windowResult translates the end of a window's transaction.
+func windowResult(topic string, done store.Committed, err error) (store.Committed, error) {
 	var fenced *fencedError
 	switch {
 	case errors.As(err, &fenced):
 		return store.Committed{}, likes.Errorf(likes.ErrFenced,
-			"apply a window of topic %s: partition %d is not at offset %d in lease %d, nothing was applied", w.Topic, fenced.Partition, fenced.From, fenced.Epoch)
+			"apply a window of topic %s: partition %d is not at offset %d in lease %d, nothing was applied", topic, fenced.Partition, fenced.From, fenced.Epoch)
 	case err != nil:
 		return store.Committed{}, err
 	default:

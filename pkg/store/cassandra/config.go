@@ -1,0 +1,123 @@
+package cassandra
+
+import (
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gocql/gocql"
+
+	"likectl/pkg/likes"
+)
+
+// Config says where the keyspace is.
+type Config struct {
+	// Addrs are HOST:PORT of some nodes. All nodes listen on the port of the first.
+	Addrs    []string
+	Keyspace string
+	// Datacenter is the only one whose nodes are asked, and Replication how many of them have
+	// each row when the keyspace is made.
+	Datacenter  string
+	Replication int
+	// Stripes is over how many partitions an item's registers are spread. It never changes.
+	Stripes            int
+	Username, Password string
+	// TLS is nil for plain connections.
+	TLS *tls.Config
+	// Timeout bounds one statement.
+	Timeout time.Duration
+	// AllowUnsafe accepts nodes that acknowledge a write before it is on their disk.
+	AllowUnsafe bool
+	// SchemaUp is the command that errors name for making the keyspace.
+	SchemaUp string
+	Logger   *slog.Logger
+}
+
+var (
+	keyspaceName   = regexp.MustCompile(`^[a-z][a-z0-9_]{0,47}$`)
+	datacenterName = regexp.MustCompile(`^[^'\\]+$`)
+)
+
+// CheckNames returns ErrInvalid unless both names can stand in a statement.
+func CheckNames(keyspace, datacenter string) error {
+	switch {
+	case !keyspaceName.MatchString(keyspace):
+		return likes.Errorf(likes.ErrInvalid, "keyspace %q: want up to 48 of a-z, 0-9 and _, beginning with a letter", keyspace)
+	case !datacenterName.MatchString(datacenter):
+		return likes.Errorf(likes.ErrInvalid, "data centre %q: want the name that `nodetool status` shows", datacenter)
+	}
+	return nil
+}
+
+// String names the keyspace, without credentials.
+func (c Config) String() string {
+	return fmt.Sprintf("cassandra %s/%s", strings.Join(c.Addrs, ","), c.Keyspace)
+}
+
+// cluster returns the driver's configuration, for a keyspace or for none.
+func (c Config) cluster(keyspace string) (*gocql.ClusterConfig, error) {
+	if err := CheckNames(c.Keyspace, c.Datacenter); err != nil {
+		return nil, err
+	}
+	if len(c.Addrs) == 0 || c.Timeout <= 0 {
+		return nil, likes.Errorf(likes.ErrInvalid, "want the address of a node and a timeout")
+	}
+	cluster := gocql.NewCluster(c.Addrs...)
+	if _, port, err := net.SplitHostPort(c.Addrs[0]); err == nil {
+		cluster.Port, _ = strconv.Atoi(port) // the driver refuses a bad one
+	}
+	cluster.Keyspace, cluster.Consistency, cluster.ProtoVersion = keyspace, gocql.LocalQuorum, 4
+	cluster.Timeout, cluster.ConnectTimeout, cluster.ReconnectInterval = c.Timeout, c.Timeout, time.Second
+	cluster.ReconnectionPolicy = &gocql.ConstantReconnectionPolicy{MaxRetries: 1}
+	// The policy alone would fall back to other data centres.
+	cluster.HostFilter = gocql.DataCentreHostFilter(c.Datacenter)
+	cluster.PoolConfig.HostSelectionPolicy = gocql.TokenAwareHostPolicy(gocql.DCAwareRoundRobinPolicy(c.Datacenter))
+	// The driver's 200 µs become a millisecond of an idle process's timers, on every round trip.
+	cluster.WriteCoalesceWaitTime = 0
+	cluster.Logger = slog.NewLogLogger(c.logger().Handler(), slog.LevelDebug)
+	if c.Username != "" {
+		cluster.Authenticator = gocql.PasswordAuthenticator{Username: c.Username, Password: c.Password}
+	}
+	if c.TLS != nil {
+		cluster.SslOpts = &gocql.SslOptions{Config: c.TLS, EnableHostVerification: true}
+	}
+	return cluster, nil
+}
+
+func (c Config) logger() *slog.Logger {
+	if c.Logger == nil {
+		return slog.New(slog.DiscardHandler)
+	}
+	return c.Logger
+}
+
+// connect opens a session. The error is ErrInvalid if the configuration is what has to change.
+func (c Config) connect(keyspace string) (*gocql.Session, error) {
+	cluster, err := c.cluster(keyspace)
+	if err != nil {
+		return nil, err
+	}
+	s, err := cluster.CreateSession()
+	if err == nil {
+		return s, nil
+	}
+	// The driver joins its causes into text.
+	has := func(words ...string) bool {
+		return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(err.Error(), w) })
+	}
+	switch {
+	case has("was filtered"):
+		return nil, likes.Errorf(likes.ErrInvalid, "%v: its nodes are not in data centre %q; set cassandra.datacenter to the name that `nodetool status` shows", c, c.Datacenter)
+	case has("authenticat", "password"):
+		return nil, likes.Errorf(likes.ErrInvalid, "%v: %w; check cassandra.username and cassandra.password (LIKECTL_CASSANDRA_PASSWORD)", c, err)
+	case has("x509", "tls:"):
+		return nil, likes.Errorf(likes.ErrInvalid, "%v: %w; check cassandra.tls and cassandra.ca_file", c, err)
+	}
+	return nil, likes.Errorf(likes.ErrUnavailable, "connect to %v: %w", c, err)
+}

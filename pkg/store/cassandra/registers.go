@@ -1,0 +1,200 @@
+package cassandra
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"github.com/gocql/gocql"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+)
+
+const (
+	ofItem = " WHERE counter = ? AND item_type = ? AND item_id = ?"
+	ofUser = " WHERE user_id = ? AND counter = ?"
+
+	// perStatement is how many rows of one partition a statement reads, or a batch writes: below
+	// the size at which Cassandra warns of a batch.
+	perStatement = 64
+)
+
+// stripe is a partition of item_likes.
+type stripe struct {
+	store.Key
+	n int
+}
+
+func (s *Store) stripeOf(e likes.Edge) stripe {
+	return stripe{store.Key{Counter: e.Counter, Item: e.Item}, shard.Stripe(e.User, s.cfg.Stripes)}
+}
+
+func itemArgs(k store.Key, more ...any) []any {
+	return append([]any{int16(k.Counter), int16(k.Item.Type), int64(k.Item.ID)}, more...)
+}
+
+// get reads edges with one statement for each group.
+func (s *Store) get(ctx context.Context, edges []likes.Edge, groups [][]int, out []likes.Register, statement func([]int) (string, []any)) error {
+	return s.do(ctx, "read edges", likes.ErrUnavailable, len(groups), func(ctx context.Context, on *gocql.Session, g int) error {
+		cql, args := statement(groups[g])
+		rs, err := collect(on.Query(cql, args...).WithContext(ctx).Iter())
+		for _, i := range groups[g] {
+			out[i] = likes.Register{}
+			if at := slices.IndexFunc(rs, func(r store.SlotEdge) bool { return r.Edge == edges[i] }); at >= 0 {
+				out[i] = rs[at].Register
+			}
+		}
+		return err
+	})
+}
+
+// Get implements [store.Registers].
+func (s *Store) Get(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	groups := byPartition(len(edges), perStatement, func(i int) stripe { return s.stripeOf(edges[i]) })
+	return s.get(ctx, edges, groups, out, func(group []int) (string, []any) {
+		users := make([]int64, len(group))
+		for n, i := range group {
+			users[n] = int64(edges[i].User)
+		}
+		of := s.stripeOf(edges[group[0]])
+		return registerColumns + "item_likes" + ofItem + " AND stripe = ? AND user_id IN ?", itemArgs(of.Key, of.n, users)
+	})
+}
+
+// GetOfUser implements [store.Registers].
+func (s *Store) GetOfUser(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
+	edges := make([]likes.Edge, len(items))
+	for i, item := range items {
+		edges[i] = likes.Edge{Counter: c, Item: item, User: user}
+	}
+	groups := byPartition(len(items), perStatement, func(i int) likes.ItemType { return items[i].Type })
+	return s.get(ctx, edges, groups, out, func(group []int) (string, []any) {
+		ids := make([]int64, len(group))
+		for n, i := range group {
+			ids[n] = int64(items[i].ID)
+		}
+		return registerColumns + "user_likes" + ofUser + " AND item_type = ? AND item_id IN ?", []any{int64(user), int16(c), int16(items[group[0]].Type), ids}
+	})
+}
+
+// Put implements [store.Registers]. Rows of one partition go in one unlogged batch, which is a
+// single write to its replicas.
+func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
+	live := slices.DeleteFunc(slices.Clone(rs), func(r store.SlotEdge) bool { return r.Clock == store.Gone })
+	items := byPartition(len(rs), perStatement, func(i int) stripe { return s.stripeOf(rs[i].Edge) })
+	users := byPartition(len(live), perStatement, func(i int) likes.UserID { return live[i].User })
+	return s.do(ctx, "write edges", likes.ErrUncertain, len(items)+len(users), func(ctx context.Context, on *gocql.Session, g int) error {
+		batch := on.NewBatch(gocql.UnloggedBatch).WithContext(ctx)
+		if g < len(items) {
+			for _, i := range items[g] {
+				s.putByItem(batch, rs[i])
+			}
+		} else {
+			for _, i := range users[g-len(items)] {
+				r := live[i]
+				batch.Query("INSERT INTO user_likes (counter, item_type, item_id, user_id, state) VALUES (?, ?, ?, ?, ?) USING TIMESTAMP ?",
+					itemArgs(s.stripeOf(r.Edge).Key, int64(r.User), stateOf(r.Register), int64(r.Clock))...)
+			}
+		}
+		if only := batch.Entries[0]; batch.Size() == 1 { // a batch costs more
+			return on.Query(only.Stmt, only.Args...).WithContext(ctx).Exec()
+		}
+		return on.ExecuteBatch(batch)
+	})
+}
+
+func (s *Store) putByItem(batch *gocql.Batch, r store.SlotEdge) {
+	of := s.stripeOf(r.Edge)
+	if r.Clock == store.Gone {
+		batch.Query("DELETE FROM item_likes"+forGood+ofItem+" AND stripe = ? AND user_id = ?", itemArgs(of.Key, of.n, int64(r.User))...)
+		return
+	}
+	batch.Query("INSERT INTO item_likes (counter, item_type, item_id, stripe, user_id, state) VALUES (?, ?, ?, ?, ?, ?) USING TIMESTAMP ?",
+		itemArgs(of.Key, of.n, int64(r.User), stateOf(r.Register), int64(r.Clock))...)
+}
+
+// forGood makes a deletion newer than every write, also one that is still on its way.
+const forGood = " USING TIMESTAMP 9223372036854775806"
+
+// ByItem implements [store.Registers] with one statement over all stripes. Users are spread evenly,
+// so each stripe is asked for a little more than its part of the page, and the page ends where
+// the first of them does.
+func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, limit int) (rs []store.SlotEdge, more bool, err error) {
+	stripes := make([]int, max(1, s.cfg.Stripes))
+	for i := range stripes {
+		stripes[i] = i
+	}
+	each := limit*5/4/len(stripes) + 8
+	rs, err = s.query(ctx, "read likers", registerColumns+"item_likes"+ofItem+" AND stripe IN ? AND user_id > ? PER PARTITION LIMIT ?",
+		itemArgs(k, stripes, int64(after), each)...)
+	slices.SortFunc(rs, func(a, b store.SlotEdge) int { return cmp.Compare(a.User, b.User) })
+	clear(stripes) // now the rows seen of each
+	for i, r := range rs {
+		n := s.stripeOf(r.Edge).n
+		if stripes[n]++; stripes[n] == each || i+1 == limit && len(rs) > limit {
+			return rs[:i+1], true, err
+		}
+	}
+	return rs, false, err
+}
+
+// ByUser implements [store.Registers].
+func (s *Store) ByUser(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) (rs []store.SlotEdge, err error) {
+	const what, from = "read a user's likes", registerColumns + "user_likes" + ofUser
+	if after != (likes.Item{}) {
+		rs, err = s.query(ctx, what, from+" AND item_type = ? AND item_id < ? LIMIT ?", int64(user), int16(c), int16(after.Type), int64(after.ID), limit)
+	}
+	if err != nil || len(rs) == limit {
+		return rs, err
+	}
+	rest, err := s.query(ctx, what, from+" AND item_type > ? LIMIT ?", int64(user), int16(c), int16(after.Type), limit-len(rs))
+	return append(rs, rest...), err
+}
+
+// DropUser implements [store.Registers] with range deletions: a tombstone for each row would make
+// Cassandra refuse to read a user who had many.
+func (s *Store) DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item) error {
+	if through == (likes.Item{}) {
+		through = likes.Item{Type: math.MaxInt16}
+	}
+	return s.do(ctx, "erase a user's likes", likes.ErrUncertain, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
+		const from = "DELETE FROM user_likes" + forGood + ofUser
+		batch := on.NewBatch(gocql.UnloggedBatch).WithContext(ctx)
+		batch.Query(from+" AND item_type < ?", int64(user), int16(c), int16(through.Type))
+		batch.Query(from+" AND item_type = ? AND item_id >= ?", int64(user), int16(c), int16(through.Type), int64(through.ID))
+		return on.ExecuteBatch(batch)
+	})
+}
+
+// Scan implements [store.Registers]; the cursor is the driver's paging state.
+func (s *Store) Scan(ctx context.Context, cursor []byte, limit int) (rs []store.SlotEdge, next []byte, err error) {
+	err = s.do(ctx, "scan edges", likes.ErrUnavailable, 1, func(ctx context.Context, on *gocql.Session, _ int) (err error) {
+		rows := on.Query(registerColumns + "user_likes").WithContext(ctx).PageSize(limit).PageState(cursor).Iter()
+		next = append([]byte(nil), rows.PageState()...)
+		rs, err = collect(rows)
+		return err
+	})
+	return rs, next, err
+}
+
+// ScanItems implements [store.Registers] in the order of the partitions' tokens.
+func (s *Store) ScanItems(ctx context.Context, after store.Key, limit int) (keys []store.Key, err error) {
+	const partition = "counter, item_type, item_id, stripe"
+	cql, args := "SELECT DISTINCT "+partition+" FROM item_likes", []any(nil)
+	if whole, stripe := after.Whole(); after != (store.Key{}) {
+		cql, args = cql+" WHERE token("+partition+") > token(?, ?, ?, ?)", itemArgs(whole, stripe)
+	}
+	err = s.do(ctx, "scan items", likes.ErrUnavailable, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
+		rows := on.Query(cql+" LIMIT ?", append(args, limit)...).WithContext(ctx).Iter()
+		var k store.Key
+		keys = nil
+		for stripe := 0; rows.Scan((*int16)(&k.Counter), (*int16)(&k.Item.Type), (*int64)(&k.Item.ID), &stripe); {
+			keys = append(keys, k.Shard(stripe))
+		}
+		return rows.Close()
+	})
+	return keys, err
+}

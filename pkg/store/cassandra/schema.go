@@ -1,0 +1,171 @@
+package cassandra
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gocql/gocql"
+
+	"likectl/pkg/likes"
+)
+
+// The tables, with the keyspace to be filled in. Point reads of rows that are rarely overwritten
+// are what levelled compaction is for.
+var tables = []struct{ name, create string }{
+	{"item_likes", `CREATE TABLE IF NOT EXISTS %s.item_likes (
+		counter smallint, item_type smallint, item_id bigint, stripe smallint, user_id bigint, state blob,
+		PRIMARY KEY ((counter, item_type, item_id, stripe), user_id)
+	) WITH compaction = {'class': 'LeveledCompactionStrategy'}`},
+	{"user_likes", `CREATE TABLE IF NOT EXISTS %s.user_likes (
+		user_id bigint, counter smallint, item_type smallint, item_id bigint, state blob,
+		PRIMARY KEY ((user_id), counter, item_type, item_id)
+	) WITH CLUSTERING ORDER BY (counter ASC, item_type ASC, item_id DESC) AND compaction = {'class': 'LeveledCompactionStrategy'}`},
+}
+
+// schemaTimeout is the least time for a statement that changes the schema.
+const schemaTimeout = time.Minute
+
+// Found is what the cluster says about itself and the keyspace.
+type Found struct {
+	Version string
+	// Nodes is how many the data centre has.
+	Nodes int
+	// Replication is the keyspace's setting, nil if there is no keyspace; Missing are the tables
+	// that it lacks.
+	Replication map[string]string
+	Missing     []string
+	// CommitLog is commitlog_sync of the node that answered, "" if it does not say.
+	CommitLog string
+	// RestrictsTimestamps: the node is a ScyllaDB that refuses timestamps far from its clock.
+	RestrictsTimestamps bool
+}
+
+// Replicas returns how many nodes of a data centre have each row, and the other data centres that
+// the keyspace is replicated to.
+func (f Found) Replicas(datacenter string) (n int, others []string) {
+	for name, value := range f.Replication {
+		copies, _ := strconv.Atoi(value)
+		switch {
+		case name == datacenter || name == "replication_factor":
+			n = copies
+		case copies > 0:
+			others = append(others, name)
+		}
+	}
+	slices.Sort(others)
+	return n, others
+}
+
+// Durable says whether the node writes its commit log to disk before it acknowledges, as far as
+// it tells.
+func (f Found) Durable() bool { return f.CommitLog != "periodic" }
+
+// Refusal returns ErrInvalid, with what to do, if a server must not use what was found.
+func (f Found) Refusal(c Config) error {
+	n, _ := f.Replicas(c.Datacenter)
+	switch {
+	case len(f.Missing) > 0:
+		return likes.Errorf(likes.ErrInvalid, "%v lacks the tables %v; nothing was changed; run `%s`", c, f.Missing, cmp.Or(c.SchemaUp, "likectl schema up"))
+	case n == 0:
+		return likes.Errorf(likes.ErrInvalid, "%v has no replicas in data centre %q; set cassandra.datacenter, or alter the keyspace", c, c.Datacenter)
+	case f.RestrictsTimestamps:
+		return likes.Errorf(likes.ErrInvalid, "%v refuses the timestamps that order likes; set restrict_future_timestamp: false on every node", c)
+	case !f.Durable() && !c.AllowUnsafe:
+		return likes.Errorf(likes.ErrInvalid, "%v has commitlog_sync: periodic, so a crash loses edges that were counted; "+
+			"set it to batch or group on every node, or accept the risk with cassandra.allow_unsafe", c)
+	}
+	return nil
+}
+
+// Inspect looks at the cluster and changes nothing.
+func Inspect(ctx context.Context, c Config) (Found, error) {
+	s, err := c.connect("")
+	if err != nil {
+		return Found{}, err
+	}
+	defer s.Close()
+	return inspect(ctx, s, c)
+}
+
+func inspect(ctx context.Context, s *gocql.Session, c Config) (f Found, err error) {
+	query := func(cql string, args ...any) *gocql.Query {
+		return s.Query(cql, args...).WithContext(ctx).Consistency(gocql.One)
+	}
+	column := func(cql string, args ...any) (all []string) {
+		rows := query(cql, args...).Iter()
+		for v := ""; rows.Scan(&v); {
+			all = append(all, v)
+		}
+		err = cmp.Or(err, rows.Close())
+		return all
+	}
+	f.Version = strings.Join(column("SELECT release_version FROM system.local"), "")
+	for _, dc := range append(column("SELECT data_center FROM system.peers"), c.Datacenter) {
+		if dc == c.Datacenter {
+			f.Nodes++
+		}
+	}
+	there := column("SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?", c.Keyspace)
+	for _, t := range tables {
+		if !slices.Contains(there, t.name) {
+			f.Missing = append(f.Missing, t.name)
+		}
+	}
+	if e := query("SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?", c.Keyspace).Scan(&f.Replication); !errors.Is(e, gocql.ErrNotFound) {
+		err = cmp.Or(err, e)
+	}
+	if err != nil {
+		return f, likes.Errorf(likes.ErrUnavailable, "inspect %v: %w", c, err)
+	}
+	// Cassandra and ScyllaDB show their settings in different tables, and hosted services in none.
+	setting := func(name string) (value string) {
+		for _, table := range []string{"system_views.settings", "system.config"} {
+			if query("SELECT value FROM "+table+" WHERE name = ?", name).Scan(&value) == nil {
+				break
+			}
+		}
+		return strings.Trim(value, `"`)
+	}
+	f.CommitLog, f.RestrictsTimestamps = setting("commitlog_sync"), setting("restrict_future_timestamp") == "true"
+	return f, nil
+}
+
+// SchemaUp makes the keyspace and the tables that are missing, and returns the tables' names.
+func SchemaUp(ctx context.Context, c Config) (made []string, err error) {
+	c.Timeout = max(c.Timeout, schemaTimeout)
+	s, err := c.connect("")
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	found, err := inspect(ctx, s, c)
+	if err != nil {
+		return nil, err
+	}
+	var statements []string
+	if found.Replication == nil {
+		if c.Replication > found.Nodes {
+			return nil, likes.Errorf(likes.ErrInvalid, "%v: cassandra.replication is %d and data centre %q has %d nodes; nothing was changed",
+				c, c.Replication, c.Datacenter, found.Nodes)
+		}
+		statements = append(statements, fmt.Sprintf("CREATE KEYSPACE IF NOT EXISTS %s WITH replication = {'class': 'NetworkTopologyStrategy', '%s': %d}",
+			c.Keyspace, c.Datacenter, c.Replication))
+	}
+	for _, t := range tables {
+		if slices.Contains(found.Missing, t.name) {
+			statements = append(statements, fmt.Sprintf(t.create, c.Keyspace))
+		}
+	}
+	for _, cql := range statements { // the driver waits until all nodes agree on each
+		if err := s.Query(cql).WithContext(ctx).Exec(); err != nil {
+			return nil, likes.Errorf(likes.ErrUncertain, "make the schema of %v; it is safe to run the command again: %w", c, err)
+		}
+	}
+	return found.Missing, nil
+}

@@ -1,0 +1,137 @@
+package cassandra
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gocql/gocql"
+	"golang.org/x/sync/errgroup"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// inFlight is how many statements one call has under way.
+const inFlight = 64
+
+// Store is the edges in one keyspace.
+type Store struct {
+	cfg     Config
+	session atomic.Pointer[gocql.Session] // nil: not connected
+	dialing sync.Mutex
+	closed  bool // under dialing
+}
+
+var _ store.Registers = (*Store)(nil)
+
+// Open connects to the keyspace. A cluster that is down is no error: calls fail until a Ping has
+// reached it. What the configuration or the cluster's settings rule out is ErrInvalid.
+func Open(ctx context.Context, c Config) (*Store, error) {
+	s := &Store{cfg: c}
+	err := s.Ping(ctx)
+	if errors.Is(err, likes.ErrInvalid) {
+		return nil, err
+	}
+	if err != nil {
+		c.logger().WarnContext(ctx, "cassandra is down: likes wait in the log until it is back", "error", err)
+	}
+	return s, nil
+}
+
+// Connected says whether the cluster has ever been reached.
+func (s *Store) Connected() bool { return s.session.Load() != nil }
+
+// String names the keyspace.
+func (s *Store) String() string { return s.cfg.String() }
+
+// Close closes the connections.
+func (s *Store) Close() error {
+	s.dialing.Lock()
+	defer s.dialing.Unlock()
+	s.closed = true
+	if session := s.session.Swap(nil); session != nil {
+		session.Close()
+	}
+	return nil
+}
+
+// Ping implements [store.Registers] with a read at the usual consistency. It also opens a new
+// session where there is none that works: the driver does not always find its way back to a
+// cluster all of whose nodes were down.
+func (s *Store) Ping(ctx context.Context) error {
+	read := func() error {
+		return s.GetOfUser(ctx, likes.Likes, 1, []likes.Item{{Type: 1, ID: 1}}, make([]likes.Register, 1))
+	}
+	old := s.session.Load()
+	if err := read(); !errors.Is(err, gocql.ErrNoConnections) {
+		return err
+	}
+	if err := s.dial(context.WithoutCancel(ctx), old); err != nil { // it may take longer than a probe
+		return err
+	}
+	return read()
+}
+
+// dial replaces a session, unless somebody else has.
+func (s *Store) dial(ctx context.Context, old *gocql.Session) error {
+	s.dialing.Lock()
+	defer s.dialing.Unlock()
+	if s.closed || s.session.Load() != old {
+		return nil
+	}
+	if old == nil {
+		found, err := Inspect(ctx, s.cfg)
+		if err != nil {
+			return err
+		}
+		if err := found.Refusal(s.cfg); err != nil {
+			return err
+		}
+	}
+	session, err := s.cfg.connect(s.cfg.Keyspace)
+	if err != nil {
+		return err
+	}
+	if s.session.Store(session); old != nil {
+		old.Close()
+	}
+	return nil
+}
+
+// do runs n statements at the same time. All of them may be repeated.
+func (s *Store) do(ctx context.Context, what string, kind error, n int, statement func(ctx context.Context, on *gocql.Session, i int) error) error {
+	on := s.session.Load()
+	if on == nil {
+		return likes.Errorf(likes.ErrUnavailable, "%s in %v: %w", what, s, gocql.ErrNoConnections)
+	}
+	const pause = 100 * time.Millisecond
+	policy := retry.Policy{Retries: 3, Base: pause, Max: pause}
+	group, ctx := errgroup.WithContext(ctx)
+	var next atomic.Int64
+	work := func() (err error) {
+		for i := next.Add(1) - 1; err == nil && i < int64(n); i = next.Add(1) - 1 {
+			err = policy.Do(ctx, worthRepeating, func(ctx context.Context) error { return statement(ctx, on, int(i)) })
+		}
+		return err
+	}
+	for range min(n, inFlight) {
+		group.Go(work)
+	}
+	if err := group.Wait(); err != nil {
+		return likes.Errorf(kind, "%s in %v: %w", what, s, err)
+	}
+	return nil
+}
+
+// worthRepeating says whether another node, or the same one in a moment, may do better.
+func worthRepeating(err error) bool {
+	var refused gocql.RequestError
+	if errors.As(err, &refused) {
+		return refused.Code() < gocql.ErrCodeSyntax
+	}
+	return !errors.Is(err, gocql.ErrNoConnections) && !errors.Is(err, gocql.ErrSessionClosed)
+}
