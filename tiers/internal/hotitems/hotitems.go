@@ -1,0 +1,197 @@
+// Package hotitems promotes counters that are written very often to a row and a cache entry for
+// each stripe, and folds them back when they are quiet.
+//
+// Aggregators see the writes of all instances. Users are spread evenly over an item's stripes, so
+// each aggregator estimates the item's whole rate from the stripes that it holds, and needs to ask
+// nobody. Promoting twice changes nothing. To fold, all must have found it quiet: whoever sees it
+// busy records that in the database.
+package hotitems
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+)
+
+// Promote gives a counter shards, and says whether it had none.
+func Promote(ctx context.Context, db store.CountLedger, k store.Key, shards int, cause string, rate float64) (changed bool, err error) {
+	err = db.Reshape(ctx, k, func(s *store.Shape) (bool, error) {
+		changed = s.Shards == 0
+		s.Shards, s.Cause, s.Rate, s.BusyAt = shards, cause, int64(rate), time.Now()
+		return changed, nil
+	})
+	return changed && err == nil, err
+}
+
+// Fold joins the shards of a counter that was last busy before an instant, and says whether it did.
+func Fold(ctx context.Context, db store.CountLedger, k store.Key, quietSince time.Time) (changed bool, err error) {
+	err = db.Reshape(ctx, k, func(s *store.Shape) (bool, error) {
+		changed = s.Shards > 0 && s.BusyAt.Before(quietSince)
+		s.Shards = 0
+		return changed, nil
+	})
+	return changed && err == nil, err
+}
+
+// Folded is what Config.Changed is told of a fold, in place of a cause.
+const Folded = "folded"
+
+// Config is what a detector works with.
+type Config struct {
+	Rule
+	Layout shard.Layout
+	Log    *slog.Logger
+	// Changed, unless nil, is told of each promotion, with its cause, and of each fold.
+	Changed func(cause string)
+}
+
+// Detector follows the windows of one database's aggregator.
+type Detector struct {
+	cfg Config
+	db  store.CountLedger
+
+	mu      sync.Mutex
+	writes  map[store.Key]int // since the last step
+	held    []int             // stripes, by group
+	sharded map[store.Key]bool
+
+	rates map[store.Key]*history // of Run
+}
+
+// New returns a detector that does nothing until Run.
+func New(db store.CountLedger, cfg Config) *Detector {
+	return &Detector{
+		cfg: cfg, db: db, writes: map[store.Key]int{}, held: make([]int, cfg.Layout.Groups()),
+		sharded: map[store.Key]bool{}, rates: map[store.Key]*history{},
+	}
+}
+
+// Leased notes which partitions this process holds.
+func (d *Detector) Leased(shares []store.Share) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	clear(d.held)
+	for _, s := range shares {
+		d.held[d.cfg.Layout.GroupOf(s.Partition)]++
+	}
+}
+
+// Committed counts the writes of a window.
+func (d *Detector) Committed(writes []store.Write) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i := range writes {
+		d.writes[store.Key{Counter: writes[i].Edge.Counter, Item: writes[i].Edge.Item}]++
+	}
+}
+
+// Sharded returns how many counters of the database had shards when it was last asked.
+func (d *Detector) Sharded() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.sharded)
+}
+
+// Run promotes and folds until the context ends. What fails is tried again at a later step: a
+// counter is exact with or without shards.
+func (d *Detector) Run(ctx context.Context) {
+	const reviewEvery = steps / 4
+	step := d.cfg.Window / steps
+	tick := time.NewTicker(step)
+	defer tick.Stop()
+	for n, last := 0, time.Now(); ; n++ {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		now := time.Now()
+		d.measure(max(now.Sub(last), step))
+		last = now
+		if n%reviewEvery == 0 {
+			d.review(ctx)
+		}
+		d.promote(ctx)
+	}
+}
+
+// measure ends a step. A counter is followed from a step in which it is busy, until it has been
+// quiet for a window.
+func (d *Detector) measure(took time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	rate := func(k store.Key) float64 {
+		return float64(d.writes[k]*d.cfg.Layout.Stripes) / float64(max(1, d.held[d.cfg.Layout.Group(k.Item)])) / took.Seconds()
+	}
+	busy := min(d.cfg.FoldBelow, d.cfg.Threshold/10) / 2
+	for k := range d.writes {
+		if d.rates[k] == nil && rate(k) >= busy {
+			d.rates[k] = new(history)
+		}
+	}
+	for k, h := range d.rates {
+		if h.push(rate(k)); float64(slices.Max(h[:])) < busy {
+			delete(d.rates, k)
+		}
+	}
+	clear(d.writes)
+}
+
+func (d *Detector) promote(ctx context.Context) {
+	for k, h := range d.rates {
+		cause := d.cfg.cause(h)
+		if cause == "" || d.sharded[k] { // only Run writes it
+			continue
+		}
+		rate := h.mean(steps/5, 0)
+		changed, err := Promote(ctx, d.db, k, d.cfg.Layout.Stripes, cause, rate)
+		if err != nil {
+			return
+		}
+		d.mu.Lock()
+		d.sharded[k] = true
+		d.mu.Unlock()
+		if changed {
+			d.tell(cause, "hot item promoted to shards", k, "cause", cause, "writes_per_second", int64(rate))
+		}
+	}
+}
+
+// review records which sharded counters are busy, and folds those that nobody has found busy.
+func (d *Detector) review(ctx context.Context) {
+	all, err := d.db.ShardedCounts(ctx)
+	if err != nil {
+		return
+	}
+	sharded, now := make(map[store.Key]bool, len(all)), time.Now()
+	// Others record at their own reviews, so their last word may be that much late.
+	quietSince := now.Add(-d.cfg.FoldAfter - d.cfg.Window/4)
+	for _, s := range all {
+		folded := false
+		if h := d.rates[s.Key]; h != nil && h.mean(steps, 0) >= d.cfg.FoldBelow {
+			_ = d.db.NoteBusy(ctx, s.Key, int64(h.mean(steps, 0)), now)
+		} else if s.BusyAt.Before(quietSince) {
+			folded, _ = Fold(ctx, d.db, s.Key, quietSince)
+		}
+		if folded {
+			d.tell(Folded, "item is no longer hot: its shards are folded", s.Key)
+		} else {
+			sharded[s.Key] = true
+		}
+	}
+	d.mu.Lock()
+	d.sharded = sharded
+	d.mu.Unlock()
+}
+
+func (d *Detector) tell(cause, message string, k store.Key, more ...any) {
+	d.cfg.Log.Info(message, append([]any{"counter", k.Counter.String(), "item_type", k.Item.Type, "item_id", k.Item.ID}, more...)...)
+	if d.cfg.Changed != nil {
+		d.cfg.Changed(cause)
+	}
+}

@@ -1,0 +1,56 @@
+package hotitems
+
+import "time"
+
+// steps is how many readings of a counter's rate a window has.
+const steps = 40
+
+// The causes of a promotion.
+const (
+	ByRate  = "rate"
+	ByTrend = "trend"
+	ByHand  = "manual"
+)
+
+// Rule says when a counter is promoted to shards, and when it is folded back.
+type Rule struct {
+	// Threshold is the writes a second, on average over Window, from which a counter is promoted.
+	Threshold float64
+	Window    time.Duration
+	// Predict also promotes one whose rate is rising to the threshold.
+	Predict bool
+	// A counter is folded when its rate has been below FoldBelow for FoldAfter.
+	FoldBelow float64
+	FoldAfter time.Duration
+}
+
+// history is the writes a second in each step of the last window, the newest last.
+type history [steps]float32
+
+func (h *history) push(rate float64) {
+	copy(h[:], h[1:])
+	h[steps-1] = float32(rate)
+}
+
+// mean returns the rate over n steps that end so many steps ago.
+func (h *history) mean(n, ago int) (rate float64) {
+	for _, r := range h[steps-ago-n : steps-ago] {
+		rate += float64(r)
+	}
+	return rate / float64(n)
+}
+
+// cause returns why a counter is to be promoted, "" if it is not.
+func (r Rule) cause(h *history) string {
+	if h.mean(steps, 0) >= r.Threshold {
+		return ByRate
+	}
+	// The trend is of the last three fifths of the window. It must rise in each, from a rate that
+	// was already there: a jump to a plateau is no trend. It is extended by a fifth and a half.
+	const fifth, rise, ahead = steps / 5, 1.1, 1.5
+	a, b, c := h.mean(fifth, 2*fifth), h.mean(fifth, fifth), h.mean(fifth, 0)
+	if r.Predict && a >= r.Threshold/10 && b >= rise*a && c >= rise*b && c+ahead*min(c-b, b-a) >= r.Threshold {
+		return ByTrend
+	}
+	return ""
+}

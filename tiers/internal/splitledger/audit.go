@@ -1,0 +1,160 @@
+package splitledger
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// keysAfter returns up to limit counters of all databases, in key order.
+func (s *Store) keysAfter(ctx context.Context, after store.Key, limit int) (keys []store.Key, err error) {
+	for _, l := range s.ledgers {
+		some, err := l.CountKeys(ctx, after, limit)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, some...)
+	}
+	slices.SortFunc(keys, store.Key.Compare)
+	return keys[:min(len(keys), limit)], nil
+}
+
+// registersFirst is the position of a walk that has compared all counters and goes on with the
+// registers. Later positions are keys of shards.
+var registersFirst = store.Key{Counter: -1}
+
+// Audit implements [store.Auditor] in two passes, since the registers have no key order: first
+// over the counters, then over the registers for items that have lost theirs.
+func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.Audit, err error) {
+	if limit < 1 {
+		return a, likes.Errorf(likes.ErrInvalid, "an audit of %d counters, want 1 or more", limit)
+	}
+	if _, stripe := after.Whole(); after == registersFirst || stripe >= 0 {
+		return s.auditUncounted(ctx, after, limit)
+	}
+	keys, err := s.keysAfter(ctx, after, limit)
+	if err != nil {
+		return a, err
+	}
+	a, err = s.AuditItem(ctx, keys)
+	if a.Next = registersFirst; len(keys) == limit {
+		a.Next = keys[limit-1]
+	}
+	return a, err
+}
+
+// auditUncounted compares the items of the next partitions of the registers that have no counter.
+func (s *Store) auditUncounted(ctx context.Context, after store.Key, limit int) (a store.Audit, err error) {
+	if after == registersFirst {
+		after = store.Key{}
+	}
+	var stripes []store.Key
+	err = s.ledgers[0].ask(ctx, func(ctx context.Context, r store.Registers) (err error) {
+		stripes, err = r.ScanItems(ctx, after, limit)
+		return err
+	})
+	if err != nil {
+		return a, err
+	}
+	var uncounted []store.Key
+	err = s.each(len(stripes), func(i int) likes.Item { return stripes[i].Item }, func(l *Ledger, at []int) error {
+		q := store.CountQuery{Topic: s.cfg.Topic}
+		for _, i := range at {
+			whole, _ := stripes[i].Whole()
+			q.Keys = append(q.Keys, whole)
+		}
+		snap, err := l.ReadCounts(ctx, q)
+		for n := 0; err == nil && n < len(at); n++ {
+			first := false
+			if snap.Counts[n].Version == 0 {
+				first, err = l.firstStripe(ctx, stripes[at[n]])
+			}
+			if first {
+				uncounted = append(uncounted, q.Keys[n])
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return a, err
+	}
+	if a, err = s.AuditItem(ctx, uncounted); len(stripes) == limit {
+		a.Next = stripes[limit-1]
+	}
+	return a, err
+}
+
+// firstStripe says whether a stripe has its item's least user. Of the stripes in which a scan
+// meets an item, that one stands for it.
+func (l *Ledger) firstStripe(ctx context.Context, k store.Key) (bool, error) {
+	whole, stripe := k.Whole()
+	rs, _, err := l.byItem(ctx, whole, 0, 1)
+	return len(rs) > 0 && l.cfg.Layout.StripeOf(l.cfg.Layout.Partition(rs[0].Edge)) == stripe, err
+}
+
+// AuditItem implements [store.Auditor].
+func (s *Store) AuditItem(ctx context.Context, keys []store.Key) (a store.Audit, err error) {
+	if err := store.CheckAudit(keys...); err != nil {
+		return a, err
+	}
+	err = s.each(len(keys), func(i int) likes.Item { return keys[i].Item }, func(l *Ledger, at []int) error {
+		return l.audit(ctx, pick(keys, at), &a)
+	})
+	return a, err
+}
+
+// Repair implements [store.Auditor].
+func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
+	if err := store.CheckAudit(k); err != nil {
+		return store.Drift{}, err
+	}
+	return s.Of(k.Item).repair(ctx, k)
+}
+
+// sample returns up to n counters of each database, and about how many all have.
+func (s *Store) sample(ctx context.Context, n int) (keys []store.Key, total int64, err error) {
+	for _, l := range s.ledgers {
+		some, of, err := l.SampleCounts(ctx, n)
+		if err != nil {
+			return nil, 0, err
+		}
+		keys, total = append(keys, some...), total+of
+	}
+	return keys, total, nil
+}
+
+// Sample implements [store.Sampler].
+func (s *Store) Sample(ctx context.Context, n int) ([]store.Key, error) {
+	keys, _, err := s.sample(ctx, n)
+	rand.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+	return keys[:min(n, len(keys))], err
+}
+
+// estimateFrom is how many counters estimates are made from.
+const estimateFrom = 1000
+
+// Estimate implements [store.Auditor].
+func (s *Store) Estimate(ctx context.Context) (int64, error) {
+	_, total, err := s.sample(ctx, estimateFrom)
+	return total, err
+}
+
+// EstimateEdges implements [store.Walker].
+func (s *Store) EstimateEdges(ctx context.Context, c likes.Counter) (int64, error) {
+	keys, total, err := s.sample(ctx, estimateFrom)
+	if err != nil || len(keys) == 0 {
+		return 0, err
+	}
+	var sum int64
+	err = s.each(len(keys), func(i int) likes.Item { return keys[i].Item }, func(l *Ledger, at []int) error {
+		snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: s.cfg.Topic, Keys: pick(keys, at)})
+		for _, row := range snap.Counts {
+			sum += row.N * one(c == 0 || c == row.Counter)
+		}
+		return err
+	})
+	return int64(float64(sum) * float64(total) / float64(len(keys))), err
+}

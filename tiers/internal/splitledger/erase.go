@@ -1,0 +1,171 @@
+package splitledger
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"likectl/pkg/event"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// An erasure goes through the log too. Once its floor is recorded and the log applied up to its
+// present end, the user's registers are final. A step appends a record for some of them, which
+// makes a window delete and uncount each; for a merge it also appends what the other user gets.
+// When those are applied it drops them from the copy by user. The database's own step, for blocks,
+// follows and items, comes last.
+
+// stepWait is how long a step waits for the log before it says that it is waiting.
+const stepWait = time.Second
+
+// erasure is how far this process has come with one. If it is lost, some work is repeated.
+type erasure struct {
+	user likes.UserID
+	mu   sync.Mutex
+	// ends of the log have to be applied before anything else is done; nil: not read yet, empty:
+	// they are applied.
+	ends []store.LogBounds
+	// counter is the position in likes.SetCounters, and through the last item of it that was sent.
+	counter int
+	through likes.Item
+}
+
+// StepErase implements [store.People].
+func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
+	if err := store.CheckStep(limit); err != nil {
+		return store.Erasure{}, err
+	}
+	at, _, err := s.Erasure(ctx, user)
+	if err != nil {
+		return store.Erasure{}, err
+	}
+	if !at.Begun.IsZero() && at.Finished.IsZero() {
+		if done, waits, err := s.eraseEdges(ctx, user, at.Into, limit); err != nil {
+			return store.Erasure{}, err
+		} else if !done {
+			at, _, err = s.Erasure(ctx, user)
+			at.Waits = waits
+			return at, err
+		}
+	}
+	if at, err = s.DB.StepErase(ctx, user, limit); err != nil || !at.Finished.IsZero() {
+		s.mu.Lock()
+		delete(s.erasures, user)
+		s.mu.Unlock()
+	}
+	return at, err
+}
+
+// eraseEdges removes up to limit of a user's edges. It says whether none is left, or for how many
+// records of the log it waits.
+func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit int) (done bool, waits int64, err error) {
+	s.mu.Lock()
+	e := s.erasures[user]
+	if e == nil {
+		e = &erasure{user: user}
+		s.erasures[user] = e
+	}
+	s.mu.Unlock()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.ends == nil {
+		// Whoever began it may have died before every database had the floor.
+		if err := s.BeginErase(ctx, []likes.UserID{user}, into); err != nil {
+			return false, 0, err
+		}
+		if e.ends, err = s.log.Bounds(ctx); err != nil {
+			return false, 0, err
+		}
+	}
+	for counters := likes.SetCounters(); ; {
+		if waits, err = s.catchUp(ctx, e); err != nil || waits > 0 || e.counter == len(counters) || limit == 0 {
+			return e.counter == len(counters), waits, err
+		}
+		c := counters[e.counter]
+		rs, err := s.ledgers[0].byUser(ctx, c, user, e.through, limit)
+		if err == nil && len(rs) > 0 {
+			err = s.send(ctx, e, rs, into)
+		} else if err == nil {
+			if err = s.drop(ctx, c, user, likes.Item{}); err == nil {
+				e.counter, e.through = e.counter+1, likes.Item{}
+			}
+		}
+		if err != nil {
+			return false, 0, err
+		}
+		limit -= len(rs)
+	}
+}
+
+// catchUp waits until the log is applied and written as far as an erasure needs it, and then drops
+// what was sent.
+func (s *Store) catchUp(ctx context.Context, e *erasure) (waits int64, err error) {
+	if len(e.ends) == 0 {
+		return 0, nil
+	}
+	if waits, err = s.await(ctx, e.ends, stepWait); err != nil || waits > 0 {
+		return waits, err
+	}
+	if _, err = s.Flush(ctx); err == nil && e.through != (likes.Item{}) {
+		err = s.drop(ctx, likes.SetCounters()[e.counter], e.user, e.through)
+	}
+	if err == nil {
+		e.ends = e.ends[:0]
+	}
+	return 0, err
+}
+
+func (s *Store) drop(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item) error {
+	return s.ledgers[0].ask(ctx, func(ctx context.Context, r store.Registers) error { return r.DropUser(ctx, c, user, through) })
+}
+
+// send appends the records that take registers from their user, and give them to another unless
+// that is 0.
+func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into likes.UserID) error {
+	var removals, unions []likes.Mutation
+	var theirs []likes.Edge
+	for _, r := range rs {
+		removals = append(removals, replayOf(r.Edge, likes.Register{Clock: likes.MaxClock}))
+		if into != 0 {
+			theirs = append(theirs, likes.Edge{Counter: r.Counter, Item: r.Item, User: into})
+		}
+	}
+	had, err := s.ledgers[0].get(ctx, theirs)
+	if err != nil {
+		return err
+	}
+	for i, old := range had {
+		if now, changed := newer(old, old.Union(rs[i].Register)); changed {
+			unions = append(unions, replayOf(theirs[i], now))
+		}
+	}
+	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, unions, nil); err != nil {
+		return err
+	}
+	// Not to be forwarded: where the floor has not arrived they would be ordinary unlikes.
+	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, removals, map[string]string{store.Mirrored: "erasure"}); err != nil {
+		return err
+	}
+	ends, err := s.log.Bounds(ctx)
+	if err == nil {
+		e.ends, e.through = ends, rs[len(rs)-1].Item
+	}
+	return err
+}
+
+// Remains implements [store.People], of no single snapshot.
+func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
+	rest, err := s.DB.Remains(ctx, user)
+	for _, c := range likes.SetCounters() {
+		for after, more := (likes.Item{}), true; more && err == nil; {
+			var rs []store.SlotEdge
+			rs, err = s.ledgers[0].byUser(ctx, c, user, after, store.MaxErase)
+			for _, r := range rs {
+				rest.Edges, rest.Tombstones, after = rest.Edges+one(r.Liked), rest.Tombstones+one(!r.Liked), r.Item
+			}
+			more = len(rs) == store.MaxErase
+		}
+	}
+	return rest, err
+}

@@ -1,0 +1,157 @@
+package splitledger
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+)
+
+// Database is the SQL half of a ledger.
+type Database interface {
+	store.Ledger
+	store.EventLedger
+	store.CountLedger
+	store.DirtyLog
+}
+
+// Filter knows edges that the log has never had, which spares reading their registers.
+type Filter interface {
+	// Absent says that the edge's partition has no record of it below an offset.
+	Absent(e likes.Edge, below int64) bool
+	// AbsentLately says that the log had no record of the edge a moment ago.
+	AbsentLately(e likes.Edge) bool
+}
+
+// Observer follows what a ledger applies.
+type Observer interface {
+	// Leased is told which partitions this process holds.
+	Leased(shares []store.Share)
+	// Committed is told the writes of a window.
+	Committed(writes []store.Write)
+}
+
+// Config is what a ledger needs besides its database. Only the first three fields are required.
+type Config struct {
+	Topic     string
+	Layout    shard.Layout
+	Registers store.Registers
+	// Guard is the circuit breaker of the registers.
+	Guard    ladder.Guard
+	Filter   Filter
+	Observer Observer
+	// Looked is told, for a kind of request, how many edges the filter answered and how many were
+	// read from the registers.
+	Looked func(kind string, filtered, read int)
+}
+
+// The kinds of requests that look for edges.
+const (
+	ForWrite = "write"
+	ForRead  = "has_liked"
+)
+
+// Ledger joins a database and the registers into one [store.Ledger].
+type Ledger struct {
+	Database
+	cfg Config
+
+	mu   sync.Mutex
+	held []progress // by partition
+
+	tidying atomic.Bool
+	workers sync.WaitGroup
+	open    context.Context //nolint:containedctx // ends the background work
+	close   context.CancelFunc
+}
+
+// New returns a ledger. Close it after its aggregator.
+func New(db Database, cfg Config) *Ledger {
+	cfg.Guard = ladder.OrTrusted(cfg.Guard)
+	if cfg.Looked == nil {
+		cfg.Looked = func(string, int, int) {}
+	}
+	l := &Ledger{Database: db, cfg: cfg, held: make([]progress, cfg.Layout.Partitions)}
+	l.open, l.close = context.WithCancel(context.Background()) //nolint:forbidigo // the work is nobody's call; Close ends it
+	return l
+}
+
+// Close ends the background work.
+func (l *Ledger) Close(context.Context) error {
+	l.close()
+	l.workers.Wait()
+	return nil
+}
+
+// registersError marks a failure of the registers.
+type registersError struct{ error }
+
+func (e registersError) Unwrap() error { return e.error }
+
+// OfRegisters says whether an error is the registers' and so says nothing about the database.
+func OfRegisters(err error) bool { return errors.As(err, new(registersError)) }
+
+// DatabaseGuard is the circuit breaker of a ledger's database, which failures of the registers
+// must not open: counts stay readable while only the edges are down.
+type DatabaseGuard struct{ ladder.Guard }
+
+// Do implements [ladder.Guard].
+func (g DatabaseGuard) Do(ctx context.Context, step func(context.Context) error) error {
+	var other error
+	err := g.Guard.Do(ctx, func(ctx context.Context) error {
+		err := step(ctx)
+		if OfRegisters(err) {
+			other, err = err, nil
+		}
+		return err
+	})
+	return cmp.Or(other, err)
+}
+
+// ask runs a step against the registers.
+func (l *Ledger) ask(ctx context.Context, step func(context.Context, store.Registers) error) error {
+	if err := l.cfg.Guard.Do(ctx, func(ctx context.Context) error { return step(ctx, l.cfg.Registers) }); err != nil {
+		return registersError{err}
+	}
+	return nil
+}
+
+func (l *Ledger) get(ctx context.Context, edges []likes.Edge) ([]likes.Register, error) {
+	if len(edges) == 0 {
+		return nil, nil
+	}
+	out := make([]likes.Register, len(edges))
+	return out, l.ask(ctx, func(ctx context.Context, r store.Registers) error { return r.Get(ctx, edges, out) })
+}
+
+func (l *Ledger) put(ctx context.Context, rs []store.SlotEdge) error {
+	if len(rs) == 0 {
+		return nil
+	}
+	return l.ask(ctx, func(ctx context.Context, r store.Registers) error { return r.Put(ctx, rs) })
+}
+
+// set numbers the distinct values that are added to it.
+type set[T comparable] struct {
+	list []T
+	at   map[T]int
+}
+
+func (s *set[T]) add(v T) int {
+	i, ok := s.at[v]
+	if !ok {
+		if s.at == nil {
+			s.at = map[T]int{}
+		}
+		i, s.at[v], s.list = len(s.list), len(s.list), append(s.list, v)
+	}
+	return i
+}
+
+func keyOf(e likes.Edge) store.Key { return store.Key{Counter: e.Counter, Item: e.Item} }

@@ -1,0 +1,194 @@
+package splitledger
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// CountsAt implements [store.Ledger]. A key may name a shard.
+func (l *Ledger) CountsAt(ctx context.Context, topic string, keys []store.Key, partitions []int, out []store.CountRow) error {
+	var parts set[int]
+	for _, p := range partitions[:len(keys)] {
+		parts.add(p)
+	}
+	snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: topic, Keys: keys, Partitions: parts.list})
+	for i := 0; err == nil && i < len(keys); i++ {
+		out[i] = rowOf(&snap, i, parts.at[partitions[i]])
+	}
+	return err
+}
+
+func rowOf(s *store.CountSnapshot, key, partition int) store.CountRow {
+	c := s.Counts[key]
+	return store.CountRow{N: c.N, Version: likes.CountVersion{Epoch: s.Epoch, N: c.Version}, OwnVersion: true, Next: s.Next[partition]}
+}
+
+// lookup is one edge of a call to EdgesAt.
+type lookup struct {
+	likes.Edge
+	partition int
+	out       *store.EdgeAt
+	// seen is the newest reading of its register, if read says that there is one.
+	seen likes.Register
+	read bool
+}
+
+// EdgesAt implements [store.Ledger] without a common snapshot. It reads the registers, then
+// counts and redo records, then the registers again. The snapshot's register is at least the first
+// reading overlaid with the redo record, and at most the second; where they differ, the item is
+// read again. An edge that the filter does not know up to the snapshot's offset is not read at all.
+func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error {
+	all := make([]lookup, len(edges))
+	todo, first := make([]*lookup, len(edges)), []*lookup(nil)
+	for i, e := range edges {
+		all[i] = lookup{Edge: e, partition: partitions[i], out: &out[i]}
+		if todo[i] = &all[i]; e.User != 0 && !l.absent(e, 0) {
+			first = append(first, todo[i])
+		}
+	}
+	if _, err := l.reread(ctx, first); err != nil {
+		return err
+	}
+	for len(todo) > 0 {
+		unsure, err := l.snapshot(ctx, topic, todo)
+		if err != nil {
+			return err
+		}
+		moved, err := l.reread(ctx, unsure)
+		if err != nil {
+			return err
+		}
+		todo = slices.DeleteFunc(todo, func(e *lookup) bool { return !moved[keyOf(e.Edge)] })
+	}
+	var users, read int64
+	for i := range all {
+		users, read = users+one(all[i].User != 0), read+one(all[i].read)
+	}
+	l.cfg.Looked(ForWrite, int(users-read), int(read))
+	return nil
+}
+
+func (l *Ledger) absent(e likes.Edge, below int64) bool {
+	return l.cfg.Filter != nil && l.cfg.Filter.Absent(e, below)
+}
+
+// snapshot answers lookups from the database and what was read of their registers, and returns
+// those that the registers have to confirm.
+func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (unsure []*lookup, err error) {
+	var keys set[store.Key]
+	var parts set[int]
+	q := store.CountQuery{Topic: topic, Users: make([]likes.UserID, len(todo))}
+	for i, e := range todo {
+		keys.add(keyOf(e.Edge))
+		parts.add(e.partition)
+		q.Users[i], q.Redo = e.User, q.Redo || e.read
+	}
+	q.Keys, q.Partitions = keys.list, parts.list
+	snap, err := l.ReadCounts(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	for i, e := range todo {
+		p := parts.at[e.partition]
+		*e.out = store.EdgeAt{Count: rowOf(&snap, keys.at[keyOf(e.Edge)], p), Erased: snap.Floors[i] != store.NotErased}
+		if e.User == 0 || e.out.Erased || !e.read && l.absent(e.Edge, snap.Next[p]) {
+			continue
+		}
+		e.seen = redo(snap.Redo[p]).over(e.Edge, e.seen)
+		e.out.Register, unsure = e.seen, append(unsure, e)
+	}
+	return unsure, nil
+}
+
+// reread reads registers, and returns the counters of those that are newer than what was seen, or
+// had not been read.
+func (l *Ledger) reread(ctx context.Context, some []*lookup) (moved map[store.Key]bool, err error) {
+	edges := make([]likes.Edge, len(some))
+	for i, e := range some {
+		edges[i] = e.Edge
+	}
+	now, err := l.get(ctx, edges)
+	if err != nil {
+		return nil, err
+	}
+	moved = map[store.Key]bool{}
+	for i, e := range some {
+		var changed bool
+		if e.seen, changed = newer(e.seen, now[i]); changed || !e.read {
+			e.read, moved[keyOf(e.Edge)] = true, true
+		}
+	}
+	return moved, nil
+}
+
+// Registers is that of [store.Edges], except that it may lack a window that was committed a moment
+// ago, and what the filter has not read yet.
+func (l *Ledger) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
+	var at []int
+	var ask []likes.Item
+	for i, item := range items {
+		if out[i] = (likes.Register{}); l.cfg.Filter == nil || !l.cfg.Filter.AbsentLately(likes.Edge{Counter: c, Item: item, User: user}) {
+			at, ask = append(at, i), append(ask, item)
+		}
+	}
+	if l.cfg.Looked(ForRead, len(items)-len(ask), len(ask)); len(ask) == 0 {
+		return nil
+	}
+	found := make([]likes.Register, len(ask))
+	err := l.ask(ctx, func(ctx context.Context, r store.Registers) error { return r.GetOfUser(ctx, c, user, ask, found) })
+	for n, i := range at {
+		out[i] = found[n]
+	}
+	return err
+}
+
+// Likers is that of [store.Edges].
+func (l *Ledger) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) (page []likes.Member, err error) {
+	for more := true; more && len(page) < limit && err == nil; {
+		var rs []store.SlotEdge
+		if rs, more, err = l.byItem(ctx, store.Key{Counter: c, Item: item}, after, limit); len(rs) > 0 {
+			page, after = appendLiked(page, rs), rs[len(rs)-1].User
+		}
+	}
+	return page[:min(len(page), limit)], err
+}
+
+// LikedBy is that of [store.Edges].
+func (l *Ledger) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) (page []likes.Member, err error) {
+	for more := true; more && len(page) < limit && err == nil; {
+		var rs []store.SlotEdge
+		rs, err = l.byUser(ctx, c, user, after, limit)
+		if more = len(rs) == limit; len(rs) > 0 {
+			page, after = appendLiked(page, rs), rs[len(rs)-1].Item
+		}
+	}
+	return page[:min(len(page), limit)], err
+}
+
+func (l *Ledger) byItem(ctx context.Context, k store.Key, after likes.UserID, limit int) (rs []store.SlotEdge, more bool, err error) {
+	err = l.ask(ctx, func(ctx context.Context, r store.Registers) (err error) {
+		rs, more, err = r.ByItem(ctx, k, after, limit)
+		return err
+	})
+	return rs, more, err
+}
+
+func (l *Ledger) byUser(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) (rs []store.SlotEdge, err error) {
+	err = l.ask(ctx, func(ctx context.Context, r store.Registers) (err error) {
+		rs, err = r.ByUser(ctx, c, user, after, limit)
+		return err
+	})
+	return rs, err
+}
+
+func appendLiked(page []likes.Member, rs []store.SlotEdge) []likes.Member {
+	for _, r := range rs {
+		if r.Liked {
+			page = append(page, likes.Member{Edge: r.Edge, LikedAt: r.LikedAt})
+		}
+	}
+	return page
+}

@@ -1,0 +1,154 @@
+package splitledger
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// A counter is compared by reading its version and the redo records, counting its registers, and
+// reading the version again: it moves whenever a register flips. One that keeps moving is counted
+// while the database's windows are paused, if it is small enough for that to be brief.
+
+const (
+	// parallel is how many items are read from the registers at once.
+	parallel = 8
+	// pauseMost bounds a pause of the windows, and pauseEdges the counters for which one is tried.
+	pauseMost, pauseEdges = 500 * time.Millisecond, 20_000
+)
+
+// recounted is a counter beside its registers. Unless it is stable the two may differ for no
+// reason.
+type recounted struct {
+	store.Drift
+	version int64
+	stable  bool
+}
+
+func (l *Ledger) recount(ctx context.Context, keys []store.Key) ([]recounted, error) {
+	var parts set[int]
+	for _, k := range keys {
+		for stripe := range l.cfg.Layout.Stripes {
+			parts.add(l.cfg.Layout.At(k.Item, stripe))
+		}
+	}
+	before, err := l.ReadCounts(ctx, store.CountQuery{Topic: l.cfg.Topic, Keys: keys, Partitions: parts.list, Redo: true})
+	if err != nil {
+		return nil, err
+	}
+	out := make([]recounted, len(keys))
+	group, counting := errgroup.WithContext(ctx)
+	group.SetLimit(parallel)
+	for i, c := range before.Counts {
+		out[i] = recounted{Drift: store.Drift{Key: c.Key, Stored: c.N, Missing: c.Version == 0}, version: c.Version}
+		group.Go(func() (err error) {
+			out[i].Edges, err = l.countLiked(counting, c.Key, before.Redo)
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	after, err := l.ReadCounts(ctx, store.CountQuery{Topic: l.cfg.Topic, Keys: keys})
+	for i := 0; err == nil && i < len(out); i++ {
+		out[i].stable = after.Epoch == before.Epoch && after.Counts[i] == before.Counts[i]
+	}
+	return out, err
+}
+
+// countLiked counts an item's liked registers, overlaid with redo records.
+func (l *Ledger) countLiked(ctx context.Context, k store.Key, records [][]byte) (n int64, err error) {
+	pending := map[likes.UserID]likes.Register{}
+	for _, b := range records {
+		r := redo(b)
+		for i := r.search(likes.Edge{Counter: k.Counter, Item: k.Item}); i < r.len() && keyOf(r.at(i).Edge) == k; i++ {
+			pending[r.at(i).User] = r.at(i).Register
+		}
+	}
+	for after, more := likes.UserID(0), true; more; {
+		var rs []store.SlotEdge
+		if rs, more, err = l.byItem(ctx, k, after, store.MaxWalk); err != nil {
+			return 0, err
+		}
+		for _, r := range rs {
+			now, _ := newer(r.Register, pending[r.User])
+			delete(pending, r.User)
+			n, after = n+one(now.Liked), r.User
+		}
+	}
+	for _, r := range pending {
+		n += one(r.Liked)
+	}
+	return n, nil
+}
+
+// paused recounts a busy counter while no window commits, and with repair stores the result. It
+// stays unstable if that would take too long.
+func (l *Ledger) paused(ctx context.Context, c recounted, repair bool) (recounted, error) {
+	if c.Edges > pauseEdges {
+		return c, nil
+	}
+	err := l.Reshape(ctx, c.Key, func(s *store.Shape) (bool, error) {
+		brief, cancel := context.WithTimeout(store.Passing(ctx), pauseMost)
+		defer cancel()
+		now, err := l.recount(brief, []store.Key{c.Key})
+		if err != nil {
+			return false, nil //nolint:nilerr // it is reported as busy; an outage shows in the next step
+		}
+		c, s.N = now[0], now[0].Edges
+		return repair && c.stable, nil
+	})
+	return c, err
+}
+
+// audit compares counters. Those with neither a row nor a like are left out.
+func (l *Ledger) audit(ctx context.Context, keys []store.Key, a *store.Audit) error {
+	all, err := l.recount(ctx, keys)
+	for i := 0; err == nil && i < len(all); i++ {
+		c := all[i]
+		if !c.stable {
+			c, err = l.paused(ctx, c, false)
+		}
+		switch {
+		case !c.stable:
+			a.Busy = append(a.Busy, c.Key)
+		case c.Missing && c.Edges == 0:
+		default:
+			a.Checked, a.Keys = a.Checked+1, append(a.Keys, c.Key)
+			if c.Stored != c.Edges {
+				a.Drifts = append(a.Drifts, c.Drift)
+			}
+		}
+	}
+	slices.SortFunc(a.Keys, store.Key.Compare)
+	slices.SortFunc(a.Drifts, func(a, b store.Drift) int { return a.Compare(b.Key) })
+	return err
+}
+
+// repair sets a counter to the number of its liked registers, if its version is still the one
+// that they were counted at.
+func (l *Ledger) repair(ctx context.Context, k store.Key) (store.Drift, error) {
+	all, err := l.recount(ctx, []store.Key{k})
+	if err != nil {
+		return store.Drift{}, err
+	}
+	c := all[0]
+	if c.stable && (!c.Missing || c.Edges > 0) {
+		err = l.Reshape(ctx, k, func(s *store.Shape) (bool, error) {
+			c.stable, s.N = s.Version == c.version, c.Edges
+			return c.stable, nil
+		})
+	}
+	if err == nil && !c.stable {
+		c, err = l.paused(ctx, c, true)
+	}
+	if err == nil && !c.stable {
+		err = likes.Errorf(likes.ErrUnavailable, "the %v of %v change faster than they can be recounted; nothing was changed; try again when the item is quiet", k.Counter, k.Item)
+	}
+	return c.Drift, err
+}

@@ -1,0 +1,196 @@
+package splitledger
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"sort"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// A redo record is its registers in key order, big-endian: counter and item type in 2 bytes each,
+// then item, user, clock and the microsecond of the like in 8 each, and a byte that is 1 if liked.
+type redo []byte
+
+const (
+	edgeLen  = 2 + 2 + 8 + 8
+	entryLen = edgeLen + 8 + 8 + 1
+)
+
+func appendWords(b []byte, words ...int64) []byte {
+	for _, w := range words {
+		b = binary.BigEndian.AppendUint64(b, uint64(w)) //nolint:gosec // the bits are the number
+	}
+	return b
+}
+
+func appendEdge(b []byte, e likes.Edge) []byte {
+	b = binary.BigEndian.AppendUint32(b, uint32(e.Counter)<<16|uint32(e.Item.Type)) //nolint:gosec // both are positive
+	return appendWords(b, int64(e.Item.ID), int64(e.User))
+}
+
+// add appends a register that follows all others in key order.
+func (r redo) add(e store.SlotEdge) redo {
+	return append(appendWords(appendEdge(r, e.Edge), int64(e.Clock), e.LikedAt.UnixMicro()), byte(one(e.Liked))) //nolint:gosec // 0 or 1
+}
+
+func (r redo) len() int { return len(r) / entryLen }
+
+//nolint:gosec // the bits are the numbers
+func (r redo) at(i int) store.SlotEdge {
+	b := r[i*entryLen:]
+	word := func(n int) int64 { return int64(binary.BigEndian.Uint64(b[4+8*n:])) }
+	item := likes.Item{Type: likes.ItemType(binary.BigEndian.Uint16(b[2:])), ID: likes.ItemID(word(0))}
+	return store.SlotEdge{
+		Edge:     likes.Edge{Counter: likes.Counter(binary.BigEndian.Uint16(b)), Item: item, User: likes.UserID(word(1))},
+		Register: likes.Register{Clock: likes.Clock(word(2)), LikedAt: time.UnixMicro(word(3)).UTC(), Liked: b[entryLen-1] == 1},
+	}
+}
+
+// search returns the position of the first register that is not before an edge.
+func (r redo) search(e likes.Edge) int {
+	key := appendEdge(make([]byte, 0, edgeLen), e)
+	return sort.Search(r.len(), func(i int) bool { return bytes.Compare(r[i*entryLen:][:edgeLen], key) >= 0 })
+}
+
+// over returns the newer of an edge's register and what the record has for it.
+func (r redo) over(e likes.Edge, stored likes.Register) likes.Register {
+	if i := r.search(e); i < r.len() && r.at(i).Edge == e {
+		stored, _ = newer(stored, r.at(i).Register)
+	}
+	return stored
+}
+
+// newer returns the newer of two registers, and whether that is the second.
+func newer(a, b likes.Register) (likes.Register, bool) { return a.Replay(b.Liked, b.Clock, b.LikedAt) }
+
+func one(yes bool) int64 {
+	if yes {
+		return 1
+	}
+	return 0
+}
+
+// writeRedo writes redo records to the registers.
+func (l *Ledger) writeRedo(ctx context.Context, records [][]byte) error {
+	var rs []store.SlotEdge
+	for _, r := range records {
+		for i := range redo(r).len() {
+			rs = append(rs, redo(r).at(i))
+		}
+	}
+	return l.put(ctx, rs)
+}
+
+// Flush writes the redo records of all partitions. It returns offsets, by partition, below which
+// the registers then have every record that was this database's to apply.
+func (l *Ledger) Flush(ctx context.Context) ([]int64, error) {
+	snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: l.cfg.Topic, Partitions: l.partitions(), Redo: true})
+	if err != nil {
+		return nil, err
+	}
+	return snap.Next, l.writeRedo(ctx, snap.Redo)
+}
+
+// partitions returns all of them, in order.
+func (l *Ledger) partitions() []int {
+	all := make([]int, l.cfg.Layout.Partitions)
+	for p := range all {
+		all[p] = p
+	}
+	return all
+}
+
+// position is where a partition stands within a lease. Its redo record changes only with it.
+type position struct{ epoch, next int64 }
+
+// progress is what this process knows of the redo record of a partition that it holds.
+type progress struct {
+	// leased is the position at the last renewal; written and cleared are those whose record is
+	// known to be in the registers, and removed.
+	leased, written, cleared position
+}
+
+// tidyTimeout bounds the work that a lease renewal starts.
+const tidyTimeout = 10 * time.Second
+
+// Lease implements [store.Ledger]. It also has the redo records of new and of idle partitions
+// written and cleared, for which no window may come. That is done in the background, so that an
+// outage of the registers does not cost the leases.
+func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, error) {
+	shares, err := l.Database.Lease(ctx, ask)
+	if err != nil {
+		return nil, err
+	}
+	var held, idle []store.Share
+	l.mu.Lock()
+	for _, s := range shares {
+		if s.Partition >= len(l.held) {
+			continue // that of the dirty rows
+		}
+		p, now := &l.held[s.Partition], position{s.Epoch, s.Next}
+		if p.cleared != now && (p.leased == now || p.leased.epoch != now.epoch) {
+			idle = append(idle, s)
+		}
+		p.leased, held = now, append(held, s)
+	}
+	l.mu.Unlock()
+	if len(idle) > 0 && l.cfg.Guard.Up() && l.tidying.CompareAndSwap(false, true) {
+		l.workers.Go(func() {
+			defer l.tidying.Store(false)
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidyTimeout)
+			defer cancel()
+			defer context.AfterFunc(l.open, cancel)()
+			_ = l.tidy(ctx, idle) // the next renewal tries again
+		})
+	}
+	if l.cfg.Observer != nil {
+		l.cfg.Observer.Leased(held)
+	}
+	return shares, nil
+}
+
+// tidy writes and clears the redo records of shares. They would otherwise name users for ever.
+func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
+	q := store.CountQuery{Topic: l.cfg.Topic, Redo: true}
+	for _, s := range shares {
+		q.Partitions = append(q.Partitions, s.Partition)
+	}
+	snap, err := l.ReadCounts(ctx, q)
+	if err != nil {
+		return err
+	}
+	var unwritten [][]byte
+	for i, s := range shares {
+		if !l.written(s.Partition, position{s.Epoch, snap.Next[i]}) {
+			unwritten = append(unwritten, snap.Redo[i])
+		}
+	}
+	if err := l.writeRedo(ctx, unwritten); err != nil {
+		return err
+	}
+	for i, s := range shares {
+		if snap.Next[i] != s.Next {
+			continue // a window has come after all
+		}
+		if len(snap.Redo[i]) > 0 {
+			if err := l.ClearRedo(ctx, l.cfg.Topic, s); err != nil {
+				return err
+			}
+		}
+		l.mu.Lock()
+		l.held[s.Partition].cleared = position{s.Epoch, s.Next}
+		l.mu.Unlock()
+	}
+	return nil
+}
+
+// written says whether the redo record at a position is known to be in the registers.
+func (l *Ledger) written(partition int, at position) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.held[partition].written == at || l.held[partition].cleared == at
+}

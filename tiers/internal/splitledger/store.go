@@ -1,0 +1,208 @@
+package splitledger
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/pkg/event"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
+)
+
+// Store is all ledgers of a tier as one store, for what works beside the service: import, export,
+// erasure and reconcile. Whatever concerns no edges is the databases' own.
+type Store struct {
+	clusters.DB
+	ledgers []*Ledger
+	slots   shard.Map
+	log     store.Log
+	cfg     Config
+
+	mu       sync.Mutex
+	erasures map[likes.UserID]*erasure
+}
+
+// Join returns the store over ledgers, one for each of the databases that all stands for.
+func Join(all clusters.DB, ledgers []*Ledger, slots shard.Map, log store.Log) *Store {
+	return &Store{DB: all, ledgers: ledgers, slots: slots, log: log, cfg: ledgers[0].cfg, erasures: map[likes.UserID]*erasure{}}
+}
+
+// Of returns the ledger that has an item.
+func (s *Store) Of(item likes.Item) *Ledger { return s.ledgers[s.slots.Cluster(item)] }
+
+// each calls f for every ledger that has some of n items, with their positions.
+func (s *Store) each(n int, item func(int) likes.Item, f func(l *Ledger, at []int) error) error {
+	by := make([][]int, len(s.ledgers))
+	for i := range n {
+		c := s.slots.Cluster(item(i))
+		by[c] = append(by[c], i)
+	}
+	for c, at := range by {
+		if len(at) == 0 {
+			continue
+		}
+		if err := f(s.ledgers[c], at); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func pick[T any](all []T, at []int) []T {
+	some := make([]T, len(at))
+	for n, i := range at {
+		some[n] = all[i]
+	}
+	return some
+}
+
+// Flush writes all redo records, and returns offsets below which the registers have everything.
+func (s *Store) Flush(ctx context.Context) ([]int64, error) {
+	least := slices.Repeat([]int64{math.MaxInt64}, s.cfg.Layout.Partitions)
+	for c, l := range s.ledgers {
+		next, err := l.Flush(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for p := range next {
+			if s.cfg.Layout.Holds(&s.slots, c, p) {
+				least[p] = min(least[p], next[p])
+			}
+		}
+	}
+	return least, nil
+}
+
+// left returns how many records before these ends of the log are not applied.
+func (s *Store) left(ctx context.Context, ends []store.LogBounds) (n int64, err error) {
+	for c, l := range s.ledgers {
+		snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: s.cfg.Topic, Partitions: l.partitions()})
+		if err != nil {
+			return 0, err
+		}
+		for p, b := range ends {
+			if s.cfg.Layout.Holds(&s.slots, c, p) {
+				n += max(0, b.End-max(b.First, snap.Next[p]))
+			}
+		}
+	}
+	return n, nil
+}
+
+// await waits until the log is applied up to these ends, or for so long, and returns how many
+// records are left.
+func (s *Store) await(ctx context.Context, ends []store.LogBounds, most time.Duration) (int64, error) {
+	for pause, began := 2*time.Millisecond, time.Now(); ; pause = min(2*pause, 50*time.Millisecond) {
+		n, err := s.left(ctx, ends)
+		if n == 0 || time.Since(began) > most {
+			return n, err
+		}
+		if err := retry.Sleep(ctx, pause); err != nil {
+			return n, likes.Errorf(likes.ErrUnavailable, "%d records of the log are not applied: %w", n, err)
+		}
+	}
+}
+
+// Commit implements [store.Edges] for replays, by way of the log: only aggregators write edges. It
+// returns when they are applied. What it says of them is as of before, so it is exact unless the
+// same edges are written meanwhile.
+func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
+	if !c.Replay {
+		return likes.Errorf(likes.ErrInvalid, "at this tier only a running server takes new likes; nothing was applied")
+	}
+	var ms []likes.Mutation
+	err := s.each(len(c.Writes), func(i int) likes.Item { return c.Writes[i].Edge.Item }, func(l *Ledger, at []int) error {
+		floors, old, err := l.committed(ctx, pick(c.Writes, at))
+		for n := 0; err == nil && n < len(at); n++ {
+			w, result := c.Writes[at[n]], &out[at[n]]
+			now, applied := w.Over(old[n], true)
+			if *result = (store.Written{Erased: floors[n] == store.Erased}); applied && !result.Erased {
+				*result = store.Written{Applied: true, Was: old[n].Liked, Clock: now.Clock}
+				ms = append(ms, replayOf(w.Edge, now))
+			}
+		}
+		return err
+	})
+	if err != nil || len(ms) == 0 {
+		return err
+	}
+	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, ms, nil); err != nil {
+		return likes.Errorf(likes.ErrUncertain, "some of %d operations may be in the log; repeating them is safe: %v", len(ms), err) //nolint:errorlint // its kind must not show
+	}
+	ends, err := s.log.Bounds(ctx)
+	if err == nil {
+		_, err = s.await(ctx, ends, math.MaxInt64)
+	}
+	if err != nil {
+		return likes.Errorf(likes.ErrUncertain, "%d operations are in the log and not counted yet; check that an aggregator runs and that Cassandra is up: %v", len(ms), err) //nolint:errorlint // as above
+	}
+	return nil
+}
+
+// committed returns the floors and registers that writes meet, with all that was committed before
+// the call.
+func (l *Ledger) committed(ctx context.Context, ws []store.Write) ([]store.Floor, []likes.Register, error) {
+	q := store.CountQuery{Topic: l.cfg.Topic, Partitions: l.partitions(), Redo: true}
+	edges := make([]likes.Edge, len(ws))
+	for i := range ws {
+		edges[i], q.Users = ws[i].Edge, append(q.Users, ws[i].Edge.User)
+	}
+	snap, err := l.ReadCounts(ctx, q)
+	if err != nil {
+		return nil, nil, err
+	}
+	old, err := l.get(ctx, edges)
+	for i := range old {
+		old[i] = redo(snap.Redo[l.cfg.Layout.Partition(edges[i])]).over(edges[i], old[i])
+	}
+	return snap.Floors, old, err
+}
+
+func replayOf(e likes.Edge, r likes.Register) likes.Mutation {
+	m := likes.Mutation{Op: likes.Clear, Edge: e, Fixed: min(r.Clock, likes.MaxClock)}
+	if r.Liked {
+		m.Op, m.LikedAt = likes.Set, r.LikedAt
+	}
+	return m
+}
+
+// Counts implements [store.Edges].
+func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
+	return s.each(len(items), func(i int) likes.Item { return items[i] }, func(l *Ledger, at []int) error {
+		q := store.CountQuery{Topic: s.cfg.Topic}
+		for _, i := range at {
+			q.Keys = append(q.Keys, store.Key{Counter: c, Item: items[i]})
+		}
+		snap, err := l.ReadCounts(ctx, q)
+		for n := 0; err == nil && n < len(at); n++ {
+			out[at[n]] = store.CountRow{N: snap.Counts[n].N, Version: likes.CountVersion{Epoch: snap.Epoch, N: snap.Counts[n].Version}}
+		}
+		return err
+	})
+}
+
+// Registers implements [store.Edges].
+func (s *Store) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
+	return s.ledgers[0].Registers(ctx, c, user, items, out)
+}
+
+// Likers implements [store.Edges].
+func (s *Store) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error) {
+	return s.ledgers[0].Likers(ctx, c, item, after, limit)
+}
+
+// LikedBy implements [store.Edges].
+func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
+	return s.ledgers[0].LikedBy(ctx, c, user, after, limit)
+}
+
+// Totals implements [store.Catalog], of no single snapshot.
+func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, error) {
+	return clusters.SumTotals(ctx, s, user)
+}

@@ -1,0 +1,61 @@
+package splitledger
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// WalkEdges implements [store.Walker]: the counters give the order, and the registers the edges. An
+// item that has lost its counter is missed until reconcile has restored that.
+func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (page store.EdgePage, err error) {
+	if err := store.CheckWalk(limit); err != nil {
+		return page, err
+	}
+	if after.Item == (likes.Item{}) { // so that the walk has all that was counted before it
+		if _, err := s.Flush(ctx); err != nil {
+			return page, err
+		}
+	}
+	const most = 16 * parallel // items in a step; each costs a query
+	keys, err := s.keysAfter(ctx, keyOf(after), most)
+	if err != nil {
+		return page, err
+	}
+	ended := len(keys) < most
+	if after.Item != (likes.Item{}) {
+		keys = slices.Insert(keys, 0, keyOf(after))
+	}
+	for some := range slices.Chunk(keys, parallel) {
+		rs, more := make([][]store.SlotEdge, len(some)), make([]bool, len(some))
+		group, ctx := errgroup.WithContext(ctx)
+		for i, k := range some {
+			from := after.User * likes.UserID(one(k == keyOf(after)))
+			group.Go(func() (err error) {
+				rs[i], more[i], err = s.ledgers[0].byItem(ctx, k, from, limit)
+				return err
+			})
+		}
+		if err := group.Wait(); err != nil {
+			return store.EdgePage{}, err
+		}
+		for i, k := range some {
+			taken := rs[i][:min(len(rs[i]), limit)]
+			page.Members, limit = appendLiked(page.Members, taken), limit-len(taken)
+			if more[i] || limit == 0 {
+				page.Next = taken[len(taken)-1].Edge
+				return page, nil
+			}
+			page.Next = likes.Edge{Counter: k.Counter, Item: k.Item, User: math.MaxInt64}
+		}
+	}
+	if ended {
+		page.Next = likes.Edge{}
+	}
+	return page, nil
+}

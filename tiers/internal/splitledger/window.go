@@ -1,0 +1,121 @@
+package splitledger
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"likectl/pkg/killpoint"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// CommitWindow implements [store.Ledger] by the steps of the package's documentation. After
+// ErrUncertain the window may be committed and its registers not written yet.
+func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Committed, error) {
+	if err := w.Check(); err != nil {
+		return store.Committed{}, err
+	}
+	floors, old, err := l.prepare(ctx, w)
+	if err != nil {
+		return store.Committed{}, err
+	}
+	counts, changed := l.decide(w, floors, old)
+	done, err := l.CommitCounts(ctx, counts)
+	if err != nil {
+		return store.Committed{}, err
+	}
+	if l.cfg.Observer != nil {
+		l.cfg.Observer.Committed(w.Writes)
+	}
+	killpoint.Here("before registers")
+	if err := l.put(ctx, changed); err != nil {
+		return store.Committed{}, registersError{likes.Errorf(likes.ErrUncertain, "a window is counted, and its edges are written later: %v", err)} //nolint:errorlint // its kind must not show
+	}
+	l.mu.Lock()
+	for _, a := range w.Advances {
+		l.held[a.Partition].written = position{a.Epoch, a.To}
+	}
+	l.mu.Unlock()
+	done.Applied += len(changed)
+	nameStripes(done.Changed, counts.Deltas)
+	return done, nil
+}
+
+// prepare writes the redo records that the window is going to replace, and returns for each write
+// whether its user is erased and the register that it meets.
+func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Floor, old []likes.Register, err error) {
+	q := store.CountQuery{Topic: w.Topic, Redo: true}
+	for _, a := range w.Advances {
+		if !l.written(a.Partition, position{a.Epoch, a.From}) {
+			q.Partitions = append(q.Partitions, a.Partition)
+		}
+	}
+	edges := make([]likes.Edge, len(w.Writes))
+	for i := range w.Writes {
+		edges[i], q.Users = w.Writes[i].Edge, append(q.Users, w.Writes[i].Edge.User)
+	}
+	if len(q.Partitions)+len(q.Users) == 0 {
+		return nil, nil, nil
+	}
+	snap, err := l.ReadCounts(ctx, q)
+	if err == nil {
+		err = l.writeRedo(ctx, snap.Redo)
+	}
+	if err == nil {
+		old, err = l.get(ctx, edges)
+	}
+	return snap.Floors, old, err
+}
+
+// decide applies the writes to the old registers. Any record of an erased user deletes the edge.
+func (l *Ledger) decide(w store.Window, floors []store.Floor, old []likes.Register) (c store.CountWindow, changed []store.SlotEdge) {
+	c = store.CountWindow{Window: w, Redo: make([][]byte, len(w.Advances))}
+	c.Writes = nil
+	for i, write := range w.Writes {
+		now, applied := write.Over(old[i], true)
+		if floors[i] == store.Erased {
+			if now, applied = (likes.Register{Clock: store.Gone}), old[i].Clock != 0; applied {
+				c.Removed = append(c.Removed, store.SlotEdge{Edge: write.Edge, Register: old[i]})
+			}
+		}
+		if !applied {
+			continue
+		}
+		e, partition := store.SlotEdge{Edge: write.Edge, Register: now}, l.cfg.Layout.Partition(write.Edge)
+		at, _ := slices.BinarySearchFunc(w.Advances, partition, func(a store.Advance, p int) int { return a.Partition - p })
+		c.Redo[at], changed = redo(c.Redo[at]).add(e), append(changed, e)
+		if now.Liked != old[i].Liked {
+			c.Deltas = append(c.Deltas, store.Delta{Key: keyOf(e.Edge), Stripe: l.cfg.Layout.StripeOf(partition), N: one(now.Liked) - one(old[i].Liked)})
+		}
+	}
+	c.Deltas = sum(c.Deltas)
+	return c, changed
+}
+
+// sum leaves one delta for each stripe of a counter, in order.
+func sum(deltas []store.Delta) []store.Delta {
+	order := func(a, b store.Delta) int { return cmp.Or(a.Compare(b.Key), a.Stripe-b.Stripe) }
+	slices.SortFunc(deltas, order)
+	sums := deltas[:0]
+	for _, d := range deltas {
+		if last := len(sums) - 1; last >= 0 && order(sums[last], d) == 0 {
+			sums[last].N += d.N
+		} else {
+			sums = append(sums, d)
+		}
+	}
+	return sums
+}
+
+// nameStripes notes for each changed row a stripe whose partition is in the window.
+func nameStripes(changed []store.Counted, deltas []store.Delta) {
+	for i := range changed {
+		c := &changed[i]
+		if _, stripe := c.Whole(); stripe >= 0 {
+			c.Stripe = stripe
+		} else if at, ok := slices.BinarySearchFunc(deltas, c.Key, store.Delta.Compare); ok {
+			c.Stripe = deltas[at].Stripe
+		}
+	}
+}
