@@ -76,6 +76,9 @@ func openCassandra(ctx context.Context) (*Cassandra, error) {
 			"CASSANDRA_BROADCAST_RPC_ADDRESS": "127.0.0.1", // what clients are told; they keep the port they were given
 			"MAX_HEAP_SIZE":                   "512M",
 			"HEAP_NEWSIZE":                    "128M", // the official image wants both
+			// Both images sync their commit log every 10 s, which likectl refuses.
+			"JVM_EXTRA_OPTS": "-Dcassandra.config.allow_system_properties=true -Dcassandra.settings.commitlog_sync=batch " +
+				"-Dcassandra.settings.commitlog_sync_period=0ms -Dcassandra.settings.concurrent_writes=64",
 		})},
 		ready: cassandraReady(loopback(ports[0])),
 	})

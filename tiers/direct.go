@@ -17,7 +17,7 @@ import (
 // Tiers 1 and 2 commit to the database before they acknowledge.
 
 func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error) {
-	db := t.stores.All
+	db := t.Store
 	clk := t.followClock(ctx, clock.New(instanceID()), db, clockEvery)
 	if hooks.Flushed, err = t.watchStore(db, pinged(db), hooks.Flushed); err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/instanceid"
 	"likectl/tiers/internal/logtier"
+	"likectl/tiers/internal/splitledger"
 )
 
 // From tier 3 on an operation is acknowledged when the log has it.
@@ -55,9 +56,7 @@ func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func
 		instanceid.Hold(ctx, &t.opened, s.Databases[0], clk, s.Answered(), t.log)
 		t.Held = clk.Held
 	}
-	b = logtier.Backends{
-		Slots: s.Slots, Follow: s.Follow, Topic: t.cfg.Kafka.Topic, Log: s.Log, Cells: s.Cache, Recents: s.Cache.Recents(), Beats: s.Cache, Clock: clk,
-	}
+	b = t.unguarded(clk)
 	if done, err = t.guardDatabases(&b); err != nil {
 		return b, nil, err
 	}
@@ -80,6 +79,23 @@ func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func
 	return b, done, nil
 }
 
+// unguarded returns the stores as the engine takes them.
+func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
+	s := t.stores
+	b := logtier.Backends{
+		Slots: s.Slots, Follow: s.Follow, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Layout().Stripes,
+		Log: s.Log, Cells: s.Cache, Recents: s.Cache.Recents(), Beats: s.Cache, Clock: clk,
+	}
+	for _, db := range s.Databases {
+		of := logtier.Cluster{Database: db}
+		if s.Follow != nil {
+			of.Slots = db.(store.SlotMaps) //nolint:forcetypeassert // as it was for the follower
+		}
+		b.Clusters = append(b.Clusters, of)
+	}
+	return b
+}
+
 // guardDatabases puts a circuit breaker before each database, and returns who is to be told
 // of the transactions of each.
 func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
@@ -100,12 +116,7 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 		if err != nil {
 			return nil, err
 		}
-		done[i] = told
-		of := logtier.Cluster{Database: db, Guard: guard}
-		if s.Follow != nil {
-			of.Slots = db.(store.SlotMaps) //nolint:forcetypeassert // as it was for the follower
-		}
-		b.Clusters = append(b.Clusters, of)
+		done[i], b.Clusters[i].Guard = told, guard
 		if i == 0 {
 			t.Guarded = guard.Do
 		}
@@ -190,7 +201,8 @@ func (t *Tier) merges() *logtier.Merges {
 
 // left returns how many records before these ends of the log are not applied.
 func (t *Tier) left(ctx context.Context, ends []store.LogBounds) (int64, error) {
-	ledgers := t.stores.Ledgers(t.cfg.Kafka.Topic)
+	ledgers := t.stores.Ledgers(t.cfg.Kafka.Topic) // slots may have moved
+	ledgers.Stripes = t.cfg.Layout().Stripes
 	return ledgers.Left(ctx, ends)
 }
 
@@ -198,7 +210,9 @@ func (t *Tier) left(ctx context.Context, ends []store.LogBounds) (int64, error) 
 func probed(h logtier.AggregatorHooks, done []func(error)) logtier.AggregatorHooks {
 	next := h.Window
 	h.Window = func(cluster int, w logtier.WindowStats, took time.Duration, err error) {
-		done[cluster](err)
+		if !splitledger.OfRegisters(err) {
+			done[cluster](err)
+		}
 		if next != nil {
 			next(cluster, w, took, err)
 		}

@@ -9,6 +9,8 @@ import (
 
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
+	"likectl/pkg/fromlog"
+	"likectl/pkg/hot"
 	"likectl/pkg/ladder"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
@@ -24,8 +26,10 @@ type Options struct {
 	// Serve opens all that the configured roles need. Without it the tier is for a command that
 	// works beside the servers.
 	Serve bool
-	Hooks Hooks
-	Log   *slog.Logger
+	// Migrating allows a database that another tier has its edges in or counts for.
+	Migrating bool
+	Hooks     Hooks
+	Log       *slog.Logger
 }
 
 // Hooks report the measurements of every tier. A nil function is not called.
@@ -33,6 +37,10 @@ type Hooks struct {
 	tier2.Hooks
 	Instance   logtier.Hooks
 	Aggregator logtier.AggregatorHooks
+	// Looked is told how many edges of a request the Bloom filter answered and how many were read;
+	// Resharded of each promotion of a hot counter, with its cause, and each fold.
+	Looked    func(kind string, filtered, read int)
+	Resharded func(cause string)
 }
 
 // Tier is an open tier. A process may hold several.
@@ -69,6 +77,19 @@ type Tier struct {
 	// Held says how long the instance's id remains its own; nil: the tier leases none.
 	Held func() time.Duration
 
+	// From tier 4 on: Shards promotes and folds counters, and Sharded returns how many have shards,
+	// if this process is an aggregator. FilterSize returns the Bloom filter's edges and bytes.
+	Shards     hot.Shards
+	Sharded    func() int
+	FilterSize func() (keys, bytes int64)
+	// Flush writes committed edges that wait in the databases to the registers, and returns the
+	// offsets below which those have everything.
+	Flush func(context.Context) ([]int64, error)
+	// Store is all stores as one. From tier 4 on its replays go through the log.
+	Store Store
+	// Ledgers are the databases as those see them who compare them with the log.
+	Ledgers fromlog.Stores
+
 	cfg     config.Config
 	stores  Stores
 	log     *slog.Logger
@@ -81,14 +102,14 @@ type Tier struct {
 
 // Open starts the configured tier over its stores. Either all of it runs or nothing does.
 func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, error) {
-	t := &Tier{
-		Auditor: s.All, Sampler: s.All, Turns: s.All, Walker: s.All, Catalog: s.All, People: s.All,
-		cfg: cfg, stores: s, log: o.Log, late: lateSteps{log: o.Log},
-	}
-	var err error
+	t := &Tier{Store: s.All, Ledgers: s.Ledgers(cfg.Kafka.Topic), cfg: cfg, stores: s, log: o.Log, late: lateSteps{log: o.Log}}
+	err := t.WhenAnswered(ctx, func(ctx context.Context) error { return t.checkPlacement(ctx, o.Migrating) })
 	switch {
+	case err != nil:
 	case cfg.Tier < 1 || cfg.Tier > Built:
 		err = likes.Errorf(likes.ErrInvalid, "tier %d is not built yet; tiers 1 to %d are", cfg.Tier, Built)
+	case cfg.Tier == 4:
+		err = t.startTier4(ctx, o)
 	case cfg.Tier == 1 || !o.Serve:
 		// Commands write to the databases, so they work while Redis or Kafka is down. The servers
 		// learn of their changes from the dirty rows.
@@ -101,6 +122,7 @@ func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, e
 	if err != nil {
 		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
+	t.Auditor, t.Sampler, t.Turns, t.Walker, t.Catalog, t.People = t.Store, t.Store, t.Store, t.Store, t.Store, t.Store
 	if t.Erasures = t.People; cfg.Needs().Log {
 		t.Erasures = t.merges()
 	}

@@ -29,6 +29,7 @@ type Database interface {
 	Store
 	logtier.Database
 	fromlog.Database
+	store.CountLedger
 }
 
 // Log is a topic.
@@ -57,6 +58,11 @@ type Stores struct {
 
 	Cache *redis.Store
 	Spool *spool.Spool
+
+	// Registers has the edges from tier 4 on.
+	// RegistersFound says that they responded when they were opened.
+	Registers      store.Registers
+	RegistersFound bool
 
 	// Log and Dead are the topics of the operations and of the dead letters.
 	Log, Dead Log

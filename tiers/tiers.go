@@ -102,3 +102,22 @@ func Tier3() likes.Contract {
 		}},
 	}
 }
+
+// Tier4 returns what tier 4 promises: what tier 3 does, with the edges in Cassandra.
+func Tier4() likes.Contract {
+	c := Tier3()
+	c.Tier, c.Name = 4, "Kafka, Cassandra, a Bloom filter, and hot counters in shards"
+	for i, l := range c.Losses {
+		if l.Backend == "a Postgres" {
+			c.Losses[i].Lost = "with a synchronous replica nothing; otherwise views, shares, items and erasures since the last backup, " +
+				"while counts of likes are restored by `likectl reconcile --all`"
+		}
+	}
+	c.Losses = append(c.Losses, likes.Loss{
+		Backend: "Cassandra",
+		Away: "likes wait in the log and are answered accepted (202), counted when it is back; counts are served and say when they are stale; " +
+			"has_liked answers from recent likes and the filter, and 503 where neither knows; lists answer 503",
+		Lost: "edges since the last snapshot that the log no longer holds (7 days); with three replicas, nothing as long as two are left",
+	})
+	return c
+}

@@ -114,6 +114,8 @@ func checkLog(cfg config.Config) error {
 		return missing("Redis", "redis.addrs", "LIKECTL_REDIS_ADDRS")
 	case len(cfg.Kafka.Addrs) == 0:
 		return missing("Kafka", "kafka.addrs", "LIKECTL_KAFKA_ADDRS")
+	case cfg.Needs().Registers && len(cfg.Cassandra.Addrs) == 0:
+		return missing("Cassandra", "cassandra.addrs", "LIKECTL_CASSANDRA_ADDRS")
 	default:
 		return nil
 	}

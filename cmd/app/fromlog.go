@@ -39,7 +39,7 @@ func OpenWithLog(ctx context.Context, cfg config.Config) (t *LogTier, err error)
 		return nil, asUsage(err)
 	}
 	opened.Backend = fmt.Sprintf("%v, %s", log, opened.Backend)
-	t = &LogTier{Tier: opened, Stores: opened.stores.Ledgers(cfg.Kafka.Topic)}
+	t = &LogTier{Tier: opened, Stores: opened.Ledgers}
 	t.Log = log
 	if f := opened.stores.Follow; f != nil {
 		version := f.Map().Version

@@ -56,19 +56,22 @@ func OpenLogs(ctx context.Context, cfg config.Config) (main, dead *kafka.Log, cl
 	return main, dead, func(context.Context) error { return errors.Join(main.Close(), dead.Close()) }, nil
 }
 
-// openLogs opens the log, and for an aggregator the dead letters too. Missing topics are made.
-func (t *Tier) openLogs(ctx context.Context, cfg config.Config) error {
-	c, err := t.logConfig(ctx, cfg)
-	if err != nil {
+// openLog opens the log, and makes its topic if that is missing.
+func (t *Tier) openLog(ctx context.Context, cfg config.Config) (err error) {
+	if t.kafka, err = t.logConfig(ctx, cfg); err != nil {
 		return err
 	}
-	if t.stores.Log, err = t.openLate(ctx, c); err != nil {
-		return err
+	if t.stores.Log, err = t.openLate(ctx, t.kafka); err == nil {
+		t.stores.Ends = t.stores.Log.Bounds
 	}
-	t.stores.Ends = t.stores.Log.Bounds
-	if c.Topic = cfg.Kafka.DeadLetterTopic; cfg.Has(config.RoleAggregator) {
-		t.stores.Dead, err = t.openLate(ctx, c)
-	}
+	return err
+}
+
+// openDeadLetters does the same for the dead letters, after openLog.
+func (t *Tier) openDeadLetters(ctx context.Context, cfg config.Config) (err error) {
+	c := t.kafka
+	c.Topic = cfg.Kafka.DeadLetterTopic
+	t.stores.Dead, err = t.openLate(ctx, c)
 	return err
 }
 
@@ -83,9 +86,12 @@ func (t *Tier) openLate(ctx context.Context, c kafka.Config) (tiers.Log, error) 
 
 // findLog opens the log for a command. It makes no topic.
 func (t *Tier) findLog(ctx context.Context, cfg config.Config) (*kafka.Log, error) {
-	c, err := t.logConfig(ctx, cfg)
-	if err != nil {
-		return nil, err
+	c := t.kafka
+	if c.Topic == "" { // or else a stand-in may be running already
+		var err error
+		if c, err = t.logConfig(ctx, cfg); err != nil {
+			return nil, err
+		}
 	}
 	c.Create = false
 	log, err := kafka.Open(ctx, c)

@@ -70,4 +70,18 @@ func (t *Tier) gauges(m *telemetry.Metrics) {
 		return t.Held().Seconds()
 	})
 	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return float64(t.Queued()) })
+	m.Gauge("likectl_sharded_counters", "Hot counters that have shards, as this aggregator last saw them.", func() float64 {
+		if t.Sharded == nil {
+			return 0
+		}
+		return float64(t.Sharded())
+	})
+	filter := func() (keys, bytes int64) {
+		if t.FilterSize == nil {
+			return 0, 0
+		}
+		return t.FilterSize()
+	}
+	m.Gauge("likectl_filter_edges", "Edges in this instance's Bloom filter.", func() float64 { keys, _ := filter(); return float64(keys) })
+	m.Gauge("likectl_filter_bytes", "Size of this instance's Bloom filter; 0 until it is built.", func() float64 { _, bytes := filter(); return float64(bytes) })
 }

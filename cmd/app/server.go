@@ -85,6 +85,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	}
 	hooks := tiers.Hooks{Hooks: cacheHooks(metrics)}
 	hooks.Instance, hooks.Aggregator = logHooks(metrics)
+	hooks.Looked, hooks.Resharded = metrics.EdgesLooked, metrics.Resharded
 	hooks.Hooks.Hooks = writepath.Hooks{Flushed: metrics.Flushed, Forgot: metrics.Forgot, Wrote: s.hot.Wrote, Answered: metrics.Answered}
 	traces, err := s.openTraces(ctx)
 	if err != nil {
@@ -198,7 +199,7 @@ func (s *Server) adminHandler(health *httpapi.Health, metrics *telemetry.Metrics
 	mux := httpapi.NewAdmin(health)
 	mux.HandleFunc("GET /{$}", adminIndex)
 	config := adminapi.Config{
-		Service: s.tier.Service, Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Erasures: erasures, Types: s.cfg.Items.Types,
+		Service: s.tier.Service, Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Shards: s.tier.Shards, Erasures: erasures, Types: s.cfg.Items.Types,
 		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log,
 		Cache: s.tier.Cache, Drifted: metrics.Drifted, Reconciled: metrics.Reconciled,
 	}

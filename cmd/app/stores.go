@@ -16,6 +16,7 @@ import (
 	"likectl/pkg/limit"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/writepath"
@@ -40,6 +41,7 @@ type Tier struct {
 	log    *slog.Logger
 	shared *postgres.Store // the first database; nil if this process is alone
 	key    clusters.OneKey
+	kafka  kafka.Config // of the log, once it is open
 }
 
 // OpenTier opens the stores that the configuration names and the tier over them, for a command
@@ -82,7 +84,7 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 		return err
 	}
 	if t.Tier, err = tiers.Open(ctx, cfg, t.stores, o); err != nil {
-		return err
+		return asUsage(err)
 	}
 	t.opened.Push("tier", t.Tier.Close)
 	if checked {
@@ -94,7 +96,7 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 // openOthers opens what the tier needs besides its databases. None of it has to be up.
 func (t *Tier) openOthers(ctx context.Context, cfg config.Config, serve bool) error {
 	needs := cfg.Needs()
-	if !serve {
+	if !serve && !needs.Registers { // it works on the databases alone
 		t.stores.Ends = t.lazyEnds(cfg)
 		return nil
 	}
@@ -103,8 +105,10 @@ func (t *Tier) openOthers(ctx context.Context, cfg config.Config, serve bool) er
 		open   func(context.Context, config.Config) error
 	}{
 		{needs.Cache, t.openCache},
-		{needs.Log, t.openLogs},
-		{needs.Cache, t.openSpool},
+		{needs.Log, t.openLog},
+		{needs.Log && (!serve || cfg.Has(config.RoleAggregator)), t.openDeadLetters},
+		{needs.Registers && t.stores.Registers == nil, t.openCassandra},
+		{needs.Cache && serve, t.openSpool},
 		{needs.Cache && !needs.Log && cfg.Postgres.ReplicaDSN != "", t.openReplica},
 	}
 	for _, s := range steps {
@@ -152,6 +156,9 @@ func (t *Tier) openEmbedded(ctx context.Context, cfg config.Config) error {
 	}
 	t.opened.Push("sqlite", func(context.Context) error { return db.Close() })
 	t.stores = tiers.Stores{Engine: tiers.SQLite, All: db, Databases: []tiers.Database{db}} // which has all slots: the zero map
+	if cfg.Needs().Registers {
+		t.stores.Registers, t.stores.RegistersFound = db.EdgeRegisters(), true
+	}
 	t.Secret, t.Backend = dir.Secret(), "embedded SQLite in "+dir.Path()
 	return nil
 }

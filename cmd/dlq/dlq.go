@@ -193,7 +193,7 @@ func List(ctx context.Context, w io.Writer, open logs, o Options) error {
 func Replay(ctx context.Context, w io.Writer, open logs, o Options) error {
 	return look(ctx, open, o, func(log, dead store.Log) error {
 		p := &printer{w: w, o: o}
-		report, err := deadletter.Replay(ctx, dead, log, deadletter.Options{Filter: o.Filter, DryRun: o.DryRun, Each: p.letter})
+		report, err := deadletter.Replay(ctx, dead, log, deadletter.Options{Filter: o.Filter, Stripes: o.Config.Layout().Stripes, DryRun: o.DryRun, Each: p.letter})
 		return errors.Join(err, p.end(report, err))
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"likectl/cmd/doctor"
 	"likectl/cmd/erase"
 	"likectl/cmd/export"
+	"likectl/cmd/hot"
 	"likectl/cmd/imports"
 	"likectl/cmd/man"
 	"likectl/cmd/purge"
@@ -59,6 +60,7 @@ Start with likectl serve: it needs nothing else and prints a curl line to paste.
 		spool.NewCmd(),
 		dlq.NewCmd(),
 		slots.NewCmd(),
+		hot.NewCmd(),
 		doctor.NewCmd(),
 		ready.NewCmd(),
 		top.NewCmd(),

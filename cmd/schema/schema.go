@@ -67,7 +67,11 @@ func NewCmd() *cobra.Command {
 // error were applied before it happened.
 func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	if cfg.Postgres.DSN != "" {
-		return upAll(ctx, cfg)
+		done, err := upAll(ctx, cfg)
+		if err != nil {
+			return done, err
+		}
+		return withKeyspace(ctx, cfg, done, true)
 	}
 	dir, err := datadir.Open(cfg.Data)
 	if err != nil {
@@ -80,7 +84,11 @@ func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 // Status returns all migrations; pending ones have no time.
 func Status(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	if cfg.Postgres.DSN != "" {
-		return each(cfg, func(dsn string) ([]store.Migration, error) { return postgres.SchemaStatus(ctx, dsn) })
+		all, err := each(cfg, func(dsn string) ([]store.Migration, error) { return postgres.SchemaStatus(ctx, dsn) })
+		if err != nil {
+			return all, err
+		}
+		return withKeyspace(ctx, cfg, all, false)
 	}
 	dir, err := datadir.Open(cfg.Data)
 	if err != nil {

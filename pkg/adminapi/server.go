@@ -25,6 +25,8 @@ type Config struct {
 	Auditor store.Auditor
 	Walker  store.Walker
 	Hot     hot.Rates
+	// Shards are the tier's hot counters; nil: it shards none.
+	Shards hot.Shards
 	// Cache is compared by reconciles; nil: there is none.
 	Cache reconcile.Cache
 	// Erasures are those of the store.
@@ -90,6 +92,8 @@ func New(c Config) *Handler {
 	h.mux.HandleFunc("POST "+pathEstimate, h.estimate)
 	h.mux.HandleFunc("GET "+pathHot, h.hot)
 	h.mux.HandleFunc("POST "+pathDiscard, h.discard)
+	h.mux.HandleFunc("GET "+pathShards, h.shards)
+	h.mux.HandleFunc("POST "+pathShards, h.shards)
 	h.handleErasures()
 	return h
 }

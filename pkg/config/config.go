@@ -26,6 +26,8 @@ type Config struct {
 	Items     Items     `mapstructure:"items" doc:"what can be liked"`
 	Postgres  Postgres  `mapstructure:"postgres" doc:"the database, or the databases of tier 3"`
 	Kafka     Kafka     `mapstructure:"kafka" doc:"the log of tier 3"`
+	Cassandra Cassandra `mapstructure:"cassandra" doc:"the edges, from tier 4 on"`
+	Filter    Filter    `mapstructure:"filter" doc:"the Bloom filter that spares reads of Cassandra, from tier 4 on"`
 	Redis     Redis     `mapstructure:"redis" doc:"the shared cache of tier 2"`
 	Near      Near      `mapstructure:"near" doc:"the cache in this process, from tier 2 on"`
 	Spool     Spool     `mapstructure:"spool" doc:"operations kept on this machine while the database is away, from tier 2 on"`
@@ -140,6 +142,11 @@ type Limit struct {
 // Hot says which items are hot.
 type Hot struct {
 	Threshold int `mapstructure:"threshold" doc:"writes a second on an item, over 10 seconds, above which it is counted as hot"`
+
+	Window    time.Duration `mapstructure:"window" doc:"from tier 4 on: an item at the threshold on average over this long is promoted to shards"`
+	Predict   bool          `mapstructure:"predict" doc:"promote an item early when its rate is rising to the threshold"`
+	FoldBelow int           `mapstructure:"fold_below" doc:"writes a second below which a promoted item is quiet"`
+	FoldAfter time.Duration `mapstructure:"fold_after" doc:"how long it must be quiet before its shards are folded"`
 }
 
 // Auth says whose tokens are accepted.
@@ -212,6 +219,8 @@ func Default() Config {
 		Roles:       roles(),
 		Postgres:    Postgres{Clusters: []Cluster{}, MaxConns: 8, StatementTimeout: 3 * time.Second, Partitions: 1},
 		Kafka:       defaultKafka(),
+		Cassandra:   defaultCassandra(),
+		Filter:      defaultFilter(),
 		Redis:       defaultRedis(),
 		Aggregate:   defaultAggregate(),
 		Near:        Near{Entries: 10_000, MaxBytes: 100 << 20, Fresh: MaxNearFresh},
@@ -245,7 +254,7 @@ func Default() Config {
 			IP: perMinute(60_000), Service: []Limit{},
 		},
 		Abuse: defaultAbuse(),
-		Hot:   Hot{Threshold: 1000},
+		Hot:   Hot{Threshold: 1000, Window: 10 * time.Second, Predict: true, FoldBelow: 100, FoldAfter: time.Hour},
 		Auth: Auth{
 			Issuer: "likectl", Audience: "likectl", Leeway: 30 * time.Second, Cache: 50_000,
 			Keys: []AuthKey{}, FileRefresh: 5 * time.Second, JWKSRefresh: 5 * time.Minute,

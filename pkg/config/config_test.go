@@ -37,16 +37,17 @@ func TestEveryFieldHasDocDefaultAndAnEntryInTheExample(t *testing.T) {
 	v := viper.New()
 	v.SetConfigFile(example)
 	require.NoError(t, v.ReadInConfig())
-	tier2 := viper.New()
-	tier2.SetConfigFile(example2)
-	require.NoError(t, tier2.ReadInConfig())
-	tier3 := viper.New()
-	tier3.SetConfigFile(example3)
-	require.NoError(t, tier3.ReadInConfig())
+	examples, err := filepath.Glob("../../configs/tier[2-5].yaml")
+	require.NoError(t, err)
+	for _, file := range examples {
+		v.SetConfigFile(file)
+		require.NoError(t, v.MergeInConfig())
+	}
 	walk(reflect.ValueOf(Default()), "", func(key string, f reflect.Value) {
 		key = strings.NewReplacer("[", ".", "]", "").Replace(key) // limits.like[0].limit
-		require.True(t, v.IsSet(key) || tier2.IsSet(key) || tier3.IsSet(key), "%s is in none of %s, %s and %s", key, example, example2, example3)
+		require.True(t, v.IsSet(key), "%s is in none of the examples", key)
 		off := slices.Contains([]string{"stop_delay", "postgres.dsn", "postgres.replica_dsn", "redis.username", "redis.password", "kafka.username", "kafka.password", "abuse.reputation.file", "abuse.scorer.url", "abuse.scorer.token_file", "telemetry.otlp_endpoint", "visibility.authorizer.url", "visibility.authorizer.token_file"}, key)
+		off = off || slices.Contains([]string{"cassandra.username", "cassandra.password", "cassandra.ca_file"}, key)
 		if !off && f.Kind() != reflect.Bool {
 			require.False(t, f.IsZero(), "%s has no default", key)
 		}

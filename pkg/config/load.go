@@ -217,6 +217,7 @@ func (c Config) problems() (bad []Problem) {
 	c.Telemetry.check(check)
 	c.checkTier2(check)
 	c.checkTier3(check)
+	c.checkTier4(check)
 	if _, err := c.ItemTypes(); err != nil {
 		check(false, "items.types", err.Error())
 	}

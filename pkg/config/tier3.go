@@ -21,6 +21,7 @@ type Kafka struct {
 	Topic           string        `mapstructure:"topic" doc:"topic of the operations; tiers 3 and 4 never share one"`
 	DeadLetterTopic string        `mapstructure:"dead_letter_topic" doc:"topic of what could not be applied"`
 	Partitions      int           `mapstructure:"partitions" doc:"partitions of both topics, a power of two up to 256; a topic keeps what it was made with"`
+	Stripes         int           `mapstructure:"stripes" doc:"from tier 4 on: partitions that one item is spread over, and shards of a hot counter; a power of two that never changes"`
 	Replication     int           `mapstructure:"replication" doc:"replicas of each partition, where a topic is made"`
 	MinISR          int           `mapstructure:"min_isr" doc:"replicas that have an operation before it is answered, where a topic is made"`
 	Retention       time.Duration `mapstructure:"retention" doc:"how long operations are kept, where a topic is made; longer than a database may be away"`
@@ -51,7 +52,7 @@ var (
 
 func defaultKafka() Kafka {
 	return Kafka{
-		Addrs: []string{}, Topic: "like-events", DeadLetterTopic: "like-events-dead", Partitions: 64, Replication: 3, MinISR: 2,
+		Addrs: []string{}, Topic: "like-events", DeadLetterTopic: "like-events-dead", Partitions: 64, Stripes: 16, Replication: 3, MinISR: 2,
 		Retention: 7 * 24 * time.Hour, Mechanism: mechanisms[0], Compression: compressions[0], Timeout: 3 * time.Second, MaxFetch: 1 << 20,
 	}
 }

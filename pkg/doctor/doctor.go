@@ -79,6 +79,9 @@ func Run(ctx context.Context, cfg config.Config, instances int) *Report {
 	if cfg.Needs().Log && len(cfg.Kafka.Addrs) > 0 {
 		r.kafka(ctx, cfg)
 	}
+	if cfg.Needs().Registers && len(cfg.Cassandra.Addrs) > 0 {
+		r.cassandra(ctx, cfg)
+	}
 	if cfg.Needs().Cache && len(cfg.Redis.Addrs) > 0 {
 		r.redis(ctx, cfg)
 	}

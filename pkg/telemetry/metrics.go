@@ -37,6 +37,7 @@ type Metrics struct {
 	drift      *drift
 	cache      *cache
 	logs       *logs
+	edges      edgeStore
 }
 
 // New returns the instruments on a registry of their own.
@@ -70,7 +71,7 @@ func New() *Metrics {
 		buildInfo(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.operations, m.drift, m.shared = newOperations(m.registry), newDrift(m.registry), newSharedLimits(m.registry)
 	m.cache = newCache(m.registry)
-	m.logs = newLogs(m.registry)
+	m.logs, m.edges = newLogs(m.registry), newEdgeStore(m.registry)
 	for _, kind := range []string{"write", "replay", "add", "forget", "append"} { // so that the first failure is an increase
 		for _, reason := range []string{"unavailable", "uncertain", "other"} {
 			m.failed.WithLabelValues(kind, reason)

@@ -1,0 +1,165 @@
+// Package hot is the command `likectl hot`.
+package hot
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"likectl/cmd/app"
+	"likectl/cmd/cli"
+	"likectl/pkg/config"
+	"likectl/pkg/hot"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// NewCmd returns the command with its subcommands.
+func NewCmd() *cobra.Command {
+	var output cli.Output
+	cmd := &cobra.Command{
+		Use:   "hot",
+		Short: "List the counters that are sharded because they are hot (tier 4 and up)",
+		Long: `List the counters that are spread over several rows and Redis keys because they are
+written very often. Aggregators promote and fold them by themselves (the keys under hot);
+promote and fold do it by hand. A count is exact either way.`,
+		Example: `  likectl hot -c configs/tier4.yaml
+  likectl hot promote post:123 --admin http://127.0.0.1:9090
+  likectl hot fold post:123 -c configs/tier4.yaml`,
+		Args: cobra.NoArgs,
+	}
+	flags := app.AddStoreFlags(cmd)
+	admin := cmd.PersistentFlags().String("admin", "", "URL of a running server's admin listener, instead of opening the stores")
+	cli.OutputFlag(cmd, &output)
+	with := func(ctx context.Context, do func(hot.Shards, likes.ItemTypes) error) error {
+		cfg, err := flags.LoadFor(*admin)
+		if err != nil {
+			return err
+		}
+		return open(ctx, cfg, *admin, do)
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return with(cmd.Context(), func(s hot.Shards, types likes.ItemTypes) error {
+			return list(cmd.Context(), cmd.OutOrStdout(), s, types, output)
+		})
+	}
+	for _, sub := range []struct {
+		use, short string
+		sharded    bool
+	}{
+		{"promote TYPE:ID", "Shard a counter now, ahead of expected traffic; it is folded after hot.fold_after without any", true},
+		{"fold TYPE:ID", "Join a counter's shards now; it is promoted again if it is still hot", false},
+	} {
+		c := &cobra.Command{Use: sub.use, Short: sub.short, Args: cobra.ExactArgs(1)}
+		c.Example = "  likectl hot " + c.Name() + " post:123 -c configs/tier4.yaml"
+		counter := c.Flags().String("counter", likes.Likes.String(), "likes or saves")
+		c.RunE = func(c *cobra.Command, args []string) error {
+			return with(c.Context(), func(s hot.Shards, types likes.ItemTypes) error {
+				k, err := parseKey(types, *counter, args[0])
+				if err != nil {
+					return cli.WithCode(cli.Usage, err)
+				}
+				changed, err := s.Reshard(c.Context(), k, sub.sharded)
+				if err == nil {
+					_, err = fmt.Fprintf(c.OutOrStdout(), "%s of %s: %s\n", k.Counter, args[0], outcome(sub.sharded, changed))
+				}
+				return err
+			})
+		}
+		cmd.AddCommand(c)
+	}
+	return cmd
+}
+
+// open calls do with the hot counters of the configured stores, or of the server at a URL.
+func open(ctx context.Context, cfg config.Config, admin string, do func(hot.Shards, likes.ItemTypes) error) error {
+	if admin != "" {
+		client, types, err := app.AskServer(ctx, cfg, admin)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		return do(client, types)
+	}
+	if !cfg.Needs().Registers {
+		return cli.Usagef("tier %d keeps every counter in one row; give the configuration of a tier 4 service with -c, or a running server with --admin URL", cfg.Tier)
+	}
+	types, err := cfg.ItemTypes()
+	if err != nil {
+		return err
+	}
+	tier, err := app.OpenExisting(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(tier.Shards, types), tier.Close(context.WithoutCancel(ctx)))
+}
+
+func parseKey(types likes.ItemTypes, counter, item string) (k store.Key, err error) {
+	name, digits, _ := strings.Cut(item, ":")
+	id, err := likes.ParseID(digits)
+	t, known := types.Type(name)
+	if err != nil || !known {
+		return k, fmt.Errorf("%q is no item: want TYPE:ID with one of the types %s, such as post:123", item, strings.Join(types.Names(), ", "))
+	}
+	k.Item = likes.Item{Type: t, ID: likes.ItemID(id)}
+	k.Counter, err = likes.ParseSetCounter(counter)
+	return k, err
+}
+
+func outcome(sharded, changed bool) string {
+	switch {
+	case sharded && changed:
+		return "promoted to shards"
+	case sharded:
+		return "already sharded"
+	case changed:
+		return "folded into one row"
+	default:
+		return "not sharded, nothing to fold"
+	}
+}
+
+type row struct {
+	Counter   string    `json:"counter"`
+	ItemType  string    `json:"item_type"`
+	ItemID    string    `json:"item_id"`
+	Count     int64     `json:"count"`
+	Shards    int       `json:"shards"`
+	Cause     string    `json:"cause"`
+	PerSecond int64     `json:"per_second"`
+	BusyAt    time.Time `json:"last_busy_at"`
+}
+
+// list prints the sharded counters, the busiest first.
+func list(ctx context.Context, w io.Writer, shards hot.Shards, types likes.ItemTypes, output cli.Output) error {
+	all, err := shards.Sharded(ctx)
+	if err != nil {
+		return err
+	}
+	slices.SortStableFunc(all, func(a, b store.Shape) int { return cmp.Compare(b.Rate, a.Rate) })
+	rows, table := []row{}, [][]string{{"ITEM", "COUNTER", "COUNT", "SHARDS", "CAUSE", "WRITES/S", "LAST BUSY"}}
+	for _, s := range all {
+		r := row{s.Counter.String(), types.Name(s.Item.Type), fmt.Sprint(s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
+		rows, table = append(rows, r), append(table, []string{
+			r.ItemType + ":" + r.ItemID, r.Counter, fmt.Sprint(r.Count), fmt.Sprint(r.Shards), r.Cause, fmt.Sprint(r.PerSecond), r.BusyAt.Format(time.RFC3339),
+		})
+	}
+	switch {
+	case output == cli.JSON:
+		return json.NewEncoder(w).Encode(rows)
+	case len(rows) == 0:
+		_, err = fmt.Fprintln(w, "no counter is sharded")
+		return err
+	default:
+		return cli.PrintTable(w, table)
+	}
+}

@@ -1,0 +1,39 @@
+package schema
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"likectl/cmd/cli"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/cassandra"
+)
+
+// withKeyspace adds Cassandra's tables to a list of migrations, at a tier that has them: those that
+// it makes, or without up those that are missing.
+func withKeyspace(ctx context.Context, cfg config.Config, list []store.Migration, up bool) ([]store.Migration, error) {
+	if !cfg.Needs().Registers {
+		return list, nil
+	}
+	c, err := cfg.CassandraStore()
+	var found cassandra.Found
+	var at time.Time
+	switch {
+	case err != nil:
+	case up:
+		found.Missing, err = cassandra.SchemaUp(ctx, c)
+		at = time.Now().UTC()
+	default:
+		found, err = cassandra.Inspect(ctx, c)
+	}
+	if errors.Is(err, likes.ErrInvalid) {
+		return list, cli.WithCode(cli.Usage, err)
+	}
+	for _, table := range found.Missing {
+		list = append(list, store.Migration{Version: 1, Name: "cassandra: " + c.Keyspace + "." + table, AppliedAt: at})
+	}
+	return list, err
+}

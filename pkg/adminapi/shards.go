@@ -1,0 +1,89 @@
+package adminapi
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"likectl/pkg/hot"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+const pathShards = "/admin/v1/shards"
+
+var _ hot.Shards = (*Client)(nil)
+
+// shardedCounter is a [store.Shape] on the wire. A request has the key and Shards, of which only
+// whether it is above 0 counts.
+type shardedCounter struct {
+	Counter   likes.Counter  `json:"counter"`
+	ItemType  likes.ItemType `json:"item_type"`
+	ItemID    likes.ItemID   `json:"item_id,string"`
+	Count     int64          `json:"count"`
+	Shards    int            `json:"shards"`
+	Cause     string         `json:"cause"`
+	PerSecond int64          `json:"per_second"`
+	BusyAt    time.Time      `json:"busy_at"`
+}
+
+func (c shardedCounter) key() store.Key {
+	return store.Key{Counter: c.Counter, Item: likes.Item{Type: c.ItemType, ID: c.ItemID}}
+}
+
+type shardsAnswer struct {
+	Counters []shardedCounter `json:"counters,omitempty"`
+	Changed  bool             `json:"changed,omitempty"`
+}
+
+// shards lists the sharded counters, or for a POST promotes or folds one.
+func (h *Handler) shards(w http.ResponseWriter, r *http.Request) {
+	var request shardedCounter
+	var answer shardsAnswer
+	var err error
+	switch {
+	case h.config.Shards == nil:
+		h.refuse(w, http.StatusBadRequest, "this server's tier keeps every counter in one row; tier 4 shards hot ones; `likectl top` shows the busiest items")
+		return
+	case r.Method == http.MethodGet:
+		var all []store.Shape
+		all, err = h.config.Shards.Sharded(r.Context())
+		for _, s := range all {
+			answer.Counters = append(answer.Counters, shardedCounter{s.Counter, s.Item.Type, s.Item.ID, s.N, s.Shards, s.Cause, s.Rate, s.BusyAt})
+		}
+	case !h.read(w, r, &request):
+		return
+	default:
+		answer.Changed, err = h.config.Shards.Reshard(r.Context(), request.key(), request.Shards > 0)
+	}
+	switch {
+	case err == nil:
+		h.answer(w, http.StatusOK, "application/json", answer)
+	case errors.Is(err, likes.ErrInvalid):
+		h.refuse(w, http.StatusBadRequest, "%v", err)
+	default:
+		h.refuse(w, http.StatusServiceUnavailable, "%v", err)
+	}
+}
+
+// Sharded implements [hot.Shards].
+func (c *Client) Sharded(ctx context.Context) (all []store.Shape, err error) {
+	var answer shardsAnswer
+	err = c.call(ctx, http.MethodGet, pathShards, nil, &answer)
+	for _, s := range answer.Counters {
+		all = append(all, store.Shape{Key: s.key(), N: s.Count, Shards: s.Shards, Cause: s.Cause, Rate: s.PerSecond, BusyAt: s.BusyAt})
+	}
+	return all, err
+}
+
+// Reshard implements [hot.Shards].
+func (c *Client) Reshard(ctx context.Context, k store.Key, sharded bool) (bool, error) {
+	request := shardedCounter{Counter: k.Counter, ItemType: k.Item.Type, ItemID: k.Item.ID}
+	if sharded {
+		request.Shards = 1
+	}
+	var answer shardsAnswer
+	err := c.call(ctx, http.MethodPost, pathShards, request, &answer)
+	return answer.Changed, err
+}

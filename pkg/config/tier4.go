@@ -1,0 +1,82 @@
+package config
+
+import (
+	"crypto/tls"
+	"fmt"
+	"time"
+
+	"likectl/pkg/shard"
+	"likectl/pkg/store/cassandra"
+)
+
+// Cassandra keeps the edges from tier 4 on.
+type Cassandra struct {
+	Addrs       []string      `mapstructure:"addrs" doc:"HOST:PORT of some nodes"`
+	Keyspace    string        `mapstructure:"keyspace" doc:"keyspace of the edges; likectl schema up creates it"`
+	Datacenter  string        `mapstructure:"datacenter" doc:"the only data centre whose nodes are used"`
+	Replication int           `mapstructure:"replication" doc:"replicas of each edge, when the keyspace is created"`
+	Username    string        `mapstructure:"username" doc:"user; empty: no login"`
+	Password    Secret        `mapstructure:"password" doc:"password; prefer LIKECTL_CASSANDRA_PASSWORD"`
+	TLS         bool          `mapstructure:"tls" doc:"connect by TLS"`
+	CAFile      string        `mapstructure:"ca_file" doc:"PEM file of a private certificate authority; empty: the system's"`
+	Timeout     time.Duration `mapstructure:"timeout" doc:"time limit of one statement"`
+	AllowUnsafe bool          `mapstructure:"allow_unsafe" doc:"serve although commitlog_sync is periodic and a crash loses edges"`
+}
+
+// Filter is the Bloom filter of an instance from tier 4 on.
+type Filter struct {
+	Enabled  bool   `mapstructure:"enabled" doc:"false: every like and has_liked reads Cassandra"`
+	Users    string `mapstructure:"users" doc:"the users that it covers, by the last three digits of their ids, such as 0-499"`
+	MinKeys  int    `mapstructure:"min_keys" doc:"edges that it is first built for, at 10 bits each; it doubles when it is full"`
+	MaxBytes int    `mapstructure:"max_bytes" doc:"size beyond which it does not grow; false positives then become more frequent"`
+}
+
+func defaultCassandra() Cassandra {
+	return Cassandra{Addrs: []string{}, Keyspace: "likectl", Datacenter: "datacenter1", Replication: 3, Timeout: 2 * time.Second}
+}
+
+func defaultFilter() Filter {
+	return Filter{Enabled: true, Users: "0-999", MinKeys: 1_000_000, MaxBytes: 1 << 30}
+}
+
+// Layout returns how the configured tier divides its log.
+func (c Config) Layout() shard.Layout {
+	l := shard.Layout{Partitions: c.Kafka.Partitions}
+	if c.Needs().Registers {
+		l.Stripes = c.Kafka.Stripes
+	}
+	return l
+}
+
+// CassandraStore returns the settings with which everything opens the keyspace, or ErrInvalid.
+func (c Config) CassandraStore() (cassandra.Config, error) {
+	k := c.Cassandra
+	out := cassandra.Config{
+		Addrs: k.Addrs, Keyspace: k.Keyspace, Datacenter: k.Datacenter, Replication: k.Replication, Stripes: c.Kafka.Stripes,
+		Username: k.Username, Password: k.Password.Reveal(), Timeout: k.Timeout, AllowUnsafe: k.AllowUnsafe,
+	}
+	if k.TLS {
+		out.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
+	}
+	return out, nil
+}
+
+func (c Config) checkTier4(report func(ok bool, key, want string)) {
+	check := func(key string, err error) {
+		if err != nil {
+			report(false, key, err.Error())
+		}
+	}
+	for i, a := range c.Cassandra.Addrs {
+		report(isAddress(a), "cassandra.addrs", fmt.Sprintf("[%d] %q is no address, want HOST:PORT, such as 127.0.0.1:9042", i, a))
+	}
+	check("cassandra", cassandra.CheckNames(c.Cassandra.Keyspace, c.Cassandra.Datacenter))
+	report(c.Cassandra.CAFile == "" || c.Cassandra.TLS, "cassandra.ca_file", "has no effect without cassandra.tls")
+	_, err := shard.ParseUserRanges(c.Filter.Users)
+	check("filter.users", err)
+	report(c.Hot.Window >= time.Second && c.Hot.Window <= time.Hour, "hot.window", "want 1s to 1h")
+	if c.Needs().Registers && shard.CheckPartitions(c.Kafka.Partitions) == nil {
+		check("kafka.stripes", c.Layout().Check())
+		report(c.Hot.FoldBelow < c.Hot.Threshold, "hot.fold_below", "want less than hot.threshold")
+	}
+}

@@ -1,0 +1,59 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/cassandra"
+)
+
+// cassandra checks the keyspace of the edges by the rules that a server starts with.
+func (r *Report) cassandra(ctx context.Context, cfg config.Config) {
+	const check = "cassandra"
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	c, err := cfg.CassandraStore()
+	var found cassandra.Found
+	if err == nil {
+		found, err = cassandra.Inspect(ctx, c)
+	}
+	if err == nil {
+		err = found.Refusal(c)
+	}
+	switch {
+	case errors.Is(err, likes.ErrInvalid):
+		r.bad(Fail, check, err.Error(), "the service does not start", "do what it says, then run doctor again")
+	case err != nil:
+		r.bad(Fail, check, err.Error(), "likes wait in the log and are not counted until it is up", "check cassandra.addrs, the network, and that the nodes run")
+	default:
+		r.ok(check, fmt.Sprintf("%v, version %s, %d nodes in %s", c, found.Version, found.Nodes, c.Datacenter), "edges are read and written at LOCAL_QUORUM")
+		r.keyspace(c, found)
+	}
+}
+
+func (r *Report) keyspace(c cassandra.Config, found cassandra.Found) {
+	const replication, commitLog = "cassandra replication", "cassandra commit log"
+	n, _ := found.Replicas(c.Datacenter)
+	replicas := fmt.Sprintf("%d replicas in %s", n, c.Datacenter)
+	switch {
+	case found.Nodes < n/2+1:
+		r.bad(Fail, replication, fmt.Sprintf("%s, which has %d nodes", replicas, found.Nodes), "there is no quorum, so no like is counted", "add nodes")
+	case n < 3:
+		r.bad(Warn, replication, replicas, "counting stops while one node is down, and edges may be lost with its disk",
+			"ALTER KEYSPACE to 3 replicas, then run a full repair")
+	default:
+		r.ok(replication, replicas, "one node may be down or lost")
+	}
+	switch {
+	case found.CommitLog == "":
+		r.bad(Warn, commitLog, "the node does not show commitlog_sync", "if it is periodic, a crash loses edges that were counted", "check that it is batch or group")
+	case !found.Durable():
+		r.bad(Warn, commitLog, "commitlog_sync is periodic, which cassandra.allow_unsafe accepts", "a crash loses edges that were counted",
+			"set it to batch or group on every node")
+	default:
+		r.ok(commitLog, "commitlog_sync is "+found.CommitLog+" on the node that answered", "an acknowledged write is on disk")
+	}
+}

@@ -1,0 +1,168 @@
+package tiers
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"likectl/pkg/clock"
+	"likectl/pkg/config"
+	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+	"likectl/tiers/internal/edgefilter"
+	"likectl/tiers/internal/hotitems"
+	"likectl/tiers/internal/logtier"
+	"likectl/tiers/internal/splitledger"
+)
+
+// From tier 4 on the edges are in Cassandra, and the log has stripes.
+
+// striped is the ledgers of a tier with what follows them.
+type striped struct {
+	*splitledger.Store
+	stripes   int
+	ledgers   []*splitledger.Ledger
+	detectors []*hotitems.Detector
+}
+
+// startTier4 starts what the roles ask for, or the write path of a command.
+func (t *Tier) startTier4(ctx context.Context, o Options) error {
+	if !o.Serve {
+		return t.startCommand(ctx, o.Hooks)
+	}
+	b, done, err := t.logBackends(ctx)
+	if err != nil {
+		return err
+	}
+	c := splitledger.Config{Looked: o.Hooks.Looked}
+	if c.Guard, err = t.guardRegisters(ctx); err != nil {
+		return err
+	}
+	filter := t.newFilter()
+	if filter != nil {
+		c.Filter = filter
+	}
+	s := t.split(&b, c, o.Hooks)
+	if filter != nil {
+		source := edgefilter.Source{Log: b.Log, Registers: t.stores.Registers, Ledger: s}
+		t.opened.Go(ctx, "edge filter", func(ctx context.Context) { filter.Run(ctx, source, t.log) })
+		t.FilterSize = filter.Size
+	}
+	if t.cfg.Has(config.RoleAggregator) {
+		if err := t.startAggregator(ctx, b, probed(o.Hooks.Aggregator, done), o.Hooks.Forgot); err != nil {
+			return err
+		}
+		for _, d := range s.detectors {
+			t.opened.Go(ctx, "hot items", d.Run)
+		}
+		t.Sharded = s.count
+	}
+	return t.startInstance(b, Tier4(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // its flushes outlive the callers; Close ends them
+}
+
+// startCommand gives a command a write path through the log. Where no aggregator is running, it
+// runs one itself.
+func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
+	db := t.stores.Databases[0]
+	b := t.unguarded(t.followClock(ctx, clock.NewUnheld(), db, closeClockEvery))
+	t.split(&b, splitledger.Config{}, hooks)
+	leases, err := db.Progress(ctx, b.Topic)
+	if err != nil {
+		return err
+	}
+	now, err := db.Now(ctx)
+	if err != nil {
+		return err
+	}
+	if t.stores.Engine == SQLite || !slices.ContainsFunc(leases, func(p store.Progress) bool { return p.Until.After(now) }) {
+		if err := t.startAggregator(ctx, b, hooks.Aggregator, hooks.Forgot); err != nil {
+			return err
+		}
+	}
+	return t.startTier1(ctx, hooks.Hooks.Hooks)
+}
+
+func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {
+	guard, err := t.guard(ladder.BackendConfig{
+		Name: "cassandra", Role: ladder.Edges, Policy: ladder.CassandraPolicy(), Probe: t.stores.Registers.Ping,
+		Means: "likes wait in the log and are counted when it is back; counts stand still; has_liked answers from recent likes and the filter, " +
+			"and 503 where neither knows; lists answer 503",
+	})
+	if err == nil && t.stores.RegistersFound {
+		proven(ctx, guard)
+	}
+	return guard, err
+}
+
+// newFilter returns nil for a process that is configured without one, or answers no requests.
+func (t *Tier) newFilter() *edgefilter.Filter {
+	c := t.cfg.Filter
+	users, err := shard.ParseUserRanges(c.Users)
+	if !c.Enabled || !t.cfg.Has(config.RoleAPI) || err != nil { // the configuration is checked
+		return nil
+	}
+	return edgefilter.New(edgefilter.Config{Layout: t.cfg.Layout(), Users: users, MinKeys: c.MinKeys, MaxBytes: c.MaxBytes})
+}
+
+// split joins each database with the registers, and gives the engine and the tier the result in
+// the databases' place.
+func (t *Tier) split(b *logtier.Backends, c splitledger.Config, hooks Hooks) *striped {
+	h := t.cfg.Hot
+	c.Topic, c.Layout, c.Registers = b.Topic, t.cfg.Layout(), t.stores.Registers
+	s := &striped{stripes: c.Layout.Stripes}
+	for i, db := range t.stores.Databases {
+		if t.cfg.Has(config.RoleAggregator) && c.Guard != nil { // a command runs no detector
+			d := hotitems.New(db, hotitems.Config{
+				Rule:   hotitems.Rule{Threshold: float64(h.Threshold), Window: h.Window, Predict: h.Predict, FoldBelow: float64(h.FoldBelow), FoldAfter: h.FoldAfter},
+				Layout: c.Layout, Log: t.log, Changed: hooks.Resharded,
+			})
+			c.Observer, s.detectors = d, append(s.detectors, d)
+		}
+		l := splitledger.New(db, c)
+		t.opened.Push("ledger", l.Close)
+		s.ledgers = append(s.ledgers, l)
+		b.Clusters[i].Database, b.Clusters[i].Guard = l, splitledger.DatabaseGuard{Guard: ladder.OrTrusted(b.Clusters[i].Guard)}
+	}
+	s.Store = splitledger.Join(t.stores.All, s.ledgers, t.stores.Slots, b.Log)
+	t.Store, t.Flush, t.Shards, t.Ledgers.Stripes = s.Store, s.Flush, s, s.stripes
+	for i, l := range s.ledgers {
+		t.Ledgers.Databases[i] = struct {
+			store.Ledger
+			store.EventLedger
+			*splitledger.Store
+		}{l, l, s.Store}
+	}
+	return s
+}
+
+func (s *striped) count() (n int) {
+	for _, d := range s.detectors {
+		n += d.Sharded()
+	}
+	return n
+}
+
+// Sharded implements [hot.Shards].
+func (s *striped) Sharded(ctx context.Context) (all []store.Shape, err error) {
+	for _, l := range s.ledgers {
+		some, err := l.ShardedCounts(ctx)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	return all, nil
+}
+
+// Reshard implements [hot.Shards].
+func (s *striped) Reshard(ctx context.Context, k store.Key, sharded bool) (bool, error) {
+	if err := (likes.Edge{Counter: k.Counter, Item: k.Item, User: 1}).Validate(); err != nil {
+		return false, err
+	}
+	if sharded {
+		return hotitems.Promote(ctx, s.Of(k.Item), k, s.stripes, hotitems.ByHand, 0)
+	}
+	return hotitems.Fold(ctx, s.Of(k.Item), k, time.Now().AddDate(1, 0, 0))
+}

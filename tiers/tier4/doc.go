@@ -1,0 +1,13 @@
+// Package tier4 keeps the edges in Cassandra, so that one viral item no longer rests on one
+// partition, one database row or one Redis key.
+//
+// It is tier 3's engine (tiers/internal/logtier) with three parts added, each in a package of its
+// own, which tiers.Open assembles:
+//
+//	splitledger  counts exactly although edges and counts share no transaction
+//	edgefilter   a Bloom filter, fed from the log, that spares most reads of Cassandra
+//	hotitems     promotes busy counters to a row and a cache entry for each stripe
+//
+// The API never writes Cassandra: it appends to the log, as at tier 3, and aggregators do the rest.
+// docs/tier-4.md says what the loss of each backend costs. This package holds the tier's tests.
+package tier4

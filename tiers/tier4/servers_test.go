@@ -1,0 +1,216 @@
+package tier4_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"likectl/pkg/config"
+	"likectl/pkg/ladder"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/redis"
+	containers "likectl/testcontainers"
+	"likectl/tiers"
+	"likectl/tiers/internal/logtier"
+	"likectl/tiers/tiertest"
+)
+
+func TestMain(m *testing.M) {
+	containers.Main(m,
+		// pgx closes a broken connection in the background, for up to 15 s.
+		goleak.IgnoreAnyFunction("github.com/jackc/pgx/v5/pgconn.(*PgConn).asyncClose.func1"))
+}
+
+// patience is how long a state that must come may take.
+const patience = time.Minute
+
+// newConfig prepares two databases, a keyspace, and the names of a topic and of keys, on servers
+// that the tests share. Timeouts are long, for a busy machine.
+func newConfig(tb testing.TB) config.Config {
+	tb.Helper()
+	cfg, name := config.Default(), tiertest.NameOf(tb)
+	cfg.Tier, cfg.Data = 4, tb.TempDir()
+	for range 2 {
+		dsn := containers.SharedPostgres(tb).MigratedDatabase(tb, "likectl_schema", postgres.SchemaUp)
+		cfg.Postgres.Clusters = append(cfg.Postgres.Clusters, config.Cluster{DSN: config.Secret(dsn)})
+	}
+	k := &cfg.Kafka
+	k.Addrs, k.Topic, k.DeadLetterTopic = []string{containers.SharedKafka(tb).Addr()}, "likes-"+name, "dead-"+name
+	k.Partitions, k.Stripes, k.Timeout = 8, 4, 30*time.Second
+	cfg.Redis.Addrs, cfg.Redis.Timeout = containers.SharedRedisCluster(tb).Addrs(), 2*time.Second
+	cfg.Cassandra.Addrs, cfg.Cassandra.Keyspace = []string{containers.SharedCassandra(tb).Addr()}, "likes_"+name
+	cfg.Cassandra.Replication, cfg.Cassandra.Timeout = 1, 20*time.Second
+	cfg.Write.Timeout, cfg.Aggregate.Life, cfg.Near.Fresh = 40*time.Second, time.Second, 50*time.Millisecond
+	cfg.Filter.MinKeys = 1000 // so that it is rebuilt under the tests
+	c, err := cfg.CassandraStore()
+	require.NoError(tb, err)
+	_, err = cassandra.SchemaUp(tb.Context(), c)
+	require.NoError(tb, err)
+	return cfg
+}
+
+// process is an instance with all roles, and what it has opened.
+type process struct {
+	*tiers.Tier
+	stores tiers.Stores
+	opened lifecycle.Stack
+}
+
+var quiet = slog.New(slog.DiscardHandler)
+
+// openStores opens what newConfig has prepared.
+func (p *process) openStores(tb testing.TB, cfg config.Config) {
+	tb.Helper()
+	ctx, s := context.WithoutCancel(tb.Context()), &p.stores
+	closing := func(closeIt func() error, err error) {
+		tb.Helper()
+		require.NoError(tb, err)
+		p.opened.Push("store", func(context.Context) error { return closeIt() })
+	}
+	var all []clusters.DB
+	for _, dsn := range cfg.Postgres.DSNs() {
+		db, err := postgres.Open(ctx, postgres.Config{DSN: dsn.Reveal(), MaxConns: 8, Writers: 3, StatementTimeout: 20 * time.Second, Cached: true})
+		closing(db.Close, err)
+		s.Databases, all = append(s.Databases, db), append(all, db)
+	}
+	var err error
+	s.Slots, err = cfg.Postgres.Slots()
+	require.NoError(tb, err)
+	s.All, err = clusters.New(s.Slots, all)
+	require.NoError(tb, err)
+	r := redis.Default(cfg.Redis.Addrs...)
+	r.Prefix, r.Timeout = cfg.Cassandra.Keyspace+":", cfg.Redis.Timeout
+	s.Cache, err = redis.Open(ctx, r)
+	closing(s.Cache.Close, err)
+	for topic, log := range map[string]*tiers.Log{cfg.Kafka.Topic: &s.Log, cfg.Kafka.DeadLetterTopic: &s.Dead} {
+		k := kafka.Default(topic, cfg.Kafka.Addrs...)
+		k.Partitions, k.Replication, k.MinISR, k.Timeout = cfg.Kafka.Partitions, 1, 1, cfg.Kafka.Timeout
+		late, err := kafka.OpenLate(ctx, k, quiet)
+		closing(func() error { return late.Close(ctx) }, err)
+		*log = late
+	}
+	c, err := cfg.CassandraStore()
+	require.NoError(tb, err)
+	edges, err := cassandra.Open(ctx, c)
+	closing(edges.Close, err)
+	s.Engine, s.Ends, s.Registers, s.RegistersFound = tiers.Postgres, s.Log.Bounds, edges, true
+}
+
+// start opens a process, until close or the end of the test.
+func start(tb testing.TB, cfg config.Config, o tiers.Options) *process {
+	tb.Helper()
+	p, ctx := &process{}, context.WithoutCancel(tb.Context())
+	tb.Cleanup(func() { require.NoError(tb, p.close(ctx)) })
+	p.openStores(tb, cfg)
+	var err error
+	o.Log = quiet
+	p.Tier, err = tiers.Open(ctx, cfg, p.stores, o)
+	require.NoError(tb, err)
+	p.opened.Push("tier", p.Close)
+	steps, err := ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Log: quiet}, p.Backends...)
+	require.NoError(tb, err)
+	p.opened.Push("ladder", steps.Close)
+	return p
+}
+
+func (p *process) close(ctx context.Context) error { return p.opened.Close(ctx, quiet) }
+
+// until asks again and again, until there is no error or the context ends.
+func until(ctx context.Context, ask func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		if err := ask(); err == nil || retry.Sleep(ctx, 10*time.Millisecond) != nil {
+			return err
+		}
+	}
+}
+
+// settled waits until all that was acknowledged is counted, in Cassandra and in the cache, every
+// instance trusts the cache, and no in-process cache has an older value that is still fresh.
+func settled(ctx context.Context, all ...*process) error {
+	wait := func(p *process, ok func(logtier.Lag) bool) error {
+		return until(ctx, func() error {
+			lag, err := p.Service.(*logtier.Service).Lag(ctx) //nolint:forcetypeassert // as at every tier with a log
+			if err == nil && !ok(lag) {
+				err = fmt.Errorf("not settled: %+v", lag)
+			}
+			return err
+		})
+	}
+	err := wait(all[0], func(l logtier.Lag) bool { return l.Records == 0 && l.Dirty == 0 })
+	applied := time.Now()
+	for _, p := range all {
+		if err == nil {
+			err = wait(p, func(l logtier.Lag) bool { return !l.Blind && l.Told.After(applied) })
+		}
+	}
+	if err == nil {
+		err = until(ctx, func() error { _, err := all[0].Flush(ctx); return err })
+	}
+	return errors.Join(err, retry.Sleep(ctx, 50*time.Millisecond))
+}
+
+// execute runs a statement on the database of an item, as an operator would by hand.
+func execute(ctx context.Context, cfg config.Config, item likes.Item, sql string, args ...any) error {
+	slots, err := cfg.Postgres.Slots()
+	if err != nil {
+		return err
+	}
+	conn, err := pgx.Connect(ctx, cfg.Postgres.DSNs()[slots.Cluster(item)].Reveal())
+	if err != nil {
+		return err
+	}
+	tag, err := conn.Exec(ctx, sql, args...)
+	if err == nil && tag.RowsAffected() == 0 {
+		err = fmt.Errorf("no row of %v", item)
+	}
+	return errors.Join(err, conn.Close(ctx))
+}
+
+// drift adds n to a stored counter.
+func drift(ctx context.Context, cfg config.Config, k store.Key, n int64) error {
+	return execute(ctx, cfg, k.Item, `with dirty as (
+		insert into cache_dirty (counters, types, items, users) values (array[$2::smallint], array[$3::smallint], array[$4::bigint], array[0::bigint]))
+		update edge_counts set count = count + $1, changes = changes + 1
+		where counter = $2 and item_type = $3 and item_id = $4 and shard = generation % 2`, n, k.Counter, k.Item.Type, k.Item.ID)
+}
+
+// harness gives the suites processes of tier 4.
+func harness(change func(*config.Config)) tiertest.Harness {
+	return tiertest.Harness{Open: func(tb testing.TB, instances int) *tiertest.Cluster {
+		cfg := newConfig(tb)
+		change(&cfg)
+		c, all := &tiertest.Cluster{}, make([]*process, instances)
+		for n := range all {
+			all[n] = start(tb, cfg, tiers.Options{Serve: true})
+			c.Services, c.Auditor = append(c.Services, all[n].Service), all[n].Auditor
+		}
+		c.Settle = func(ctx context.Context) error { return settled(ctx, all...) }
+		c.Drift = func(ctx context.Context, k store.Key, n int64) error { return drift(ctx, cfg, k, n) }
+		c.Restart = func(ctx context.Context, n int) (likes.Service, error) {
+			if err := all[n].close(ctx); err != nil {
+				return nil, err
+			}
+			all[n] = start(tb, cfg, tiers.Options{Serve: true})
+			c.Auditor = all[n].Auditor
+			return all[n].Service, nil
+		}
+		require.NoError(tb, c.Settle(tb.Context()))
+		return c
+	}}
+}
