@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -73,8 +74,10 @@ func TestAGoodFolderIsOK(t *testing.T) {
 }
 
 func TestAFolderOfSomebodyElseFails(t *testing.T) {
-	if os.Getuid() == 0 {
-		t.Skip("root may write everywhere")
+	if os.Getuid() == 0 { // root may write everywhere, and access(2) goes by the real user
+		const nobody = 65534
+		require.NoError(t, syscall.Setreuid(nobody, 0))
+		defer func() { require.NoError(t, syscall.Setreuid(0, 0)) }()
 	}
 	cfg := config.Default()
 	above := t.TempDir()

@@ -558,8 +558,13 @@ func TestWhoLostItsLeaseGivesNoSignOfLife(t *testing.T) {
 // and the answer knows nothing of what its successor committed meanwhile.
 func TestALateAnswerIsASignOfLifeOfTheTimeBeforeItsWindow(t *testing.T) {
 	t.Parallel()
+	lateAnswer(t, intact)
+	lateAnswer(t, noLease) // random runs hardly ever need this rule
+}
+
+func lateAnswer(t *testing.T, broken variant) {
 	onStage(t, 1, func(s *stage) {
-		s.life = 500 * time.Millisecond
+		s.life, s.broken = 500*time.Millisecond, broken
 		old, p := s.start(logtier.AggregatorHooks{}), partitionOf(1)
 		s.until("it lives", func() bool { return !s.Redis.Beats[[2]int{0, p}].At.IsZero() })
 		s.do(func() {
@@ -578,7 +583,12 @@ func TestALateAnswerIsASignOfLifeOfTheTimeBeforeItsWindow(t *testing.T) {
 			return s.Redis.Cells[store.CellKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}].Value.N == 1
 		})
 		<-time.After(time.Second)
-		s.do(func() { require.False(t, s.Redis.Beats[[2]int{0, p}].At.After(fell)) })
+		s.do(func() {
+			require.Equal(t, broken == noLease, s.Redis.Beats[[2]int{0, p}].At.After(fell))
+			if broken == noLease {
+				clear(s.Bad)
+			}
+		})
 	})
 }
 

@@ -1,14 +1,56 @@
 package logtier
 
 import (
+	"context"
+	"reflect"
+	"sync"
 	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
-// Omit is what tests take away of the aggregator's rules.
-type Omit struct{ Redo, Unite, Lease, Applied bool }
+// Omit is what tests take away of the rules.
+type Omit struct {
+	Redo, Unite, Lease, Applied bool // of an aggregator
+	Latest, Wait, After         bool // of an instance
+}
+
+// omitted has the Omit of each Service that lacks a rule.
+var omitted sync.Map
+
+// StartWithout is Start with rules taken away.
+func StartWithout(b Backends, own Own, contract likes.Contract, cfg Config, o Omit) (*Service, error) {
+	s, err := Start(b, own, contract, cfg, Hooks{})
+	if o != (Omit{}) {
+		omitted.Store(s, o)
+	}
+	return s, err
+}
+
+// The stages of Apply are changed for the services in omitted.
+func init() {
+	for i, stage := range stages {
+		is := func(other any) bool { return reflect.ValueOf(stage).Pointer() == reflect.ValueOf(other).Pointer() }
+		keep, outwait := is((*Service).keep), is((*Service).outwait)
+		stages[i] = func(s *Service, ctx context.Context, c *call, out []likes.Result) {
+			found, _ := omitted.Load(s)
+			switch o, _ := found.(Omit); {
+			case o.Wait && outwait:
+				return
+			case o.After && keep:
+				s.tell(ctx, c, out)
+			case o.Latest && keep:
+				for n := range c.ops {
+					if op := &c.ops[n]; op.issued && op.Op != likes.Add {
+						op.Fixed = max(s.Clock.Ahead(0), s.newest(op, op.known.Register).Clock.Next())
+					}
+				}
+			}
+			stage(s, ctx, c, out)
+		}
+	}
+}
 
 // StartAggregatorWithout is StartAggregator with rules taken away.
 func StartAggregatorWithout(b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks, o Omit) (*Aggregator, error) {

@@ -209,6 +209,17 @@ func (l ledger) row(k store.Key) store.CountRow {
 }
 
 func (l ledger) EdgesAt(ctx context.Context, _ string, edges []likes.Edge, at []int, out []store.EdgeAt) error {
+	if l.broken == noSnap {
+		defer func() {
+			<-time.After(300 * time.Millisecond)
+			_ = l.step(ctx, l.database, "read", func() error {
+				for i, e := range edges {
+					out[i].Register = l.edges[e]
+				}
+				return nil
+			})
+		}()
+	}
 	return l.step(ctx, l.database, "read", func() error {
 		for i, e := range edges {
 			out[i] = store.EdgeAt{Register: l.edges[e], Erased: slices.Contains(l.erased, e.User), Count: l.row(store.Key{Counter: e.Counter, Item: e.Item})}
@@ -245,6 +256,9 @@ func (l ledger) Registers(ctx context.Context, c likes.Counter, u likes.UserID, 
 	return l.step(ctx, l.database, "read", func() error {
 		for i, item := range items {
 			out[i] = l.edges[likes.Edge{Counter: c, Item: item, User: u}]
+			if l.broken == noNewest { // every recent is newer than this
+				out[i].Clock = min(out[i].Clock, 1)
+			}
 		}
 		return nil
 	})

@@ -168,9 +168,7 @@ func (r *run) judgeCount(k *instance, key store.Key, c likes.Count, tok *simtest
 	if c.N < 0 || c.N > r.possible(key) {
 		r.Wrong("a count that is impossible")
 	}
-	if !r.plain {
-		r.judgeAge(key, c, tok, t0)
-	}
+	r.judgeAge(key, c, tok, t0)
 	if c.Source == likes.FromStale { // it says that it may be older
 		return
 	}

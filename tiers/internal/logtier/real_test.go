@@ -18,7 +18,7 @@ import (
 const nearFresh = time.Second
 
 // startReal starts an instance on what a process sees.
-func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) api {
+func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *logtier.Service {
 	sp.Use(k.Node)
 	b := logtier.Backends{
 		Slots: k.slots, Topic: "likes", Log: queue{k}, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
@@ -28,7 +28,8 @@ func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) api {
 		b.Clusters = append(b.Clusters, logtier.Cluster{Database: ledger{k, db}, Guard: &simtest.Guard{Limit: 2 * time.Second}})
 	}
 	small := batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second}
-	s, err := logtier.Start(b, logtier.Own{Spool: sp}, tier3Contract, logtier.Config{Read: small, Append: small, NearCounters: 1000, NearBytes: 1 << 20}, logtier.Hooks{})
+	cfg := logtier.Config{Read: small, Append: small, NearCounters: 1000, NearBytes: 1 << 20}
+	s, err := logtier.StartWithout(b, logtier.Own{Spool: sp}, tier3Contract, cfg, k.broken.omit())
 	require.NoError(t, err)
 	return s
 }

@@ -41,7 +41,6 @@ type run struct {
 	calls    sync.WaitGroup
 	ends     sync.WaitGroup // of what goes on beside the calls
 	near     time.Duration  // for how long what is near is fresh
-	plain    bool           // instances are of the plainest form
 
 	imported []likes.Mutation
 }
@@ -49,7 +48,7 @@ type run struct {
 // instance is a process of the role api.
 type instance struct {
 	*node
-	service api
+	service *logtier.Service
 	clock   *clock.Clock
 	back    time.Time // when a dead one starts again
 	last    map[store.Key]simtest.State
@@ -65,13 +64,9 @@ type worker struct {
 }
 
 func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
-	// Rules of an instance are taken away from its plainest form.
 	r := &run{
-		plain: !broken.whole() || seed%8 == 7, near: nearFresh,
-		rng: rand.New(rand.NewPCG(seed, 99)), only: seed%3 == 1, calmness: 2 + 8*int(seed%2),
-	}
-	if r.plain {
-		r.near = 0
+		near: nearFresh,
+		rng:  rand.New(rand.NewPCG(seed, 99)), only: seed%3 == 1, calmness: 2 + 8*int(seed%2),
 	}
 	n := 1 + r.rng.IntN(2)
 	for i := range n + 1 {
@@ -120,15 +115,7 @@ func (r *run) boot(t *testing.T, n int) {
 	r.ends.Go(func() { c.Follow(ctx, ledger{k, r.dbs[0]}.Now, 10*time.Second, func(error) {}) })
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
-	r.apis[n] = &instance{node: k, clock: c, service: r.service(t, k, c, &r.spool[n]), last: map[store.Key]simtest.State{}, stop: stop}
-}
-
-// service starts what is tried: an instance, or the plainest form of one.
-func (r *run) service(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) api {
-	if r.plain {
-		return startPlain(k, c, sp)
-	}
-	return startReal(t, k, c, sp)
+	r.apis[n] = &instance{node: k, clock: c, service: startReal(t, k, c, &r.spool[n]), last: map[store.Key]simtest.State{}, stop: stop}
 }
 
 // quit ends a process of the role api.
@@ -240,12 +227,15 @@ func (r *run) write(ctx context.Context, k *instance, m likes.Mutation) {
 
 // apply performs a write, judges its end, and says whether it was acknowledged.
 func (r *run) apply(ctx context.Context, k *instance, m likes.Mutation) bool {
-	o := r.Begin(m)
+	o, began := r.Begin(m), time.Now().Truncate(time.Microsecond)
 	res := k.service.Apply(ctx, []likes.Mutation{m})[0]
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
 	acked := res.Err == nil && !k.Dead.Load()
 	r.Say("%s acknowledges %v %v of user %d item %d: %+v", k.Name, acked, m.Op, m.Edge.User, m.Edge.Item.ID, res)
+	if acked && m.Op != likes.Add && res.Version.Clock.Time().Before(began) {
+		r.Wrong("a clock is earlier than its call") // it would lose to what was acknowledged just before
+	}
 	if c := res.Count; acked && c.Source != 0 {
 		r.judgeOwn(r.dbs[r.slots.Cluster(m.Edge.Item)], store.Key{Counter: m.Edge.Counter, Item: m.Edge.Item},
 			store.CellValue{Epoch: c.Version.Epoch, Version: c.Version.N, N: c.N}, o, "a reply")

@@ -15,20 +15,17 @@ const (
 	noRedo       variant = "a successor does not publish what was left"
 	noUnite      variant = "counters whose publication failed are forgotten"
 	noLease      variant = "signs of life do not need the lease"
-	noBeat       variant = "a reader believes the cache without a sign of life"
 	notLatest    variant = "a clock is an estimate and not the latest that it can be"
 	noWait       variant = "an operation is acknowledged before the time has passed its clock"
 	noSnap       variant = "count and edge behind an answer are of different snapshots"
 	noNewest     variant = "recents are believed whatever the database has"
 	notAfter     variant = "recents are written before the log"
-	noShare      variant = "what a read has from the database is neither offered to the cache nor remembered"
 	noApplied    variant = "signs of life say that the log is applied up to now"
 )
 
-// whole says whether a rule is taken away of instances as they are, since those in the
-// plainest form do not have it.
-func (v variant) whole() bool { return v == intact || v == noApplied }
-
 func (v variant) omit() logtier.Omit {
-	return logtier.Omit{Redo: v == noRedo, Unite: v == noUnite, Lease: v == noLease, Applied: v == noApplied}
+	return logtier.Omit{
+		Redo: v == noRedo, Unite: v == noUnite, Lease: v == noLease, Applied: v == noApplied,
+		Latest: v == notLatest, Wait: v == noWait, After: v == notAfter,
+	}
 }
