@@ -46,7 +46,9 @@ func SecondPostgres(tb testing.TB) *Postgres {
 }
 
 func sharedPostgres(name string) kind[*Postgres] {
-	return kind[*Postgres]{name, func(ctx context.Context) (*Postgres, error) { return openPostgres(ctx, nil) }, adoptPostgres}
+	// Tests open thousands of connections, and SCRAM makes each login slow on purpose.
+	login := testcontainers.WithEnv(map[string]string{"POSTGRES_HOST_AUTH_METHOD": "md5", "POSTGRES_INITDB_ARGS": "--auth-host=md5"})
+	return kind[*Postgres]{name, func(ctx context.Context) (*Postgres, error) { return openPostgres(ctx, nil, login) }, adoptPostgres}
 }
 
 func adoptPostgres(ctx context.Context, c *Container) (*Postgres, error) {
@@ -72,7 +74,7 @@ func postgresReady(port int) func(context.Context) error {
 	}
 }
 
-func openPostgres(ctx context.Context, settings []string) (*Postgres, error) {
+func openPostgres(ctx context.Context, settings []string, more ...testcontainers.ContainerCustomizer) (*Postgres, error) {
 	ports, err := porttest.Free(ctx, 1)
 	if err != nil {
 		return nil, err
@@ -82,10 +84,10 @@ func openPostgres(ctx context.Context, settings []string) (*Postgres, error) {
 	// The entrypoint's temporary server listens on a socket only, so an answer over TCP is the real server's.
 	p.Container, err = run(ctx, spec{
 		image: postgresImage, port: 5432, hostPorts: ports,
-		options: []testcontainers.ContainerCustomizer{
+		options: append(more,
 			testcontainers.WithEnv(map[string]string{"POSTGRES_PASSWORD": "likectl"}),
 			testcontainers.WithCmd(command...),
-		},
+		),
 		ready: postgresReady(ports[0]),
 	})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
@@ -69,7 +70,7 @@ func TestRedisIsTooSmall_CountsAreThoseOfTheStore(t *testing.T) {
 	like(1, 1)
 	for n, policy := range []string{
 		"noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
-	} {
+	}[:longtest.Pick(2, 8)] {
 		t.Run(policy, func(t *testing.T) {
 			require.NoError(t, r.ConfigSet(t.Context(), "maxmemory", "0").Err())
 			require.NoError(t, r.FlushAll(t.Context()).Err())

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
@@ -25,7 +26,8 @@ import (
 // reconciling runs all the time. All of it is found and repaired, and nothing is made
 // worse: at rest every instance shows as many likes as there are edges.
 func TestReconcileInALoop(t *testing.T) {
-	const items, writers, rounds, sets, rate = 12, 100, 40, 10, 2000
+	const items, rounds, sets = 12, 40, 10
+	writers, rate := longtest.Pick(20, 100), longtest.Pick(200, 2000)
 	all := open(t, 3, containers.SharedPostgres(t), containers.SharedRedisCluster(t))
 	f := &falsifier{t: t, all: all, dsn: all[0].dsn}
 	keys := make([]store.Key, items)

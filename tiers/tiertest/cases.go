@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 )
 
 // caseCheck shows one row of the table at the service interface.
@@ -283,7 +284,8 @@ func case18(e *env) {
 }
 
 func case26(e *env) {
-	const n, clients = 5000, 256
+	const clients = 256
+	n := longtest.Pick(1000, 5000)
 	item := e.item()
 	gs := edges(item, e.users(n)...)
 	var next atomic.Int64

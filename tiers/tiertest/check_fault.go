@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 )
 
 // faultWait bounds calls to a backend that is away: longer than a tier needs to
@@ -117,7 +118,7 @@ func checkFaultWrites(e *env) {
 }
 
 func checkFaultInvalid(e *env) {
-	for _, f := range e.Faults {
+	for _, f := range longtest.Pick(e.Faults[len(e.Faults)-1:], e.Faults) {
 		e.under(f, func() {
 			s, ctx := e.any(), e.Context()
 			require.ErrorIs(e, apply1(ctx, s, likes.Mutation{}).Err, likes.ErrInvalid)

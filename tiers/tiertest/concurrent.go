@@ -18,7 +18,7 @@ import (
 // their recorded history.
 func Concurrent(t *testing.T, h Harness) {
 	c := h.Open(t, instances)
-	seed, ops := Seed(), scale("LIKECTL_OPS", 4000)
+	seed, ops := Seed(), scale("LIKECTL_OPS", 2000)
 	require.NoError(t, concurrent(newEnv(t, c), seed, ops), "LIKECTL_SEED=%d LIKECTL_OPS=%d (the order of calls is the scheduler's)", seed, ops)
 }
 

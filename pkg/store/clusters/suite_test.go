@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
@@ -176,11 +177,15 @@ func servers(tb testing.TB, n int, cached bool) (dbs []storetest.Store) { //noli
 func TestSuite(t *testing.T) {
 	for n := 1; n <= 3; n++ {
 		t.Run(fmt.Sprintf("%d of SQLite", n), func(t *testing.T) {
+			if n < 3 {
+				longtest.Only(t, "stores")
+			}
 			t.Parallel()
 			storetest.Run(t, func(tb testing.TB) storetest.Store { return newRaw(tb, spread(n), files(tb, n, sqlite.Open)) })
 		})
 	}
 	t.Run("2 of Postgres", func(t *testing.T) {
+		longtest.Only(t, "stores") // each engine has the suite in its own package
 		storetest.Run(t, func(tb testing.TB) storetest.Store { return newRaw(tb, spread(2), servers(tb, 2, false)) })
 	})
 }
@@ -192,6 +197,7 @@ func TestDirtySuite(t *testing.T) {
 		storetest.RunDirty(t, open, plain)
 	})
 	t.Run("2 of Postgres", func(t *testing.T) {
+		longtest.Only(t, "stores")
 		open := func(tb testing.TB) storetest.Store { return newRaw(tb, gathered(2), servers(tb, 2, true)) }
 		plain := func(tb testing.TB) storetest.Store { return newRaw(tb, gathered(2), servers(tb, 2, false)) }
 		storetest.RunDirty(t, open, plain)

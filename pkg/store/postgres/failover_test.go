@@ -88,7 +88,7 @@ func TestPromotionLosesNothing(t *testing.T) {
 						acked = append(acked, ws[i].Edge)
 					}
 				}
-				if len(acked) > 100*batch {
+				if len(acked) > longtest.Pick(15, 100)*batch {
 					once.Do(func() { close(reached) })
 				}
 				mu.Unlock()

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
@@ -89,7 +90,7 @@ func TestKilledServerKeepsEveryAcknowledgedLike(t *testing.T) {
 					for _, w := range ws {
 						acked = append(acked, w.Edge)
 					}
-					if len(acked) > 200*batch {
+					if len(acked) > longtest.Pick(15, 200)*batch {
 						select {
 						case reached <- struct{}{}:
 						default:

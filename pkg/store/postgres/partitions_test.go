@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/storetest"
@@ -38,8 +39,12 @@ func newPartitioned(tb testing.TB, server *containers.Postgres) raw {
 func TestPartitionedSuite(t *testing.T) {
 	server := containers.SharedPostgres(t)
 	open := func(tb testing.TB) storetest.Store { return newPartitioned(tb, server) }
-	storetest.Run(t, open)
+	t.Run("Store", func(t *testing.T) {
+		longtest.Only(t, "stores")
+		storetest.Run(t, open)
+	})
 	t.Run("People", func(t *testing.T) {
+		longtest.Only(t, "stores")
 		storetest.RunPeople(t, func(tb testing.TB) []storetest.PeopleStore {
 			return []storetest.PeopleStore{newPartitioned(tb, server)}
 		})

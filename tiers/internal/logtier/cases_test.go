@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
@@ -51,7 +52,7 @@ func (g *toggler) run(ctx context.Context, s likes.Service, items []likes.Item, 
 }
 
 // TestAggregatorsComeAndGo: two processes serve all along, two others, which hold half of
-// the partitions whenever they are there, come and go every 2 s. The load goes on.
+// the partitions whenever they are there, come and go. The load goes on.
 func TestAggregatorsComeAndGo(t *testing.T) {
 	f := onServers(t, containers.SharedPostgres(t), containers.SharedRedisCluster(t), containers.SharedKafka(t))
 	tiertest.Case(t, 68)
@@ -72,7 +73,7 @@ func TestAggregatorsComeAndGo(t *testing.T) {
 		load.Go(func() { all[i].run(t.Context(), stay[i%len(stay)], items, stop) })
 	}
 	come := [2]*process{}
-	tick := time.NewTicker(2 * time.Second)
+	tick := time.NewTicker(longtest.Pick(500*time.Millisecond, 2*time.Second))
 	defer tick.Stop()
 	for turn := range 5 { // + + - + -, and both are gone in the end
 		<-tick.C

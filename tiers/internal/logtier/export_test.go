@@ -43,7 +43,7 @@ func init() {
 			case o.Latest && keep:
 				for n := range c.ops {
 					if op := &c.ops[n]; op.issued && op.Op != likes.Add {
-						op.Fixed = max(s.Clock.Ahead(0), s.newest(op, op.known.Register).Clock.Next())
+						op.Fixed = max(likes.ClockAt(s.Clock.Time(), s.Clock.Instance()), s.newest(op, op.known.Register).Clock.Next())
 					}
 				}
 			}

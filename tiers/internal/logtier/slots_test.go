@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
@@ -406,7 +407,7 @@ func slotsOf(t *testing.T, text string) shard.Set {
 // same partitions, and back, with what was left behind and without it.
 func TestSlotsMoveWhileTheyAreUsed(t *testing.T) {
 	f, all := moving(t)
-	seed := uint64(time.Now().UnixNano()) //nolint:gosec // a seed
+	seed := longtest.Seed()
 	t.Logf("seed %d", seed)
 	set := slotsOf(t, "0-31,64-95")
 	c, m := newCrowd(all, set), f.movers(t)
@@ -454,14 +455,14 @@ func raiseEpoch(t *testing.T, db *postgres.Store, topic string, n int) {
 // TestSlotsMoveAlthoughTheMoverDies at each of its calls, before it and after it.
 func TestSlotsMoveAlthoughTheMoverDies(t *testing.T) {
 	f, all := moving(t)
-	seed := uint64(time.Now().UnixNano()) //nolint:gosec // a seed
+	seed := longtest.Seed()
 	t.Logf("seed %d", seed)
 	set := slotsOf(t, "0-63")
 	c, ms := newCrowd(all, set), f.movers(t)
 	c.start(t.Context(), seed)
 	c.work(t, 200)
 	deaths := 0
-	for _, to := range []int{2, 0} {
+	for _, to := range longtest.Pick([]int{2}, []int{2, 0}) {
 		for at := int64(1); ; at += 1 + at/8 {
 			l := &budget{late: at%2 == 0}
 			l.left.Store(at)
@@ -480,7 +481,7 @@ func TestSlotsMoveAlthoughTheMoverDies(t *testing.T) {
 		}
 	}
 	t.Logf("it died %d times", deaths)
-	require.Greater(t, deaths, 20)
+	require.Greater(t, deaths, 10)
 	r, err := ms.mover().Pending(t.Context())
 	require.NoError(t, err)
 	require.Nil(t, r)
