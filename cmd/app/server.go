@@ -200,7 +200,7 @@ func (s *Server) adminHandler(health *httpapi.Health, metrics *telemetry.Metrics
 	mux.HandleFunc("GET /{$}", adminIndex)
 	config := adminapi.Config{
 		Service: s.tier.Service, Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Shards: s.tier.Shards, Erasures: erasures, Types: s.cfg.Items.Types,
-		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log,
+		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log, Transfer: s.tier.Transfer(),
 		Cache: s.tier.Cache, Drifted: metrics.Drifted, Reconciled: metrics.Reconciled,
 	}
 	if waiting := s.tier.stores.Spool; waiting != nil {

@@ -27,6 +27,8 @@ type Config struct {
 	Hot     hot.Rates
 	// Shards are the tier's hot counters; nil: it shards none.
 	Shards hot.Shards
+	// Transfer is nil where import and export have nothing but edges.
+	Transfer store.Transfer
 	// Cache is compared by reconciles; nil: there is none.
 	Cache reconcile.Cache
 	// Erasures are those of the store.
@@ -95,6 +97,7 @@ func New(c Config) *Handler {
 	h.mux.HandleFunc("GET "+pathShards, h.shards)
 	h.mux.HandleFunc("POST "+pathShards, h.shards)
 	h.handleErasures()
+	h.handleTransfer()
 	return h
 }
 

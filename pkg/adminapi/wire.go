@@ -7,6 +7,8 @@
 //	POST /admin/v1/walk        a page of all liked edges, in key order
 //	POST /admin/v1/liked_by    a page of one user's
 //	POST /admin/v1/estimate    about how many there are
+//	GET  /admin/v1/contents    what the store holds besides likes and saves
+//	POST /admin/v1/starting_totals  set starting totals of views and shares
 //	GET  /admin/v1/hot         the items that are written most often; n=1 to 100
 //	POST /admin/v1/spool/discard  remove operations that were moved aside in the spool
 //	POST /admin/v1/erasures/…  begin, step, record, unfinished, remains, receipt and

@@ -1,0 +1,12 @@
+package clusters_test
+
+import (
+	"testing"
+
+	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/storetest"
+)
+
+func TestTransfer(t *testing.T) {
+	storetest.RunTransfer(t, newRaw(t, spread(3), files(t, 3, sqlite.Open)))
+}

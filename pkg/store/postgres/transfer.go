@@ -1,0 +1,87 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/pkg/store"
+)
+
+const (
+	// Level 1 is public, state 1 live; the counters 2 and 3 are views and shares.
+	contentsSQL = `
+select exists(select from items where level <> 1 or state <> 1 or hide_counts), exists(select from items),
+	exists(select from blocks) or exists(select from item_blocks), exists(select from follows), exists(select from erasures),
+	exists(select from counters where counter = 2 and count > 0), exists(select from counters where counter = 3 and count > 0)`
+
+	// $6 is the time that stands for a total of 0; see [store.StartingTotal]. Counters
+	// are locked in key order, as every writer locks them.
+	startingTotalsSQL = `
+with w as materialized (
+	select * from (
+		select k.*, (extract(epoch from k.at - greatest(e.at, $6::timestamptz)) * 1000000)::bigint as delta
+		from unnest($1::smallint[], $2::smallint[], $3::bigint[], $4::timestamptz[]) with ordinality as k(c, t, i, at, n)
+		left join tally_events e on e.event_id = $5::uuid and e.counter = k.c and e.item_type = k.t and e.item_id = k.i) d
+	where delta <> 0 order by c, t, i),
+kept as (
+	insert into tally_events (event_id, counter, item_type, item_id, at) select $5, c, t, i, at from w
+	on conflict (event_id, counter, item_type, item_id) do update set at = excluded.at),
+added as (
+	insert into counters as old (counter, item_type, item_id, count, version) select c, t, i, delta, 1 from w
+	on conflict (counter, item_type, item_id) do update set count = old.count + excluded.count, version = old.version + 1)`
+	markStartingTotalsSQL = `,
+dirty as (
+	insert into cache_dirty (counters, types, items, users)
+	select array_agg(c), array_agg(t), array_agg(i), array_agg(0::bigint) from w having count(*) > 0)`
+	changedTotalsSQL = `
+select coalesce(array_agg(n), '{}') from w`
+)
+
+var _ store.Transfer = (*Store)(nil)
+
+// Contents implements [store.Transfer].
+func (s *Store) Contents(ctx context.Context) (c store.Contents, err error) {
+	err = s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, contentsSQL).Scan(&c.RestrictedItems, &c.Items, &c.Blocks, &c.Follows, &c.Erasures, &c.Views, &c.Shares)
+	})
+	if err != nil {
+		return c, s.readErr("look at what the store holds", err)
+	}
+	return c, nil
+}
+
+// SetStartingTotals implements [store.Transfer] with one transaction.
+func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
+	if err := store.CheckStartingTotals(totals); err != nil {
+		return nil, err
+	}
+	n := len(totals)
+	counters, types, items, times := make([]int16, n), make([]int16, n), make([]int64, n), make([]time.Time, n)
+	for i, t := range totals {
+		counters[i], types[i], items[i], times[i] = int16(t.Counter), int16(t.Item.Type), int64(t.Item.ID), t.At()
+	}
+	var positions []int64
+	err := s.transact(ctx, fmt.Sprintf("set %d starting totals", n), func(tx pgx.Tx) error {
+		// Two imports at once would both add the difference.
+		if _, err := tx.Exec(ctx, "select pg_advisory_xact_lock(hashtextextended('likectl starting totals', 0))"); err != nil {
+			return err
+		}
+		set := startingTotalsSQL
+		if s.cached {
+			set += markStartingTotalsSQL
+		}
+		return tx.QueryRow(ctx, set+changedTotalsSQL, counters, types, items, times,
+			store.StartingEvent().String(), store.StartingTotal{}.At()).Scan(&positions)
+	})
+	if err != nil {
+		return nil, err
+	}
+	changed := make([]bool, n)
+	for _, p := range positions {
+		changed[p-1] = true
+	}
+	return changed, nil
+}

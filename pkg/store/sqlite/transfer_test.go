@@ -1,0 +1,12 @@
+package sqlite_test
+
+import (
+	"path/filepath"
+	"testing"
+
+	"likectl/pkg/store/storetest"
+)
+
+func TestTransfer(t *testing.T) {
+	storetest.RunTransfer(t, open(t, filepath.Join(t.TempDir(), "likes.db")))
+}

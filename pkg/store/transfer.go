@@ -1,0 +1,85 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"likectl/pkg/likes"
+)
+
+// Transfer is what import and export need of a store besides edges.
+type Transfer interface {
+	// Contents says what the store holds besides likes and saves.
+	Contents(ctx context.Context) (Contents, error)
+	// SetStartingTotals records what tallies stood at before this store counted them.
+	// Each counter moves by the difference from the starting total that it had, so
+	// repeating the call changes nothing. changed[i] answers totals[i]. After an
+	// error some may have been set.
+	SetStartingTotals(ctx context.Context, totals []StartingTotal) (changed []bool, err error)
+}
+
+// Contents says of each kind of data whether a store has any.
+type Contents struct {
+	// RestrictedItems are not public, not live, or hide their counts.
+	RestrictedItems bool `json:"restricted_items"`
+	// Items are registered items, with their owners.
+	Items    bool `json:"items"`
+	Blocks   bool `json:"blocks"`
+	Follows  bool `json:"follows"`
+	Erasures bool `json:"erasures"`
+	Views    bool `json:"views"`
+	Shares   bool `json:"shares"`
+}
+
+// Or returns the contents of two stores together.
+func (c Contents) Or(o Contents) Contents {
+	return Contents{
+		c.RestrictedItems || o.RestrictedItems, c.Items || o.Items, c.Blocks || o.Blocks, c.Follows || o.Follows,
+		c.Erasures || o.Erasures, c.Views || o.Views, c.Shares || o.Shares,
+	}
+}
+
+// MaxStartingTotal is the greatest starting total.
+const MaxStartingTotal = 1_000_000_000_000_000
+
+// StartingTotal is the part of a tally that was counted elsewhere.
+//
+// It is stored as an event of the tally, so that whatever moves or copies a tally
+// takes it along. The event's id is [StartingEvent], and its time is N microseconds
+// after the year 3000 begins, which also keeps it from ever being forgotten.
+type StartingTotal struct {
+	Key
+	N int64
+}
+
+// startingEpoch is the year 3000 in microseconds since 1970.
+const startingEpoch = 32503680000_000000
+
+// StartingEvent returns the event id under which starting totals are stored.
+func StartingEvent() likes.EventID {
+	return likes.EventID{'l', 'i', 'k', 'e', 'c', 't', 0x80, 0, 0x80, 0, 't', 'o', 't', 'a', 'l', 0}
+}
+
+// At returns the time of the event that stores the total.
+func (t StartingTotal) At() time.Time { return time.UnixMicro(startingEpoch + t.N).UTC() }
+
+// StartingTotalAt returns the total that an event's time stands for: 0 for the time
+// of a real event, should a client have used the id.
+func StartingTotalAt(at time.Time) int64 { return max(at.UnixMicro()-startingEpoch, 0) }
+
+// CheckStartingTotals returns ErrInvalid unless there are 1 to [likes.MaxApply]
+// valid totals, each of another tally.
+func CheckStartingTotals(totals []StartingTotal) error {
+	if err := likes.CheckApply(len(totals)); err != nil {
+		return err
+	}
+	seen := make(map[Key]bool, len(totals))
+	for i, t := range totals {
+		if !t.Counter.IsTally() || t.Item.Validate() != nil || t.N < 0 || t.N > MaxStartingTotal || seen[t.Key] {
+			return likes.Errorf(likes.ErrInvalid, "totals[%d] is %d %v of %v; want 0 to %d views or shares, once per item",
+				i, t.N, t.Counter, t.Item, MaxStartingTotal)
+		}
+		seen[t.Key] = true
+	}
+	return nil
+}
