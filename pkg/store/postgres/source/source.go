@@ -1,0 +1,127 @@
+// Package source reads the result of a query from a Postgres database that belongs
+// to somebody else, such as the likes table of a product that moves to likectl.
+//
+// It changes nothing there: the query runs as a cursor in a read-only transaction,
+// and no setting outlives that, so it works on a replica and through a pooler.
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"likectl/pkg/likes"
+)
+
+const (
+	connectTimeout = 10 * time.Second
+	closeTimeout   = 5 * time.Second
+
+	// The transaction is idle while the rows that were fetched are applied. DateStyle
+	// keeps the order of day and month, on which literals in the query may depend.
+	beginSQL = "begin read only; set local datestyle = 'ISO'; set local idle_in_transaction_session_timeout = 0; " +
+		"set local cursor_tuple_fraction = 1"
+	declareSQL = "declare likectl_import no scroll cursor for "
+	// Each fetch is a statement of its own, and so stays below a role's statement_timeout.
+	fetchSQL = "fetch 10000 from likectl_import"
+)
+
+// Rows streams the result of a query, all of one snapshot.
+type Rows struct {
+	ctx     context.Context
+	conn    *pgconn.PgConn
+	place   string
+	columns []string
+	page    *pgconn.ResultReader
+	empty   bool // the page has had no row yet
+}
+
+// Open connects and starts the query; ctx also bounds the reading of its rows. An
+// error never contains the password, and is ErrInvalid if the connection string or
+// the query is at fault.
+func Open(ctx context.Context, dsn, query string) (*Rows, error) {
+	config, err := pgconn.ParseConfig(dsn)
+	// A password with a raw / or @ ends up in other parts, so none of them is quoted.
+	if err != nil || strings.Contains(config.Host+config.Database, "@") {
+		return nil, likes.Errorf(likes.ErrInvalid, "the connection string is not valid; want postgres://user:password@host:port/database, "+
+			"with special characters in the password percent-encoded, or the password in PGPASSWORD; check also sslmode and the files that it names")
+	}
+	if config.RuntimeParams["application_name"] == "" {
+		config.RuntimeParams["application_name"] = "likectl import"
+	}
+	if !strings.Contains(dsn, "connect_timeout") {
+		config.ConnectTimeout = connectTimeout
+	}
+	r := &Rows{ctx: ctx, place: fmt.Sprintf("postgres %s/%s", net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port))), config.Database)}
+	if r.conn, err = pgconn.ConnectConfig(ctx, config); err != nil {
+		return nil, fmt.Errorf("%s: %w", r.place, err)
+	}
+	if err := r.start(query); err != nil {
+		return nil, errors.Join(fmt.Errorf("%s: %w", r.place, err), r.Close())
+	}
+	return r, nil
+}
+
+func (r *Rows) start(query string) error {
+	if err := r.conn.Exec(r.ctx, beginSQL).Close(); err != nil {
+		return err
+	}
+	// The extended protocol takes one statement only, so the query cannot end the transaction.
+	if _, err := r.conn.ExecParams(r.ctx, declareSQL+query, nil, nil, nil, nil).Close(); err != nil {
+		var refused *pgconn.PgError
+		if errors.As(err, &refused) && refused.SeverityUnlocalized == "ERROR" {
+			return likes.Errorf(likes.ErrInvalid, "the query, which must be one SELECT that changes nothing, was refused: %w", err)
+		}
+		return err
+	}
+	r.fetch()
+	for _, f := range r.page.FieldDescriptions() {
+		r.columns = append(r.columns, f.Name)
+	}
+	if len(r.columns) == 0 {
+		_, err := r.page.Close()
+		return err
+	}
+	return nil
+}
+
+func (r *Rows) fetch() {
+	r.page, r.empty = r.conn.ExecParams(r.ctx, fetchSQL, nil, nil, nil, nil), true
+}
+
+// String names the database, without user and password.
+func (r *Rows) String() string { return r.place }
+
+// Columns returns the names of the result's columns.
+func (r *Rows) Columns() []string { return r.columns }
+
+// Next returns the next row as text, or io.EOF. A null is nil. The values are valid
+// until the next call.
+func (r *Rows) Next() ([][]byte, error) {
+	for !r.page.NextRow() {
+		if _, err := r.page.Close(); err != nil {
+			// Not wrapped: a broken connection's io.EOF must not pass for the end of the rows.
+			return nil, errors.New("fetch rows: " + err.Error())
+		}
+		if r.empty {
+			return nil, io.EOF
+		}
+		r.fetch()
+	}
+	r.empty = false
+	return r.page.Values(), nil
+}
+
+// Close ends the connection, which rolls the transaction back.
+func (r *Rows) Close() error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), closeTimeout)
+	defer cancel()
+	return r.conn.Close(ctx)
+}
