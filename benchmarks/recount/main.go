@@ -6,9 +6,8 @@
 //	go run ./benchmarks/recount events.csv > counts.csv
 //
 // The rule: of the lines on one user and item the one with the greatest
-// (time, line number) wins. The time is liked_at in whole microseconds if it is
-// 2020 or later, else the line number in microseconds from 2020 on. Only the
-// counter likes is counted.
+// (time, line number) wins. The time is liked_at in whole microseconds; a line
+// without one is older than all others. Only the counter likes is counted.
 package main
 
 import (
@@ -19,6 +18,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -75,7 +75,7 @@ type state struct {
 type fold map[edge]state
 
 // add takes a line. Lines come in order, so of equal times the newcomer wins.
-func (f fold) add(line int64, fields map[string]string) error {
+func (f fold) add(fields map[string]string) error {
 	if c := fields["counter"]; c != "" && c != "likes" {
 		return nil
 	}
@@ -87,7 +87,7 @@ func (f fold) add(line int64, fields map[string]string) error {
 	if err != nil {
 		return err
 	}
-	micros, err := when(line, fields["liked_at"])
+	micros, err := when(fields["liked_at"])
 	if err != nil {
 		return err
 	}
@@ -98,23 +98,16 @@ func (f fold) add(line int64, fields map[string]string) error {
 	return nil
 }
 
-// when returns the line's time in microseconds since 2020.
-func when(line int64, likedAt string) (int64, error) {
+// when returns the line's time in microseconds since 1970.
+func when(likedAt string) (int64, error) {
 	if likedAt == "" {
-		return line, nil
+		return math.MinInt64, nil
 	}
 	at, err := time.Parse(time.RFC3339, likedAt)
 	if seconds, nerr := strconv.ParseInt(likedAt, 10, 64); nerr == nil {
 		at, err = time.Unix(seconds, 0), nil
 	}
-	if err != nil {
-		return 0, err
-	}
-	start := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
-	if at.Before(start) {
-		return line, nil
-	}
-	return at.UnixMicro() - start.UnixMicro(), nil
+	return at.UnixMicro(), err
 }
 
 // write counts the liked edges of each item.
@@ -161,7 +154,7 @@ func readCSV(r io.Reader, f fold) error {
 			fields[header[n]] = v
 		}
 		line, _ := in.FieldPos(0)
-		if err := f.add(int64(line), fields); err != nil {
+		if err := f.add(fields); err != nil {
 			return fmt.Errorf("line %d: %w", line, err)
 		}
 	}
@@ -185,7 +178,7 @@ func readJSON(r io.Reader, f fold) error {
 				fields[name] = fmt.Sprint(v)
 			}
 		}
-		if err := f.add(line, fields); err != nil {
+		if err := f.add(fields); err != nil {
 			return fmt.Errorf("line %d: %w", line, err)
 		}
 	}

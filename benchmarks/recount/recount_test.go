@@ -41,7 +41,7 @@ func TestTheRuleOnAHandCountedFile(t *testing.T) {
 `), 0o600))
 	var out bytes.Buffer
 	require.NoError(t, run(path, &out))
-	require.Equal(t, "item_type,item_id,likes\ncomment,2,1\npost,1,3\npost,10,0\n", out.String())
+	require.Equal(t, "item_type,item_id,likes\ncomment,2,1\npost,1,4\npost,10,0\n", out.String())
 }
 
 func TestMain(m *testing.M) {

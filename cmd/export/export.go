@@ -41,20 +41,20 @@ func newCmd(run func(ctx context.Context, out, errOut io.Writer, o Options) erro
 	cmd := &cobra.Command{
 		Use:   "export",
 		Short: "Write all likes and saves, or one user's, as CSV, JSONL or Parquet",
-		Long: `Write all likes and saves, or those of one user, in the form that likectl import
-reads: user_id, item_type, item_id, liked_at, counter. Imported into an empty
-store they give the same counts. Parquet, for analysis, has the same columns
-(ids as integers, times in microseconds, zstd) and is not imported again.
-Progress and the result go to standard error.
+		Long: `Write all likes and saves, or those of one user, in a form that likectl import
+reads: user_id, item_type, item_id, liked_at, counter. Imported into an empty store,
+they give the same counts. Progress and the result go to standard error.
 
-It is safe while the service runs. Every page of the export is a snapshot, all
-of them together are not: what is liked from the beginning to the end of the
-export is in it exactly once, what changes meanwhile is in it or not.
+An export has no item visibility, blocks, follows, erasures, views or shares, and
+warns if the store has any. To copy everything, use likectl backup or likectl migrate.
 
-A file appears whole or not at all, readable by its owner only, in place of one
-with the same name; with a name that ends in .gz it is gzipped (Parquet is
-compressed anyway). On standard output, Parquet that broke off has no footer and
-is refused by every reader; of CSV and JSONL the exit code tells.
+It is safe while the service runs, but it is not one snapshot. A like that exists
+throughout the export is in it exactly once; one that changes meanwhile may or may
+not be.
+
+The file appears only when it is complete, is readable by its owner only, and
+replaces a file of the same name. A name that ends in .gz is gzipped. On standard
+output, check the exit code to see whether the export is complete.
 
 While a server runs on the data folder, export through it with --admin.
 ` + pseudonymiseHelp,

@@ -87,7 +87,7 @@ func TestRoundTripBetweenPostgresAndSQLite(t *testing.T) {
 1,post,1,2024-05-06T07:08:09.123456Z,likes
 2,post,1,2011-02-03T04:05:06Z,likes
 3,reel,9223372036854775807,2024-05-06T07:08:12Z,likes
-2,post,1,2020-01-01T00:00:00.00000[0-9]Z,saves
+2,post,1,,saves
 $`, text)
 
 	// A user's own copy is JSON, saves included; the server's answer is that of a
@@ -118,7 +118,7 @@ func TestInterruptedLeavesNoFile(t *testing.T) {
 	cancel()
 	for path, want := range map[string]string{filepath.Join(dir, "x.csv"): "no file was written", "-": "up to 0 lines"} {
 		o := Options{Path: path, Format: "csv"}
-		sum, err := exportTo(ctx, io.Discard, io.Discard, o, &source{likes.DefaultItemTypes(), tier.Walker, nil})
+		sum, err := exportTo(ctx, io.Discard, io.Discard, o, &source{types: likes.DefaultItemTypes(), walker: tier.Walker})
 		err = explain(ctx, o, sum, err)
 		require.ErrorContains(t, err, want)
 		require.Equal(t, cli.Interrupted, cli.CodeOf(err))

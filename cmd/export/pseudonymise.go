@@ -25,20 +25,17 @@ type Pseudonymise struct {
 }
 
 const pseudonymiseHelp = `
-With --pseudonymise, the column user_id gives way to pseudonym: 32 hex digits, a
-keyed hash (HMAC-SHA-256, 128 bits) of the id under the salt in --salt-file. The
-file is made, for its owner only, if it is missing. A salt older than
---rotate-after is replaced, and the one before is gone for good: pseudonyms of two
-exports agree if they were made under one salt, and never otherwise. liked_at is
-cut to the day, in UTC, unless --exact-time is given, and the lines of an item
-are in the order of the pseudonyms, not of the ids.
+With --pseudonymise, a column pseudonym replaces user_id: 32 hex digits, a keyed hash
+(HMAC-SHA-256, 128 bits) of the id under the salt in --salt-file. A missing salt file
+is created, readable by its owner only. A salt older than --rotate-after is replaced
+and cannot be recovered; pseudonyms match only between exports with the same salt.
+liked_at is cut to the day in UTC unless --exact-time is given, and an item's rows
+are sorted by pseudonym.
 
-It protects from whoever gets the export and knows ids: he finds nobody by id, and
-cannot tell by pseudonyms who is who in exports of different periods. It does not
-protect from whoever also gets the salt file, nor from what the items tell: item
-ids stay, so who is known to have liked some items that few others liked can be
-recognised by them, with all else he liked, in every export. It is personal data
-still; treat it so. It cannot be imported.
+Someone who has the export cannot look up a user by id, or link pseudonyms across
+salts. It does not protect against someone who also has the salt file. Item ids stay,
+so a user who is known to like a few rare items can be recognised by them. Treat the
+export as personal data. It cannot be imported.
 `
 
 // addPseudonymise adds the flags, and returns what they say together with the

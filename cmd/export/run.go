@@ -19,6 +19,7 @@ import (
 type source struct {
 	types  likes.ItemTypes
 	walker store.Walker
+	rest   store.Transfer
 	close  func(context.Context) error
 }
 
@@ -28,7 +29,7 @@ func open(ctx context.Context, o Options) (*source, error) {
 		if err != nil {
 			return nil, err
 		}
-		return &source{types, client, func(context.Context) error { client.Close(); return nil }}, nil
+		return &source{types, client, client, func(context.Context) error { client.Close(); return nil }}, nil
 	}
 	types, err := o.Config.ItemTypes()
 	if err != nil {
@@ -38,7 +39,7 @@ func open(ctx context.Context, o Options) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &source{types, tier.Walker, tier.Close}, nil
+	return &source{types, tier.Walker, tier.Transfer(), tier.Close}, nil
 }
 
 // run exports and says how much.
@@ -53,8 +54,9 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	if err != nil {
 		return explain(ctx, o, sum, err)
 	}
-	_, err = fmt.Fprintf(errOut, "exported %s and %s to %s in %.3f s\n",
-		cli.Count(sum.ByCounter[likes.Likes], "like"), cli.Count(sum.ByCounter[likes.Saves], "save"), o.name(), time.Since(began).Seconds())
+	_, err = fmt.Fprintf(errOut, "exported %s and %s to %s in %.3f s\n%s",
+		cli.Count(sum.ByCounter[likes.Likes], "like"), cli.Count(sum.ByCounter[likes.Saves], "save"), o.name(), time.Since(began).Seconds(),
+		omitted(ctx, s.rest))
 	return err
 }
 

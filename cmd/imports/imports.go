@@ -21,6 +21,10 @@ type Options struct {
 	// Path is the file, - for standard input.
 	Path   string
 	Format ingest.Format
+	// From is the connection string of a database to read with Query, in place of a file.
+	From, Query string
+	// Reading says how rows are read; its format, types and size are filled in later.
+	Reading ingest.ReaderConfig
 	// Skip goes on behind bad lines.
 	Skip   bool
 	DryRun bool
@@ -33,6 +37,8 @@ type Options struct {
 	// Create: an embedded store may be new.
 	Create bool
 	Config config.Config
+
+	database string // the name of From, without its password
 }
 
 // streams are the command's ends.
@@ -49,45 +55,67 @@ func newCmd(run func(context.Context, streams, Options) error) *cobra.Command {
 	var format, onError string
 	cmd := &cobra.Command{
 		Use:   "import FILE|-",
-		Short: "Import likes and unlikes from a CSV or JSONL file",
-		Long: `Import likes and unlikes from a CSV file with a header, or from JSONL, plain or
-gzipped; - reads standard input. Fields, in any order:
+		Short: "Import likes from a file or a Postgres table",
+		Long: `Import likes and unlikes from CSV, TSV, JSON Lines, a JSON array or Parquet, plain
+or compressed; - reads standard input. With --from and --query it reads a Postgres
+database instead, read-only. The fields, in any order:
 
-  user_id, item_type, item_id   required
+  user_id, item_type, item_id   required; --item-type supplies the type
   action                        like (default) or unlike
-  liked_at                      RFC 3339, as Postgres prints it, or seconds since 1970
+  liked_at                      a date and time, or a Unix time in s, ms, µs or ns
   counter                       likes (default) or saves
 
-Of the lines on one edge (one user and item) the one with the greatest liked_at
-wins, of equal ones the later line. Lines without a liked_at, or with one before
-2020, count as older than all others, in the order of the file. What the service
-has from later than a line wins over the line.
+--columns maps other column names to these fields. Other columns are ignored. A row
+with item_type, item_id, counter (views or shares) and count sets a starting total.
 
-Importing a file twice changes nothing the second time, so an import that broke
-off is completed by running it again.
+Of the rows for one user and item, the one with the latest liked_at wins, and of
+equal ones the later row. Rows without a liked_at count as older than all others.
+A row never undoes a later like or unlike that the service already has.
+
+Importing the same rows again changes nothing. If the import is interrupted, or the
+source has new rows, run it again.
 
 While a server runs on the data folder, import through it with --admin.`,
 		Example: `  likectl import likes.csv --data likectl-data --create
   likectl import likes.jsonl.gz --dry-run
+  likectl import votes.csv --columns user_id=UserId,item_id=PostId,liked_at=Created --item-type post
+  likectl import likes.tsv --no-header --columns user_id=1,item_id=2,liked_at=4 --item-type post
+  likectl import --from postgres://app@db/shop --query "$QUERY" --item-type post
   zcat old.csv.gz | likectl import - --on-error skip --output json
   likectl import likes.csv --admin http://127.0.0.1:9090
   likectl import likes.csv -c configs/tier1.yaml`,
-		Args: cobra.ExactArgs(1),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if o.From != "" || o.Query != "" {
+				return nil // see setSource
+			}
+			return cobra.ExactArgs(1)(cmd, args)
+		},
 	}
 	stores := app.AddStoreFlags(cmd)
+	reading := addReadingFlags(cmd)
 	set := cmd.Flags()
-	set.StringVar(&format, "format", "", "form of the input {csv|jsonl}; default: by its first character")
+	set.StringVar(&o.From, "from", "", "read from this Postgres database instead of a file: a `URL` such as postgres://user@host/db")
+	set.StringVar(&o.Query, "query", "", "the `SELECT` statement that --from reads")
+	set.StringVar(&format, "format", "", "format of the input {csv|tsv|jsonl|json|parquet}; default: found from its content")
 	set.StringVar(&onError, "on-error", "stop", "what to do at a bad line {stop|skip}")
 	set.BoolVar(&o.DryRun, "dry-run", false, "read and check the whole input, apply nothing")
 	set.IntVar(&o.Batch, "batch", ingest.DefaultConfig().Batch, "lines in one call, 1 to 1000")
 	set.StringVar(&o.Admin, "admin", "", "import through the running server with this admin listener, such as http://127.0.0.1:9090")
 	set.BoolVar(&o.Create, "create", false, "make a new SQLite store in the data folder if there is none")
 	cli.OutputFlag(cmd, &o.Output)
-	for flag, values := range map[string][]string{"format": {"csv", "jsonl"}, "on-error": {"stop", "skip"}} {
+	for flag, values := range map[string][]string{
+		"format": {"csv", "tsv", "jsonl", "json", "parquet"}, "on-error": {"stop", "skip"},
+		"time-format": {"dmy", "mdy", "unix", "excel"}, "counter": {"likes", "saves", "views", "shares"},
+	} {
 		cobra.CheckErr(cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)))
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		o.Path = args[0]
+		if o.Reading, err = reading(); err != nil {
+			return err
+		}
+		if err := o.setSource(args); err != nil {
+			return err
+		}
 		if o.Format, err = ingest.ParseFormat(format); err != nil {
 			return cli.Usagef("--format: %w", err)
 		}
@@ -111,8 +139,28 @@ While a server runs on the data folder, import through it with --admin.`,
 	return cmd
 }
 
+// setSource takes the file from the arguments, unless the input is a query.
+func (o *Options) setSource(args []string) error {
+	switch {
+	case (o.From == "") != (o.Query == ""):
+		return cli.Usagef("--from and --query go together, as in --from postgres://user@host/db --query 'select … from likes'")
+	case o.From != "" && (len(args) > 0 || o.Reading.Layout.NoHeader):
+		return cli.Usagef("--from reads a database, and takes neither a file nor --no-header")
+	case o.From != "":
+		return nil
+	case strings.HasPrefix(args[0], "postgres://"), strings.HasPrefix(args[0], "postgresql://"): // not quoted: it may have a password
+		return cli.Usagef("the argument is a database, not a file; give it with --from, and add --query")
+	default:
+		o.Path = args[0]
+		return nil
+	}
+}
+
 // name is what messages call the input.
 func (o Options) name() string {
+	if o.From != "" {
+		return o.database
+	}
 	if o.Path == "-" {
 		return "standard input"
 	}

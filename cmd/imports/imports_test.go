@@ -215,7 +215,7 @@ func TestUsageErrors(t *testing.T) {
 		{"nothing was imported: open", []string{filepath.Join(t.TempDir(), "missing.csv")}},
 		{"is a folder", []string{t.TempDir()}},
 		{"want table or json", []string{good, "--output", "xml"}},
-		{"line 1: the header has a column \"a\"", []string{write(t, "x.csv", "user_id,a\n1,2\n"), "--data", t.TempDir(), "--create"}},
+		{"line 1: there is no column item_id", []string{write(t, "x.csv", "user_id,a\n1,2\n"), "--data", t.TempDir(), "--create"}},
 		{"the input is empty", []string{write(t, "x.csv", ""), "--data", t.TempDir(), "--create"}},
 	} {
 		t.Run(c.want, func(t *testing.T) {

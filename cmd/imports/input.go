@@ -2,21 +2,27 @@ package imports
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"sync/atomic"
 
 	"likectl/cmd/cli"
+	"likectl/pkg/ingest"
+	"likectl/pkg/likes"
 	"likectl/pkg/progress"
+	"likectl/pkg/store/postgres/source"
 )
 
-// input counts what is read of a file.
+// input is a file, a stream or the result of a query.
 type input struct {
-	io.Reader
-	size  int64 // 0 if unknown
-	read  atomic.Int64
-	close func() error
+	io.Reader             // nil for a query
+	rows      ingest.Rows // nil unless it is a query
+	file      *os.File    // nil unless it is a regular file
+	size      int64       // 0 if unknown
+	read      atomic.Int64
+	close     func() error
 }
 
 // openInput opens a file, or stdin for -.
@@ -41,21 +47,62 @@ func openInput(ctx context.Context, stdin io.Reader, path string) (*input, error
 		_ = f.Close()
 		return nil, cli.Usagef("nothing was imported: %w", err)
 	}
-	return &input{Reader: f, size: info.Size(), close: f.Close}, nil
+	return &input{Reader: f, file: f, size: info.Size(), close: f.Close}, nil
 }
 
-// Read implements [io.Reader].
-func (in *input) Read(p []byte) (int, error) {
-	n, err := in.Reader.Read(p)
-	in.read.Add(int64(n))
-	return n, err
+// openQuery starts the query of --from, and returns the database's name too.
+func openQuery(ctx context.Context, dsn, query string) (*input, string, error) {
+	rows, err := source.Open(ctx, dsn, query)
+	switch {
+	case errors.Is(err, likes.ErrInvalid):
+		return nil, "", cli.Usagef("--from: %w; nothing was imported", err)
+	case err != nil:
+		return nil, "", fmt.Errorf("--from: %w; nothing was imported", err)
+	}
+	return &input{rows: rows, close: rows.Close}, rows.String(), nil
 }
+
+// open returns the reader of the input. A regular file is surveyed first, so that an
+// ambiguous one is refused before anything changes.
+func (in *input) open(ctx context.Context, errOut io.Writer, c ingest.ReaderConfig, skip bool) (*ingest.Reader, error) {
+	if in.rows != nil {
+		return ingest.OpenRows(in.rows, c)
+	}
+	if in.size == 0 {
+		return ingest.OpenReader(in.Reader, c)
+	}
+	c.Size = in.size
+	bar := progress.Start(errOut, "bytes checked", func() progress.Sample { return progress.Sample{Done: in.read.Load(), Total: in.size} })
+	c, err := ingest.Survey(in.fromStart(ctx), c, skip)
+	bar.Stop()
+	if err = errors.Join(err, ctx.Err()); err != nil {
+		return nil, err
+	}
+	return ingest.OpenReader(in.fromStart(ctx), c)
+}
+
+// fromStart returns a reader of the whole file that counts its bytes.
+func (in *input) fromStart(ctx context.Context) *io.SectionReader {
+	in.read.Store(0)
+	return io.NewSectionReader(readAtFunc(func(p []byte, offset int64) (int, error) {
+		if err := ctx.Err(); err != nil {
+			return 0, err
+		}
+		n, err := in.file.ReadAt(p, offset)
+		in.read.Add(int64(n))
+		return n, err
+	}), 0, in.size)
+}
+
+type readAtFunc func([]byte, int64) (int, error)
+
+func (f readAtFunc) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }
 
 // sample tells how far the import is. How many lines the file has is estimated
 // from the part that was read.
 func (in *input) sample(lines int64) progress.Sample {
 	s := progress.Sample{Done: lines}
-	if read := in.read.Load(); in.size > 0 && read > 0 {
+	if read := min(in.read.Load(), in.size); read > 0 {
 		s.Total = int64(float64(lines) * float64(in.size) / float64(read))
 	}
 	return s

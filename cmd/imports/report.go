@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -28,14 +29,23 @@ type report struct {
 	Through    int64     `json:"through_line"`
 	Seconds    float64   `json:"seconds"`
 	PerSecond  float64   `json:"lines_per_second"`
+
+	Ignored           []string  `json:"ignored_columns"`
+	Undated           int64     `json:"undated"`
+	UndatedSuperseded int64     `json:"undated_superseded"`
+	Zoneless          int64     `json:"without_zone"`
+	Future            int64     `json:"future"`
+	Latest            time.Time `json:"latest_liked_at,omitzero"`
 }
 
 type badLine struct {
 	Line  int64  `json:"line"`
 	Error string `json:"error"`
+
+	place string
 }
 
-func newReport(o Options, target string, sum ingest.Summary, took time.Duration) report {
+func newReport(o Options, target string, sum ingest.Summary, found ingest.Findings, took time.Duration) report {
 	lines := sum.Applied()
 	if o.DryRun {
 		lines = sum.Lines
@@ -45,9 +55,11 @@ func newReport(o Options, target string, sum ingest.Summary, took time.Duration)
 		Changed: sum.Changed, Unchanged: sum.Unchanged, Superseded: sum.Superseded, Accepted: sum.Accepted,
 		Skipped: sum.Skipped, Through: sum.Through, Bad: []badLine{},
 		Seconds: math.Round(took.Seconds()*1000) / 1000, PerSecond: math.Round(float64(lines) / max(took.Seconds(), 1e-6)),
+		Ignored: append([]string{}, found.Ignored...), Undated: found.Undated,
+		Zoneless: found.Zoneless, Future: found.Future, Latest: found.Latest,
 	}
 	for _, b := range sum.Bad {
-		r.Bad = append(r.Bad, badLine{b.Line, b.Err.Error()})
+		r.Bad = append(r.Bad, badLine{b.Line, b.Err.Error(), b.Place()})
 	}
 	return r
 }
@@ -64,7 +76,7 @@ func (r report) print(w io.Writer, output cli.Output) error {
 		return err
 	}
 	for _, b := range r.Bad {
-		if _, err := fmt.Fprintf(w, "  line %d: %s\n", b.Line, b.Error); err != nil {
+		if _, err := fmt.Fprintf(w, "  %s: %s\n", b.place, b.Error); err != nil {
 			return err
 		}
 	}
@@ -72,6 +84,12 @@ func (r report) print(w io.Writer, output cli.Output) error {
 		if _, err := fmt.Fprintf(w, "  and %d more\n", more); err != nil {
 			return err
 		}
+	}
+	if r.UndatedSuperseded > 0 {
+		_, err := fmt.Fprintf(w, "%s without a liked_at changed nothing, which is normal when a file is imported again. "+
+			"Such rows have no order among files: if this file is newer than what the store has, add --default-time now.\n",
+			cli.Count(r.UndatedSuperseded, "row"))
+		return err
 	}
 	if r.DryRun {
 		_, err := fmt.Fprintln(w, "nothing was applied: this was a dry run")
@@ -95,6 +113,32 @@ func (r report) table() string {
 			text += fmt.Sprintf("accepted\t%d\tdurable, applied soon\n", r.Accepted)
 		}
 	}
+	if r.Undated > 0 {
+		text += fmt.Sprintf("undated\t%d\twithout a liked_at: older than all others\n", r.Undated)
+	}
+	if r.Future > 0 {
+		text += fmt.Sprintf("future\t%d\twith a liked_at in the future\n", r.Future)
+	}
 	text += fmt.Sprintf("skipped\t%d\tbad lines\n", r.Skipped)
 	return text + fmt.Sprintf("seconds\t%.3f\t%.0f lines/s\n", r.Seconds, r.PerSecond)
+}
+
+// notices returns what the import assumed or passed over, a line each.
+func notices(o Options, found ingest.Findings) string {
+	var b strings.Builder
+	if found.AboveHeader > 0 {
+		fmt.Fprintf(&b, "note: skipped %s above the header\n", cli.Count(int64(found.AboveHeader), "line"))
+	}
+	if len(found.Ignored) > 0 {
+		fmt.Fprintf(&b, "note: ignored the columns %q; if one of them holds the time or tells likes from unlikes, "+
+			"add --columns liked_at=COLUMN or action=COLUMN\n", found.Ignored)
+	}
+	if found.Zoneless > 0 && o.Reading.Zone == nil {
+		fmt.Fprintf(&b, "note: read %s without a zone as UTC; --timezone ZONE says otherwise\n", cli.Count(found.Zoneless, "time"))
+	}
+	if found.Future > 0 {
+		fmt.Fprintf(&b, "warning: liked_at is in the future in %s; such a row wins over every imported row with an earlier time, "+
+			"but not over a user's own like or unlike\n", cli.Count(found.Future, "row"))
+	}
+	return b.String()
 }

@@ -1,9 +1,11 @@
 package imports
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"likectl/cmd/app"
@@ -13,50 +15,54 @@ import (
 	"likectl/pkg/progress"
 )
 
-// target is where the likes go.
+// target is where the likes go. A dry run has only its item types.
 type target struct {
-	name  string
-	types likes.ItemTypes
-	apply ingest.ApplyFunc
-	close func(context.Context) error
+	name   string
+	types  likes.ItemTypes
+	apply  ingest.ApplyFunc
+	totals ingest.TotalsFunc
+	close  func(context.Context) error
+	// connect opens the stores; nil if there are none to open.
+	connect func(context.Context) error
 }
 
-// open opens the target. A dry run has a server's item types checked, but opens
-// no store.
-func open(ctx context.Context, o Options) (*target, error) {
-	t := &target{close: func(context.Context) error { return nil }}
+// open finds the target's item types. Stores are opened only once the input has
+// been found readable, so that a refused file leaves no new store behind.
+func open(ctx context.Context, o Options) (t *target, err error) {
+	t = &target{close: func(context.Context) error { return nil }}
 	if o.Admin != "" {
-		client, err := app.AdminClient(o.Config, o.Admin)
+		client, types, err := app.AskServer(ctx, o.Config, o.Admin)
 		if err != nil {
-			return nil, err
-		}
-		t.name, t.apply = "the server at "+o.Admin, client.Apply
-		t.close = func(context.Context) error { client.Close(); return nil }
-		if t.types, err = client.ItemTypes(ctx); err != nil {
-			client.Close()
 			return nil, fmt.Errorf("nothing was imported: %w", err)
 		}
+		t.name, t.types, t.apply, t.totals = "the server at "+o.Admin, types, client.Apply, client.SetStartingTotals
+		t.close = func(context.Context) error { client.Close(); return nil }
 		return t, nil
 	}
-	var err error
-	if t.types, err = o.Config.ItemTypes(); err != nil || o.DryRun {
-		return t, err
+	t.connect = func(ctx context.Context) error {
+		tier, err := app.OpenForImport(ctx, o.Config, o.Create)
+		if err != nil {
+			return fmt.Errorf("nothing was imported: %w", err)
+		}
+		t.name, t.apply, t.totals, t.close = tier.Backend, tier.Service.Apply, tier.Transfer().SetStartingTotals, tier.Close
+		return nil
 	}
-	tier, err := app.OpenForImport(ctx, o.Config, o.Create)
-	if err != nil {
-		return nil, fmt.Errorf("nothing was imported: %w", err)
-	}
-	t.name, t.apply, t.close = tier.Backend, tier.Service.Apply, tier.Close
-	return t, nil
+	t.types, err = o.Config.ItemTypes()
+	return t, err
 }
 
 // run imports and prints what it did, also when it fails half-way.
 func run(ctx context.Context, s streams, o Options) (err error) {
-	in, err := openInput(ctx, s.in, o.Path)
+	var in *input
+	if o.From != "" {
+		in, o.database, err = openQuery(ctx, o.From, o.Query)
+	} else {
+		in, err = openInput(ctx, s.in, o.Path)
+	}
 	if err != nil {
 		return err
 	}
-	defer func() { _ = in.close() }()
+	defer func() { _ = in.close() }() // it was only read
 	t, err := open(ctx, o)
 	if err != nil {
 		return err
@@ -69,22 +75,28 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 }
 
 func importInto(ctx context.Context, s streams, o Options, in *input, t *target) error {
-	reader, err := ingest.OpenReader(in, ingest.ReaderConfig{Format: o.Format, Types: t.types, Size: in.size})
+	reading := o.Reading
+	reading.Format, reading.Types, reading.Totals = o.Format, t.types, true
+	reader, err := in.open(ctx, s.err, reading, o.Skip)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; nothing was imported", o.name()))
 	case err != nil:
 		return cli.Usagef("%s: %w; nothing was imported", o.name(), err)
+	case o.DryRun:
+		t.apply, t.name = nil, ""
+	case t.connect != nil:
+		if err := t.connect(ctx); err != nil {
+			return err
+		}
 	}
 	config := ingest.DefaultConfig()
 	config.Batch, config.Skip = o.Batch, o.Skip
-	if o.DryRun {
-		t.apply, t.name = nil, ""
-	}
 	work, err := ingest.NewImport(reader, t.apply, config)
 	if err != nil {
 		return err
 	}
+	work.SetTotalsWith(t.totals)
 	began := time.Now()
 	bar := progress.Start(s.err, "lines", func() progress.Sample {
 		sample := in.sample(work.Done())
@@ -94,26 +106,31 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	sum, err := work.Run(ctx)
 	bar.Stop()
 	if err == nil || o.Output == cli.JSON || o.DryRun || sum.Applied()+sum.Skipped > 0 { // else there is nothing to list
-		r := newReport(o, t.name, sum, time.Since(began))
-		if perr := r.print(s.out, o.Output); perr != nil && err == nil {
-			err = perr
-		}
+		found := reader.Findings()
+		_, nerr := io.WriteString(s.err, notices(o, found))
+		r := newReport(o, t.name, sum, found, time.Since(began))
+		r.UndatedSuperseded = work.UndatedSuperseded()
+		err = cmp.Or(err, r.print(s.out, o.Output), nerr)
 	}
-	return explain(o, sum, err)
+	return explain(o, sum, reader.Place(sum.Through), err)
 }
 
 // explain says what an unfinished import means for the data and what to do next.
-func explain(o Options, sum ingest.Summary, err error) error {
+func explain(o Options, sum ingest.Summary, through string, err error) error {
 	var bad *ingest.LineError
 	switch {
+	case err == nil && sum.Lines == 0 && sum.Skipped > 0:
+		return cli.Usagef("%s: every row is bad, so nothing was imported; %w", o.name(), sum.Bad[0])
 	case err == nil:
 		return nil
+	case errors.Is(err, ingest.ErrRefused):
+		return cli.Usagef("%s: %w; %s", o.name(), err, applied(o, sum, through))
 	case errors.As(err, &bad):
 		return cli.Usagef("%s: %w; %s", o.name(), err, afterBadLine(o, sum))
 	case errors.Is(err, context.Canceled):
-		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; %s", o.name(), applied(o, sum)))
+		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; %s", o.name(), applied(o, sum, through)))
 	default:
-		return fmt.Errorf("%s: %w; %s", o.name(), err, applied(o, sum))
+		return fmt.Errorf("%s: %w; %s", o.name(), err, applied(o, sum, through))
 	}
 }
 
@@ -125,21 +142,21 @@ func afterBadLine(o Options, sum ingest.Summary) string {
 	if sum.Applied() == 0 {
 		return "nothing was imported; " + fix
 	}
-	return fmt.Sprintf("%s before it had been imported, nothing from it on; %s, and import the file again: "+
+	return fmt.Sprintf("%s before it had been imported, nothing from it on; %s, and run the import again: "+
 		"that is safe, what has been imported does not change", cli.Count(sum.Applied(), "like"), fix)
 }
 
-func applied(o Options, sum ingest.Summary) string {
+func applied(o Options, sum ingest.Summary, through string) string {
 	if o.DryRun {
-		return fmt.Sprintf("it was read up to line %d and nothing was applied", sum.Through)
+		return fmt.Sprintf("it was read up to %s and nothing was applied", through)
 	}
 	if sum.Applied() == 0 && !sum.Uncertain {
-		return "nothing was imported; import the file again"
+		return "nothing was imported; run the import again"
 	}
 	some := ""
 	if sum.Applied() < sum.Lines {
 		some = ", some after it may have been"
 	}
-	return fmt.Sprintf("everything up to line %d has been imported%s; import the file again to complete it: "+
-		"that is safe, what has been imported does not change", sum.Through, some)
+	return fmt.Sprintf("everything up to %s has been imported%s; run the import again to complete it: "+
+		"that is safe, what has been imported does not change", through, some)
 }

@@ -12,12 +12,14 @@ import (
 	"likectl/cmd/cli"
 	"likectl/cmd/erase"
 	"likectl/pkg/config"
+	"likectl/pkg/ingest"
 )
 
 // Options are what `likectl purge` is told.
 type Options struct {
 	// Path is the list of users, - for standard input.
-	Path string
+	Path   string
+	Layout ingest.Layout
 	// Skip goes on behind bad lines.
 	Skip   bool
 	DryRun bool
@@ -53,29 +55,31 @@ func newCmd(run func(context.Context, streams, Options) error) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "purge --users FILE|-",
 		Short: "Erase many users, such as fake accounts; it cannot be undone",
-		Long: `Erase all users of a list, as likectl erase erases one: their likes, saves, blocks
-and follows, for ever. It cannot be undone.
+		Long: `Erase every user in a list, as likectl erase erases one: their likes, saves, blocks
+and follows. It cannot be undone, so check the ids with --dry-run first.
 
-The list has one id a line, or is CSV with the id in the first column, whose
-header may be user_id; it may be gzipped, and - reads standard input. Lines that
-begin with # say nothing. The whole list is read before anything is changed.
+The list has one id a line, or is a table with a column user_id in any format that
+likectl import reads; --columns names another column. - reads standard input. Lines
+that begin with # are comments. The whole list is read before anything changes, and
+a list that can be read in two ways, such as 1,234, is refused.
 
-First it is recorded of all users that they are erased: from then on nothing is
-applied for any of them. Then their rows go, user by user, at a rate that others
-do not notice. What breaks off is gone on with by running the command again, by
-likectl erase resume, or by a server when it starts.
+All users are first marked as erased, which rejects their writes. Their rows are
+then deleted at a limited rate. If the command is interrupted, run it again or run
+likectl erase resume; a server also resumes it when it starts.
 
 While a server runs on the data folder, purge through it with --admin.`,
 		Example: `  likectl purge --users fakes.txt --dry-run
   likectl purge --users fakes.csv --on-error skip --admin http://127.0.0.1:9090
+  likectl purge --users accounts.csv --columns user_id=AccountId --dry-run
   likectl purge --users - -c configs/tier1.yaml --max-rate 1000`,
 		Args: cobra.NoArgs,
 	}
 	stores := app.AddStoreFlags(cmd)
+	layout := cli.LayoutFlags(cmd, "user_id=AccountId")
 	set := cmd.Flags()
 	set.StringVar(&o.Path, "users", "", "the list of users: a `FILE`, - for standard input")
 	set.StringVar(&onError, "on-error", "stop", "what to do at a bad line {stop|skip}")
-	set.BoolVar(&o.DryRun, "dry-run", false, "read the list and say what there is of its users, erase nothing")
+	set.BoolVar(&o.DryRun, "dry-run", false, "show the ids and how much would be erased; erase nothing")
 	set.StringVar(&o.Admin, "admin", "", "purge in the running server with this admin listener, such as http://127.0.0.1:9090")
 	erase.RateFlag(set, &o.PerSecond)
 	cli.OutputFlag(cmd, &o.Output)
@@ -89,6 +93,9 @@ While a server runs on the data folder, purge through it with --admin.`,
 			return cli.Usagef("--on-error is %q, want stop or skip", onError)
 		}
 		o.Skip = onError == "skip"
+		if o.Layout, err = layout(); err != nil {
+			return err
+		}
 		if err := erase.CheckRate(o.PerSecond); err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -58,7 +59,7 @@ func read(ctx context.Context, stdin io.Reader, o Options) (ingest.Users, error)
 	}
 	in := cli.Interruptible(ctx, open)
 	defer func() { _ = in.Close() }() // it was only read
-	list, err := ingest.ReadUsers(in, erase.MaxUsers, o.Skip)
+	list, err := ingest.ReadUsersWith(in, o.Layout, erase.MaxUsers, o.Skip)
 	var bad *ingest.LineError
 	switch {
 	case err == nil:
@@ -66,7 +67,7 @@ func read(ctx context.Context, stdin io.Reader, o Options) (ingest.Users, error)
 	case ctx.Err() != nil:
 		return list, cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; nothing was changed", o.name()))
 	case errors.As(err, &bad):
-		return list, cli.Usagef("%s: %w; nothing was changed; correct the line, or leave out such lines, but not a first one, with --on-error skip", o.name(), err)
+		return list, cli.Usagef("%s: %w; nothing was changed; correct the line, or leave out bad rows with --on-error skip", o.name(), err)
 	default:
 		return list, cli.Usagef("%s: %w; nothing was changed", o.name(), err)
 	}
@@ -120,7 +121,7 @@ func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *app
 func explain(ctx context.Context, o Options, sum erase.Summary, err error) error {
 	left := "nothing was changed: it was a dry run"
 	if !o.DryRun {
-		left = fmt.Sprintf("%s erased so far, of the others perhaps a part; run it again to go on, that changes nothing of what is done",
+		left = fmt.Sprintf("%s erased so far, and others may be partly erased; run the command again to resume",
 			cli.Count(sum.Users+sum.Already, "user"))
 	}
 	switch {
@@ -149,11 +150,15 @@ type report struct {
 	Tombstones int64         `json:"tombstones"`
 	Relations  int64         `json:"relations"`
 	Seconds    float64       `json:"seconds"`
+	// Users are the listed ids, in a dry run.
+	Users []string `json:"users,omitempty"`
 }
 
 type badLine struct {
 	Line  int64  `json:"line"`
 	Error string `json:"error"`
+
+	place string
 }
 
 func newReport(o Options, target string, list ingest.Users) *report {
@@ -161,7 +166,12 @@ func newReport(o Options, target string, list ingest.Users) *report {
 		File: o.name(), Target: target, DryRun: o.DryRun, Listed: len(list.IDs), Repeated: list.Repeated, Skipped: list.Skipped, Bad: []badLine{},
 	}
 	for _, b := range list.Bad {
-		r.Bad = append(r.Bad, badLine{b.Line, b.Err.Error()})
+		r.Bad = append(r.Bad, badLine{b.Line, b.Err.Error(), b.Place()})
+	}
+	if o.DryRun {
+		for _, id := range list.IDs {
+			r.Users = append(r.Users, strconv.FormatInt(int64(id), 10))
+		}
 	}
 	return r
 }
@@ -192,14 +202,27 @@ func (r *report) print(w io.Writer, output cli.Output) error {
 	})
 	for _, b := range r.Bad {
 		if err == nil {
-			_, err = fmt.Fprintf(w, "  line %d: %s\n", b.Line, b.Error)
+			_, err = fmt.Fprintf(w, "  %s: %s\n", b.place, b.Error)
 		}
 	}
 	if more := r.Skipped - int64(len(r.Bad)); more > 0 && err == nil {
 		_, err = fmt.Fprintf(w, "  and %d more\n", more)
 	}
+	if len(r.Users) > 0 && err == nil {
+		_, err = fmt.Fprintln(w, r.ids())
+	}
 	if r.DryRun && err == nil {
 		_, err = fmt.Fprintln(w, "nothing was changed: this was a dry run. Without --dry-run it is done at once and cannot be undone")
 	}
 	return err
+}
+
+// ids lists the users, as many as a person would look through.
+func (r *report) ids() string {
+	const shown = 200
+	text := "user ids: " + strings.Join(r.Users[:min(len(r.Users), shown)], " ")
+	if more := len(r.Users) - shown; more > 0 {
+		text += fmt.Sprintf(" and %d more; --output json lists all", more)
+	}
+	return text
 }

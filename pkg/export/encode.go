@@ -13,7 +13,7 @@ import (
 // row is one liked edge as it is written.
 type row struct {
 	edge    likes.Edge
-	likedAt time.Time
+	likedAt time.Time // zero if unknown
 	// itemType is the name of the edge's item type, which needs no quotes
 	// anywhere (likes.NewItemTypes).
 	itemType string
@@ -117,7 +117,9 @@ func csvRest(b []byte, r *row) []byte {
 	b = append(b, ',')
 	b = strconv.AppendInt(b, int64(r.edge.Item.ID), 10)
 	b = append(b, ',')
-	b = appendTime(b, r.likedAt)
+	if !r.likedAt.IsZero() {
+		b = appendTime(b, r.likedAt)
+	}
 	b = append(b, ',')
 	b = append(b, r.edge.Counter.String()...)
 	return append(b, '\n')
@@ -139,9 +141,12 @@ func jsonRest(b []byte, r *row) []byte {
 	b = append(b, r.itemType...)
 	b = append(b, `","item_id":"`...)
 	b = strconv.AppendInt(b, int64(r.edge.Item.ID), 10)
-	b = append(b, `","liked_at":"`...)
-	b = appendTime(b, r.likedAt)
-	b = append(b, `","counter":"`...)
+	if r.likedAt.IsZero() {
+		b = append(b, `","liked_at":null`...)
+	} else {
+		b = append(appendTime(append(b, `","liked_at":"`...), r.likedAt), '"')
+	}
+	b = append(b, `,"counter":"`...)
 	b = append(b, r.edge.Counter.String()...)
 	return append(b, "\"}\n"...)
 }

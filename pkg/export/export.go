@@ -1,13 +1,10 @@
-// Package export writes liked edges. CSV and JSONL are in the form that package
-// ingest reads, so that an export imported into an empty store gives the same
-// counts, the same edges, and the same beginnings of likes, to the microsecond.
-// Parquet holds the same for analysis.
+// Package export writes liked edges as CSV, JSON Lines or Parquet, in the form that
+// package ingest reads. An export that is imported into an empty store gives the same
+// counts, edges and times, to the microsecond.
 //
-// It is safe while likes come in. [store.Walker] says what it may miss then:
-// nothing that was liked all the time. Each page is a snapshot; all of them
-// together are not, so an edge that changes during the export is in it or not. A like that
-// is taken back after it stays in a store that imports it: stop the writes before the
-// export that counts.
+// It is safe while likes come in, but only each page is a snapshot: see
+// [store.Walker]. An unlike made after the export does not reach a store that imports
+// it, so stop writes before the final export.
 package export
 
 import (
@@ -168,7 +165,11 @@ func (e *Export) write(page []likes.Member) error {
 				"%v: the configuration has no name for item type %d, without which the line could not be imported; add it to items.types",
 				m.Edge, m.Edge.Item.Type)
 		}
-		e.rows = append(e.rows, row{edge: m.Edge, likedAt: m.LikedAt, itemType: name})
+		r := row{edge: m.Edge, itemType: name}
+		if m.Dated() {
+			r.likedAt = m.LikedAt
+		}
+		e.rows = append(e.rows, r)
 	}
 	if err := e.out.add(e.rows); err != nil {
 		return writeError(err)

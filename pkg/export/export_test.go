@@ -105,7 +105,7 @@ func read(t *testing.T, text string) (all []likes.Member, into *memory.Service) 
 func TestImportReadsWhatExportWrites(t *testing.T) {
 	s := open(t)
 	want := fill(t, s)
-	for _, f := range []export.Format{export.CSV, export.JSONL} {
+	for _, f := range []export.Format{export.CSV, export.JSONL, export.Parquet} {
 		text := run(t, s, export.Config{Format: f})
 		got, into := read(t, text)
 		require.Equal(t, want, got, f)

@@ -19,14 +19,22 @@ type likeRow struct {
 	ItemID   int64  `parquet:"item_id,delta,zstd"`
 	ItemType string `parquet:"item_type,dict,zstd"`
 	Counter  string `parquet:"counter,dict,zstd"`
-	LikedAt  int64  `parquet:"liked_at,timestamp(microsecond),delta,zstd"` // since 1970, in UTC
+	LikedAt  int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"` // since 1970, in UTC
 }
 
 func newLikeRow(r *row) likeRow {
 	return likeRow{
 		UserID: int64(r.edge.User), ItemID: int64(r.edge.Item.ID), ItemType: r.itemType,
-		Counter: r.edge.Counter.String(), LikedAt: r.likedAt.UnixMicro(),
+		Counter: r.edge.Counter.String(), LikedAt: r.micros(),
 	}
+}
+
+// micros returns the time of the like; 0, which is written as null, if it is unknown.
+func (r *row) micros() int64 {
+	if r.likedAt.IsZero() {
+		return 0
+	}
+	return r.likedAt.UnixMicro()
 }
 
 // namedRow is the schema of an export with pseudonyms.
@@ -35,13 +43,13 @@ type namedRow struct {
 	ItemID    int64  `parquet:"item_id,delta,zstd"`
 	ItemType  string `parquet:"item_type,dict,zstd"`
 	Counter   string `parquet:"counter,dict,zstd"`
-	LikedAt   int64  `parquet:"liked_at,timestamp(microsecond),delta,zstd"`
+	LikedAt   int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"`
 }
 
 func newNamedRow(r *row) namedRow {
 	return namedRow{
 		Pseudonym: string(r.name[:]), ItemID: int64(r.edge.Item.ID), ItemType: r.itemType,
-		Counter: r.edge.Counter.String(), LikedAt: r.likedAt.UnixMicro(),
+		Counter: r.edge.Counter.String(), LikedAt: r.micros(),
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/export"
-	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -67,7 +66,7 @@ func TestParquetSaysWhatItsColumnsAre(t *testing.T) {
 	required int64 item_id (INT(64,true));
 	required binary item_type (STRING);
 	required binary counter (STRING);
-	required int64 liked_at (TIMESTAMP(isAdjustedToUTC=true,unit=MICROS));
+	optional int64 liked_at (TIMESTAMP(isAdjustedToUTC=true,unit=MICROS));
 }`, f.Schema().String())
 }
 
@@ -143,12 +142,6 @@ func (c *cancelled) WalkEdges(ctx context.Context, after likes.Edge, limit int) 
 		return store.EdgePage{}, ctx.Err()
 	}
 	return page, err
-}
-
-func TestImportSaysThatItReadsNoParquet(t *testing.T) {
-	text := run(t, open(t), export.Config{Format: export.Parquet})
-	_, err := ingest.OpenReader(strings.NewReader(text), ingest.ReaderConfig{Types: likes.DefaultItemTypes()})
-	require.ErrorContains(t, err, "Parquet")
 }
 
 func TestAFullDiskIsAnErrorOfParquetToo(t *testing.T) {

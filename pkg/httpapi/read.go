@@ -437,7 +437,11 @@ func (c *call) appendPage(head string, page []likes.Member, next likes.Cursor, n
 			b = append(b, ',')
 		}
 		b = name(append(b, '{'), m)
-		b = appendTime(append(b, `,"liked_at":`...), m.LikedAt)
+		if b = append(b, `,"liked_at":`...); m.Dated() {
+			b = appendTime(b, m.LikedAt)
+		} else {
+			b = append(b, "null"...)
+		}
 		b = append(b, '}')
 	}
 	c.out = append(appendString(append(b, `],"next_cursor":`...), string(next)), '}')

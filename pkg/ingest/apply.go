@@ -73,6 +73,9 @@ func (i *Import) applyOnce(ctx context.Context, replays []likes.Mutation) ([]lik
 			continue
 		}
 		sum.count(r.Outcome)
+		if r.Outcome == likes.Superseded && isUndated(&replays[n]) {
+			i.undatedSuperseded.Add(1)
+		}
 	}
 	i.done.Add(sum.Applied())
 	if sum.Applied() > 0 {

@@ -2,101 +2,179 @@ package ingest
 
 import (
 	"bytes"
-	"encoding/csv"
 	"errors"
 	"fmt"
+	"io"
+	"regexp"
 	"slices"
 )
 
-// csvFormat reads the lines of a CSV file by the columns of its header. None of
-// the fields can contain a line end, so a line is a record.
-type csvFormat struct {
-	columns []field
+// delimited reads CSV and its relatives. It does not use encoding/csv, which has no
+// bound on a record's size, knows neither CR as a line end nor separators of
+// several characters, and loses the lines that follow a stray quote.
+type delimited struct {
+	lines     *lines
+	separator string
+	fields    []field
+	// header is the header line, nil if there is none.
+	header []byte
+	// least is the number of columns without unnamed ones at the end.
+	least int
+	// above is the number of lines above the header that were skipped.
+	above int
+	// loose: rows may have any number of columns, and a broken quote is final.
+	loose bool
+	cells [][]byte // of the last row
+	line  int64    // where the last row began
 }
 
-// readHeader finds out which column is which field.
-func readHeader(line []byte) (*csvFormat, error) {
-	names, err := splitQuoted(line)
-	if err != nil {
-		return nil, err
-	}
-	if !slices.ContainsFunc(names, func(name []byte) bool { return fieldOf(bytes.TrimSpace(name)) != noField }) {
-		return nil, errors.New("it is no header: the first line has to name the columns, as in user_id,item_type,item_id,liked_at")
-	}
-	c := &csvFormat{}
-	var have [numFields]bool
-	for _, name := range names {
-		name = bytes.TrimSpace(name)
-		f := fieldOf(name)
+var errOpenQuote = errors.New(`a quoted value is not closed: extraneous or missing " in quoted-field`)
+
+// decoration matches the rules, footers and code fences around a table that was
+// copied from psql, mysql or Markdown.
+var decoration = regexp.MustCompile("^\\s*(```\\w*|[-+|=: ]*[-=]{3}[-+|=: ]*|\\(\\d+ rows?\\))\\s*$")
+
+func isDecoration(line []byte) bool {
+	return (line[0] < '0' || line[0] > '9') && line[0] != '"' && decoration.Match(line)
+}
+
+func isComment(line []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(line), []byte{'#'}) }
+
+func (d *delimited) at(err error) *LineError { return &LineError{Line: d.line, Err: err} }
+
+func (d *delimited) next(r *record) error {
+	for {
+		line, err := d.lines.next()
+		d.line = d.lines.n
 		switch {
-		case f == noField:
-			return nil, errUnknown("the header", "column", name)
-		case have[f]:
-			return nil, fmt.Errorf("the header has the column %v twice", f)
+		case errors.Is(err, ErrLineTooLong):
+			return d.at(err)
+		case err != nil:
+			return err
+		case bytes.Equal(line, d.header), isDecoration(line): // joined files repeat the header
+			continue
+		case isComment(line):
+			// A row may begin with # too: a hashtag, or a spreadsheet's #N/A.
+			if cells, _ := split(nil, line, d.separator); d.loose || len(cells) != len(d.fields) {
+				continue
+			}
 		}
-		have[f] = true
-		c.columns = append(c.columns, f)
+		var state quoting
+		if d.cells, state = split(d.cells[:0], line, d.separator); state == unclosed {
+			if err := d.readOn(line); err != nil {
+				return err
+			}
+		}
+		used := len(d.cells)
+		for used > 0 && len(bytes.TrimSpace(d.cells[used-1])) == 0 {
+			used--
+		}
+		if used == 0 {
+			continue
+		}
+		if !d.loose && (used > len(d.fields) || len(d.cells) < d.least) {
+			return d.at(d.errWidth())
+		}
+		r.fill(d.fields, d.cells)
+		return nil
 	}
-	for f := range required {
-		if !have[f] {
-			return nil, fmt.Errorf("the header lacks the column %v; it must name %s", field(f), "user_id, item_type and item_id")
+}
+
+func (d *delimited) errWidth() error {
+	other := "the header"
+	if d.header == nil {
+		other = "the first row"
+	}
+	return fmt.Errorf("it has %d columns, %s has %d", len(d.cells), other, len(d.fields))
+}
+
+// readOn completes a row that has a line end inside quotes. If the quote does not
+// close properly, only the first line is bad and the others are read again.
+func (d *delimited) readOn(first []byte) error {
+	row := slices.Clone(first)
+	var ahead [][]byte
+	for state := unclosed; state == unclosed && len(row) < MaxLine; {
+		line, err := d.lines.raw()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if errors.Is(err, ErrLineTooLong) {
+			return refuse(d.at(errOpenQuote))
+		}
+		if err != nil {
+			return err
+		}
+		ahead = append(ahead, slices.Clone(line))
+		if row = append(append(row, '\n'), line...); bytes.Count(line, []byte{'"'})%2 == 0 {
+			continue
+		}
+		if d.cells, state = split(d.cells[:0], row, d.separator); state == closed {
+			return nil
 		}
 	}
-	return c, nil
+	if d.loose { // numbers in the text must not be taken for users
+		return refuse(d.at(errOpenQuote))
+	}
+	d.lines.unread(ahead...)
+	return d.at(errOpenQuote)
 }
 
-// parse implements format. Lines without quotes, nearly all, are split in place.
-func (c *csvFormat) parse(line []byte, r *record) error {
-	if bytes.IndexByte(line, '"') >= 0 {
-		return c.parseQuoted(line, r)
+// quoting says how the quotes of a row end.
+type quoting int
+
+const (
+	closed quoting = iota
+	// stray: text follows a closing quote, so the quotes were taken as text.
+	stray
+	unclosed
+)
+
+// split appends the cells of a row. They are parts of the row: doubled quotes
+// stay doubled, since no value that is used contains one.
+func split(cells [][]byte, row []byte, separator string) ([][]byte, quoting) {
+	sep, state := []byte(separator), closed
+	if separator == " " {
+		row = bytes.TrimSpace(row)
 	}
-	for i, f := range c.columns {
-		value, rest, more := bytes.Cut(line, []byte{','})
-		if last := i == len(c.columns)-1; more == last {
-			return c.errColumns(i + 1 + bytes.Count(rest, []byte{','}) + number(more))
+	for {
+		for len(row) > 0 && row[0] == ' ' {
+			row = row[1:]
 		}
-		r[f], line = value, rest
-	}
-	return nil
-}
-
-func (c *csvFormat) parseQuoted(line []byte, r *record) error {
-	values, err := splitQuoted(line)
-	if err != nil {
-		return err
-	}
-	if len(values) != len(c.columns) {
-		return c.errColumns(len(values))
-	}
-	for i, f := range c.columns {
-		r[f] = values[i]
-	}
-	return nil
-}
-
-func (c *csvFormat) errColumns(have int) error {
-	return fmt.Errorf("it has %d columns, the header has %d", have, len(c.columns))
-}
-
-func splitQuoted(line []byte) ([][]byte, error) {
-	values, err := csv.NewReader(bytes.NewReader(line)).Read()
-	if err != nil {
-		var p *csv.ParseError
-		if errors.As(err, &p) {
-			err = p.Err // its line number is not the file's
+		if len(row) > 0 && row[0] == '"' {
+			end := closingQuote(row)
+			if end < 0 {
+				return cells, unclosed
+			}
+			rest := row[end+1:]
+			if separator != " " {
+				rest = bytes.TrimLeft(rest, " ")
+			}
+			if len(rest) == 0 {
+				return append(cells, row[1:end]), state
+			}
+			if bytes.HasPrefix(rest, sep) {
+				cells, row = append(cells, row[1:end]), rest[len(sep):]
+				continue
+			}
+			state = stray
 		}
-		return nil, err
+		cell, rest, more := bytes.Cut(row, sep)
+		if cells, row = append(cells, cell), rest; !more {
+			return cells, state
+		}
 	}
-	out := make([][]byte, len(values))
-	for i, v := range values {
-		out[i] = []byte(v)
-	}
-	return out, nil
 }
 
-func number(b bool) int {
-	if b {
-		return 1
+// closingQuote returns the index of the quote that closes text[0], or -1.
+func closingQuote(text []byte) int {
+	for i := 1; i < len(text); i++ {
+		if text[i] != '"' {
+			continue
+		}
+		if i+1 == len(text) || text[i+1] != '"' {
+			return i
+		}
+		i++
 	}
-	return 0
+	return -1
 }

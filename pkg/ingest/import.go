@@ -27,7 +27,7 @@ type Config struct {
 	Skip bool
 	// CallTimeout bounds one call.
 	CallTimeout time.Duration
-	// RetryFor is how long a batch is repeated while the store is away or
+	// RetryFor is how long a batch is repeated while the store is down or
 	// overloaded and none of it gets through.
 	RetryFor time.Duration
 }
@@ -78,11 +78,13 @@ const MaxBad = 20
 
 // Import applies what a Reader reads. It runs once.
 type Import struct {
-	reader *Reader
-	apply  ApplyFunc
-	config Config
-	lanes  []lane
-	done   atomic.Int64
+	reader            *Reader
+	apply             ApplyFunc
+	config            Config
+	lanes             []lane
+	totals            totals
+	done              atomic.Int64
+	undatedSuperseded atomic.Int64
 	// stalled is why lines are repeated, nil while some get through.
 	stalled atomic.Pointer[string]
 
@@ -117,6 +119,9 @@ func NewImport(r *Reader, apply ApplyFunc, c Config) (*Import, error) {
 // called while the import runs.
 func (i *Import) Done() int64 { return i.done.Load() }
 
+// UndatedSuperseded returns how many of the superseded lines have no time.
+func (i *Import) UndatedSuperseded() int64 { return i.undatedSuperseded.Load() }
+
 // Stalled returns why nothing gets through at the moment and is tried again, or
 // "". It may be called while the import runs.
 func (i *Import) Stalled() string {
@@ -147,6 +152,7 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 		workers.Go(func() { i.work(stop, cancel, l) })
 	}
 	err := i.read(stop)
+	_ = i.flushTotals(stop) // a failure is kept in i.failed
 	for n := range i.lanes {
 		if l := &i.lanes[n]; l.next != nil {
 			l.queue <- l.next
@@ -158,6 +164,9 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 	var bad *LineError
 	if errors.As(err, &bad) {
 		i.sum.Through = bad.Line - 1
+	}
+	if refused := (refusalError{}); errors.As(err, &refused) {
+		i.sum.Through = refused.line - 1
 	}
 	if i.lost > 0 {
 		i.sum.Through = i.lost - 1
@@ -191,6 +200,12 @@ func (i *Import) read(ctx context.Context) error {
 		i.sum.Lines++
 		if i.apply == nil {
 			i.done.Add(1)
+			continue
+		}
+		if m.Op == likes.Add {
+			if err := i.addTotal(ctx, m.Edge); err != nil {
+				return err
+			}
 			continue
 		}
 		l := &i.lanes[shard.Lane(m.Edge.Item, len(i.lanes))]

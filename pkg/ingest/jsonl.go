@@ -6,25 +6,52 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 )
 
-// jsonFormat reads lines that are JSON objects.
-type jsonFormat struct{}
+// maxKeys bounds the cache of member names, which a file may vary without end.
+const maxKeys = 1000
 
-// parse implements format. Objects of plain strings and integers, nearly all,
-// are read in place; everything else, and every error, is left to encoding/json.
-func (jsonFormat) parse(line []byte, r *record) error {
-	if parsePlain(line, r) {
+// objects turns JSON objects into records. A member of an inner object is the
+// column "outer.inner".
+type objects struct {
+	schema *schema
+	keys   map[string]field
+	names  []string // the first maxNamed+1 keys, for messages
+}
+
+func (o *objects) fieldOf(name []byte) field {
+	f, ok := o.keys[string(name)]
+	if ok {
+		return f
+	}
+	key := string(name)
+	if f = o.schema.fieldOf(key, 0); f == noField {
+		o.schema.ignore(key)
+	}
+	if len(o.keys) < maxKeys {
+		o.keys[key] = f
+	}
+	if len(o.names) <= maxNamed {
+		o.names = append(o.names, key)
+	}
+	return f
+}
+
+// parse reads one object. Objects of plain strings and integers, nearly all, are
+// read in place; everything else, and every error, is left to encoding/json.
+func (o *objects) parse(text []byte, r *record) error {
+	if o.parsePlain(text, r) {
 		return nil
 	}
 	*r = record{}
-	return parseTokens(line, r)
+	return o.parseTokens(text, r)
 }
 
 // parsePlain reads {"name":"text","name":123}. It returns false for whatever it
 // does not know for sure to be right.
-func parsePlain(line []byte, r *record) bool {
-	s := scanner{line}
+func (o *objects) parsePlain(text []byte, r *record) bool {
+	s := scanner{text}
 	if !s.take('{') {
 		return false
 	}
@@ -33,18 +60,19 @@ func parsePlain(line []byte, r *record) bool {
 		if !ok || !s.take(':') {
 			return false
 		}
-		f := fieldOf(name)
-		if f == noField || r[f] != nil {
-			return false
-		}
 		value, ok := s.text()
-		if !ok && f != itemType && f != action && f != counter {
+		if !ok {
 			value, ok = s.integer()
 		}
 		if !ok {
 			return false
 		}
-		r[f] = value
+		if f := o.fieldOf(name); f != noField {
+			if r[f] != nil {
+				return false
+			}
+			r[f] = value
+		}
 		if s.take('}') {
 			return len(s.rest) == 0
 		}
@@ -113,35 +141,23 @@ func (s *scanner) integer() ([]byte, bool) {
 	}
 }
 
-// parseTokens reads any object. Numbers stay as they are written, so that what
-// is not an exact integer is refused and never rounded.
-func parseTokens(line []byte, r *record) error {
-	d := json.NewDecoder(bytes.NewReader(line))
+// parseTokens reads any object. Numbers stay as they are written, so that an id
+// is never rounded.
+func (o *objects) parseTokens(text []byte, r *record) error {
+	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	if t, err := d.Token(); err != nil {
+	t, err := d.Token()
+	switch id, ok := scalar(t); {
+	case err != nil:
 		return errJSON(err)
-	} else if t != json.Delim('{') {
+	case ok && o.schema.usersOnly:
+		r[userID] = id
+	case t != json.Delim('{'):
 		return errors.New("it is not a JSON object")
-	}
-	for d.More() {
-		t, err := d.Token()
-		if err != nil {
-			return errJSON(err)
-		}
-		name, _ := t.(string) // the decoder lets no other key pass
-		f := fieldOf([]byte(name))
-		switch {
-		case f == noField:
-			return errUnknown("it", "field", []byte(name))
-		case r[f] != nil:
-			return fmt.Errorf("it has the field %v twice", f)
-		}
-		if r[f], err = value(d, f); err != nil {
+	default:
+		if err := o.members(d, "", r); err != nil {
 			return err
 		}
-	}
-	if _, err := d.Token(); err != nil { // the closing brace
-		return errJSON(err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return errors.New("more than one JSON value on the line")
@@ -149,23 +165,76 @@ func parseTokens(line []byte, r *record) error {
 	return nil
 }
 
-// value reads a field's value; it is never nil, so that a null counts as there.
-func value(d *json.Decoder, f field) ([]byte, error) {
-	t, err := d.Token()
-	if err != nil {
-		return nil, errJSON(err)
-	}
-	switch v := t.(type) {
-	case nil:
-		return []byte{}, nil
-	case string:
-		return append([]byte{}, v...), nil
-	case json.Number:
-		if f == userID || f == itemID || f == likedAt {
-			return []byte(v), nil
+// members reads the rest of an object whose opening brace has been read.
+func (o *objects) members(d *json.Decoder, prefix string, r *record) error {
+	for d.More() {
+		t, err := d.Token()
+		if err != nil {
+			return errJSON(err)
+		}
+		name, _ := t.(string) // the decoder lets no other key pass
+		name = prefix + name
+		if t, err = d.Token(); err != nil {
+			return errJSON(err)
+		}
+		if t == json.Delim('{') && o.schema.fieldOf(name, 0) == noField && len(name) < 200 {
+			if err := o.members(d, name+".", r); err != nil {
+				return err
+			}
+			continue
+		}
+		value, ok := scalar(t)
+		switch f := o.fieldOf([]byte(name)); {
+		case f == noField && !ok:
+			if err := skipValue(d); err != nil {
+				return errJSON(err)
+			}
+		case f == noField:
+		case !ok:
+			return fmt.Errorf("%v is not a string or a number; name a member inside it as in --columns %v=%s.id", f, f, name)
+		case r[f] != nil:
+			return fmt.Errorf("it has the field %v twice", f)
+		default:
+			r[f] = value
 		}
 	}
-	return nil, fmt.Errorf("%v is not a string", f)
+	if _, err := d.Token(); err != nil { // the closing brace
+		return errJSON(err)
+	}
+	return nil
+}
+
+// scalar returns a value as text. It is never nil, so that a null counts as there.
+func scalar(t json.Token) ([]byte, bool) {
+	switch v := t.(type) {
+	case nil:
+		return []byte{}, true
+	case string:
+		return append([]byte{}, v...), true
+	case json.Number:
+		return []byte(v), true
+	case bool:
+		return strconv.AppendBool(nil, v), true
+	default:
+		return nil, false
+	}
+}
+
+// skipValue reads the rest of an array or object that has been opened.
+func skipValue(d *json.Decoder) error {
+	for depth := 1; depth > 0; {
+		t, err := d.Token()
+		if err != nil {
+			return err
+		}
+		switch t {
+		case json.Delim('{'), json.Delim('['):
+			depth++
+		case json.Delim('}'), json.Delim(']'):
+			depth--
+		}
+	}
+	return nil
 }
 
 func errJSON(err error) error {

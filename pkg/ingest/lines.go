@@ -3,92 +3,174 @@ package ingest
 import (
 	"bufio"
 	"bytes"
+	"compress/bzip2"
 	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/klauspost/compress/zstd"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
 )
 
-// MaxLine is the longest line in bytes. The longest sensible one has less than
-// 300; the bound keeps a file without line ends from filling the memory.
+// MaxLine is the longest line or record in bytes. The bound keeps a file without
+// line ends from filling the memory.
 const MaxLine = 64 << 10
 
 // ErrLineTooLong is what is wrong with a line of more than MaxLine bytes.
 var ErrLineTooLong = fmt.Errorf("it is longer than %d bytes", MaxLine)
 
-// lines splits a stream into numbered lines.
+const utf8BOM = "\xef\xbb\xbf"
+
+// startsWith looks at the first bytes without consuming them.
+func startsWith(buf *bufio.Reader, magic string) bool {
+	head, _ := buf.Peek(len(magic)) // a read error comes again with the first line
+	return string(head) == magic
+}
+
+// decompress recognises compression by the first bytes, since a pipe has no name.
+func decompress(buf *bufio.Reader) (*bufio.Reader, error) {
+	var plain io.Reader
+	var err error
+	switch {
+	case startsWith(buf, "\x1f\x8b"):
+		plain, err = gzip.NewReader(buf)
+	case startsWith(buf, "\x28\xb5\x2f\xfd"):
+		// Without concurrency the decoder starts no goroutine and needs no Close.
+		plain, err = zstd.NewReader(buf, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(128<<20))
+	case startsWith(buf, "BZh"):
+		plain = bzip2.NewReader(buf)
+	case startsWith(buf, "PK\x03\x04"), startsWith(buf, "\xd0\xcf\x11\xe0"):
+		return nil, errors.New("it is a spreadsheet workbook or a ZIP archive; save the sheet as CSV, or unpack the archive")
+	case startsWith(buf, "\xfd7zX"):
+		return nil, errors.New("it is compressed with xz; pipe it through xzcat")
+	default:
+		return buf, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("decompress: %w", err)
+	}
+	return bufio.NewReaderSize(plain, MaxLine), nil
+}
+
+// decode converts UTF-16 and UTF-32 to UTF-8. Other encodings pass unchanged:
+// every value that is used is ASCII, which they all share.
+func decode(buf *bufio.Reader) *bufio.Reader {
+	var enc encoding.Encoding
+	switch head, _ := buf.Peek(4); {
+	case len(head) < 2:
+	case string(head) == "\xff\xfe\x00\x00", string(head) == "\x00\x00\xfe\xff":
+		enc = utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)
+	case head[0] == 0xff && head[1] == 0xfe, head[0] != 0 && head[1] == 0:
+		enc = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
+	case head[0] == 0xfe && head[1] == 0xff, head[0] == 0 && head[1] != 0:
+		enc = unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
+	}
+	if enc != nil {
+		return bufio.NewReaderSize(enc.NewDecoder().Reader(buf), MaxLine)
+	}
+	if startsWith(buf, utf8BOM) {
+		_, _ = buf.Discard(len(utf8BOM)) // they are buffered
+	}
+	return buf
+}
+
+// firstMarks returns the first two bytes that are not white space, 0 where there
+// is none. It waits for no more than these: a pipe may bring the rest much later.
+func firstMarks(buf *bufio.Reader) (marks [2]byte) {
+	for n, found := 1, 0; found < len(marks); n++ {
+		head, err := buf.Peek(n)
+		if err != nil {
+			break
+		}
+		if c := head[n-1]; !isSpace(c) {
+			marks[found] = c
+			found++
+		}
+	}
+	return marks
+}
+
+func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
+
+// lines splits text into numbered lines that end in LF, CRLF or CR.
 type lines struct {
-	buf *bufio.Reader
-	n   int64 // number of the line that next returned, from 1
+	buf     *bufio.Reader
+	n       int64 // number of the line that was returned last, from 1
+	afterCR bool
+	back    [][]byte // lines that were read ahead
 }
 
-// openLines starts reading: it takes off gzip, told by its first two bytes
-// rather than by a name that a pipe does not have, and a byte order mark.
-func openLines(src io.Reader) (*lines, error) {
-	buf := bufio.NewReaderSize(src, MaxLine)
-	if magic, _ := buf.Peek(2); bytes.Equal(magic, []byte{0x1f, 0x8b}) {
-		z, err := gzip.NewReader(buf)
-		if err != nil {
-			return nil, fmt.Errorf("read gzip header: %w", err)
-		}
-		buf = bufio.NewReaderSize(z, MaxLine)
-	}
-	if magic, _ := buf.Peek(4); string(magic) == "PAR1" {
-		return nil, errors.New("the input is Parquet, which is not imported; export the likes as CSV or JSONL")
-	}
-	bom := []byte("\xef\xbb\xbf")
-	if head, _ := buf.Peek(len(bom)); bytes.Equal(head, bom) {
-		if _, err := buf.Discard(len(bom)); err != nil {
-			return nil, err
-		}
-	}
-	return &lines{buf: buf}, nil
-}
-
-// peek returns the first byte that is not white space, 0 if none is in sight. It
-// waits for no more than that byte: a pipe may bring the next line much later.
-func (l *lines) peek() byte {
-	for n := 1; n <= MaxLine; n++ {
-		head, err := l.buf.Peek(n)
-		if err != nil {
-			return 0
-		}
-		if c := head[n-1]; c != ' ' && c != '\t' && c != '\r' && c != '\n' {
-			return c
-		}
-	}
-	return 0
-}
-
-// next returns the next line that is not blank, without its end; it is valid
-// until the call after. After ErrLineTooLong the rest of that line is skipped.
+// next returns the next line that is not blank; see [lines.raw].
 func (l *lines) next() ([]byte, error) {
 	for {
-		line, err := l.buf.ReadSlice('\n')
-		if len(line) > 0 {
-			l.n++
-		}
-		switch {
-		case errors.Is(err, bufio.ErrBufferFull):
-			return nil, l.skip()
-		case errors.Is(err, io.EOF) && len(line) > 0: // the last line may lack its end
-		case err != nil:
+		line, err := l.raw()
+		if err != nil {
 			return nil, err
 		}
-		if line = bytes.TrimRight(line, "\r\n"); len(bytes.TrimSpace(line)) > 0 {
+		// Files that were joined have a byte order mark each; DOS ends one with Ctrl-Z.
+		line = bytes.TrimSuffix(bytes.TrimPrefix(line, []byte(utf8BOM)), []byte{0x1a})
+		if len(bytes.TrimSpace(line)) > 0 {
 			return line, nil
 		}
 	}
 }
 
-func (l *lines) skip() error {
-	for {
-		switch _, err := l.buf.ReadSlice('\n'); {
-		case errors.Is(err, bufio.ErrBufferFull):
-		case err == nil, errors.Is(err, io.EOF):
-			return ErrLineTooLong
-		default:
-			return err
-		}
+// unread gives back the lines that were read last, to be read again.
+func (l *lines) unread(ahead ...[]byte) {
+	l.n -= int64(len(ahead))
+	l.back = append(ahead, l.back...)
+}
+
+// raw returns the next line without its end; it is valid until the next call.
+// After ErrLineTooLong the rest of that line has been skipped.
+func (l *lines) raw() (line []byte, err error) {
+	if len(l.back) > 0 {
+		line, l.back = l.back[0], l.back[1:]
+		l.n++
+		return line, nil
 	}
+	if l.afterCR && startsWith(l.buf, "\n") {
+		_, _ = l.buf.Discard(1) // buffered, as is all that is discarded below
+	}
+	l.afterCR = false
+	var tooLong error
+	for end := 0; ; {
+		data, err := l.buf.Peek(max(l.buf.Buffered(), end+1))
+		for end < len(data) && data[end] != '\n' && data[end] != '\r' {
+			end++
+		}
+		switch {
+		case end < len(data):
+			l.afterCR = data[end] == '\r'
+			_, _ = l.buf.Discard(end + 1)
+		case errors.Is(err, io.EOF) && (end > 0 || tooLong != nil): // the last line may lack its end
+			_, _ = l.buf.Discard(end)
+		case errors.Is(err, bufio.ErrBufferFull):
+			_, _ = l.buf.Discard(end)
+			end, tooLong = 0, ErrLineTooLong
+			continue
+		case err != nil:
+			return nil, err
+		default:
+			continue
+		}
+		l.n++
+		return data[:end], tooLong
+	}
+}
+
+// sticky repeats a stream's first error, so that looking ahead cannot swallow it.
+type sticky struct {
+	r   io.Reader
+	err error
+}
+
+func (s *sticky) Read(p []byte) (n int, err error) {
+	if s.err == nil {
+		n, s.err = s.r.Read(p)
+	}
+	return n, s.err
 }

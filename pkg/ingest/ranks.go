@@ -31,7 +31,7 @@ func filterBits(size int64) uint {
 }
 
 // errTooManyTies stands for a line whose rank does not fit a clock.
-var errTooManyTies = errors.New("the edge has over 4,095 likes that follow unlikes with the same liked_at; " +
+var errTooManyTies = errors.New("the edge has over 4,095 likes that follow unlikes with the same liked_at or without one; " +
 	"only one of these lines can be right, or the input is so long that it must be split")
 
 // ranks gives lines of one edge with equal clocks an order: the line's rank,

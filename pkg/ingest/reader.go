@@ -4,123 +4,227 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
-// Format is the form of an import file.
-type Format string
-
-// The formats. Auto tells them apart by the first character, { or not.
-const (
-	Auto  Format = ""
-	CSV   Format = "csv"
-	JSONL Format = "jsonl"
-)
-
-// ParseFormat returns the format of that name, or ErrInvalid.
-func ParseFormat(name string) (Format, error) {
-	switch f := Format(strings.ToLower(name)); f {
-	case Auto, CSV, JSONL:
-		return f, nil
-	default:
-		return Auto, likes.Errorf(likes.ErrInvalid, "format %q is unknown, want csv or jsonl", name)
-	}
-}
-
-// ReaderConfig says how a stream is read.
+// ReaderConfig says how an input is read.
 type ReaderConfig struct {
 	Format Format
-	// Types are the item types that lines may name.
+	// Types are the item types that rows may name.
 	Types likes.ItemTypes
 	// Size is the size of the file in bytes, 0 if unknown; it sizes the filter
 	// behind the ranks.
-	Size int64
+	Size   int64
+	Layout Layout
+	// ItemType, Counter and DefaultTime stand in where a row has no such value.
+	ItemType    string
+	Counter     likes.Counter
+	DefaultTime time.Time
+	// Zone is that of times without a UTC offset; nil is UTC.
+	Zone       *time.Location
+	TimeFormat TimeFormat
+	// Totals accepts starting totals of views and shares; see [Reader.Total].
+	Totals bool
 }
 
-// LineError is a line that is not a like or unlike. Reading may go on behind it.
-type LineError struct {
-	Line int64
-	Err  error
+// Findings are what a user should know about the rows that were read.
+type Findings struct {
+	// Ignored are the columns that hold no field.
+	Ignored []string
+	// AboveHeader is the number of lines above the header that were skipped.
+	AboveHeader int
+	// Undated rows have no time, Zoneless ones no UTC offset, and Future ones a time
+	// that has not come yet.
+	Undated, Zoneless, Future int64
+	// Latest is the greatest time that is not in the future.
+	Latest time.Time
 }
-
-func (e *LineError) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Err) }
-func (e *LineError) Unwrap() error { return e.Err }
 
 // Reader reads a stream of replays. It is not safe for concurrent use.
 type Reader struct {
-	lines  *lines
-	format format
-	types  likes.ItemTypes
-	ranks  *ranks
-	fields record
+	table     table
+	schema    *schema
+	config    ReaderConfig
+	types     likes.ItemTypes
+	typeNames []string
+	times     *times
+	future    time.Time
+	ranks     *ranks // nil while surveying
+	fields    record
+	total     int64
+	totals    map[store.Key]int64
+	found     Findings
 }
 
-// format takes a line apart. The record is zero before.
-type format interface {
-	parse(line []byte, r *record) error
-}
-
-// OpenReader begins to read: of a CSV file the header, whose faults are a
-// [*LineError]. An empty stream is a fault too: who imports it means another one.
+// OpenReader begins to read, up to the header if the format has one; its faults are
+// a [*LineError]. An empty stream is a fault too, as a failed export leaves one.
 func OpenReader(src io.Reader, c ReaderConfig) (*Reader, error) {
 	return openReader(src, c, filterBits(c.Size))
 }
 
 func openReader(src io.Reader, c ReaderConfig, filterBits uint) (*Reader, error) {
-	in, err := openLines(src)
-	if err != nil {
+	return newReader(c, filterBits, func(s *schema) (table, error) { return openTable(src, c.Format, c.Layout, s) })
+}
+
+// OpenRows is [OpenReader] for rows that come from elsewhere than a file.
+func OpenRows(rows Rows, c ReaderConfig) (*Reader, error) {
+	return newReader(c, filterBits(c.Size), func(s *schema) (table, error) { return openRows(rows, s) })
+}
+
+func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error)) (r *Reader, err error) {
+	const clockSkew = time.Minute
+	r = &Reader{
+		schema: &schema{Columns: c.Layout.Columns, hasType: c.ItemType != "", types: c.Types},
+		config: c, types: c.Types, typeNames: c.Types.Names(), totals: make(map[store.Key]int64),
+		times: newTimes(c.Zone, c.TimeFormat), future: time.Now().Add(clockSkew),
+	}
+	if c.ItemType != "" {
+		if _, err := findType(c.Types, r.typeNames, c.ItemType); err != nil {
+			return nil, fmt.Errorf("--item-type: %w", err)
+		}
+	}
+	if r.table, err = open(r.schema); err != nil {
 		return nil, err
 	}
-	r := &Reader{lines: in, types: c.Types, ranks: newRanks(filterBits)}
-	if c.Format == JSONL || c.Format == Auto && in.peek() == '{' {
-		r.format = jsonFormat{}
-		return r, nil
+	if filterBits > 0 {
+		r.ranks = newRanks(filterBits)
 	}
-	line, err := in.next()
-	switch {
-	case errors.Is(err, io.EOF):
-		return nil, errors.New("the input is empty: it has not even a header")
-	case errors.Is(err, ErrLineTooLong):
-		return nil, &LineError{in.n, err}
-	case err != nil:
-		return nil, fmt.Errorf("read the header: %w", err)
-	}
-	header, err := readHeader(line)
-	if err != nil {
-		return nil, &LineError{in.n, err}
-	}
-	r.format = header
 	return r, nil
 }
 
-// Line returns the number of the line that was read last, counted from 1 with
-// header and blank lines, as editors do.
-func (r *Reader) Line() int64 { return r.lines.n }
-
-// Next returns the next replay, or io.EOF. A [*LineError] is a bad line; every
-// other error is the stream's and final.
-func (r *Reader) Next() (likes.Mutation, error) {
-	line, err := r.lines.next()
-	switch {
-	case errors.Is(err, ErrLineTooLong):
-		return likes.Mutation{}, &LineError{r.lines.n, err}
-	case errors.Is(err, io.EOF):
-		return likes.Mutation{}, io.EOF
-	case err != nil:
-		return likes.Mutation{}, fmt.Errorf("read on after line %d: %w", r.lines.n, err)
-	}
-	r.fields = record{}
-	if err := r.format.parse(line, &r.fields); err != nil {
-		return likes.Mutation{}, &LineError{r.lines.n, err}
-	}
-	m, err := r.fields.mutation(r.lines.n, r.types)
-	if err == nil {
-		err = r.ranks.rank(&m)
-	}
+// Survey reads an input that can be read twice, before anything is applied. It
+// returns an error if the input as a whole is ambiguous, and else the configuration
+// to read it with. Bad rows are left to the second reading.
+func Survey(src io.Reader, c ReaderConfig, skip bool) (ReaderConfig, error) {
+	r, err := openReader(src, c, 0)
 	if err != nil {
-		return likes.Mutation{}, &LineError{r.lines.n, err}
+		return c, err
+	}
+	var undecided error
+	for {
+		_, err := r.read()
+		if err == nil {
+			continue
+		}
+		var bad *LineError
+		switch {
+		case errors.Is(err, errDateOrder): // a later date may settle it
+			if undecided == nil {
+				undecided = r.final(err)
+			}
+		case errors.Is(r.final(err), ErrRefused):
+			return c, r.final(err)
+		case errors.As(err, &bad) && (skip || undecided != nil):
+		case r.times.order == AnyTime:
+			return c, undecided
+		default:
+			if c.TimeFormat == AnyTime {
+				c.TimeFormat = r.times.order
+			}
+			return c, nil
+		}
+	}
+}
+
+// Line returns the number of the line that was read last, counted from 1 with
+// header and blank lines, as editors do. Where the input has no lines it counts records.
+func (r *Reader) Line() int64 { return r.table.at(nil).Line }
+
+// Place returns what messages call a number of [Reader.Line]: "line 7" or "record 7".
+func (r *Reader) Place(line int64) string {
+	at := r.table.at(nil)
+	at.Line = line
+	return at.Place()
+}
+
+// Total returns the value of the starting total that Next returned last, as an Add
+// without an event.
+func (r *Reader) Total() int64 { return r.total }
+
+// Findings returns what has been noticed so far.
+func (r *Reader) Findings() Findings {
+	f := r.found
+	f.Ignored, f.Zoneless = r.schema.ignored, r.times.zoneless
+	if d, ok := r.table.(*delimited); ok {
+		f.AboveHeader = d.above
+	}
+	return f
+}
+
+// Next returns the next replay, or io.EOF. A [*LineError] is a bad line. Every
+// other error is final, and [ErrRefused] if the input's content is the cause.
+func (r *Reader) Next() (likes.Mutation, error) {
+	m, err := r.read()
+	if err != nil {
+		return likes.Mutation{}, r.final(err)
+	}
+	if m.Op == likes.Add {
+		return m, nil
+	}
+	if err := r.ranks.rank(&m); err != nil {
+		return likes.Mutation{}, r.table.at(err)
+	}
+	if m.Op == likes.Set && m.Fixed == undatedClock {
+		m.Fixed = firstLikeClock
 	}
 	return m, nil
+}
+
+// final makes an error unskippable if it casts doubt on other rows too.
+func (r *Reader) final(err error) error {
+	var bad *LineError
+	switch {
+	case errors.As(err, &bad):
+		if errors.Is(err, errDateOrder) || errors.Is(err, errMixedDate) || errors.As(err, new(undecidedError)) {
+			return refuse(bad)
+		}
+		return err
+	case errors.Is(err, io.EOF), errors.Is(err, ErrRefused):
+		return err
+	default:
+		return fmt.Errorf("read on after %s: %w", r.table.at(nil).Place(), err)
+	}
+}
+
+// read returns the next row with its clock, not ranked yet.
+func (r *Reader) read() (m likes.Mutation, err error) {
+	r.fields = record{}
+	if err := r.table.next(&r.fields); err != nil {
+		return m, err
+	}
+	if m, err = r.mutation(); err == nil && m.Op != likes.Add {
+		err = r.date(&m)
+	}
+	if err != nil {
+		return m, r.table.at(err)
+	}
+	return m, nil
+}
+
+// date sets the mutation's clock and the time of its like.
+func (r *Reader) date(m *likes.Mutation) error {
+	at, err := r.times.parse(r.fields[likedAt])
+	if err != nil {
+		return fmt.Errorf("liked_at %q %w", clip(r.fields[likedAt]), err)
+	}
+	if at.IsZero() {
+		at = r.config.DefaultTime
+	}
+	m.Fixed = clockOf(at)
+	switch {
+	case at.IsZero():
+		r.found.Undated++
+		at, m.Fixed = likes.Undated(), undatedClock
+	case at.After(r.future):
+		r.found.Future++
+	case at.After(r.found.Latest):
+		r.found.Latest = at
+	}
+	if m.Op == likes.Set {
+		m.LikedAt = at
+	}
+	return nil
 }

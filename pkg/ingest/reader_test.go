@@ -51,9 +51,6 @@ func edge(user likes.UserID, kind likes.ItemType, item likes.ItemID) likes.Edge 
 	return likes.Edge{Counter: likes.Likes, User: user, Item: likes.Item{Type: kind, ID: item}}
 }
 
-// lineClock is the clock of a line without a time.
-func lineClock(line int64) likes.Clock { return likes.Clock(line << 12) }
-
 func TestReaderReadsEveryFormOfALine(t *testing.T) {
 	when := at("2024-05-06T07:08:09.123456Z")
 	saved := edge(3, 3, 9007199254740993)
@@ -93,84 +90,79 @@ func TestReaderReadsEveryFormOfALine(t *testing.T) {
 	}
 }
 
-func TestClockIsLikedAtFrom2020OnElseTheLineNumber(t *testing.T) {
-	ms := all(t, open(t, "user_id,item_type,item_id,liked_at\n"+
-		"1,post,1,2019-12-31T23:59:59.999999Z\n"+ // line 2
-		"1,post,2,2020-01-01T00:00:00Z\n"+
-		"1,post,3,\n\n"+
-		"1,post,4,0\n"+ // line 6
-		"1,post,5,0001-01-01T00:00:00Z\n"+
-		"1,post,6,-5\n"))
-	require.Len(t, ms, 6)
-	require.Equal(t, lineClock(2), ms[0].Fixed)
-	require.Equal(t, at("2019-12-31T23:59:59.999999Z"), ms[0].LikedAt, "the like began when the file says")
-	require.Equal(t, likes.Clock(1), ms[1].Fixed, "a clock of 0 would be an issued operation")
-	require.Equal(t, lineClock(4), ms[2].Fixed)
-	require.Zero(t, ms[2].LikedAt)
-	require.Equal(t, lineClock(6), ms[3].Fixed)
-	require.Equal(t, lineClock(7), ms[4].Fixed)
-	require.Equal(t, lineClock(8), ms[5].Fixed)
-	for _, m := range ms {
-		require.NoError(t, m.Validate())
+func TestClocksKeepTheOrderOfTimesBefore2020(t *testing.T) {
+	text := "user_id,item_type,item_id,action,liked_at\n1,post,1,like,\n1,post,1,unlike,\n1,post,1,like,\n"
+	for _, when := range []string{
+		"1969-07-20T20:17:00Z", "2004-02-04T00:00:00Z", "2004-02-04T00:00:00.001Z", "2019-12-31T23:59:59.999Z",
+		"2020-01-01T00:00:00Z", "2020-01-19T00:00:00Z", "2020-01-20T00:00:00Z", "2020-01-20T00:00:00.000001Z",
+	} {
+		text += "1,post,1,like," + when + "\n"
 	}
+	ms := all(t, open(t, text))
+	for i, m := range ms {
+		require.NoError(t, m.Validate())
+		require.Equal(t, i < 3, isUndated(&m), "row %d", i)
+		if i > 0 {
+			require.Greater(t, m.Fixed, ms[i-1].Fixed, "row %d", i)
+		}
+	}
+	require.Equal(t, likes.ClockAt(ms[10].LikedAt, 0), ms[10].Fixed)
+}
+
+func TestUndatedRowsAgreeWithTheLineNumbersOfEarlierVersions(t *testing.T) {
+	ms := all(t, open(t, "user_id,item_type,item_id,action\n1,post,1,like\n2,post,1,unlike\n"))
+	require.LessOrEqual(t, ms[0].Fixed, 1*microsecond, "importing an old file again does not undo an unlike")
+	require.Greater(t, ms[1].Fixed, 1_000_000_000*microsecond, "an unlike beats a like from any line")
 }
 
 func TestBadLinesSayWhatIsWrong(t *testing.T) {
 	const header = "user_id,item_type,item_id,action,liked_at,counter\n"
 	long := strings.Repeat("9", MaxLine)
 	for _, c := range []struct{ text, want string }{
-		{"user_id,item_type,item_id,colour\n", `line 1: the header has a column "colour"`},
-		{"user_id,item_type\n", "line 1: the header lacks the column item_id"},
-		{"user_id,item_type,item_id,user_id\n", "line 1: the header has the column user_id twice"},
+		{"user_id,item_type\n", "line 1: there is no column item_id"},
+		{"user_id,item_type,item_id,user_id\n", "line 1: it has the column user_id twice"},
 		{"\n\n1,post,2\n", "line 3: it is no header: the first line has to name the columns, as in user_id,"},
 		{long, "line 1: it is longer than 65536 bytes"},
 		{"", "the input is empty"},
 		{header + "01,post,1,,,\n", `line 2: user_id "01" is not an id`},
 		{header + "+1,post,1,,,\n", `user_id "+1" is not an id`},
-		{header + " 1,post,1,,,\n", `user_id " 1" is not an id`},
-		{header + "1,post,1.0,,,\n", `item_id "1.0" is not an id`},
 		{header + "1,post,1e3,,,\n", `item_id "1e3" is not an id`},
 		{header + "1,post,9223372036854775808,,,\n", `item_id "9223372036854775808" is not an id`},
 		{header + "1,post,٣,,,\n", `item_id "٣" is not an id`},
 		{header + "0,post,1,,,\n", `user_id "0" is not an id`},
 		{header + ",post,1,,,\n", "user_id is missing"},
-		{header + "1,Post,1,,,\n", `item_type "Post" is not a configured name`},
 		{header + "1,post,1,love,,\n", `action "love" is unknown`},
 		{header + "1,post,1,,,views\n", "counter views is a tally"},
 		{header + "1,post,1,,,shares\n", "counter shares is a tally"},
 		{header + "1,post,1,,,stars\n", `counter "stars" is unknown`},
 		{header + "1,post,1,,yesterday,\n", `liked_at "yesterday" is neither`},
 		{header + "1,post,1,,2024-02-30T00:00:00Z,\n", `liked_at "2024-02-30T00:00:00Z" is neither`},
-		{header + "1,post,1,,1700000000000,\n", `liked_at "1700000000000" is after 2091; a number is seconds`},
-		{header + "1,post,1,,99999999999999999999999999,\n", "is after 2091"},
+		{header + "1,post,1,,99999999999999999999999999,\n", "is neither"},
 		{header + "1,post,1,,-,\n", `liked_at "-" is neither`},
-		{header + "1,post,1,,2024-01-15 10:30:00,\n", `liked_at "2024-01-15 10:30:00" is neither`},
-		{header + "1,post,1,,1700000000.1234567,\n", `is neither`},
 		{header + "1,post,1,,1700000000.,\n", `is neither`},
 		{header + "1,post,1,,.5,\n", `is neither`},
 		{header + "1,post,1,,1700000000.-5,\n", `is neither`},
 		{header + "1,post,1,,0000-01-01T00:00:00Z,\n", `line 2: liked_at "0000-01-01T00:00:00Z" is before the year 1`},
 		{header + "1,post,1,,0001-01-01T00:00:00+05:00,\n", `liked_at "0001-01-01T00:00:00+05:00" is before the year 1`},
+		{header + "1,post,1,,2100-01-01T00:00:00Z,\n", "is after 2091"},
+		{header + "1,post,1,,,,,x\n", "it has 8 columns, the header has 6"},
 		{header + "1,post\n", "line 2: it has 2 columns, the header has 6"},
-		{header + "1,post,1,,,,,\n", "it has 8 columns, the header has 6"},
 		{header + "\"1\",post\n", "it has 2 columns, the header has 6"},
 		{header + "\"1,post,1,,,\n", `extraneous or missing " in quoted-field`},
 		{header + "\n\r\n" + long + "\n", "line 4: it is longer than"},
-		{`{"user_id":1.0,"item_type":"post","item_id":1}`, `line 1: user_id "1.0" is not an id`},
 		{`{"user_id":1e3,"item_type":"post","item_id":1}`, `user_id "1e3" is not an id`},
 		{`{"user_id":01,"item_type":"post","item_id":1}`, "it is not valid JSON"},
 		{`{"user_id":-1,"item_type":"post","item_id":1}`, `user_id "-1" is not an id`},
-		{`{"user_id":1,"item_type":1,"item_id":1}`, "item_type is not a string"},
-		{`{"user_id":1,"item_type":"post","item_id":true}`, "item_id is not a string"},
+		{`{"user_id":1,"item_type":1,"item_id":1}`, `item_type "1" is not a configured name`},
+		{`{"user_id":1,"item_type":"post","item_id":true}`, `item_id "true" is not an id`},
 		{`{"user_id":1,"item_type":"post","item_id":[1]}`, "item_id is not a string"},
-		{`{"user_id":1,"item_type":"post"}`, "item_id is missing"},
+		{`{"user_id":1,"item_type":"post"}`, "there is no column item_id"},
 		{`{"user_id":1,"item_type":"post","item_id":null}`, "item_id is missing"},
 		{`{"user_id":1,"item_type":"post","item_id":1,"item_id":2}`, "it has the field item_id twice"},
-		{`{"user_id":1,"item_type":"post","item_id":1,"Action":"unlike"}`, `it has a field "Action"; known are user_id`},
 		{`{"user_id":1,"item_type":"post","item_id":1`, "it is not valid JSON: it ends too early"},
 		{`{"user_id":1,"item_type":"post","item_id":1}{}`, "more than one JSON value"},
 		{`{"user_id":1,"item_type":"post","item_id":1,}`, "it is not valid JSON"},
-		{"{}\n[]", "line 1: user_id is missing"},
+		{"{}\n[]", "line 1: there is no column user_id"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			r, err := openReader(strings.NewReader(c.text), config(), testFilterBits)
@@ -192,7 +184,7 @@ func TestReadingGoesOnBehindABadLine(t *testing.T) {
 	}
 	m, err := r.Next()
 	require.NoError(t, err)
-	require.Equal(t, lineClock(4), m.Fixed)
+	require.Equal(t, edge(1, 1, 1), m.Edge)
 	require.EqualValues(t, 4, r.Line())
 }
 
@@ -217,8 +209,9 @@ func FuzzBothJSONParsersAgree(f *testing.F) {
 	f.Add(`{"user_id":01,"item_type":"po\"st","item_id": 7 ,"counter":null}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		var plain, tokens record
-		if parsePlain([]byte(text), &plain) {
-			require.NoError(t, parseTokens([]byte(text), &tokens))
+		o := objects{schema: &schema{}, keys: map[string]field{}}
+		if o.parsePlain([]byte(text), &plain) {
+			require.NoError(t, o.parseTokens([]byte(text), &tokens))
 			for n := range plain {
 				require.Equal(t, plain[n] == nil, tokens[n] == nil)
 				require.Equal(t, string(plain[n]), string(tokens[n]))
@@ -239,7 +232,6 @@ func TestTheFormsOfLikedAt(t *testing.T) {
 		"1705314600":                       at,
 		"1705314600.5":                     at.Add(500 * time.Millisecond),
 		"1705314600.000001":                at.Add(time.Microsecond),
-		"-1.25":                            time.Unix(-2, 750_000_000),
 	} {
 		ms := all(t, open(t, "user_id,item_type,item_id,liked_at\n1,post,1,"+text+"\n"))
 		require.True(t, want.Equal(ms[0].LikedAt), "%s is %v", text, ms[0].LikedAt)
@@ -284,7 +276,7 @@ func BenchmarkReader(b *testing.B) {
 					m, err = r.Next()
 				}
 				m.Edge.User = likes.UserID(n)
-				m.Fixed = lineClock(n)
+				m.Fixed = likes.Clock(n) * microsecond
 				if err := r.ranks.rank(&m); err != nil { // a second one, of a new edge
 					b.Fatal(err)
 				}

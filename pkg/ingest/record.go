@@ -4,225 +4,169 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
-	"time"
+	"strings"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
-// field is a column of an import file.
-type field int
-
-const (
-	userID field = iota
-	itemType
-	itemID
-	action
-	likedAt
-	counter
-	numFields
-	noField field = -1
-)
-
-// required is the number of fields that must be there, the first ones.
-const required = int(itemID) + 1
-
-func (f field) String() string {
-	switch f {
-	case userID:
-		return "user_id"
-	case itemType:
-		return "item_type"
-	case itemID:
-		return "item_id"
-	case action:
-		return "action"
-	case likedAt:
-		return "liked_at"
-	case counter:
-		return "counter"
-	case numFields, noField:
-	}
-	return "field " + strconv.Itoa(int(f))
-}
-
-// fieldOf returns the field of that name, or noField.
-func fieldOf(name []byte) field {
-	switch string(name) { // compiled without a conversion
-	case "user_id":
-		return userID
-	case "item_type":
-		return itemType
-	case "item_id":
-		return itemID
-	case "action":
-		return action
-	case "liked_at":
-		return likedAt
-	case "counter":
-		return counter
+// isNull recognises how databases, pandas and R write a missing value.
+func isNull(text []byte) bool {
+	switch string(text) {
+	case "", `\N`, "NULL", "null", "Null", "(null)", "None", "NaN", "nan", "NaT", "NA", "N/A", "n/a", "<NA>":
+		return true
 	default:
-		return noField
+		return false
 	}
 }
 
-// errUnknown says what is wrong with a name that is no field's; what has it.
-func errUnknown(what, kind string, name []byte) error {
-	if string(name) == "pseudonym" {
-		return fmt.Errorf("%s has pseudonyms in place of user ids: it was exported with --pseudonymise, "+
-			"and whose likes they are cannot be told; import an export with ids", what)
+var (
+	grouped  = regexp.MustCompile(`^\d{1,3}([,.' \x{a0}\x{202f}’]\d{2,3})+$`)
+	exponent = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+?\d+$`)
+)
+
+// parseID reads an id. It accepts 12.0, as a column of floats is written, only
+// where a float holds every digit.
+func parseID(text []byte) (int64, error) {
+	const exactDigits = 15
+	id, err := likes.ParseID(text)
+	if err == nil {
+		return id, nil
 	}
-	return fmt.Errorf("%s has a %s %q; known are %s", what, kind, clip(name), fieldNames)
+	whole, float := bytes.CutSuffix(text, []byte(".0"))
+	switch id, wholeErr := likes.ParseID(whole); {
+	case isNull(text):
+		return 0, errors.New("is missing")
+	case wholeErr == nil && len(whole) <= exactDigits:
+		return id, nil
+	case wholeErr == nil && float, exponent.Match(text):
+		return 0, fmt.Errorf("%w; it was saved as a floating-point number and may have lost digits, so export the column again as text", err)
+	case grouped.Match(text):
+		return 0, fmt.Errorf("%w; save the column without thousands separators or decimals", err)
+	default:
+		return 0, err
+	}
 }
 
-const fieldNames = "user_id, item_type, item_id, action, liked_at and counter"
-
-// record is one line's fields, as text; an optional field without a value is
-// empty.
-type record [numFields][]byte
-
-// mutation returns the replay that the record on a line stands for, its clock
-// not ranked yet.
-func (r *record) mutation(line int64, types likes.ItemTypes) (likes.Mutation, error) {
-	m := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes}}
-	for f := range required {
-		if len(r[f]) == 0 {
-			return m, fmt.Errorf("%v is missing", field(f))
+// mutation returns what the current record says, without its clock. A starting
+// total is an Add without an event; its value is left in r.total.
+func (r *Reader) mutation() (m likes.Mutation, err error) {
+	f := &r.fields
+	for i := range f {
+		f[i] = bytes.TrimSpace(f[i])
+	}
+	if m.Edge.Counter, err = r.counter(f[counter]); err != nil {
+		return m, err
+	}
+	if !m.Edge.Counter.IsTally() {
+		if len(f[userID]) == 0 && len(f[count]) > 0 {
+			return m, errors.New("it has a count and no user_id; likes and saves are imported one row per user, " +
+				"and a total needs views or shares in the column counter or in --counter")
 		}
+		user, err := parseID(f[userID])
+		if err != nil {
+			return m, fmt.Errorf("user_id %w", err)
+		}
+		m.Edge.User = likes.UserID(user)
 	}
-	user, err := likes.ParseID(r[userID])
-	if err != nil {
-		return m, fmt.Errorf("user_id %w", err)
-	}
-	item, err := likes.ParseID(r[itemID])
+	item, err := parseID(f[itemID])
 	if err != nil {
 		return m, fmt.Errorf("item_id %w", err)
 	}
-	kind, ok := types.TypeBytes(r[itemType])
-	if !ok {
-		return m, fmt.Errorf("item_type %q is not a configured name", clip(r[itemType]))
+	m.Edge.Item.ID = likes.ItemID(item)
+	if m.Edge.Item.Type, err = r.itemType(f[itemType]); err != nil {
+		return m, err
 	}
-	m.Edge.User, m.Edge.Item = likes.UserID(user), likes.Item{Type: kind, ID: likes.ItemID(item)}
-	switch string(r[counter]) {
-	case "", "likes":
-	case "saves":
-		m.Edge.Counter = likes.Saves
-	case "views", "shares":
-		return m, fmt.Errorf("counter %s is a tally, a sum of events without users, and cannot be imported; want likes or saves", r[counter])
-	default:
-		return m, fmt.Errorf("counter %q is unknown, want likes or saves", clip(r[counter]))
+	if m.Edge.Counter.IsTally() {
+		m.Op = likes.Add
+		return m, r.readTotal(m.Edge)
 	}
-	switch string(r[action]) {
-	case "", "like":
-	case "unlike":
-		m.Op = likes.Clear
-	default:
-		return m, fmt.Errorf("action %q is unknown, want like or unlike", clip(r[action]))
-	}
-	return m, r.time(line, &m)
+	m.Op, err = parseAction(f[action])
+	return m, err
 }
 
-// time sets the mutation's clock and the beginning of its like.
-func (r *record) time(line int64, m *likes.Mutation) error {
-	m.Fixed = likes.ClockAt(likes.ClockEpoch().Add(time.Duration(line)*time.Microsecond), 0)
-	text := r[likedAt]
-	if len(text) == 0 {
-		return nil
+func (r *Reader) itemType(name []byte) (likes.ItemType, error) {
+	if kind, ok := r.types.TypeBytes(name); ok {
+		return kind, nil
 	}
-	at, err := parseTime(text)
-	if err != nil {
-		return err
+	if isNull(name) {
+		if r.config.ItemType == "" {
+			return 0, errors.New("item_type is missing")
+		}
+		name = []byte(r.config.ItemType)
 	}
-	if m.Op == likes.Set {
-		m.LikedAt = at
+	return findType(r.types, r.typeNames, string(name))
+}
+
+// findType matches a name exactly, or else the one type that differs only in case.
+func findType(types likes.ItemTypes, names []string, name string) (kind likes.ItemType, err error) {
+	if kind, ok := types.Type(name); ok {
+		return kind, nil
 	}
-	if at.Before(likes.ClockEpoch()) {
-		return nil
+	matches := 0
+	for _, known := range names {
+		if strings.EqualFold(known, name) {
+			kind, _ = types.Type(known)
+			matches++
+		}
 	}
-	// A replay's clock of 0 would mean that it has none.
-	m.Fixed = max(likes.ClockAt(at, 0), 1)
+	if matches != 1 {
+		return 0, fmt.Errorf("item_type %q is not a configured name; items.types has %s", clip([]byte(name)), listNames(names))
+	}
+	return kind, nil
+}
+
+func (r *Reader) counter(name []byte) (likes.Counter, error) {
+	if isNull(name) {
+		return max(r.config.Counter, likes.Likes), nil
+	}
+	for _, c := range [...]likes.Counter{likes.Likes, likes.Saves, likes.Views, likes.Shares} {
+		if plural := c.String(); strings.EqualFold(string(name), plural) || strings.EqualFold(string(name), plural[:len(plural)-1]) {
+			return c, nil
+		}
+	}
+	return 0, fmt.Errorf("counter %q is unknown, want likes, saves, views or shares", clip(name))
+}
+
+func parseAction(text []byte) (likes.Op, error) {
+	if string(text) == "like" || isNull(text) {
+		return likes.Set, nil
+	}
+	switch strings.ToLower(string(text)) {
+	case "like", "liked", "true", "t", "yes", "1":
+		return likes.Set, nil
+	case "unlike", "unliked", "false", "f", "no", "0":
+		return likes.Clear, nil
+	default:
+		return 0, fmt.Errorf("action %q is unknown, want like or unlike", clip(text))
+	}
+}
+
+// maxTotals bounds the memory that finds an item with two totals.
+const maxTotals = 2_000_000
+
+func (r *Reader) readTotal(e likes.Edge) error {
+	text := r.fields[count]
+	if !r.config.Totals || isNull(text) || !isNull(r.fields[userID]) {
+		return fmt.Errorf("counter %v is a tally, which is imported only as a starting total: "+
+			"one row per item with item_type, item_id, counter and count, and no user_id", e.Counter)
+	}
+	n, err := strconv.ParseUint(strings.TrimSuffix(string(text), ".0"), 10, 63)
+	if err != nil || n > store.MaxStartingTotal {
+		return fmt.Errorf("count %q is not a whole number from 0 to %d in plain digits, without thousands separators", clip(text), store.MaxStartingTotal)
+	}
+	r.total = int64(n)
+	key := store.Key{Counter: e.Counter, Item: e.Item}
+	if before, ok := r.totals[key]; ok {
+		return undecidedError{fmt.Errorf("an earlier row gives this item %d %v, this one %d; keep one row per item, with the sum if both count", before, e.Counter, n)}
+	}
+	if r.totals[key] = r.total; len(r.totals) > maxTotals {
+		return undecidedError{fmt.Errorf("the input has more than %d totals; split it", maxTotals)}
+	}
 	return nil
 }
 
-// parseTime reads an instant and refuses those beyond the greatest clock, which
-// are milliseconds taken for seconds far more often than they are meant.
-func parseTime(text []byte) (time.Time, error) {
-	at, err := parseSeconds(text)
-	if errors.Is(err, strconv.ErrSyntax) {
-		if err = at.UnmarshalText(text); err != nil {
-			at, err = parsePostgres(string(clip(text)))
-		}
-	}
-	if err != nil {
-		return at, fmt.Errorf("liked_at %q is neither RFC 3339 (2026-01-31T12:00:00Z), nor what Postgres prints (2026-01-31 12:00:00+00), "+
-			"nor seconds since 1970", clip(text))
-	}
-	at = at.UTC()
-	if at.Year() < 1 {
-		return at, fmt.Errorf("liked_at %q is before the year 1", clip(text))
-	}
-	if latest := likes.MaxClock.Time(); !at.Before(latest) {
-		return at, fmt.Errorf("liked_at %q is after %s; a number is seconds since 1970, not milliseconds",
-			clip(text), latest.Format("2006"))
-	}
-	return at, nil
-}
-
-// parsePostgres reads a timestamptz as psql and COPY print it: the offset has
-// minutes only where they are not 0. Without an offset it is no instant.
-func parsePostgres(text string) (time.Time, error) {
-	at, err := time.Parse("2006-01-02 15:04:05Z07", text)
-	if err != nil {
-		at, err = time.Parse("2006-01-02 15:04:05Z07:00", text)
-	}
-	return at, err
-}
-
-// maxSeconds keeps times inside the four-digit years that RFC 3339 can write.
-const maxSeconds = 253402300799
-
-// parseSeconds reads seconds since 1970, to the microsecond.
-func parseSeconds(text []byte) (time.Time, error) {
-	const places = 6
-	digits, negative := bytes.CutPrefix(text, []byte("-"))
-	whole, fraction, point := bytes.Cut(digits, []byte("."))
-	if len(whole) == 0 || len(fraction) > places || point && len(fraction) == 0 {
-		return time.Time{}, strconv.ErrSyntax
-	}
-	n, err := parseDigits(whole)
-	if err != nil {
-		return time.Time{}, err
-	}
-	micros, err := parseDigits(fraction)
-	if err != nil {
-		return time.Time{}, err
-	}
-	for range places - len(fraction) {
-		micros *= 10
-	}
-	if negative {
-		n, micros = -min(n, 62135596800), -micros // the year 1
-	}
-	return time.Unix(n, 1000*micros), nil
-}
-
-// parseDigits reads a number without sign, and a greater one as maxSeconds.
-func parseDigits(text []byte) (int64, error) {
-	var n int64
-	for _, c := range text {
-		if c < '0' || c > '9' {
-			return 0, strconv.ErrSyntax
-		}
-		n = min(n*10+int64(c-'0'), maxSeconds)
-	}
-	return n, nil
-}
-
-// clip shortens what an error message quotes.
-func clip(text []byte) []byte {
-	const shown = 60
-	if len(text) <= shown {
-		return text
-	}
-	return append(text[:shown:shown], "…"...)
-}
+// undecidedError is a fault of the whole input that shows in one row.
+type undecidedError struct{ error }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 
 	"likectl/pkg/likes"
 )
@@ -20,83 +22,104 @@ type Users struct {
 	Bad     []*LineError
 }
 
-// ReadUsers reads a list of at most limit users, plain or gzipped: an id a line,
-// or the first column of CSV, which may have a header that calls it user_id. Blank
-// lines and those that begin with # say nothing. The first bad line is the error,
-// a [*LineError], unless they are to be skipped; that of the first line is one even
-// so: it may be the header of another kind of list.
+// ReadUsers is [ReadUsersWith] for a list whose content tells its layout.
 func ReadUsers(r io.Reader, limit int, skip bool) (Users, error) {
-	var out Users
-	lines, err := openLines(r)
-	if err != nil {
-		return out, err
+	return ReadUsersWith(r, Layout{}, limit, skip)
+}
+
+// ReadUsersWith reads a list of at most limit users: one id a line, or a table in
+// any format with a column user_id. The first bad line is the error, a
+// [*LineError], unless skip is set. A list that can be read in two ways, or has
+// content but no user, is an error in either case, and an error comes without users.
+func ReadUsersWith(src io.Reader, l Layout, limit int, skip bool) (Users, error) {
+	t, err := openTable(src, Auto, l, &schema{Columns: l.Columns, usersOnly: true})
+	if errors.Is(err, errEmpty) {
+		return Users{}, nil
 	}
+	if header := new(LineError); errors.As(err, &header) {
+		return Users{}, refuse(header)
+	}
+	if err != nil {
+		return Users{}, err
+	}
+	var out Users
+	doubt := doubts{declared: l.Columns.given[userID]}
 	seen := make(map[likes.UserID]struct{})
-	header := true // may still come
 	for {
-		line, err := lines.next()
-		if errors.Is(err, io.EOF) {
+		user, err := nextUser(t, &doubt)
+		var bad *LineError
+		switch _, repeated := seen[user]; {
+		case errors.Is(err, io.EOF) && len(out.IDs) > 0:
 			return out, nil
-		}
-		if err != nil && !errors.Is(err, ErrLineTooLong) {
-			return out, err
-		}
-		var user likes.UserID
-		first := header
-		if err == nil {
-			line = bytes.TrimSpace(line) // next gives no blank ones
-			if line[0] != '#' && bytes.Count(line, []byte{'"'})%2 == 1 {
-				// Not to be skipped: what goes on in the next line may begin with a number.
-				return out, likes.Errorf(likes.ErrInvalid, "line %d: a quoted text goes on in the next line, whose numbers would be taken for users: leave that column out", lines.n)
-			}
-			user, err = userOf(line, header)
-			header = header && line[0] == '#'
-		}
-		if err != nil {
-			bad := &LineError{Line: lines.n, Err: err}
-			if !skip || first { // the header of a file with another first column, whose numbers would be taken for users
-				return out, bad
-			}
+		case errors.Is(err, io.EOF) && out.Skipped > 0:
+			return Users{}, likes.Errorf(likes.ErrInvalid, "the list names no user, all its rows are bad; %s", out.Bad[0].Error())
+		case errors.Is(err, io.EOF):
+			return Users{}, likes.Errorf(likes.ErrInvalid, "the list names no user")
+		case errors.As(err, &bad) && skip:
 			if out.Skipped++; len(out.Bad) < MaxBad {
 				out.Bad = append(out.Bad, bad)
 			}
-			continue
-		}
-		if user == 0 {
-			continue
-		}
-		if _, repeated := seen[user]; repeated {
+		case err != nil:
+			return Users{}, err
+		case repeated:
 			out.Repeated++
-			continue
+		case len(out.IDs) == limit:
+			return Users{}, refuse(t.at(fmt.Errorf("there are more than %d users: divide the list", limit)))
+		default:
+			seen[user] = struct{}{}
+			out.IDs = append(out.IDs, user)
 		}
-		if len(out.IDs) == limit {
-			return out, likes.Errorf(likes.ErrInvalid, "line %d: there are more than %d users: divide the list", lines.n, limit)
-		}
-		seen[user] = struct{}{}
-		out.IDs = append(out.IDs, user)
 	}
 }
 
-// userOf returns the user of a line, 0 if it names none.
-func userOf(line []byte, header bool) (likes.UserID, error) {
-	if line[0] == '#' {
-		return 0, nil
+func nextUser(t table, doubt *doubts) (likes.UserID, error) {
+	var r record
+	err := t.next(&r)
+	if errors.Is(err, errOpenQuote) { // numbers in the quoted text must not be taken for users
+		return 0, refuse(t.at(errOpenQuote))
 	}
-	column, _, _ := bytes.Cut(line, []byte{','})
-	if line[0] == '"' {
-		columns, err := splitQuoted(line)
-		if err != nil {
+	if err != nil {
+		return 0, err
+	}
+	if d, ok := t.(*delimited); ok && d.loose {
+		if err := doubt.check(d); err != nil {
 			return 0, err
 		}
-		column = columns[0]
 	}
-	column = bytes.TrimSpace(column)
-	if header && string(column) == userID.String() {
-		return 0, nil
-	}
-	id, err := likes.ParseID(column)
+	id, err := parseID(bytes.TrimSpace(r[userID]))
 	if err != nil {
-		return 0, fmt.Errorf("the user %w", err)
+		return 0, t.at(fmt.Errorf("the user %w", err))
 	}
 	return likes.UserID(id), nil
+}
+
+// doubts finds lists whose first column may not be the whole truth: in "1,234" and
+// "7,9,12" the other numbers may be more digits or more users. They are trusted to be
+// other columns only if a header or an option says so and all rows are equally wide.
+type doubts struct {
+	declared bool
+	ragged   bool
+	first    *LineError // the first row with a second number
+}
+
+var startsWithNumber = regexp.MustCompile(`^\s*\d+($|[\s,;.|#])`)
+
+func (s *doubts) check(d *delimited) error {
+	if d.header == nil && slices.ContainsFunc(d.cells, func(cell []byte) bool { return fold(string(cell)) == fold(userID.String()) }) {
+		return refuse(d.at(errors.New("it is a header, so the lines above it may not be users; remove either")))
+	}
+	width := len(d.cells)
+	for width > d.least && len(bytes.TrimSpace(d.cells[width-1])) == 0 {
+		width--
+	}
+	s.ragged = s.ragged || width < d.least || width > len(d.fields)
+	if s.first == nil && slices.ContainsFunc(d.cells[1:], startsWithNumber.Match) {
+		s.first = d.at(fmt.Errorf("%q has several numbers, which may be several users, one id with thousands separators, or an id and other columns; "+
+			"write one id a line in plain digits, or give all rows the same columns and a header with user_id (or add --no-header --columns user_id=1)",
+			clip(bytes.Join(d.cells, []byte(d.separator)))))
+	}
+	if s.first != nil && (s.ragged || d.header == nil && !s.declared) {
+		return refuse(s.first)
+	}
+	return nil
 }

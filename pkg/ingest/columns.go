@@ -1,0 +1,221 @@
+package ingest
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/unicode/norm"
+
+	"likectl/pkg/likes"
+)
+
+// field is what a column means.
+type field int
+
+const (
+	userID field = iota
+	itemType
+	itemID
+	action
+	likedAt
+	counter
+	count
+	numFields
+	noField field = -1
+)
+
+func (f field) String() string {
+	return [numFields]string{"user_id", "item_type", "item_id", "action", "liked_at", "counter", "count"}[f]
+}
+
+// record is one row's fields as text: nil without such a column, empty without a value.
+type record [numFields][]byte
+
+// Columns says which column of a table holds which field. The zero value finds
+// every field under its own name.
+type Columns struct {
+	source [numFields]string
+	given  [numFields]bool
+}
+
+// ParseColumns reads pairs such as "user_id=UserId,item_id=3". A column is named
+// or given by its position from 1; "action=" says that no column holds the field.
+func ParseColumns(text string) (Columns, error) {
+	var c Columns
+	if text == "" {
+		return c, nil
+	}
+	for pair := range strings.SplitSeq(text, ",") {
+		name, source, ok := strings.Cut(pair, "=")
+		f := userID
+		for f < numFields && fold(f.String()) != fold(name) {
+			f++
+		}
+		switch {
+		case !ok:
+			return c, likes.Errorf(likes.ErrInvalid, "%q is not FIELD=COLUMN, as in user_id=UserId or user_id=1", pair)
+		case f == numFields:
+			return c, likes.Errorf(likes.ErrInvalid, "%q is not a field; want FIELD=COLUMN, where FIELD is "+
+				"user_id, item_type, item_id, action, liked_at, counter or count", name)
+		case c.given[f]:
+			return c, likes.Errorf(likes.ErrInvalid, "%v is given twice", f)
+		case fold(source) != "" && slices.ContainsFunc(c.source[:], func(s string) bool { return fold(s) == fold(source) }):
+			return c, likes.Errorf(likes.ErrInvalid, "the column %q is given for two fields", source)
+		}
+		c.source[f], c.given[f] = strings.TrimSpace(source), true
+	}
+	return c, nil
+}
+
+// fold makes "User ID", "userId" and "user_id" the same name.
+func fold(name string) string {
+	return strings.Map(func(r rune) rune {
+		if r == '_' || r == '-' || unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, norm.NFKC.String(name))
+}
+
+// columnName returns a header cell as UTF-8.
+func columnName(cell []byte) string {
+	if !utf8.Valid(cell) {
+		cell, _ = charmap.Windows1252.NewDecoder().Bytes(cell) // every byte has a character
+	}
+	return strings.TrimSpace(string(cell))
+}
+
+// maxNamed bounds how many column names a message lists.
+const maxNamed = 30
+
+// schema matches the columns of one table with the fields that a reader wants.
+type schema struct {
+	Columns
+	// usersOnly: the table is a list of users. Otherwise it has likes or totals.
+	usersOnly bool
+	// hasType: rows need no item_type.
+	hasType bool
+	types   likes.ItemTypes
+	ignored []string
+}
+
+// fieldOf returns the field of the column with that name and position (0 if
+// columns have no order).
+func (s *schema) fieldOf(name string, position int) field {
+	name = fold(name)
+	for f, source := range s.source {
+		if source != "" && (name != "" && fold(source) == name || position > 0 && source == strconv.Itoa(position)) {
+			return field(f)
+		}
+	}
+	for f := range numFields {
+		if !s.given[f] && fold(f.String()) == name && (f == userID || !s.usersOnly) {
+			return f
+		}
+	}
+	return noField
+}
+
+func (s *schema) ignore(name string) {
+	if name != "" && len(s.ignored) < maxNamed && !slices.Contains(s.ignored, name) {
+		s.ignored = append(s.ignored, name)
+	}
+}
+
+// match returns the field of each column, and an error if they are not enough.
+func (s *schema) match(names []string) ([]field, error) {
+	fields := make([]field, len(names))
+	var have [numFields]bool
+	var err error
+	for i, name := range names {
+		f := s.fieldOf(name, i+1)
+		if fields[i] = f; f == noField {
+			continue
+		}
+		if have[f] {
+			err = fmt.Errorf("it has the column %v twice; choose one by position, as in --columns %v=%d", f, f, i+1)
+		}
+		have[f] = true
+	}
+	if err == nil {
+		err = s.checkGiven(have, names)
+	}
+	if err == nil {
+		err = s.checkRequired(have, names)
+	}
+	return fields, err
+}
+
+// use is match for the columns that are going to be read.
+func (s *schema) use(names []string) ([]field, error) {
+	fields, err := s.match(names)
+	for i, f := range fields {
+		if f == noField {
+			s.ignore(names[i])
+		}
+	}
+	return fields, err
+}
+
+func (s *schema) checkGiven(have [numFields]bool, names []string) error {
+	for f, source := range s.source {
+		if source != "" && !have[f] {
+			return fmt.Errorf("there is no column %q, which --columns gives for %v; the columns are %s", source, field(f), listNames(names))
+		}
+	}
+	return nil
+}
+
+func (s *schema) checkRequired(have [numFields]bool, names []string) error {
+	var missing, flags []string
+	for _, f := range []field{userID, itemID} {
+		if !have[f] && (f == userID && !have[count] || f == itemID && !s.usersOnly) {
+			missing, flags = append(missing, f.String()), append(flags, f.String()+"=COLUMN")
+		}
+	}
+	advice := ""
+	if len(flags) > 0 {
+		advice = " --columns " + strings.Join(flags, ",")
+	}
+	if !have[itemType] && !s.hasType && !s.usersOnly {
+		missing = append(missing, itemType.String())
+		advice += " --item-type " + strings.Join(s.types.Names(), "|")
+	}
+	switch {
+	case len(missing) == 0:
+		return nil
+	case !have[userID] && slices.Contains(names, "pseudonym"):
+		return errors.New("it has pseudonyms in place of user ids, because it was exported with --pseudonymise; use an export with ids")
+	default:
+		return fmt.Errorf("there is no column %s; the columns are %s; add%s", strings.Join(missing, " or "), listNames(names), advice)
+	}
+}
+
+func listNames(names []string) string {
+	if len(names) == 0 {
+		return "none"
+	}
+	var quoted []string
+	for _, name := range names[:min(len(names), maxNamed)] {
+		quoted = append(quoted, strconv.Quote(string(clip([]byte(name)))))
+	}
+	if len(names) > maxNamed {
+		quoted = append(quoted, "…")
+	}
+	return strings.Join(quoted, ", ")
+}
+
+// clip shortens what an error message quotes.
+func clip(text []byte) []byte {
+	const shown = 60
+	if len(text) <= shown {
+		return text
+	}
+	return append(text[:shown:shown], "…"...)
+}

@@ -1,0 +1,203 @@
+package ingest
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+
+	"likectl/pkg/likes"
+)
+
+// maxAbove is the number of title lines that may stand above the header.
+const maxAbove = 30
+
+// separators returns those to try, the likelier first.
+func (l Layout) separators() []string {
+	if l.Separator != "" {
+		return []string{l.Separator}
+	}
+	return []string{",", "\t", ";", "|", "::", " "}
+}
+
+// openDelimited finds the separator and the header: the first line that names the
+// required columns, if no row of data comes before it.
+func openDelimited(in *lines, l Layout, s *schema) (table, error) {
+	d := &delimited{lines: in, loose: s.usersOnly}
+	var best *LineError // why the line that looks most like a header is none
+	bestScore, content := 0, false
+	for d.above <= maxAbove {
+		line, err := in.next()
+		d.line = in.n
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if errors.Is(err, ErrLineTooLong) {
+			return nil, d.at(err)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read the header: %w", err)
+		}
+		content = true
+		if sep, ok := bytes.CutPrefix(bytes.Trim(line, `"`), []byte("sep=")); ok && len(sep) == 1 { // a hint for Excel
+			l.Separator = string(sep)
+			continue
+		}
+		if bytes.HasPrefix(line, []byte(`{"`)) && !l.NoHeader { // JSON Lines below a comment or a code fence
+			in.unread(slices.Clone(line))
+			return openJSON(in, false, s), nil
+		}
+		comment := isComment(line)
+		switch data := isData(line, l, s); {
+		case isDecoration(line), comment && (l.NoHeader || s.usersOnly), len(bytes.Trim(line, ",;\t \"")) == 0:
+			continue
+		case l.NoHeader, data && s.usersOnly && best == nil && !s.given[userID]:
+			return d, d.usePositions(line, l, s)
+		case data && best == nil:
+			return nil, d.at(errors.New("it is no header: the first line has to name the columns, as in user_id,item_type,item_id,liked_at; " +
+				"for a file without a header, add --no-header and give positions, as in --columns user_id=1"))
+		case data:
+			return nil, best
+		}
+		for _, sep := range l.separators() {
+			names := headerNames(line, sep)
+			fields, err := s.match(names)
+			// Words of a sentence, such as "sorted by user_id", are no header.
+			known := len(fields) - countOf(fields, noField)
+			if sep == " " && l.Separator == "" && known < 2 {
+				continue
+			}
+			if err == nil && (len(names) > 1 || sep == l.separators()[0]) {
+				return d, d.useHeader(line, sep, names, s)
+			}
+			if score := 100*known + len(names); score >= bestScore && err != nil && !comment {
+				best, bestScore = d.at(err), score
+			}
+		}
+		if !comment {
+			d.above++
+		}
+	}
+	switch {
+	case best != nil:
+		return nil, best
+	case content:
+		return nil, errors.New("the input has no rows, only comments or separators")
+	default:
+		return nil, errEmpty
+	}
+}
+
+func countOf(fields []field, f field) (n int) {
+	for _, other := range fields {
+		if other == f {
+			n++
+		}
+	}
+	return n
+}
+
+// isData says whether a line is a row and cannot be a title or a header: it has two
+// ids, or in a list of users it begins with a number or has nothing but numbers.
+func isData(line []byte, l Layout, s *schema) bool {
+	if isComment(line) {
+		return false
+	}
+	for _, sep := range l.separators() {
+		cells, _ := split(nil, line, sep)
+		if sep == " " && len(cells) > 0 && !isNumber(cells[0]) {
+			continue
+		}
+		numbers := 0
+		for i, cell := range cells {
+			if !isNumber(cell) {
+				continue
+			}
+			if numbers++; numbers == 2 || s.usersOnly && i == 0 && sep != " " {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func isNumber(cell []byte) bool {
+	cell = bytes.TrimSuffix(bytes.TrimSpace(cell), []byte(".0"))
+	return len(cell) > 0 && len(bytes.Trim(cell, "0123456789")) == 0
+}
+
+func headerNames(line []byte, sep string) []string {
+	// Some tools write the header as a comment.
+	cells, _ := split(nil, bytes.TrimPrefix(line, []byte{'#'}), sep)
+	names := make([]string, len(cells))
+	for i, cell := range cells {
+		names[i] = columnName(cell)
+	}
+	return names
+}
+
+func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema) (err error) {
+	d.header, d.separator = slices.Clone(line), sep
+	d.fields, err = s.use(names)
+	for d.least = len(names); names[d.least-1] == "" && d.fields[d.least-1] == noField; {
+		d.least--
+	}
+	// Only a list whose ids come first is safe from a row with a column too few or too many.
+	d.loose = d.loose && d.fields[0] == userID
+	return err
+}
+
+// usePositions prepares for a table without a header, of which line is the first row.
+func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
+	d.lines.unread(slices.Clone(line))
+	assumed := s.Columns == Columns{}
+	if assumed {
+		order := []field{userID, itemType, itemID}
+		if s.usersOnly {
+			order = order[:1]
+		} else if s.hasType {
+			order = []field{userID, itemID}
+		}
+		for i, f := range order {
+			s.source[f] = strconv.Itoa(i + 1)
+		}
+	}
+	for f, source := range s.source {
+		if _, err := likes.ParseID(source); err != nil && source != "" {
+			return fmt.Errorf("with --no-header, --columns takes positions from 1, not the name in %v=%s", field(f), source)
+		}
+	}
+	// The separator is the one that yields the most ids where ids belong.
+	var problem error
+	bestScore := -1
+	for _, sep := range l.separators() {
+		if sep == " " && s.usersOnly && l.Separator == "" { // "1 234" may be one number
+			continue
+		}
+		cells, _ := split(nil, line, sep)
+		names := make([]string, len(cells))
+		fields, err := s.match(names)
+		score := min(len(cells), 99)
+		for i, f := range fields {
+			if (f == userID || f == itemID) && isNumber(cells[i]) {
+				score += 100
+			}
+		}
+		if score > bestScore {
+			d.separator, d.fields, d.least, bestScore, problem = sep, fields, len(fields), score, err
+		}
+	}
+	if problem != nil || assumed && !s.usersOnly && slices.Contains(d.fields, noField) {
+		return d.at(fmt.Errorf("it has %d columns; give the positions of user_id and the other fields, "+
+			"as in --columns user_id=1,item_id=2,liked_at=4 --item-type post", len(d.fields)))
+	}
+	for i, f := range d.fields {
+		if f == noField {
+			s.ignore("column " + strconv.Itoa(i+1))
+		}
+	}
+	d.loose = d.loose && d.fields[0] == userID
+	return nil
+}

@@ -1,0 +1,128 @@
+package ingest
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"likectl/pkg/likes"
+)
+
+// jsonTable reads JSON Lines, where a broken line can be skipped, or a stream of
+// values that may span lines: an array, or indented objects.
+type jsonTable struct {
+	objects
+	lines *lines
+
+	stream *json.Decoder // nil for JSON Lines
+	window *window
+	array  bool
+	opened bool
+	value  json.RawMessage
+	n      int64
+
+	seen [numFields]bool
+}
+
+func openJSON(in *lines, array bool, s *schema) *jsonTable {
+	t := &jsonTable{objects: objects{schema: s, keys: make(map[string]field)}, lines: in, array: array}
+	if array || len(in.back) == 0 && (startsWith(in.buf, "{\n") || startsWith(in.buf, "{\r")) {
+		t.window = &window{r: in.buf}
+		t.stream = json.NewDecoder(t.window)
+	}
+	return t
+}
+
+func (t *jsonTable) at(err error) *LineError {
+	if t.stream != nil {
+		return &LineError{Line: t.n, Err: err, ofRecord: true}
+	}
+	return &LineError{Line: t.lines.n, Err: err}
+}
+
+func (t *jsonTable) next(r *record) error {
+	text, err := t.nextText()
+	if errors.Is(err, io.EOF) && len(t.names) > 0 {
+		// Any one object may leave out a member, but not all of them.
+		if err := t.schema.checkGiven(t.seen, t.names); err != nil {
+			return likes.Errorf(ErrRefused, "%w", err)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if err := t.parse(text, r); err != nil {
+		return t.at(err)
+	}
+	for f := range r {
+		t.seen[f] = t.seen[f] || r[f] != nil
+	}
+	if err := t.schema.checkRequired(t.seen, t.names); err != nil {
+		if t.seen == [numFields]bool{} && bytes.ContainsRune(text, '[') {
+			err = fmt.Errorf("%w; %s", err, wrappedAdvice)
+		}
+		return t.at(err)
+	}
+	return nil
+}
+
+const wrappedAdvice = "if the rows are an array inside an object, take it out first, as with jq -c '.likes[]'"
+
+func (t *jsonTable) nextText() ([]byte, error) {
+	for t.stream == nil {
+		line, err := t.lines.next()
+		if errors.Is(err, ErrLineTooLong) {
+			return nil, t.at(err)
+		}
+		if err != nil || !isDecoration(line) && !isComment(line) {
+			return line, err
+		}
+	}
+	t.window.left = 2 * MaxLine
+	err := t.nextValue()
+	var syntax *json.SyntaxError
+	switch {
+	case errors.Is(err, ErrLineTooLong):
+		return nil, refuse(t.at(fmt.Errorf("%w; %s", err, wrappedAdvice)))
+	case errors.As(err, &syntax), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF) && t.opened:
+		return nil, refuse(t.at(errJSON(err)))
+	default:
+		return t.value, err
+	}
+}
+
+// nextValue decodes the next row. Arrays may follow each other, as pages of an API do.
+func (t *jsonTable) nextValue() error {
+	for t.array && (!t.opened || !t.stream.More()) {
+		token, err := t.stream.Token()
+		if err != nil {
+			return err
+		}
+		if t.opened = token == json.Delim('['); !t.opened && token != json.Delim(']') {
+			return refuse(t.at(errors.New("something other than an array follows the array")))
+		}
+	}
+	t.n++
+	err := t.stream.Decode(&t.value)
+	if errors.Is(err, io.EOF) {
+		t.n--
+	}
+	return err
+}
+
+// window bounds what a decoder may buffer for one value.
+type window struct {
+	r    io.Reader
+	left int
+}
+
+func (w *window) Read(p []byte) (int, error) {
+	if w.left == 0 {
+		return 0, ErrLineTooLong
+	}
+	n, err := w.r.Read(p[:min(len(p), w.left)])
+	w.left -= n
+	return n, err
+}

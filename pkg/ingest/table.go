@@ -1,0 +1,166 @@
+package ingest
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"likectl/pkg/likes"
+)
+
+// Format is the form of an input file.
+type Format string
+
+// The formats. Auto tells them apart by the first bytes.
+const (
+	Auto Format = ""
+	// CSV is delimited text with any separator, TSV with tabs.
+	CSV Format = "csv"
+	TSV Format = "tsv"
+	// JSONL and JSON both read objects, one after the other or in an array.
+	JSONL   Format = "jsonl"
+	JSON    Format = "json"
+	Parquet Format = "parquet"
+)
+
+// ParseFormat returns the format of that name, or ErrInvalid.
+func ParseFormat(name string) (Format, error) {
+	switch f := Format(strings.ToLower(name)); f {
+	case Auto, CSV, TSV, JSONL, JSON, Parquet:
+		return f, nil
+	default:
+		return Auto, likes.Errorf(likes.ErrInvalid, "format %q is unknown, want csv, tsv, jsonl, json or parquet", name)
+	}
+}
+
+// Layout says about a table what cannot be found out from its content.
+type Layout struct {
+	Columns Columns
+	// NoHeader: the first row of delimited text is data.
+	NoHeader bool
+	// Separator is that of delimited text; " " is any run of blanks, "" finds it out.
+	Separator string
+}
+
+// LineError is a row that cannot be used. Reading may go on behind it.
+type LineError struct {
+	// Line counts lines of text, or records where the input has no lines.
+	Line int64
+	Err  error
+
+	ofRecord bool
+}
+
+func (e *LineError) Error() string { return fmt.Sprintf("%s: %v", e.Place(), e.Err) }
+func (e *LineError) Unwrap() error { return e.Err }
+
+// Place returns "line 7" or "record 7".
+func (e *LineError) Place() string {
+	if e.ofRecord {
+		return fmt.Sprintf("record %d", e.Line)
+	}
+	return fmt.Sprintf("line %d", e.Line)
+}
+
+// ErrRefused is the kind of error, an ErrInvalid, of an input that is ambiguous or
+// broken as a whole. Unlike a bad row it cannot be skipped.
+var ErrRefused = likes.Errorf(likes.ErrInvalid, "the input is refused")
+
+// refuse returns the ErrRefused of a row that casts doubt on the others.
+func refuse(bad *LineError) error {
+	return refusalError{likes.Errorf(ErrRefused, "%s", bad.Error()), bad.Line}
+}
+
+// refusalError keeps the line at which reading stopped.
+type refusalError struct {
+	error
+	line int64
+}
+
+func (r refusalError) Unwrap() error { return r.error }
+
+var errEmpty = errors.New("the input is empty: it has not even a header")
+
+// table is an input in any format.
+type table interface {
+	// next fills a zero record with the next row, whose values are valid until the
+	// next call. Its error is io.EOF, a *LineError, or final.
+	next(r *record) error
+	// at returns an error of the row that was read last.
+	at(err error) *LineError
+}
+
+// openTable finds out the format and reads the header, if the format has one.
+func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error) {
+	raw := bufio.NewReaderSize(&sticky{r: src}, MaxLine)
+	buf, err := decompress(raw)
+	if err != nil {
+		return nil, err
+	}
+	if format == Parquet || startsWith(buf, "PAR1") {
+		if buf != raw {
+			src = nil
+		}
+		rows, err := openParquet(src, buf)
+		if err != nil {
+			return nil, err
+		}
+		return openRows(rows, s)
+	}
+	buf = decode(buf)
+	marks := firstMarks(buf)
+	array := marks[0] == '[' && strings.IndexByte(`{[]"123456789`, marks[1]) >= 0 // not a title in brackets
+	if format == JSON || format == JSONL || format == Auto && (array || marks[0] == '{') {
+		return openJSON(&lines{buf: buf}, array, s), nil
+	}
+	if format == TSV && l.Separator == "" {
+		l.Separator = "\t"
+	}
+	return openDelimited(&lines{buf: buf}, l, s)
+}
+
+// Rows is a table with fixed columns, such as the result of a query.
+type Rows interface {
+	// Columns returns the names of the columns.
+	Columns() []string
+	// Next returns the next row as text, or io.EOF. A null is empty. The values are
+	// valid until the next call.
+	Next() ([][]byte, error)
+}
+
+// rowTable is the table of [Rows].
+type rowTable struct {
+	rows   Rows
+	fields []field
+	n      int64
+}
+
+func openRows(rows Rows, s *schema) (table, error) {
+	fields, err := s.use(rows.Columns())
+	if err != nil {
+		return nil, err
+	}
+	return &rowTable{rows: rows, fields: fields}, nil
+}
+
+func (t *rowTable) next(r *record) error {
+	values, err := t.rows.Next()
+	if err != nil {
+		return err
+	}
+	t.n++
+	r.fill(t.fields, values)
+	return nil
+}
+
+func (t *rowTable) at(err error) *LineError { return &LineError{Line: t.n, Err: err, ofRecord: true} }
+
+func (r *record) fill(fields []field, values [][]byte) {
+	for i, f := range fields {
+		if f != noField && i < len(values) {
+			r[f] = values[i]
+		}
+	}
+}

@@ -1,0 +1,285 @@
+package ingest
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"likectl/pkg/likes"
+)
+
+// TimeFormat settles how times are read that could be read in two ways.
+type TimeFormat string
+
+// The time formats. With AnyTime the input itself has to settle it.
+const (
+	AnyTime TimeFormat = ""
+	// DayFirst and MonthFirst are the two readings of 01/02/2024.
+	DayFirst   TimeFormat = "dmy"
+	MonthFirst TimeFormat = "mdy"
+	// UnixSeconds reads every number as seconds since 1970.
+	UnixSeconds TimeFormat = "unix"
+	// SpreadsheetDays reads every number as days since 1899-12-30.
+	SpreadsheetDays TimeFormat = "excel"
+)
+
+// ParseTimeFormat returns the time format of that name, or ErrInvalid.
+func ParseTimeFormat(name string) (TimeFormat, error) {
+	switch f := TimeFormat(strings.ToLower(name)); f {
+	case AnyTime, DayFirst, MonthFirst, UnixSeconds, SpreadsheetDays:
+		return f, nil
+	default:
+		return AnyTime, likes.Errorf(likes.ErrInvalid, "%q is unknown, want dmy, mdy, unix or excel", name)
+	}
+}
+
+// ParseZone returns the time zone of a name such as Europe/Berlin, or of an offset
+// such as +05:30, or ErrInvalid.
+func ParseZone(name string) (*time.Location, error) {
+	for _, layout := range []string{"Z07:00", "Z0700", "Z07"} {
+		if at, err := time.Parse(layout, strings.TrimPrefix(name, "UTC")); err == nil {
+			_, offset := at.Zone()
+			return time.FixedZone(name, offset), nil
+		}
+	}
+	if strings.EqualFold(name, "UTC") {
+		return time.UTC, nil
+	}
+	zone, err := time.LoadLocation(name)
+	if err != nil {
+		return nil, likes.Errorf(likes.ErrInvalid, "%q is not a time zone; want a name such as Europe/Berlin, or an offset such as +05:30", name)
+	}
+	return zone, nil
+}
+
+// ParseTime reads a time as the column liked_at takes it; zone may be nil for UTC.
+func ParseTime(text string, zone *time.Location) (time.Time, error) {
+	at, err := newTimes(zone, AnyTime).parse([]byte(text))
+	if err == nil && at.IsZero() {
+		err = errNoTime
+	}
+	if err != nil {
+		return at, likes.Errorf(likes.ErrInvalid, "%q %w", clip([]byte(text)), err)
+	}
+	return at, nil
+}
+
+// The errors complete a sentence that begins with the value.
+var (
+	errNoTime = errors.New("is neither a date with an optional time and UTC offset (2026-01-31 12:00:00+01), " +
+		"nor seconds, milliseconds, microseconds or nanoseconds since 1970")
+	errDateOrder = errors.New("can be read day first or month first; add --time-format dmy or --time-format mdy")
+	errMixedDate = errors.New("has day and month in another order than an earlier row; correct the file, or add --time-format dmy or mdy")
+)
+
+// times reads the times of one input.
+type times struct {
+	zone   *time.Location
+	format TimeFormat
+	// order is DayFirst or MonthFirst once it is given or a date has shown it.
+	order TimeFormat
+	// last is the layout that fitted last, and most likely fits again.
+	last layout
+	// zoneless counts the times without a UTC offset.
+	zoneless int64
+}
+
+func newTimes(zone *time.Location, format TimeFormat) *times {
+	t := &times{zone: zone, format: format}
+	if zone == nil {
+		t.zone = time.UTC
+	}
+	if format == DayFirst || format == MonthFirst {
+		t.order = format
+	}
+	return t
+}
+
+// parse returns the zero time for what databases write in place of an unknown one.
+func (t *times) parse(text []byte) (at time.Time, err error) {
+	switch {
+	case isNull(text), bytes.HasPrefix(text, []byte("0000-00-00")), string(text) == "0" && t.format != UnixSeconds:
+		return time.Time{}, nil
+	case isDecimal(text):
+		at, err = t.parseNumber(string(text))
+	case len(text) < len("2006-01-02T15:04:05Z") || text[10] != 'T' || at.UnmarshalText(text) != nil:
+		at, err = t.parseText(string(text))
+	}
+	switch at = at.UTC(); {
+	case err != nil:
+		return at, err
+	case at.Year() < 1:
+		return at, errors.New("is before the year 1")
+	case !at.Before(likes.MaxClock.Time()):
+		return at, fmt.Errorf("is after %d, the last year that can be stored", likes.MaxClock.Time().Year())
+	default:
+		return at, nil
+	}
+}
+
+func isDecimal(text []byte) bool {
+	whole, fraction, point := bytes.Cut(bytes.TrimPrefix(text, []byte("-")), []byte("."))
+	return isDigits(whole) && (!point || isDigits(fraction))
+}
+
+func isDigits(text []byte) bool {
+	for _, c := range text {
+		if c < '0' || c > '9' {
+			return false
+		}
+	}
+	return len(text) > 0
+}
+
+// parseNumber finds a number's unit from its size. Between 1990 and 2091 the ranges
+// of the units and of compact dates do not overlap.
+func (t *times) parseNumber(text string) (time.Time, error) {
+	const first, last = 631152000, 3850000000 // 1990 and 2092
+	whole, fraction, _ := strings.Cut(text, ".")
+	n, err := strconv.ParseInt(whole, 10, 64)
+	if err != nil {
+		return time.Time{}, errNoTime
+	}
+	nanos, _ := strconv.ParseInt((fraction + "000000000")[:9], 10, 64) // digits, as isDecimal has found
+	if text[0] == '-' {
+		nanos = -nanos
+	}
+	switch {
+	case t.format == UnixSeconds:
+		return time.Unix(max(min(n, last), -1<<40), nanos), nil
+	case t.format == SpreadsheetDays && n > 0 && n < 1e5:
+		t.zoneless++
+		day := (24 * 60 * 60 * time.Duration(nanos)).Round(time.Millisecond)
+		return time.Date(1899, 12, 30+int(n), 0, 0, int(day/time.Second), int(day%time.Second), t.zone), nil
+	}
+	for unit := int64(1); unit <= 1e9; unit *= 1000 {
+		if seconds := n / unit; seconds >= first && seconds < last {
+			return time.Unix(seconds, n%unit*(1e9/unit)+nanos/unit), nil
+		}
+	}
+	const compact = "20060102150405"
+	if size := len(whole); size == 8 || size == 12 || size == 14 {
+		if at, err := time.ParseInLocation(compact[:size], text, t.zone); err == nil && at.Year() >= 1970 {
+			t.zoneless++
+			return at, nil
+		}
+	}
+	return time.Time{}, errors.New("is a number that gives no date from 1990 to 2091, as seconds since 1970 or in a smaller unit; " +
+		"add --time-format excel for a spreadsheet's day numbers, or --time-format unix for seconds")
+}
+
+// layout is one way to write a time.
+type layout struct {
+	text         string
+	offset, name bool // it has a UTC offset; it has only the name of a zone
+}
+
+// layouts are the usual spellings in upper case, by the order of day and month that
+// they assume.
+var layouts = sync.OnceValue(func() map[TimeFormat][]layout {
+	all := map[TimeFormat][]layout{AnyTime: {
+		{text: "Mon Jan 2 15:04:05 2006"},
+		{text: "Mon Jan 2 15:04:05 Z0700 2006", offset: true},
+		{text: "Mon Jan 2 15:04:05 MST 2006", name: true},
+	}}
+	for order, dates := range map[TimeFormat][]string{
+		AnyTime: {
+			"2006-1-2", "2006/1/2", "2006.1.2", "20060102", "2 Jan 2006", "2 January 2006", "Jan 2 2006", "January 2 2006",
+			"2-Jan-2006", "2-Jan-06", "Mon 2 Jan 2006", "Mon Jan 2 2006", "Monday January 2 2006",
+		},
+		DayFirst:   {"2/1/2006", "2-1-2006", "2.1.2006", "2/1/06", "2.1.06"},
+		MonthFirst: {"1/2/2006", "1-2-2006", "1.2.2006", "1/2/06"},
+	} {
+		for _, date := range dates {
+			all[order] = append(all[order], layout{text: date})
+			for _, clock := range []string{" 15:04:05", "T15:04:05", " 15:04", "T15:04", " 3:04:05 PM", " 3:04 PM", "T150405"} {
+				all[order] = append(all[order], layout{text: date + clock})
+				for _, offset := range []string{"Z07", "Z07:00", "Z0700", " Z07", " Z07:00", " Z0700", " Z0700 MST"} {
+					all[order] = append(all[order], layout{text: date + clock + offset, offset: true})
+				}
+				all[order] = append(all[order], layout{text: date + clock + " MST", name: true})
+			}
+		}
+	}
+	return all
+})
+
+var (
+	// zoneComment is what JavaScript and Java append to an offset.
+	zoneComment = regexp.MustCompile(` ?[(\[].*[)\]]$`)
+	spellings   = strings.NewReplacer(", ", " ", "\u202f", " ", "\u00a0", " ", "GMT+", "+", "GMT-", "-", "UTC+", "+", "UTC-", "-", "GMT", "Z", "UTC", "Z")
+	dotted      = regexp.MustCompile(`^\d\d?\.`)
+)
+
+func (t *times) parseText(text string) (time.Time, error) {
+	if len(text) > 100 {
+		return time.Time{}, errNoTime
+	}
+	text = spellings.Replace(strings.ToUpper(text))
+	if strings.ContainsAny(text, "([") {
+		text = zoneComment.ReplaceAllString(text, "")
+	}
+	at, l, ok := t.try(text, t.last)
+	if !ok {
+		at, l, ok = t.try(text, layouts()[AnyTime]...)
+	}
+	if !ok {
+		var err error
+		if at, l, err = t.parseOrdered(text); err != nil {
+			return at, err
+		}
+	} else {
+		t.last = l
+	}
+	if l.name && at.Location() != t.zone { // Go takes an unknown abbreviation for UTC
+		return at, errors.New("names its zone by an abbreviation; add --timezone with the zone's full name, such as America/Chicago")
+	}
+	if !l.offset && !l.name {
+		t.zoneless++
+	}
+	return at, nil
+}
+
+// parseOrdered reads a date that begins with day and month as numbers.
+func (t *times) parseOrdered(text string) (time.Time, layout, error) {
+	if t.order != AnyTime {
+		if at, l, ok := t.try(text, layouts()[t.order]...); ok {
+			t.last = l
+			return at, l, nil
+		}
+	}
+	dmy, dayFirst, isDMY := t.try(text, layouts()[DayFirst]...)
+	mdy, monthFirst, isMDY := t.try(text, layouts()[MonthFirst]...)
+	switch {
+	case !isDMY && !isMDY:
+		return dmy, dayFirst, errNoTime
+	case t.order != AnyTime && t.order == t.format:
+		return dmy, dayFirst, fmt.Errorf("is no date with --time-format %s", t.format)
+	case t.order != AnyTime:
+		return dmy, dayFirst, errMixedDate
+	case !isDMY:
+		t.order = MonthFirst
+		return mdy, monthFirst, nil
+	case !isMDY, dotted.MatchString(text): // where dates have dots, the day comes first
+		t.order = DayFirst
+		return dmy, dayFirst, nil
+	case dmy.Equal(mdy):
+		return dmy, dayFirst, nil
+	default:
+		return dmy, dayFirst, errDateOrder
+	}
+}
+
+func (t *times) try(text string, layouts ...layout) (time.Time, layout, bool) {
+	for _, l := range layouts {
+		if at, err := time.ParseInLocation(l.text, text, t.zone); err == nil {
+			return at, l, true
+		}
+	}
+	return time.Time{}, layout{}, false
+}

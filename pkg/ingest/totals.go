@@ -1,0 +1,73 @@
+package ingest
+
+import (
+	"context"
+	"errors"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// TotalsFunc sets starting totals, as [store.Transfer] does.
+type TotalsFunc func(context.Context, []store.StartingTotal) (changed []bool, err error)
+
+// totals is the batch of starting totals that is being filled. There is one per item
+// at most, so the reading goroutine applies them itself.
+type totals struct {
+	set   TotalsFunc
+	batch []store.StartingTotal
+	line  int64 // of the first
+}
+
+// SetTotalsWith says where starting totals go, if the reader accepts them. It is
+// called before Run.
+func (i *Import) SetTotalsWith(set TotalsFunc) { i.totals.set = set }
+
+func (i *Import) addTotal(ctx context.Context, e likes.Edge) error {
+	t := &i.totals
+	if len(t.batch) == 0 {
+		t.line = i.reader.Line()
+	}
+	t.batch = append(t.batch, store.StartingTotal{Key: store.Key{Counter: e.Counter, Item: e.Item}, N: i.reader.Total()})
+	if len(t.batch) < i.config.Batch {
+		return nil
+	}
+	return i.flushTotals(ctx)
+}
+
+func (i *Import) flushTotals(ctx context.Context) error {
+	t := &i.totals
+	if len(t.batch) == 0 {
+		return nil
+	}
+	defer func() { t.batch = t.batch[:0] }()
+	var changed []bool
+	err := retry.Do(ctx, func() (err error) {
+		if t.set == nil {
+			return errors.New("this import takes no starting totals")
+		}
+		call, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)
+		defer cancel()
+		changed, err = t.set(call, t.batch)
+		return err
+	})
+	if err != nil {
+		i.lose(&batch{line: t.line}, err)
+	}
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if err != nil {
+		i.sum.Uncertain = true
+		return err
+	}
+	i.done.Add(int64(len(changed)))
+	for _, c := range changed {
+		if c {
+			i.sum.Changed++
+		} else {
+			i.sum.Unchanged++
+		}
+	}
+	return nil
+}
