@@ -1,0 +1,104 @@
+// Package copier keeps tables of one SQL store equal to those of another while that one takes writes.
+//
+// A scan by clock would be no feed: clocks are not indexed, replays carry old ones, erasures delete
+// rows and the catalog has none. So triggers in the source record the keys that change, and the
+// copier reads the present rows of those keys, writes or deletes them in the target, and only then
+// removes the records. Repeating any of this is harmless, so it may be killed at any time.
+//
+// # Invariant
+//
+// After one full [Copier.Copy], a row differs between the stores only while the source has a record
+// of its key. [Copier.Verify] relies on this, and therefore raises no false alarm under traffic. It
+// needs that only one Copier with a given name works at a time: two could write an old row over a
+// newer one.
+package copier
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/store/tables"
+)
+
+// Copier copies tables from one store to another. Its methods may be called concurrently.
+type Copier struct {
+	// Name tells this follower from the source's others.
+	Name     string
+	From, To tables.Store
+	Tables   []*tables.Table
+
+	mu sync.Mutex // held from reading a row until it is written or judged
+}
+
+// Start makes the source record its changes, until [Copier.Stop]. Call it before the other methods.
+func (c *Copier) Start(ctx context.Context) error { return c.From.Follow(ctx, c.Name, c.Tables) }
+
+// Stop ends the recording.
+func (c *Copier) Stop(ctx context.Context) error { return c.From.Unfollow(ctx, c.Name) }
+
+// Drain copies all changes that were committed before the call, and returns how many it copied.
+func (c *Copier) Drain(ctx context.Context) (copied int, err error) {
+	for n := tables.Page; n == tables.Page && err == nil; copied += n {
+		n, err = c.copyChanges(ctx)
+	}
+	return copied, err
+}
+
+// Run drains at an interval until the context ends or a store fails.
+func (c *Copier) Run(ctx context.Context, every time.Duration) error {
+	for {
+		if _, err := c.Drain(ctx); err != nil {
+			return err
+		}
+		if err := retry.Sleep(ctx, every); err != nil {
+			return err
+		}
+	}
+}
+
+// copyChanges copies a page of changes in one transaction.
+func (c *Copier) copyChanges(ctx context.Context) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	changes, err := c.From.Changes(ctx, c.Name, 0, tables.Page)
+	if err != nil || len(changes) == 0 {
+		return 0, err
+	}
+	ids, keys := make([]int64, len(changes)), map[*tables.Table][]tables.Row{}
+	for i, change := range changes {
+		ids[i], keys[change.Table] = change.ID, append(keys[change.Table], change.Key)
+	}
+	batches := make([]tables.Batch, 0, len(keys))
+	for t, changed := range keys {
+		slices.SortFunc(changed, t.Compare)
+		changed = slices.Compact(changed)
+		rows, err := c.From.Get(ctx, t, changed)
+		if err != nil {
+			return 0, err
+		}
+		there := make(map[tables.Row]bool, len(rows))
+		for _, r := range rows {
+			there[t.Key(r)] = true
+		}
+		batches = append(batches, tables.Batch{Table: t, Put: rows, Delete: slices.DeleteFunc(changed, func(k tables.Row) bool { return there[k] })})
+	}
+	if err := c.To.Write(ctx, batches...); err != nil {
+		return 0, err
+	}
+	return len(changes), c.From.Acknowledge(ctx, c.Name, ids)
+}
+
+// Estimate returns about how many rows the source's tables have.
+func (c *Copier) Estimate(ctx context.Context) (rows int64, err error) {
+	for _, t := range c.Tables {
+		n, err := c.From.Estimate(ctx, t)
+		if err != nil {
+			return 0, err
+		}
+		rows += n
+	}
+	return rows, nil
+}
