@@ -36,6 +36,9 @@ type Tier struct {
 	// Limits is where all instances count calls; nil: each process for itself.
 	Limits limit.Store
 
+	// evenIfClosed opens a store that is out of service, to fill it.
+	evenIfClosed bool
+
 	stores tiers.Stores
 	opened lifecycle.Stack
 	log    *slog.Logger
@@ -74,7 +77,13 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 	}
 	t.UserHash = hashing(t.stores.All)
 	// Before the other stores are opened, which makes topics and a spool.
-	types, checked := func(ctx context.Context) error { return checkTypes(ctx, cfg, t.stores.All, register) }, t.stores.Answered()
+	types := func(ctx context.Context) error {
+		if err := t.refuseClosed(ctx); err != nil {
+			return err
+		}
+		return checkTypes(ctx, cfg, t.stores.All, register)
+	}
+	checked := t.stores.Answered()
 	if checked {
 		if err := types(ctx); err != nil {
 			return fmt.Errorf("%s: %w", t.Backend, err)

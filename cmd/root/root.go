@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"likectl/cmd/backup"
 	"likectl/cmd/bench"
 	"likectl/cmd/cli"
 	"likectl/cmd/config"
@@ -20,6 +21,7 @@ import (
 	"likectl/cmd/purge"
 	"likectl/cmd/ready"
 	"likectl/cmd/reconcile"
+	"likectl/cmd/restore"
 	"likectl/cmd/schema"
 	"likectl/cmd/serve"
 	"likectl/cmd/slots"
@@ -51,6 +53,8 @@ Start with likectl serve: it needs nothing else and prints a curl line to paste.
 		token.NewCmd(),
 		imports.NewCmd(),
 		export.NewCmd(),
+		backup.NewCmd(),
+		restore.NewCmd(),
 		reconcile.NewCmd(),
 		erase.NewCmd(),
 		purge.NewCmd(),

@@ -1,0 +1,154 @@
+// Package backup is the command `likectl backup`.
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"likectl/cmd/app"
+	"likectl/cmd/cli"
+	"likectl/migrate/backup"
+	"likectl/pkg/config"
+	"likectl/pkg/export"
+	"likectl/pkg/progress"
+)
+
+type options struct {
+	path, admin string
+	noWait      bool
+	output      cli.Output
+	config      config.Config
+}
+
+// NewCmd returns the command.
+func NewCmd() *cobra.Command {
+	o := options{output: cli.Table}
+	cmd := &cobra.Command{
+		Use:   "backup FILE",
+		Short: "Write everything that the service holds into one file",
+		Long: `Write likes, saves, views, shares, items, blocks, follows and erasures into one
+compressed, checksummed file, which likectl restore loads into any tier. FILE may
+be - for standard output.
+
+It is safe while the service runs, and includes everything that was acknowledged
+before it began. While a server runs on an embedded data folder, use --admin.
+
+The file appears whole or not at all, readable by its owner only, and replaces
+one with the same name. It is not encrypted. It does not include the data
+folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
+		Example: `  likectl backup likes.backup --admin http://127.0.0.1:9090
+  likectl backup likes.backup -c configs/tier3.yaml
+  likectl backup - --data likectl-data | gpg --encrypt -r ops > likes.backup.gpg`,
+		Args: cobra.MaximumNArgs(1),
+	}
+	stores := app.AddStoreFlags(cmd)
+	set := cmd.Flags()
+	set.StringVarP(&o.path, "out", "o", "", "the `FILE`, for those who prefer a flag as in likectl export")
+	set.StringVar(&o.admin, "admin", "", "back up the running server with this admin listener, such as http://127.0.0.1:9090")
+	set.BoolVar(&o.noWait, "no-wait", false, "leave out acknowledged operations that still wait in the log or the spool")
+	set.Var(&o.output, "output", "form of the summary")
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if len(args) == 1 && o.path != "" {
+			return cli.Usagef("both FILE and --out are given; name the file once")
+		} else if len(args) == 1 {
+			o.path = args[0]
+		}
+		switch {
+		case o.path == "":
+			return cli.Usagef("name the file to write, or - for standard output: likectl backup likes.backup")
+		case strings.HasSuffix(o.path, ".gz"):
+			return cli.Usagef("%s: a backup is compressed with zstd; leave out .gz", o.path)
+		case o.path == "-" && progress.IsTerminal(cmd.OutOrStdout()):
+			return cli.Usagef("a backup is not text and standard output is a terminal; name a file")
+		}
+		if o.config, err = stores.LoadFor(o.admin); err != nil {
+			return err
+		}
+		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
+	}
+	return cmd
+}
+
+func run(ctx context.Context, out, errOut io.Writer, o options) error {
+	began := time.Now()
+	sum, err := save(ctx, out, errOut, o)
+	left := "no backup was written"
+	if o.path == "-" {
+		left, out, o.path = "standard output did not get a whole backup", errOut, "standard output"
+	}
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s", left))
+	case errors.Is(err, backup.ErrBadFile) || errors.Is(err, io.ErrUnexpectedEOF):
+		return fmt.Errorf("%s: the server stopped sending it (%w); run the command again", left, err)
+	case err != nil:
+		return fmt.Errorf("%s: %w", left, err)
+	case o.output == cli.JSON:
+		return json.NewEncoder(out).Encode(sum)
+	}
+	_, err = fmt.Fprintf(out, "backed up to %s in %.1f s: %v\n", o.path, time.Since(began).Seconds(), sum)
+	return err
+}
+
+// save checks the backup on its way to the output.
+func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Summary, err error) {
+	if o.path != "-" {
+		file, createErr := export.Create(o.path)
+		if createErr != nil {
+			return sum, createErr
+		}
+		defer func() {
+			if err == nil {
+				err = file.Commit()
+			} else {
+				err = errors.Join(err, file.Discard())
+			}
+		}()
+		out = file
+	}
+	var p backup.Progress
+	defer progress.Start(errOut, "rows", p.Sample).Stop()
+	err = stream(ctx, o, func(r io.Reader) (err error) {
+		sum, err = backup.Check(io.TeeReader(r, out), &p)
+		return err
+	})
+	return sum, err
+}
+
+// stream lends a backup from the server, or from stores that it opens.
+func stream(ctx context.Context, o options, read func(io.Reader) error) error {
+	if o.admin != "" {
+		client, _, err := app.AskServer(ctx, o.config, o.admin)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		body, err := client.Backup(ctx, o.noWait)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = body.Close() }()
+		return read(body)
+	}
+	tier, err := app.OpenExisting(ctx, o.config)
+	if err != nil {
+		return err
+	}
+	r, w := io.Pipe()
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
+		_ = w.CloseWithError(tier.Backups(o.config)(ctx, w, o.noWait))
+	}()
+	err = read(r)
+	_ = r.Close()
+	<-written
+	return errors.Join(err, tier.Close(context.WithoutCancel(ctx)))
+}

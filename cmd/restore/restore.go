@@ -1,0 +1,185 @@
+// Package restore is the command `likectl restore`.
+package restore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"likectl/cmd/app"
+	"likectl/cmd/cli"
+	"likectl/migrate/backup"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/progress"
+)
+
+type options struct {
+	path          string
+	dryRun, check bool
+	output        cli.Output
+	config        config.Config
+}
+
+// NewCmd returns the command.
+func NewCmd() *cobra.Command {
+	var o options
+	cmd := &cobra.Command{
+		Use:   "restore FILE",
+		Short: "Load a backup into an empty store of any tier",
+		Long: `Load a file of likectl backup into an empty store of any tier: a new data folder,
+or databases prepared with likectl schema up. Start the servers afterwards. FILE
+may be - for standard input, which is copied to a temporary file first.
+
+The whole file is checked before anything is written. A damaged file, or a store
+that is not empty, is refused with exit code 2 and nothing is changed.
+
+If a restore is interrupted, run the same command again. Until it has finished,
+servers and other commands refuse the store.`,
+		Example: `  likectl restore likes.backup --data likectl-data
+  likectl schema up -c configs/tier3.yaml && likectl restore likes.backup -c configs/tier3.yaml
+  likectl restore likes.backup --check`,
+		Args: cobra.ExactArgs(1),
+	}
+	stores := app.AddStoreFlags(cmd)
+	cmd.Flags().BoolVar(&o.check, "check", false, "only check the file and list what it holds; needs no store")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the file and the store, and write nothing")
+	cli.OutputFlag(cmd, &o.output)
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if o.path = args[0]; !o.check {
+			if o.config, err = stores.Load(); err != nil {
+				return err
+			}
+		}
+		return run(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
+	}
+	return cmd
+}
+
+func run(ctx context.Context, in io.Reader, out, errOut io.Writer, o options) error {
+	began := time.Now()
+	file, sum, err := check(ctx, in, errOut, o.path)
+	if file != nil {
+		defer func() { _ = file.Close() }()
+	}
+	if err != nil {
+		return unchanged(ctx, fmt.Errorf("%s: %w", o.path, err))
+	}
+	what := fmt.Sprintf("the backup of %s (tier %d)", sum.Header.CreatedAt.Format("2006-01-02 15:04:05 UTC"), sum.Header.Tier)
+	result := what + " is intact"
+	if !o.check {
+		into, err := restore(ctx, file, sum, errOut, o)
+		if err != nil {
+			return err
+		}
+		if result = fmt.Sprintf("restored %s into %s in %.1f s", what, into, time.Since(began).Seconds()); o.dryRun {
+			result = fmt.Sprintf("dry run: %s can be restored into %s", what, into)
+		}
+		for _, name := range slices.Sorted(maps.Keys(sum.Header.ItemTypes)) {
+			if _, ok := o.config.Items.Types[name]; !ok {
+				_, _ = fmt.Fprintf(errOut, "warning: add `%s: %d` to items.types, or the likes of that item type cannot be read\n", name, sum.Header.ItemTypes[name])
+			}
+		}
+	}
+	if o.output == cli.JSON {
+		return json.NewEncoder(out).Encode(sum)
+	}
+	_, err = fmt.Fprintf(out, "%s: %v\n", result, sum)
+	return err
+}
+
+// unchanged explains an error from before the first write.
+func unchanged(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return cli.WithCode(cli.Interrupted, errors.New("interrupted; nothing was restored"))
+	}
+	if err = fmt.Errorf("nothing was restored: %w", err); errors.Is(err, backup.ErrBadFile) || errors.Is(err, likes.ErrInvalid) || errors.Is(err, fs.ErrNotExist) {
+		return cli.WithCode(cli.Usage, err)
+	}
+	return err
+}
+
+// check reads the whole backup, and returns a file from which it can be read again.
+func check(ctx context.Context, in io.Reader, errOut io.Writer, path string) (file *os.File, sum backup.Summary, err error) {
+	open := func() (io.ReadCloser, error) { return io.NopCloser(in), nil }
+	if path != "-" {
+		info, err := os.Stat(path)
+		if err != nil {
+			return nil, sum, err
+		}
+		if info.IsDir() {
+			return nil, sum, fmt.Errorf("%w: it is a folder", backup.ErrBadFile)
+		}
+		if open = func() (io.ReadCloser, error) { return os.Open(path) }; info.Mode().IsRegular() {
+			if file, err = os.Open(path); err != nil {
+				return nil, sum, err
+			}
+		}
+	}
+	pipe := cli.Interruptible(ctx, open)
+	defer func() { _ = pipe.Close() }()
+	r := io.Reader(pipe)
+	if file == nil {
+		if file, err = os.CreateTemp("", "likectl-restore-*"); err != nil {
+			return nil, sum, err
+		}
+		if err := os.Remove(file.Name()); err != nil { // it lasts as long as it is open
+			return file, sum, err
+		}
+		r = io.TeeReader(r, file)
+	}
+	var p backup.Progress
+	defer progress.Start(errOut, "rows checked", p.Sample).Stop()
+	if sum, err = backup.Check(r, &p); err == nil {
+		_, err = file.Seek(0, io.SeekStart)
+	}
+	return file, sum, err
+}
+
+// restore returns the name of the store.
+func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.Writer, o options) (into string, err error) {
+	configured := map[string]likes.ItemType{}
+	for name, n := range o.config.Items.Types {
+		configured[name] = likes.ItemType(n)
+	}
+	if err := backup.SameTypes(sum.Header.ItemTypes, configured, "items.types of the configuration"); err != nil {
+		return "", unchanged(ctx, err)
+	}
+	if o.dryRun && app.RequireStore(o.config) != nil {
+		return "a new data folder, " + o.config.Data, nil
+	}
+	tier, target, err := app.OpenForRestore(ctx, o.config)
+	if err != nil {
+		return "", unchanged(ctx, err)
+	}
+	defer func() { err = errors.Join(err, tier.Close(context.WithoutCancel(ctx))) }()
+	resumes, err := target.Accepts(ctx, sum)
+	if err != nil {
+		return "", unchanged(ctx, fmt.Errorf("%s: %w", tier.Backend, err))
+	}
+	if o.dryRun {
+		return tier.Backend, nil
+	}
+	if resumes {
+		_, _ = fmt.Fprintln(errOut, "resuming an interrupted restore of this backup")
+	}
+	var p backup.Progress
+	defer progress.Start(errOut, "rows restored", p.Sample).Stop()
+	const left = "holds only part of the backup and cannot be served yet; run the same command again to finish the restore"
+	switch err := target.Restore(ctx, file, sum, &p); {
+	case err != nil && ctx.Err() != nil:
+		return "", cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s %s", tier.Backend, left))
+	case err != nil:
+		return "", fmt.Errorf("%w; %s %s", err, tier.Backend, left)
+	}
+	return tier.Backend, nil
+}

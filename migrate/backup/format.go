@@ -1,0 +1,296 @@
+// Package backup writes everything that a store holds into one file, and restores it into an
+// empty store of any tier. docs/backup.md describes the file.
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
+)
+
+const (
+	formatName    = "likectl-backup"
+	formatVersion = 1
+
+	// maxLine and maxWindow bound the memory that a damaged file can ask for.
+	maxLine   = 4 << 20
+	maxWindow = 128 << 20
+)
+
+// sections are the tables of a file, in their order. Erasures are last because a store drops
+// the likes of an erased user, which an unfinished merge still has to move.
+var sections = []*tables.Table{
+	tables.Items, tables.Blocks, tables.ItemBlocks, tables.Follows, tables.Edges, tables.Counters, tables.Events, tables.Erasures,
+}
+
+// Header is the first line of a file.
+type Header struct {
+	Format    string                    `json:"format"`
+	Version   int                       `json:"version"`
+	CreatedAt time.Time                 `json:"created_at"`
+	Tier      int                       `json:"tier"`
+	ItemTypes map[string]likes.ItemType `json:"item_types"`
+	HashKey   string                    `json:"user_hash_key"`
+	// Estimate is about how many rows follow.
+	Estimate int64 `json:"estimated_rows"`
+}
+
+// control is a later line that is not a row: a table's start, the end, or the writer's failure.
+type control struct {
+	Table   string   `json:"table,omitempty"`
+	Columns []string `json:"columns,omitempty"`
+	SHA256  string   `json:"sha256,omitempty"`
+	Error   string   `json:"error,omitempty"`
+}
+
+func columnNames(t *tables.Table) []string {
+	names := make([]string, len(t.Columns))
+	for i, c := range t.Columns {
+		names[i] = c.Name
+	}
+	return names
+}
+
+// encoder writes a file.
+type encoder struct {
+	zip  *zstd.Encoder
+	sum  hash.Hash
+	text []byte
+}
+
+func newEncoder(w io.Writer) (*encoder, error) {
+	zip, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
+	return &encoder{zip: zip, sum: sha256.New()}, err
+}
+
+func (e *encoder) Write(p []byte) (int, error) {
+	e.sum.Write(p)
+	return e.zip.Write(p)
+}
+
+func (e *encoder) line(v any) error { return json.NewEncoder(e).Encode(v) }
+
+func (e *encoder) rows(t *tables.Table, rows []tables.Row) error {
+	text := e.text[:0]
+	for _, r := range rows {
+		for i, c := range t.Columns {
+			if c.Kind == tables.UUID {
+				text = hex.AppendEncode(text, []byte(r.Bytes))
+			} else {
+				text = strconv.AppendInt(text, r.N[i], 10)
+			}
+			text = append(text, '\t')
+		}
+		text[len(text)-1] = '\n'
+	}
+	e.text = text
+	_, err := e.Write(text)
+	return err
+}
+
+// end completes the file, or records why it is incomplete.
+func (e *encoder) end(failure error) error {
+	last := control{SHA256: hex.EncodeToString(e.sum.Sum(nil))}
+	if failure != nil {
+		last = control{Error: failure.Error()}
+	}
+	if err := e.line(last); err != nil {
+		return err
+	}
+	return e.zip.Close()
+}
+
+// ErrBadFile is wrapped by the errors about a file that is not a whole backup.
+var ErrBadFile = errors.New("not a usable backup")
+
+func bad(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrBadFile, fmt.Sprintf(format, args...))
+}
+
+// decoder reads a file.
+type decoder struct {
+	in      *watched
+	lines   *bufio.Reader
+	sum     hash.Hash
+	number  int64 // of the last line
+	summary Summary
+}
+
+// watched tells a failure to read from what the decompressor makes of it.
+type watched struct {
+	io.Reader
+	err error
+}
+
+func (w *watched) Read(p []byte) (int, error) {
+	n, err := w.Reader.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		w.err = err
+	}
+	return n, err
+}
+
+// decode reads a whole file and hands its rows to f, up to a page at a time. Only a nil error
+// says that they were right.
+func decode(r io.Reader, progress *Progress, f func(*tables.Table, []tables.Row) error) (Summary, error) {
+	d := &decoder{in: &watched{Reader: r}, sum: sha256.New()}
+	zip, err := zstd.NewReader(d.in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
+	if err != nil {
+		return Summary{}, err
+	}
+	defer zip.Close()
+	d.lines = bufio.NewReaderSize(zip, maxLine)
+	if err := d.header(); err != nil {
+		return Summary{}, err
+	}
+	progress.total.CompareAndSwap(0, d.summary.Header.Estimate)
+	line, err := d.next()
+	for _, t := range sections {
+		if err != nil {
+			return Summary{}, err
+		}
+		line, err = d.section(t, line, func(rows []tables.Row) error {
+			d.summary.count(t, rows)
+			defer progress.done.Add(int64(len(rows)))
+			return f(t, rows)
+		})
+	}
+	if err == nil {
+		err = d.trailer(line)
+	}
+	return d.summary, err
+}
+
+// next returns a line with its line feed, valid until the next call.
+func (d *decoder) next() ([]byte, error) {
+	d.number++
+	line, err := d.lines.ReadSlice('\n')
+	switch {
+	case err == nil:
+		return line, nil
+	case d.in.err != nil:
+		return nil, d.in.err
+	case d.number == 1 && errors.Is(err, zstd.ErrMagicMismatch):
+		return nil, bad("it is not zstd-compressed, as the files of `likectl backup` are; CSV and JSONL files are for `likectl import`")
+	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
+		return nil, bad("it is truncated after %d lines", d.number-1)
+	default:
+		return nil, bad("it is damaged near line %d: %v", d.number, err)
+	}
+}
+
+func (d *decoder) header() error {
+	line, err := d.next()
+	if err != nil {
+		return err
+	}
+	d.sum.Write(line)
+	h := &d.summary.Header
+	malformed := json.Unmarshal(line, h)
+	switch {
+	case h.Format != formatName:
+		if _, err := d.control(line); err != nil && !errors.Is(err, ErrBadFile) {
+			return err
+		}
+		return bad("it does not begin like a file of `likectl backup`")
+	case h.Version != formatVersion:
+		return bad("it has format version %d and this likectl reads version %d; use the likectl that wrote it, or a later one", h.Version, formatVersion)
+	}
+	_, badTypes := likes.NewItemTypes(h.ItemTypes)
+	if key, err := hex.DecodeString(h.HashKey); err != nil || len(key) != 16 || malformed != nil || badTypes != nil && len(h.ItemTypes) > 0 {
+		return bad("its header is damaged")
+	}
+	return nil
+}
+
+func (d *decoder) control(line []byte) (c control, err error) {
+	if err := json.Unmarshal(line, &c); err != nil {
+		return c, bad("it is damaged at line %d", d.number)
+	}
+	if c.Error != "" {
+		return c, errors.New(c.Error)
+	}
+	return c, nil
+}
+
+// section reads a table from its first line on, and returns the line that follows it.
+func (d *decoder) section(t *tables.Table, line []byte, f func([]tables.Row) error) ([]byte, error) {
+	c, err := d.control(line)
+	if err != nil {
+		return nil, err
+	}
+	if c.Table != t.Name || !slices.Equal(c.Columns, columnNames(t)) {
+		return nil, bad("it is damaged: line %d does not begin the table %s", d.number, t.Name)
+	}
+	rows := make([]tables.Row, 0, tables.Page)
+	for {
+		d.sum.Write(line)
+		if line, err = d.next(); err != nil {
+			return nil, err
+		}
+		end := line[0] == '{'
+		if len(rows) == cap(rows) || end && len(rows) > 0 {
+			if err := f(rows); err != nil {
+				return nil, err
+			}
+			rows = rows[:0]
+		}
+		if end {
+			return line, nil
+		}
+		row, ok := parseRow(t, line[:len(line)-1])
+		if !ok {
+			return nil, bad("it is damaged: line %d is not a row of %s", d.number, t.Name)
+		}
+		rows = append(rows, row)
+	}
+}
+
+func parseRow(t *tables.Table, line []byte) (r tables.Row, ok bool) {
+	more := false
+	for i, c := range t.Columns {
+		var field []byte
+		var err error
+		if field, line, more = bytes.Cut(line, []byte{'\t'}); c.Kind == tables.UUID {
+			field, err = hex.AppendDecode(nil, field)
+			r.Bytes = string(field)
+		} else {
+			r.N[i], err = strconv.ParseInt(string(field), 10, 64)
+		}
+		if err != nil || c.Kind == tables.UUID && len(field) != 16 {
+			return r, false
+		}
+	}
+	return r, !more
+}
+
+func (d *decoder) trailer(line []byte) error {
+	c, err := d.control(line)
+	if err != nil {
+		return err
+	}
+	if d.summary.SHA256 = hex.EncodeToString(d.sum.Sum(nil)); c.SHA256 != d.summary.SHA256 {
+		return bad("it is damaged: its checksum does not match")
+	}
+	switch _, err := d.lines.ReadByte(); {
+	case d.in.err != nil:
+		return d.in.err
+	case !errors.Is(err, io.EOF):
+		return bad("its end is truncated, damaged or followed by something else")
+	}
+	return nil
+}

@@ -1,0 +1,192 @@
+package backup
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/userhash"
+)
+
+// replaysInFlight is how many batches of likes are applied at once, to keep all lanes busy.
+const replaysInFlight = 8
+
+// Target is a deployment to restore into. No server may be running on it.
+type Target struct {
+	// Databases are the SQL databases, and Slots says which of them gets each item.
+	Databases []tables.Store
+	Slots     shard.Map
+	ItemTypes store.ItemTypes
+	// Apply applies likes and saves as replays, and returns when they are counted.
+	Apply func(context.Context, []likes.Mutation) []likes.Result
+	// Registers has the likes and saves from tier 4 on; nil below.
+	Registers store.Registers
+}
+
+// unfinished is the note that closes a store while a backup is restored into it.
+func unfinished(s Summary) string {
+	return fmt.Sprintf("%s (created %s, checksum %.12s); to finish it, run `likectl restore` again with that file and this configuration",
+		unfinishedPrefix, s.Header.CreatedAt.Format("2006-01-02 15:04:05 UTC"), s.SHA256)
+}
+
+const unfinishedPrefix = "the store holds only part of a backup"
+
+// Accepts changes nothing. It returns ErrInvalid unless the target is empty or holds an interrupted
+// restore of the same backup, and says which of the two.
+func (t Target) Accepts(ctx context.Context, s Summary) (resumes bool, err error) {
+	note, err := t.Databases[0].Note(ctx, tables.Closed)
+	switch {
+	case err != nil:
+		return false, err
+	case note == unfinished(s):
+		return true, nil
+	case strings.HasPrefix(note, unfinishedPrefix):
+		return false, likes.Errorf(likes.ErrInvalid, "this is another backup: %s; or restore into a new store", note)
+	case note != "":
+		return false, likes.Errorf(likes.ErrInvalid, "%s", note)
+	}
+	const advice = "a backup is restored only into a new data folder, or new databases and from tier 4 on a new keyspace"
+	for n, db := range t.Databases {
+		if used, err := tables.FirstUsed(ctx, db); err != nil {
+			return false, err
+		} else if used != nil {
+			return false, likes.Errorf(likes.ErrInvalid, "the store is not empty (database %d has rows in %s); %s", n, used.Name, advice)
+		}
+	}
+	if t.Registers != nil {
+		err := scan(ctx, t.Registers, func([]tables.Row) error {
+			return likes.Errorf(likes.ErrInvalid, "the store is not empty (its keyspace has likes or saves); %s", advice)
+		})
+		if err != nil {
+			return false, err
+		}
+	}
+	registered, err := t.ItemTypes.ItemTypes(ctx)
+	if err != nil {
+		return false, err
+	}
+	return false, SameTypes(s.Header.ItemTypes, registered, "the store")
+}
+
+// SameTypes returns ErrInvalid if a backup's item types contradict others.
+func SameTypes(backup, other map[string]likes.ItemType, where string) error {
+	for name, n := range backup {
+		for otherName, otherN := range other {
+			if (name == otherName) != (n == otherN) {
+				return likes.Errorf(likes.ErrInvalid, "the backup has the item type %s: %d, which contradicts %s: %d in %s", name, n, otherName, otherN, where)
+			}
+		}
+	}
+	return nil
+}
+
+// Restore writes a file that [Check] has found to be s into a target that [Target.Accepts] it. The
+// store is closed until all is written. Every write can be repeated, and so can the call.
+func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress) error {
+	p.total.Store(s.Rows)
+	if err := t.begin(ctx, s); err != nil {
+		return err
+	}
+	replays, replayCtx := errgroup.WithContext(ctx)
+	replays.SetLimit(replaysInFlight)
+	read, err := decode(r, p, func(table *tables.Table, rows []tables.Row) error {
+		if table == tables.Edges {
+			for batch := range slices.Chunk(replaysOf(rows), likes.MaxApply) {
+				replays.Go(func() error { return t.replay(replayCtx, batch) })
+			}
+			return context.Cause(replayCtx)
+		}
+		if table == tables.Erasures {
+			if err := replays.Wait(); err != nil {
+				return err
+			}
+		}
+		return t.put(ctx, table, rows)
+	})
+	if err != nil {
+		_ = replays.Wait() // its error is err, or followed from it
+		return err
+	}
+	if read.SHA256 != s.SHA256 {
+		return errors.Join(errors.New("the file was replaced while it was read"), replays.Wait())
+	}
+	if err := replays.Wait(); err != nil {
+		return err
+	}
+	return t.Databases[0].SetNote(ctx, tables.Closed, "")
+}
+
+func (t Target) begin(ctx context.Context, s Summary) error {
+	var key userhash.Key
+	if _, err := hex.Decode(key[:], []byte(s.Header.HashKey)); err != nil {
+		return err
+	}
+	if err := t.Databases[0].SetNote(ctx, tables.Closed, unfinished(s)); err != nil {
+		return err
+	}
+	for _, db := range t.Databases {
+		if err := db.Adopt(ctx, key); err != nil {
+			return err
+		}
+	}
+	return t.ItemTypes.RegisterItemTypes(ctx, s.Header.ItemTypes)
+}
+
+func replaysOf(rows []tables.Row) []likes.Mutation {
+	ms := make([]likes.Mutation, len(rows))
+	for i, r := range rows {
+		e := tables.EdgeOf(r)
+		ms[i] = likes.Mutation{Op: likes.Clear, Edge: e.Edge, Fixed: min(e.Clock, likes.MaxClock), LikedAt: e.LikedAt}
+		if e.Liked {
+			ms[i].Op = likes.Set
+		}
+	}
+	return ms
+}
+
+func (t Target) replay(ctx context.Context, ms []likes.Mutation) error {
+	return retry.Do(ctx, func() error {
+		for _, result := range t.Apply(ctx, ms) {
+			// A resumed restore may meet the erasures that it wrote after these edges.
+			if result.Err != nil && !errors.Is(result.Err, likes.ErrErased) {
+				return result.Err
+			}
+		}
+		return nil
+	})
+}
+
+// put writes rows to the databases that they belong in.
+func (t Target) put(ctx context.Context, table *tables.Table, rows []tables.Row) error {
+	parts := make([][]tables.Row, len(t.Databases))
+	for _, r := range rows {
+		n := 0
+		if bySlot(table) {
+			n = t.Slots.Cluster(table.ItemOf(r))
+		}
+		parts[n] = append(parts[n], r)
+		for n := 1; table == tables.Erasures && n < len(parts); n++ {
+			parts[n] = append(parts[n], tables.WithoutTotals(r))
+		}
+	}
+	for n, part := range parts {
+		if len(part) == 0 {
+			continue
+		}
+		if err := retry.Do(ctx, func() error { return t.Databases[n].Write(ctx, tables.Batch{Table: table, Put: part}) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}

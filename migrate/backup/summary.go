@@ -1,0 +1,87 @@
+package backup
+
+import (
+	"fmt"
+	"io"
+	"sync/atomic"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/progress"
+	"likectl/pkg/store/tables"
+)
+
+// Summary says what a file holds.
+type Summary struct {
+	Header Header `json:"-"`
+	SHA256 string `json:"sha256"`
+	// Rows counts everything, also what is not listed below.
+	Rows int64 `json:"rows"`
+
+	Likes int64 `json:"likes"`
+	Saves int64 `json:"saves"`
+	// Tombstones are likes and saves that were undone.
+	Tombstones int64 `json:"tombstones"`
+	Views      int64 `json:"views"`
+	Shares     int64 `json:"shares"`
+	Items      int64 `json:"items"`
+	Blocks     int64 `json:"blocks"`
+	Follows    int64 `json:"follows"`
+	Erasures   int64 `json:"erasures"`
+}
+
+func (s *Summary) count(t *tables.Table, rows []tables.Row) {
+	n := int64(len(rows))
+	s.Rows += n
+	switch t {
+	case tables.Items:
+		s.Items += n
+	case tables.Blocks, tables.ItemBlocks:
+		s.Blocks += n
+	case tables.Follows:
+		s.Follows += n
+	case tables.Erasures:
+		s.Erasures += n
+	case tables.Edges:
+		for _, r := range rows {
+			switch e := tables.EdgeOf(r); {
+			case !e.Liked:
+				s.Tombstones++
+			case e.Counter == likes.Saves:
+				s.Saves++
+			default:
+				s.Likes++
+			}
+		}
+	case tables.Counters:
+		for _, r := range rows {
+			if c := tables.CountOf(r); c.Counter == likes.Shares {
+				s.Shares += c.N
+			} else {
+				s.Views += c.N
+			}
+		}
+	}
+}
+
+// Progress counts rows as they are read.
+type Progress struct{ done, total atomic.Int64 }
+
+// Sample may be called from any goroutine.
+func (p *Progress) Sample() progress.Sample {
+	s := progress.Sample{Done: p.done.Load(), Total: p.total.Load()}
+	if s.Done == 0 && s.Total == 0 {
+		s.Waits = "the first rows"
+	}
+	return s
+}
+
+// Check reads a file to its end. An error that wraps [ErrBadFile] says what is wrong with it.
+func Check(r io.Reader, p *Progress) (Summary, error) {
+	return decode(r, p, func(*tables.Table, []tables.Row) error { return nil })
+}
+
+// String lists the contents for people.
+func (s Summary) String() string {
+	return fmt.Sprintf("likes %d, saves %d, undone %d, views %d, shares %d, items %d, blocks %d, follows %d, erased users %d",
+		s.Likes, s.Saves, s.Tombstones, s.Views, s.Shares, s.Items, s.Blocks, s.Follows, s.Erasures)
+}

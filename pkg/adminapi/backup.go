@@ -1,0 +1,71 @@
+package adminapi
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+)
+
+const (
+	pathBackup = "/admin/v1/backup"
+	// backupStall is how long a client may stop reading a backup, whose snapshot stays open meanwhile.
+	backupStall = 5 * time.Minute
+)
+
+type backupRequest struct {
+	NoWait bool `json:"no_wait"`
+}
+
+// WithBackup adds the call that streams a backup. write reports its failures in the stream.
+func (h *Handler) WithBackup(write func(ctx context.Context, w io.Writer, noWait bool) error) *Handler {
+	var running sync.Mutex
+	h.mux.HandleFunc("POST "+pathBackup, func(w http.ResponseWriter, r *http.Request) {
+		var request backupRequest
+		if !h.read(w, r, &request) {
+			return
+		}
+		if !running.TryLock() {
+			h.refuse(w, http.StatusConflict, "this server is already writing a backup; wait for it to end")
+			return
+		}
+		defer running.Unlock()
+		// The server's timeouts are for short calls.
+		out := patientWriter{w, http.NewResponseController(w)}
+		_ = out.control.SetReadDeadline(time.Time{})
+		w.Header().Set("Content-Type", "application/zstd")
+		if _, err := out.Write(nil); err != nil {
+			return
+		}
+		if err := write(r.Context(), out, request.NoWait); err != nil {
+			h.config.Log.Warn("backup failed", "error", err)
+		}
+	})
+	return h
+}
+
+// patientWriter gives each write its own deadline.
+type patientWriter struct {
+	w       io.Writer
+	control *http.ResponseController
+}
+
+func (p patientWriter) Write(b []byte) (int, error) {
+	_ = p.control.SetWriteDeadline(time.Now().Add(backupStall))
+	n, err := p.w.Write(b)
+	if err == nil {
+		err = p.control.Flush()
+	}
+	return n, err
+}
+
+// Backup returns the stream of a backup, which the caller must check and close. With noWait the
+// server does not wait for its log and spool to be applied.
+func (c *Client) Backup(ctx context.Context, noWait bool) (io.ReadCloser, error) {
+	response, err := c.send(ctx, http.MethodPost, pathBackup, backupRequest{noWait})
+	if err != nil {
+		return nil, err
+	}
+	return response.Body, nil
+}
