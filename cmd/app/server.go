@@ -206,7 +206,7 @@ func (s *Server) adminHandler(health *httpapi.Health, metrics *telemetry.Metrics
 	if waiting := s.tier.stores.Spool; waiting != nil {
 		config.Spool, config.Erasures = waiting, spool.Erasures{Registry: erasures, Spool: waiting}
 	}
-	mux.Handle("/admin/v1/", adminapi.New(config))
+	mux.Handle("/admin/v1/", adminapi.New(config).WithBackup(s.tier.Backups(s.cfg)))
 	mux.Handle("GET /metrics", metrics.Handler())
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
@@ -227,6 +227,7 @@ func adminIndex(w http.ResponseWriter, _ *http.Request) {
 /admin/v1/replay       import,
 /admin/v1/reconcile    reconcile,
 /admin/v1/walk         export,
+/admin/v1/backup       backup,
 /admin/v1/hot          the items that are liked most often
 /admin/v1/erasures/    erase, purge and merge-users,
 /admin/v1/spool/       spool discard
