@@ -154,9 +154,9 @@ func copyUnderWrites(t *testing.T, from, to database) {
 		tables.Batch{Table: tables.Edges, Put: []tables.Row{flipped, extra}, Delete: []tables.Row{missing}},
 		tables.Batch{Table: tables.Counters, Put: []tables.Row{{N: [9]int64{1, 1, 100, 9, 1}}}}))
 	injected := []string{
-		"edges counter=1 item_type=1 item_id=2101 user_id=500: liked is 0 in the copy, want 1",
-		"edges counter=1 item_type=1 item_id=4099 user_id=501: only in the copy",
-		"edges counter=1 item_type=1 item_id=4100 user_id=500: missing from the copy",
+		"edges counter=1 item_type=1 item_id=2101: liked is 0 in the copy, want 1",
+		"edges counter=1 item_type=1 item_id=4099: only in the copy",
+		"edges counter=1 item_type=1 item_id=4100: missing from the copy",
 		"counters counter=1 item_type=1 item_id=100: count is 9 in the copy, want 1",
 	}
 	require.Equal(t, injected, verify(t, c, false))

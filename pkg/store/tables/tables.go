@@ -35,6 +35,11 @@ type Column struct {
 	Kind Kind
 }
 
+// IsUser says whether the column holds user ids.
+func (c Column) IsUser() bool {
+	return strings.HasSuffix(c.Name, "_id") && c.Name != "item_id" && c.Name != "event_id"
+}
+
 // Table is one table of a store.
 type Table struct {
 	Name    string
@@ -116,14 +121,18 @@ func (t *Table) Compare(a, b Row) int {
 	return cmp.Or(strings.Compare(a.Bytes, b.Bytes), slices.Compare(a.N[:], b.N[:]))
 }
 
-// Describe names a row by its key, for messages.
+// Describe names a row by its key, for messages. It leaves users out, because logs and records
+// outlive erasures.
 func (t *Table) Describe(r Row) string {
-	return t.Name + " " + Join(t.KeyColumns(), " ", func(i int, c Column) string {
+	text := t.Name
+	for i, c := range t.KeyColumns() {
 		if c.Kind.IsBytes() {
-			return fmt.Sprintf("%s=%x", c.Name, r.Bytes)
+			text += fmt.Sprintf(" %s=%x", c.Name, r.Bytes)
+		} else if !c.IsUser() {
+			text += fmt.Sprintf(" %s=%d", c.Name, r.N[i])
 		}
-		return fmt.Sprintf("%s=%d", c.Name, r.N[i])
-	})
+	}
+	return text
 }
 
 // Join joins a text for each column.
