@@ -37,7 +37,7 @@ for name; do
   grep -qxF -- "$name" <<<"$shards" || { echo "there is no shard $name; there are:" $shards >&2; exit 2; }
 done
 system_packages && testcontainers/images/setup.sh || exit
-export LIKECTL_SEED=${LIKECTL_SEED:-$SRANDOM}
+export LIKECTL_SEED=${LIKECTL_SEED:-$SRANDOM} RAPID_CHECKS=${RAPID_CHECKS:-200}
 code=0 table=
 for name; do
   echo "=== $name, LIKECTL_SEED=$LIKECTL_SEED"

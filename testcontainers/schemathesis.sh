@@ -1,6 +1,6 @@
 #!/bin/bash
 # Holds a real server (bin/likectl on embedded SQLite) against its own /openapi.json with generated requests: every answer has
-# a documented status, media type, headers and body, and none is a 5xx. It runs twice, with a user's token and with a
+# a documented status, media type, headers and body, and none is a 5xx. It runs with a user's token and with a
 # service's, and fails too when an operation never answered 2xx: then nothing of it was looked at.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -86,7 +86,14 @@ END
 }
 
 generate user openapi "$user" 0.05 --exclude-path '/v1/likes:batch' --exclude-tag catalog
-generate service typed "$service" 0.9
-kill -0 $server # it is still there
-! grep -E 'level=ERROR|"level":"ERROR"' "$work/log" || exit 1
-answered
+generate service typed "$service" 0.9 --exclude-tag catalog
+# The catalog comes last, since it deletes and hides the items that the others ask for. Few of its generated requests are
+# valid, so more are generated until each operation has had one. Whatever is found ends the run at once.
+for round in 1 2 3 4; do
+  seed=$((seed + 1)) examples=$((examples * 2))
+  generate "catalog-$round" typed "$service" 0.9 --include-tag catalog
+  kill -0 $server # it is still there
+  ! grep -E 'level=ERROR|"level":"ERROR"' "$work/log" || exit 1
+  if answered; then exit 0; fi
+done
+exit 1

@@ -6,7 +6,7 @@
 # New packages and tests are found without a change here. Logs are kept in .cache/test.
 set -uo pipefail
 source "$(dirname "$0")/env.sh"
-export RAPID_SEED=${RAPID_SEED:-1}
+export RAPID_SEED=${RAPID_SEED:-1} RAPID_CHECKS=${RAPID_CHECKS:-40}
 logs=.cache/test; rm -rf "$logs"; mkdir -p "$logs"; : >"$work/parts"
 wanted=" $* "
 
@@ -52,7 +52,8 @@ raced=$(grep -vE "$fleets|$plain" <<<"$tested")
 # Compiling beside the tests would take their processor time.
 compile() {
   make -s build && go build -o "$work/report" ./testcontainers/report &&
-    go list -export -deps -test ./... >/dev/null && go list -export -deps -test "${race[@]}" $raced >/dev/null
+    go list -export -deps -test $(grep -E "$fleets|$plain" <<<"$tested") >/dev/null &&
+    go list -export -deps -test "${race[@]}" $raced >/dev/null
 }
 install() { step images testcontainers/images/setup.sh; step tools testcontainers/tools.sh; } # both use apt
 
