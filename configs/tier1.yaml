@@ -42,6 +42,9 @@ postgres:
   # writes is found, also after a promotion. Keep the password out of
   # the file: PGPASSWORD, ~/.pgpass.
   dsn: postgres://likectl@127.0.0.1:5432/likectl
+  # Schema of likectl's tables, such as likectl; schema up creates it. Empty: the
+  # role's default, usually public. Set it in a database that other applications use.
+  schema: ""
   # Connection string of a standby, or empty: tier 2 reads it for what carries no
   # version token, and while the primary is away.
   replica_dsn: ""
@@ -126,6 +129,8 @@ http:
   # How long a read waits for the version in its Like-Min-Version before it answers
   # 503; at most request_timeout. At tier 1 every version is there at once.
   min_version_wait: 200ms
+  # Path under which a proxy mounts the API without rewriting it, such as /likes.
+  base_path: ""
   # Compress answers from 1400 bytes on for clients that accept it.
   gzip: true
   # Pages of other origins that may call the API from a browser. None by default.
@@ -249,6 +254,8 @@ auth:
   #     # own, this service would accept tokens made for others.
   #     issuer: https://login.example.com/
   #     audience: likes
+  #     # The claim that must contain it, such as client_id or azp. Default: aud.
+  #     audience_claim: aud
   #     # The scopes that these keys may give: user, service, admin.
   #     scopes: [user]
   #     # The claim with the user id, as text without leading zeros. Default: sub.

@@ -26,6 +26,16 @@ redis:
   username: ""
   password: ""
   tls: false
+  # PEM files: the certificate authorities to trust instead of the system's, and a
+  # client certificate with its key. They need tls: true.
+  tls_ca: ""
+  tls_cert: ""
+  tls_key: ""
+  # With a master's name, addrs are Redis Sentinels, which have credentials of their own.
+  sentinel:
+    master: ""
+    username: ""
+    password: ""
   # Connections of this instance to each node.
   max_conns: 32
   # For one round trip; then the database answers instead.

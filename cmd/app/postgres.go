@@ -70,10 +70,9 @@ func (t *Tier) followSlots(ctx context.Context, cfg config.Config, maps []store.
 // openReplica opens the standby that reads go to while the primary is down. One that is down or
 // behind now is used when it no longer is.
 func (t *Tier) openReplica(ctx context.Context, cfg config.Config) error {
-	replica, err := postgres.OpenReplica(ctx, postgres.Config{
-		DSN: cfg.Postgres.ReplicaDSN.Reveal(), MaxConns: cfg.Postgres.MaxConns, StatementTimeout: cfg.Postgres.StatementTimeout,
-		AllowUnsafe: cfg.Postgres.AllowUnsafe, SchemaUp: schemaUp(cfg), Logger: t.log, Late: true,
-	})
+	c := cfg.Postgres.Store(cfg.Postgres.ReplicaDSN)
+	c.SchemaUp, c.Logger, c.Late = schemaUp(cfg), t.log, true
+	replica, err := postgres.OpenReplica(ctx, c)
 	if err != nil {
 		return fmt.Errorf("postgres.replica_dsn: %w", err)
 	}
@@ -99,15 +98,9 @@ func alone(ctx context.Context, db *postgres.Store) error {
 func (t *Tier) openOne(ctx context.Context, cfg config.Config, dsn config.Secret, serve bool) (*postgres.Store, error) {
 	cfg.Postgres.DSN = dsn
 	late := serve && cfg.Needs().Log
-	writers := cfg.Write.Lanes + cfg.Replay.Lanes + cfg.Tally.Lanes
-	if cfg.Needs().Log {
-		writers = max(writers, cfg.Aggregate.Lanes+1)
-	}
-	c := postgres.Config{
-		DSN: dsn.Reveal(), MaxConns: cfg.Postgres.MaxConns, Writers: writers,
-		StatementTimeout: cfg.Postgres.StatementTimeout, AllowUnsafe: cfg.Postgres.AllowUnsafe, SchemaUp: schemaUp(cfg), Logger: t.log,
-		Cached: cfg.Needs().Cache, FollowCached: !serve, Late: late,
-	}
+	c := cfg.Postgres.Store(dsn)
+	c.Writers, c.SchemaUp, c.Logger = cfg.Writers(), schemaUp(cfg), t.log
+	c.Cached, c.FollowCached, c.Late = cfg.Needs().Cache, !serve, late
 	if late {
 		c.Accept = t.key.Accept
 	}

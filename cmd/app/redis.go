@@ -11,7 +11,7 @@ import (
 )
 
 func (t *Tier) openCache(ctx context.Context, cfg config.Config) error {
-	c := cfg.Redis
+	c := cfg.Redis.Store()
 	if len(c.Addrs) == 0 { // embedded: the command line has asked for it
 		server, err := standin.Start(ctx)
 		if err != nil {
@@ -20,10 +20,8 @@ func (t *Tier) openCache(ctx context.Context, cfg config.Config) error {
 		t.opened.Push("redis stand-in", func(context.Context) error { server.Close(); return nil })
 		c.Addrs = []string{server.Addr()}
 	}
-	cells, err := redis.Open(ctx, redis.Config{
-		Addrs: c.Addrs, Username: c.Username, Password: c.Password.Reveal(), TLS: c.TLS, MaxConns: c.MaxConns,
-		Timeout: c.Timeout, CounterTTL: c.CounterTTL, RecentTTL: c.RecentTTL, Logger: t.log,
-	})
+	c.Logger = t.log
+	cells, err := redis.Open(ctx, c)
 	if err != nil {
 		return fmt.Errorf("%w; check redis.addrs, redis.username and redis.password (LIKECTL_REDIS_PASSWORD): `%s`", err, command("likectl doctor", cfg))
 	}

@@ -19,10 +19,11 @@ import (
 func NewCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config",
-		Short: "Show or check the configuration; nothing is opened",
+		Short: "Show or check the configuration without connecting to anything",
 		Long: `Show or check the configuration that a server would have with the same flags,
 environment and file. The first that sets a key wins: flag, environment
-(LIKECTL_POSTGRES_DSN for postgres.dsn), file, default. Nothing is opened.`,
+(LIKECTL_POSTGRES_DSN for postgres.dsn), file, default. Nothing is changed,
+and no backend is contacted: likectl doctor checks those.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -37,15 +38,18 @@ environment and file. The first that sets a key wins: flag, environment
 				if err != nil {
 					return err
 				}
+				if use == "validate" {
+					flags.Preflight(cmd.Context(), e)
+				}
 				return run(cmd.OutOrStdout(), output, e)
 			},
 		}
 		cli.OutputFlag(c, &output)
 		cmd.AddCommand(c)
 	}
-	sub("print", "Print every key with its value and where that is from; secrets are redacted",
+	sub("print", "Print every key with its value and its origin; secrets are redacted",
 		"  likectl config print -c configs/tier1.yaml\n  LIKECTL_WRITE_LANES=4 likectl config print --output json", Print)
-	sub("validate", "Name everything that is wrong at once; the exit code is 2 then",
+	sub("validate", "List everything that serve would refuse in the configuration and its files (exit code 2)",
 		"  likectl config validate -c configs/tier1.yaml", Validate)
 	return cmd
 }

@@ -43,7 +43,7 @@ func newBucket(name string, maxKeys, factor int, limits []limit.Limit) (*bucket,
 	}
 	lower := make([]limit.Limit, len(limits))
 	for i, l := range limits {
-		lower[i] = limit.Limit{Max: max(1, l.Max/factor), Window: l.Window}
+		lower[i] = limit.Limit{Max: max(1, l.Max/factor), Window: l.Window, Burst: max(1, l.AtOnce()/factor)}
 	}
 	slow, err := limit.New(name, maxKeys, lower...)
 	return &bucket{name, all, slow}, err

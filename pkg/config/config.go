@@ -64,6 +64,7 @@ type Items struct {
 type Postgres struct {
 	DSN              Secret        `mapstructure:"dsn" doc:"connection string; a file needs it or embedded, without a file the default is SQLite in the data folder"`
 	Clusters         []Cluster     `mapstructure:"clusters" doc:"several databases instead of dsn, at tier 3, each with its slots"`
+	Schema           string        `mapstructure:"schema" doc:"schema of likectl's tables, which likectl schema up creates; empty: the role's default, usually public"`
 	ReplicaDSN       Secret        `mapstructure:"replica_dsn" doc:"connection string of a standby, read for what carries no version token and while the primary is away; tier 2"`
 	MaxConns         int           `mapstructure:"max_conns" doc:"connections of this instance; lanes need one each, reads use the rest"`
 	StatementTimeout time.Duration `mapstructure:"statement_timeout" doc:"after which the server itself ends a statement"`
@@ -106,6 +107,8 @@ type HTTP struct {
 
 	MinVersionWait time.Duration `mapstructure:"min_version_wait" doc:"how long a read waits for the version in Like-Min-Version, at most request_timeout"`
 
+	BasePath string `mapstructure:"base_path" doc:"path under which a proxy mounts the API without rewriting, such as /likes; empty: none"`
+
 	Gzip bool `mapstructure:"gzip" doc:"compress answers from 1400 bytes on for clients that accept it"`
 	CORS CORS `mapstructure:"cors" doc:"pages of other origins that may call the API from a browser"`
 }
@@ -137,6 +140,7 @@ type Limits struct {
 type Limit struct {
 	Limit  int           `mapstructure:"limit" doc:"calls in the window"`
 	Window time.Duration `mapstructure:"window" doc:"whole seconds; what was used comes back evenly over it"`
+	Burst  int           `mapstructure:"burst" doc:"calls allowed at once, 1 to limit; default: limit"`
 }
 
 // Hot says which items are hot.
@@ -163,16 +167,17 @@ type Auth struct {
 
 // AuthKey is a source of public keys and what tokens signed with them may say.
 type AuthKey struct {
-	File        string            `mapstructure:"file" doc:"a public key in PEM, a JWK or a JWKS; or else jwks_url"`
-	JWKSURL     string            `mapstructure:"jwks_url" doc:"https URL of a JWKS; http on this machine only"`
-	Alg         string            `mapstructure:"alg" doc:"EdDSA, ES256 or RS256: the one algorithm of these keys"`
-	KID         string            `mapstructure:"kid" doc:"key id of a key without one; in a set, the only one that is taken"`
-	Issuer      string            `mapstructure:"issuer" doc:"the iss claim of its tokens"`
-	Audience    string            `mapstructure:"audience" doc:"what their aud claim must contain"`
-	Scopes      []string          `mapstructure:"scopes" doc:"the scopes that its tokens may have: user, service, admin"`
-	ScopeClaim  string            `mapstructure:"scope_claim" doc:"the claim with the scope; empty: all tokens have the one in scopes"`
-	ScopeValues map[string]string `mapstructure:"scope_values" doc:"for a scope, the word that the claim has for it instead of its name"`
-	UserClaim   string            `mapstructure:"user_claim" doc:"the claim with the user id; empty: sub"`
+	File          string            `mapstructure:"file" doc:"a public key in PEM, a JWK or a JWKS; or else jwks_url"`
+	JWKSURL       string            `mapstructure:"jwks_url" doc:"https URL of a JWKS; http on this machine only"`
+	Alg           string            `mapstructure:"alg" doc:"EdDSA, ES256 or RS256: the one algorithm of these keys"`
+	KID           string            `mapstructure:"kid" doc:"key id of a key without one; in a set, the only one that is taken"`
+	Issuer        string            `mapstructure:"issuer" doc:"the iss claim of its tokens"`
+	Audience      string            `mapstructure:"audience" doc:"what their aud claim must contain"`
+	AudienceClaim string            `mapstructure:"audience_claim" doc:"the claim that must contain audience, such as client_id or azp; empty: aud"`
+	Scopes        []string          `mapstructure:"scopes" doc:"the scopes that its tokens may have: user, service, admin"`
+	ScopeClaim    string            `mapstructure:"scope_claim" doc:"the claim with the scope; empty: all tokens have the one in scopes"`
+	ScopeValues   map[string]string `mapstructure:"scope_values" doc:"for a scope, the word that the claim has for it instead of its name"`
+	UserClaim     string            `mapstructure:"user_claim" doc:"the claim with the user id; empty: sub"`
 }
 
 // Log says what is logged.

@@ -58,7 +58,7 @@ func (l *Limits) Buckets() map[string][]limit.Limit {
 func limits(list []Limit) []limit.Limit {
 	out := make([]limit.Limit, len(list))
 	for i, l := range list {
-		out[i] = limit.Limit{Max: l.Limit, Window: l.Window}
+		out[i] = limit.Limit{Max: l.Limit, Window: l.Window, Burst: l.Burst}
 	}
 	return out
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net"
 	"reflect"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -57,6 +58,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	v.AutomaticEnv()
 	if file != "" {
 		v.SetConfigFile(file)
+		v.SetConfigType(formatOf(file))
 		if err := v.ReadInConfig(); err != nil {
 			if errors.Is(err, fs.ErrNotExist) {
 				return nil, Config{}, nil, likes.Errorf(likes.ErrInvalid, "configuration file %s does not exist", file)
@@ -79,6 +81,8 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	if len(cfg.Postgres.Clusters) > 0 && cfg.Postgres.DSN == "" {
 		cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN // what is of all databases is asked of the first
 	}
+	cfg.Postgres.applySchema()
+	tree.spell(cfg.Items.Types)
 	if cfg.Items.Types == nil {
 		cfg.Items.Types = types
 	}
@@ -127,7 +131,7 @@ func wanted(key string) string {
 		}
 		switch v.Interface().(type) {
 		case time.Duration:
-			text = "want a duration with its unit, such as 5s"
+			text = "want a duration with its unit, such as 5s, 2h or 7d"
 		case bool:
 			text = "want true or false"
 		case map[string]int:
@@ -155,6 +159,8 @@ const (
 
 // maxPartitions is that of pkg/store/postgres: who reads an item's likers visits all.
 const maxPartitions = 64
+
+var basePath = regexp.MustCompile(`^(/[\w~-][\w.~-]*)*$`)
 
 // maxKeys is 1.5 GB for one list of limits.
 const maxKeys = 10_000_000
@@ -213,6 +219,8 @@ func (c Config) problems() (bad []Problem) {
 	if err := (httpapi.CORS{Origins: c.HTTP.CORS.Origins, MaxAge: c.HTTP.CORS.MaxAge}).Check(); err != nil {
 		check(false, "http.cors", err.Error())
 	}
+	check(basePath.MatchString(c.HTTP.BasePath), "http.base_path", "want a path without a trailing slash, such as /likes")
+	check(c.Postgres.Schema == "" || schemaName.MatchString(c.Postgres.Schema), "postgres.schema", "want up to 63 of a-z, 0-9 and _, such as likectl")
 	check(c.StopDelay >= 0 && c.StopDelay <= maxStopDelay, "stop_delay", fmt.Sprintf("want 0s to %v", maxStopDelay))
 	c.Telemetry.check(check)
 	c.checkTier2(check)
@@ -224,7 +232,7 @@ func (c Config) problems() (bad []Problem) {
 	walk(reflect.ValueOf(c), "", func(key string, v reflect.Value) {
 		switch v.Kind() {
 		case reflect.Int, reflect.Int64:
-			check(v.Int() > 0 || key == "stop_delay", key, "is a limit and must be above 0")
+			check(v.Int() > 0 || key == "stop_delay" || strings.HasSuffix(key, ".burst"), key, "is a limit and must be above 0")
 		default:
 		}
 	})
@@ -272,7 +280,7 @@ func (a Auth) Sources() ([]auth.Source, error) {
 func (k AuthKey) source(name string) (auth.Source, error) {
 	s := auth.Source{
 		Name: name, File: k.File, URL: k.JWKSURL, Alg: k.Alg, KID: k.KID, Issuer: k.Issuer, Audience: k.Audience,
-		ScopeClaim: k.ScopeClaim, UserClaim: k.UserClaim, ScopeValues: make(map[auth.Scope]string),
+		ScopeClaim: k.ScopeClaim, UserClaim: k.UserClaim, AudienceClaim: k.AudienceClaim, ScopeValues: make(map[auth.Scope]string),
 	}
 	for _, word := range k.Scopes {
 		scope, err := auth.ParseScope(word)
@@ -300,6 +308,14 @@ func isAddress(address string) bool {
 	}
 	_, err = strconv.ParseUint(port, 10, 16)
 	return err == nil
+}
+
+// notAnAddress says what is wrong with an entry of a list. A URL may hold a password.
+func notAnAddress(i int, text, port string) string {
+	if strings.ContainsAny(text, "/@") {
+		return fmt.Sprintf("[%d] is a URL, want HOST:PORT, such as 127.0.0.1:%s; username, password and tls are keys of their own", i, port)
+	}
+	return fmt.Sprintf("[%d] %q is no address, want HOST:PORT, such as 127.0.0.1:%s", i, text, port)
 }
 
 // isLoopback says whether only this machine can reach a listener's address.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,6 +40,10 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 	return append(bad, strayVariables(os.Environ(), known)...)
 }
 
+// serviceLink matches the variables that Kubernetes gives every pod for each Service, whose
+// name may well be likectl or likectl-redis.
+var serviceLink = regexp.MustCompile(`^\w+_(SERVICE_HOST=|SERVICE_PORT(_\w+)?=|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?=|PORT=(tcp|udp|sctp)://)`)
+
 // strayVariables names variables with our prefix that set nothing: a typo there has
 // to be as loud as one in the file. Those of the tests start the programme with
 // the tests' own environment.
@@ -52,7 +57,7 @@ func strayVariables(env, keys []string) (bad []Problem) {
 		name, value, _ := strings.Cut(e, "=")
 		switch {
 		case value == "", !strings.HasPrefix(name, envPrefix+"_"), strings.HasPrefix(name, envPrefix+"_TEST_"),
-			slices.Contains(known, name), slices.Contains(tests, name):
+			slices.Contains(known, name), slices.Contains(tests, name), serviceLink.MatchString(e):
 		default:
 			bad = append(bad, Problem{name, "sets nothing, although it is in the environment; the nearest is " + nearest(name, known)})
 		}
@@ -73,7 +78,7 @@ func bare(value any) (string, bool) {
 // would switch limits off for enabled: "". Variables of the environment are texts, so
 // those still become numbers and switches.
 func strictTypes(c *mapstructure.DecoderConfig) {
-	c.DecodeHook = mapstructure.ComposeDecodeHookFunc(mapstructure.DecodeHookFuncKind(sameKind), c.DecodeHook)
+	c.DecodeHook = mapstructure.ComposeDecodeHookFunc(mapstructure.DecodeHookFuncKind(sameKind), durations, c.DecodeHook)
 }
 
 func sameKind(from, to reflect.Kind, value any) (any, error) {

@@ -1,24 +1,99 @@
 package config
 
-import "github.com/spf13/viper"
+import (
+	"bytes"
+	"errors"
+	"io"
+	"maps"
+	"path/filepath"
+	"strings"
 
-// fileTree decodes a file for viper and keeps all that is in it: viper's own list of keys
-// leaves out those whose value is {}.
+	"github.com/spf13/viper"
+	"go.yaml.in/yaml/v3"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// formatOf returns the format of a file: YAML unless its name says otherwise.
+func formatOf(file string) string {
+	switch ext := strings.ToLower(strings.TrimPrefix(filepath.Ext(file), ".")); ext {
+	case "json", "toml", "env", "dotenv":
+		return ext
+	default:
+		return "yaml"
+	}
+}
+
+// fileTree decodes a file for viper and keeps what viper loses: its list of keys leaves out
+// those whose value is {}, and it puts all of them into lower case.
 type fileTree struct {
-	format viper.Decoder
+	format string
 	root   map[string]any
+	// types is items.types as it is written.
+	types map[string]any
 }
 
 // Decoder implements [viper.DecoderRegistry].
-func (t *fileTree) Decoder(format string) (_ viper.Decoder, err error) {
-	t.format, err = viper.NewCodecRegistry().Decoder(format)
-	return t, err
+func (t *fileTree) Decoder(format string) (viper.Decoder, error) {
+	t.format = format
+	return t, nil
 }
 
-// Decode implements [viper.Decoder]. Viper puts the keys into lower case afterwards.
+// Decode implements [viper.Decoder].
 func (t *fileTree) Decode(text []byte, into map[string]any) error {
-	t.root = into
-	return t.format.Decode(text, into)
+	decoder, err := viper.NewCodecRegistry().Decoder(t.format)
+	if err != nil {
+		return err
+	}
+	// By its byte order mark. Bytes of a legacy encoding, as in comments, become U+FFFD.
+	if text, _, err = transform.Bytes(unicode.BOMOverride(unicode.UTF8.NewDecoder()), text); err != nil {
+		return err
+	}
+	if err := decoder.Decode(text, into); err != nil {
+		return err
+	}
+	if t.format == "yaml" && documents(text) > 1 {
+		return errors.New("it has settings after a --- line, which would be ignored: want one YAML document")
+	}
+	t.root, t.types = into, maps.Clone(section(section(into, "items"), "types"))
+	return nil
+}
+
+// documents counts those in a YAML text, up to the last one that is not empty.
+func documents(text []byte) (n int) {
+	for d, i := yaml.NewDecoder(bytes.NewReader(text)), 1; ; i++ {
+		var document any
+		switch err := d.Decode(&document); {
+		case errors.Is(err, io.EOF):
+			return n
+		case err != nil:
+			return i
+		case document != nil:
+			n = i
+		}
+	}
+}
+
+func section(tree map[string]any, name string) map[string]any {
+	for key, value := range tree {
+		if below, ok := value.(map[string]any); ok && strings.EqualFold(key, name) {
+			return below
+		}
+	}
+	return nil
+}
+
+// spell gives item types the letter case that they have in the file.
+func (t *fileTree) spell(types map[string]int) {
+	read := maps.Clone(types)
+	for name := range t.types {
+		delete(types, strings.ToLower(name))
+	}
+	for name := range t.types {
+		if n, ok := read[strings.ToLower(name)]; ok {
+			types[name] = n
+		}
+	}
 }
 
 // emptySections returns the keys whose value is {}.

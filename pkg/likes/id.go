@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // UserID names a user of the product. Valid ids are 1 to 2^63-1.
@@ -195,12 +196,13 @@ type ItemTypes struct {
 }
 
 // NewItemTypes returns the mapping, or ErrInvalid for an empty name, a number
-// below 1, or a number with two names.
+// below 1, or a number with two names. A name with capitals is found in lower case
+// too, so two names may not differ in case alone.
 func NewItemTypes(byName map[string]ItemType) (ItemTypes, error) {
 	m := ItemTypes{byName: make(map[string]ItemType, len(byName))}
 	for name, t := range byName {
 		if !validTypeName(name) {
-			return ItemTypes{}, Errorf(ErrInvalid, "item type name %q: want 1 to 32 of a-z, 0-9, _ and -", name)
+			return ItemTypes{}, Errorf(ErrInvalid, "item type name %q: want 1 to 32 letters, digits, _ and -", name)
 		}
 		if t <= 0 {
 			return ItemTypes{}, Errorf(ErrInvalid, "item type %s has the number %d, want 1 to 32767", name, t)
@@ -211,7 +213,11 @@ func NewItemTypes(byName map[string]ItemType) (ItemTypes, error) {
 		if other := m.names[t]; other != "" {
 			return ItemTypes{}, Errorf(ErrInvalid, "item types %s and %s both have the number %d", other, name, t)
 		}
-		m.byName[name], m.names[t] = t, name
+		lower := strings.ToLower(name)
+		if other, taken := m.byName[lower]; taken {
+			return ItemTypes{}, Errorf(ErrInvalid, "item types %s and %s differ in letter case only", m.names[other], name)
+		}
+		m.byName[name], m.byName[lower], m.names[t] = t, t, name
 	}
 	return m, nil
 }
@@ -224,7 +230,7 @@ func validTypeName(name string) bool {
 		return false
 	}
 	for _, c := range []byte(name) {
-		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '_' && c != '-' {
+		if (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '_' && c != '-' {
 			return false
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"likectl/pkg/likes"
 )
@@ -34,6 +35,7 @@ func NewItemTypes(registered, configured map[string]likes.ItemType) (map[string]
 	var bad []error
 	for _, name := range slices.SortedFunc(maps.Keys(configured), cmp.Compare) {
 		n := configured[name]
+		name := strings.ToLower(name) // as stores have them
 		was, known := registered[name]
 		owner, taken := names[n]
 		switch {

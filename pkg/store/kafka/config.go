@@ -13,6 +13,7 @@ import (
 	"github.com/segmentio/kafka-go/sasl/plain"
 	"github.com/segmentio/kafka-go/sasl/scram"
 
+	"likectl/pkg/internal/tlsfiles"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 )
@@ -34,7 +35,10 @@ type Config struct {
 	// Username and Password are for the Mechanism; without a name there is no login.
 	Username, Password string
 	Mechanism          Mechanism
-	TLS                bool
+	// TLS: connect by TLS. The others name PEM files: the authorities to verify brokers with
+	// instead of the system's, and a client certificate with its key.
+	TLS                    bool
+	TLSCA, TLSCert, TLSKey string
 	// Compression is that of appends; what is read may have any.
 	Compression Compression
 	// Timeout ends an append, and MaxFetch is the most bytes of one read.
@@ -68,6 +72,13 @@ func Default(topic string, addrs ...string) Config {
 		Addrs: addrs, Topic: topic, Partitions: 64, Create: true, Replication: 3, MinISR: 2, Retention: 7 * 24 * time.Hour,
 		Timeout: 5 * time.Second, MaxFetch: 1 << 20,
 	}
+}
+
+// Check returns what Open would refuse before it connects.
+func (c *Config) Check() error {
+	_, login := c.login()
+	_, files := c.tls()
+	return cmp.Or(c.check(), login, files)
 }
 
 func (c *Config) check() error {
@@ -104,7 +115,7 @@ func (c *Config) login() (sasl.Mechanism, error) {
 	switch c.Mechanism {
 	case Plain:
 		if !c.TLS {
-			return nil, likes.Errorf(likes.ErrInvalid, "login to kafka as %q by %s without TLS would send the password for all to read", c.Username, Plain)
+			return nil, likes.Errorf(likes.ErrInvalid, "login to kafka as %q by %s without TLS would send the password in clear text", c.Username, Plain)
 		}
 		return plain.Mechanism{Username: c.Username, Password: c.Password}, nil
 	case SCRAM256:
@@ -121,11 +132,13 @@ func (c *Config) login() (sasl.Mechanism, error) {
 	return m, nil
 }
 
-func (c *Config) tls() *tls.Config {
-	if !c.TLS {
-		return nil
+func (c *Config) tls() (config *tls.Config, err error) {
+	if c.TLS {
+		if config, err = tlsfiles.Client(c.TLSCA, c.TLSCert, c.TLSKey); err != nil {
+			return nil, fmt.Errorf("kafka.%w", err)
+		}
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12}
+	return config, nil
 }
 
 // String names the topic and the brokers, without user and password.

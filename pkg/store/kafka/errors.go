@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"crypto/tls"
 	"errors"
 	"net"
 	"strings"
@@ -21,6 +22,22 @@ var refusals = map[driver.Error]bool{
 	driver.NotEnoughReplicas:  true, driver.TopicAuthorizationFailed: true, driver.ClusterAuthorizationFailed: true,
 	driver.InvalidTopic: true, driver.FencedLeaderEpoch: true, driver.UnknownLeaderEpoch: true,
 	driver.MessageSizeTooLarge: true, driver.RecordListTooLarge: true, driver.InvalidRequiredAcks: true, driver.UnsupportedForMessageFormat: true,
+}
+
+// kindOf tells a refusal that an operator has to mend, ErrInvalid, from an outage.
+func kindOf(err error) error {
+	for _, code := range []driver.Error{
+		driver.TopicAuthorizationFailed, driver.ClusterAuthorizationFailed, driver.SASLAuthenticationFailed, driver.UnsupportedSASLMechanism,
+		driver.PolicyViolation, driver.InvalidConfiguration, driver.InvalidPartitionNumber, driver.InvalidTopic,
+	} {
+		if errors.Is(err, code) {
+			return likes.ErrInvalid
+		}
+	}
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
+		return likes.ErrInvalid
+	}
+	return likes.ErrUnavailable
 }
 
 // stale says whether an answer means that the leaders are others now.
@@ -55,7 +72,7 @@ func (l *Log) appendErr(partition, n int, err error) error {
 	case unsent(err):
 		return likes.Errorf(likes.ErrUnavailable, "append %d records to partition %d of %s: not sent: %w", n, partition, &l.cfg, err)
 	}
-	return likes.Errorf(likes.ErrUncertain, "append %d records to partition %d of %s: the answer was lost, they may be there, now or later: %w", n, partition, &l.cfg, err)
+	return likes.Errorf(likes.ErrUncertain, "append %d records to partition %d of %s: the response was lost, they may be there, now or later: %w", n, partition, &l.cfg, err)
 }
 
 func (l *Log) readErr(what string, err error) error {

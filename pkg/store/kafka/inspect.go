@@ -1,8 +1,10 @@
 package kafka
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"math"
 	"strconv"
 	"time"
 
@@ -45,8 +47,12 @@ type Inspection struct {
 	AppendTime bool
 	// MaxMessage is max.message.bytes, of one append to one partition.
 	MaxMessage int
-	// Hidden: settings could not be read, and why; nil if they could.
+	// Hidden: the topic's settings could not be read, and why; nil if they could.
 	Hidden error
+	// Refused says why a missing topic cannot be created; nil if it can.
+	Refused error
+	// NoRead and NoWrite: the user lacks that right on the topic.
+	NoRead, NoWrite bool
 }
 
 // Inspect looks at the topic of a configuration and at the brokers. It changes nothing:
@@ -65,12 +71,12 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 	defer cancel()
 	m, err := l.bootstrap(ctx)
 	if err != nil {
-		return nil, likes.Errorf(likes.ErrUnavailable, "inspect %s: %w", &l.cfg, bare(err))
+		return nil, likes.Errorf(kindOf(err), "inspect %s: %w", &l.cfg, bare(err))
 	}
 	i := &Inspection{Brokers: len(m.Brokers)}
 	versions, err := l.client.ApiVersions(ctx, &driver.ApiVersionsRequest{})
 	if err != nil {
-		return nil, likes.Errorf(likes.ErrUnavailable, "inspect %s: %w", &l.cfg, bare(err))
+		return nil, likes.Errorf(kindOf(err), "inspect %s: %w", &l.cfg, bare(err))
 	}
 	for _, v := range versions.ApiKeys {
 		if v.ApiKey == int(protocol.Fetch) {
@@ -80,13 +86,24 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 	for _, t := range m.Topics {
 		if t.Name == l.cfg.Topic && !errors.Is(t.Error, driver.UnknownTopicOrPartition) {
 			if t.Error != nil {
-				return nil, likes.Errorf(likes.ErrUnavailable, "inspect %s: %w", &l.cfg, t.Error)
+				return nil, likes.Errorf(kindOf(t.Error), "inspect %s: %w", &l.cfg, t.Error)
 			}
 			i.replicas(t)
 		}
 	}
 	i.Missing = i.Partitions == 0
-	i.Hidden = i.settings(ctx, l, m)
+	for _, b := range m.Brokers { // few users may describe the cluster, and little depends on it
+		_ = i.settings(ctx, l, driver.ResourceTypeBroker, strconv.Itoa(b.ID), "auto.create.topics.enable")
+	}
+	if i.Missing {
+		if l.cfg.Create {
+			i.Refused = l.create(ctx, true)
+		}
+		return i, nil
+	}
+	i.Hidden = i.settings(ctx, l, driver.ResourceTypeTopic, l.cfg.Topic, "min.insync.replicas", "unclean.leader.election.enable",
+		"retention.ms", "retention.bytes", "cleanup.policy", "message.timestamp.type", "max.message.bytes")
+	i.rights(ctx, l)
 	return i, nil
 }
 
@@ -103,20 +120,25 @@ func (i *Inspection) replicas(t driver.Topic) {
 	}
 }
 
-// settings reads what the topic and each broker are set to.
-func (i *Inspection) settings(ctx context.Context, l *Log, m *driver.MetadataResponse) error {
-	ask := make([]driver.DescribeConfigRequestResource, 0, len(m.Brokers)+1)
-	for _, b := range m.Brokers {
-		ask = append(ask, driver.DescribeConfigRequestResource{
-			ResourceType: driver.ResourceTypeBroker, ResourceName: strconv.Itoa(b.ID), ConfigNames: []string{"auto.create.topics.enable"},
-		})
+// rights finds out whether the user may read and write. A broker checks the right first, and
+// then refuses an append without records.
+func (i *Inspection) rights(ctx context.Context, l *Log) {
+	const none = "\x00\x00\x00\x00" // the length of the records
+	if r, err := l.client.RawProduce(ctx, &driver.RawProduceRequest{
+		Topic: l.cfg.Topic, RequiredAcks: driver.RequireOne, RawRecords: protocol.RawRecordSet{Reader: bytes.NewReader([]byte(none))},
+	}); err == nil {
+		i.NoWrite = errors.Is(r.Error, driver.TopicAuthorizationFailed)
 	}
-	if !i.Missing {
-		ask = append(ask, driver.DescribeConfigRequestResource{ResourceType: driver.ResourceTypeTopic, ResourceName: l.cfg.Topic, ConfigNames: []string{
-			"min.insync.replicas", "unclean.leader.election.enable", "retention.ms", "retention.bytes", "cleanup.policy", "message.timestamp.type", "max.message.bytes",
-		}})
+	if r, err := l.client.Fetch(ctx, &driver.FetchRequest{Topic: l.cfg.Topic, Offset: math.MaxInt64, MaxBytes: 1, MaxWait: time.Second}); err == nil {
+		i.NoRead = errors.Is(r.Error, driver.TopicAuthorizationFailed)
 	}
-	r, err := l.client.DescribeConfigs(ctx, &driver.DescribeConfigsRequest{Resources: ask})
+}
+
+// settings reads what a topic or a broker is set to.
+func (i *Inspection) settings(ctx context.Context, l *Log, kind driver.ResourceType, name string, keys ...string) error {
+	r, err := l.client.DescribeConfigs(ctx, &driver.DescribeConfigsRequest{
+		Resources: []driver.DescribeConfigRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: keys}},
+	})
 	if err != nil {
 		return err
 	}

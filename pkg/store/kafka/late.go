@@ -170,7 +170,7 @@ func (l *Late) Append(ctx context.Context, parts []store.Part) {
 	log, err := l.get(ctx)
 	if err != nil {
 		for i := range parts {
-			parts[i].Err = likes.Errorf(likes.ErrUnavailable, "nothing was appended: %w", err)
+			parts[i].Err = likes.Errorf(likes.ErrUnavailable, "nothing was appended: %s", err.Error()) // whatever its kind, the records are not at fault
 		}
 		return
 	}

@@ -71,9 +71,13 @@ func newLog(ctx context.Context, c Config) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
+	secure, err := c.tls()
+	if err != nil {
+		return nil, err
+	}
 	l := &Log{cfg: c, transport: &driver.Transport{
 		DialTimeout: dialTimeout, MetadataTTL: refreshEvery, MetadataTopics: []string{c.Topic}, ClientID: clientID,
-		TLS: c.tls(), SASL: login, Context: context.WithoutCancel(ctx),
+		TLS: secure, SASL: login, Context: context.WithoutCancel(ctx),
 	}}
 	l.client = &driver.Client{Addr: driver.TCP(c.Addrs...), Transport: l.transport}
 	l.polls = newPolls(ctx, l.fetch)
@@ -88,14 +92,14 @@ func (l *Log) open(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout+createWait)
 	defer cancel()
 	if _, err := l.bootstrap(ctx); err != nil {
-		return likes.Errorf(likes.ErrUnavailable, "%s: %w", &l.cfg, bare(err))
+		return likes.Errorf(kindOf(err), "%s: %w", &l.cfg, bare(err))
 	}
 	n, err := l.partitions(ctx)
 	if errors.Is(err, driver.UnknownTopicOrPartition) {
 		if !l.cfg.Create {
 			return likes.Errorf(likes.ErrInvalid, "%s: there is no such topic, and it is not to be made", &l.cfg)
 		}
-		if err := l.create(ctx); err != nil {
+		if err := l.create(ctx, false); err != nil {
 			return err
 		}
 		n, err = l.await(ctx)
@@ -103,7 +107,7 @@ func (l *Log) open(ctx context.Context) error {
 		n, err = l.await(ctx)
 	}
 	if err != nil {
-		return likes.Errorf(likes.ErrUnavailable, "%s: %w", &l.cfg, bare(err))
+		return likes.Errorf(kindOf(err), "%s: %w", &l.cfg, bare(err))
 	}
 	if n != l.cfg.Partitions {
 		return likes.Errorf(likes.ErrInvalid, "%s has %d partitions, want %d: %s", &l.cfg, n, l.cfg.Partitions, Remedy(n))
@@ -127,14 +131,15 @@ func (l *Log) bootstrap(ctx context.Context) (*driver.MetadataResponse, error) {
 // configuration says.
 func Remedy(partitions int) string {
 	if shard.CheckPartitions(partitions) != nil {
-		return "that is no number for likes, which need a power of two up to 256: set kafka.topic to a name that there is not, and it is made"
+		return "likectl needs a power of two up to 256: set kafka.topic to a new name, and the topic is created"
 	}
 	return fmt.Sprintf("set kafka.partitions to %d, or kafka.topic and kafka.dead_letter_topic to new names (\"Another topic\" in tiers/tier3/README.md)", partitions)
 }
 
-// create makes the topic; that somebody else has made it meanwhile is as good.
-func (l *Log) create(ctx context.Context) error {
-	r, err := l.client.CreateTopics(ctx, &driver.CreateTopicsRequest{Topics: []driver.TopicConfig{{
+// create makes the topic, or only asks whether it could. That somebody else has made it
+// meanwhile is as good.
+func (l *Log) create(ctx context.Context, onlyAsk bool) error {
+	r, err := l.client.CreateTopics(ctx, &driver.CreateTopicsRequest{ValidateOnly: onlyAsk, Topics: []driver.TopicConfig{{
 		Topic: l.cfg.Topic, NumPartitions: l.cfg.Partitions, ReplicationFactor: l.cfg.Replication,
 		ConfigEntries: []driver.ConfigEntry{
 			{ConfigName: "min.insync.replicas", ConfigValue: strconv.Itoa(l.cfg.MinISR)},
@@ -150,6 +155,10 @@ func (l *Log) create(ctx context.Context) error {
 	if errors.Is(err, driver.InvalidReplicationFactor) {
 		return likes.Errorf(likes.ErrUnavailable, "%s is to be made with %d replicas of each partition, and there are fewer brokers; start the others, or set kafka.replication and kafka.min_isr: %w",
 			&l.cfg, l.cfg.Replication, err)
+	}
+	if errors.Is(kindOf(err), likes.ErrInvalid) {
+		return likes.Errorf(likes.ErrInvalid, "%s does not exist, and the brokers refuse to create it; grant this user Create, or have it created with "+
+			"%d partitions, cleanup.policy=delete and unclean.leader.election.enable=false: %w", &l.cfg, l.cfg.Partitions, bare(err))
 	}
 	if err != nil && !errors.Is(err, driver.TopicAlreadyExists) {
 		return likes.Errorf(likes.ErrUnavailable, "%s is to be made with %d partitions and %d replicas: %w", &l.cfg, l.cfg.Partitions, l.cfg.Replication, bare(err))

@@ -79,6 +79,12 @@ const (
 	driverConnectTimeout = 2 * time.Minute
 )
 
+// Check returns what Open would refuse before it connects.
+func (c Config) Check() error {
+	_, err := c.pool()
+	return err
+}
+
 // pool returns the driver's configuration, or an error that names what is wrong.
 func (c Config) pool() (*pgxpool.Config, error) {
 	switch {

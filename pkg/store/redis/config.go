@@ -1,7 +1,7 @@
 package redis
 
 import (
-	"crypto/tls"
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -10,6 +10,8 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
+
+	"likectl/pkg/internal/tlsfiles"
 )
 
 // Config says which Redis to use and how much of it. There is no value that means
@@ -20,8 +22,15 @@ type Config struct {
 	Addrs []string
 	// Username and Password are those of an ACL user; "" for none.
 	Username, Password string
-	// TLS: connect by TLS, verified with the system's certificate authorities.
-	TLS bool
+	// TLS: connect by TLS. The others name PEM files: the authorities to verify servers with
+	// instead of the system's, and a client certificate with its key.
+	TLS                    bool
+	TLSCA, TLSCert, TLSKey string
+	// SentinelMaster, unless "", says that Addrs are sentinels, which know the master by this
+	// name. They have credentials of their own.
+	SentinelMaster, SentinelUsername, SentinelPassword string
+	// Passive keeps Open from loading the script, for checks.
+	Passive bool
 	// Prefix begins every key. Installations that share a Redis differ in it. It
 	// has no braces, which would put all cells into one slot.
 	Prefix string
@@ -56,7 +65,8 @@ const (
 	maxPrefix = 32
 )
 
-func (c Config) check() error {
+// Check returns what Open would refuse before it connects.
+func (c Config) Check() error {
 	if len(c.Addrs) == 0 {
 		return fmt.Errorf("redis: no address, want HOST:PORT, such as 127.0.0.1:6379")
 	}
@@ -75,17 +85,35 @@ func (c Config) check() error {
 	case c.Timeout < time.Millisecond:
 		return fmt.Errorf("redis: a timeout of %v, want 1ms or more", c.Timeout)
 	case c.CounterTTL < youngTTL:
-		return fmt.Errorf("redis: counts are kept for %v, want %v or more", c.CounterTTL, youngTTL)
+		return fmt.Errorf("redis.counter_ttl is %v, want %v or more", c.CounterTTL, youngTTL)
 	case c.RecentTTL < youngTTL:
-		return fmt.Errorf("redis: states of edges are kept for %v, want %v or more", c.RecentTTL, youngTTL)
+		return fmt.Errorf("redis.recent_ttl is %v, want %v or more", c.RecentTTL, youngTTL)
 	}
-	return nil
+	_, err := c.dialer()
+	return err
+}
+
+func (c Config) dialer() (d *dialer, err error) {
+	d = &dialer{timeout: dialFactor * c.Timeout, open: make(map[*socket]bool), dropped: make(map[string]time.Time)}
+	if c.TLS {
+		if d.tls, err = tlsfiles.Client(c.TLSCA, c.TLSCert, c.TLSKey); err != nil {
+			return nil, fmt.Errorf("redis.%w", err)
+		}
+	}
+	return d, nil
 }
 
 // options returns the driver's configuration.
-func (c Config) options() *driver.ClusterOptions {
-	o := &driver.ClusterOptions{
-		Addrs: c.Addrs, Username: c.Username, Password: c.Password, ClientName: "likectl",
+func (c Config) options(d *dialer) *driver.ClusterOptions {
+	return &driver.ClusterOptions{
+		Addrs: c.Addrs, Username: c.Username, Password: c.Password, Dialer: d.dial,
+		// Not ClientName, which fails the connection where a service has disabled CLIENT.
+		OnConnect: func(ctx context.Context, conn *driver.Conn) error {
+			if err := conn.ClientSetName(ctx, "likectl").Err(); !refused(err) {
+				return err
+			}
+			return nil
+		},
 		// RESP 2: nothing arrives that was not asked for.
 		Protocol:                 2,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
@@ -98,8 +126,4 @@ func (c Config) options() *driver.ClusterOptions {
 		PoolSize: c.MaxConns, MaxActiveConns: c.MaxConns, PipelinePoolSize: -1,
 		ClusterStateReloadInterval: reloadInterval,
 	}
-	if c.TLS {
-		o.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12}
-	}
-	return o
 }

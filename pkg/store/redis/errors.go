@@ -23,7 +23,10 @@ func (e *nodeError) Error() string { return e.name + ": " + e.err.Error() }
 func (e *nodeError) Unwrap() error { return e.err }
 
 // errReplica is what a write to a node that is no master is refused with here.
-var errReplica = errors.New("it is a replica now")
+var errReplica = errors.New("it is a replica; redis.addrs must lead to the primary")
+
+// errNoHistory: without the id, values that a failover has set back cannot be told from good ones.
+var errNoHistory = errors.New("INFO replication has no master_replid, so nothing can be cached there")
 
 // refused says that the server answered, and with an error: nothing was done.
 func refused(err error) bool {
@@ -48,11 +51,11 @@ func noScript(err error) bool { return strings.HasPrefix(err.Error(), "NOSCRIPT 
 
 // mendable says that an error can go away by itself.
 func mendable(err error) bool {
-	if errors.Is(err, errNoCluster) || errors.Is(err, errOld) {
+	if errors.Is(err, errNoCluster) || errors.Is(err, errOld) || errors.Is(err, errSentinel) {
 		return false
 	}
 	text := err.Error()
-	for _, code := range []string{"WRONGPASS", "NOAUTH", "NOPERM", "ERR invalid password", "ERR AUTH", "x509:"} {
+	for _, code := range []string{"WRONGPASS", "NOAUTH", "NOPERM", "ERR invalid password", "ERR AUTH", "x509:", "tls: certificate required", "tls: bad certificate", "No such master"} {
 		if strings.Contains(text, code) {
 			return false
 		}
@@ -70,7 +73,7 @@ func writeErr(what, name string, err error) error {
 	if refused(err) || unsent(err) {
 		return likes.Errorf(likes.ErrUnavailable, "%s cells of redis %s: not done: %w", what, name, err)
 	}
-	return likes.Errorf(likes.ErrUncertain, "%s cells of redis %s: the answer was lost, it may be done: %w", what, name, err)
+	return likes.Errorf(likes.ErrUncertain, "%s cells of redis %s: the response was lost, it may be done: %w", what, name, err)
 }
 
 // failed reacts to the failure of a node: whatever it was, another node may have
@@ -78,6 +81,9 @@ func writeErr(what, name string, err error) error {
 func (s *Store) failed(ctx context.Context, n *node, err error) {
 	if n != nil && !refused(err) {
 		n.doubt.Store(true)
+	}
+	if n != nil && (errors.Is(err, errReplica) || strings.Contains(err.Error(), "READONLY ")) {
+		s.dialer.drop(n.addr)
 	}
 	if !errors.Is(err, context.Canceled) {
 		s.client.ReloadState(ctx)

@@ -60,7 +60,7 @@ func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
 	var h *history
 	if info.Err() == nil {
 		if h = g.node.observe(info.Val(), time.Now()); h == nil {
-			s.client.ReloadState(ctx) // a replica
+			s.failed(ctx, g.node, errReplica)
 		}
 	}
 	var errs shared

@@ -49,8 +49,8 @@ func (h *history) young(now time.Time) bool { return now.Sub(h.since) < youngFor
 
 // node is what this process knows of the server at one address.
 type node struct {
-	name string
-	seen atomic.Pointer[history]
+	name, addr string
+	seen       atomic.Pointer[history]
 	// doubt is set by a failed connection: the server may be another one when it
 	// answers again.
 	doubt atomic.Bool

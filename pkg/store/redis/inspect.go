@@ -72,7 +72,7 @@ func (s *Store) Inspect(ctx context.Context) (*Inspection, error) {
 
 func inspect(ctx context.Context, n *driver.Client) (h NodeHealth, cluster, covered bool, err error) {
 	h = NodeHealth{Addr: name(n)}
-	info, err := n.Info(ctx, "everything").Result()
+	info, err := n.Info(ctx).Result()
 	if err != nil {
 		return h, false, false, err
 	}

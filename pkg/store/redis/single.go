@@ -15,7 +15,7 @@ import (
 // cluster, and then it has them all. So a Redis that is away when the service
 // starts is recognised when it comes back, and all else is written once.
 type singleHook struct {
-	addr string
+	client *driver.Client
 	// alone: only one address is configured. Two servers that know nothing of each
 	// other would each be the cache of some instances.
 	alone bool
@@ -24,9 +24,9 @@ type singleHook struct {
 const slots = 16384
 
 // errNoSlots is what a node says of its cluster that belongs to none yet.
-var errNoSlots = errors.New("no node of the cluster has any slots: it was not created yet (redis-cli --cluster create), or its masters are away")
+var errNoSlots = errors.New("no node of the cluster has any slots: it was not created yet (redis-cli --cluster create), or its masters are down")
 
-var errNoCluster = errors.New("no cluster, but several addresses are configured: want the address of one Redis, or of nodes of one Redis Cluster")
+var errNoCluster = errors.New("no cluster, but several addresses are configured: want the address of one Redis, of nodes of one Redis Cluster, or of sentinels together with redis.sentinel.master")
 
 func (singleHook) DialHook(next driver.DialHook) driver.DialHook { return next }
 
@@ -38,17 +38,31 @@ func (h singleHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 	return func(ctx context.Context, cmd driver.Cmder) error {
 		err := next(ctx, cmd)
 		c, ok := cmd.(*driver.ClusterSlotsCmd)
-		if err == nil || !ok || !strings.Contains(err.Error(), "cluster support disabled") {
+		if !ok || !refused(err) || !h.single(ctx, err) {
 			return err
 		}
 		if !h.alone {
 			c.SetErr(errNoCluster)
 			return errNoCluster
 		}
-		c.SetVal([]driver.ClusterSlot{{Start: 0, End: slots - 1, Nodes: []driver.ClusterNode{{Addr: h.addr}}}})
+		c.SetVal(allSlots(h.client.Options().Addr))
 		c.SetErr(nil)
 		return nil
 	}
+}
+
+// single says whether a server that has refused CLUSTER SLOTS is no cluster. Services disable
+// the command in various ways.
+func (h singleHook) single(ctx context.Context, refusal error) bool {
+	if strings.Contains(refusal.Error(), "cluster support disabled") {
+		return true
+	}
+	info, err := h.client.Info(ctx, "server").Result()
+	return err == nil && infoField(info, "redis_mode") != "cluster" && infoField(info, "server_mode") != "cluster"
+}
+
+func allSlots(addr string) []driver.ClusterSlot {
+	return []driver.ClusterSlot{{Start: 0, End: slots - 1, Nodes: []driver.ClusterNode{{Addr: addr}}}}
 }
 
 // driverLog takes what the driver would write to standard error. What matters of it

@@ -20,8 +20,10 @@ var putScript string
 
 // Store is the cells in one Redis or Redis Cluster.
 type Store struct {
-	client *driver.ClusterClient
-	cfg    Config
+	client    *driver.ClusterClient
+	cfg       Config
+	dialer    *dialer
+	sentinels sentinels
 	// base is the context of commands that are used again. The driver keeps one in
 	// every command; what bounds a call is what the pipeline is sent with.
 	base context.Context
@@ -40,27 +42,37 @@ var _ store.Cells = (*Store)(nil)
 // old. A Redis that is away is no error but a warning: calls fail until it is there,
 // and whoever caches goes on without.
 func Open(ctx context.Context, c Config) (*Store, error) {
-	if err := c.check(); err != nil {
+	if err := c.Check(); err != nil {
 		return nil, err
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	driver.SetLogger(driverLog{c.Logger})
+	d, err := c.dialer()
+	if err != nil {
+		return nil, err
+	}
 	s := &Store{
-		client: driver.NewClusterClient(c.options()), cfg: c,
+		cfg: c, dialer: d,
 		base:  context.WithoutCancel(ctx),
 		sha:   driver.NewScript(putScript).Hash(),
 		nodes: make(map[string]*node),
 	}
-	s.client.OnNewNode(func(n *driver.Client) { n.AddHook(singleHook{addr: n.Options().Addr, alone: len(c.Addrs) == 1}) })
+	options := c.options(d)
+	if c.SentinelMaster != "" {
+		s.sentinels = newSentinels(c, options)
+		options.Addrs, options.ClusterSlots = nil, s.sentinels.slots
+	}
+	s.client = driver.NewClusterClient(options)
+	s.client.OnNewNode(func(n *driver.Client) { n.AddHook(singleHook{client: n, alone: len(c.Addrs) == 1}) })
 	s.gets.New = func() any { return &batch[getCell]{fresh: s.newGet} }
 	s.marks.New = func() any { return &batch[markCell]{fresh: s.newMark} }
 	s.puts.New = func() any { return &batch[putCell]{fresh: s.newPut} }
 	switch err := s.start(ctx); {
 	case err == nil:
 	case mendable(err):
-		c.Logger.WarnContext(ctx, "redis is away: answers come from the database until it is back", "redis", s.String(), "error", err)
+		c.Logger.WarnContext(ctx, "redis is down; reads go to the database until it is back", "redis", s.String(), "error", err)
 	default:
 		return nil, errors.Join(likes.Errorf(likes.ErrUnavailable, "open %s: %w", s, err), s.Close())
 	}
@@ -74,8 +86,14 @@ func (s *Store) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if infoField(info, "redis_mode") == "sentinel" {
+			return errSentinel
+		}
 		if err := checkVersion(infoField(info, "redis_version")); err != nil {
 			return err
+		}
+		if s.cfg.Passive {
+			return n.ScriptExists(ctx, s.sha).Err()
 		}
 		return n.ScriptLoad(ctx, putScript).Err()
 	})
@@ -106,7 +124,7 @@ func (s *Store) each(ctx context.Context, f func(context.Context, *driver.Client
 }
 
 // Close closes the connections.
-func (s *Store) Close() error { return s.client.Close() }
+func (s *Store) Close() error { return errors.Join(s.client.Close(), s.sentinels.close()) }
 
 // String names the server, without user and password.
 func (s *Store) String() string { return "redis " + strings.Join(s.cfg.Addrs, ",") }
@@ -115,10 +133,20 @@ func (s *Store) String() string { return "redis " + strings.Join(s.cfg.Addrs, ",
 // do not begin with the prefix and c: or e:.
 func (s *Store) Client() driver.UniversalClient { return s.client }
 
-// Ping asks every master whether it takes commands. The error names those that
-// do not.
+// Ping asks every master whether it still is one. The error names those that are
+// not, or do not respond.
 func (s *Store) Ping(ctx context.Context) error {
-	err := s.each(ctx, func(ctx context.Context, n *driver.Client) error { return n.Ping(ctx).Err() })
+	err := s.each(ctx, func(ctx context.Context, n *driver.Client) error {
+		info, err := n.Info(ctx, "replication").Result()
+		if _, master := parseReplication(info); err != nil || master {
+			return err
+		}
+		if infoField(info, "role") == "master" {
+			return errNoHistory
+		}
+		s.dialer.drop(n.Options().Addr)
+		return errReplica
+	})
 	if err != nil {
 		s.client.ReloadState(ctx)
 		return likes.Errorf(likes.ErrUnavailable, "ping %s: %w", s, err)
@@ -150,7 +178,7 @@ func (s *Store) node(c *driver.Client) *node {
 	defer s.mu.Unlock()
 	n := s.nodes[addr]
 	if n == nil {
-		n = &node{name: name(c)}
+		n = &node{name: name(c), addr: addr}
 		s.nodes[addr] = n
 	}
 	return n

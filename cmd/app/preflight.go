@@ -1,0 +1,20 @@
+package app
+
+import (
+	"context"
+
+	"likectl/pkg/config"
+)
+
+// Preflight adds to a configuration without problems what else serve would refuse before it
+// connects to anything.
+func (f *StoreFlags) Preflight(ctx context.Context, e *config.Explained) {
+	if len(e.Problems) > 0 {
+		return
+	}
+	tier := f.overrides["tier"]
+	if err := checkStore(e.Config, f.File != "" || tier != nil && tier.Changed); err != nil {
+		e.Problems = append(e.Problems, config.Problem{Key: "tier", Text: err.Error()})
+	}
+	e.Problems = append(e.Problems, e.Config.Preflight(ctx)...)
+}

@@ -1,0 +1,83 @@
+package config
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"likectl/pkg/abuse"
+	"likectl/pkg/auth"
+	"likectl/pkg/visibility"
+)
+
+// Preflight returns what else keeps a server from starting with a valid configuration and can
+// be found without the network: the files that it names, and what the stores refuse.
+func (c Config) Preflight(ctx context.Context) (bad []Problem) {
+	check := func(key string, err error) {
+		if err != nil {
+			bad = append(bad, Problem{key, err.Error()})
+		}
+	}
+	sources, _ := c.Auth.Sources() // both are valid
+	types, _ := c.ItemTypes()
+	check("auth.keys", auth.CheckFiles(c.Auth.Issuer, sources))
+	quiet := slog.New(slog.DiscardHandler)
+	if g := c.Guard(); !g.Empty() {
+		g.Types, g.Log = types, quiet
+		guard, err := abuse.Open(ctx, g)
+		if err == nil {
+			err = guard.Close(ctx)
+		}
+		check("abuse", err)
+	}
+	if a := c.Visibility.Authorizer; a.URL != "" {
+		authorizer, err := visibility.OpenAuthorizer(ctx, visibility.AuthorizerConfig{Endpoint: a.Endpoint(), Types: types, Log: quiet})
+		if err == nil {
+			err = authorizer.Close(ctx)
+		}
+		check("visibility.authorizer", err)
+	}
+
+	p, needs := c.Postgres, c.Needs()
+	for i, dsn := range p.DSNs() {
+		key := "postgres.dsn"
+		if len(p.Clusters) > 0 {
+			key = fmt.Sprintf("postgres.clusters[%d].dsn", i)
+		}
+		if dsn != "" {
+			store := p.Store(dsn)
+			store.Writers = c.Writers()
+			check(key, store.Check())
+		}
+	}
+	if p.ReplicaDSN != "" && needs.Cache && !needs.Log {
+		check("postgres.replica_dsn", p.Store(p.ReplicaDSN).Check())
+	}
+	const inProcess = "127.0.0.1:1" // stands for the address of an embedded server
+	if cache := c.Redis.Store(); needs.Cache {
+		if len(cache.Addrs) == 0 {
+			cache.Addrs = []string{inProcess}
+		}
+		check("redis", cache.Check())
+	}
+	if log := c.Kafka.Store(); needs.Log {
+		if log.Create = true; len(log.Addrs) == 0 {
+			log.Addrs = []string{inProcess}
+		}
+		err := log.Check()
+		if log.Topic = c.Kafka.DeadLetterTopic; err == nil {
+			err = log.Check()
+		}
+		check("kafka", err)
+	}
+	return bad
+}
+
+// Writers returns how many connections to each database are kept for writes.
+func (c Config) Writers() int {
+	writers := c.Write.Lanes + c.Replay.Lanes + c.Tally.Lanes
+	if c.Needs().Log {
+		return max(writers, c.Aggregate.Lanes+1)
+	}
+	return writers
+}

@@ -1,0 +1,69 @@
+package config
+
+import (
+	"net/url"
+	"regexp"
+	"strings"
+
+	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/redis"
+)
+
+// The server and the checks open every store from the values below, so that they cannot disagree.
+
+// Store returns the configuration of one database: of a DSN in this section.
+func (p Postgres) Store(dsn Secret) postgres.Config {
+	return postgres.Config{DSN: dsn.Reveal(), MaxConns: p.MaxConns, StatementTimeout: p.StatementTimeout, AllowUnsafe: p.AllowUnsafe}
+}
+
+// Store returns the configuration of the cache.
+func (r Redis) Store() redis.Config {
+	return redis.Config{
+		Addrs: r.Addrs, Username: r.Username, Password: r.Password.Reveal(),
+		TLS: r.TLS, TLSCA: r.TLSCA, TLSCert: r.TLSCert, TLSKey: r.TLSKey,
+		SentinelMaster: r.Sentinel.Master, SentinelUsername: r.Sentinel.Username, SentinelPassword: r.Sentinel.Password.Reveal(),
+		MaxConns: r.MaxConns, Timeout: r.Timeout, CounterTTL: r.CounterTTL, RecentTTL: r.RecentTTL,
+	}
+}
+
+// Store returns the configuration of the log. It creates no topic.
+func (k Kafka) Store() kafka.Config {
+	return kafka.Config{
+		Addrs: k.Addrs, Topic: k.Topic, Partitions: k.Partitions, Replication: k.Replication, MinISR: k.MinISR, Retention: k.Retention,
+		Username: k.Username, Password: k.Password.Reveal(), Mechanism: kafka.Mechanism(k.Mechanism),
+		TLS: k.TLS, TLSCA: k.TLSCA, TLSCert: k.TLSCert, TLSKey: k.TLSKey,
+		Compression: kafka.Compression(k.Compression), Timeout: k.Timeout, MaxFetch: k.MaxFetch,
+	}
+}
+
+// schemaName is a name that means the same with and without quotes.
+var schemaName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}$`)
+
+// applySchema puts postgres.schema into every DSN, so that nothing that connects can miss it.
+func (p *Postgres) applySchema() {
+	if !schemaName.MatchString(p.Schema) {
+		return
+	}
+	dsns := []*Secret{&p.DSN, &p.ReplicaDSN}
+	for i := range p.Clusters {
+		dsns = append(dsns, &p.Clusters[i].DSN)
+	}
+	for _, dsn := range dsns {
+		text := dsn.Reveal()
+		switch u, err := url.Parse(text); {
+		case text == "":
+		case !strings.HasPrefix(text, "postgres://") && !strings.HasPrefix(text, "postgresql://"):
+			*dsn += Secret(" search_path=" + p.Schema)
+		case err == nil && u.Query().Has("search_path"):
+			query := u.Query()
+			query.Set("search_path", p.Schema)
+			u.RawQuery = strings.ReplaceAll(query.Encode(), "+", "%20")
+			*dsn = Secret(u.String())
+		case strings.Contains(text, "?"):
+			*dsn += Secret("&search_path=" + p.Schema)
+		default:
+			*dsn += Secret("?search_path=" + p.Schema)
+		}
+	}
+}

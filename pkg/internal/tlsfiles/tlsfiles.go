@@ -1,0 +1,39 @@
+// Package tlsfiles builds the TLS configuration of a client from PEM files.
+package tlsfiles
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"os"
+
+	"likectl/pkg/likes"
+)
+
+// Client returns a configuration that verifies servers with the authorities in the file ca, or
+// with the system's if it is "". With cert and key it also presents a client certificate.
+// Errors are ErrInvalid and begin with the key that every backend has for the file.
+func Client(ca, cert, key string) (*tls.Config, error) {
+	c := &tls.Config{MinVersion: tls.VersionTLS12}
+	if ca != "" {
+		text, err := os.ReadFile(ca)
+		if err != nil {
+			return nil, likes.Errorf(likes.ErrInvalid, "tls_ca: %w", err)
+		}
+		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(text) {
+			return nil, likes.Errorf(likes.ErrInvalid, "tls_ca: %s holds no certificate in PEM (-----BEGIN CERTIFICATE-----); "+
+				"convert DER, PKCS #12 or a Java trust store first", ca)
+		}
+	}
+	switch {
+	case cert == "" && key == "":
+	case cert == "" || key == "":
+		return nil, likes.Errorf(likes.ErrInvalid, "tls_cert and tls_key: want both or neither")
+	default:
+		pair, err := tls.LoadX509KeyPair(cert, key)
+		if err != nil {
+			return nil, likes.Errorf(likes.ErrInvalid, "tls_cert and tls_key: %w", err)
+		}
+		c.Certificates = []tls.Certificate{pair}
+	}
+	return c, nil
+}

@@ -1,0 +1,78 @@
+package redis
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"sync"
+	"time"
+)
+
+// dialer opens the connections and can close all of those to one address. A service that fails
+// over by moving an address leaves open connections on the old primary, which is then a replica;
+// only new ones reach its successor.
+type dialer struct {
+	tls     *tls.Config // nil: none
+	timeout time.Duration
+
+	mu      sync.Mutex
+	open    map[*socket]bool
+	dropped map[string]time.Time // when, by address
+}
+
+// socket is an open connection that the dialer knows of.
+type socket struct {
+	*net.TCPConn
+	addr string
+	of   *dialer
+}
+
+func (s *socket) Close() error {
+	s.of.mu.Lock()
+	delete(s.of.open, s)
+	s.of.mu.Unlock()
+	if err := s.TCPConn.Close(); !errors.Is(err, net.ErrClosed) { // drop was first
+		return err
+	}
+	return nil
+}
+
+func (d *dialer) dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	s := &socket{conn.(*net.TCPConn), addr, d} //nolint:forcetypeassert // that of "tcp"
+	d.mu.Lock()
+	d.open[s] = true
+	d.mu.Unlock()
+	if d.tls == nil {
+		return s, nil
+	}
+	config := d.tls.Clone()
+	config.ServerName, _, _ = net.SplitHostPort(addr)
+	secure := tls.Client(s, config)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = s.Close()
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: conn.RemoteAddr(), Err: err}
+	}
+	return secure, nil
+}
+
+// drop closes the connections to an address, at most once per reloadInterval.
+func (d *dialer) drop(addr string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if time.Since(d.dropped[addr]) < reloadInterval {
+		return
+	}
+	d.dropped[addr] = time.Now()
+	for s := range d.open {
+		if s.addr == addr {
+			_ = s.TCPConn.Close() // the driver finds out, and closes the socket
+		}
+	}
+}
