@@ -28,9 +28,9 @@ redis:
   tls: false
   # PEM files: the certificate authorities to trust instead of the system's, and a
   # client certificate with its key. They need tls: true.
-  tls_ca: ""
-  tls_cert: ""
-  tls_key: ""
+  ca_file: ""
+  cert_file: ""
+  key_file: ""
   # With a master's name, addrs are Redis Sentinels, which have credentials of their own.
   sentinel:
     master: ""

@@ -49,9 +49,9 @@ kafka:
   tls: false
   # PEM files: the certificate authorities to trust instead of the system's, and a
   # client certificate with its key. They need tls: true.
-  tls_ca: ""
-  tls_cert: ""
-  tls_key: ""
+  ca_file: ""
+  cert_file: ""
+  key_file: ""
   # Of what is appended: none, or lz4 where the network or the disks are short.
   compression: none
   # For one append; then the operation is kept on this machine and answered 202.

@@ -35,7 +35,7 @@ func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error
 func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	cfg, s := t.cfg, t.stores
 	clk := t.followClock(ctx, clock.New(instanceID()), s.All, clockEvery)
-	full := saying(s.Spool.Full, "the spool is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
+	full := saying(s.Spool.Full, "the spool or its disk is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
 		"those that were accepted are applied when it is back")
 	primary, done, err := t.guardDatabase(s.All, ladder.BackendConfig{
 		Name: string(s.Engine),

@@ -68,6 +68,8 @@ func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func
 	guard, err := t.guard(ladder.BackendConfig{
 		Name: "kafka", Role: ladder.Log, Policy: policy, Probe: s.Log.Ping,
 		Means: "likes are kept on this machine and answered 202 accepted, and go to the log when it is back; counts stand still",
+		Instead: saying(func() bool { return s.Spool != nil && s.Spool.Full() },
+			"the spool or its disk is full: further likes are refused with 503; those that were accepted go to the log when it is back"),
 	})
 	if err != nil {
 		return b, nil, err

@@ -20,8 +20,13 @@ func (t *Tier) UseGuard(g *visibility.Guard) { t.sight.Store(g) }
 // withoutSight says what it means that the database is away where nobody can say who may see an
 // item, and nothing where somebody can.
 func (t *Tier) withoutSight() string {
-	if g := t.sight.Load(); g == nil || g.Unrestricted() || t.replica != nil && t.replica.Up() {
+	g := t.sight.Load()
+	if g == nil || g.Unrestricted() || t.replica != nil && t.replica.Up() {
 		return ""
+	}
+	if g.Listed() {
+		return "items that are not restricted go on: likes are accepted with 202, and reads give the last known values, marked stale; " +
+			"restricted items get 503, and so do all after visibility.stale; what was accepted is applied when it is back"
 	}
 	return "likes and reads are refused with 503, since it is not known who may see an item, but for a user and item that this instance " +
 		"has decided on within visibility.stale; what was accepted is applied when it is back"

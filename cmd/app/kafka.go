@@ -15,7 +15,7 @@ import (
 // logConfig returns where the log is, with a stand-in in this process if the command line
 // has asked for it.
 func (t *Tier) logConfig(ctx context.Context, cfg config.Config) (kafka.Config, error) {
-	c := kafkaConfig(cfg)
+	c := cfg.Kafka.Store()
 	c.Create, c.Logger = true, t.log
 	if len(c.Addrs) > 0 {
 		return c, nil
@@ -32,20 +32,11 @@ func (t *Tier) logConfig(ctx context.Context, cfg config.Config) (kafka.Config, 
 // logFolder is where in the data folder the stand-in for Kafka has what it keeps.
 const logFolder = "kafka"
 
-func kafkaConfig(cfg config.Config) kafka.Config {
-	k := cfg.Kafka
-	return kafka.Config{
-		Addrs: k.Addrs, Topic: k.Topic, Partitions: k.Partitions, Replication: k.Replication, MinISR: k.MinISR, Retention: k.Retention,
-		Username: k.Username, Password: k.Password.Reveal(), Mechanism: kafka.Mechanism(k.Mechanism), TLS: k.TLS,
-		Compression: kafka.Compression(k.Compression), Timeout: k.Timeout, MaxFetch: k.MaxFetch,
-	}
-}
-
 // OpenLogs opens the log of the configuration and that of its dead letters. Unlike a tier
 // it makes no topics that are missing: a command that looks at what is there must not
 // answer a misspelt topic with an empty one.
 func OpenLogs(ctx context.Context, cfg config.Config) (main, dead *kafka.Log, closeBoth func(context.Context) error, err error) {
-	c := kafkaConfig(cfg)
+	c := cfg.Kafka.Store()
 	if main, err = kafka.Open(ctx, c); err != nil {
 		return nil, nil, nil, err
 	}

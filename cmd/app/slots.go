@@ -48,7 +48,7 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 	if !log {
 		return m, names, closeAll, nil
 	}
-	l, err := kafka.Open(ctx, kafkaConfig(cfg))
+	l, err := kafka.Open(ctx, cfg.Kafka.Store())
 	if err != nil {
 		return nil, nil, nil, err
 	}

@@ -60,7 +60,7 @@ func (t *Tier) leftInLog(ctx context.Context, cfg config.Config) (int64, error) 
 		return 0, err
 	}
 	defer broker.Close()
-	c := kafkaConfig(config.Default()) // the stand-in takes no login
+	c := config.Default().Kafka.Store() // the stand-in takes no login
 	c.Addrs, c.Topic = []string{broker.Addr()}, cfg.Kafka.Topic
 	found, err := kafka.Inspect(ctx, c)
 	if err != nil {

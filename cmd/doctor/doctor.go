@@ -35,17 +35,18 @@ func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command 
 	var o Options
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Check everything that the service stands on, and say what each finding costs",
-		Long: `Check everything that a server with this configuration stands on: data folder,
-secret, disk, spool, limits of the machine, and every backend with its version,
-schema, durability, copies, clock, connections and tables. Nothing is changed; it
-may be run beside a running service.
+		Short: "Check the configuration, this machine and every backend",
+		Long: `Check everything that a server with this configuration depends on: the files and
+token keys that it names, the data folder, secret, disk and spool, the machine's
+limits, and each backend's version, schema, permissions, durability, replicas,
+clock, connections and tables. Backends are opened the way serve opens them.
+Nothing is changed, so it is safe beside a running service.
 
 Each finding says what it means for the likes, and what to do about it:
 
   OK    as it should be
-  WARN  the service runs; something can be lost, or stop it later
-  FAIL  the service does not start, or loses likes that it has answered
+  WARN  the service runs; but data can be lost or it can stop later
+  FAIL  the service does not start, or loses acknowledged likes
 
 The exit code is 1 if anything failed, else 0.`,
 		Example: `  likectl doctor

@@ -32,7 +32,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	for content, want := range map[string]string{
 		"limts: {}": "limts: there is no such key", "limts:": "limts: there is no such key", "tier: 1\n---\ntier: 2": "one YAML document",
 		"items: {types: {Post: 1, post: 2}}": "items.types", "redis: {addrs: ['redis://:hunter2@h:1']}": "is a URL",
-		"redis: {tls_ca: ca.pem}": "redis.tls: is false", "postgres: {schema: 'a b'}": "postgres.schema", "http: {base_path: likes/}": "http.base_path",
+		"redis: {ca_file: ca.pem}": "redis.tls: is false", "postgres: {schema: 'a b'}": "postgres.schema", "http: {base_path: likes/}": "http.base_path",
 		"limits: {like: [{limit: 2, window: 1s, burst: 3}]}": "burst 3",
 	} {
 		_, err := Load(write(t, content), nil)
@@ -105,7 +105,7 @@ func TestPreflightFindsWhatStoresAndFilesRefuse(t *testing.T) {
 		"postgres: {dsn: 'postgres://h/d'}\naggregate: {lanes: 8}":             "postgres.dsn",
 		"redis: {counter_ttl: 1s}":                                             "redis",
 		"kafka: {dead_letter_topic: 'a b'}":                                    "kafka",
-		"kafka: {tls: true, tls_cert: c.pem}":                                  "kafka",
+		"kafka: {tls: true, cert_file: c.pem}":                                 "kafka",
 		"abuse: {reputation: {file: nowhere}}":                                 "abuse",
 		"visibility: {authorizer: {url: 'https://a.example', token_file: no}}": "visibility.authorizer",
 	} {

@@ -46,7 +46,9 @@ func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 		}
 		if dsn != "" {
 			store := p.Store(dsn)
-			store.Writers = c.Writers()
+			if needs.Log { // below, Validate has counted the lanes
+				store.Writers = c.Writers()
+			}
 			check(key, store.Check())
 		}
 	}

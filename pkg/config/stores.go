@@ -21,7 +21,7 @@ func (p Postgres) Store(dsn Secret) postgres.Config {
 func (r Redis) Store() redis.Config {
 	return redis.Config{
 		Addrs: r.Addrs, Username: r.Username, Password: r.Password.Reveal(),
-		TLS: r.TLS, TLSCA: r.TLSCA, TLSCert: r.TLSCert, TLSKey: r.TLSKey,
+		TLS: r.TLS, CAFile: r.CAFile, CertFile: r.CertFile, KeyFile: r.KeyFile,
 		SentinelMaster: r.Sentinel.Master, SentinelUsername: r.Sentinel.Username, SentinelPassword: r.Sentinel.Password.Reveal(),
 		MaxConns: r.MaxConns, Timeout: r.Timeout, CounterTTL: r.CounterTTL, RecentTTL: r.RecentTTL,
 	}
@@ -32,7 +32,7 @@ func (k Kafka) Store() kafka.Config {
 	return kafka.Config{
 		Addrs: k.Addrs, Topic: k.Topic, Partitions: k.Partitions, Replication: k.Replication, MinISR: k.MinISR, Retention: k.Retention,
 		Username: k.Username, Password: k.Password.Reveal(), Mechanism: kafka.Mechanism(k.Mechanism),
-		TLS: k.TLS, TLSCA: k.TLSCA, TLSCert: k.TLSCert, TLSKey: k.TLSKey,
+		TLS: k.TLS, CAFile: k.CAFile, CertFile: k.CertFile, KeyFile: k.KeyFile,
 		Compression: kafka.Compression(k.Compression), Timeout: k.Timeout, MaxFetch: k.MaxFetch,
 	}
 }

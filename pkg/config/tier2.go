@@ -13,9 +13,9 @@ type Redis struct {
 	Username   string        `mapstructure:"username" doc:"ACL user; empty: default"`
 	Password   Secret        `mapstructure:"password" doc:"password; prefer LIKECTL_REDIS_PASSWORD"`
 	TLS        bool          `mapstructure:"tls" doc:"connect by TLS"`
-	TLSCA      string        `mapstructure:"tls_ca" doc:"PEM file of the certificate authorities to trust; empty: the system's"`
-	TLSCert    string        `mapstructure:"tls_cert" doc:"PEM file of a client certificate; empty: none"`
-	TLSKey     string        `mapstructure:"tls_key" doc:"PEM file of that certificate's private key"`
+	CAFile     string        `mapstructure:"ca_file" doc:"PEM file of the certificate authorities to trust; empty: the system's"`
+	CertFile   string        `mapstructure:"cert_file" doc:"PEM file of a client certificate; empty: none"`
+	KeyFile    string        `mapstructure:"key_file" doc:"PEM file of that certificate's private key"`
 	MaxConns   int           `mapstructure:"max_conns" doc:"connections of this instance to each node"`
 	Timeout    time.Duration `mapstructure:"timeout" doc:"for one round trip; then the database answers instead"`
 	CounterTTL time.Duration `mapstructure:"counter_ttl" doc:"how long a count is kept without being written, give or take a tenth"`
@@ -88,14 +88,14 @@ const (
 	maxSample = 1_000_000
 )
 
-const needsTLS = "is false, so tls_ca, tls_cert and tls_key would be ignored: set it to true"
+const needsTLS = "is false, so ca_file, cert_file and key_file would be ignored: set it to true"
 
 func (c Config) checkTier2(report func(ok bool, key, want string)) {
 	for i, a := range c.Redis.Addrs {
 		host, _, err := net.SplitHostPort(a)
 		report(err == nil && host != "" && isAddress(a), "redis.addrs", notAnAddress(i, a, "6379"))
 	}
-	report(c.Redis.TLS || c.Redis.TLSCA+c.Redis.TLSCert+c.Redis.TLSKey == "", "redis.tls", needsTLS)
+	report(c.Redis.TLS || c.Redis.CAFile+c.Redis.CertFile+c.Redis.KeyFile == "", "redis.tls", needsTLS)
 	report(c.Near.Entries <= maxNear, "near.entries", fmt.Sprintf("want at most %d", maxNear))
 	report(c.Near.Fresh <= MaxNearFresh, "near.fresh", fmt.Sprintf("want at most %v", MaxNearFresh))
 	report(c.Reconcile.Sample <= maxSample, "reconcile.sample", fmt.Sprintf("want at most %d", maxSample))

@@ -29,9 +29,9 @@ type Kafka struct {
 	Password        Secret        `mapstructure:"password" doc:"password; prefer LIKECTL_KAFKA_PASSWORD"`
 	Mechanism       string        `mapstructure:"mechanism" doc:"how the user logs in: scram-sha-512, scram-sha-256, or plain, which needs tls"`
 	TLS             bool          `mapstructure:"tls" doc:"connect by TLS"`
-	TLSCA           string        `mapstructure:"tls_ca" doc:"PEM file of the certificate authorities to trust; empty: the system's"`
-	TLSCert         string        `mapstructure:"tls_cert" doc:"PEM file of a client certificate; empty: none"`
-	TLSKey          string        `mapstructure:"tls_key" doc:"PEM file of that certificate's private key"`
+	CAFile          string        `mapstructure:"ca_file" doc:"PEM file of the certificate authorities to trust; empty: the system's"`
+	CertFile        string        `mapstructure:"cert_file" doc:"PEM file of a client certificate; empty: none"`
+	KeyFile         string        `mapstructure:"key_file" doc:"PEM file of that certificate's private key"`
 	Compression     string        `mapstructure:"compression" doc:"of what is appended: none or lz4"`
 	Timeout         time.Duration `mapstructure:"timeout" doc:"for one append; then the operation is kept on this machine"`
 	MaxFetch        int           `mapstructure:"max_fetch" doc:"bytes of one read of a partition"`
@@ -108,7 +108,7 @@ func (c Config) checkTier3(report func(ok bool, key, want string)) {
 	if err := shard.CheckPartitions(c.Kafka.Partitions); err != nil {
 		report(false, "kafka.partitions", err.Error())
 	}
-	report(c.Kafka.TLS || c.Kafka.TLSCA+c.Kafka.TLSCert+c.Kafka.TLSKey == "", "kafka.tls", needsTLS)
+	report(c.Kafka.TLS || c.Kafka.CAFile+c.Kafka.CertFile+c.Kafka.KeyFile == "", "kafka.tls", needsTLS)
 	report(c.Kafka.MinISR <= c.Kafka.Replication, "kafka.min_isr", "want at most kafka.replication")
 	report(slices.Contains(mechanisms, c.Kafka.Mechanism), "kafka.mechanism", "want "+strings.Join(mechanisms, ", "))
 	report(slices.Contains(compressions, c.Kafka.Compression), "kafka.compression", "want "+strings.Join(compressions, ", "))

@@ -75,6 +75,26 @@ func writable(path string) bool {
 	}
 }
 
+// Free returns how many bytes this user can still write on the file system of a path.
+func Free(path string) (uint64, error) {
+	free, _, err := space(path)
+	return free, err
+}
+
+// Holder returns the process that has the folder open, 0 if none has. Unlike [Lock] it writes
+// nothing.
+func Holder(path string) int {
+	f, err := os.Open(filepath.Join(path, lockName))
+	if err != nil {
+		return 0
+	}
+	defer func() { _ = f.Close() }()
+	if pid := holder(f); pid > 0 && errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), syscall.EWOULDBLOCK) {
+		return pid
+	}
+	return 0
+}
+
 // space returns the free and the whole space of the file system that a path, or
 // the nearest folder above it that exists, is on.
 func space(path string) (free, size uint64, err error) {

@@ -38,13 +38,13 @@ func (r *Report) erasures(i int, first, found *postgres.Inspection) {
 	switch {
 	case found.UserHash != first.UserHash:
 		r.bad(Fail, check, "another key for the hashes of erased users than in database 0",
-			"the service does not start: users erased in one could be liked for in the other",
+			"the service does not start: a user erased in one could still like in the other",
 			"likectl schema up, which gives the key to a database that has erased nobody")
 	case found.Erased < first.Erased:
 		r.bad(Fail, check, fmt.Sprintf("%d finished, %d in database 0", found.Erased, first.Erased),
-			"users who are erased can be liked for here, as after a backup was restored", "likectl schema up, which copies the records; "+
+			"erased users can still like here, as happens after a backup was restored", "likectl schema up, which copies the records; "+
 				"what the backup brought back of them stays until it is erased by hand")
 	default:
-		r.ok(check, fmt.Sprintf("%d finished, under the key of database 0", found.Erased), "who is erased in one is so in all")
+		r.ok(check, fmt.Sprintf("%d finished, under the key of database 0", found.Erased), "erasures agree across the databases")
 	}
 }

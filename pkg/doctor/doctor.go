@@ -68,13 +68,14 @@ func Run(ctx context.Context, cfg config.Config, instances int) *Report {
 		r.spool(ctx, info.Path)
 	}
 	r.openFiles(cfg)
+	r.configuration(ctx, cfg)
 	switch {
 	case len(cfg.Postgres.Clusters) > 0:
 		r.clusters(ctx, cfg, instances)
 	case cfg.Postgres.DSN != "":
 		r.postgres(ctx, cfg, instances)
 	case info != nil:
-		r.sqlite(ctx, info)
+		r.sqlite(ctx, cfg, info)
 	}
 	if cfg.Needs().Log && len(cfg.Kafka.Addrs) > 0 {
 		r.kafka(ctx, cfg)

@@ -15,6 +15,8 @@ const (
 	// minRetention is how long an unattended log keeps what a database has not applied: a
 	// week has a weekend in it.
 	minRetention = 7 * 24 * time.Hour
+	// spooling is what it means that the log cannot be written.
+	spooling = "servers spool likes on their own disks and answer 202; counts do not advance"
 	// eventBytes is more than an operation takes in a topic.
 	eventBytes = 320
 )
@@ -23,19 +25,24 @@ const (
 func (r *Report) kafka(ctx context.Context, cfg config.Config) {
 	k := cfg.Kafka
 	for n, topic := range []string{k.Topic, k.DeadLetterTopic} {
+		if n > 0 && !cfg.Has(config.RoleAggregator) { // only those open it
+			return
+		}
+		c := k.Store()
+		c.Topic, c.Create = topic, true
 		ctx, cancel := context.WithTimeout(ctx, lookTimeout)
-		found, err := kafka.Inspect(ctx, kafka.Config{
-			Addrs: k.Addrs, Topic: topic, Partitions: k.Partitions, Create: true, Replication: k.Replication, MinISR: k.MinISR, Retention: k.Retention,
-			Username: k.Username, Password: k.Password.Reveal(), Mechanism: kafka.Mechanism(k.Mechanism), TLS: k.TLS, Timeout: k.Timeout, MaxFetch: k.MaxFetch,
-		})
+		found, err := kafka.Inspect(ctx, c)
 		cancel()
 		if err != nil {
-			means := "servers keep likes on their machines and answer 202; counts stand still"
-			if errors.Is(err, likes.ErrInvalid) {
-				means = "the service does not start"
+			check, means := "kafka", spooling
+			if n > 0 {
+				check += " topic " + topic
 			}
-			r.bad(Fail, "kafka", err.Error(), means,
-				"check kafka.addrs, kafka.username, kafka.password and kafka.tls, the network, and that the brokers run")
+			if errors.Is(err, likes.ErrInvalid) {
+				means = noStart
+			}
+			r.bad(Fail, check, err.Error(), means,
+				"check kafka.addrs, the credentials, kafka.tls and kafka.ca_file, the user's Describe right on the topic, the network, and that the brokers run")
 			return
 		}
 		if n == 0 {
@@ -59,42 +66,52 @@ func (r *Report) brokers(k config.Kafka, found *kafka.Inspection) {
 		text += ", of a version before 4"
 	}
 	if found.Brokers < k.MinISR {
-		r.bad(Fail, "kafka", text, fmt.Sprintf("an operation is to be on %d of them before it is answered: none is", k.MinISR), "start the others, or see why they have left")
+		r.bad(Fail, "kafka", text, fmt.Sprintf("each like must reach %d brokers, so none is acknowledged", k.MinISR), "start the others, or see why they have left")
 		return
 	}
-	r.ok("kafka", text, "reached")
+	r.ok("kafka", text, "reachable")
 	if found.AutoCreate {
-		r.bad(Warn, "kafka auto.create.topics.enable", "true", "a mistaken kafka.topic makes a topic with the brokers' settings, and likes go there", "set it to false on every broker")
+		r.bad(Warn, "kafka auto.create.topics.enable", "true", "a mistyped kafka.topic creates a topic with the brokers' defaults, and likes go there", "set it to false on every broker")
 	}
 }
 
 func (r *Report) topic(k config.Kafka, check string, found *kafka.Inspection) {
 	if found.Missing {
-		const means = "the first server makes it"
-		if found.Brokers < k.Replication {
-			r.bad(Fail, check, "is not there", fmt.Sprintf("%s, and cannot give it %d replicas on %d brokers", means, k.Replication, found.Brokers),
+		switch {
+		case found.Brokers < k.Replication:
+			r.bad(Fail, check, "does not exist", fmt.Sprintf("it cannot be created with %d replicas on %d brokers", k.Replication, found.Brokers),
 				"start more brokers, or set kafka.replication and kafka.min_isr")
-		} else {
-			r.ok(check, "is not there", means+", as kafka.replication, kafka.min_isr and kafka.retention say")
+		case errors.Is(found.Refused, likes.ErrInvalid):
+			r.bad(Fail, check, found.Refused.Error(), noStart, "have the topic created, or grant this user Create")
+		case found.Refused != nil:
+			r.bad(Fail, check, found.Refused.Error(), spooling, "see the brokers' logs")
+		default:
+			r.ok(check, "does not exist", "the first server creates it with kafka.replication, kafka.min_isr and kafka.retention")
 		}
 		return
 	}
-	text := fmt.Sprintf("%d partitions of %d replicas, %d of them in step at least", found.Partitions, found.Replicas, found.InSync)
+	if found.NoWrite {
+		r.bad(Fail, check+" write", "not authorised", "nothing can be appended; "+spooling, "grant this user Write on the topic")
+	}
+	if found.NoRead {
+		r.bad(Fail, check+" read", "not authorised", "what is appended is never counted", "grant this user Read on the topic")
+	}
+	text := fmt.Sprintf("%d partitions of %d replicas, at least %d of them in sync", found.Partitions, found.Replicas, found.InSync)
 	switch {
 	case found.Partitions != k.Partitions:
 		r.bad(Fail, check, text, fmt.Sprintf("the service does not start: with %d partitions operations would be looked for in the wrong ones", k.Partitions),
 			kafka.Remedy(found.Partitions))
 	case found.Leaderless > 0:
-		r.bad(Fail, check, fmt.Sprintf("%s, %d without a leader", text, found.Leaderless), "their likes are kept on the servers' machines, and their counts stand still", "start the brokers that have them")
+		r.bad(Fail, check, fmt.Sprintf("%s, %d without a leader", text, found.Leaderless), "their likes are spooled on the servers, and their counts do not advance", "start the brokers that host them")
 	case found.Replicas == 1:
-		r.bad(Warn, check, text, "the loss of a broker's disk loses every like that was answered and not yet applied", "give it 3 replicas (kafka-reassign-partitions.sh)")
+		r.bad(Warn, check, text, "losing a broker's disk loses every like that was acknowledged and not yet applied", "give it 3 replicas (kafka-reassign-partitions.sh)")
 	case found.InSync < found.Replicas:
-		r.bad(Warn, check, text, "brokers are away or behind; fewer losses of disks lose likes until they are back", "see the brokers' logs")
+		r.bad(Warn, check, text, "brokers are down or lagging; until they are back, likes have fewer copies", "see the brokers' logs")
 	default:
-		r.ok(check, text, "an answered like is on several disks")
+		r.ok(check, text, "an acknowledged like is on several disks")
 	}
 	if found.Hidden != nil {
-		r.bad(Warn, check+" settings", found.Hidden.Error(), "what it is set to cannot be checked", "give the user DescribeConfigs on the topic and the cluster")
+		r.bad(Warn, check+" settings", found.Hidden.Error(), "compaction, unclean leader election and retention cannot be checked", "give the user DescribeConfigs on the topic")
 		return
 	}
 	r.settings(check, found)
@@ -105,29 +122,29 @@ func (r *Report) settings(check string, found *kafka.Inspection) {
 	isr := fmt.Sprint(found.MinISR)
 	switch {
 	case found.MinISR > found.InSync:
-		r.bad(Fail, check+" min.insync.replicas", isr, "more than are in step: nothing is taken, likes are kept on the servers' machines", "start the brokers that are away, or lower it")
+		r.bad(Fail, check+" min.insync.replicas", isr, "more than are in sync: appends fail, and likes are spooled on the servers", "start the brokers that are down, or lower it")
 	case found.MinISR < 2 && found.Replicas > 1:
-		r.bad(Warn, check+" min.insync.replicas", isr, "a like is answered while one broker alone has it; the loss of its disk loses it", "set it to 2")
+		r.bad(Warn, check+" min.insync.replicas", isr, "a like is acknowledged when only one broker has it, and is lost with that disk", "set it to 2")
 	default:
-		r.ok(check+" min.insync.replicas", isr, "so many brokers have a like before it is answered")
+		r.ok(check+" min.insync.replicas", isr, "this many brokers have a like before it is acknowledged")
 	}
 	if found.Unclean {
-		r.bad(Fail, check+" unclean.leader.election.enable", "true", "a broker that is behind may take over, and what it does not have is lost although it was answered", "set it to false for the topic")
+		r.bad(Fail, check+" unclean.leader.election.enable", "true", "a lagging broker may become the leader, which loses acknowledged likes", "set it to false for the topic")
 	}
 	if found.Compacted {
 		r.bad(Fail, check+" cleanup.policy", "compact", "of all likes of an item only the last one is kept: the others are lost unless applied before", "set it to delete for the topic")
 	}
 	switch {
 	case found.Retention >= 0 && found.Retention < minRetention:
-		r.bad(Warn, check+" retention.ms", found.Retention.String(), "a database or an aggregator that is away for longer loses the likes of that time", "set it to 7 days or more, longer than a repair may take")
+		r.bad(Warn, check+" retention.ms", found.Retention.String(), "a database or an aggregator that is down for longer loses the likes of that time", "set it to 7 days or more, longer than a repair may take")
 	case found.RetentionBytes >= 0:
-		r.bad(Warn, check+" retention.bytes", fmt.Sprint(found.RetentionBytes), "a partition that is full drops likes that no database has, after any time", "set it to -1 for the topic and watch the disk")
+		r.bad(Warn, check+" retention.bytes", fmt.Sprint(found.RetentionBytes), "a partition that is full drops likes of any age, even if they are not applied yet", "set it to -1 for the topic and watch the disk")
 	case found.Retention < 0:
 		r.ok(check+" retention", "for ever", "nothing expires; the disk fills")
 	default:
-		r.ok(check+" retention", found.Retention.String(), "so long may a database be away")
+		r.ok(check+" retention", found.Retention.String(), "a database may be down for this long")
 	}
 	if found.AppendTime {
-		r.bad(Warn, check+" message.timestamp.type", "LogAppendTime", "the age of what waits is measured by the brokers' clocks; nothing is lost", "set it to CreateTime for the topic")
+		r.bad(Warn, check+" message.timestamp.type", "LogAppendTime", "lag is measured by the brokers' clocks; nothing is lost", "set it to CreateTime for the topic")
 	}
 }

@@ -13,6 +13,7 @@ import (
 )
 
 const (
+	readAndWrite = 0o6 // R_OK|W_OK
 	// others are the permissions that nobody else should have.
 	others fs.FileMode = 0o077
 
@@ -36,13 +37,13 @@ func (r *Report) folder(cfg config.Config) *datadir.Info {
 	info, err := datadir.Inspect(cfg.Data)
 	switch {
 	case err != nil:
-		r.bad(Fail, check, err.Error(), "the service cannot start", "name a folder that this user may use with --data")
+		r.bad(Fail, check, err.Error(), noStart, "name a folder that this user may use with --data")
 		return nil
 	case !info.Writable:
-		r.bad(Fail, check, info.Path+" cannot be written to, or made, by this user", "the service cannot start",
-			"run likectl as the user whom the folder belongs to, or name another folder with --data")
+		r.bad(Fail, check, info.Path+" cannot be written to or created by this user", noStart,
+			"run likectl as the folder's owner, or name another folder with --data")
 	case !info.Exists:
-		r.ok(check, info.Path+" is not there yet", "likectl serve makes it")
+		r.ok(check, info.Path+" is not there yet", "likectl serve creates it")
 	case info.Mode.Perm()&others != 0:
 		r.bad(Warn, check, fmt.Sprintf("%s has the mode %04o", info.Path, info.Mode.Perm()),
 			"other users of this machine may list it, or put files into it", "chmod 700 "+info.Path)
@@ -58,25 +59,25 @@ func (r *Report) secret(info datadir.Info) {
 	const check = "secret"
 	switch {
 	case info.Secret == nil:
-		r.ok(check, "32 bytes, readable by its owner only", "tokens can be made and verified; instances behind one load balancer need the same")
+		r.ok(check, "32 bytes, readable by its owner only", "tokens can be issued and verified; instances behind one load balancer need the same secret")
 	case errors.Is(info.Secret, fs.ErrNotExist):
-		r.ok(check, "not there yet", "it is made at the first start; instances behind one load balancer need the same, so copy it to the others")
+		r.ok(check, "not there yet", "it is created at the first start; instances behind one load balancer need the same, so copy it to the others")
 	default:
 		r.bad(Fail, check, info.Secret.Error(), "the service refuses to start, because tokens could be forged",
-			"mend it as the message says; no like depends on it")
+			"fix it as the message says; no like depends on it")
 	}
 }
 
 func (r *Report) space(cfg config.Config, info datadir.Info) {
 	const check = "disk"
 	warn, fail := uint64(lowSpace), uint64(noSpace)
-	means := "a full disk refuses likes; what was answered stays"
+	means := "on a full disk likes are refused; acknowledged ones are safe"
 	if cfg.Postgres.DSN != "" {
 		warn, fail = secretSpace, secretSpace
 		means = "only the secret is kept here; the disk of the database cannot be seen from here"
 		if cfg.Needs().Cache {
 			warn = uint64(cfg.Spool.MaxBytes) //nolint:gosec // checked to be above 0
-			means = "likes wait here that were answered 202 and are not applied yet; the disk of the database cannot be seen from here"
+			means = "likes that were accepted with 202 wait here until they are applied; the disk of the database cannot be seen from here"
 		}
 	}
 	found := fmt.Sprintf("%s of %s free", size(info.Free), size(info.Size))
@@ -84,7 +85,7 @@ func (r *Report) space(cfg config.Config, info datadir.Info) {
 	case info.Free < fail:
 		r.bad(Fail, check, found, means, "free some space, or move the folder to a larger disk")
 	case info.Free < warn:
-		r.bad(Warn, check, found, means, "free some space soon; an alarm on the free space would have told before")
+		r.bad(Warn, check, found, means, "free some space soon; also set an alert on free space")
 	default:
 		r.ok(check, found, means)
 	}
@@ -102,42 +103,46 @@ func (r *Report) openFiles(cfg config.Config) {
 	need := uint64(max(0, cfg.HTTP.MaxConnections)) + uint64(max(0, cfg.Postgres.MaxConns)) + otherFiles
 	found := fmt.Sprintf("%d allowed, %d needed for http.max_connections = %d", limit.Max, need, cfg.HTTP.MaxConnections)
 	if limit.Max < need {
-		r.bad(Warn, check, found, "clients and the database's files may find none left: likes are refused under load, none is lost",
+		r.bad(Warn, check, found, "file descriptors may run out: likes are refused under load, none is lost",
 			fmt.Sprintf("raise the limit (ulimit -Hn, LimitNOFILE=%d in systemd), or lower http.max_connections", need))
 		return
 	}
-	r.ok(check, found, "enough for every connection that is let in")
+	r.ok(check, found, "enough for all connections")
 }
 
-// sqlite checks the embedded database unless a server has it open.
-func (r *Report) sqlite(ctx context.Context, info *datadir.Info) {
+// sqlite checks the embedded database, page by page.
+func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.Info) {
 	const check = "sqlite"
 	if info.File == nil {
-		r.ok(check, "no database yet", "likectl serve makes it in the data folder")
+		r.ok(check, "no database yet", "likectl serve creates it in the data folder")
 		return
 	}
 	if mode := info.File.Mode().Perm(); mode&others != 0 {
 		r.bad(Warn, check+" file", fmt.Sprintf("%s has the mode %04o", info.Database, mode),
 			"other users may read who likes what, or change it", "chmod 600 "+info.Database+"*")
 	}
-	lock, err := datadir.Lock(info.Path)
-	var locked *datadir.LockedError
-	switch {
-	case errors.As(err, &locked):
-		r.ok(check, fmt.Sprintf("open in process %d, so not looked into", locked.PID), "the server's /readyz says whether it answers")
-		return
-	case err != nil:
-		r.bad(Fail, check, err.Error(), "the service cannot start", "run this as the user that runs the service")
+	if err := syscall.Access(info.Database, readAndWrite); err != nil {
+		r.bad(Fail, check, info.Database+": "+err.Error(), noStart, "run this as the user that runs the service, or give the file to that user")
 		return
 	}
-	defer func() { _ = lock.Close() }()
 	found, err := sqlite.Inspect(ctx, info.Database)
 	if err != nil {
-		r.bad(Fail, check, err.Error(), "the service does not start on it", "stop anything that uses the file, and put back a backup if it is damaged")
+		r.bad(Fail, check, err.Error(), noStart, "stop anything that uses the file, and restore a backup if it is damaged")
 		return
 	}
-	r.ok(check, fmt.Sprintf("SQLite %s, %s, %s of it unused", found.Version, size(found.Bytes), size(found.Unused)),
-		"every commit is flushed to this disk before it is answered; the loss of the disk loses all since the last backup")
+	summary := fmt.Sprintf("SQLite %s, %s, %s of it unused", found.Version, size(found.Bytes), size(found.Unused))
+	if pid := datadir.Holder(info.Path); pid != 0 {
+		summary = fmt.Sprintf("open in process %d, %s", pid, summary)
+	}
+	switch types, err := sqlite.Verify(ctx, info.Database); {
+	case found.Schema == 0: // it has no tables yet
+	case err != nil:
+		r.bad(Fail, check, err.Error(), "requests that touch the damaged pages fail, and likes there may be lost", "restore a backup, or recover the file as the message says")
+		return
+	default:
+		r.itemTypes(cfg, types)
+	}
+	defer r.ok(check, summary, "every commit is flushed to this disk before it is acknowledged; losing the disk loses everything since the last backup")
 	text := fmt.Sprintf("version %d, this program knows %d", found.Schema, found.Known)
 	switch {
 	case found.Schema > found.Known:
@@ -145,6 +150,6 @@ func (r *Report) sqlite(ctx context.Context, info *datadir.Info) {
 	case found.Schema < found.Known:
 		r.ok(check+" schema", text, "likectl serve brings it up to date")
 	default:
-		r.ok(check+" schema", text, "as this program needs it")
+		r.ok(check+" schema", text, "up to date")
 	}
 }

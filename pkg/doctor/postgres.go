@@ -5,11 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	"likectl/pkg/clock"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
+	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
 )
 
@@ -38,9 +42,7 @@ func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int)
 	const check = "postgres"
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	i, err := postgres.Inspect(ctx, postgres.Config{
-		DSN: cfg.Postgres.DSN.Reveal(), MaxConns: cfg.Postgres.MaxConns, StatementTimeout: cfg.Postgres.StatementTimeout,
-	})
+	i, err := postgres.Inspect(ctx, cfg.Postgres.Store(cfg.Postgres.DSN))
 	if err != nil {
 		r.bad(Fail, check, err.Error(), noDatabase(cfg.Tier), "check its dsn, the password (in the dsn, PGPASSWORD or ~/.pgpass), the network, and that the server runs")
 		return nil
@@ -48,24 +50,28 @@ func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int)
 	defer func() { _ = i.Close(context.WithoutCancel(ctx)) }()
 	found, err := i.Look(ctx)
 	if err != nil {
-		r.bad(Fail, check, err.Error(), "it is reached and does not answer", "see the server's log")
+		r.bad(Fail, check, err.Error(), "it accepts connections, but queries fail", "see the server's log")
 		return nil
 	}
-	r.ok(check, i.String()+", version "+found.Version, "reached")
+	r.ok(check, i.String()+", version "+found.Version, "reachable")
 	if found.ReadOnly {
 		r.bad(Fail, check+" role", "read-only", "every like is refused; a standby, or default_transaction_read_only",
 			"point postgres.dsn at the primary (target_session_attrs=read-write finds it)")
 	}
 	if found.Schema != nil {
-		r.bad(Fail, check+" schema", found.Schema.Error(), "the service does not start", "likectl schema up, or the likectl that made it")
+		r.bad(Fail, check+" schema", found.Schema.Error(), noStart, "do as the message says")
 	} else {
-		r.ok(check+" schema", "as this program needs it", "nothing to do")
+		r.ok(check+" schema", "up to date", "nothing to do")
 	}
 	if found.Schema == nil && cfg.Needs().Log {
 		if err := i.CheckTopic(ctx, cfg.Kafka.Topic); err != nil {
-			r.bad(Fail, check+" topic", err.Error(), "the service does not start", "compare kafka.topic with the topic in the table likectl_log")
+			r.bad(Fail, check+" topic", err.Error(), noStart, "compare kafka.topic with the topic in the table likectl_log")
 		}
 	}
+	if found.Schema == nil && !found.ReadOnly {
+		r.session(ctx, cfg)
+	}
+	r.access(cfg, found)
 	r.sharedSecret(cfg, found)
 	r.partitions(cfg, found)
 	r.durability(cfg, found)
@@ -77,15 +83,57 @@ func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int)
 	return found
 }
 
+// session opens the database as a server does, but writes nothing.
+func (r *Report) session(ctx context.Context, cfg config.Config) {
+	c := cfg.Postgres.Store(cfg.Postgres.DSN)
+	c.Cached, c.Passive, c.AllowUnsafe = cfg.Needs().Cache, true, true // durability has its own findings
+	db, err := postgres.Open(ctx, c)
+	var types map[string]likes.ItemType
+	if err == nil {
+		types, err = db.ItemTypes(ctx)
+		err = errors.Join(err, db.Close())
+	}
+	if err != nil {
+		r.bad(Fail, "postgres session", err.Error(), noStart, "give this role what the message asks for, or use the role that owns the tables")
+		return
+	}
+	r.itemTypes(cfg, types)
+}
+
+// access reports what this role may not do, and what other roles may.
+func (r *Report) access(cfg config.Config, found *postgres.Inspection) {
+	if len(found.Denied) > 0 {
+		state := Warn
+		if slices.ContainsFunc(found.Denied, essential.MatchString) {
+			state = Fail
+		}
+		r.bad(state, "postgres privileges", "this role lacks "+strings.Join(found.Denied, ", "), "whatever needs one of them fails",
+			fmt.Sprintf("as their owner: grant select, insert, update, delete on all tables in schema %s to this role", found.Namespace))
+	}
+	if roles := strings.Join(found.Grantees, ", "); roles != "" {
+		r.bad(Warn, "postgres grants", "other roles have privileges on likectl's tables: "+roles,
+			"they can read or change likes without any of likectl's checks; on Supabase, anon is anybody with the project's public key",
+			fmt.Sprintf("unless that is intended: revoke all on likectl's tables in schema %s from %s; postgres.schema keeps a new installation out of public", found.Namespace, roles))
+	}
+	if found.NoTimeline && cfg.Needs().Cache {
+		r.bad(Warn, "postgres timeline", "this role may not call the WAL functions",
+			"counts stay right, but an old primary that comes back is not recognised, and postgres.replica_dsn cannot be used",
+			"where the service allows it, grant execute on pg_current_wal_insert_lsn, pg_current_wal_lsn, pg_walfile_name, pg_wal_lsn_diff and pg_control_checkpoint")
+	}
+}
+
+// essential matches the privileges without which a server does not start or takes no like.
+var essential = regexp.MustCompile(`^select|^(insert|update) on (edges|counters)$|^update on likectl_meta$|^insert on item_types$`)
+
 // sharedSecret checks that the data folder has the secret of the instances on the database.
 func (r *Report) sharedSecret(cfg config.Config, found *postgres.Inspection) {
-	const check, do = "postgres secret", "copy the file secret from the data folder of an instance that runs, or name that folder with --data"
+	const check, do = "postgres secret", "copy the file `secret` from the data folder of a running instance, or name that folder with --data"
 	switch secret, err := datadir.LoadSecret(cfg.Data); {
 	case found.Secret == "":
 	case errors.Is(err, fs.ErrNotExist):
-		r.bad(Warn, check, "its instances have one, and "+cfg.Data+" has none", "a server on this data folder does not start", do)
+		r.bad(Warn, check, "the instances on this database share a secret, and "+cfg.Data+" has none", "a server on this data folder does not start", do)
 	case err == nil && datadir.Fingerprint(secret) != found.Secret:
-		r.bad(Fail, check, "its instances have another one than "+datadir.SecretIn(cfg.Data), "the service does not start: each would refuse the other's tokens", do)
+		r.bad(Fail, check, "the instances on this database have another secret than "+datadir.SecretIn(cfg.Data), "the service does not start: each would refuse the other's tokens", do)
 	}
 }
 
@@ -93,25 +141,26 @@ func (r *Report) sharedSecret(cfg config.Config, found *postgres.Inspection) {
 func noDatabase(tier int) string {
 	switch tier {
 	case 1:
-		return "no like is taken and no count is read; what was answered is on the server's disk"
+		return "likes and reads fail; acknowledged likes are on the server's disk"
 	case 2:
-		return "no server starts; those that run keep likes on their machines, answer 202, and give the last known counts"
+		return "no server starts; running ones spool likes, return 202, and serve the last known counts"
 	default:
-		return "likes of its items go into the log and are answered 202; their counts are the last known ones"
+		return "likes of its items go into the log and get 202; their counts are the last known ones"
 	}
 }
 
 // replica checks the standby that reads go to.
 func (r *Report) replica(ctx context.Context, cfg config.Config) {
 	const check = "postgres replica"
-	dsn := cfg.Postgres.ReplicaDSN.Reveal()
-	if dsn == "" {
+	if cfg.Postgres.ReplicaDSN == "" {
 		return
 	}
-	const without = "while the primary is away nothing is read from it; no like is in danger"
-	replica, err := postgres.OpenReplica(ctx, postgres.Config{
-		DSN: dsn, MaxConns: 1, StatementTimeout: cfg.Postgres.StatementTimeout, AllowUnsafe: true,
-	})
+	const without = "it cannot serve reads while the primary is down; no like is at risk"
+	replica, err := postgres.OpenReplica(ctx, cfg.Postgres.Store(cfg.Postgres.ReplicaDSN))
+	if err != nil && !errors.Is(err, likes.ErrUnavailable) && cfg.Tier == 2 {
+		r.bad(Fail, check, err.Error(), noStart, "point postgres.replica_dsn at a standby of postgres.dsn")
+		return
+	}
 	if err != nil {
 		r.bad(Warn, check, err.Error(), without, "check postgres.replica_dsn, the network, and that the standby runs")
 		return
@@ -122,10 +171,10 @@ func (r *Report) replica(ctx context.Context, cfg config.Config) {
 	case err != nil:
 		r.bad(Warn, check, err.Error(), without, "see the standby's log")
 	case lag.Promoted:
-		r.bad(Warn, check, replica.String()+" is no standby", "it is a primary of its own: what is read there may not be what was liked",
+		r.bad(Warn, check, replica.String()+" is not a standby", "it is a primary of its own: reads from it may not match the real primary",
 			"point postgres.replica_dsn at a standby of postgres.dsn")
 	case !lag.CaughtUp && lag.Behind > maxReplicaLag:
-		r.bad(Warn, check, fmt.Sprintf("%s, %v behind", replica, lag.Behind.Round(time.Millisecond)), "what it answers is that old",
+		r.bad(Warn, check, fmt.Sprintf("%s, %v behind", replica, lag.Behind.Round(time.Millisecond)), "reads from it are that stale",
 			"see pg_stat_wal_receiver there and pg_stat_replication on the primary")
 	default:
 		r.ok(check, replica.String()+", follows the primary", "reads without a version token may go to it")
@@ -140,8 +189,8 @@ func (r *Report) partitions(cfg config.Config, found *postgres.Inspection) {
 			r.ok("postgres partitions", text, "a user's likes are in one of them")
 			return
 		}
-		r.bad(Warn, "postgres partitions", text, "it serves as it is and no like is in danger; vacuum and moving to several servers work by partition",
-			"set postgres.partitions to what there is; only a database without likes is divided by likectl schema up")
+		r.bad(Warn, "postgres partitions", text, "the service works as it is; vacuum and moving to several servers work by partition",
+			"set postgres.partitions to the actual number; likectl schema up only partitions a database without likes")
 	}
 }
 
@@ -152,9 +201,9 @@ func (r *Report) durability(cfg config.Config, found *postgres.Inspection) {
 		case !f.Unsafe:
 			r.ok(check, text, f.Means)
 		case cfg.Postgres.AllowUnsafe:
-			r.bad(Warn, check, text+", allowed by postgres.allow_unsafe", f.Means, "change it before the likes matter")
+			r.bad(Warn, check, text+", allowed by postgres.allow_unsafe", f.Means, "change it before production")
 		default:
-			r.bad(Fail, check, text, f.Means, "change it, or set postgres.allow_unsafe to accept the loss")
+			r.bad(Fail, check, text, f.Means, "change it, or set postgres.allow_unsafe if you accept the risk or your provider's storage makes commits durable")
 		}
 	}
 }
@@ -164,22 +213,26 @@ func (r *Report) copies(found *postgres.Inspection) {
 	const check = "postgres copies"
 	text := fmt.Sprintf("%d replicas, %d of them synchronous", found.Replicas, found.Synchronous)
 	if found.Archiving {
-		text += ", the log is archived"
+		text += ", WAL is archived"
 	}
 	switch {
+	case found.Service != "":
+		r.ok(check, found.Service, "its storage service keeps each commit on several machines")
+	case found.ReplicasHidden:
+		r.bad(Warn, check, "this role may not read pg_stat_replication", "it is not known whether there is a copy of this server's disk", "grant the role pg_monitor, or ask the provider")
 	case found.Standbys != "" && found.Synchronous == 0 && found.Visible == found.Replicas:
 		r.bad(Fail, check, text+", synchronous_standby_names = "+found.Standbys,
-			"commits wait for a standby that is not there: every like times out as uncertain",
+			"commits wait for a standby that is not connected: every like times out as uncertain",
 			"bring the standby back, or take it out of synchronous_standby_names")
 	case found.Standbys != "" && found.Synchronous == 0:
-		r.bad(Warn, check, text+" as far as this role may see", "whether an answered like is on two disks is not known", "grant the role pg_monitor, and run it again")
+		r.bad(Warn, check, text+" as far as this role may see", "it is not known whether an acknowledged like is on two disks", "grant the role pg_monitor, and run it again")
 	case found.Standbys != "":
-		r.ok(check, text, "an answered like is on two disks (synchronous_standby_names is set)")
+		r.ok(check, text, "an acknowledged like is on two disks (synchronous_standby_names is set)")
 	case found.Replicas > 0 || found.Archiving:
-		r.ok(check, text, "the loss of the server's disk loses the last moments before it; synchronous_standby_names would keep them, for a round trip per commit")
+		r.ok(check, text, "losing the server's disk loses the latest commits; synchronous_standby_names prevents that at one round trip per commit")
 	default:
-		r.bad(Warn, check, text, "this server's disk is the only one: its loss loses all since the last backup",
-			"add a replica, archive the log (archive_mode), or accept it and keep backups")
+		r.bad(Warn, check, text, "there is no copy: losing this server's disk loses everything since the last backup",
+			"add a replica, archive WAL (archive_mode), or accept it and keep backups")
 	}
 }
 
@@ -196,10 +249,10 @@ func (r *Report) offset(ctx context.Context, cfg config.Config, i *postgres.Insp
 	found := fmt.Sprintf("%v against the database's, ± %v", ahead.Round(time.Microsecond), bound.Round(time.Microsecond))
 	means := "no like depends on it (rows order them, times are the database's)"
 	if cfg.Needs().Log {
-		means = "likes are ordered by the first database's clock, which servers follow whatever theirs says; each waits for twice the error"
+		means = "likes are ordered by the first database's clock, which servers follow instead of their own; each like waits for twice the uncertainty"
 	}
 	if ahead.Abs()-bound > maxOffset {
-		r.bad(Warn, check, found, fmt.Sprintf("%s, but tokens made on other machines begin and end by their clock, and more than auth.leeway = %v is too much",
+		r.bad(Warn, check, found, fmt.Sprintf("%s, but tokens from other machines are refused if clocks differ by more than auth.leeway = %v",
 			means, cfg.Auth.Leeway), "run an NTP client on both machines")
 		return
 	}
@@ -209,25 +262,28 @@ func (r *Report) offset(ctx context.Context, cfg config.Config, i *postgres.Insp
 func (r *Report) connections(cfg config.Config, instances int, found *postgres.Inspection) {
 	const check = "postgres connections"
 	need, left := cfg.Postgres.MaxConns*instances, found.Connections-found.Others
-	text := fmt.Sprintf("%d needed by %d instances, %d there, %d of them used by others", need, instances, found.Connections, found.Others)
-	const do = "lower postgres.max_conns, raise max_connections, or put a pooler in session mode between"
+	text := fmt.Sprintf("%d needed by %d instances, %d available, %d of them used by others", need, instances, found.Connections, found.Others)
+	const do = "lower postgres.max_conns, raise max_connections, or use a pooler such as PgBouncer"
 	switch {
+	case found.Pooled:
+		r.ok(check, fmt.Sprintf("%d needed by %d instances, through a pooler", need, instances),
+			"any pool mode works; statements are planned each time, so a direct connection costs the server less")
 	case need > found.Connections:
-		r.bad(Fail, check, text, "instances find none left: likes are refused under load, none is lost", do)
+		r.bad(Fail, check, text, "connections run out: likes are refused under load, none is lost", do)
 	case need > left:
-		r.bad(Warn, check, text, "instances find none left while the others keep theirs: likes are refused under load, none is lost", do)
+		r.bad(Warn, check, text, "connections run out while other clients keep theirs: likes are refused under load, none is lost", do)
 	default:
 		r.ok(check, text, "every instance can open all of postgres.max_conns")
 	}
 	if lanes := cfg.Write.Lanes + cfg.Replay.Lanes; cfg.Postgres.MaxConns <= lanes {
-		r.bad(Warn, "postgres.max_conns", fmt.Sprintf("%d, with %d lanes of writes", cfg.Postgres.MaxConns, lanes),
+		r.bad(Warn, "postgres.max_conns", fmt.Sprintf("%d, with %d write lanes", cfg.Postgres.MaxConns, lanes),
 			"reads wait while all lanes write", fmt.Sprintf("set it to %d or more", 2*lanes))
 	}
 }
 
 func (r *Report) vacuum(found *postgres.Inspection) {
 	if !found.Autovacuum {
-		r.bad(Warn, "postgres autovacuum", "off", "tables grow without end, and in the end the server stops taking writes", "set autovacuum = on")
+		r.bad(Warn, "postgres autovacuum", "off", "tables grow without bound, and eventually the server stops accepting writes", "set autovacuum = on")
 	}
 	if found.Longest > maxTransaction {
 		r.bad(Warn, "postgres transactions", "the oldest is open for "+found.Longest.Round(time.Second).String(),
@@ -248,15 +304,15 @@ func (r *Report) table(t postgres.TableHealth) {
 	text := fmt.Sprintf("%s, %d rows and %d dead ones, %s", size(t.Bytes), t.Live, t.Dead, vacuumed)
 	switch {
 	case !t.Autovacuum:
-		r.bad(Warn, check, text+", autovacuum is off for it", "it grows without end",
+		r.bad(Warn, check, text+", autovacuum is off for it", "it grows without bound",
 			fmt.Sprintf("alter table %s reset (autovacuum_enabled)", t.Name))
 	case t.Age > maxAge:
 		r.bad(Warn, check, fmt.Sprintf("%s, oldest row %d transactions old", text, t.Age), "at 2147 million the server stops taking writes",
 			"vacuum (freeze) "+t.Name)
 	case t.Dead > minDead && float64(t.Dead) > maxDeadShare*float64(t.Live+t.Dead):
-		r.bad(Warn, check, text, "dead rows make the table larger and reads slower; no like is in danger",
+		r.bad(Warn, check, text, "dead rows make the table larger and reads slower; no like is at risk",
 			fmt.Sprintf("vacuum %s; then make autovacuum faster (autovacuum_vacuum_cost_limit), or find what holds it up", t.Name))
 	default:
-		r.ok(check, text, "cleaned up as fast as it changes")
+		r.ok(check, text, "vacuum keeps up")
 	}
 }

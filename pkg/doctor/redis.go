@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
 )
 
@@ -15,7 +17,7 @@ func noRedis(tier int) string {
 	if tier > 2 {
 		return "counts and memberships come from the databases, a little later than the log; nothing is lost"
 	}
-	return "answers come from the database, exact and slower; nothing is lost"
+	return "reads go to the database, which is exact but slower; nothing is lost"
 }
 
 // redis checks the cache of tier 2. Nothing in it is needed, so nothing about it
@@ -24,19 +26,24 @@ func (r *Report) redis(ctx context.Context, cfg config.Config) {
 	const check = "redis"
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	c := cfg.Redis
-	s, err := redis.Open(ctx, redis.Config{
-		Addrs: c.Addrs, Username: c.Username, Password: c.Password.Reveal(), TLS: c.TLS, MaxConns: c.MaxConns,
-		Timeout: c.Timeout, CounterTTL: c.CounterTTL, RecentTTL: c.RecentTTL,
-	})
+	c := cfg.Redis.Store()
+	c.Passive = true
+	s, err := redis.Open(ctx, c)
 	if err != nil {
-		r.bad(Fail, check, err.Error(), "the service does not start", "check redis.addrs, redis.username and redis.password, and that it is Redis 7 or newer")
+		r.bad(Fail, check, err.Error(), noStart, "check redis.addrs, the credentials, redis.ca_file and redis.sentinel, and that it is Redis 7 or newer")
 		return
 	}
 	defer func() { _ = s.Close() }()
 	found, err := s.Inspect(ctx)
+	if err == nil {
+		err = s.Ping(ctx)
+	}
+	if cell := make([]store.Cell, 1); err == nil && found.Covered {
+		s.Get(ctx, []store.CellKey{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}}, cell)
+		err = cell[0].Err
+	}
 	if err != nil {
-		r.bad(Warn, check, err.Error(), noRedis(cfg.Tier), "check redis.addrs, the network, and that every node runs")
+		r.bad(Warn, check, err.Error(), noRedis(cfg.Tier), "check redis.addrs, the network, the user's ACL, and that every node runs")
 		return
 	}
 	r.cluster(cfg.Tier, found)
@@ -62,9 +69,9 @@ func (r *Report) cluster(tier int, found *redis.Inspection) {
 	case !found.Covered:
 		r.bad(Warn, check, text+", slots without a master", noRedis(tier), "redis-cli --cluster check HOST:PORT")
 	case replicas < len(found.Nodes):
-		r.bad(Warn, check, text, "a master without a replica stays away until it is started again; meanwhile "+noRedis(tier), "add replicas")
+		r.bad(Warn, check, text, "a master without a replica stays down until it is restarted; meanwhile "+noRedis(tier), "add replicas")
 	default:
-		r.ok(check, text, "reached; all of it can be read from the database again")
+		r.ok(check, text, "reachable; everything in it can be rebuilt from the database")
 	}
 }
 
@@ -76,15 +83,15 @@ func (r *Report) node(tier int, n redis.NodeHealth) {
 	}
 	switch {
 	case n.StaleReads:
-		r.bad(Warn, check, "cluster-allow-reads-when-down yes", "a master that is cut off goes on answering reads: counts may be older than promised", "set it to no")
+		r.bad(Warn, check, "cluster-allow-reads-when-down yes", "a master that is cut off keeps serving reads: counts may be staler than promised", "set it to no")
 	case n.MaxMemory == 0:
 		r.bad(Warn, check, memory, "it grows until the machine kills it; then "+noRedis(tier), "set maxmemory, and maxmemory-policy allkeys-lru")
 	case n.Policy == "noeviction":
-		r.bad(Warn, check, memory, "once it is full it takes nothing new, and "+noRedis(tier), "set maxmemory-policy allkeys-lru: every key can be read again")
+		r.bad(Warn, check, memory, "once it is full it accepts no new keys, and "+noRedis(tier), "set maxmemory-policy allkeys-lru: every key can be read again")
 	default:
 		r.ok(check, memory, "what is evicted is read from the database again")
 	}
 	if n.Offset.Abs()-n.OffsetError > maxOffset {
-		r.bad(Warn, check+" clock", fmt.Sprintf("%v against this machine's", n.Offset), "limits count by it: they stay right, and reset at its time", "run an NTP client on both machines")
+		r.bad(Warn, check+" clock", fmt.Sprintf("%v against this machine's", n.Offset), "rate limits use this clock; they stay correct", "run an NTP client on both machines")
 	}
 }

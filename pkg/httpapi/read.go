@@ -80,11 +80,14 @@ func (a *API) counts(ctx context.Context, c *call) error {
 		return err
 	}
 	items := unique(body.items)
-	look, err := c.look(ctx, viewer, items)
-	if err != nil {
+	look, unknown, err := c.lookAtEach(ctx, viewer, items)
+	if err != nil && look == nil {
 		return err
 	}
 	totals := c.totals(ctx, orLikes(body.counters), items, look, seen)
+	for _, i := range unknown {
+		totals.counts[0][i].Err = err
+	}
 	b, err := appendKeyed(ctx, c, `{"counts":{`, len(items),
 		func(b []byte, i int) []byte { return a.appendItemKey(b, items[i]) },
 		totals.append, totals.err)
@@ -227,8 +230,8 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 		body.counter = likes.Likes
 	}
 	items := unique(body.items)
-	look, err := c.look(ctx, user, items)
-	if err != nil {
+	look, unknown, err := c.lookAtEach(ctx, user, items)
+	if err != nil && look == nil {
 		return err
 	}
 	some, at := those(look, items, visible)
@@ -241,6 +244,9 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 		}, func(m likes.Membership) error { return m.Err })
 	}
 	members = spread(len(items), at, members, likes.Membership{Err: likes.ErrNotFound})
+	for _, i := range unknown {
+		members[i].Err = err
+	}
 	for _, m := range members {
 		c.stale = c.stale || m.Stale
 	}

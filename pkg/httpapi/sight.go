@@ -40,6 +40,20 @@ func (c *call) look(ctx context.Context, viewer likes.UserID, items []likes.Item
 	return look, err
 }
 
+// lookAtEach is look for answers that have an error for each item. While the store is down,
+// only the items of which nothing is known fail: they are at the positions in unknown, and
+// err is their error. If that is all of them, the decisions are nil.
+func (c *call) lookAtEach(ctx context.Context, viewer likes.UserID, items []likes.Item) (look visibility.Decisions, unknown []int, err error) {
+	if look, err = c.look(ctx, viewer, items); err == nil {
+		return look, nil, nil
+	}
+	if look, unknown = c.api.cfg.Guard.LastKnown(viewer, items); len(unknown) == len(items) {
+		return nil, nil, err
+	}
+	c.stale = true
+	return look, unknown, err
+}
+
 func stale(d visibility.Decision) bool { return d.Stale }
 
 // apply applies the mutations that their own users may do, unless the guard against

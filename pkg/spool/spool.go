@@ -31,6 +31,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/batch"
@@ -100,6 +101,8 @@ type Spool struct {
 	state   state
 	// saidFull is when a refusal was last logged; of who holds writing.
 	saidFull time.Time
+	// failed is when the last append could not be written; nil if it could.
+	failed atomic.Pointer[time.Time]
 }
 
 // request is one call of Append.
@@ -242,9 +245,11 @@ func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) err
 	first := s.state.nextID()
 	err := s.write(ctx, "spool", func(tx *sql.Tx) error { return insertAll(ctx, tx, first, fits) })
 	if err == nil {
+		s.failed.Store(nil)
 		s.state.append(first, fits)
 		return nil
 	}
+	s.failed.Store(new(time.Now()))
 	for i := range rs {
 		if out[i] == nil {
 			out[i] = err

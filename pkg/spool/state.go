@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 )
 
@@ -121,10 +122,26 @@ func (s *state) deleted(d deletion) {
 	s.entries, s.aside, s.bytes, s.oldest = s.entries-d.entries, s.aside-d.aside, s.bytes-d.bytes, d.oldest
 }
 
-// Full says whether there is no room for one more operation.
+// Full says whether there is no room for one more operation, by the limits or on the disk.
 func (s *Spool) Full() bool {
 	r := s.state.room(s.cfg)
-	return r.entries < 1 || r.bytes < fewBytes+rowBytes
+	return r.entries < 1 || r.bytes < fewBytes+rowBytes || s.diskFails()
+}
+
+const (
+	// minFree is less than a few transactions need.
+	minFree = 64 << 10
+	// retryDisk is how long a failed write counts. An instance that is not ready gets no
+	// requests, so no later write would show that the disk is well again.
+	retryDisk = 10 * time.Second
+)
+
+func (s *Spool) diskFails() bool {
+	if failed := s.failed.Load(); failed != nil && time.Since(*failed) < retryDisk {
+		return true
+	}
+	free, err := datadir.Free(s.path)
+	return err == nil && free < minFree
 }
 
 // Len returns how many entries wait.

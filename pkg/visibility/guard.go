@@ -51,7 +51,8 @@ type Config struct {
 // cannot be found out is an error, never "visible", and never "not there".
 //
 // While its source is away it goes on, for Config.Stale, with what it last knew: that
-// nothing restricts anybody, or its decision for the same viewer and item. Those are
+// nothing restricts anybody, its decision for the same viewer and item, or that the item
+// is not among those that a [Lister] has listed. Those are
 // marked as stale. Nobody else is let in or turned away, and what this process has
 // changed since does not count as known.
 //
@@ -70,6 +71,8 @@ type Guard struct {
 	// rest is the instant until which the source is not asked where something stale
 	// answers as well: it was away just now.
 	rest atomic.Int64
+
+	listing *listing // nil: the source lists nothing
 
 	start time.Time // the zero of the instants below, in nanoseconds
 
@@ -127,6 +130,9 @@ func New(cfg Config) (*Guard, error) {
 		g.ask = asking(source, cfg.Registered)
 		if !cfg.Registered {
 			g.restricts = source.Restricts
+			if lister, ok := cfg.Source.(Lister); ok && g.stale > 0 {
+				g.listing = &listing{from: lister, wake: make(chan struct{}, 1), changes: make(map[key]int64), lost: -1}
+			}
 		}
 	}
 	return g, nil
@@ -371,6 +377,7 @@ func (g *Guard) ForgetItem(item likes.Item) {
 	defer g.mu.Unlock()
 	g.rows++
 	g.until.Store(0)
+	g.listing.changed(key{item: item}, g.now())
 }
 
 // ForgetUsers says that what is between users was changed.
@@ -380,6 +387,7 @@ func (g *Guard) ForgetUsers(users ...likes.UserID) {
 	}
 	for _, u := range users {
 		g.viewerStripe(u).Add(1)
+		g.listing.changed(key{viewer: u}, g.now())
 	}
 }
 

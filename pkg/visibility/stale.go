@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"likectl/pkg/likes"
@@ -63,6 +64,11 @@ const looksWhileStale = 30
 // Watch keeps it known whether anything restricts anybody, until the context ends. Without it a
 // guard that nobody has asked lately has nothing to go on with when its source goes away.
 func (g *Guard) Watch(ctx context.Context) {
+	if g.listing != nil {
+		var lister sync.WaitGroup
+		lister.Go(func() { g.keepListed(ctx) })
+		defer lister.Wait()
+	}
 	for g.restricts != nil && g.stale > 0 {
 		pause := g.stale / looksWhileStale
 		if _, err := g.restricted(ctx); err != nil || g.resting() {
@@ -78,11 +84,14 @@ func (g *Guard) Watch(ctx context.Context) {
 func (g *Guard) lastKnown(viewer likes.UserID, items []likes.Item, at []int, out Decisions) bool {
 	found := make([]Decision, len(at))
 	for j, i := range at {
-		e, ok := g.cache.Get(key{viewer, items[i]})
-		if !ok || !g.holds(e, viewer, items[i], g.stale) {
+		switch e, ok := g.cache.Get(key{viewer, items[i]}); {
+		case ok && g.holds(e, viewer, items[i], g.stale):
+			found[j] = e.Decision
+		case g.listing.open(viewer, items[i], g.oldest()):
+			found[j] = open
+		default:
 			return false
 		}
-		found[j] = e.Decision
 		found[j].Stale = true
 	}
 	for j, i := range at {

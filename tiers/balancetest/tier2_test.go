@@ -321,14 +321,14 @@ func TestTier2LosesItsPrimary(t *testing.T) {
 	}
 }
 
-// Instances that nobody has asked anything meet an outage: they accept likes. Once something is
-// restricted they cannot know who may like what, and say so.
+// Instances that nobody has asked anything meet an outage: they accept likes. Once an item is
+// restricted they cannot know who may like that one, and say so.
 func TestTier2SaysWhatItDoesWithoutPostgres(t *testing.T) {
 	t.Parallel()
 	postgres := containers.StartPostgres(t)
 	f := start2(t, tiertest.Build(t), postgres.Database(t), containers.StartRedisCluster(t))
 	instance, user := f.servers[0].URL, f.user(t)
-	without := func(liker likes.UserID, status int, means string) {
+	without := func(liker likes.UserID, body string, status int, means string) {
 		t.Helper()
 		postgres.Kill(t)
 		var ready answer
@@ -336,14 +336,14 @@ func TestTier2SaysWhatItDoesWithoutPostgres(t *testing.T) {
 			ready = ask(t, http.MethodGet, instance+"/readyz", "", "")
 			return strings.Contains(ready.body, means)
 		}, isBack, 20*time.Millisecond, "%+v", &ready)
-		a := ask(t, http.MethodPost, instance+"/v1/like", user(liker), likeBody)
+		a := ask(t, http.MethodPost, instance+"/v1/like", user(liker), body)
 		require.Equal(t, status, a.status, a.body)
 	}
-	without(1, http.StatusAccepted, "answered 202 accepted")
+	without(1, likeBody, http.StatusAccepted, "answered 202 accepted")
 	postgres.Start(t)
 	told := answered(t, http.MethodPut, instance+"/v1/items", f.service, `{"item_id":"77","item_type":"post","owner_id":"7","visibility":"private"}`)
 	require.Equal(t, http.StatusOK, told.status, told.body)
-	without(2, http.StatusServiceUnavailable, "not known who may see an item")
+	without(2, `{"item_id":"77","item_type":"post"}`, http.StatusServiceUnavailable, "visibility.stale")
 	postgres.Start(t)
 }
 

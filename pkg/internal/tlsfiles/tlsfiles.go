@@ -17,21 +17,21 @@ func Client(ca, cert, key string) (*tls.Config, error) {
 	if ca != "" {
 		text, err := os.ReadFile(ca)
 		if err != nil {
-			return nil, likes.Errorf(likes.ErrInvalid, "tls_ca: %w", err)
+			return nil, likes.Errorf(likes.ErrInvalid, "ca_file: %w", err)
 		}
 		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(text) {
-			return nil, likes.Errorf(likes.ErrInvalid, "tls_ca: %s holds no certificate in PEM (-----BEGIN CERTIFICATE-----); "+
+			return nil, likes.Errorf(likes.ErrInvalid, "ca_file: %s holds no certificate in PEM (-----BEGIN CERTIFICATE-----); "+
 				"convert DER, PKCS #12 or a Java trust store first", ca)
 		}
 	}
 	switch {
 	case cert == "" && key == "":
 	case cert == "" || key == "":
-		return nil, likes.Errorf(likes.ErrInvalid, "tls_cert and tls_key: want both or neither")
+		return nil, likes.Errorf(likes.ErrInvalid, "cert_file and key_file: want both or neither")
 	default:
 		pair, err := tls.LoadX509KeyPair(cert, key)
 		if err != nil {
-			return nil, likes.Errorf(likes.ErrInvalid, "tls_cert and tls_key: %w", err)
+			return nil, likes.Errorf(likes.ErrInvalid, "cert_file and key_file: %w", err)
 		}
 		c.Certificates = []tls.Certificate{pair}
 	}

@@ -37,8 +37,8 @@ type Config struct {
 	Mechanism          Mechanism
 	// TLS: connect by TLS. The others name PEM files: the authorities to verify brokers with
 	// instead of the system's, and a client certificate with its key.
-	TLS                    bool
-	TLSCA, TLSCert, TLSKey string
+	TLS                       bool
+	CAFile, CertFile, KeyFile string
 	// Compression is that of appends; what is read may have any.
 	Compression Compression
 	// Timeout ends an append, and MaxFetch is the most bytes of one read.
@@ -134,7 +134,7 @@ func (c *Config) login() (sasl.Mechanism, error) {
 
 func (c *Config) tls() (config *tls.Config, err error) {
 	if c.TLS {
-		if config, err = tlsfiles.Client(c.TLSCA, c.TLSCert, c.TLSKey); err != nil {
+		if config, err = tlsfiles.Client(c.CAFile, c.CertFile, c.KeyFile); err != nil {
 			return nil, fmt.Errorf("kafka.%w", err)
 		}
 	}

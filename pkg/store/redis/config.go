@@ -24,8 +24,8 @@ type Config struct {
 	Username, Password string
 	// TLS: connect by TLS. The others name PEM files: the authorities to verify servers with
 	// instead of the system's, and a client certificate with its key.
-	TLS                    bool
-	TLSCA, TLSCert, TLSKey string
+	TLS                       bool
+	CAFile, CertFile, KeyFile string
 	// SentinelMaster, unless "", says that Addrs are sentinels, which know the master by this
 	// name. They have credentials of their own.
 	SentinelMaster, SentinelUsername, SentinelPassword string
@@ -96,7 +96,7 @@ func (c Config) Check() error {
 func (c Config) dialer() (d *dialer, err error) {
 	d = &dialer{timeout: dialFactor * c.Timeout, open: make(map[*socket]bool), dropped: make(map[string]time.Time)}
 	if c.TLS {
-		if d.tls, err = tlsfiles.Client(c.TLSCA, c.TLSCert, c.TLSKey); err != nil {
+		if d.tls, err = tlsfiles.Client(c.CAFile, c.CertFile, c.KeyFile); err != nil {
 			return nil, fmt.Errorf("redis.%w", err)
 		}
 	}

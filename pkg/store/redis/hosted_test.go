@@ -145,6 +145,6 @@ func TestAPrivateAuthorityAndAClientCertificate(t *testing.T) {
 	c.TLS = true
 	_, err := redis.Open(t.Context(), c)
 	require.ErrorContains(t, err, "x509")
-	c.TLSCA, c.TLSCert, c.TLSKey = pki.Cert, pki.Cert, pki.Key
+	c.CAFile, c.CertFile, c.KeyFile = pki.Cert, pki.Cert, pki.Key
 	requireCaches(t, openHosted(t, c), 1)
 }

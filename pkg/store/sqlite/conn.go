@@ -89,9 +89,7 @@ func dsn(path, pragmas string) string {
 	return "file:" + (&url.URL{Path: path}).EscapedPath() + pragmas
 }
 
-// dial opens a connection and checks that the file is in WAL mode: some network
-// file systems silently keep another one, in which readers block the writer.
-func dial(ctx context.Context, path, pragmas string) (*conn, error) {
+func connect(ctx context.Context, path, pragmas string) (*conn, error) {
 	connector, err := sqlite.NewConnector(dsn(path, pragmas))
 	if err != nil {
 		return nil, err
@@ -100,7 +98,16 @@ func dial(ctx context.Context, path, pragmas string) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &conn{Conn: dc, prepared: make(map[preparedKey]driver.Stmt)}
+	return &conn{Conn: dc, prepared: make(map[preparedKey]driver.Stmt)}, nil
+}
+
+// dial opens a connection and checks that the file is in WAL mode: some network
+// file systems silently keep another one, in which readers block the writer.
+func dial(ctx context.Context, path, pragmas string) (*conn, error) {
+	c, err := connect(ctx, path, pragmas)
+	if err != nil {
+		return nil, err
+	}
 	mode := ""
 	err = c.query(ctx, "PRAGMA journal_mode", 1, func(v []driver.Value) { mode, _ = v[0].(string) })
 	if err == nil && mode != "wal" {

@@ -50,8 +50,7 @@ func code(err error) int {
 func explain(path string, err error) error {
 	switch code(err) & primary {
 	case lib.SQLITE_CORRUPT, lib.SQLITE_NOTADB:
-		return fmt.Errorf("the file %s is damaged or not a database, and likes in it may be lost: stop likectl, copy the folder away, "+
-			"then put back a backup or save what is readable with: sqlite3 %s .recover | sqlite3 recovered.db (%w)", path, path, err)
+		return damaged(path, err)
 	case lib.SQLITE_FULL:
 		return fmt.Errorf("the disk that holds %s is full: what was acknowledged is safe; free some space and repeat (%w)", path, err)
 	case lib.SQLITE_BUSY, lib.SQLITE_LOCKED:
@@ -63,4 +62,9 @@ func explain(path string, err error) error {
 	default:
 		return err
 	}
+}
+
+func damaged(path string, err error) error {
+	return fmt.Errorf("the file %s is damaged or not a database, and likes in it may be lost: stop likectl, copy the folder away, "+
+		"then restore a backup or save what is readable with: sqlite3 %s .recover | sqlite3 recovered.db (%w)", path, path, err)
 }

@@ -25,8 +25,7 @@ const selectInspection statement = `SELECT sqlite_version(), (SELECT max(version
 		(SELECT page_count * page_size FROM pragma_page_count, pragma_page_size),
 		(SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size)`
 
-// Inspect looks at a database file that no other process has open. It changes
-// nothing.
+// Inspect looks at a database file. It changes nothing.
 func Inspect(ctx context.Context, path string) (found Inspection, err error) {
 	steps, err := migrations.ReadDir("migrations") // numbered from 1 without gaps
 	if err != nil {
@@ -35,7 +34,7 @@ func Inspect(ctx context.Context, path string) (found Inspection, err error) {
 	if _, err := os.Stat(path); err != nil { // a connection would make it
 		return Inspection{}, likes.Errorf(likes.ErrUnavailable, "inspect: %w", err)
 	}
-	c, err := dial(ctx, path, readerPragmas)
+	c, err := view(ctx, path)
 	if err == nil {
 		found.Known = int64(len(steps))
 		err = c.query(ctx, selectInspection, 1, func(v []driver.Value) {
@@ -48,4 +47,37 @@ func Inspect(ctx context.Context, path string) (found Inspection, err error) {
 		return Inspection{}, likes.Errorf(likes.ErrUnavailable, "inspect %s: %w", path, explain(path, err))
 	}
 	return found, nil
+}
+
+// Verify reads all of a database file, and returns its item types or that it is damaged. It
+// changes nothing, and may run beside a server.
+func Verify(ctx context.Context, path string) (types map[string]likes.ItemType, err error) {
+	c, err := view(ctx, path)
+	if err != nil {
+		return nil, explain(path, err)
+	}
+	defer func() { err = errors.Join(err, c.close()) }()
+	verdict := ""
+	if err := c.query(ctx, "PRAGMA quick_check(1)", 1, func(v []driver.Value) { verdict, _ = v[0].(string) }); err != nil {
+		return nil, explain(path, err)
+	}
+	if verdict != "ok" {
+		return nil, damaged(path, errors.New(verdict))
+	}
+	types = make(map[string]likes.ItemType)
+	err = c.query(ctx, "SELECT name, type FROM item_types", 1, func(v []driver.Value) {
+		name, _ := v[0].(string)
+		types[name] = likes.ItemType(number(v[1])) //nolint:gosec // stored as one
+	})
+	return types, explain(path, err)
+}
+
+// view opens a file read-only. Without a WAL nobody has it open, and SQLite must be kept from
+// creating one, which would belong to whoever looks.
+func view(ctx context.Context, path string) (*conn, error) {
+	options := viewPragmas
+	if _, err := os.Stat(path + "-wal"); err != nil {
+		options += "&immutable=1"
+	}
+	return connect(ctx, path, options)
 }

@@ -1,0 +1,48 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/visibility"
+)
+
+var _ visibility.Lister = (*Store)(nil)
+
+// Level 1 is public and state 1 live.
+const restrictedSQL = `
+with users as materialized (select blocker_id as id from blocks union select blocked_id from blocks)
+select 'item', item_type, item_id from items where level <> 1 or state <> 1 or hide_counts
+union all select distinct 'item', item_type, item_id from item_blocks
+union all select 'user', 0::smallint, id from users
+union all select 'owned', item_type, item_id from users join items on owner_id = id and owner_id > 0
+limit $1::bigint`
+
+// Restricted implements [visibility.Lister] with one statement.
+func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Restricted, err error) {
+	err = s.ask(ctx, "list what is restricted", func(ctx context.Context) error {
+		return s.pool.collect(ctx, func(rows pgx.Rows) error {
+			list = &visibility.Restricted{}
+			var kind string
+			var item likes.Item
+			tag, err := pgx.ForEachRow(rows, []any{&kind, &item.Type, &item.ID}, func() error {
+				switch kind {
+				case "item":
+					list.Items = append(list.Items, item)
+				case "owned":
+					list.Owned = append(list.Owned, item)
+				default:
+					list.Users = append(list.Users, likes.UserID(item.ID))
+				}
+				return nil
+			})
+			if err != nil || tag.RowsAffected() > int64(limit) {
+				list = nil
+			}
+			return err
+		}, restrictedSQL, limit+1)
+	})
+	return list, err
+}

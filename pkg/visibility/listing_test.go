@@ -1,0 +1,67 @@
+package visibility_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/bubbletest"
+	"likectl/pkg/likes"
+	"likectl/pkg/visibility"
+)
+
+// lister is a source that says what is restricted.
+type lister struct {
+	*source
+	list visibility.Restricted
+}
+
+func (l lister) Restricted(ctx context.Context, _ int) (*visibility.Restricted, error) {
+	_, err := l.Restricts(ctx)
+	return &l.list, err
+}
+
+func TestStale_ItemsThatWereNeverRestrictedGoOn(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		post := func(id likes.ItemID) likes.Item { return likes.Item{Type: 1, ID: id} }
+		free, private, owned, changed := post(101), post(102), post(103), post(104)
+		const stranger, blocked, blocking = 7, 8, 9
+		_, s := newGuard(t)
+		makePrivate(t, s, private)
+		g, _ := newGuard(t, staleFor5m, func(c *visibility.Config) {
+			c.Source = lister{s, visibility.Restricted{Items: []likes.Item{private}, Owned: []likes.Item{owned}, Users: []likes.UserID{blocked}}}
+		})
+		ctx, stop := context.WithCancel(t.Context())
+		var watching sync.WaitGroup
+		watching.Go(func() { g.Watch(ctx) })
+		defer watching.Wait()
+		defer stop()
+		time.Sleep(time.Minute + time.Millisecond)
+
+		s.fail(errors.New("down"))
+		g.ForgetItem(changed)
+		g.ForgetUsers(blocking)
+		time.Sleep(time.Minute)
+		require.True(t, g.Listed())
+		for viewer, item := range map[likes.UserID]likes.Item{stranger: owned, blocked: free, visibility.Anonymous: free} {
+			d, err := g.One(t.Context(), viewer, item)
+			require.NoError(t, err)
+			require.Equal(t, visibility.Decision{Visible: true, CountsShown: true, Stale: true}, d)
+		}
+		unknown(t, g, stranger, private)
+		unknown(t, g, stranger, changed)
+		unknown(t, g, blocked, owned)
+		unknown(t, g, blocking, free)
+		known, missing := g.LastKnown(stranger, []likes.Item{free, private})
+		require.Equal(t, []bool{true, false}, []bool{known[0].Visible, known[1].Visible})
+		require.Equal(t, []int{1}, missing)
+
+		time.Sleep(stale)
+		require.False(t, g.Listed())
+		unknown(t, g, stranger, free)
+	})
+}
