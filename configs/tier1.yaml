@@ -3,7 +3,7 @@
 #   likectl schema up -c configs/tier1.yaml
 #   likectl serve -c configs/tier1.yaml
 #
-# Every key there is, with its default unless the comment says otherwise. The
+# Every key, with its default unless the comment says otherwise. The
 # environment overrides the file: LIKECTL_POSTGRES_DSN sets postgres.dsn.
 
 # The architecture, 1 to 5.
@@ -17,13 +17,13 @@ admin_listen: 127.0.0.1:9090
 data: likectl-data
 # Keep the likes in SQLite in the data folder. Excludes postgres.dsn.
 embedded: false
-# How long a server that was asked to stop serves on, with /readyz saying 503: until
-# load balancers send it nothing new, 3s with configs/deploy/haproxy.cfg. 0s: none.
+# How long a stopping server keeps serving while /readyz returns 503, so that load
+# balancers stop sending requests: 3s with configs/deploy/haproxy.cfg.
 stop_delay: 0s
 # How long a shutdown then waits for requests in flight.
 stop_timeout: 20s
-# What this instance does: api answers requests, reconciler compares counters with
-# their edges on schedule.
+# What this instance does: api serves requests, aggregator applies the log (from tier 3
+# on), reconciler periodically compares counters with their edges.
 roles: [api, aggregator, reconciler]
 
 items:
@@ -32,33 +32,33 @@ items:
     post: 1
     reel: 2
     comment: 3
-  # true: only items that PUT /v1/items has named exist, all others answer 404.
+  # true: only items registered with PUT /v1/items exist; all others return 404.
   registered: false
 
 postgres:
-  # Connection string (not a default). A file needs one, here or in
-  # LIKECTL_POSTGRES_DSN, unless it says embedded: true. Several hosts
-  # (postgres://u@a,b/likectl) are a primary and its replicas: the one that takes
-  # writes is found, also after a promotion. Keep the password out of
-  # the file: PGPASSWORD, ~/.pgpass.
+  # Connection string (not a default). A configuration file needs one, here or in
+  # LIKECTL_POSTGRES_DSN, unless it says embedded: true. It may name a pooler such as
+  # PgBouncer, in any mode. With several hosts (postgres://u@a,b/likectl) likectl uses
+  # the one that accepts writes, also after a failover. Keep the password out of this
+  # file: use PGPASSWORD or ~/.pgpass.
   dsn: postgres://likectl@127.0.0.1:5432/likectl
   # Schema of likectl's tables, such as likectl; schema up creates it. Empty: the
   # role's default, usually public. Set it in a database that other applications use.
   schema: ""
-  # Connection string of a standby, or empty: tier 2 reads it for what carries no
-  # version token, and while the primary is away.
+  # Connection string of a standby, or empty. Tier 2 uses it for reads without a version
+  # token, and while the primary is down.
   replica_dsn: ""
   # Connections of this instance: one per lane of write, replay and tally, the
   # rest serve reads.
   max_conns: 8
-  # After which the server itself ends a statement. Below write.timeout: the
-  # server's answer says that nothing was applied, a timeout here cannot.
+  # Time after which Postgres cancels a statement. Keep it below write.timeout: a
+  # cancelled statement surely was not applied, a client timeout leaves that unknown.
   statement_timeout: 3s
-  # Tables that schema up divides the edges into, by user, while there are none; 1
-  # is one table. Tier 2 has 16.
+  # Hash partitions of the edges table, applied by schema up while the table is empty.
+  # 1: not partitioned. Tier 2 uses 16.
   partitions: 1
-  # Serve although the server's fsync or full_page_writes is off and a crash
-  # loses likes.
+  # Start even if the server's fsync or full_page_writes is off, so that a crash can
+  # lose likes. Not needed on Neon or Aurora.
   allow_unsafe: false
 
 # Batching of likes and unlikes.
@@ -69,7 +69,7 @@ write:
   max_batch: 512
   # Operations that may wait in a lane; beyond it calls are refused at once.
   max_queue: 8192
-  # After which a transaction is given up as uncertain.
+  # Time after which a transaction is abandoned and reported as uncertain.
   timeout: 5s
 
 # Batching of imports and other replays.
@@ -87,20 +87,19 @@ tally:
   timeout: 5s
 
 events:
-  # How long the event id of a view or share is remembered: one sent again within
-  # it counts once, one sent again later counts twice. Longer than anybody repeats:
-  # a client, a queue in front of it, a backup that is played back. Forgetting
-  # changes no count; an event takes about 150 bytes of disk until then.
+  # How long the event id of a view or share is remembered. A retry within this time
+  # counts once, a later one counts again, so it must exceed the longest delay of any
+  # client or queue. Each event takes about 150 bytes of disk. Durations may also be
+  # written as 7d or 2w.
   retention: 168h
 
 # Erasing users: likectl erase, purge and merge-users.
 erase:
-  # Rows a second that a server erases when it finds an erasure that broke off.
-  # Commands have --max-rate.
+  # Rows per second at which a server resumes an interrupted erasure. Commands have
+  # --max-rate.
   max_rate: 5000
-  # How long you keep what holds copies of what was there before: archived logs of
-  # the database and logs of requests, and backups. likectl deletes neither; the
-  # receipt of an erasure names the days on which the last of them is gone.
+  # How long you keep archived WAL and request logs, and backups. likectl deletes
+  # neither; an erasure receipt uses these values to state when the last copy expires.
   log_retention: 168h
   backup_retention: 720h
 
@@ -111,7 +110,7 @@ http:
   # for the rest of a body that did not come at once.
   read_header_timeout: 5s
   read_timeout: 15s
-  # Time for a client to take its answer.
+  # Time for a client to read the response.
   write_timeout: 30s
   # How long an unused connection is kept.
   idle_timeout: 60s
@@ -121,44 +120,42 @@ http:
   max_header: 16384
   # Open connections; more are closed at once. Each needs a file descriptor.
   max_connections: 16384
-  # Requests in the service at once; as many as fill a transaction in each lane are
-  # enough. More wait for max_wait at most and are then refused with 503 overloaded:
-  # a refusal costs, and at once it would cost what it saves.
+  # Concurrent requests; enough to fill one transaction per lane is sufficient. Others
+  # queue for up to max_wait and then get 503 overloaded.
   max_in_flight: 1024
   max_wait: 1s
-  # How long a read waits for the version in its Like-Min-Version before it answers
-  # 503; at most request_timeout. At tier 1 every version is there at once.
+  # How long a read waits for the version in Like-Min-Version before it returns 503; at
+  # most request_timeout. Tier 1 never has to wait.
   min_version_wait: 200ms
   # Path under which a proxy mounts the API without rewriting it, such as /likes.
   base_path: ""
-  # Compress answers from 1400 bytes on for clients that accept it.
+  # Compress responses of 1400 bytes or more for clients that accept it.
   gzip: true
   # Pages of other origins that may call the API from a browser. None by default.
   cors:
-    # Exact origins as browsers send them, such as https://app.example.com, or "*"
-    # alone for all pages. Cookies play no part: a page sends its token itself.
+    # Origins such as https://app.example.com, patterns such as https://*.example.com,
+    # or "*" alone for all. Cookies are not used: a page sends its token itself.
     origins: []
-    # How long a browser may remember a preflight's answer, 1s to 24h.
+    # How long a browser may cache a preflight response, 1s to 24h.
     max_age: 2h
 
-# How often somebody may call. Every process counts for itself and forgets when it
-# ends: behind a load balancer N instances allow up to N times as much. From tier 2
-# on they count together: see configs/tier2.yaml.
+# Rate limits. At tier 1 each process counts alone, in memory, so N instances allow up
+# to N times as much. From tier 2 on they count together: see configs/tier2.yaml.
 limits:
   # false: no call is limited.
   enabled: true
-  # Addresses or networks whose X-Forwarded-For is believed: your load balancers.
-  # Without them, all who come through one are one client address.
+  # Addresses or networks of your load balancers, whose X-Forwarded-For is trusted.
+  # Without them, all clients behind one share the limits of one address.
   trusted_proxies: []
-  # Users or addresses remembered for each limit, about 150 bytes each. The idlest
-  # is forgotten, and begins anew.
+  # Users or addresses tracked per limit, about 150 bytes each. The least recently used
+  # is evicted and starts afresh.
   max_keys: 65536
-  # Calls in a window of whole seconds. What was used comes back evenly: with 100
-  # in a minute one more every 0.6s. All entries of a list hold at once; for an
-  # edge that faces the public, for example:
-  #   like: [{limit: 30, window: 1m}, {limit: 1000, window: 24h}]
+  # Calls per window of whole seconds. The allowance refills evenly: with 100 a minute,
+  # one call every 0.6s. burst is how many may come at once (default: limit), so a
+  # single window can see limit + burst - 1 calls. All entries of a list apply together:
+  #   like: [{limit: 30, window: 1m, burst: 5}, {limit: 1000, window: 24h}]
   like: [{limit: 100, window: 1m}]
-  # Apart from likes: a like can always be taken back.
+  # Counted separately, so that a user can always unlike.
   unlike: [{limit: 100, window: 1m}]
   save: [{limit: 100, window: 1m}]
   unsave: [{limit: 100, window: 1m}]
@@ -170,9 +167,8 @@ limits:
   # Requests of the subject of a service token. Empty: not limited.
   service: []
 
-# How fake likes are kept out, and fake saves, counted apart. Nothing of it is on by
-# default. Taking a like back is never refused. Refusals are counted in
-# likectl_abuse_refused_total.
+# Protection against fake likes and, counted separately, fake saves. All of it is off by
+# default. Unlikes are never refused. likectl_abuse_refused_total counts refusals.
 abuse:
   # How fast likes may come, beside the limits of users above; lists as there, of
   # limits.max_keys keys each. Empty: not limited. A like that one of them refuses
@@ -208,18 +204,18 @@ abuse:
     url: ""
     # File with the bearer token that it is sent. Empty: none.
     token_file: ""
-    # Time for an answer. It is added to the time of a like.
+    # Limit of one call, which adds to the latency of a like.
     timeout: 50ms
-    # While it does not answer: allow, or refuse with 503.
+    # When it fails: allow, or refuse with 503.
     on_error: allow
-    # Questions asked at once; more wait for their turn within the timeout.
+    # Concurrent calls; more queue within the timeout.
     max_in_flight: 64
-  # Check the likes of likes:batch too, but for the scorer. false: they are a
-  # backend's, which is trusted.
+  # Check the likes of likes:batch too, except with the scorer. false: the backend that
+  # sends them is trusted.
   batch: false
   # The header that names the client's device, 1 to 128 visible ASCII characters.
   device_header: Like-Device
-  # How often the files are read again. A broken version is not put in force.
+  # How often the files are read again. A broken version is ignored.
   refresh: 5s
 
 hot:
@@ -235,10 +231,9 @@ auth:
   leeway: 30s
   # Verified tokens remembered, so that a signature is checked once.
   cache: 50000
-  # How often key files and JWKS URLs are read again. A key that is gone from its
-  # source is accepted for that long, and not longer; while a source cannot be
-  # read, its last good keys stay in force. A token with an unknown key id has its
-  # issuer's URLs read at once, at most every 10 seconds.
+  # How often key files and JWKS URLs are read again, and so how long a removed key
+  # still works. While a source cannot be read, its last good keys are used. A token
+  # with an unknown key id triggers a fetch, at most every 10 seconds.
   file_refresh: 5s
   jwks_refresh: 5m
   # Public keys of other issuers, beside the secret in the data folder. None by
@@ -258,7 +253,8 @@ auth:
   #     audience_claim: aud
   #     # The scopes that these keys may give: user, service, admin.
   #     scopes: [user]
-  #     # The claim with the user id, as text without leading zeros. Default: sub.
+  #     # The claim with the user id, a number or a string of digits; it may be a path
+  #     # such as app_metadata.id. Default: sub.
   #     user_claim: like_user_id
   #   # A backend of ours with one key of its own.
   #   - file: /etc/likectl/feed.pem # PEM (PUBLIC KEY), JWK or JWKS
@@ -274,19 +270,19 @@ auth:
   #     scope_claim: scope
   #     scope_values: {service: likes.write}
 
-# Who may see an item, and so like it. Items are public unless PUT /v1/items says else.
+# Who may see an item, and so like it. Items are public unless PUT /v1/items says otherwise.
 visibility:
-  # How long a decision is remembered: so long may another instance take to see a
+  # How long a decision is cached, and so how long another instance may take to see a
   # change. At most 1m.
   cache: 1s
   # Decisions remembered, about 150 bytes each.
   max_entries: 65536
-  # How old a decision, or the knowledge that nothing is restricted, may be that counts
-  # on while the database is away. Requests without one are answered 503: nobody sees
-  # more because it is away. At least cache, at most 24h.
+  # From tier 2 on: how long the last known visibility is used while the database is
+  # down. Items that were not restricted are served for this long; restricted ones, and
+  # later all, get 503. At least cache, at most 24h.
   stale: 5m
-  # A service of yours that decides instead of the tables here. pkg/httpapi/README.md
-  # says what it is asked. While it does not answer, requests are answered 503.
+  # A service of yours that decides instead of likectl's own tables; see
+  # docs/visibility.md. While it is down, requests get 503.
   authorizer:
     # https, or http on this machine. Empty: none.
     url: ""
@@ -298,16 +294,15 @@ visibility:
     # Empty: none.
     token_file: ""
 
-# Comparing counters with their edges without being asked. A difference is repaired,
-# whatever its size.
+# Periodic comparison of counters with their edges. Every difference is repaired.
 reconcile:
-  # Counters compared in one pass, those written lately first, and the time from pass
-  # to pass: of all instances together.
+  # Counters compared in one pass, recently written ones first, and the interval between
+  # passes across all instances.
   sample: 10000
   every: 5m
   # Share of a count above which a difference is an error in the log.
   tolerance: 0.01
-  # Items of so many likes that are being written are compared more often.
+  # Active items with at least this many likes are compared more often.
   big_from: 100000
   big_every: 30s
   big_tolerance: 0.05
@@ -324,6 +319,6 @@ telemetry:
   # URL of a collector that takes OTLP/HTTP, such as http://127.0.0.1:4318 (then
   # /v1/traces). Empty: no traces, at no cost. A trace names no user and no item.
   otlp_endpoint: ""
-  # Share of requests that are traced, above 0 and at most 1. Requests with a
-  # traceparent do as it says: let your gateway drop those of strangers.
+  # Share of requests that are traced, above 0 and at most 1. A traceparent header
+  # overrides it, so have your gateway drop that header from untrusted clients.
   sample_ratio: 0.05

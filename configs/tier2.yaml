@@ -11,14 +11,14 @@ postgres:
   # Connection string (not a default). Several hosts, as in
   # postgres://likectl@db1,db2/likectl, are tried for the one that takes writes.
   dsn: postgres://likectl@127.0.0.1:5432/likectl
-  # A streaming replica: lists of likers are read from it while it is close behind,
-  # and everything, marked as stale, while the primary is away. Empty: none.
+  # A streaming replica. Lists of likers are read from it while its lag is small, and
+  # everything, marked as stale, while the primary is down. Empty: none.
   replica_dsn: ""
-  # Tables that `likectl schema up` divides the edges into, by user, while there are
-  # none (not a default). An existing table stays as it is.
+  # Hash partitions of the edges table, applied by `likectl schema up` while the table
+  # is empty (not a default).
   partitions: 16
 
-# The shared cache. Nothing is ever only there: losing it costs time.
+# The shared cache. It holds only copies: losing it makes reads slower for a while.
 redis:
   # A Redis, or some nodes of a Redis Cluster (not a default).
   addrs: [127.0.0.1:6379]
@@ -38,34 +38,35 @@ redis:
     password: ""
   # Connections of this instance to each node.
   max_conns: 32
-  # For one round trip; then the database answers instead.
+  # Limit of one round trip; then the read goes to the database.
   timeout: 50ms
   # How long a count is kept without being written, give or take a tenth, and the
   # state of an edge that was written.
   counter_ttl: 1h
   recent_ttl: 24h
 
-# The cache in each process in front of Redis.
+# The in-process cache in front of Redis.
 near:
-  # Counts kept; what they leave of max_bytes is for memberships.
+  # Counts kept; the rest of max_bytes holds memberships.
   entries: 10000
   max_bytes: 104857600
-  # How long either is an answer without a look at Redis; at most 1s.
+  # How long an entry is served without asking Redis; at most 1s.
   fresh: 1s
 
-# Operations kept on this machine's disk, in the data folder, while the database is
-# away. They are answered 202 and applied when it is back.
+# While the database is down, writes are stored in the data folder, acknowledged with
+# 202, and applied when it is back.
 spool:
   max_entries: 1000000
   max_bytes: 1073741824
 
 visibility:
-  # How long an instance goes on without the database and a replica, by what it last knew of
-  # who may see what; then it answers 503 (not a default: 5m). An hour is as long as its clock
-  # lets it spool. One that is cut off alone misses for as long that something became private.
+  # How long an instance without a database or replica uses the last known visibility
+  # before it returns 503 (the default is 5m). Its clock allows spooling for an hour at
+  # most. An instance that is cut off does not learn for this long that an item became
+  # private.
   stale: 1h
 
 limits:
-  # true: all instances count together, in Redis, except by address (ip). While that does not answer, each
-  # counts alone, and N instances allow up to N times as much. false: always so.
+  # true: instances share all limits except ip through Redis. While Redis is down, or
+  # with false, each counts alone, and N instances allow up to N times as much.
   shared: true

@@ -11,15 +11,15 @@
 
 tier: 3
 
-# What this instance does: answers calls, applies the log, compares counters.
+# What this instance does: serve requests, apply the log, reconcile counters.
 roles: [api, aggregator, reconciler]
 
 postgres:
-  # The databases, instead of dsn, and the slots of 0-255 that each one has (not a
-  # default). An item is in one slot for ever; a database that is away stops the counts of
-  # its items only. After the first start the databases know their slots themselves, and
-  # likectl slots move changes that: their order stays, and a new one comes last, without
-  # slots. Connection strings are secrets: keep this file to yourself.
+  # The databases, instead of dsn, and which of the slots 0-255 each has (not a
+  # default). An item always maps to the same slot, so an outage of one database affects
+  # only its items. After the first start the databases store the slot map, and likectl
+  # slots move changes it. Keep their order; add a new one last, without slots.
+  # Connection strings are secrets: protect this file.
   clusters:
     - {dsn: "postgres://likectl@127.0.0.1:5432/likectl", slots: "0-127"}
     - {dsn: "postgres://likectl@127.0.0.1:5433/likectl", slots: "128-255"}
@@ -31,15 +31,15 @@ redis:
 kafka:
   # Some brokers (not a default).
   addrs: [127.0.0.1:9092]
-  # An operation is answered once so many replicas of its partition have it. Topics are
-  # made if they are missing; one that is there keeps what it was made with. partitions is a
-  # power of two up to 256.
+  # A write is acknowledged once min_isr replicas have it. Missing topics are created;
+  # existing ones keep their settings. partitions is a power of two up to 256.
   topic: like-events
   dead_letter_topic: like-events-dead
   partitions: 64
   replication: 3
   min_isr: 2
-  # Longer than a database may be away, or its part of the log expires unread.
+  # Must exceed the longest outage of a database, or records expire before they are
+  # applied.
   retention: 168h
   # Prefer LIKECTL_KAFKA_PASSWORD. Empty: no login. mechanism is scram-sha-512,
   # scram-sha-256, or plain, which needs tls.
@@ -52,16 +52,17 @@ kafka:
   ca_file: ""
   cert_file: ""
   key_file: ""
-  # Of what is appended: none, or lz4 where the network or the disks are short.
+  # Compression of appended records: none, or lz4 to save network and disk.
   compression: none
-  # For one append; then the operation is kept on this machine and answered 202.
+  # Limit of one append; then the write is spooled on this machine and acknowledged with
+  # 202.
   timeout: 3s
   # Bytes of one read of a partition.
   max_fetch: 1048576
 
 aggregate:
-  # How long an aggregator that has died keeps its partitions from the others.
+  # Lease TTL: how long a dead aggregator's partitions wait for another one.
   life: 2s
-  # Windows that each database has under way at once, for each instance.
+  # Concurrent transactions per database and instance, and operations in each.
   lanes: 2
   max_events: 4096

@@ -55,7 +55,7 @@ func date(members map[string]json.RawMessage, name string) (*jwt.NumericDate, er
 	}
 	seconds, err := strconv.ParseFloat(string(raw), 64)
 	if err != nil || math.Abs(seconds) > maxDate {
-		return nil, fmt.Errorf("%s is no time", name)
+		return nil, fmt.Errorf("%s is not a time", name)
 	}
 	whole, part := math.Modf(seconds)
 	return jwt.NewNumericDate(time.Unix(int64(whole), int64(part*1e9))), nil

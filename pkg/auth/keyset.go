@@ -51,7 +51,7 @@ func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err 
 			return parseCertificates(members, s, p)
 		}
 	case list[0] != '[' || json.Unmarshal(list, &set) != nil:
-		return nil, nil, errors.New("keys is no list")
+		return nil, nil, errors.New("keys is not a list")
 	}
 	for i, raw := range set {
 		k, err := parseJWK(raw, s, p)
@@ -181,7 +181,7 @@ func parseJWK(raw json.RawMessage, s *Source, p *policy) (*key, error) {
 		return nil, nil
 	}
 	if _, private := members["d"]; private {
-		return nil, errors.New("it is a private key: whoever can read it makes tokens; publish the public one")
+		return nil, errors.New("it is a private key: anyone who reads it can sign tokens; publish the public one")
 	}
 	public, err := publicKey(value)
 	if err != nil {

@@ -15,13 +15,13 @@ import (
 func object(b []byte) (map[string]json.RawMessage, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	if open, err := d.Token(); err != nil || open != json.Delim('{') {
-		return nil, errors.New("it is no JSON object")
+		return nil, errors.New("it is not a JSON object")
 	}
 	members := make(map[string]json.RawMessage)
 	for d.More() {
 		token, err := d.Token()
 		if err != nil {
-			return nil, fmt.Errorf("it is no JSON object: %w", err)
+			return nil, fmt.Errorf("it is not a JSON object: %w", err)
 		}
 		name, _ := token.(string) // the decoder lets nothing else stand here
 		if _, twice := members[name]; twice {
@@ -34,7 +34,7 @@ func object(b []byte) (map[string]json.RawMessage, error) {
 		members[name] = value
 	}
 	if _, err := d.Token(); err != nil { // the closing brace
-		return nil, fmt.Errorf("it is no JSON object: %w", err)
+		return nil, fmt.Errorf("it is not a JSON object: %w", err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return nil, errors.New("something follows the JSON object")
@@ -65,7 +65,7 @@ func text(members map[string]json.RawMessage, name string) (string, error) {
 	}
 	var s *string
 	if err := json.Unmarshal(raw, &s); err != nil || s == nil {
-		return "", fmt.Errorf("%s is no text", name)
+		return "", fmt.Errorf("%s is not a string", name)
 	}
 	return *s, nil
 }
@@ -82,12 +82,12 @@ func texts(members map[string]json.RawMessage, name string) ([]string, error) {
 	}
 	var list []*string
 	if err := json.Unmarshal(raw, &list); err != nil {
-		return nil, fmt.Errorf("%s is no list of texts", name)
+		return nil, fmt.Errorf("%s is not a list of strings", name)
 	}
 	values := make([]string, len(list))
 	for i, s := range list {
 		if s == nil {
-			return nil, fmt.Errorf("%s is no list of texts", name)
+			return nil, fmt.Errorf("%s is not a list of strings", name)
 		}
 		values[i] = *s
 	}

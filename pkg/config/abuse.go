@@ -15,7 +15,7 @@ type Abuse struct {
 	Velocity     Velocity      `mapstructure:"velocity" doc:"how fast likes may come, beside the limits of users"`
 	Reputation   Reputation    `mapstructure:"reputation" doc:"who is refused or slowed"`
 	Scorer       Scorer        `mapstructure:"scorer" doc:"an HTTP service that is asked about each like"`
-	Batch        bool          `mapstructure:"batch" doc:"check the likes of likes:batch too, but for the scorer"`
+	Batch        bool          `mapstructure:"batch" doc:"check the likes of likes:batch too, except with the scorer"`
 	DeviceHeader string        `mapstructure:"device_header" doc:"the header that names the client's device"`
 	Refresh      time.Duration `mapstructure:"refresh" doc:"how often the files of reputation and scorer are read again"`
 }
@@ -39,9 +39,9 @@ type Reputation struct {
 type Scorer struct {
 	URL         string        `mapstructure:"url" doc:"https URL that is sent a POST; http on this machine only; empty: none"`
 	TokenFile   string        `mapstructure:"token_file" doc:"file with the bearer token it is sent; empty: none"`
-	Timeout     time.Duration `mapstructure:"timeout" doc:"time for an answer; it is added to the time of a like"`
-	OnError     string        `mapstructure:"on_error" doc:"while it does not answer: allow, or refuse with 503"`
-	MaxInFlight int           `mapstructure:"max_in_flight" doc:"questions asked at once; more wait for their turn within the timeout"`
+	Timeout     time.Duration `mapstructure:"timeout" doc:"limit of one call, which adds to the latency of a like"`
+	OnError     string        `mapstructure:"on_error" doc:"when it fails: allow, or refuse with 503"`
+	MaxInFlight int           `mapstructure:"max_in_flight" doc:"concurrent calls; more queue within the timeout"`
 }
 
 func defaultAbuse() Abuse {

@@ -19,18 +19,18 @@ type Config struct {
 	AdminListen string        `mapstructure:"admin_listen" doc:"loopback address of metrics, profiles and the admin API"`
 	Data        string        `mapstructure:"data" doc:"data folder: the secret, and the database when embedded"`
 	Embedded    bool          `mapstructure:"embedded" doc:"keep the likes in SQLite in the data folder; excludes postgres.dsn"`
-	StopDelay   time.Duration `mapstructure:"stop_delay" doc:"how long a server that is to stop says so on /readyz and serves on; 0s: not at all"`
+	StopDelay   time.Duration `mapstructure:"stop_delay" doc:"how long a stopping server keeps serving while /readyz returns 503; 0s: not at all"`
 	Stop        time.Duration `mapstructure:"stop_timeout" doc:"how long a shutdown waits for requests in flight"`
 	Roles       []string      `mapstructure:"roles" doc:"what this instance does: api, aggregator, reconciler"`
 
-	Items     Items     `mapstructure:"items" doc:"what can be liked"`
+	Items     Items     `mapstructure:"items" doc:"item types and registration"`
 	Postgres  Postgres  `mapstructure:"postgres" doc:"the database, or the databases of tier 3"`
 	Kafka     Kafka     `mapstructure:"kafka" doc:"the log of tier 3"`
 	Cassandra Cassandra `mapstructure:"cassandra" doc:"the edges, from tier 4 on"`
 	Filter    Filter    `mapstructure:"filter" doc:"the Bloom filter that spares reads of Cassandra, from tier 4 on"`
 	Redis     Redis     `mapstructure:"redis" doc:"the shared cache of tier 2"`
-	Near      Near      `mapstructure:"near" doc:"the cache in this process, from tier 2 on"`
-	Spool     Spool     `mapstructure:"spool" doc:"operations kept on this machine while the database is away, from tier 2 on"`
+	Near      Near      `mapstructure:"near" doc:"the in-process cache, from tier 2 on"`
+	Spool     Spool     `mapstructure:"spool" doc:"operations stored on this machine while the database is down, from tier 2 on"`
 	Aggregate Aggregate `mapstructure:"aggregate" doc:"applying the log to the databases, at tier 3"`
 	Write     Batch     `mapstructure:"write" doc:"batching of likes and unlikes"`
 	Replay    Batch     `mapstructure:"replay" doc:"batching of imports and other replays"`
@@ -38,15 +38,15 @@ type Config struct {
 	Events    Events    `mapstructure:"events" doc:"the events of views and shares"`
 	Erase     Erase     `mapstructure:"erase" doc:"erasing users"`
 	HTTP      HTTP      `mapstructure:"http" doc:"limits of the API listener"`
-	Limits    Limits    `mapstructure:"limits" doc:"how often somebody may call"`
-	Abuse     Abuse     `mapstructure:"abuse" doc:"how fake likes are kept out"`
+	Limits    Limits    `mapstructure:"limits" doc:"rate limits"`
+	Abuse     Abuse     `mapstructure:"abuse" doc:"protection against fake likes"`
 	Hot       Hot       `mapstructure:"hot" doc:"items that are written most often"`
-	Auth      Auth      `mapstructure:"auth" doc:"who may call"`
+	Auth      Auth      `mapstructure:"auth" doc:"token verification"`
 	Log       Log       `mapstructure:"log" doc:"logging to standard error"`
 
 	Reconcile  Reconcile  `mapstructure:"reconcile" doc:"comparing counters with their edges on schedule"`
 	Telemetry  Telemetry  `mapstructure:"telemetry" doc:"traces of requests"`
-	Visibility Visibility `mapstructure:"visibility" doc:"who may see, and so like, an item"`
+	Visibility Visibility `mapstructure:"visibility" doc:"who may see and like an item"`
 
 	file string // that it was loaded from, if any
 }
@@ -65,11 +65,11 @@ type Postgres struct {
 	DSN              Secret        `mapstructure:"dsn" doc:"connection string; a file needs it or embedded, without a file the default is SQLite in the data folder"`
 	Clusters         []Cluster     `mapstructure:"clusters" doc:"several databases instead of dsn, at tier 3, each with its slots"`
 	Schema           string        `mapstructure:"schema" doc:"schema of likectl's tables, which likectl schema up creates; empty: the role's default, usually public"`
-	ReplicaDSN       Secret        `mapstructure:"replica_dsn" doc:"connection string of a standby, read for what carries no version token and while the primary is away; tier 2"`
+	ReplicaDSN       Secret        `mapstructure:"replica_dsn" doc:"connection string of a standby, used for reads without a version token and while the primary is down; tier 2"`
 	MaxConns         int           `mapstructure:"max_conns" doc:"connections of this instance; lanes need one each, reads use the rest"`
-	StatementTimeout time.Duration `mapstructure:"statement_timeout" doc:"after which the server itself ends a statement"`
-	Partitions       int           `mapstructure:"partitions" doc:"tables that likectl schema up divides the edges into, by user, while there are none; 1 is one table"`
-	AllowUnsafe      bool          `mapstructure:"allow_unsafe" doc:"serve although the server's fsync or full_page_writes is off and a crash loses likes"`
+	StatementTimeout time.Duration `mapstructure:"statement_timeout" doc:"time after which Postgres cancels a statement"`
+	Partitions       int           `mapstructure:"partitions" doc:"hash partitions of the edges table, applied by likectl schema up while it is empty; 1: not partitioned"`
+	AllowUnsafe      bool          `mapstructure:"allow_unsafe" doc:"start even if the server's fsync or full_page_writes is off and a crash loses likes"`
 }
 
 // Batch bounds a batcher.
@@ -77,17 +77,17 @@ type Batch struct {
 	Lanes    int           `mapstructure:"lanes" doc:"transactions in flight at once"`
 	MaxBatch int           `mapstructure:"max_batch" doc:"operations in one transaction"`
 	MaxQueue int           `mapstructure:"max_queue" doc:"operations that may wait in a lane; beyond it calls are refused at once"`
-	Timeout  time.Duration `mapstructure:"timeout" doc:"after which a transaction is given up as uncertain"`
+	Timeout  time.Duration `mapstructure:"timeout" doc:"time after which a transaction is abandoned and reported as uncertain"`
 }
 
 // Events says how the events of views and shares are kept.
 type Events struct {
-	Retention time.Duration `mapstructure:"retention" doc:"how long an event id is remembered; must be longer than anybody repeats an event"`
+	Retention time.Duration `mapstructure:"retention" doc:"how long an event id is remembered; must exceed the longest delay of a retry"`
 }
 
 // Erase says how erasures run and what their receipts say.
 type Erase struct {
-	MaxRate         int           `mapstructure:"max_rate" doc:"rows a second that a server erases which goes on with an unfinished erasure"`
+	MaxRate         int           `mapstructure:"max_rate" doc:"rows per second at which a server resumes an interrupted erasure"`
 	LogRetention    time.Duration `mapstructure:"log_retention" doc:"how long archived logs of the database and logs of requests are kept; named on receipts"`
 	BackupRetention time.Duration `mapstructure:"backup_retention" doc:"how long backups are kept; named on receipts"`
 }
@@ -97,37 +97,37 @@ type HTTP struct {
 	RequestTimeout    time.Duration `mapstructure:"request_timeout" doc:"time for one request in the service"`
 	ReadHeaderTimeout time.Duration `mapstructure:"read_header_timeout" doc:"time for a client to send its headers and the first byte of its body"`
 	ReadTimeout       time.Duration `mapstructure:"read_timeout" doc:"time for a client to send the rest of a body that did not come at once"`
-	WriteTimeout      time.Duration `mapstructure:"write_timeout" doc:"time for a client to take its answer"`
+	WriteTimeout      time.Duration `mapstructure:"write_timeout" doc:"time for a client to read the response"`
 	IdleTimeout       time.Duration `mapstructure:"idle_timeout" doc:"how long an unused connection is kept"`
 	MaxBody           int64         `mapstructure:"max_body" doc:"bytes of a request body"`
 	MaxHeader         int           `mapstructure:"max_header" doc:"bytes of a request's line and headers, and of each connection's buffer"`
 	MaxConnections    int           `mapstructure:"max_connections" doc:"open connections; more are closed at once"`
 	MaxInFlight       int           `mapstructure:"max_in_flight" doc:"requests in the service at once; more wait"`
-	MaxWait           time.Duration `mapstructure:"max_wait" doc:"how long a request waits for its turn before it is refused as overloaded"`
+	MaxWait           time.Duration `mapstructure:"max_wait" doc:"how long a request queues before it is refused as overloaded"`
 
 	MinVersionWait time.Duration `mapstructure:"min_version_wait" doc:"how long a read waits for the version in Like-Min-Version, at most request_timeout"`
 
 	BasePath string `mapstructure:"base_path" doc:"path under which a proxy mounts the API without rewriting, such as /likes; empty: none"`
 
-	Gzip bool `mapstructure:"gzip" doc:"compress answers from 1400 bytes on for clients that accept it"`
+	Gzip bool `mapstructure:"gzip" doc:"compress responses of 1400 bytes or more for clients that accept it"`
 	CORS CORS `mapstructure:"cors" doc:"pages of other origins that may call the API from a browser"`
 }
 
 // CORS says which web pages may call the API from a browser.
 type CORS struct {
-	Origins []string      `mapstructure:"origins" doc:"exact origins, such as https://app.example.com, or * alone for all; empty: none, and no header"`
-	MaxAge  time.Duration `mapstructure:"max_age" doc:"how long a browser may remember a preflight's answer, 1s to 24h"`
+	Origins []string      `mapstructure:"origins" doc:"origins such as https://app.example.com, patterns such as https://*.example.com, or * alone; empty: CORS is off"`
+	MaxAge  time.Duration `mapstructure:"max_age" doc:"how long a browser may cache a preflight response, 1s to 24h"`
 }
 
 // Limits say how often somebody may call. At tier 1 every process counts for itself.
 type Limits struct {
 	Enabled        bool     `mapstructure:"enabled" doc:"false: no call is limited"`
-	Shared         bool     `mapstructure:"shared" doc:"from tier 2 on all instances count together, in Redis, all but ip; false, and at tier 1: every process for itself"`
-	TrustedProxies []string `mapstructure:"trusted_proxies" doc:"addresses or networks whose X-Forwarded-For is believed"`
-	MaxKeys        int      `mapstructure:"max_keys" doc:"users or addresses remembered for each limit, about 150 bytes each; the idlest is forgotten"`
+	Shared         bool     `mapstructure:"shared" doc:"from tier 2 on, instances share all limits except ip through Redis; false, and at tier 1: each process counts alone"`
+	TrustedProxies []string `mapstructure:"trusted_proxies" doc:"addresses or networks whose X-Forwarded-For is trusted"`
+	MaxKeys        int      `mapstructure:"max_keys" doc:"users or addresses remembered for each limit, about 150 bytes each; the least recently used is evicted"`
 
-	Like    []Limit `mapstructure:"like" doc:"likes of a user; all limits of a list hold at once"`
-	Unlike  []Limit `mapstructure:"unlike" doc:"unlikes of a user, apart from likes: a like can always be taken back"`
+	Like    []Limit `mapstructure:"like" doc:"likes of a user; all limits of a list apply together"`
+	Unlike  []Limit `mapstructure:"unlike" doc:"unlikes of a user, counted separately so that a user can always unlike"`
 	Save    []Limit `mapstructure:"save" doc:"saves of a user"`
 	Unsave  []Limit `mapstructure:"unsave" doc:"unsaves of a user"`
 	View    []Limit `mapstructure:"view" doc:"views of a user, or of an address without a token"`
@@ -139,13 +139,13 @@ type Limits struct {
 // Limit is so many calls in a window.
 type Limit struct {
 	Limit  int           `mapstructure:"limit" doc:"calls in the window"`
-	Window time.Duration `mapstructure:"window" doc:"whole seconds; what was used comes back evenly over it"`
+	Window time.Duration `mapstructure:"window" doc:"whole seconds; the allowance refills evenly over it"`
 	Burst  int           `mapstructure:"burst" doc:"calls allowed at once, 1 to limit; default: limit"`
 }
 
 // Hot says which items are hot.
 type Hot struct {
-	Threshold int `mapstructure:"threshold" doc:"writes a second on an item, over 10 seconds, above which it is counted as hot"`
+	Threshold int `mapstructure:"threshold" doc:"writes per second on an item, over 10 seconds, above which it is counted as hot"`
 
 	Window    time.Duration `mapstructure:"window" doc:"from tier 4 on: an item at the threshold on average over this long is promoted to shards"`
 	Predict   bool          `mapstructure:"predict" doc:"promote an item early when its rate is rising to the threshold"`
@@ -161,23 +161,23 @@ type Auth struct {
 	Cache    int           `mapstructure:"cache" doc:"verified tokens remembered, so that the signature is checked once"`
 
 	Keys        []AuthKey     `mapstructure:"keys" doc:"public keys of other issuers, beside the secret in the data folder"`
-	FileRefresh time.Duration `mapstructure:"file_refresh" doc:"how often key files are read again; a removed key is accepted no longer"`
-	JWKSRefresh time.Duration `mapstructure:"jwks_refresh" doc:"how often JWKS URLs are read again; a removed key is accepted no longer"`
+	FileRefresh time.Duration `mapstructure:"file_refresh" doc:"how often key files are read again; a removed key then stops working"`
+	JWKSRefresh time.Duration `mapstructure:"jwks_refresh" doc:"how often JWKS URLs are read again; a removed key then stops working"`
 }
 
 // AuthKey is a source of public keys and what tokens signed with them may say.
 type AuthKey struct {
-	File          string            `mapstructure:"file" doc:"a public key in PEM, a JWK or a JWKS; or else jwks_url"`
-	JWKSURL       string            `mapstructure:"jwks_url" doc:"https URL of a JWKS; http on this machine only"`
+	File          string            `mapstructure:"file" doc:"a public key or certificate in PEM, a JWK or a JWKS; excludes jwks_url"`
+	JWKSURL       string            `mapstructure:"jwks_url" doc:"https URL of a JWKS, or of certificates by key id; http on this machine only"`
 	Alg           string            `mapstructure:"alg" doc:"EdDSA, ES256 or RS256: the one algorithm of these keys"`
-	KID           string            `mapstructure:"kid" doc:"key id of a key without one; in a set, the only one that is taken"`
+	KID           string            `mapstructure:"kid" doc:"key id of a key without one; in a set, selects that key"`
 	Issuer        string            `mapstructure:"issuer" doc:"the iss claim of its tokens"`
 	Audience      string            `mapstructure:"audience" doc:"what their aud claim must contain"`
 	AudienceClaim string            `mapstructure:"audience_claim" doc:"the claim that must contain audience, such as client_id or azp; empty: aud"`
 	Scopes        []string          `mapstructure:"scopes" doc:"the scopes that its tokens may have: user, service, admin"`
 	ScopeClaim    string            `mapstructure:"scope_claim" doc:"the claim with the scope; empty: all tokens have the one in scopes"`
-	ScopeValues   map[string]string `mapstructure:"scope_values" doc:"for a scope, the word that the claim has for it instead of its name"`
-	UserClaim     string            `mapstructure:"user_claim" doc:"the claim with the user id; empty: sub"`
+	ScopeValues   map[string]string `mapstructure:"scope_values" doc:"for a scope, the value that stands for it in the claim"`
+	UserClaim     string            `mapstructure:"user_claim" doc:"the claim with the user id, or a path such as app_metadata.id; empty: sub"`
 }
 
 // Log says what is logged.
@@ -189,7 +189,7 @@ type Log struct {
 // Telemetry says where traces of requests go.
 type Telemetry struct {
 	OTLPEndpoint string  `mapstructure:"otlp_endpoint" doc:"URL of a collector of traces (OTLP/HTTP), such as http://127.0.0.1:4318; empty: no traces, at no cost"`
-	SampleRatio  float64 `mapstructure:"sample_ratio" doc:"share of requests that are traced, above 0 and at most 1; those with a traceparent do as it says"`
+	SampleRatio  float64 `mapstructure:"sample_ratio" doc:"share of requests that are traced, above 0 and at most 1; a traceparent header overrides it"`
 }
 
 // Secret is a value that no print, log or error shows.

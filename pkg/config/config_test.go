@@ -306,7 +306,7 @@ func TestBadConfigurationIsRefusedAndNamed(t *testing.T) {
 		"write:\n  lanes: -1\n":                      "write.lanes",
 		"write:\n  lanes: many\n":                    "lanes",
 		"http:\n  idle_timeout: 0s\n":                "http.idle_timeout",
-		"listen: \"28130\"\n":                        "listen: \"28130\" is no address, want HOST:PORT",
+		"listen: \"28130\"\n":                        "listen: \"28130\" is not an address, want HOST:PORT",
 		"listen: 127.0.0.1:99999\n":                  "want HOST:PORT",
 		"admin_listen: 127.0.0.1:8080\n":             "is the same address as listen",
 		"embedded: true\npostgres: {dsn: x}\n":       "embedded: and postgres.dsn exclude each other",

@@ -35,7 +35,7 @@ func durations(_, to reflect.Type, value any) (any, error) {
 	for text != "" {
 		part := durationPart.FindStringSubmatch(text)
 		if part == nil || part[2] == "M" { // minutes to some, months to others
-			return nil, fmt.Errorf("%q is no duration", value)
+			return nil, fmt.Errorf("%q is not a duration", value)
 		}
 		name := strings.ToLower(part[2])
 		unit, known := units[name]
@@ -44,7 +44,7 @@ func durations(_, to reflect.Type, value any) (any, error) {
 		}
 		n, _ := strconv.ParseFloat(part[1], 64)
 		if sum += n * float64(unit); !known || sum >= 1<<63 {
-			return nil, fmt.Errorf("%q is no duration", value)
+			return nil, fmt.Errorf("%q is not a duration", value)
 		}
 		text = text[len(part[0]):]
 	}

@@ -137,11 +137,11 @@ func wanted(key string) string {
 		case map[string]int:
 			text = "want names with a whole number each"
 		case string, Secret:
-			text = "want a text"
+			text = "want a string"
 		case float64:
 			text = "want a number"
 		case []string:
-			text = "want a list of texts"
+			text = "want a list of strings"
 		default:
 			text = "want a whole number"
 		}
@@ -180,7 +180,7 @@ func (c Config) problems() (bad []Problem) {
 		}
 	}
 	check(c.Tier >= 1 && c.Tier <= 5, "tier", "want 1 to 5")
-	check(isAddress(c.Listen), "listen", fmt.Sprintf("%q is no address, want HOST:PORT, such as 127.0.0.1:8080", c.Listen))
+	check(isAddress(c.Listen), "listen", fmt.Sprintf("%q is not an address, want HOST:PORT, such as 127.0.0.1:8080", c.Listen))
 	check(isAddress(c.AdminListen) && isLoopback(c.AdminListen), "admin_listen", "want HOST:PORT on this machine only, such as 127.0.0.1:9090")
 	check(c.Listen != c.AdminListen || strings.HasSuffix(c.Listen, ":0"), "admin_listen", "is the same address as listen, want another port")
 	check(!c.Embedded || c.Postgres.DSN == "", "embedded", "and postgres.dsn exclude each other: leave out one of them")
@@ -315,7 +315,7 @@ func notAnAddress(i int, text, port string) string {
 	if strings.ContainsAny(text, "/@") {
 		return fmt.Sprintf("[%d] is a URL, want HOST:PORT, such as 127.0.0.1:%s; username, password and tls are keys of their own", i, port)
 	}
-	return fmt.Sprintf("[%d] %q is no address, want HOST:PORT, such as 127.0.0.1:%s", i, text, port)
+	return fmt.Sprintf("[%d] %q is not an address, want HOST:PORT, such as 127.0.0.1:%s", i, text, port)
 }
 
 // isLoopback says whether only this machine can reach a listener's address.

@@ -9,7 +9,7 @@ import (
 
 // Redis is the shared cache from tier 2 on. It is never the only place of anything.
 type Redis struct {
-	Addrs      []string      `mapstructure:"addrs" doc:"HOST:PORT of a Redis, or of nodes of a Redis Cluster, which is recognised"`
+	Addrs      []string      `mapstructure:"addrs" doc:"HOST:PORT of a Redis, or of nodes of a Redis Cluster, which is detected"`
 	Username   string        `mapstructure:"username" doc:"ACL user; empty: default"`
 	Password   Secret        `mapstructure:"password" doc:"password; prefer LIKECTL_REDIS_PASSWORD"`
 	TLS        bool          `mapstructure:"tls" doc:"connect by TLS"`
@@ -17,7 +17,7 @@ type Redis struct {
 	CertFile   string        `mapstructure:"cert_file" doc:"PEM file of a client certificate; empty: none"`
 	KeyFile    string        `mapstructure:"key_file" doc:"PEM file of that certificate's private key"`
 	MaxConns   int           `mapstructure:"max_conns" doc:"connections of this instance to each node"`
-	Timeout    time.Duration `mapstructure:"timeout" doc:"for one round trip; then the database answers instead"`
+	Timeout    time.Duration `mapstructure:"timeout" doc:"limit of one round trip; then the read goes to the database"`
 	CounterTTL time.Duration `mapstructure:"counter_ttl" doc:"how long a count is kept without being written, give or take a tenth"`
 	RecentTTL  time.Duration `mapstructure:"recent_ttl" doc:"how long the state of an edge that was written is kept"`
 	Sentinel   Sentinel      `mapstructure:"sentinel" doc:"finding the master through Redis Sentinel"`
@@ -32,10 +32,10 @@ type Sentinel struct {
 
 // Near is the cache in each process in front of Redis.
 type Near struct {
-	Entries  int `mapstructure:"entries" doc:"counts kept; what they leave of max_bytes is for memberships"`
+	Entries  int `mapstructure:"entries" doc:"counts kept; the rest of max_bytes holds memberships"`
 	MaxBytes int `mapstructure:"max_bytes" doc:"memory for both"`
 	// Fresh is at most MaxNearFresh, on which the staleness of the contract stands.
-	Fresh time.Duration `mapstructure:"fresh" doc:"how long either is an answer without a look at Redis"`
+	Fresh time.Duration `mapstructure:"fresh" doc:"how long an entry is served without asking Redis"`
 }
 
 // MaxNearFresh is the longest time that a value in a process is an answer.
@@ -49,13 +49,13 @@ type Spool struct {
 
 // Reconcile says when counters are compared with their edges without being asked.
 type Reconcile struct {
-	Sample       int           `mapstructure:"sample" doc:"counters compared in one pass, those written lately first"`
-	Every        time.Duration `mapstructure:"every" doc:"time from pass to pass, of all instances together"`
+	Sample       int           `mapstructure:"sample" doc:"counters compared in one pass, recently written ones first"`
+	Every        time.Duration `mapstructure:"every" doc:"interval between passes, across all instances"`
 	Tolerance    float64       `mapstructure:"tolerance" doc:"share of a count above which a difference is an error in the log; it is repaired in any case"`
-	BigFrom      int           `mapstructure:"big_from" doc:"likes from which on an item that is being written is compared more often"`
-	BigEvery     time.Duration `mapstructure:"big_every" doc:"time from pass to pass over those"`
+	BigFrom      int           `mapstructure:"big_from" doc:"count above which an active item is compared more often"`
+	BigEvery     time.Duration `mapstructure:"big_every" doc:"interval between passes over those items"`
 	BigTolerance float64       `mapstructure:"big_tolerance" doc:"tolerance for those"`
-	MaxRate      int           `mapstructure:"max_rate" doc:"counters compared in a second"`
+	MaxRate      int           `mapstructure:"max_rate" doc:"counters compared per second"`
 }
 
 // The roles of an instance.
@@ -104,7 +104,7 @@ func (c Config) checkTier2(report func(ok bool, key, want string)) {
 	}
 	report(len(c.Roles) > 0, "roles", "want at least one")
 	for _, role := range c.Roles {
-		report(slices.Contains(roles(), role), "roles", fmt.Sprintf("%q is no role, want some of %v", role, roles()))
+		report(slices.Contains(roles(), role), "roles", fmt.Sprintf("%q is not a role, want some of %v", role, roles()))
 	}
 	alone := !slices.ContainsFunc(c.Roles, func(role string) bool { return role != RoleAggregator })
 	report(c.Needs().Log || len(c.Roles) == 0 || !alone, "roles", fmt.Sprintf("an aggregator alone does nothing at tier %d, which has no log", c.Tier))

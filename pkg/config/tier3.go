@@ -12,7 +12,7 @@ import (
 // Cluster is one of several databases that the slots are divided among.
 type Cluster struct {
 	DSN   Secret `mapstructure:"dsn" doc:"connection string"`
-	Slots string `mapstructure:"slots" doc:"the slots of 0-255 that it has when the first instance starts, such as 0-127 or 0-9,20, and none for a later one; in no entry: even runs in the order of the list"`
+	Slots string `mapstructure:"slots" doc:"the slots of 0-255 that it has when the first instance starts, such as 0-127 or 0-9,20, empty for a database added later; if no entry has any, they are divided evenly"`
 }
 
 // Kafka is the log from tier 3 on.
@@ -20,11 +20,11 @@ type Kafka struct {
 	Addrs           []string      `mapstructure:"addrs" doc:"HOST:PORT of some brokers"`
 	Topic           string        `mapstructure:"topic" doc:"topic of the operations; tiers 3 and 4 never share one"`
 	DeadLetterTopic string        `mapstructure:"dead_letter_topic" doc:"topic of what could not be applied"`
-	Partitions      int           `mapstructure:"partitions" doc:"partitions of both topics, a power of two up to 256; a topic keeps what it was made with"`
+	Partitions      int           `mapstructure:"partitions" doc:"partitions of both topics, a power of two up to 256; a topic keeps the number it was created with"`
 	Stripes         int           `mapstructure:"stripes" doc:"from tier 4 on: partitions that one item is spread over, and shards of a hot counter; a power of two that never changes"`
-	Replication     int           `mapstructure:"replication" doc:"replicas of each partition, where a topic is made"`
-	MinISR          int           `mapstructure:"min_isr" doc:"replicas that have an operation before it is answered, where a topic is made"`
-	Retention       time.Duration `mapstructure:"retention" doc:"how long operations are kept, where a topic is made; longer than a database may be away"`
+	Replication     int           `mapstructure:"replication" doc:"replicas of each partition, when a topic is created"`
+	MinISR          int           `mapstructure:"min_isr" doc:"replicas that have an operation before it is acknowledged, when a topic is created"`
+	Retention       time.Duration `mapstructure:"retention" doc:"how long operations are kept, when a topic is created; longer than a database may be down"`
 	Username        string        `mapstructure:"username" doc:"user; empty: no login"`
 	Password        Secret        `mapstructure:"password" doc:"password; prefer LIKECTL_KAFKA_PASSWORD"`
 	Mechanism       string        `mapstructure:"mechanism" doc:"how the user logs in: scram-sha-512, scram-sha-256, or plain, which needs tls"`
@@ -32,16 +32,16 @@ type Kafka struct {
 	CAFile          string        `mapstructure:"ca_file" doc:"PEM file of the certificate authorities to trust; empty: the system's"`
 	CertFile        string        `mapstructure:"cert_file" doc:"PEM file of a client certificate; empty: none"`
 	KeyFile         string        `mapstructure:"key_file" doc:"PEM file of that certificate's private key"`
-	Compression     string        `mapstructure:"compression" doc:"of what is appended: none or lz4"`
-	Timeout         time.Duration `mapstructure:"timeout" doc:"for one append; then the operation is kept on this machine"`
+	Compression     string        `mapstructure:"compression" doc:"compression of appended records: none or lz4"`
+	Timeout         time.Duration `mapstructure:"timeout" doc:"limit of one append; then the operation is spooled on this machine"`
 	MaxFetch        int           `mapstructure:"max_fetch" doc:"bytes of one read of a partition"`
 }
 
 // Aggregate bounds the aggregators, which apply the log to the databases.
 type Aggregate struct {
-	Life      time.Duration `mapstructure:"life" doc:"how long an aggregator that has died keeps its partitions from the others"`
-	Lanes     int           `mapstructure:"lanes" doc:"windows that a database has under way at once, for each instance"`
-	MaxEvents int           `mapstructure:"max_events" doc:"operations in one window"`
+	Life      time.Duration `mapstructure:"life" doc:"lease TTL: how long a dead aggregator's partitions wait for another one"`
+	Lanes     int           `mapstructure:"lanes" doc:"concurrent transactions per database and instance"`
+	MaxEvents int           `mapstructure:"max_events" doc:"operations in one transaction"`
 }
 
 // RoleAggregator is the role of those who apply the log, from tier 3 on.

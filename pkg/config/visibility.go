@@ -9,16 +9,16 @@ import (
 
 // Visibility says how who may see an item is found out.
 type Visibility struct {
-	Cache      time.Duration `mapstructure:"cache" doc:"how long a decision is remembered; so long may another instance take to see a change"`
+	Cache      time.Duration `mapstructure:"cache" doc:"how long a decision is cached, and so how long another instance may take to see a change"`
 	MaxEntries int           `mapstructure:"max_entries" doc:"decisions remembered, about 150 bytes each"`
-	Stale      time.Duration `mapstructure:"stale" doc:"how old a decision may be that counts on while the database is away; without one, requests are answered 503"`
-	Authorizer Authorizer    `mapstructure:"authorizer" doc:"a service of yours that decides instead of the tables here"`
+	Stale      time.Duration `mapstructure:"stale" doc:"how old a decision may be that counts on while the database is down; without one, requests are answered 503"`
+	Authorizer Authorizer    `mapstructure:"authorizer" doc:"a service of yours that decides instead of likectl's own tables"`
 }
 
 // Authorizer is an outside service that decides.
 type Authorizer struct {
-	URL         string        `mapstructure:"url" doc:"https URL, http on this machine only; empty: the tables here decide"`
-	Timeout     time.Duration `mapstructure:"timeout" doc:"after which a call is given up and the request answered 503"`
+	URL         string        `mapstructure:"url" doc:"https URL, http on this machine only; empty: likectl's own tables decide"`
+	Timeout     time.Duration `mapstructure:"timeout" doc:"time after which a call fails and the request gets 503"`
 	MaxInFlight int           `mapstructure:"max_in_flight" doc:"calls at once; more wait, within the timeout"`
 	TokenFile   string        `mapstructure:"token_file" doc:"file with a bearer token for the calls; empty: none"`
 }

@@ -34,11 +34,11 @@ type Info struct {
 func Inspect(path string) (Info, error) {
 	abs, err := filepath.Abs(path)
 	if err != nil {
-		return Info{}, fmt.Errorf("look at data folder %s: %w", path, err)
+		return Info{}, fmt.Errorf("inspect data folder %s: %w", path, err)
 	}
 	i := Info{Path: abs, Database: filepath.Join(abs, databaseName), Secret: fs.ErrNotExist}
 	if i.Free, i.Size, err = space(abs); err != nil {
-		return i, fmt.Errorf("look at data folder %s: %w", abs, err)
+		return i, fmt.Errorf("inspect data folder %s: %w", abs, err)
 	}
 	i.Writable = writable(abs)
 	info, err := os.Stat(abs)
@@ -49,14 +49,14 @@ func Inspect(path string) (Info, error) {
 		err = errors.New("it is not a folder")
 	}
 	if err != nil {
-		return i, fmt.Errorf("look at data folder %s: %w", abs, err)
+		return i, fmt.Errorf("inspect data folder %s: %w", abs, err)
 	}
 	i.Exists, i.Mode = true, info.Mode()
 	_, i.Secret = loadSecret(filepath.Join(abs, secretName))
 	if i.File, err = os.Stat(i.Database); err != nil {
 		i.File = nil
 		if !errors.Is(err, fs.ErrNotExist) {
-			return i, fmt.Errorf("look at data folder %s: %w", abs, err)
+			return i, fmt.Errorf("inspect data folder %s: %w", abs, err)
 		}
 	}
 	return i, nil

@@ -55,7 +55,7 @@ func acquire(dir string) (*os.File, error) {
 // forOwner adds to a lack of rights who has them.
 func forOwner(err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%w; run likectl as the user whom the folder belongs to, or name another folder with --data", err)
+		return fmt.Errorf("%w; run likectl as the folder's owner, or name another folder with --data", err)
 	}
 	return err
 }

@@ -241,7 +241,7 @@ func (c *call) answer(ctx context.Context, err error) {
 		return
 	}
 	if _, err := c.w.Write(body); err != nil {
-		c.api.cfg.Logger.Debug("answer not sent", "request_id", c.id, "route", c.route, "error", err)
+		c.api.cfg.Logger.Debug("response not sent", "request_id", c.id, "route", c.route, "error", err)
 	}
 }
 

@@ -164,7 +164,7 @@ func (s *Shared) changed(_ string, _, to gobreaker.State) {
 	}
 	now, before := time.Now().UnixNano(), s.warned.Load()
 	if now-before >= int64(warnEvery) && s.warned.CompareAndSwap(before, now) {
-		s.cfg.Log.Warn("limits are counted by each instance alone: the store that they share does not answer in time",
+		s.cfg.Log.Warn("limits are counted by each instance alone: their shared store does not respond in time",
 			"timeout", s.cfg.Timeout, "asked_again_every", s.cfg.OpenFor, "error", s.last.Load())
 	}
 }

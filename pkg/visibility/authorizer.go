@@ -110,7 +110,7 @@ func (a *Authorizer) Decide(ctx context.Context, viewer likes.UserID, items []li
 // decisions makes decisions of an answer, one for each item that was asked about.
 func decisions(vs []verdict, out []Decision) error {
 	if len(vs) != len(out) {
-		return fmt.Errorf("its answer has %d decisions for %d items", len(vs), len(out))
+		return fmt.Errorf("its response has %d decisions for %d items", len(vs), len(out))
 	}
 	for i, v := range vs {
 		switch {

@@ -50,7 +50,7 @@ func (s *Service) drain(ctx context.Context) {
 // their writers. It is complete without an error.
 func (s *Service) pass(ctx context.Context) (total int, err error) {
 	if !s.cache.Up() { // what the pass would bring to the cache, no other can
-		return 0, likes.Errorf(likes.ErrUnavailable, "the cache is away")
+		return 0, likes.Errorf(likes.ErrUnavailable, "the cache is down")
 	}
 	// An instance that only reads hears of a new epoch here, and where there are no
 	// rows from nothing else.

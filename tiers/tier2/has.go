@@ -233,10 +233,10 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []in
 			offer(replicated[n])
 		}
 		if !ok {
-			out[i].Err = likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while the database is away: %w", keys[i].Item, cause)
+			out[i].Err = likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while the database is down: %w", keys[i].Item, cause)
 			continue
 		}
-		s.edges.Offer(keys[i], best, at) // for when the cache is away too; it is not fresh
+		s.edges.Offer(keys[i], best, at) // for when the cache is down too; it is not fresh
 		best.stale = true
 		out[i].Value = best
 	}

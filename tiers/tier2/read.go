@@ -220,10 +220,10 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []in
 			offer(store.CellValue{Epoch: r.Version.Epoch, Version: r.Version.N, N: r.N})
 		}
 		if !ok {
-			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while the database is away: %w", keys[i].Item, cause)
+			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while the database is down: %w", keys[i].Item, cause)
 			continue
 		}
-		s.counts.Offer(keys[i], best, at) // for when the cache is away too; it is not fresh
+		s.counts.Offer(keys[i], best, at) // for when the cache is down too; it is not fresh
 		best.stored, best.stale = false, true
 		out[i].Value = best
 	}

@@ -52,7 +52,7 @@ func (s *Service) raise(ctx context.Context, writes []store.Write) error {
 			return likes.Errorf(likes.ErrUnavailable, "the clock is not known well enough to order operations: %w", err)
 		}
 		if e, _ = s.clock.Bound(); e > s.timing.clockError {
-			return likes.Errorf(likes.ErrUnavailable, "the clock's error is %v, more than %v, so operations cannot be ordered; the primary answers too slowly",
+			return likes.Errorf(likes.ErrUnavailable, "the clock's error is %v, more than %v, so operations cannot be ordered; the primary responds too slowly",
 				e, s.timing.clockError)
 		}
 	}
@@ -124,7 +124,7 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 	e, ok := s.clock.Bound()
 	if !ok || 2*e+s.timing.spoolMargin > s.timing.spoolWait {
 		return likes.Errorf(likes.ErrUnavailable,
-			"the database is away, and operations cannot be kept for it: the error of this instance's clock is not known or too large (%v)", e)
+			"the database is down, and operations cannot be spooled: the error of this instance's clock is not known or too large (%v)", e)
 	}
 	ms, at := make([]likes.Mutation, 0, len(writes)), make([]int, 0, len(writes))
 	fixed := likes.ClockAt(s.clock.Time().Add(e+s.timing.spoolMargin), s.clock.Instance())
@@ -137,7 +137,7 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 		m := likes.Mutation{Op: op, Edge: w.Edge, Fixed: max(fixed, w.Clock, known[i].Next()), LikedAt: w.LikedAt}
 		if m.Fixed > likes.MaxClock {
 			out[i] = store.Written{Err: likes.Errorf(likes.ErrUnavailable,
-				"the database is away, and an operation on %v cannot be kept for it: its clock is at the end of time", w.Edge.Item)}
+				"the database is down, and an operation on %v cannot be spooled: its clock is at the end of time", w.Edge.Item)}
 			continue
 		}
 		ms, at = append(ms, m), append(at, i)

@@ -173,4 +173,4 @@ func (l *Log) all(ctx context.Context, r *request, parts []store.Part, err error
 	}
 }
 
-var errOther = errors.New("the answer is not to what was asked")
+var errOther = errors.New("the response does not match the request")

@@ -221,7 +221,7 @@ func TestATopicWithOtherPartitionsIsRefused(t *testing.T) {
 	_, err := kafka.Open(t.Context(), c)
 	require.ErrorIs(t, err, likes.ErrInvalid)
 	require.ErrorContains(t, err, "has 8 partitions, want 16: set kafka.partitions to 8, or kafka.topic")
-	require.Contains(t, kafka.Remedy(3), "set kafka.topic to a name that there is not")
+	require.Contains(t, kafka.Remedy(3), "set kafka.topic to a new name")
 	require.NotContains(t, kafka.Remedy(3), "kafka.partitions to 3", "that would be refused")
 	c.Topic, c.Create = c.Topic+"-none", false
 	_, err = kafka.Open(t.Context(), c)

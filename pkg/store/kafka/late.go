@@ -53,7 +53,7 @@ func OpenLate(ctx context.Context, cfg Config, log *slog.Logger) (*Late, error) 
 	_, err := l.get(look)
 	switch {
 	case errors.Is(err, likes.ErrUnavailable):
-		log.Warn("the log is not there: likes are kept on this machine until it is", "topic", cfg.Topic, "error", err)
+		log.Warn("the log is unavailable: likes are spooled on this machine until it is back", "topic", cfg.Topic, "error", err)
 		l.seek(ctx, log)
 	case err != nil:
 		return nil, errors.Join(err, l.Close(ctx))
@@ -76,7 +76,7 @@ func (l *Late) seek(ctx context.Context, log *slog.Logger) {
 			_, err := l.get(ctx)
 			switch {
 			case err == nil:
-				log.Info("the log is there", "topic", l.cfg.Topic)
+				log.Info("the log is available", "topic", l.cfg.Topic)
 				return
 			case errors.Is(err, likes.ErrInvalid):
 				log.Error("the log cannot be used", "topic", l.cfg.Topic, "error", err)

@@ -97,7 +97,7 @@ func (l *Log) open(ctx context.Context) error {
 	n, err := l.partitions(ctx)
 	if errors.Is(err, driver.UnknownTopicOrPartition) {
 		if !l.cfg.Create {
-			return likes.Errorf(likes.ErrInvalid, "%s: there is no such topic, and it is not to be made", &l.cfg)
+			return likes.Errorf(likes.ErrInvalid, "%s: there is no such topic, and this command does not create it", &l.cfg)
 		}
 		if err := l.create(ctx, false); err != nil {
 			return err
@@ -153,7 +153,7 @@ func (l *Log) create(ctx context.Context, onlyAsk bool) error {
 		err = r.Errors[l.cfg.Topic]
 	}
 	if errors.Is(err, driver.InvalidReplicationFactor) {
-		return likes.Errorf(likes.ErrUnavailable, "%s is to be made with %d replicas of each partition, and there are fewer brokers; start the others, or set kafka.replication and kafka.min_isr: %w",
+		return likes.Errorf(likes.ErrUnavailable, "%s cannot be created with %d replicas of each partition, because there are fewer brokers; start the others, or set kafka.replication and kafka.min_isr: %w",
 			&l.cfg, l.cfg.Replication, err)
 	}
 	if errors.Is(kindOf(err), likes.ErrInvalid) {
@@ -161,7 +161,7 @@ func (l *Log) create(ctx context.Context, onlyAsk bool) error {
 			"%d partitions, cleanup.policy=delete and unclean.leader.election.enable=false: %w", &l.cfg, l.cfg.Partitions, bare(err))
 	}
 	if err != nil && !errors.Is(err, driver.TopicAlreadyExists) {
-		return likes.Errorf(likes.ErrUnavailable, "%s is to be made with %d partitions and %d replicas: %w", &l.cfg, l.cfg.Partitions, l.cfg.Replication, bare(err))
+		return likes.Errorf(likes.ErrUnavailable, "%s cannot be created with %d partitions and %d replicas: %w", &l.cfg, l.cfg.Partitions, l.cfg.Replication, bare(err))
 	}
 	return nil
 }

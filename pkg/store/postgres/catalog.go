@@ -144,7 +144,7 @@ func (s *Store) Facts(ctx context.Context, viewer likes.UserID, items []likes.It
 
 // Restricts implements [store.Catalog].
 func (s *Store) Restricts(ctx context.Context) (any bool, err error) {
-	err = s.read(ctx, "look for restrictions", restrictsStatement, func(*params) {}, func(v [][]byte) { any = boolean(v[0]) })
+	err = s.read(ctx, "check for restrictions", restrictsStatement, func(*params) {}, func(v [][]byte) { any = boolean(v[0]) })
 	return any, err
 }
 

@@ -43,7 +43,7 @@ func (s *Store) followCached(ctx context.Context, c Config, conn querier) error 
 	}
 	var ever bool
 	if err := conn.QueryRow(ctx, everCachedSQL).Scan(&ever); err != nil {
-		return fmt.Errorf("look for a cache in front of it: %w", err)
+		return fmt.Errorf("check whether a cache uses it: %w", err)
 	}
 	switch {
 	case ever && c.FollowCached:
@@ -62,7 +62,7 @@ func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]stor
 	}
 	var rows []store.Dirty
 	var epoch likes.Epoch
-	err := s.readIn(ctx, "read what the cache has not been told", dirtyStatement, func(p *params) {
+	err := s.readIn(ctx, "read pending cache updates", dirtyStatement, func(p *params) {
 		p.int8(age.Microseconds())
 		p.int8(int64(limit))
 	}, func(e likes.Epoch) {
@@ -93,7 +93,7 @@ func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.Cel
 			edges = append(edges, i)
 		}
 	}
-	return s.readIn(ctx, fmt.Sprintf("read %d cells", len(keys)), stateStatement, func(p *params) {
+	return s.readIn(ctx, fmt.Sprintf("read %d values for the cache", len(keys)), stateStatement, func(p *params) {
 		n := len(keys)
 		p.int2s(n, func(i int) int16 { return int16(keys[i].Counter) })
 		p.int2s(n, func(i int) int16 { return int16(keys[i].Item.Type) })
@@ -139,7 +139,7 @@ func (s *Store) DirtyRows(ctx context.Context, limit int) (rows int, oldest time
 	if err := store.CheckDirty(limit); err != nil {
 		return 0, 0, err
 	}
-	err = s.read(ctx, "count what the cache has not been told", dirtyRowsStatement, func(p *params) { p.int8(int64(limit)) },
+	err = s.read(ctx, "count pending cache updates", dirtyRowsStatement, func(p *params) { p.int8(int64(limit)) },
 		func(row [][]byte) {
 			rows = int(bigint(row[0]))
 			if row[1] != nil {

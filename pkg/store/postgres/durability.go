@@ -101,5 +101,5 @@ func (s *Store) readErr(what string, err error) error {
 	if ofData(err) {
 		return store.Refusedf("%s in %s: refused for its data, and repeating will not help: %w", what, s.place, attempt(err))
 	}
-	return likes.Errorf(likes.ErrUnavailable, "%s in %s: no answer, nothing was changed: %w", what, s.place, attempt(err))
+	return likes.Errorf(likes.ErrUnavailable, "%s in %s: no response, nothing was changed: %w", what, s.place, attempt(err))
 }

@@ -127,5 +127,5 @@ func (s *Store) writeErr(what string, err error) error {
 		return likes.Errorf(likes.ErrUnavailable, "%s in %s: not sent, nothing was applied: %w", what, s.place, cause)
 	}
 	return likes.Errorf(likes.ErrUncertain,
-		"%s in %s: the answer was lost, all or nothing of it was applied, repeating is safe: %w", what, s.place, cause)
+		"%s in %s: the response was lost, all or nothing of it was applied, repeating is safe: %w", what, s.place, cause)
 }

@@ -20,7 +20,7 @@ import (
 
 // errLate: the server got a batch after its time and applied nothing of it. The
 // sender sees it only if it was wrong about the server's clock.
-var errLate = errors.New("it came after the time until which it may begin")
+var errLate = errors.New("it reached the server after its deadline")
 
 // overdue says whether the server rolled a batch back for coming to an edge after its time.
 func overdue(err error) bool {

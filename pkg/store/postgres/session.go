@@ -34,7 +34,7 @@ const timelineBits = 32
 var errStandby = errors.New("the server is a standby, and has not been promoted")
 
 // errOldHistory: two servers are up that both were primary, and this is the older one.
-var errOldHistory = errors.New("the server is in an older history than another one that has answered: a replica was promoted, " +
+var errOldHistory = errors.New("the server is in an older history than another one that has responded: a replica was promoted, " +
 	"and this is the primary from before, whose later writes are lost")
 
 // session is a connection and what is known of it.

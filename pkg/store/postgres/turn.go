@@ -23,7 +23,7 @@ returning true`
 
 // Turn implements [store.Turns] by the server's clock.
 func (s *Store) Turn(ctx context.Context, name string, every time.Duration) (taken bool, err error) {
-	err = s.transact(ctx, "take a turn", func(tx pgx.Tx) error {
+	err = s.transact(ctx, "take a job lock", func(tx pgx.Tx) error {
 		none, err := noRow(tx.QueryRow(ctx, turnSQL, name, every).Scan(&taken))
 		taken = taken && !none
 		return err

@@ -65,15 +65,15 @@ func mendable(err error) bool {
 
 // readErr says what a failed read means.
 func readErr(name string, err error) error {
-	return likes.Errorf(likes.ErrUnavailable, "read cells of redis %s: what they hold is unknown: %w", name, err)
+	return likes.Errorf(likes.ErrUnavailable, "read cache entries in redis %s: what they hold is unknown: %w", name, err)
 }
 
 // writeErr says what a failed write means for the cells.
 func writeErr(what, name string, err error) error {
 	if refused(err) || unsent(err) {
-		return likes.Errorf(likes.ErrUnavailable, "%s cells of redis %s: not done: %w", what, name, err)
+		return likes.Errorf(likes.ErrUnavailable, "%s cache entries in redis %s: not done: %w", what, name, err)
 	}
-	return likes.Errorf(likes.ErrUncertain, "%s cells of redis %s: the response was lost, it may be done: %w", what, name, err)
+	return likes.Errorf(likes.ErrUncertain, "%s cache entries in redis %s: the response was lost, it may be done: %w", what, name, err)
 }
 
 // failed reacts to the failure of a node: whatever it was, another node may have

@@ -133,7 +133,7 @@ func (s *Store) remove(ctx context.Context, client *driver.Client, keys []string
 	if len(keys) == 0 {
 		return
 	}
-	s.cfg.Logger.WarnContext(ctx, "redis keys held no cell and are removed: somebody else writes to them", "keys", len(keys), "one", keys[0])
+	s.cfg.Logger.WarnContext(ctx, "redis keys held no valid cache entry and were removed: another program writes to them", "keys", len(keys), "one", keys[0])
 	p := client.Pipeline()
 	for _, k := range keys {
 		p.Unlink(ctx, k)

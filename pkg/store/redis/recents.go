@@ -96,7 +96,7 @@ func (s *Store) Beats(ctx context.Context) ([]store.Beat, error) {
 	fields, err := s.client.HGetAll(ctx, s.beatsKey()).Result()
 	if err != nil {
 		s.client.ReloadState(ctx)
-		return nil, likes.Errorf(likes.ErrUnavailable, "look for signs of life in %s: %w", s, err)
+		return nil, likes.Errorf(likes.ErrUnavailable, "read heartbeats in %s: %w", s, err)
 	}
 	beats := make([]store.Beat, 0, len(fields)/2)
 	for field, value := range fields {

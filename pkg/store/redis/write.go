@@ -33,7 +33,7 @@ func (s *Store) newMark() *markCell {
 func (s *Store) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey, out []error) {
 	clear(out)
 	if id == (store.MarkID{}) {
-		fill(out, likes.Errorf(likes.ErrInvalid, "mark cells of %s: the mark has no id", s))
+		fill(out, likes.Errorf(likes.ErrInvalid, "mark cache entries in %s: the mark has no id", s))
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
@@ -104,7 +104,7 @@ func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []
 	clear(out)
 	for _, v := range values {
 		if v.Epoch < 0 || v.Version < 0 {
-			fill(out, likes.Errorf(likes.ErrInvalid, "put cells of %s: epoch %d and version %d do not order, want 0 or more", s, v.Epoch, v.Version))
+			fill(out, likes.Errorf(likes.ErrInvalid, "put cache entries in %s: epoch %d and version %d do not order, want 0 or more", s, v.Epoch, v.Version))
 			return
 		}
 	}

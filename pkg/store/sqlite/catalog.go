@@ -175,7 +175,7 @@ func (s *Store) Facts(ctx context.Context, viewer likes.UserID, items []likes.It
 
 // Restricts implements [store.Catalog].
 func (s *Store) Restricts(ctx context.Context) (any bool, err error) {
-	err = s.read(ctx, "look for restrictions", func(r *conn) error {
+	err = s.read(ctx, "check for restrictions", func(r *conn) error {
 		return r.query(ctx, selectRestricts, 1, func(v []driver.Value) { any = number(v[0]) != 0 })
 	})
 	return any, err

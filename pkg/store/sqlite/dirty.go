@@ -82,7 +82,7 @@ func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]stor
 		return nil, err
 	}
 	var rows []store.Dirty
-	err := s.read(ctx, "read what the cache has not been told", func(r *conn) error {
+	err := s.read(ctx, "read pending cache updates", func(r *conn) error {
 		now := time.Now()
 		r.bind(now.Add(-age).UnixMicro(), now.UnixMicro(), int64(limit))
 		return r.query(ctx, selectDirty, 1, func(v []driver.Value) {
@@ -124,7 +124,7 @@ func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.Cel
 		hashes[i] = s.HashUser(e.User)
 	}
 	var epoch likes.Epoch
-	err := s.snapshot(ctx, "read cells", func(r *conn) (err error) {
+	err := s.snapshot(ctx, "read values for the cache", func(r *conn) (err error) {
 		if epoch, err = r.counts(ctx, counters, counts); err != nil {
 			return err
 		}
@@ -177,7 +177,7 @@ func (s *Store) DirtyRows(ctx context.Context, limit int) (rows int, oldest time
 	if err := store.CheckDirty(limit); err != nil {
 		return 0, 0, err
 	}
-	err = s.read(ctx, "count what the cache has not been told", func(r *conn) error {
+	err = s.read(ctx, "count pending cache updates", func(r *conn) error {
 		r.bind(int64(limit))
 		return r.query(ctx, countDirty, 1, func(v []driver.Value) {
 			rows = int(number(v[0]))

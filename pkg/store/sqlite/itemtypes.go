@@ -57,7 +57,7 @@ func (c *conn) itemTypes(ctx context.Context) (map[string]likes.ItemType, error)
 	err := c.query(ctx, selectTypes, 1, func(row []driver.Value) {
 		name, ok := row[0].(string)
 		if !ok {
-			bad = errors.New("a name in item_types is no text")
+			bad = errors.New("a name in item_types is not a string")
 		}
 		types[name] = likes.ItemType(number(row[1]))
 	})
