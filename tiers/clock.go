@@ -31,7 +31,7 @@ func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Ed
 		clk.Follow(ctx, edges.Now, every, func(err error) {
 			if now := time.Now(); now.Sub(said) >= clockSaidEvery {
 				said = now
-				t.log.Warn("reference clock not read; clocks go on with the last offset", "error", err)
+				t.log.Warn("reference clock not read; the last known offset stays in use", "error", err)
 			}
 		})
 	})

@@ -38,7 +38,7 @@ func (l *lateSteps) do(ctx context.Context) error {
 		if err := l.steps[0](ctx); err != nil {
 			if text := err.Error(); !unanswered(err) && text != l.said {
 				l.said = text
-				l.log.Error("the first database is back, and this instance cannot use it as it is configured; it goes on without", "error", err)
+				l.log.Error("the first database is back, but does not match this instance's configuration; continuing without it", "error", err)
 			}
 			return err
 		}

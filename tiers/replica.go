@@ -65,7 +65,7 @@ func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, pri
 func (t *Tier) guardReplica(replica *postgres.Replica) (err error) {
 	t.replica, err = t.guard(ladder.BackendConfig{
 		Name: "replica", Role: ladder.Replica, Policy: ladder.CounterDBPolicy(),
-		Means: "nothing as long as the primary is there; without both, reads give what this process and redis last knew",
+		Means: "no effect while the primary is up; without both, reads return the last values cached in this process and in redis",
 		Probe: func(ctx context.Context) error {
 			lag, err := replica.Lag(ctx)
 			if err == nil {

@@ -62,12 +62,13 @@ func Tier2() likes.Contract {
 			Lost:    "nothing: it is filled again by reads",
 		}, {
 			Backend: "Postgres",
-			Away:    "likes are kept in a durable spool on each instance and answered accepted (202), applied when it is back; reads give the last known values, marked stale, 503 for what nobody knows",
-			Lost:    "everything since the last backup; with a synchronous replica nothing: it is promoted and goes on",
+			Away: "likes get 202 accepted and wait in each instance's spool until it is back; reads return the last known values, marked stale, " +
+				"or 503 if none is cached",
+			Lost: "everything since the last backup; with a synchronous replica nothing: promote it",
 		}, {
-			Backend: "an instance's disk while Postgres is away",
-			Away:    "that instance accepts nothing until it has its disk back, or Postgres",
-			Lost:    "the operations that this instance answered with accepted and had not applied yet",
+			Backend: "an instance's disk while Postgres is down",
+			Away:    "that instance refuses writes until its disk or Postgres is back",
+			Lost:    "the operations that this instance acknowledged with 202 and had not applied yet",
 		}},
 	}
 }
@@ -85,20 +86,22 @@ func Tier3() likes.Contract {
 		ReadYourWrites: true,
 		Losses: []likes.Loss{{
 			Backend: "Kafka",
-			Away:    "likes are kept in a durable spool on each instance and answered accepted (202), and go to the log when it is back; counts stand still and say that they are stale, reads go on",
-			Lost:    "operations that were answered and not counted yet; with three replicas, two of which have each one, nothing as long as one of these is left",
+			Away: "likes get 202 accepted and wait in each instance's spool until it is back; reads continue, but counts stop advancing and are " +
+				"marked stale",
+			Lost: "acknowledged operations that were not counted yet; with three replicas nothing, as long as one in-sync replica survives",
 		}, {
 			Backend: "Redis",
-			Away:    "nothing is lost: counts and memberships come from Postgres, which is slower; a membership may be behind by what the log is",
+			Away:    "nothing is lost: counts and memberships come from Postgres, which is slower; memberships lag as much as the log does",
 			Lost:    "nothing: it is filled again",
 		}, {
 			Backend: "a Postgres",
-			Away:    "likes of its items are in the log and answered accepted (202), counted when it is back; reads of them give the last known values, marked stale, 503 for what nobody knows; other items go on",
-			Lost:    "what the log does not hold any more (7 days) since the last backup; with a synchronous replica nothing: it is promoted and goes on",
+			Away: "likes of its items get 202 accepted and wait in the log until it is back; their reads return the last known values, marked " +
+				"stale, or 503 if none is cached; other items are unaffected",
+			Lost: "operations since the last backup that have expired from the log (7 days); with a synchronous replica nothing: promote it",
 		}, {
-			Backend: "an instance's disk while Kafka is away",
-			Away:    "that instance accepts nothing until it has its disk back, or Kafka",
-			Lost:    "the operations that this instance answered with accepted and had not passed on yet",
+			Backend: "an instance's disk while Kafka is down",
+			Away:    "that instance refuses writes until its disk or Kafka is back",
+			Lost:    "the operations that this instance acknowledged with 202 and had not yet appended to the log",
 		}},
 	}
 }

@@ -27,8 +27,8 @@ func Unreached(cfg config.Config, err error) error {
 	if len(cfg.Postgres.Clusters) > 0 {
 		key = "postgres.clusters"
 	}
-	return fmt.Errorf("%w; no like is lost by that, and nothing was changed; check that the server runs, and that %s and the password "+
-		"(there, in PGPASSWORD or ~/.pgpass) are right: `%s`", err, key, command("likectl doctor", cfg))
+	return fmt.Errorf("%w; no like is lost, and nothing was changed; check that the server is running, and check %s and the password (there, in "+
+		"PGPASSWORD or ~/.pgpass): `%s`", err, key, command("likectl doctor", cfg))
 }
 
 // command returns a command with what names the same database again.

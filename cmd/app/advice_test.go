@@ -24,7 +24,7 @@ func TestOpenExisting_SaysOfADatabaseThatIsAwayWhatItMeansAndWhatToRun(t *testin
 	_, err = OpenExisting(t.Context(), cfg)
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 	require.ErrorContains(t, err, away)
-	require.ErrorContains(t, err, "no like is lost by that, and nothing was changed")
+	require.ErrorContains(t, err, "no like is lost, and nothing was changed")
 	require.ErrorContains(t, err, "`likectl doctor --dsn DSN`")
 	require.ErrorContains(t, err, "postgres.dsn and the password")
 	several := cfg

@@ -30,8 +30,8 @@ func AddStoreFlags(cmd *cobra.Command) *StoreFlags {
 	flags := cmd.PersistentFlags()
 	flags.StringVarP(&f.File, "config", "c", "", "configuration file, such as configs/tier1.yaml")
 	d := config.Default()
-	flags.String("data", d.Data, "data folder: the secret, and the database when embedded")
-	flags.Bool("embedded", false, "the likes are in SQLite in the data folder, although a file or tier is named")
+	flags.String("data", d.Data, "data folder: holds the secret, the spool and the embedded database")
+	flags.Bool("embedded", false, "store the likes in SQLite in the data folder, even with -c or --tier")
 	flags.String("dsn", "", "Postgres connection string; prefer LIKECTL_POSTGRES_DSN, flags are visible to other users")
 	f.Override("data", flags.Lookup("data"))
 	f.Override("embedded", flags.Lookup("embedded"))
@@ -49,7 +49,7 @@ func AddServeFlags(cmd *cobra.Command, f *StoreFlags) {
 	set.Int("tier", d.Tier, fmt.Sprintf("architecture {1|2|3|4|5}; 1 to %d are built", tiers.Built))
 	set.String("listen", d.Listen, "address of the API")
 	set.String("admin-listen", d.AdminListen, "loopback address of metrics, profiles and the admin API")
-	set.String("roles", strings.Join(d.Roles, ","), "what this instance does, a list of api, aggregator (tier 3) and reconciler")
+	set.String("roles", strings.Join(d.Roles, ","), "roles of this instance, a list of api, aggregator (from tier 3 on) and reconciler")
 	for key, name := range map[string]string{"tier": "tier", "listen": "listen", "admin_listen": "admin-listen", "roles": "roles"} {
 		f.Override(key, set.Lookup(name))
 	}

@@ -78,7 +78,7 @@ func (t *Tier) requireSecret(ctx context.Context, cfg config.Config) error {
 	}
 	err = t.shared.ClaimSecret(ctx, datadir.Fingerprint(secret), false)
 	if errors.Is(err, postgres.ErrOtherSecret) {
-		return cli.Usagef("%s: %w than %s, so the receipts of one would be refused by the other; name the data folder of an instance with --data",
+		return cli.Usagef("%s: %w than %s, so receipts would fail verification; set --data to the data folder of an instance",
 			t.Backend, err, datadir.SecretIn(cfg.Data))
 	}
 	t.Secret = secret
@@ -98,7 +98,7 @@ func (s *Server) resumeErasures(ctx context.Context, erasures erase.Store) {
 		defer close(done)
 		resume := func() (erase.Summary, error) {
 			return erase.Resume(ctx, erasures, s.cfg.Erase.MaxRate, func(_ likes.UserID, e store.Erasure) error {
-				s.log.Info("finished an erasure that had broken off", "user_hash", e.User.String(), "merged", e.Merged)
+				s.log.Info("finished an interrupted erasure", "user_hash", e.User.String(), "merged", e.Merged)
 				return nil
 			})
 		}
@@ -108,7 +108,7 @@ func (s *Server) resumeErasures(ctx context.Context, erasures erase.Store) {
 		}
 		switch {
 		case err != nil && ctx.Err() == nil:
-			s.log.Error("erasures are left unfinished, nothing is applied for their users; `likectl erase resume` goes on with them", "error", err)
+			s.log.Error("some erasures are unfinished; writes for their users are refused; `likectl erase resume` finishes them", "error", err)
 		case sum.Users > 0:
 			s.log.Info("no erasure is left unfinished", "users", sum.Users, "rows", sum.Rows())
 		}
@@ -119,7 +119,7 @@ func (s *Server) resumeErasures(ctx context.Context, erasures erase.Store) {
 		case <-done:
 			return nil
 		case <-ctx.Done():
-			return fmt.Errorf("a step of an erasure is under way: %w", ctx.Err())
+			return fmt.Errorf("a step of an erasure is in progress: %w", ctx.Err())
 		}
 	})
 }

@@ -22,8 +22,8 @@ type LogTier struct {
 // that is not what the configuration says, has the exit code of wrong usage.
 func OpenWithLog(ctx context.Context, cfg config.Config) (t *LogTier, err error) {
 	if !cfg.Needs().Log {
-		return nil, cli.Usagef("tier %d has no log: each like is in its database when it is answered; give the configuration of a service at tier 3 "+
-			"with -c, as in -c configs/tier3.yaml", cfg.Tier)
+		return nil, cli.Usagef("tier %d has no log: each like is in its database when it is acknowledged; pass the configuration of a tier 3 service, as in "+
+			"-c configs/tier3.yaml", cfg.Tier)
 	}
 	opened, err := OpenExisting(ctx, cfg)
 	if err != nil {
@@ -47,7 +47,7 @@ func OpenWithLog(ctx context.Context, cfg config.Config) (t *LogTier, err error)
 			if f.Map().Version == version {
 				return nil
 			}
-			return likes.Errorf(likes.ErrUnavailable, "slots have moved to another database meanwhile, so what is missing here may be there: nothing more is changed; run it again")
+			return likes.Errorf(likes.ErrUnavailable, "slots moved to another database during this run, so missing rows may be there; nothing more is changed; run it again")
 		}
 	}
 	return t, nil

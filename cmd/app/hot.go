@@ -13,7 +13,7 @@ func newHot(cfg config.Config, metrics *telemetry.Metrics) (*hot.Tracker, error)
 	if err != nil {
 		return nil, err
 	}
-	metrics.Gauge("likectl_hot_items", "Items with more writes a second than hot.threshold, over the last 10 seconds.", func() float64 {
+	metrics.Gauge("likectl_hot_items", "Items with more writes per second than hot.threshold, over the last 10 seconds.", func() float64 {
 		return float64(tracker.Above(float64(cfg.Hot.Threshold), hot.Sudden))
 	})
 	return tracker, nil

@@ -56,14 +56,14 @@ func (t *Tier) gauges(m *telemetry.Metrics) {
 			return worst
 		}
 	}
-	m.Gauge("likectl_log_lag_records", "Records of the log that are not applied, of the database that is most behind.",
+	m.Gauge("likectl_log_lag_records", "Unapplied log records of the database that is furthest behind.",
 		behind(func(b tier3.Behind) float64 { return float64(b.Records) }))
-	m.Gauge("likectl_log_lag_seconds", "Age of the oldest record of the log that is read and not applied.",
+	m.Gauge("likectl_log_lag_seconds", "Age of the oldest log record that has been read but not applied.",
 		behind(func(b tier3.Behind) float64 { return b.Oldest.Seconds() }))
-	m.Gauge("likectl_replica_lag_seconds", "Age of the last commit that the replica has replayed; it grows while nobody writes.", func() float64 {
+	m.Gauge("likectl_replica_lag_seconds", "Age of the last commit that the replica has replayed; it also grows while nothing is written.", func() float64 {
 		return t.ReplicaLag().Seconds()
 	})
-	m.Gauge("likectl_instance_lease_seconds", "How long the id that this instance's clocks carry is still its own.", func() float64 {
+	m.Gauge("likectl_instance_lease_seconds", "Time left on the lease of this instance's id.", func() float64 {
 		if t.Held == nil {
 			return 0
 		}

@@ -28,5 +28,5 @@ func TestStoppedWithOperationsInTheSpool(t *testing.T) {
 	require.NoError(t, s.Serve(ctx))
 	require.Contains(t, log.String(), "keep the data folder")
 	require.Contains(t, log.String(), "operations=3 data=here")
-	require.NotContains(t, log.String(), "everything that was answered")
+	require.NotContains(t, log.String(), "every acknowledged write")
 }

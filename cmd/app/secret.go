@@ -22,8 +22,8 @@ func (t *Tier) LoadSecret(ctx context.Context, cfg config.Config, adopt bool) er
 	_, err := datadir.LoadSecret(cfg.Data)
 	missing := errors.Is(err, fs.ErrNotExist)
 	if missing && !t.stores.Answered() {
-		return likes.Errorf(likes.ErrUnavailable, "%s does not answer, and there is no secret in %s: a new one could be another than that of the other "+
-			"instances; nothing was served; copy the file from an instance that runs, or start this one when the database is back",
+		return likes.Errorf(likes.ErrUnavailable, "%s does not respond, and there is no secret in %s: a new one might differ from that of the other instances; nothing was "+
+			"served; copy the file from a running instance, or start this one when the database is back",
 			t.Backend, datadir.SecretIn(cfg.Data))
 	}
 	if t.Secret, err = datadir.Secret(cfg.Data); err != nil {
@@ -38,8 +38,8 @@ func (t *Tier) LoadSecret(ctx context.Context, cfg config.Config, adopt bool) er
 func (t *Tier) claimSecret(ctx context.Context, cfg config.Config, adopt bool) error {
 	err := t.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), adopt)
 	if errors.Is(err, postgres.ErrOtherSecret) {
-		return cli.Usagef("%s: %w than %s, so each would refuse the other's tokens; nothing was changed; copy the file from an instance that "+
-			"runs; or, to change the secret of all, start this one with --adopt-secret and give the others a copy",
+		return cli.Usagef("%s: %w than %s, so each would refuse the other's tokens; nothing was changed; copy the file from a running instance; or, to "+
+			"replace the secret everywhere, start this one with --adopt-secret and give the others a copy",
 			t.Backend, err, datadir.SecretIn(cfg.Data))
 	}
 	return err

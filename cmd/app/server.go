@@ -156,7 +156,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	if err != nil {
 		return nil, err
 	}
-	metrics.Gauge("likectl_waiting_requests", "Requests that wait for room in the service.", func() float64 { return float64(api.Waiting()) })
+	metrics.Gauge("likectl_waiting_requests", "Requests queued behind http.max_in_flight.", func() float64 { return float64(api.Waiting()) })
 	apiServer, err := httpapi.NewServer(api, s.bounds(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // its requests are not part of the start; Shutdown ends them
 	if err != nil {
 		return nil, err
@@ -220,7 +220,7 @@ func adminIndex(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, `likectl: the admin listener
 
 /healthz               the process is alive
-/readyz                it can serve, in which mode, and which backends are away
+/readyz                it can serve, in which mode, and which backends are down
 /metrics               for Prometheus
 /debug/pprof/          profiles
 /admin/v1/item_types   for likectl, with an admin token: item types,
@@ -286,7 +286,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		err = s.leave()
-		s.log.Info("stopping: answering what is in flight", "at_most", s.cfg.Stop)
+		s.log.Info("stopping: finishing the requests in flight", "at_most", s.cfg.Stop)
 	case err = <-s.failed:
 	}
 	// The context that asked to stop has ended; stopping gets its own.
@@ -299,10 +299,10 @@ func (s *Server) Serve(ctx context.Context) error {
 	}
 	switch {
 	case waiting > 0:
-		s.log.Warn("stopped: what was answered accepted waits on this machine; keep the data folder and start an instance on it, which applies it",
+		s.log.Warn("stopped: accepted writes still wait in the spool; keep the data folder and start an instance on it to apply them",
 			"operations", waiting, "data", s.cfg.Data)
 	case err == nil:
-		s.log.Info("stopped: everything that was answered is " + s.tier.Service.Contract().Ack.String())
+		s.log.Info("stopped: every acknowledged write is " + s.tier.Service.Contract().Ack.String())
 	}
 	return err
 }
@@ -314,7 +314,7 @@ func (s *Server) leave() error {
 		return nil
 	}
 	s.health.Stopping()
-	s.log.Info("stopping: /readyz says so, requests are served", "for", s.cfg.StopDelay)
+	s.log.Info("stopping: /readyz returns 503, requests are still served", "for", s.cfg.StopDelay)
 	delay := time.NewTimer(s.cfg.StopDelay)
 	defer delay.Stop()
 	select {
@@ -387,9 +387,9 @@ func (s *Server) itemType() string {
 
 // promise is a contract in a sentence.
 func promise(c likes.Contract) string {
-	text := "an answered like is " + c.Ack.String() + " to disk"
+	text := "an acknowledged like is " + c.Ack.String() + " to disk"
 	if c.Ack == likes.AckLogged {
-		text = "an answered like is in the log, on all replicas in step"
+		text = "an acknowledged like is in the log, on all in-sync replicas"
 	}
 	if c.CountEqualsEdges {
 		return text + ", counts equal the likes at every instant"

@@ -58,14 +58,13 @@ func opened[L store.Log](main, dead L, closeBoth func(context.Context) error, er
 func newCmd(open logs, list, replay run) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dlq",
-		Short: "Look at records of the log that could not be applied, and replay them",
-		Long: `Look at the dead letters of a tier with a log: records that no database took, since
-they are no events, or are of a version that a later likectl wrote. They are in the topic
-kafka.dead_letter_topic, whole and with the reason, for as long as that topic keeps records.
+		Short: "Inspect and replay dead letters: log records that could not be applied",
+		Long: `Inspect and replay dead letters: log records that could not be applied, for example because
+they are malformed or were written by a newer likectl. They stay in kafka.dead_letter_topic,
+unchanged and with the reason, until that topic's retention expires.
 
-Replaying appends to the log those that can be read now. An operation keeps its clock, so
-one that is replayed twice, or was applied after all, changes nothing; a view or share
-is not counted again while its event is remembered, for events.retention.`,
+A replay appends those that are readable now to the log. Replaying twice is harmless: a like
+keeps its timestamp, and a view or share counts once within events.retention.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -79,18 +78,18 @@ func newListCmd(file *string, open logs, list run) *cobra.Command {
 	var after string
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List dead letters, oldest first, each once, without those that were replayed",
-		Long: `List dead letters, oldest first. Each is there once, however often it was set aside, and
-those that were replayed are not. REPLAY says whether this likectl can read it now; the
-key and value are in the output as json. Nothing is changed.`,
+		Short: "List dead letters that have not been replayed, oldest first",
+		Long: `List dead letters that have not been replayed, oldest first and without duplicates. REPLAY
+says whether this likectl can read the record now. The JSON output includes each key and
+value. Nothing is changed.`,
 		Example: `  likectl dlq list -c configs/tier3.yaml
   likectl dlq list -c configs/tier3.yaml --partition 3 --offset 17 -o json
   likectl dlq list -c configs/tier3.yaml --reason version --since 24h --limit 20`,
 		Args: cobra.NoArgs,
 	}
 	chosen := filterFlags(cmd, &o.Filter)
-	cmd.Flags().StringVar(&after, "after", "", "list what comes after this `PLACE`, as the list before has printed it")
-	cmd.Flags().IntVar(&o.Limit, "limit", 100, "list at most so many")
+	cmd.Flags().StringVar(&after, "after", "", "start after this `POSITION`, as printed by the previous page")
+	cmd.Flags().IntVar(&o.Limit, "limit", 100, "maximum number of entries to list")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if o.Limit < 1 || o.Limit > maxLimit {
@@ -113,14 +112,13 @@ func newReplayCmd(file *string, open logs, replay run) *cobra.Command {
 	var o Options
 	cmd := &cobra.Command{
 		Use:   "replay",
-		Short: "Append dead letters that can be read now to the log",
-		Long: `Say which dead letters can be read now, and with --dry-run=false append these to the log
-again, from where aggregators apply them as everything else. What still cannot be applied
-stays, with the reason. It is safe while the service runs, and after a replay that
-broke off.
+		Short: "Append dead letters that are readable now to the log",
+		Long: `List the dead letters that are readable now. With --dry-run=false, append them to the log,
+where aggregators apply them as usual. The others stay, with their reason. It is safe to run
+under traffic, and to run again after an interruption.
 
-A letter is replayed for the item that its event names, whatever its partition was; one
-whose key names another item is not, since nobody knows which of the two is meant.`,
+A record goes to the partition of the item that its event names. A record whose key names a
+different item is ambiguous and is not replayed.`,
 		Example: `  likectl dlq replay -c configs/tier3.yaml
   likectl dlq replay -c configs/tier3.yaml --reason version --dry-run=false
   likectl dlq replay -c configs/tier3.yaml --partition 3 --offset 17 --dry-run=false -o json`,
@@ -144,12 +142,12 @@ type times struct{ since, until string }
 func filterFlags(cmd *cobra.Command, f *deadletter.Filter) *times {
 	var t times
 	set := cmd.Flags()
-	set.StringVar(&f.Topic, "topic", "", "only those of this topic")
-	set.IntSliceVar(&f.Partitions, "partition", nil, "only those of this partition of their topic; may be given several times")
-	set.Int64SliceVar(&f.Offsets, "offset", nil, "only those from this offset of their partition; may be given several times")
-	set.StringVar(&f.Reason, "reason", "", "only those with this text in their reason")
-	set.StringVar(&t.since, "since", "", "only those set aside since this `TIME`: 2026-01-31T12:00:00Z, or 24h ago")
-	set.StringVar(&t.until, "until", "", "only those set aside before this `TIME`")
+	set.StringVar(&f.Topic, "topic", "", "only records from this topic")
+	set.IntSliceVar(&f.Partitions, "partition", nil, "only records from this partition; repeatable")
+	set.Int64SliceVar(&f.Offsets, "offset", nil, "only the record at this offset; repeatable")
+	set.StringVar(&f.Reason, "reason", "", "only records whose reason contains this text")
+	set.StringVar(&t.since, "since", "", "only records dead-lettered since this `TIME`: 2026-01-31T12:00:00Z, or a duration ago such as 24h")
+	set.StringVar(&t.until, "until", "", "only records dead-lettered before this `TIME`")
 	return &t
 }
 
@@ -163,7 +161,7 @@ func (o *Options) complete(file string, t *times) (err error) {
 		return err
 	}
 	if !o.Since.IsZero() && !o.Until.IsZero() && !o.Since.Before(o.Until) {
-		return cli.Usagef("--since %s is not before --until %s: nothing is", t.since, t.until)
+		return cli.Usagef("--since %s is not before --until %s: the range is empty", t.since, t.until)
 	}
 	switch o.Config, err = config.Load(file, nil); {
 	case errors.Is(err, likes.ErrInvalid):
@@ -212,9 +210,9 @@ func look(ctx context.Context, open logs, o Options, fn func(main, dead store.Lo
 func unopened(file string, err error) error {
 	switch {
 	case errors.Is(err, likes.ErrUnavailable) && file != "":
-		return fmt.Errorf("%w; nothing was changed; what is wrong: `likectl doctor -c %s`", err, file)
+		return fmt.Errorf("%w; nothing was changed; to diagnose, run `likectl doctor -c %s`", err, file)
 	case errors.Is(err, likes.ErrUnavailable):
-		return fmt.Errorf("%w; nothing was changed; is that where the brokers are? give the configuration of the service with -c", err)
+		return fmt.Errorf("%w; nothing was changed; check the brokers' addresses, or give the configuration of the service with -c", err)
 	case errors.Is(err, likes.ErrInvalid) && file != "":
 		return cli.Usagef("%w; check kafka.topic and kafka.dead_letter_topic: the service makes its topics when it first starts", err)
 	case errors.Is(err, likes.ErrInvalid):

@@ -190,7 +190,7 @@ func TestWhatIsWrongWithACallIsSaid(t *testing.T) {
 		"list --since yesterday":        "--since yesterday: want a time such as 20",
 		"list --since -1h":              "--since",
 		"replay --until 2026-11-30":     "--until",
-		"replay --since 1h --until 24h": "nothing is",
+		"replay --since 1h --until 24h": "the range is empty",
 		"list -c missing.yaml":          "missing.yaml",
 	} {
 		_, err := s.run(t, strings.Fields(args)...)

@@ -162,7 +162,7 @@ func (p *printer) end(r deadletter.Report, failed error) error {
 	default:
 		_, err = fmt.Fprintf(p.w, "%s replayed, %d cannot be yet\n", cli.Count(r.Replayed, "dead letter"), r.Refused)
 		if err == nil && failed != nil {
-			_, err = fmt.Fprintln(p.w, "it broke off; run it again: what is replayed twice changes nothing")
+			_, err = fmt.Fprintln(p.w, "the replay was interrupted; run it again, replaying twice is harmless")
 		}
 	}
 	return errors.Join(p.err, err)

@@ -45,23 +45,20 @@ func newCmd(run, verify, status, resume runFunc) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "erase --user ID",
 		Short: "Erase a user, with a receipt; it cannot be undone",
-		Long: `Erase a user for ever: all likes and saves, those that were taken back, blocks
-and follows. Counters fall by what goes, and items of the user have no owner any
-more. It cannot be undone.
+		Long: `Permanently erase a user's likes, saves, unlikes, blocks and follows. Counts fall
+accordingly, and the user's items lose their owner. This cannot be undone.
 
-First it is recorded that the user is erased. From then on nothing is applied for
-the user, from wherever it comes: a request gets 403 erased, an import passes the
-lines by. Then the rows go, in small steps and at a rate that others do not
-notice, while the service runs. What breaks off is gone on with by running the
-command again, by likectl erase resume, or by a server when it starts. Erasing
-somebody again changes nothing and prints the same receipt.
+likectl first records the erasure. From then on, requests for the user get 403
+erased, and imports skip the user's lines. It then deletes the rows in small steps
+while the service runs. If it is interrupted, run it again or run likectl erase
+resume; a server also resumes it at startup. Erasing a user again changes nothing
+and prints the same receipt.
 
-The receipt is signed with the secret in the data folder. It names the user by a
-hash that only this store can match with an id, and the days on which the last
-logs and backups from before are gone, as erase.log_retention and
-erase.backup_retention in the configuration say.
+The receipt is signed with the secret in the data folder. It identifies the user by
+a keyed hash, and gives the dates when the last logs and backups expire, from
+erase.log_retention and erase.backup_retention.
 
-While a server runs on the data folder, erase through it with --admin.`,
+If a server is running on the data folder, use --admin.`,
 		Example: `  likectl erase --user 42 --dry-run
   likectl erase --user 42 --receipt 42.json
   likectl erase verify --user 42 --receipt 42.json
@@ -70,7 +67,7 @@ While a server runs on the data folder, erase through it with --admin.`,
 		Args: cobra.NoArgs,
 	}
 	stores := app.AddStoreFlags(cmd)
-	cmd.PersistentFlags().StringVar(&o.Admin, "admin", "", "work in the running server with this admin listener, such as http://127.0.0.1:9090")
+	cmd.PersistentFlags().StringVar(&o.Admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
 	// prepare gives a command what it shares with the others, and its user.
 	prepare := func(cmd *cobra.Command, user *string, run runFunc) {
 		cli.OutputFlag(cmd, &o.Output)
@@ -95,7 +92,7 @@ While a server runs on the data folder, erase through it with --admin.`,
 	var erased, verified string
 	set := cmd.Flags()
 	set.StringVar(&erased, "user", "", "erase the user with this `ID`")
-	set.BoolVar(&o.DryRun, "dry-run", false, "say what there is of the user, erase nothing")
+	set.BoolVar(&o.DryRun, "dry-run", false, "show what would be erased, change nothing")
 	set.StringVar(&o.Receipt, "receipt", "", "write the receipt to this `FILE`, as JSON")
 	RateFlag(set, &o.PerSecond)
 	prepare(cmd, &erased, run)
@@ -103,14 +100,14 @@ While a server runs on the data folder, erase through it with --admin.`,
 	check := &cobra.Command{
 		Use:   "verify --user ID",
 		Short: "Check that nothing is left of an erased user",
-		Long: `Check that a user is erased: that the store has the record, that no row names the
-user, and with --receipt that the receipt is signed by this store's instances and
-says what the record says. The exit code is 4 if not, with what was found.`,
+		Long: `Check that the store has a record of the erasure and that no row refers to the user.
+With --receipt, also check the receipt's signature and that it matches the record.
+If a check fails, the exit code is 4 and the output says why.`,
 		Example: "  likectl erase verify --user 42 --receipt 42.json",
 		Args:    cobra.NoArgs,
 	}
 	check.Flags().StringVar(&verified, "user", "", "the user with this `ID`")
-	check.Flags().StringVar(&o.Receipt, "receipt", "", "check this receipt, too: a `FILE` that erase has written")
+	check.Flags().StringVar(&o.Receipt, "receipt", "", "also check this receipt, a `FILE` written by erase")
 	prepare(check, &verified, verify)
 
 	list := &cobra.Command{
@@ -123,7 +120,7 @@ says what the record says. The exit code is 4 if not, with what was found.`,
 
 	again := &cobra.Command{
 		Use:     "resume",
-		Short:   "Go on with all erasures and merges that are not finished",
+		Short:   "Resume all unfinished erasures and merges",
 		Example: "  likectl erase resume --admin http://127.0.0.1:9090",
 		Args:    cobra.NoArgs,
 	}
@@ -141,20 +138,19 @@ func newMergeCmd(run runFunc) *cobra.Command {
 	var from, into string
 	cmd := &cobra.Command{
 		Use:   "merge-users --from ID --into ID",
-		Short: "Give a user's likes to another user and erase the first; it cannot be undone",
-		Long: `Move everything that one user has to another one: two accounts of one person
-become one. What both like is liked once, since the earlier of the two, and its
-count falls by one; blocks, follows and items move too. It cannot be undone.
+		Short: "Move a user's likes to another user and erase the first; it cannot be undone",
+		Long: `Merge two accounts: move the first user's likes, saves, blocks, follows and items to
+the second. If both liked an item, the earlier like is kept and the count falls by
+one. This cannot be undone.
 
-The first user is erased by it, with a receipt: nothing is applied for that id any
-more. The second one may go on liking meanwhile. What breaks off is gone on with
-by running the command again, by likectl erase resume, or by a server when it
-starts.
+The first user is then erased, with a receipt, and later writes for that id are
+refused. The second user can keep liking during the merge. If it is interrupted, run
+it again or run likectl erase resume; a server also resumes it at startup.
 
-At tier 3 it first waits some seconds, until all is applied that the service took
-from the first user before.
+At tier 3 it first waits a few seconds, until the first user's writes in the log have
+been applied.
 
-While a server runs on the data folder, merge through it with --admin.`,
+If a server is running on the data folder, use --admin.`,
 		Example: `  likectl merge-users --from 41 --into 42 --dry-run
   likectl merge-users --from 41 --into 42 --admin http://127.0.0.1:9090`,
 		Args: cobra.NoArgs,
@@ -163,9 +159,9 @@ While a server runs on the data folder, merge through it with --admin.`,
 	set := cmd.Flags()
 	set.StringVar(&from, "from", "", "the user with this `ID` is merged and erased")
 	set.StringVar(&into, "into", "", "into the user with this `ID`")
-	set.BoolVar(&o.DryRun, "dry-run", false, "say what there is of the first user, change nothing")
+	set.BoolVar(&o.DryRun, "dry-run", false, "show what would be moved, change nothing")
 	set.StringVar(&o.Receipt, "receipt", "", "write the receipt to this `FILE`, as JSON")
-	set.StringVar(&o.Admin, "admin", "", "merge in the running server with this admin listener, such as http://127.0.0.1:9090")
+	set.StringVar(&o.Admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
 	RateFlag(set, &o.PerSecond)
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -191,7 +187,7 @@ While a server runs on the data folder, merge through it with --admin.`,
 
 // RateFlag adds --max-rate.
 func RateFlag(set *pflag.FlagSet, perSecond *int) {
-	set.IntVar(perSecond, "max-rate", erase.DefaultPerSecond, fmt.Sprintf("rows erased in a second at most, 1 to %d", erase.MaxPerSecond))
+	set.IntVar(perSecond, "max-rate", erase.DefaultPerSecond, fmt.Sprintf("maximum rows erased per second, 1 to %d", erase.MaxPerSecond))
 }
 
 // CheckRate refuses a --max-rate out of range.

@@ -36,7 +36,7 @@ func printReceipt(w io.Writer, output cli.Output, r erase.Receipt) error {
 		{"signature", r.Signature},
 	}
 	if r.Edges+r.Tombstones+r.Relations == 0 {
-		rows = append(rows, []string{"note", "there was nothing of this user: was it the right id? nothing of it is applied from now on"})
+		rows = append(rows, []string{"note", "there was nothing of this user: check the id; all writes for it are refused from now on"})
 	}
 	return cli.PrintTable(w, rows)
 }
@@ -92,7 +92,7 @@ func dryRun(ctx context.Context, out io.Writer, o Options, e *app.Erasures) erro
 		{"user", p.User + ", " + p.State},
 		{"in", p.Target},
 		{"edges", number(p.Edges) + " likes and saves"},
-		{"tombstones", number(p.Tombstones) + " likes and saves that were taken back"},
+		{"tombstones", number(p.Tombstones) + " likes and saves that were withdrawn"},
 		{"relations", number(p.Relations) + " blocks, follows and owned items"},
 	}
 	if err := cli.PrintTable(out, rows); err != nil {
@@ -180,8 +180,7 @@ func printStatus(w io.Writer, output cli.Output, target string, list []unfinishe
 	if len(list) == store.MaxErase {
 		more = ", perhaps more"
 	}
-	_, err := fmt.Fprintf(w, "%s unfinished%s in %s; nothing is applied for these users. If nothing works on them now, "+
-		"`likectl erase resume` goes on\n", cli.Count(int64(len(list)), "erasure"), more, target)
+	_, err := fmt.Fprintf(w, "%s unfinished%s in %s; writes for these users are refused. If no process is working on them, run `likectl erase resume`\n", cli.Count(int64(len(list)), "erasure"), more, target)
 	return err
 }
 

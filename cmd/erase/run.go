@@ -87,7 +87,7 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Erasures
 		rows, _ := work.Progress()
 		s := progress.Sample{Done: rows, Total: left.Edges + left.Tombstones + left.Relations}
 		if n := work.Waits(); n > 0 {
-			s.Waits = cli.Count(n, "operation") + " that the service took before the merge, to be applied"
+			s.Waits = cli.Count(n, "operation") + " accepted before the merge, to be applied"
 		}
 		return s
 	})
@@ -100,7 +100,7 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Erasures
 	text := fmt.Sprintf("erased %s of user %d in %s, in %.3f s", cli.Count(sum.Rows(), "row"), o.User, e.Name, took)
 	switch {
 	case sum.Already > 0 && o.Into != 0:
-		text = fmt.Sprintf("user %d was merged before; nothing was changed, of user %d neither", o.User, o.Into)
+		text = fmt.Sprintf("user %d was merged before; nothing was changed, also not for user %d", o.User, o.Into)
 	case sum.Already > 0:
 		text = fmt.Sprintf("user %d was erased before; nothing was changed", o.User)
 	case o.Into != 0:
@@ -118,8 +118,7 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Erasures
 
 // broken says what an erasure that broke off means and how to go on.
 func broken(ctx context.Context, sum erase.Summary, err error) error {
-	left := fmt.Sprintf("%s gone, and nothing new is applied for the users named once their erasure has begun; "+
-		"run it again to go on, see likectl erase status", cli.Count(sum.Rows(), "row"))
+	left := fmt.Sprintf("%s gone, and new writes are refused for users whose erasure has begun; run it again to resume, see likectl erase status", cli.Count(sum.Rows(), "row"))
 	switch {
 	case ctx.Err() != nil:
 		return cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted: %s", left))
@@ -160,13 +159,12 @@ func verify(ctx context.Context, out, _ io.Writer, o Options) error {
 func notErased(user likes.UserID, first erase.Finding) error {
 	switch first.What {
 	case "record":
-		return fmt.Errorf("user %d is not erased: %s; check the id and which store was asked; "+
-			"`likectl erase --user %d --dry-run` says what there is of the user", user, first.Text, user)
+		return fmt.Errorf("user %d is not erased: %s; check the id and the store; `likectl erase --user %d --dry-run` shows what the user has", user, first.Text, user)
 	case "signature", "receipt":
 		return fmt.Errorf("user %d is erased and no row is left, but %s; check which file is the user's; "+
 			"`likectl erase --user %d --receipt FILE` writes the store's receipt again and changes nothing else", user, first.Text, user)
 	default:
-		return fmt.Errorf("user %d is not erased as it should be: %s; go on with `likectl erase --user %d`", user, first.Text, user)
+		return fmt.Errorf("user %d is not completely erased: %s; resume with `likectl erase --user %d`", user, first.Text, user)
 	}
 }
 

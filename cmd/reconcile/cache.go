@@ -39,7 +39,7 @@ func (p *printer) cacheLine(c reconcile.Cached) cacheLine {
 	case p.admin == "" || len(p.items) == 0:
 		l.Note = fmt.Sprintf("the cache was not compared; `%s` does that", command)
 	default:
-		l.Note = fmt.Sprintf("the cache was not compared for %s: it or a database did not answer; run `%s` again",
+		l.Note = fmt.Sprintf("the cache was not compared for %s: it or a database did not respond; run `%s` again",
 			cli.Count(int64(c.Skipped), "item"), command)
 	}
 	return l

@@ -71,7 +71,7 @@ func logVerdict(o Options, sum fromlog.Summary, err error) error {
 	case o.DryRun && left > 0:
 		return cli.WithCode(cli.Difference, fmt.Errorf("%s; nothing was changed, repair them without --dry-run", cli.Count(left, "difference")))
 	case left > 0:
-		return cli.WithCode(cli.Difference, fmt.Errorf("%s could not be repaired; the list says why of each, and all others are repaired", cli.Count(left, "difference")))
+		return cli.WithCode(cli.Difference, fmt.Errorf("%s could not be repaired; the list gives the reasons, and all others are repaired", cli.Count(left, "difference")))
 	default:
 		return nil
 	}

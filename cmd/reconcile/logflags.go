@@ -30,7 +30,7 @@ type given struct {
 func logFlags(cmd *cobra.Command, o *Options) *given {
 	g := &given{cmd: cmd}
 	set := cmd.Flags()
-	set.BoolVar(&o.FromLog, "from-log", false, "compare the databases with the log, and apply again what they lack of it")
+	set.BoolVar(&o.FromLog, "from-log", false, "compare the databases with the log, and apply missing records again")
 	set.StringVar(&g.since, "since", "", "with --from-log: records since this `TIME` only: 2026-01-31T12:00:00Z, or 6h ago")
 	set.StringVar(&g.until, "until", "", "with --from-log: records before this `TIME` only; without it those that are there now")
 	set.StringVar(&g.partitions, "partitions", "", "with --from-log: these partitions of the log only, such as `0-7,63`")
@@ -61,13 +61,13 @@ func (g *given) complete(o *Options, now time.Time) (err error) {
 	}
 	switch {
 	case o.Log.Since.After(now):
-		return cli.Usagef("--since %s is still to come: there are no records from then on", g.since)
+		return cli.Usagef("--since %s is in the future", g.since)
 	case !o.Log.Since.IsZero() && !o.Log.Until.IsZero() && !o.Log.Since.Before(o.Log.Until):
-		return cli.Usagef("--since %s is not before --until %s: nothing is", g.since, g.until)
+		return cli.Usagef("--since %s is not before --until %s: the range is empty", g.since, g.until)
 	case o.Log.NoWait && !o.Log.Rewind:
-		return cli.Usagef("--no-wait goes with --rewind; nothing else is waited for")
+		return cli.Usagef("--no-wait goes with --rewind")
 	case o.Log.Rewind && !o.Log.Until.IsZero():
-		return cli.Usagef("--rewind and --until exclude each other: what is rewound is applied again up to where it was")
+		return cli.Usagef("--rewind and --until exclude each other: a rewind applies everything up to the current offset")
 	default:
 		return nil
 	}
@@ -87,7 +87,7 @@ func parsePartitions(text string) (all []int, err error) {
 			to, err = strconv.Atoi(high)
 		}
 		if err != nil || from < 0 || from > to || to >= shard.Slots {
-			return nil, bad(part, "is no partition")
+			return nil, bad(part, "is not a partition")
 		}
 		for p := from; p <= to; p++ {
 			if known[p] {

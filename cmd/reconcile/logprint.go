@@ -184,7 +184,7 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 	case sum.Records == 0 && complete:
 		text = "there is nothing to compare"
 	case sum.Differences == 0 && !complete:
-		text = "all of it is there, the rest was not looked at"
+		text = "all of it is there, the rest was not checked"
 	case sum.Differences > 0 && p.o.DryRun:
 		text = cli.Count(sum.Differences, "difference") + "; nothing was changed (dry run)"
 	case sum.Differences > 0:
@@ -199,7 +199,7 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 		{sum.Ahead, "record", "beyond what a database has applied", "nothing is expected of these yet"},
 		{sum.Erased, "edge", "of users who are erased", "these stay erased"},
 		{sum.Unreadable, "record", "that cannot be applied", "see likectl dlq list"},
-		{sum.Forgotten, "event", "older than events are remembered", "nobody can know whether these were counted"},
+		{sum.Forgotten, "event", "older than events.retention", "it is unknown whether these were counted"},
 		{sum.Expired, "record", "gone from the log before they were read", "these were not compared"},
 		{sum.Gaps, "offset", "without a record", "transactions of a copied topic end there"},
 		{sum.Lost, "record", "that databases have applied and the log has lost", "aggregators go on from its new end"},

@@ -43,48 +43,41 @@ func newCmd(run func(ctx context.Context, out, errOut io.Writer, o Options) erro
 	var counter string
 	cmd := &cobra.Command{
 		Use:   "reconcile {--dry-run | --all | --item TYPE:ID | --from-log}",
-		Short: "Compare counters with their likes, or all with the log, and repair what differs",
-		Long: `Compare every counter with the number of likes it stands for, list those that
-differ, and repair them. It is safe while the service runs: a repair adds the
-difference that one snapshot shows, so no like that comes meanwhile is lost or
-counted twice.
+		Short: "Check counters against their likes or the log, and repair differences",
+		Long: `Recount likes and saves, list the counters that differ, and repair them. This is safe
+under traffic: a repair adds the difference seen in one snapshot, so concurrent likes
+are neither lost nor counted twice.
 
-  --dry-run       compare all counters, repair nothing
-  --all           compare all counters, repair those that differ
-  --item TYPE:ID  only this item; may be given several times
+  --dry-run       check all counters, repair nothing
+  --all           check all counters, repair those that differ
+  --item TYPE:ID  only this item; repeatable
 
-CAUSE says what is known of it: missing (the counter's row is gone), excess (above
-its likes: raised, or likes were removed) or deficit (below: lowered, or likes were
-added). Edge and counter change in one transaction, so each is the work of
-something else than likectl. Of many differences the ten largest are listed again.
-Through a server that has compared all counters before and left them right, the
-report says when that was: no difference is older.
+CAUSE is missing (the counter has no row), excess (it is too high) or deficit (it is
+too low). likectl changes likes and counters in one transaction, so a difference means
+that something else wrote to the tables. A long list ends with the ten largest. With
+--admin, the report also gives the time of that server's last clean run.
 
-From tier 2 on, counts are served from a cache. Only --item with --admin compares
-it too, and removes wrong counts from it (with --dry-run: lists them). Over all
-counters, without --admin, or while the cache is away it is not compared, and the
-report says so.
+From tier 2 on, counts are served from a cache. Only --item with --admin checks the
+cache too, and evicts wrong entries. The report says when the cache was not checked.
 
-At a tier with a log, --from-log compares the databases with it: each record that a
-database has applied must be in it, or something newer, and the counters of the items in
-these records must equal their likes. What is missing (somebody deleted rows, or restored
-a table) is applied again; with --dry-run it is only listed. Records that are still on
-their way are no difference, nor is what erased users have. It is safe while the service
-runs, and can be repeated.
+From tier 3 on, --from-log compares the databases with the log. Every applied record
+must be stored, unless something newer is, and the counters of its item must be
+correct. Missing records are applied again; with --dry-run they are only listed.
+Records not yet applied and records of erased users are not differences. This too is
+safe under traffic, and can be repeated.
 
-  --since, --until     records of these times only, such as 6h or 2026-01-31T12:00:00Z
-  --partitions 0-7,63  these partitions of the log only
-  --rewind             compare nothing: have running aggregators apply all of it again,
-                       and wait until they have. It repairs no counter of which the
-                       row was changed
+  --since, --until     only records in this time range, such as 6h or 2026-01-31T12:00:00Z
+  --partitions 0-7,63  only these partitions
+  --rewind             do not compare; make the aggregators apply the records again,
+                       and wait for them. This does not repair edited counters
 
-A view or share is looked for while its event is remembered (events.retention). If that
-was raised lately, give --since: what was forgotten before would be counted twice.
+Views and shares are checked only within events.retention. If you raised it recently,
+pass --since, or events whose ids had already expired would be counted twice.
 
-The exit code is 0 if nothing differed or all was repaired, 4 if --dry-run found
-a difference, or --from-log one that it could not repair.
+The exit code is 0 if nothing differed or everything was repaired. It is 4 if --dry-run
+found a difference, or --from-log found one that it could not repair.
 
-While a server runs on the data folder, reconcile through it with --admin.`,
+If a server is running on the data folder, use --admin.`,
 		Example: `  likectl reconcile --dry-run
   likectl reconcile --all -c configs/tier1.yaml
   likectl reconcile --item post:42 --item reel:7 --admin http://127.0.0.1:9090
@@ -100,9 +93,9 @@ While a server runs on the data folder, reconcile through it with --admin.`,
 	set.BoolVar(&all, "all", false, "compare and repair all counters")
 	set.StringArrayVar(&o.Items, "item", nil, "compare and repair the counter of this `TYPE:ID` only, such as post:42")
 	set.StringVar(&counter, "counter", likes.Likes.String(), "which counter of the items {likes|saves}")
-	set.IntVar(&o.PerSecond, "max-rate", reconcile.DefaultPerSecond, "counters compared in a second at most, or records of the log read, 1 to 10000000")
+	set.IntVar(&o.PerSecond, "max-rate", reconcile.DefaultPerSecond, "maximum counters checked or log records read per second, 1 to 10000000")
 	fromLog := logFlags(cmd, &o)
-	set.StringVar(&o.Admin, "admin", "", "reconcile in the running server with this admin listener, such as http://127.0.0.1:9090")
+	set.StringVar(&o.Admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
 	cli.OutputFlag(cmd, &o.Output)
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("counter",
 		cobra.FixedCompletions([]string{likes.Likes.String(), likes.Saves.String()}, cobra.ShellCompDirectiveNoFileComp)))
@@ -134,10 +127,10 @@ func check(o Options, all, counter bool) error {
 	case all && len(o.Items) > 0:
 		return cli.Usagef("--all and --item exclude each other: leave out one of them")
 	case !all && !o.DryRun && !o.FromLog && len(o.Items) == 0:
-		return cli.Usagef("say what to do: --dry-run lists the counters that differ from their likes, " +
-			"--all repairs them too, --item TYPE:ID repairs one item's, --from-log repairs what the databases lack of the log")
+		return cli.Usagef("say what to do: --dry-run lists the counters that differ from their likes, --all also repairs them, --item TYPE:ID repairs " +
+			"one item, --from-log applies missing log records again")
 	case counter && len(o.Items) == 0:
-		return cli.Usagef("--counter goes with --item; a walk over all covers every counter")
+		return cli.Usagef("--counter goes with --item; a full run covers every counter")
 	case o.PerSecond < 1 || o.PerSecond > reconcile.MaxPerSecond:
 		return cli.Usagef("--max-rate is %d, want 1 to %d", o.PerSecond, reconcile.MaxPerSecond)
 	case len(o.Items) > reconcile.MaxKeys:

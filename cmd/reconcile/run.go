@@ -138,12 +138,12 @@ func verdict(o Options, sum reconcile.Summary, err error) error {
 		return cli.WithCode(cli.Difference, fmt.Errorf(
 			"%d of %s differ from their likes; nothing was changed, repair them with --all", left, cli.Count(sum.Checked, "counter")))
 	case left > 0:
-		return fmt.Errorf("%s differ again after three repairs: something changes counters or edges behind the service's back", cli.Count(left, "counter"))
+		return fmt.Errorf("%s differ again after three repairs: another program is changing counters or edges", cli.Count(left, "counter"))
 	case o.DryRun && sum.Cache.Left() > 0:
 		return cli.WithCode(cli.Difference, fmt.Errorf(
 			"the cache has %s; nothing was changed, repair it without --dry-run", cli.Count(sum.Cache.Left(), "wrong count")))
 	case sum.Cache.Left() > 0:
-		return fmt.Errorf("the cache may still have %s: it did not answer; run it again", cli.Count(sum.Cache.Left(), "wrong count"))
+		return fmt.Errorf("the cache may still have %s: it did not respond; run it again", cli.Count(sum.Cache.Left(), "wrong count"))
 	default:
 		return nil
 	}

@@ -37,10 +37,10 @@ import (
 func NewCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "likectl",
-		Short: "A like counter that is right at any size",
+		Short: "An exact like counter, from one process to a fleet",
 		Long: `likectl counts likes: "user U likes item X, once" and "X has N likes".
 
-Start with likectl serve: it needs nothing else and prints a curl line to paste.`,
+Start with likectl serve. It needs no setup and prints a curl command to try.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,
@@ -73,7 +73,7 @@ Start with likectl serve: it needs nothing else and prints a curl line to paste.
 		man.NewCmd(),
 		exitCodes(),
 		&cobra.Command{
-			Use: "version", Short: "What this program was built from", Args: cobra.NoArgs,
+			Use: "version", Short: "Print the version", Args: cobra.NoArgs,
 			RunE: func(c *cobra.Command, _ []string) error {
 				_, err := fmt.Fprintln(c.OutOrStdout(), "likectl version", version())
 				return err
@@ -132,15 +132,14 @@ func exitCodes() *cobra.Command {
 	return &cobra.Command{
 		Use:   "exit-codes",
 		Short: "What the exit codes mean",
-		Long: `The exit codes of every command:
+		Long: `All commands use these exit codes:
 
-  0    done
+  0    success
   1    a store, file or server failed; the message says what was applied
-  2    flags, arguments, configuration or input are wrong; nothing was changed
+  2    invalid flags, arguments, configuration or input; nothing was changed
        unless the message says so
   3    a measured value missed a threshold
   4    a verification found a difference
-  130  stopped by a signal before the work was done; likectl serve, whose work
-       ends with SIGINT or SIGTERM, ends with 0`,
+  130  interrupted by a signal; likectl serve exits with 0 after SIGINT or SIGTERM`,
 	}
 }

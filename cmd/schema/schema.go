@@ -56,7 +56,7 @@ func NewCmd() *cobra.Command {
 		cli.OutputFlag(c, &output)
 		cmd.AddCommand(c)
 	}
-	sub("up", "Bring the tables up to date and list what was done; several processes may do it at once",
+	sub("up", "Apply pending schema migrations; safe to run concurrently",
 		"  likectl schema up -c configs/tier1.yaml\n  likectl schema up --data likectl-data", Up, true)
 	sub("status", "List the migrations and when each was applied",
 		"  likectl schema status -c configs/tier1.yaml --output json", Status, false)
@@ -152,8 +152,8 @@ func layout(cmd *cobra.Command, cfg config.Config) error {
 		}
 		n, err := postgres.Partitions(cmd.Context(), dsn.Reveal())
 		if err == nil && n > 0 && n != cfg.Postgres.Partitions {
-			_, err = fmt.Fprintf(cmd.ErrOrStderr(), "%sthe edges are in %d partitions and postgres.partitions is %d: "+
-				"it serves as it is, and a table with likes in it is never divided here\n", where, n, cfg.Postgres.Partitions)
+			_, err = fmt.Fprintf(cmd.ErrOrStderr(), "%sthe edges are in %d partitions and postgres.partitions is %d: the table works as it is; likectl never repartitions a table "+
+				"that has likes\n", where, n, cfg.Postgres.Partitions)
 		}
 		if err != nil {
 			return err

@@ -30,8 +30,8 @@ func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command 
 		Short: "Run the like service",
 		Long: `Run the like service until SIGINT or SIGTERM.
 
-Alone, it needs nothing: it keeps its data in ./likectl-data and prints a curl
-line to paste. With a configuration file it runs on the backends named there.`,
+Without flags it needs no setup: it keeps its data in ./likectl-data and prints a curl
+command to try. With a configuration file it uses the backends named there.`,
 		Example: `  # a like service on this machine, nothing else installed
   likectl serve
 
@@ -50,7 +50,7 @@ line to paste. With a configuration file it runs on the backends named there.`,
 	}
 	flags := app.AddStoreFlags(cmd)
 	app.AddServeFlags(cmd, flags)
-	adopt := cmd.Flags().Bool("adopt-secret", false, "make the secret in the data folder that of all instances on the database")
+	adopt := cmd.Flags().Bool("adopt-secret", false, "register this data folder's secret as the one that all instances must use")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cfg, err := flags.Load()
 		if err != nil {

@@ -131,7 +131,7 @@ func printList(w io.Writer, o Options, l list) error {
 	}
 	err := cli.PrintTable(w, table)
 	if r := l.Move; r != nil {
-		_, e := fmt.Fprintf(w, "\nslots %s are being moved from database %d to %d since %s, in phase %s: go on with `likectl slots move`, or give up with --abort\n",
+		_, e := fmt.Fprintf(w, "\nslots %s are being moved from database %d to %d since %s, in phase %s: resume with `likectl slots move`, or cancel with --abort\n",
 			r.Slots, r.Source, r.Target, r.Started.Format(time.RFC3339), r.Phase)
 		err = errors.Join(err, e)
 	}
@@ -187,7 +187,7 @@ func Move(ctx context.Context, w, talk io.Writer, open open, o Options) error {
 }
 
 var doing = map[slots.Phase]string{
-	slots.Announce: "announce it, and wait until everybody knows",
+	slots.Announce: "announce the move, and wait until all instances know",
 	slots.Clear:    "remove leftovers from the target",
 	slots.Copy:     "copy",
 	slots.Follow:   "apply the log to the copy",
@@ -272,7 +272,7 @@ func printDone(w io.Writer, o Options, done []slots.Report, failed error) error 
 		})
 	}
 	err := cli.PrintTable(w, table)
-	_, e := fmt.Fprintln(w, "\nthe rows that are left behind take room until `likectl slots clean` removes them")
+	_, e := fmt.Fprintln(w, "\nthe old copies take up space until `likectl slots clean` removes them")
 	return errors.Join(err, e)
 }
 

@@ -41,13 +41,13 @@ type open func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, 
 func NewCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "slots",
-		Short: "Show which database has which items at tier 3, and move them to another one",
-		Long: `Show which of the databases of postgres.clusters has which of the 256 slots that items
-belong to, and move slots to another database while the service runs.
+		Short: "Show and move the slots that assign items to databases, from tier 3 on",
+		Long: `Every item belongs to one of 256 slots, and every slot to one database of
+postgres.clusters. These commands show that map and move slots while the service runs.
 
-The databases have the map themselves: what the configuration says about slots is only
-for the first start. Databases are numbered from 0 in the order of postgres.clusters, which
-never changes; a new one comes last.`,
+The databases store the map; the slots in the configuration apply only to the first start.
+Databases are numbered from 0 in the order of postgres.clusters. Never reorder that list;
+append new databases at the end.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -68,11 +68,10 @@ func newListCmd(file *string, open open) *cobra.Command {
 	var o Options
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the slots of each database, and how much there is of them",
-		Long: `List the slots of each database with their counters, the edges that are liked, and about
-how many bytes these have, indexes included. Counting reads the table of counters once:
-about 2 s for each million. Below the list is the move that is under way. Nothing is
-changed.`,
+		Short: "List each database's slots and their size",
+		Long: `List each database's slots, with their counters, likes and approximate size including
+indexes, and any move in progress. Counting scans the counters table, at about 2 s per
+million rows. Nothing is changed.`,
 		Example: "  likectl slots list -c configs/tier3.yaml\n  likectl slots list -c configs/tier3.yaml --fast -o json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -82,7 +81,7 @@ changed.`,
 			return List(cmd.Context(), cmd.OutOrStdout(), open, o)
 		},
 	}
-	cmd.Flags().BoolVar(&o.Fast, "fast", false, "count nothing")
+	cmd.Flags().BoolVar(&o.Fast, "fast", false, "skip counting")
 	cli.OutputFlag(cmd, &o.Output)
 	return cmd
 }
@@ -93,33 +92,32 @@ func newMoveCmd(file *string, open open) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "move",
 		Short: "Move slots to another database while the service runs",
-		Long: `Move slots to another database while the service runs: everything that they have is
-copied, the log is applied to the copy, it is compared, and then the map is switched. For
-the last part, seconds, counts of the slots' partitions stand still; likes are taken
-and answered all the time. Until the switch nothing has changed, and after it moving
-back is another move.
+		Long: `Move slots to another database while the service runs. The command copies their rows,
+applies the log to the copy, verifies it, and switches the map. During the final step,
+counts in the affected partitions pause for some seconds; likes are accepted throughout.
+Nothing changes before the switch. To go back afterwards, run another move.
 
-One that was interrupted goes on when the same command is given again, and --abort gives it
-up. Imports and merges of users are refused meanwhile. What the old database has of the
-slots stays there until likectl slots clean removes it.
+If the command is interrupted, run it again to resume, or cancel with --abort. Imports and
+user merges are refused during a move. The old copy stays until likectl slots clean
+removes it.
 
-It ends with 4 if the copy is not equal to the original: then the slots are where they were.`,
+The exit code is 4 if the copy differs from the original. The slots then stay where they were.`,
 		Example: `  likectl slots move -c configs/tier3.yaml --slots 64-127 --to 2 --dry-run
   likectl slots move -c configs/tier3.yaml --slots 64-127 --to 2
   likectl slots move -c configs/tier3.yaml --abort`,
 		Args: cobra.NoArgs,
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&set, "slots", "", "the slots, such as 0-63 or 0-9,20; those that are there already stay")
-	flags.StringVar(&o.To, "to", "", "the database: its number, or HOST:PORT/NAME as the list has it")
-	flags.BoolVar(&o.DryRun, "dry-run", false, "say what would be moved and how much it is, change nothing")
-	flags.BoolVar(&o.Abort, "abort", false, "give up the move that is under way; its slots stay where they are")
-	flags.Int64Var(&o.MaxFrozen, "max-frozen", 1_000_000, "compare all edges once more while counts stand still, unless both databases together have more than these")
+	flags.StringVar(&set, "slots", "", "slots to move, such as 0-63 or 0-9,20; those already in the target are skipped")
+	flags.StringVar(&o.To, "to", "", "target database: its number, or HOST:PORT/NAME as listed")
+	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would be moved and its size, change nothing")
+	flags.BoolVar(&o.Abort, "abort", false, "cancel the move in progress; its slots stay where they are")
+	flags.Int64Var(&o.MaxFrozen, "max-frozen", 1_000_000, "verify all edges again while counts are paused, unless the two databases have more edges than this")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		switch {
 		case o.Abort && (set != "" || o.To != ""):
-			return cli.Usagef("--abort gives up the move that is under way, whatever it is of: leave out --slots and --to")
+			return cli.Usagef("--abort cancels the whole move in progress: leave out --slots and --to")
 		case o.Abort:
 		case set == "" || o.To == "":
 			return cli.Usagef("say what to move with --slots, and to which database with --to; likectl slots list shows both")
@@ -142,11 +140,11 @@ func newCleanCmd(file *string, open open) *cobra.Command {
 	var o Options
 	cmd := &cobra.Command{
 		Use:   "clean",
-		Short: "Remove what databases have of slots that were moved to another one",
-		Long: `Remove what databases have of slots that are not theirs: what a move has left behind, or
-one that was given up. It reads all tables of each database, some microseconds for each
-row, and may be interrupted and repeated. Shortly after a move it refuses, since instances
-may not know of it.`,
+		Short: "Delete the rows that moves have left behind",
+		Long: `Delete the rows of slots that a database no longer owns, left by a finished or cancelled
+move. It scans all tables of each database, at some microseconds per row, and can be
+interrupted and repeated. It refuses to run just after a move, because instances may not
+have the new map yet.`,
 		Example: "  likectl slots clean -c configs/tier3.yaml --dry-run\n  likectl slots clean -c configs/tier3.yaml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -156,7 +154,7 @@ may not know of it.`,
 			return Clean(cmd.Context(), cmd.OutOrStdout(), open, o)
 		},
 	}
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "say where it would look, remove nothing")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show which slots would be cleaned, delete nothing")
 	cli.OutputFlag(cmd, &o.Output)
 	return cmd
 }

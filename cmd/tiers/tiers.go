@@ -19,7 +19,7 @@ func NewCmd() *cobra.Command {
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:     "tiers",
-		Short:   "What each tier promises, and what the loss of a backend costs",
+		Short:   "Show each tier's guarantees, and what the loss of a backend costs",
 		Example: "  likectl tiers\n  likectl tiers --output json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -42,7 +42,7 @@ func Run(w io.Writer, output cli.Output) error {
 		enc.SetIndent("", "  ")
 		return enc.Encode(describe(contracts))
 	}
-	table := [][]string{{"TIER", "ARCHITECTURE", "AN ANSWER MEANS", "COUNTS LAG", "EDGES LAG", "OWN WRITES", "COUNT = EDGES"}}
+	table := [][]string{{"TIER", "ARCHITECTURE", "A SUCCESS MEANS", "COUNTS LAG", "EDGES LAG", "OWN WRITES", "COUNT = EDGES"}}
 	for _, c := range describe(contracts) {
 		table = append(table, []string{strconv.Itoa(c.Tier), c.Name, c.Ack, c.CountStaleness, c.EdgeStaleness, c.OwnWrites, c.CountEqualsEdges})
 	}
@@ -51,7 +51,7 @@ func Run(w io.Writer, output cli.Output) error {
 	}
 	for _, c := range contracts {
 		for _, l := range c.Losses {
-			if _, err := fmt.Fprintf(w, "\n%s: %s\n  away: %s\n  lost: %s\n", c.Name, l.Backend, l.Away, l.Lost); err != nil {
+			if _, err := fmt.Fprintf(w, "\n%s: %s\n  while down: %s\n  if lost:    %s\n", c.Name, l.Backend, l.Away, l.Lost); err != nil {
 				return err
 			}
 		}

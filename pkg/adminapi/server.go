@@ -209,6 +209,6 @@ func (h *Handler) answer(w http.ResponseWriter, status int, kind string, body an
 	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(status)
 	if err := json.NewEncoder(w).Encode(body); err != nil {
-		h.config.Log.Warn("admin answer not sent", "error", err)
+		h.config.Log.Warn("admin response not sent", "error", err)
 	}
 }

@@ -218,8 +218,8 @@ func (w *Work) wait(ctx context.Context, u likes.UserID, now store.Erasure) (sto
 			last = time.Now()
 		}
 		if time.Since(last) > patience {
-			return now, likes.Errorf(likes.ErrUnavailable, "the merge waits until %d operations are applied that the service took before it, and for %v: %w; "+
-				"see that an aggregator runs, and that the log and all databases are there; nothing was moved and nothing is lost", now.Waits, patience, errStands)
+			return now, likes.Errorf(likes.ErrUnavailable, "the merge waits until %d operations are applied that were accepted before it, and for %v: %w; check that an aggregator runs, "+
+				"and that the log and all databases are up; nothing was moved and nothing is lost", now.Waits, patience, errStands)
 		}
 		if err := retry.Sleep(ctx, askEvery); err != nil {
 			return now, err

@@ -91,7 +91,7 @@ func (l *Local) Verify(ctx context.Context, user likes.UserID, r *Receipt) ([]Fi
 		n          int64
 	}{
 		{"edges", "likes and saves of the user", left.Edges},
-		{"tombstones", "records of likes and saves that the user took back", left.Tombstones},
+		{"tombstones", "records of likes and saves that the user withdrew", left.Tombstones},
 		{"relations", "blocks, follows and items of the user", left.Relations},
 	} {
 		if row.n > 0 {
@@ -119,7 +119,7 @@ func (l *Local) compare(r Receipt, e store.Erasure, begun bool) []Finding {
 	}
 	want.LogExpiresAt, want.BackupsExpireAt, want.Store = r.LogExpiresAt, r.BackupsExpireAt, r.Store
 	if string(r.signed()) != string(want.signed()) {
-		return []Finding{{"receipt", "the receipt says else than the store's record of this erasure"}}
+		return []Finding{{"receipt", "the receipt does not match the store's record of this erasure"}}
 	}
 	return nil
 }

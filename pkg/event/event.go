@@ -164,7 +164,7 @@ func ParseIn(l shard.Layout, item likes.Item, value []byte, partition int) (like
 func parseType(digits []byte) (likes.ItemType, error) {
 	n, err := likes.ParseID(digits)
 	if err != nil || n > 1<<15-1 {
-		return 0, poison("the item type %.40q is no number from 1 to 32767", digits)
+		return 0, poison("the item type %.40q is not a number from 1 to 32767", digits)
 	}
 	return likes.ItemType(n), nil
 }
@@ -178,7 +178,7 @@ func (e *Event) check(at time.Time) error {
 		e.LikedAt = at
 		switch {
 		case e.Fixed == 0:
-			return poison("a %v without a clock: it has no place in the order", e.Op)
+			return poison("a %v without a clock cannot be ordered", e.Op)
 		case e.Op == likes.Clear:
 			e.LikedAt = time.Time{}
 		case at.IsZero():

@@ -242,7 +242,7 @@ func (p *pass) counters(ctx context.Context, c int, writes []store.Write) error 
 	return nil
 }
 
-var errDriftsAgain = errors.New("it differs again after three repairs: something changes counters or edges behind the service's back")
+var errDriftsAgain = errors.New("it differs again after three repairs: another program is changing counters or edges")
 
 // counter returns the difference of a counter.
 func (p *pass) counter(c int, f reconcile.Found) Difference {

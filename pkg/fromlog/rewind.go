@@ -44,8 +44,8 @@ func (w *Walk) Rewinding(ctx context.Context) ([]Rewound, error) {
 		to := s.from
 		if to < least[s.partition] && to < s.to {
 			if !w.config.Since.IsZero() {
-				return nil, likes.Errorf(likes.ErrInvalid, "partition %d would be applied again from before %s, and views and shares from then are forgotten, or will be "+
-					"before it has come to them, and would count twice; nothing was changed: begin later, or compare without a rewind, which leaves them out",
+				return nil, likes.Errorf(likes.ErrInvalid, "partition %d would be applied again from before %s, but the event ids of views and shares from then have expired or soon "+
+					"will, so they would count twice; nothing was changed: start later, or compare without --rewind, which skips them",
 					s.partition, oldest.Format(time.RFC3339))
 			}
 			to = least[s.partition]
@@ -92,8 +92,8 @@ func (w *Walk) Await(ctx context.Context, all []Rewound, done *atomic.Int64) err
 		}
 		done.Store(sum)
 		if time.Since(idle) > w.patience {
-			return likes.Errorf(likes.ErrUnavailable, "%d partitions are rewound and nobody applies them: no aggregator holds one since %v; "+
-				"start one (`likectl serve --roles aggregator`), it applies them without this command", left, abandoned)
+			return likes.Errorf(likes.ErrUnavailable, "%d partitions are rewound and nobody applies them: no aggregator has held one since %v; start one (`likectl serve --roles "+
+				"aggregator`), and it applies them without this command", left, abandoned)
 		}
 		if err := retry.Sleep(ctx, pollEvery); err != nil {
 			return err

@@ -99,7 +99,7 @@ func (c Cells) Compare(ctx context.Context, keys []store.Key, dryRun bool) (sum 
 		c.Forget(k)
 	}
 	if failed := c.Cache.Drop(ctx, &bad); failed > 0 {
-		err = likes.Errorf(likes.ErrUnavailable, "%d wrong counts are still in the cache; the next comparison empties them", failed)
+		err = likes.Errorf(likes.ErrUnavailable, "%d wrong counts are still in the cache; the next comparison evicts them", failed)
 	}
 	for i := range sum.Wrong {
 		sum.Wrong[i].Removed = bad.Errs[i] == nil

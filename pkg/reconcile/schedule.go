@@ -97,7 +97,7 @@ func (s *Schedule) every(ctx context.Context, interval time.Duration, turn strin
 		}
 		if err := s.pass(ctx, interval, turn, tolerance, pick); err != nil && ctx.Err() == nil {
 			// The next pass looks again; nothing is lost but time.
-			s.deps.Log.Warn("scheduled reconcile did not finish; the next pass begins anew", "error", err)
+			s.deps.Log.Warn("scheduled reconcile did not finish; the next pass starts over", "error", err)
 		}
 	}
 }

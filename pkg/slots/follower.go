@@ -61,9 +61,9 @@ func (f *Follower) Sure(cluster int) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err := f.errs[cluster]; err != nil {
-		return likes.Errorf(likes.ErrUnavailable, "database %d has not said for %v which slots it has: %w", cluster, Lease, err)
+		return likes.Errorf(likes.ErrUnavailable, "database %d has not reported its slots for %v: %w", cluster, Lease, err)
 	}
-	return likes.Errorf(likes.ErrUnavailable, "database %d has not said for %v which slots it has", cluster, Lease)
+	return likes.Errorf(likes.ErrUnavailable, "database %d has not reported its slots for %v", cluster, Lease)
 }
 
 // Behind says whether a database has answered in an epoch that is newer than the map which

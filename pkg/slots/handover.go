@@ -71,7 +71,7 @@ func (h *hold) freeze(ctx context.Context) error {
 	}
 	for p := range h.next {
 		if h.r.set.In(p, h.r.Partitions) && h.next[p] != placed.Next[p] {
-			return likes.Errorf(likes.ErrFenced, "the source has gone on while it was frozen, from offset %d of partition %d to %d: repeat the move", h.next[p], p, placed.Next[p])
+			return likes.Errorf(likes.ErrFenced, "the source advanced while it was frozen, from offset %d of partition %d to %d: repeat the move", h.next[p], p, placed.Next[p])
 		}
 	}
 	h.since, h.next = began, placed.Next

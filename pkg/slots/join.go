@@ -26,7 +26,7 @@ func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool
 	late := serve && errors.Is(err, likes.ErrUnavailable) && !errors.Is(err, likes.ErrInvalid)
 	switch {
 	case late:
-		log.Warn("not every database says which slots it has; those that do not are asked nothing until they do", "error", err)
+		log.Warn("some databases do not report their slots; they are not queried until they do", "error", err)
 		for c := range dbs {
 			_ = f.Look(ctx, c) // it keeps why
 		}
@@ -40,7 +40,7 @@ func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool
 		}
 		defer giving.Wait()
 		f.Run(ctx, func(cluster int, err error) {
-			log.Warn("a database does not say which slots it has, and is asked nothing until it does", "database", cluster, "error", err)
+			log.Warn("a database does not report its slots, and is not queried until it does", "database", cluster, "error", err)
 		})
 	}, nil
 }

@@ -109,7 +109,8 @@ func (e *DifferenceError) Error() string {
 }
 
 // errGone: what the copy needs is not in the log any more.
-var errGone = errors.New("the log does not have what was appended since the copy began: give up with --abort and move again, with a longer kafka.retention or fewer slots")
+var errGone = errors.New("the log no longer has the records appended since the copy began: cancel with --abort and move again, with a longer " +
+	"kafka.retention or fewer slots")
 
 func (m *Mover) maps() []store.SlotMaps {
 	all := make([]store.SlotMaps, len(m.Databases))
@@ -174,8 +175,8 @@ func (m *Mover) Move(ctx context.Context, want Want) (done []Report, err error) 
 		if r != nil {
 			for s, in := range r.set {
 				if in && !want.Slots[s] || r.Target != want.Target || r.Topic != m.Topic || r.Partitions != m.Log.Partitions() {
-					return done, likes.Errorf(likes.ErrInvalid, "a move of slots %s of database %d to %d is under way (%s, since %s): "+
-						"go on with it by the same command, or give it up with --abort", r.Slots, r.Source, r.Target, r.Phase, r.Started.Format(time.RFC3339))
+					return done, likes.Errorf(likes.ErrInvalid, "a move of slots %s of database %d to %d is under way (%s, since %s): resume it with the same command, or cancel it with "+
+						"--abort", r.Slots, r.Source, r.Target, r.Phase, r.Started.Format(time.RFC3339))
 				}
 			}
 		}
@@ -537,7 +538,7 @@ func (m *Mover) follow(ctx context.Context, r *Record) error {
 			return nil
 		}
 	}
-	return likes.Errorf(likes.ErrOverloaded, "the copy does not catch up with the source: it is as busy as can be; repeat it when it is less so")
+	return likes.Errorf(likes.ErrOverloaded, "the copy cannot catch up with the source; repeat the move when there is less traffic")
 }
 
 // compare reads every register of the source and writes what the target does not have.

@@ -42,6 +42,6 @@ type Instances interface {
 
 // ErrNoInstance says that all ids are somebody's.
 func ErrNoInstance() error {
-	return likes.Errorf(likes.ErrOverloaded, "all %d instance ids are held, by instances that live or have died not long ago; nothing was changed: "+
-		"start fewer, or wait until the leases have ended (table likectl_instances)", InstanceIDs)
+	return likes.Errorf(likes.ErrOverloaded, "all %d instance ids are held by running or recently stopped instances; nothing was changed: start fewer, or wait until the "+
+		"leases expire (table likectl_instances)", InstanceIDs)
 }

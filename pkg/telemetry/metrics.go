@@ -45,26 +45,26 @@ func New() *Metrics {
 	m := &Metrics{
 		registry: prometheus.NewRegistry(),
 		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "likectl_http_request_duration_seconds", Help: "Time to answer a request, by route and status.", Buckets: latencyBuckets,
+			Name: "likectl_http_request_duration_seconds", Help: "Response time, by route and status.", Buckets: latencyBuckets,
 		}, []string{"route", "status"}),
 		flushes: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "likectl_commit_duration_seconds", Help: "Time of one durable transaction.", Buckets: latencyBuckets,
+			Name: "likectl_commit_duration_seconds", Help: "Duration of one durable transaction.", Buckets: latencyBuckets,
 		}, []string{"kind"}),
 		batches: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "likectl_commit_operations", Help: "Operations that shared one durable transaction.",
+			Name: "likectl_commit_operations", Help: "Operations per durable transaction.",
 			Buckets: prometheus.ExponentialBuckets(1, 2, 11),
 		}, []string{"kind"}),
 		failed: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "likectl_commit_failures_total", Help: "Transactions that failed: nothing applied, or uncertain.",
+			Name: "likectl_commit_failures_total", Help: "Failed transactions, by reason: unavailable (nothing applied), uncertain or other.",
 		}, []string{"kind", "reason"}),
 		events: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "likectl_events_forgotten_total", Help: "Events of tallies forgotten after their retention.",
+			Name: "likectl_events_forgotten_total", Help: "Event ids of views and shares deleted after their retention.",
 		}),
 		keys: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "likectl_auth_key_reads_total", Help: "Readings of the sources of token keys, by entry of auth.keys.",
+			Name: "likectl_auth_key_reads_total", Help: "Reloads of token keys, by entry of auth.keys.",
 		}, []string{"source", "result"}),
 		limited: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "likectl_rate_limited_total", Help: "Calls refused with 429, by the bucket of limits that was used up.",
+			Name: "likectl_rate_limited_total", Help: "Requests refused with 429, by rate-limit bucket.",
 		}, []string{"bucket"}),
 	}
 	m.registry.MustRegister(m.requests, m.flushes, m.batches, m.failed, m.events, m.keys, m.limited,

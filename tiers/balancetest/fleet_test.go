@@ -130,7 +130,7 @@ func TestRollingRestart(t *testing.T) {
 	for _, s := range f.Servers {
 		log, err := s.Log()
 		require.NoError(t, err)
-		require.Contains(t, log, "everything that was answered is committed")
+		require.Contains(t, log, "every acknowledged write is committed")
 	}
 	t.Logf("%d requests during a rolling restart, none failed; %d edges as acknowledged", len(requests), load.RequireKept())
 }

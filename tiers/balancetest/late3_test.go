@@ -97,7 +97,7 @@ redis: {addrs: [%s]}
 		log, err := s.Log()
 		require.NoError(t, err)
 		n := holders(t, dsns[0])
-		require.True(t, want <= n && n <= want+strings.Count(log, "instance id not given back"), "%d ids are held, want %d", n, want)
+		require.True(t, want <= n && n <= want+strings.Count(log, "instance id not released"), "%d ids are held, want %d", n, want)
 	}
 	for i, item := range items {
 		taken(1, item)

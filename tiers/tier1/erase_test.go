@@ -461,7 +461,7 @@ func TestErasingOnADatabaseNeedsTheSecretOfItsInstances(t *testing.T) {
 	p.must("POST /v1/like", edgeBody(erased, 1))
 	none, other := filepath.Join(t.TempDir(), "none"), t.TempDir()
 	authority(t, other)
-	for data, want := range map[string]string{none: "no secret in " + none, other: "name the data folder of an instance with --data"} {
+	for data, want := range map[string]string{none: "no secret in " + none, other: "set --data to the data folder of an instance"} {
 		p.store = []string{"--data", data}
 		for _, args := range [][]string{{"erase", "--user", strconv.Itoa(erased)}, {"purge", "--users", os.DevNull}} {
 			out, err := p.command(args...).CombinedOutput()

@@ -48,8 +48,8 @@ func (s *Store) mayMerge(ctx context.Context, user likes.UserID) error {
 	if _, there, err := s.dbs[0].Erasure(ctx, user); err != nil || there {
 		return err
 	}
-	return likes.Errorf(likes.ErrUnavailable, "slots are being moved to another database, and nobody's likes are given to another one meanwhile; "+
-		"nothing was changed, repeat it when `likectl slots list` shows all of them settled")
+	return likes.Errorf(likes.ErrUnavailable, "slots are being moved to another database, and users cannot be merged meanwhile; nothing was changed, repeat it when "+
+		"`likectl slots list` shows no move")
 }
 
 // record records erasures in database 0 and then in the others.
@@ -158,7 +158,7 @@ func (s *Store) begin(ctx context.Context, c int, user likes.UserID, all []recor
 			"where it is forgotten who received the likes; `likectl schema up` copies the record, and what the user has there stays", c, first.User)
 	}
 	if err := s.dbs[c].BeginErase(ctx, []likes.UserID{user}, into); err != nil {
-		return fmt.Errorf("go on with an erasure that database 0 has begun: %w", s.named(c, err))
+		return fmt.Errorf("resume an erasure that database 0 has begun: %w", s.named(c, err))
 	}
 	return nil
 }

@@ -74,8 +74,8 @@ func (s *Store) settled(parts []part, n int, item func(i int) likes.Item) error 
 	m := s.follow.Map()
 	for i := range n {
 		if slot := shard.Slot(item(i)); m.States[slot] != store.SlotSettled || m.Home[slot] != s.slots[slot] {
-			return likes.Errorf(likes.ErrUnavailable, "slot %d is being moved to another database, and nothing is written to it beside the log meanwhile; "+
-				"nothing was applied, repeat it when `likectl slots list` shows it settled", slot)
+			return likes.Errorf(likes.ErrUnavailable, "slot %d is being moved to another database, and accepts writes only through the log meanwhile; nothing was applied, repeat "+
+				"it when `likectl slots list` shows no move", slot)
 		}
 	}
 	return nil

@@ -64,7 +64,7 @@ func Hold(ctx context.Context, opened *lifecycle.Stack, ids store.Instances, clk
 		ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 		defer cancel()
 		if err := n.ids.LeaveInstance(ctx, n.holder); err != nil {
-			n.log.Warn("instance id not given back; it is free when its lease has ended", "id", clk.Instance(), "error", err)
+			n.log.Warn("instance id not released; it becomes free when its lease expires", "id", clk.Instance(), "error", err)
 		}
 		return nil
 	})
@@ -109,7 +109,7 @@ func (n *tenant) keep(ctx context.Context, failed error) {
 			n.log.Error("the lease of this instance's id has ended; likes are refused until the first database renews it", "error", err)
 			ended = true
 		case err != nil && failed == nil:
-			n.log.Warn("instance id not renewed; it is tried again, and likes are taken until the lease ends", "left", n.clock.Held().Round(time.Second), "error", err)
+			n.log.Warn("instance id not renewed; retrying, and likes are accepted until the lease expires", "left", n.clock.Held().Round(time.Second), "error", err)
 		}
 		failed = err
 		timer.Reset(pauseAfter(err))

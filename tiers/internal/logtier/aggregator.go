@@ -166,7 +166,7 @@ func (a *Aggregator) Close(ctx context.Context) error {
 	select {
 	case <-done:
 	case <-ctx.Done():
-		return likes.Errorf(likes.ErrUncertain, "windows are still being committed; nothing is counted twice, and others go on when the leases have ended: %w", ctx.Err())
+		return likes.Errorf(likes.ErrUncertain, "windows are still being committed; nothing is counted twice, and other aggregators take over when the leases expire: %w", ctx.Err())
 	}
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()

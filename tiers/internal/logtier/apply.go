@@ -315,7 +315,7 @@ func (s *Service) outwait(ctx context.Context, c *call, out []likes.Result) {
 	}
 	err := s.Clock.Outwait(ctx, newest)
 	if err != nil {
-		err = likes.Errorf(likes.ErrUncertain, "the operation is kept and will be applied, and its place in the order was not sure in time: %w", err)
+		err = likes.Errorf(likes.ErrUncertain, "the operation is stored and will be applied, but its order could not be confirmed in time: %w", err)
 		c.refuse(func(o *operation) error {
 			if o.issued {
 				return err

@@ -212,7 +212,7 @@ func (s *Service) registers(ctx context.Context, cluster int, keys []likes.Edge,
 // What nobody knows is an error, not "no".
 func (s *Service) lastEdge(e likes.Edge, recent edge, cause error) near.Answer[edge] {
 	if recent.Version == 0 {
-		return near.Answer[edge]{Err: likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while its database is away: %w", e.Item, cause)}
+		return near.Answer[edge]{Err: likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while its database is down: %w", e.Item, cause)}
 	}
 	recent.stale = true
 	return near.Answer[edge]{Value: recent}

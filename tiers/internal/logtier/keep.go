@@ -62,7 +62,7 @@ func (s *Service) keep(ctx context.Context, c *call, out []likes.Result) {
 		case s.own.Spool != nil && ctx.Err() == nil:
 			return nil
 		case o.sent:
-			return likes.Errorf(likes.ErrUncertain, "the log did not say whether it has the operation; repeating it is safe: %w", o.err)
+			return likes.Errorf(likes.ErrUncertain, "the log did not confirm the operation; retrying is safe: %w", o.err)
 		default:
 			return likes.Errorf(likes.ErrUnavailable, "the log has not taken the operation: %w", o.err)
 		}
@@ -97,7 +97,7 @@ func (s *Service) persist(ctx context.Context, c *call, tries int) {
 	}
 	for i := range c.ops {
 		if o := &c.ops[i]; o.offset < 0 && o.err == nil {
-			o.err = likes.Errorf(likes.ErrUnavailable, "the log is away")
+			o.err = likes.Errorf(likes.ErrUnavailable, "the log is down")
 		}
 	}
 }

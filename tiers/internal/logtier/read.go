@@ -272,7 +272,7 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, of []int, ca
 			best.asOf = s.asOf(before[n], s.group(keys[i].Item), v.CellValue)
 		}
 		if !ok {
-			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while its database is away: %w", keys[i].Item, cause)
+			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while its database is down: %w", keys[i].Item, cause)
 			continue
 		}
 		s.counts.Offer(keys[i], best, at) // for when the cache is away too; it is not fresh

@@ -35,7 +35,7 @@ func (s *Service) spool(ctx context.Context, c *call, out []likes.Result) {
 		case o.offset >= 0:
 			return nil
 		case o.sent: // it may be in the log, whatever became of the spool
-			return likes.Errorf(likes.ErrUncertain, "the log did not say whether it has the operation, and it could not be kept here; repeating it is safe: %w", errors.Join(o.err, err))
+			return likes.Errorf(likes.ErrUncertain, "the log did not confirm the operation, and it could not be spooled; retrying is safe: %w", errors.Join(o.err, err))
 		default:
 			return err
 		}
