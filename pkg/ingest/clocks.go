@@ -9,21 +9,22 @@ import (
 // microsecond is one microsecond of a clock.
 const microsecond = likes.Clock(likes.MaxInstance + 1)
 
-// Rows without a time share a clock, so that their line numbers mean nothing to
-// another file, and ranks order them within one.
+// The clocks of rows without a time; see [ranks.undated].
 const (
-	// undatedClock is above the line numbers that earlier versions used as clocks.
-	undatedClock = 1 << 32 * microsecond
-	// firstLikeClock is that of an undated like that follows no unlike. It is below
-	// those line numbers, so that importing an old file again undoes nothing.
-	firstLikeClock = microsecond
+	// undatedLike is not above the line numbers that earlier versions used as clocks,
+	// so that importing an old file again undoes nothing.
+	undatedLike = microsecond
+	// undatedUnlike is above those line numbers.
+	undatedUnlike = 1 << 32 * microsecond
+	// firstDated leaves room for 2^36 lines above undatedUnlike.
+	firstDated = undatedUnlike + 1<<36
 )
 
 // clockOf returns the clock of a time. Clocks count microseconds from 2020, so
 // earlier times need room: up to 19 January 2020, where the two scales meet, a
 // clock counts milliseconds from 1970.
 func clockOf(at time.Time) likes.Clock {
-	return max(likes.ClockAt(at, 0), likes.Clock(max(at.UnixMilli(), 0))*microsecond, undatedClock+microsecond)
+	return max(likes.ClockAt(at, 0), likes.Clock(max(at.UnixMilli(), 0))*microsecond, firstDated)
 }
 
-func isUndated(m *likes.Mutation) bool { return m.Fixed < undatedClock+microsecond }
+func isUndated(m *likes.Mutation) bool { return m.Fixed < firstDated }

@@ -22,7 +22,9 @@ type delimited struct {
 	least int
 	// above is the number of lines above the header that were skipped.
 	above int
-	// loose: rows may have any number of columns, and a broken quote is final.
+	// list: the table is a list of users to erase, where a doubt is costlier.
+	list bool
+	// loose: rows may have any number of columns; see doubts.
 	loose bool
 	cells [][]byte // of the last row
 	line  int64    // where the last row began
@@ -55,7 +57,7 @@ func (d *delimited) next(r *record) error {
 			continue
 		case isComment(line):
 			// A row may begin with # too: a hashtag, or a spreadsheet's #N/A.
-			if cells, _ := split(nil, line, d.separator); d.loose || len(cells) != len(d.fields) {
+			if cells, _ := split(nil, line, d.separator); d.list || len(cells) != len(d.fields) {
 				continue
 			}
 		}
@@ -71,6 +73,9 @@ func (d *delimited) next(r *record) error {
 		}
 		if used == 0 {
 			continue
+		}
+		if d.list {
+			used = len(d.cells)
 		}
 		if !d.loose && (used > len(d.fields) || len(d.cells) < d.least) {
 			return d.at(d.errWidth())
@@ -111,9 +116,6 @@ func (d *delimited) readOn(first []byte) error {
 		if d.cells, state = split(d.cells[:0], row, d.separator); state == closed {
 			return nil
 		}
-	}
-	if d.loose { // numbers in the text must not be taken for users
-		return refuse(d.at(errOpenQuote))
 	}
 	d.lines.unread(ahead...)
 	return d.at(errOpenQuote)

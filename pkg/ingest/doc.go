@@ -7,8 +7,8 @@
 //
 // # Which row wins
 //
-// A row's clock follows from its liked_at (see clockOf); rows without one share a
-// clock below all others. Of equal clocks on one edge the later row wins. An import
+// A row's clock follows from its liked_at (see clockOf); rows without one have
+// clocks below all others. Of equal clocks on one edge the later row wins. An import
 // is a replay: a row that is older than the stored state of its edge changes
 // nothing. So a second import of a file changes nothing, and an interrupted import
 // is resumed by running it again.

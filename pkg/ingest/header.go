@@ -14,6 +14,9 @@ import (
 // maxAbove is the number of title lines that may stand above the header.
 const maxAbove = 30
 
+var errNoHeader = errors.New("it is no header: the first line has to name the columns, as in user_id,item_type,item_id,liked_at; " +
+	"for a file without a header, add --no-header and give positions, as in --columns user_id=1")
+
 // separators returns those to try, the likelier first.
 func (l Layout) separators() []string {
 	if l.Separator != "" {
@@ -25,7 +28,7 @@ func (l Layout) separators() []string {
 // openDelimited finds the separator and the header: the first line that names the
 // required columns, if no row of data comes before it.
 func openDelimited(in *lines, l Layout, s *schema) (table, error) {
-	d := &delimited{lines: in, loose: s.usersOnly}
+	d := &delimited{lines: in, list: s.usersOnly}
 	var best *LineError // why the line that looks most like a header is none
 	bestScore, content := 0, false
 	for d.above <= maxAbove {
@@ -56,8 +59,7 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 		case l.NoHeader, data && s.usersOnly && best == nil && !s.given[userID]:
 			return d, d.usePositions(line, l, s)
 		case data && best == nil:
-			return nil, d.at(errors.New("it is no header: the first line has to name the columns, as in user_id,item_type,item_id,liked_at; " +
-				"for a file without a header, add --no-header and give positions, as in --columns user_id=1"))
+			return nil, d.at(errNoHeader)
 		case data:
 			return nil, best
 		}
@@ -141,11 +143,14 @@ func headerNames(line []byte, sep string) []string {
 func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema) (err error) {
 	d.header, d.separator = slices.Clone(line), sep
 	d.fields, err = s.use(names)
+	if i := slices.Index(d.fields, userID); i >= 0 && isNumber([]byte(names[i])) { // it was chosen by position
+		return d.at(errNoHeader)
+	}
 	for d.least = len(names); names[d.least-1] == "" && d.fields[d.least-1] == noField; {
 		d.least--
 	}
 	// Only a list whose ids come first is safe from a row with a column too few or too many.
-	d.loose = d.loose && d.fields[0] == userID
+	d.loose = d.list && d.fields[0] == userID
 	return err
 }
 
@@ -198,6 +203,6 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 			s.ignore("column " + strconv.Itoa(i+1))
 		}
 	}
-	d.loose = d.loose && d.fields[0] == userID
+	d.loose = d.list && d.fields[0] == userID
 	return nil
 }

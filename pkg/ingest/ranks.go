@@ -31,7 +31,7 @@ func filterBits(size int64) uint {
 }
 
 // errTooManyTies stands for a line whose rank does not fit a clock.
-var errTooManyTies = errors.New("the edge has over 4,095 likes that follow unlikes with the same liked_at or without one; " +
+var errTooManyTies = errors.New("the edge has over 4,095 likes that follow unlikes with the same liked_at; " +
 	"only one of these lines can be right, or the input is so long that it must be split")
 
 // ranks gives lines of one edge with equal clocks an order: the line's rank,
@@ -81,6 +81,26 @@ func (k *ranks) rank(m *likes.Mutation) error {
 	}
 	m.Fixed = rank
 	return nil
+}
+
+// undated gives a row without a time its clock. Likes share one clock and unlikes a
+// greater one, so that line numbers mean nothing to another file. Only once a like
+// has followed an unlike of its edge does the line number order that edge's rows.
+func (k *ranks) undated(m *likes.Mutation, line int64) {
+	k.setEdge(m)
+	byLine := undatedUnlike + likes.Clock(line)
+	switch {
+	case m.Op == likes.Clear:
+		k.testOrAdd(undatedUnlike, unliked)
+		if m.Fixed = undatedUnlike; k.test(undatedUnlike, taken) {
+			m.Fixed = byLine
+		}
+	case k.test(undatedUnlike, unliked):
+		k.testOrAdd(undatedUnlike, taken)
+		m.Fixed = byLine
+	default:
+		m.Fixed = undatedLike
+	}
 }
 
 func (k *ranks) setEdge(m *likes.Mutation) {

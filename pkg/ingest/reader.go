@@ -161,14 +161,14 @@ func (r *Reader) Next() (likes.Mutation, error) {
 	if err != nil {
 		return likes.Mutation{}, r.final(err)
 	}
-	if m.Op == likes.Add {
-		return m, nil
-	}
-	if err := r.ranks.rank(&m); err != nil {
-		return likes.Mutation{}, r.table.at(err)
-	}
-	if m.Op == likes.Set && m.Fixed == undatedClock {
-		m.Fixed = firstLikeClock
+	switch {
+	case m.Op == likes.Add:
+	case isUndated(&m):
+		r.ranks.undated(&m, r.Line())
+	default:
+		if err := r.ranks.rank(&m); err != nil {
+			return likes.Mutation{}, r.table.at(err)
+		}
 	}
 	return m, nil
 }
@@ -217,7 +217,7 @@ func (r *Reader) date(m *likes.Mutation) error {
 	switch {
 	case at.IsZero():
 		r.found.Undated++
-		at, m.Fixed = likes.Undated(), undatedClock
+		at, m.Fixed = likes.Undated(), undatedLike
 	case at.After(r.future):
 		r.found.Future++
 	case at.After(r.found.Latest):

@@ -115,6 +115,13 @@ func TestUndatedRowsAgreeWithTheLineNumbersOfEarlierVersions(t *testing.T) {
 	require.Greater(t, ms[1].Fixed, 1_000_000_000*microsecond, "an unlike beats a like from any line")
 }
 
+func TestAnUndatedEdgeMayChangeAnyNumberOfTimes(t *testing.T) {
+	ms := all(t, open(t, "user_id,item_type,item_id,action\n"+strings.Repeat("1,post,1,like\n1,post,1,unlike\n", 5000)))
+	for i := 1; i < len(ms); i++ {
+		require.Greater(t, ms[i].Fixed, ms[i-1].Fixed)
+	}
+}
+
 func TestBadLinesSayWhatIsWrong(t *testing.T) {
 	const header = "user_id,item_type,item_id,action,liked_at,counter\n"
 	long := strings.Repeat("9", MaxLine)

@@ -83,14 +83,14 @@ type times struct {
 	format TimeFormat
 	// order is DayFirst or MonthFirst once it is given or a date has shown it.
 	order TimeFormat
-	// last is the layout that fitted last, and most likely fits again.
-	last layout
+	// shapes has the layouts that fit a text whose digits are all replaced by 1.
+	shapes map[string]map[TimeFormat][]layout
 	// zoneless counts the times without a UTC offset.
 	zoneless int64
 }
 
 func newTimes(zone *time.Location, format TimeFormat) *times {
-	t := &times{zone: zone, format: format}
+	t := &times{zone: zone, format: format, shapes: make(map[string]map[TimeFormat][]layout)}
 	if zone == nil {
 		t.zone = time.UTC
 	}
@@ -224,17 +224,13 @@ func (t *times) parseText(text string) (time.Time, error) {
 	if strings.ContainsAny(text, "([") {
 		text = zoneComment.ReplaceAllString(text, "")
 	}
-	at, l, ok := t.try(text, t.last)
-	if !ok {
-		at, l, ok = t.try(text, layouts()[AnyTime]...)
-	}
+	fitting := t.fitting(text)
+	at, l, ok := t.try(text, fitting[AnyTime]...)
 	if !ok {
 		var err error
-		if at, l, err = t.parseOrdered(text); err != nil {
+		if at, l, err = t.parseOrdered(text, fitting); err != nil {
 			return at, err
 		}
-	} else {
-		t.last = l
 	}
 	if l.name && at.Location() != t.zone { // Go takes an unknown abbreviation for UTC
 		return at, errors.New("names its zone by an abbreviation; add --timezone with the zone's full name, such as America/Chicago")
@@ -245,16 +241,43 @@ func (t *times) parseText(text string) (time.Time, error) {
 	return at, nil
 }
 
+// fitting returns the few layouts that may fit the text, so that not every row tries
+// a thousand.
+func (t *times) fitting(text string) map[TimeFormat][]layout {
+	const maxShapes = 2000
+	shape := strings.Map(func(r rune) rune {
+		if r >= '0' && r <= '9' {
+			return '1'
+		}
+		return r
+	}, text)
+	fitting, ok := t.shapes[shape]
+	if ok {
+		return fitting
+	}
+	fitting = make(map[TimeFormat][]layout)
+	for order, all := range layouts() {
+		for _, l := range all {
+			if _, err := time.Parse(l.text, shape); err == nil {
+				fitting[order] = append(fitting[order], l)
+			}
+		}
+	}
+	if len(t.shapes) < maxShapes {
+		t.shapes[shape] = fitting
+	}
+	return fitting
+}
+
 // parseOrdered reads a date that begins with day and month as numbers.
-func (t *times) parseOrdered(text string) (time.Time, layout, error) {
+func (t *times) parseOrdered(text string, fitting map[TimeFormat][]layout) (time.Time, layout, error) {
 	if t.order != AnyTime {
-		if at, l, ok := t.try(text, layouts()[t.order]...); ok {
-			t.last = l
+		if at, l, ok := t.try(text, fitting[t.order]...); ok {
 			return at, l, nil
 		}
 	}
-	dmy, dayFirst, isDMY := t.try(text, layouts()[DayFirst]...)
-	mdy, monthFirst, isMDY := t.try(text, layouts()[MonthFirst]...)
+	dmy, dayFirst, isDMY := t.try(text, fitting[DayFirst]...)
+	mdy, monthFirst, isMDY := t.try(text, fitting[MonthFirst]...)
 	switch {
 	case !isDMY && !isMDY:
 		return dmy, dayFirst, errNoTime

@@ -108,11 +108,7 @@ func (s *doubts) check(d *delimited) error {
 	if d.header == nil && slices.ContainsFunc(d.cells, func(cell []byte) bool { return fold(string(cell)) == fold(userID.String()) }) {
 		return refuse(d.at(errors.New("it is a header, so the lines above it may not be users; remove either")))
 	}
-	width := len(d.cells)
-	for width > d.least && len(bytes.TrimSpace(d.cells[width-1])) == 0 {
-		width--
-	}
-	s.ragged = s.ragged || width < d.least || width > len(d.fields)
+	s.ragged = s.ragged || len(d.cells) != len(d.fields)
 	if s.first == nil && slices.ContainsFunc(d.cells[1:], startsWithNumber.Match) {
 		s.first = d.at(fmt.Errorf("%q has several numbers, which may be several users, one id with thousands separators, or an id and other columns; "+
 			"write one id a line in plain digits, or give all rows the same columns and a header with user_id (or add --no-header --columns user_id=1)",

@@ -38,9 +38,10 @@ func TestUsersAreReadInAllFormsOfAList(t *testing.T) {
 		"user_id,score\n7,100\n8,250\n":    {7, 8},
 		"score;USER_ID\n5;7\n6;8\n":        {7, 8},
 		"user_id,why\n7,\"spam in threads\n12345, 67890\"\n8\n": {7, 8},
-		`[7, "8"]`:              {7, 8},
-		`{"id":1,"user_id":7}`:  {7},
-		"9223372036854775807\n": {1<<63 - 1},
+		"name,user_id\nann,7\n#bob,8\n":                         {7},
+		`[7, "8"]`:                                              {7, 8},
+		`{"id":1,"user_id":7}`:                                  {7},
+		"9223372036854775807\n":                                 {1<<63 - 1},
 	} {
 		got, err := ReadUsers(strings.NewReader(text), 3, false)
 		require.NoError(t, err, "%q", text)
@@ -72,12 +73,12 @@ func TestAListThatCanBeReadInTwoWaysErasesNobody(t *testing.T) {
 	for want, texts := range map[string][]string{
 		"has several numbers": {
 			"5,678\n", "3,4,15\n", "3, 4\n", "3;4\n", "3\t4\n", "3\n5,678\n", "5,678,bot\n", "5,678 # bot\n", "1,ann,4711\n", "3\n,7\n",
-			"user_id\n3\n5,678\n", "user_id,why\n3,bot\n5,678,bot\n", "user_id,why\n5,678\n3\n",
+			"user_id\n3\n5,678\n", "user_id,why\n3,bot\n5,678,bot\n", "user_id,why\n5,678\n3\n", "user_id,why\n5,678,\n",
 		},
 		"add --columns user_id=COLUMN": {"id\n7\n", "# names\nname,score\n7,8\n", `{"id":7}`},
 		"it is a header":               {"2024\nuser_id\n7\n", "user_id,3,4\n"},
 		"a quoted value":               {"7,\"spam in\n12345\n", "why,user_id\n\"spam,7\nx,8\n"},
-		"no user":                      {"user_id\n", "user_id\nann\n", "[]"},
+		"no user":                      {"user_id\n", "user_id\nann\n", "name,user_id,why\nann,5,678,\n", "[]"},
 		"no rows":                      {"#7\n#8\n"},
 	} {
 		for _, text := range texts {
@@ -87,6 +88,8 @@ func TestAListThatCanBeReadInTwoWaysErasesNobody(t *testing.T) {
 			require.Empty(t, got.IDs)
 		}
 	}
+	_, err := ReadUsersWith(strings.NewReader("ann,400\nbob,678\n"), Layout{Columns: columns(t, "user_id=2")}, 10, false)
+	require.ErrorContains(t, err, "add --no-header", "the first user is not taken for a header")
 	got, err := ReadUsersWith(strings.NewReader("3,400\n5,678\n"), Layout{NoHeader: true, Columns: columns(t, "user_id=2")}, 10, false)
 	require.NoError(t, err)
 	require.Equal(t, []likes.UserID{400, 678}, got.IDs)
