@@ -1,0 +1,46 @@
+package shard_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/shard"
+)
+
+func TestOneItemsUsersAreSpreadEvenlyOverItsGroup(t *testing.T) {
+	l, item := shard.Layout{Partitions: 64, Stripes: 16}, likes.Item{Type: 1, ID: 7}
+	for _, step := range []likes.UserID{1, 16, 1000, 1 << 22} { // ids in a row, and with equal low bits
+		users := map[int]int{}
+		for n := range likes.UserID(16_000) {
+			users[l.Partition(likes.Edge{Counter: likes.Likes, Item: item, User: (n + 1) * step})]++
+		}
+		require.Len(t, users, l.Stripes)
+		for p, n := range users {
+			require.Equal(t, l.Group(item), l.GroupOf(p))
+			require.InDelta(t, 1000, n, 200)
+		}
+	}
+	require.Equal(t, l.Group(item), l.Partition(likes.Edge{Counter: likes.Views, Item: item, User: 5}))
+	require.Equal(t, shard.Partition(item, 64), shard.Layout{Partitions: 64}.Partition(likes.Edge{Counter: likes.Likes, Item: item, User: 5}))
+}
+
+// Stored edges are found by their stripe.
+func TestStripesNeverChange(t *testing.T) {
+	var got []int
+	for _, user := range []likes.UserID{1, 2, 3, 1000, 1<<63 - 1} {
+		got = append(got, shard.Stripe(user, 16))
+	}
+	require.Equal(t, []int{10, 13, 10, 13, 14}, got)
+}
+
+func TestBadLayoutsAndRangesAreRefused(t *testing.T) {
+	for _, l := range []shard.Layout{{Partitions: 8, Stripes: 16}, {Partitions: 8, Stripes: 3}, {Partitions: 256, Stripes: 128}, {Partitions: 8, Stripes: -1}} {
+		require.ErrorIs(t, l.Check(), likes.ErrInvalid, "%+v", l)
+	}
+	for _, text := range []string{"", "5", "9-1", "0-1000", "-1-5", "a-b"} {
+		_, err := shard.ParseUserRanges(text)
+		require.ErrorIs(t, err, likes.ErrInvalid, text)
+	}
+}
