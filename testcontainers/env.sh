@@ -28,7 +28,7 @@ system_packages() {
 race=(-race -gcflags=modernc.org/{sqlite/lib,libc,memory}='-race=false -d=checkptr=0')
 
 # Simulations run in virtual time, and take six times as long under the race detector.
-simulations='^(TestSimulation|TestEveryRuleIsNeeded)$'
+simulations='^(TestSimulation|TestEveryRuleIsNeeded|TestSplitSimulation|TestSplitRulesAreNeeded)$'
 packages_with() { # PATTERN: the packages that have a test function of that name
   grep -rlE --include='*_test.go' "^func $1\(" cmd tiers pkg benchmarks testcontainers $([ -d migrate ] && echo migrate) |
     xargs -r dirname | sort -u | sed 's|^|./|'

@@ -205,7 +205,7 @@ func (l ledger) Progress(ctx context.Context, _ string) (all []store.Progress, e
 }
 
 func (l ledger) row(k store.Key) store.CountRow {
-	return store.CountRow{N: l.counts[k], Version: l.label(k.Item)}
+	return store.CountRow{N: l.counts[k], Version: l.label(k)}
 }
 
 func (l ledger) EdgesAt(ctx context.Context, _ string, edges []likes.Edge, at []int, out []store.EdgeAt) error {

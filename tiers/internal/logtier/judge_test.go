@@ -24,6 +24,9 @@ func (k *node) judgeBeat(q *simtest.Master, b store.Beat) {
 	if b.Epoch > db.epoch {
 		k.Wrong("a beat has an epoch that never was")
 	}
+	if k.split != nil { // no one heartbeat vouches for an entry; reads are judged instead
+		return
+	}
 	for key, x := range q.Cells {
 		if k.slots.Cluster(key.Item) != b.Cluster || x.Value == nil || x.ID != q.ID || x.Value.Epoch < b.Epoch {
 			continue
@@ -79,7 +82,7 @@ func (r *run) atRest() {
 			r.Wrong("dirty rows are left")
 		}
 		for p := range partitions {
-			if db.shares[p].Next != int64(len(r.logs[p])) && r.slots.Holds(db.n, p, partitions) {
+			if db.shares[p].Next != int64(len(r.logs[p])) && r.layout().Holds(&r.slots, db.n, p) {
 				r.Wrong("the log is not applied to its end")
 			}
 		}
@@ -89,7 +92,7 @@ func (r *run) atRest() {
 		if x.Value == nil || x.ID != r.Redis.ID || x.Value.Epoch != db.epoch || !x.Until.IsZero() && time.Now().After(x.Until) {
 			continue
 		}
-		if x.Value.N != db.counts[store.Key{Counter: key.Counter, Item: key.Item}] {
+		if !db.cachedRight(store.Key{Counter: key.Counter, Item: key.Item}, *x.Value) {
 			r.Wrong("a cached count is wrong at rest")
 		}
 	}
@@ -99,6 +102,7 @@ func (r *run) atRest() {
 		}
 	}
 	r.acknowledged(truth)
+	r.splitAtRest(truth)
 }
 
 // answersAtRest wants the truth of every instance.
@@ -172,12 +176,14 @@ func (r *run) judgeCount(k *instance, key store.Key, c likes.Count, tok *simtest
 	if c.Source == likes.FromStale { // it says that it may be older
 		return
 	}
+	// Shards are read one by one, so with unlikes their sum may be one that never was.
+	summed := r.split != nil && store.Sharded(v.Version)
 	if tok == nil {
-		if !slices.ContainsFunc(simtest.Within(db.truth[key], t0.Add(-bound-r.near), time.Now()), func(x store.CellValue) bool { return x.N == v.N }) {
+		if (r.only || !summed) && !slices.ContainsFunc(simtest.Within(db.truth[key], t0.Add(-bound-r.near), time.Now()), func(x store.CellValue) bool { return x.N == v.N }) {
 			r.Say("%s read %+v of item %d since %v", k.Name, c, key.Item.ID, t0.Sub(r.Begun))
 			r.Wrong("a count that was not the truth lately")
 		}
-		if len(r.imported) == 0 && !atOffset(db.truth[key], v) {
+		if len(r.imported) == 0 && !summed && !atOffset(db.truth[key], v) {
 			r.Wrong("a count is wrong at its offset")
 		}
 		// What changed outside the log has the offset of before, which orders nothing.
@@ -212,6 +218,10 @@ func (r *run) judgeAge(key store.Key, c likes.Count, tok *simtest.Op, t0 time.Ti
 		r.Wrong("a count is older than the contract says, and does not say so")
 	}
 	if len(r.imported) > 0 || tok != nil && !r.only {
+		return
+	}
+	if r.split != nil {
+		r.judgeStripedAge(key, c)
 		return
 	}
 	// What the log makes of the counter, record by record, from where all of these are.
@@ -355,7 +365,7 @@ func (r *run) judgeHas(e likes.Edge, m likes.Membership, tok *simtest.Op, t0 tim
 
 // sent returns what is in the log and in the spools of an edge.
 func (r *run) sent(e likes.Edge) (all []likes.Mutation) {
-	for _, rec := range r.logs[shard.Partition(e.Item, partitions)] {
+	for _, rec := range r.logs[r.layout().Partition(e)] {
 		if m := parse(rec); m.Edge == e {
 			all = append(all, m)
 		}

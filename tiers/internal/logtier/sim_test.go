@@ -63,7 +63,7 @@ type worker struct {
 	stop context.CancelFunc
 }
 
-func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
+func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *run {
 	r := &run{
 		near: nearFresh,
 		rng:  rand.New(rand.NewPCG(seed, 99)), only: seed%3 == 1, calmness: 2 + 8*int(seed%2),
@@ -81,6 +81,9 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
 	}
 	simtest.Bubble(t, func(t *testing.T) {
 		r.world = newWorld(seed, f, broken, 1+r.rng.IntN(2))
+		if tier == 4 {
+			r.splitUp()
+		}
 		for n := range r.apis {
 			r.boot(t, n)
 		}
@@ -102,6 +105,7 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
 			r.fire(t, a)
 		}
 		r.ends.Wait()
+		r.split.close(t.Context())
 	})
 	return r
 }
@@ -136,11 +140,11 @@ func (r *run) hire(t *testing.T, n int) {
 func start(t *testing.T, k *node, cfg logtier.AggregatorConfig, hooks logtier.AggregatorHooks, ends *sync.WaitGroup) *worker {
 	c := clock.New(uint16(100 + k.N)) //nolint:gosec // a few
 	b := logtier.Backends{
-		Slots: k.slots, Topic: "likes", Log: queue{k}, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
+		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
 		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: k.ofLog,
 	}
 	for _, db := range k.dbs {
-		of := logtier.Cluster{Database: ledger{k, db}, Guard: &simtest.Guard{Limit: 2 * time.Second}}
+		of := k.cluster(db, nil)
 		if k.maps != nil {
 			of.Slots = k.maps[db.n]
 		}
@@ -334,12 +338,20 @@ func (r *run) fault(t *testing.T) {
 			api.Cut = now.Add(span)
 		}
 	case "away":
+		if r.split != nil && r.rng.IntN(2) == 0 {
+			r.split.cassandra.away = now.Add(span)
+			return
+		}
 		if r.rng.IntN(2) == 0 {
 			agg.island = now.Add(span)
 			return
 		}
 		r.dbs[r.rng.IntN(len(r.dbs))].away = now.Add(span)
 	case "repair":
+		if r.split != nil {
+			r.reshape()
+			return
+		}
 		r.importOne()
 	}
 }
@@ -381,6 +393,9 @@ func (r *run) settle(t *testing.T) {
 	r.reboot(t, true)
 	r.Mu.Lock()
 	r.Calm, r.quiet = true, time.Time{}
+	if r.split != nil {
+		r.split.cassandra.away = time.Time{}
+	}
 	for _, db := range r.dbs {
 		db.away = time.Time{}
 	}
@@ -403,7 +418,7 @@ func (r *run) nodes() (all []*node) {
 }
 
 func simulated(t *testing.T, seed uint64, f faults, broken variant) *simtest.World {
-	return simulate(t, seed, f, broken).World
+	return simulate(t, seed, f, broken, 3).World
 }
 
 // TestOneRun repeats the run of LIKECTL_SEED under LIKECTL_FAULTS and prints its steps.

@@ -39,6 +39,7 @@ var together = []string{"crash", "stall", "zombie", "produce", "spool", "evict",
 type world struct {
 	*simtest.World
 	broken variant
+	split  *split // nil: tier 3
 
 	slots     shard.Map
 	maps      []store.SlotMaps // of the databases; nil: slots never move
@@ -64,6 +65,8 @@ type database struct {
 	epoch   likes.Epoch
 	away    time.Time // until then nobody reaches it
 	erased  []likes.UserID
+	rows    map[store.Key]store.Counted // at tier 4, by shard
+	redo    [partitions][]byte
 	refuse  func(store.Window) error
 
 	truth  map[store.Key][]simtest.State
@@ -150,13 +153,16 @@ func (k *node) step(ctx context.Context, db *database, kind string, do func() er
 }
 
 // label returns the version that the database gives a counter now.
-func (db *database) label(item likes.Item) likes.CountVersion {
-	return likes.CountVersion{Epoch: db.epoch, N: db.shares[shard.Partition(item, partitions)].Next}
+func (db *database) label(key store.Key) likes.CountVersion {
+	if db.rows != nil {
+		return likes.CountVersion{Epoch: db.epoch, N: db.sum(key).Version}
+	}
+	return likes.CountVersion{Epoch: db.epoch, N: db.shares[shard.Partition(key.Item, partitions)].Next}
 }
 
 // counted notes what a transaction has made of a counter.
 func (db *database) counted(key store.Key) {
-	v := db.label(key.Item)
+	v := db.label(key)
 	db.truth[key] = append(db.truth[key], simtest.State{At: time.Now(), CellValue: store.CellValue{Epoch: v.Epoch, Version: v.N, N: db.counts[key]}})
 }
 
