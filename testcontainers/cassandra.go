@@ -29,13 +29,13 @@ type Cassandra struct {
 // StartCassandra starts a node for this test alone.
 func StartCassandra(tb testing.TB) *Cassandra {
 	tb.Helper()
-	return start(tb, openCassandra)
+	return start(tb, OpenCassandra)
 }
 
 // SharedCassandra returns the package's node.
 func SharedCassandra(tb testing.TB) *Cassandra {
 	tb.Helper()
-	return share(tb, kind[*Cassandra]{"cassandra", openCassandra, adoptCassandra})
+	return share(tb, kind[*Cassandra]{"cassandra", OpenCassandra, adoptCassandra})
 }
 
 func adoptCassandra(ctx context.Context, c *Container) (*Cassandra, error) {
@@ -65,7 +65,8 @@ func cassandraReady(addr string) func(context.Context) error {
 	}
 }
 
-func openCassandra(ctx context.Context) (*Cassandra, error) {
+// OpenCassandra starts a node for a program that is no test, which has to close it.
+func OpenCassandra(ctx context.Context) (*Cassandra, error) {
 	ports, err := porttest.Free(ctx, 1)
 	if err != nil {
 		return nil, err

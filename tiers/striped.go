@@ -85,8 +85,10 @@ func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
 }
 
 func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {
+	policy, statement := ladder.CassandraPolicy(), t.cfg.Cassandra.Timeout
+	policy.Timeout, policy.ProbeTimeout = max(policy.Timeout, statement), statement/2 // a probe queues behind the windows' statements
 	guard, err := t.guard(ladder.BackendConfig{
-		Name: "cassandra", Role: ladder.Edges, Policy: ladder.CassandraPolicy(), Probe: t.stores.Registers.Ping,
+		Name: "cassandra", Role: ladder.Edges, Policy: policy, Probe: t.stores.Registers.Ping,
 		Means: "likes wait in the log and are counted when it is back; counts stand still; has_liked answers from recent likes and the filter, " +
 			"and 503 where neither knows; lists answer 503",
 	})

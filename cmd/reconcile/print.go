@@ -156,8 +156,8 @@ func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bo
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(p.w, "%s,\"largest\":%s,\"cache\":%s,\"target\":%s,\"dry_run\":%t,\"complete\":%t,\"checked\":%d,\"drifted\":%d,\"repaired\":%d,\"magnitude\":%d,\"seconds\":%.3f}\n",
-			before, top, cache, target, p.dryRun, complete, sum.Checked, sum.Drifted, sum.Repaired, sum.Magnitude, seconds)
+		_, err = fmt.Fprintf(p.w, "%s,\"largest\":%s,\"cache\":%s,\"target\":%s,\"dry_run\":%t,\"complete\":%t,\"checked\":%d,\"busy\":%d,\"drifted\":%d,\"repaired\":%d,\"magnitude\":%d,\"seconds\":%.3f}\n",
+			before, top, cache, target, p.dryRun, complete, sum.Checked, sum.Busy, sum.Drifted, sum.Repaired, sum.Magnitude, seconds)
 		return err
 	}
 	if err := p.ranked(); err != nil {
@@ -175,7 +175,12 @@ func (p *printer) counters(sum reconcile.Summary, seconds float64, complete bool
 	if sum.Checked == 1 {
 		text = "it equals its likes"
 	}
-	absent := max(0, int64(len(p.items))-sum.Checked)
+	absent := max(0, int64(len(p.items))-sum.Checked-sum.Busy)
+	if sum.Busy > 0 {
+		if err := p.line("%s changed too fast to be compared; run this again when they are quiet", cli.Count(sum.Busy, "counter")); err != nil || sum.Checked == 0 {
+			return err
+		}
+	}
 	switch {
 	case sum.Checked == 0 && complete && len(p.items) == 1:
 		return p.line("nothing to compare: %s has neither a counter nor likes", p.items[0])

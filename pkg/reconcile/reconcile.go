@@ -105,6 +105,8 @@ type Summary struct {
 	// Checked is the number of counters compared, Drifted those that differed,
 	// Repaired those that are right now.
 	Checked, Drifted, Repaired int64
+	// Busy is the number of counters that changed too fast to be compared ([store.Audit]).
+	Busy int64 `json:",omitempty"`
 	// Magnitude is the sum of the differences, each without its sign.
 	Magnitude int64
 	// Cache is what was found there; zero without one.
@@ -145,6 +147,7 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 			return w.sum, fmt.Errorf("compare counters: %w", err)
 		}
 		w.sum.Checked += int64(audit.Checked)
+		w.sum.Busy += int64(len(audit.Busy))
 		w.checked.Store(w.sum.Checked)
 		for _, d := range audit.Drifts {
 			if err := w.handle(ctx, d); err != nil {

@@ -165,13 +165,14 @@ func settled(ctx context.Context, all ...*process) error {
 	return errors.Join(err, retry.Sleep(ctx, 50*time.Millisecond))
 }
 
+func dsnOf(cfg config.Config, item likes.Item) string {
+	slots, _ := cfg.Postgres.Slots() // they are even
+	return cfg.Postgres.DSNs()[slots.Cluster(item)].Reveal()
+}
+
 // execute runs a statement on the database of an item, as an operator would by hand.
 func execute(ctx context.Context, cfg config.Config, item likes.Item, sql string, args ...any) error {
-	slots, err := cfg.Postgres.Slots()
-	if err != nil {
-		return err
-	}
-	conn, err := pgx.Connect(ctx, cfg.Postgres.DSNs()[slots.Cluster(item)].Reveal())
+	conn, err := pgx.Connect(ctx, dsnOf(cfg, item))
 	if err != nil {
 		return err
 	}
@@ -184,6 +185,9 @@ func execute(ctx context.Context, cfg config.Config, item likes.Item, sql string
 
 // drift adds n to a stored counter.
 func drift(ctx context.Context, cfg config.Config, k store.Key, n int64) error {
+	if k.Counter.IsTally() {
+		return tiertest.Drift(ctx, dsnOf(cfg, k.Item), k, n)
+	}
 	return execute(ctx, cfg, k.Item, `with dirty as (
 		insert into cache_dirty (counters, types, items, users) values (array[$2::smallint], array[$3::smallint], array[$4::bigint], array[0::bigint]))
 		update edge_counts set count = count + $1, changes = changes + 1
