@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/csv"
 	"encoding/json"
@@ -10,12 +11,14 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"likectl/cmd/app"
 	"likectl/cmd/imports"
+	"likectl/cmd/schema"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
@@ -70,6 +73,24 @@ func TestImportEqualsRecount(t *testing.T) {
 		require.NoError(t, err)
 		importTwice(t, longtest.Pick("20000", events), "csv")
 	})
+}
+
+// The same through the log, into Cassandra.
+func TestImportEqualsRecountAtTier4(t *testing.T) {
+	name := "recount_" + strconv.FormatInt(time.Now().UnixNano(), 36)
+	for key, value := range map[string]string{
+		"TIER": "4", "POSTGRES_DSN": containers.SharedPostgres(t).Database(t), "REDIS_ADDRS": containers.SharedRedis(t).Addr(), "REDIS_TIMEOUT": "2s",
+		"KAFKA_ADDRS": containers.SharedKafka(t).Addr(), "KAFKA_TOPIC": name, "KAFKA_DEAD_LETTER_TOPIC": name + "_dead",
+		"KAFKA_PARTITIONS": "16", "KAFKA_REPLICATION": "1", "KAFKA_MIN_ISR": "1", "KAFKA_TIMEOUT": "30s",
+		"CASSANDRA_ADDRS": containers.SharedCassandra(t).Addr(), "CASSANDRA_KEYSPACE": name, "CASSANDRA_REPLICATION": "1", "CASSANDRA_TIMEOUT": "20s",
+	} {
+		t.Setenv("LIKECTL_"+key, value)
+	}
+	cfg, err := config.Load("", nil)
+	require.NoError(t, err)
+	_, err = schema.Up(t.Context(), cfg)
+	require.NoError(t, err)
+	importTwice(t, cmp.Or(os.Getenv("LIKECTL_TEST_EVENTS"), "5000"), "csv")
 }
 
 func importTwice(t *testing.T, events, format string) {

@@ -39,7 +39,7 @@ func (l *lab) backlog(ctx context.Context, tier int) (left int64, err error) {
 	transport := &kafka.Transport{}
 	defer transport.CloseIdleConnections()
 	c := &kafka.Client{Addr: kafka.TCP(l.kafka.Addr()), Transport: transport}
-	topic := config.Default().Kafka.Topic
+	topic := topicOf(tier)
 	req := &kafka.ListOffsetsRequest{Topics: map[string][]kafka.OffsetRequest{}}
 	for p := range config.Default().Kafka.Partitions {
 		req.Topics[topic] = append(req.Topics[topic], kafka.LastOffsetOf(p))

@@ -27,22 +27,24 @@ const (
 	database   = "Postgres"
 	cache      = "Redis"
 	broker     = "Kafka"
+	edgeStore  = "Cassandra"
 )
 
 // lab is the machine with the backends of all tiers.
 type lab struct {
 	process.Lab
 
-	pg    *containers.Postgres
-	redis *containers.Redis
-	kafka *containers.Kafka
-	pids  map[string]int
-	dsns  map[int]string // by tier
-	runs  uint64
-	smoke bool // that it works is what is asked, on a machine that may have other things to do
+	pg        *containers.Postgres
+	redis     *containers.Redis
+	kafka     *containers.Kafka
+	cassandra *containers.Cassandra
+	pids      map[string]int
+	dsns      map[int]string // by tier
+	runs      uint64
+	smoke     bool // that it works is what is asked, on a machine that may have other things to do
 }
 
-func openLab(ctx context.Context) (l *lab, err error) {
+func openLab(ctx context.Context, top int) (l *lab, err error) {
 	l = &lab{pids: make(map[string]int), dsns: make(map[int]string)}
 	defer func() {
 		if err != nil {
@@ -64,12 +66,20 @@ func openLab(ctx context.Context) (l *lab, err error) {
 		return l, err
 	}
 	l.Opened(l.kafka.Close)
-	for name, c := range map[string]*containers.Container{database: l.pg.Container, cache: l.redis.Container, broker: l.kafka.Container} {
+	servers := map[string]*containers.Container{database: l.pg.Container, cache: l.redis.Container, broker: l.kafka.Container}
+	if top >= 4 {
+		if l.cassandra, err = containers.OpenCassandra(ctx); err != nil {
+			return l, err
+		}
+		l.Opened(l.cassandra.Close)
+		servers[edgeStore] = l.cassandra.Container
+	}
+	for name, c := range servers {
 		if l.pids[name], err = c.ProcessID(ctx); err != nil {
 			return l, err
 		}
 	}
-	for _, tier := range []int{1, 2, 3} {
+	for tier := 1; tier <= top; tier++ {
 		if err := l.makeDatabase(ctx, tier); err != nil {
 			return l, err
 		}
@@ -100,10 +110,15 @@ func (l *lab) env(tier int) []string {
 		env = append(env, "LIKECTL_REDIS_ADDRS="+l.redis.Addr())
 	}
 	if tier >= 3 {
-		env = append(env, "LIKECTL_KAFKA_ADDRS="+l.kafka.Addr(), "LIKECTL_KAFKA_REPLICATION=1", "LIKECTL_KAFKA_MIN_ISR=1")
+		env = append(env, "LIKECTL_KAFKA_ADDRS="+l.kafka.Addr(), "LIKECTL_KAFKA_REPLICATION=1", "LIKECTL_KAFKA_MIN_ISR=1", "LIKECTL_KAFKA_TOPIC="+topicOf(tier))
+	}
+	if tier >= 4 {
+		env = append(env, "LIKECTL_CASSANDRA_ADDRS="+l.cassandra.Addr(), "LIKECTL_CASSANDRA_REPLICATION=1")
 	}
 	return env
 }
+
+func topicOf(tier int) string { return "tier" + strconv.Itoa(tier) }
 
 // system is what is measured: the processes of one tier.
 type system struct {
@@ -199,6 +214,9 @@ func (l *lab) watch(s *system) map[string]int {
 	}
 	if s.tier >= 3 {
 		pids[broker] = l.pids[broker]
+	}
+	if s.tier >= 4 {
+		pids[edgeStore] = l.pids[edgeStore]
 	}
 	if s.aggregate != nil {
 		pids[aggregator] = s.aggregate.PID()

@@ -1,6 +1,6 @@
-// Command tiers measures tiers 1, 2 and 3 beside each other on this machine: one
+// Command tiers measures tiers 1 to 4 beside each other on this machine: one
 // likectl of each tier by turns (at tier 3 with an aggregator beside it) over the same
-// Postgres, Redis and Kafka, at one rate, in interleaved rounds.
+// Postgres, Redis, Kafka and Cassandra, at one rate, in interleaved rounds.
 //
 //	make bench-tiers
 //
@@ -40,12 +40,12 @@ func main() {
 	var o options
 	flag.DurationVar(&o.length, "length", 5*time.Second, "how long each run measures")
 	flag.IntVar(&o.rounds, "rounds", 3, "rounds of all cases")
-	flag.IntVar(&o.top, "top", 3, "the highest `tier` that is measured")
+	flag.IntVar(&o.top, "top", 4, "the highest `tier` that is measured")
 	flag.Float64Var(&o.rate, "rate", 2000, "likes per second of the runs that compare processor time")
 	flag.StringVar(&o.out, "out", "benchmarks/results", "`folder` of the result")
 	flag.Parse()
-	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.rate <= 0 || o.top < 1 || o.top > 3 {
-		fmt.Fprintln(os.Stderr, "tiers: want flags alone: a length of 1s or more, 1 round or more, a rate above 0, a top from 1 to 3")
+	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.rate <= 0 || o.top < 1 || o.top > 4 {
+		fmt.Fprintln(os.Stderr, "tiers: want flags alone: a length of 1s or more, 1 round or more, a rate above 0, a top from 1 to 4")
 		os.Exit(2)
 	}
 	process.Main("tiers", func(ctx context.Context) error { return run(ctx, o) })
@@ -56,7 +56,7 @@ func run(ctx context.Context, o options) (err error) {
 	if err := os.MkdirAll(o.out, 0o755); err != nil { //nolint:gosec // results are for everybody
 		return err // better now than at the end
 	}
-	l, err := openLab(ctx)
+	l, err := openLab(ctx, o.top)
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ const (
 // cases are those of the tiers up to one.
 func cases(top int) []Case {
 	all := []Case{{tier: nobody, kind: cpu, mix: "write"}}
-	for _, tier := range []int{1, 2, 3} {
+	for _, tier := range []int{1, 2, 3, 4} {
 		for _, mix := range []string{"write", "hot", "batch"} {
 			all = append(all, Case{tier, cpu, mix}, Case{tier, knee, mix})
 		}
@@ -246,6 +246,10 @@ func (l *lab) probe(ctx context.Context, s *system) (took []float64, err error) 
 		return nil, err
 	}
 	defer func() { _ = conn.Close(whole) }()
+	table := "counters"
+	if s.tier >= 4 {
+		table = "edge_counts"
+	}
 	const interval = 10 * time.Millisecond
 	item := likes.ItemID(2*population) + likes.ItemID(l.runs)*population
 	for retry.Sleep(ctx, interval) == nil {
@@ -258,7 +262,7 @@ func (l *lab) probe(ctx context.Context, s *system) (took []float64, err error) 
 		}
 		answered := time.Now()
 		err := eventually(whole, "a like is counted", func() (there bool, err error) {
-			err = conn.QueryRow(whole, "select exists(select from counters where counter = 1 and item_type = 1 and item_id = $1 and count = 1)", int64(item)).Scan(&there)
+			err = conn.QueryRow(whole, "select exists(select from "+table+" where counter = 1 and item_type = 1 and item_id = $1 and count = 1)", int64(item)).Scan(&there)
 			return there, err
 		})
 		if err != nil {

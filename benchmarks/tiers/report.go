@@ -40,7 +40,7 @@ func (r *report) median(c Case, of func(Measured) float64) float64 {
 
 func (r *report) markdown() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# Tiers up to %d beside each other, %s UTC\n\n%d cores (%s), %d GiB, Linux %s, %s. Load, servers, Postgres, Redis and Kafka share the cores.\n",
+	fmt.Fprintf(&b, "# Tiers up to %d beside each other, %s UTC\n\n%d cores (%s), %d GiB, Linux %s, %s. Load, servers and their backends share the cores.\n",
 		r.o.top, r.started.Format("2006-01-02 15:04"), r.machine.CPUs, r.machine.CPU, r.machine.Memory>>30, r.machine.Kernel, r.machine.Go)
 	fmt.Fprintf(&b, "%d interleaved rounds, %v a run, %d connections, a million users and items (*write*), one item (*hot*), or\n50 likes a request (*batch*); counts one by one (*count*) and in pages of 50 (*counts*). Medians. "+
 		"After each run all counts equalled their edges.\n\n    make bench-tiers\n\n", r.o.rounds, r.o.length, connections)
@@ -58,14 +58,14 @@ func (r *report) markdown() string {
 
 // processors is the table of what a like costs at one rate.
 func (r *report) processors(b *strings.Builder) {
-	fmt.Fprintf(b, "## Processor time of a like at %.0f/s, in microseconds\n\n| | likectl | aggregator | Postgres | Redis | Kafka | sum | likes per write of a counter | P99 ms |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|\n", r.o.rate)
+	fmt.Fprintf(b, "## Processor time of a like at %.0f/s, in microseconds\n\n| | likectl | aggregator | Postgres | Redis | Kafka | Cassandra | sum | likes per write of a counter | P99 ms |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n", r.o.rate)
 	for _, c := range cases(r.o.top) {
 		if c.kind != cpu {
 			continue
 		}
 		fmt.Fprintf(b, "| %s |", strings.TrimSuffix(c.name(), ", "+cpu))
 		sum := 0.0
-		for _, process := range []string{instance, aggregator, database, cache, broker} {
+		for _, process := range []string{instance, aggregator, database, cache, broker, edgeStore} {
 			us := r.median(c, func(m Measured) float64 { return m.CPU[process] })
 			sum += us
 			fmt.Fprintf(b, " %s |", figure(us))
@@ -108,7 +108,7 @@ func (r *report) caught(b *strings.Builder) {
 
 // servers is the processor time of all processes but the generator.
 func (m Measured) servers() (sum float64) {
-	for _, process := range []string{instance, aggregator, database, cache, broker} {
+	for _, process := range []string{instance, aggregator, database, cache, broker, edgeStore} {
 		sum += m.CPU[process]
 	}
 	return sum

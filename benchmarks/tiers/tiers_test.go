@@ -12,7 +12,7 @@ import (
 // One short round of what has the most parts: that everything works, not what it says.
 func TestTier3IsMeasured(t *testing.T) {
 	longtest.Only(t, "benchmarks")
-	l, err := openLab(t.Context())
+	l, err := openLab(t.Context(), 3)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, l.Close()) }()
 	l.smoke = true
