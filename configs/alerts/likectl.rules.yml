@@ -197,7 +197,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.backend }} is down for {{ $labels.instance }}"
-          data: "Without Redis everything stays exact, and slower. Without a database or Kafka likes are accepted (202) and reads are marked stale; tier 1 returns 503 and applies nothing."
+          data: "Without Redis everything stays exact, and slower. Without Cassandra likes wait in the log, counts stand still and lists return 503. Without a database or Kafka likes are accepted (202) and reads are marked stale; tier 1 returns 503 and applies nothing."
           run: "curl -s http://127.0.0.1:9090/readyz; likectl doctor -c FILE"
       - alert: LikectlSpoolWaits
         expr: likectl_spool_oldest_seconds > 300
