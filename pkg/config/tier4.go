@@ -1,10 +1,10 @@
 package config
 
 import (
-	"crypto/tls"
 	"fmt"
 	"time"
 
+	"likectl/pkg/internal/tlsfiles"
 	"likectl/pkg/shard"
 	"likectl/pkg/store/cassandra"
 )
@@ -56,7 +56,10 @@ func (c Config) CassandraStore() (cassandra.Config, error) {
 		Username: k.Username, Password: k.Password.Reveal(), Timeout: k.Timeout, AllowUnsafe: k.AllowUnsafe,
 	}
 	if k.TLS {
-		out.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
+		var err error
+		if out.TLS, err = tlsfiles.Client(k.CAFile, "", ""); err != nil {
+			return out, fmt.Errorf("cassandra.%w", err)
+		}
 	}
 	return out, nil
 }
