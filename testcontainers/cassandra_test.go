@@ -10,6 +10,7 @@ import (
 	"github.com/gocql/gocql"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
 )
 
@@ -29,6 +30,7 @@ func cassandraSession(t *testing.T, addr, keyspace string) *gocql.Session {
 }
 
 func TestCassandra_PauseKillAndComeBack(t *testing.T) {
+	longtest.Only(t, "stores")
 	c := containers.SharedCassandra(t)
 	keyspace := c.Keyspace(t)
 	s := cassandraSession(t, c.Addr(), keyspace)

@@ -7,10 +7,12 @@ import (
 	"github.com/segmentio/kafka-go"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
 )
 
 func TestKafka_KillKeepsMessages(t *testing.T) {
+	longtest.Only(t, "stores")
 	k := containers.SharedKafka(t)
 	topic := k.Topic(t, 1)
 	transport := &kafka.Transport{}

@@ -5,10 +5,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
 )
 
 func TestPostgresPair_PromotionKeepsCommits(t *testing.T) {
+	longtest.Only(t, "stores")
 	p := containers.StartPostgresPair(t)
 	conn := connect(t, p.Primary.DSN("postgres"))
 	_, err := conn.Exec(t.Context(), "CREATE TABLE notes (i int)")

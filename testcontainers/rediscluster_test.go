@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
 )
 
@@ -22,6 +23,7 @@ func clusterClient(t *testing.T, c *containers.RedisCluster) *redis.ClusterClien
 }
 
 func TestRedisCluster_WriteSurvivesFailover(t *testing.T) {
+	longtest.Only(t, "stores")
 	c := containers.StartRedisCluster(t)
 	r := clusterClient(t, c)
 	require.NoError(t, r.Set(t.Context(), "a", "1", 0).Err())
@@ -41,6 +43,7 @@ func TestRedisCluster_WriteSurvivesFailover(t *testing.T) {
 }
 
 func TestRedisCluster_CutPeersLosesWritesThatClientsSawAcknowledged(t *testing.T) {
+	longtest.Only(t, "stores")
 	// For as long the old master takes writes.
 	c := containers.StartRedisCluster(t, "--appendonly", "yes", "--cluster-node-timeout", "5000")
 	r := clusterClient(t, c)
@@ -62,6 +65,7 @@ func TestRedisCluster_CutPeersLosesWritesThatClientsSawAcknowledged(t *testing.T
 }
 
 func TestRedisCluster_CutAndPausedNodesAreSilent(t *testing.T) {
+	longtest.Only(t, "stores")
 	c := containers.SharedRedisCluster(t)
 	addr := c.Addrs()[0]
 	soon := 200 * time.Millisecond

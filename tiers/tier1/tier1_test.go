@@ -38,12 +38,14 @@ func TestMain(m *testing.M) {
 
 // The suites, each on both engines.
 
-func TestPostgresConformance(t *testing.T) { tiertest.Run(t, onPostgres(true)) }
+func TestPostgresConformance(t *testing.T) { tiertest.Run(t, onPostgres(false)) }
 func TestPostgresMetamorphic(t *testing.T) { tiertest.Metamorphic(t, onPostgres(false)) }
 func TestPostgresConcurrent(t *testing.T)  { tiertest.Concurrent(t, onPostgres(false)) }
 func TestEmbeddedConformance(t *testing.T) { tiertest.Run(t, onSQLite()) }
 func TestEmbeddedMetamorphic(t *testing.T) { tiertest.Metamorphic(t, onSQLite()) }
 func TestEmbeddedConcurrent(t *testing.T)  { tiertest.Concurrent(t, onSQLite()) }
+
+func TestPostgresConformanceUnderFaults(t *testing.T) { tiertest.RunFaults(t, onPostgres(true)) }
 
 // The same through the API and its client. In make test, tiertest does that over the oracle.
 

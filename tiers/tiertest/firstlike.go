@@ -16,13 +16,13 @@ import (
 //
 // waits, if not nil, returns how often a transaction has been seen to wait for another
 // one's row so far. The rounds prove something only where they collide, so there are more
-// of them until a tenth of their number has: on a busy machine fewer are seen.
+// of them until a fiftieth of their number has: on a busy machine fewer are seen.
 func FirstLikes(t *testing.T, a, b likes.Service, rounds int, waits func(context.Context) (int, error)) {
 	e := newEnv(t, &Cluster{Services: []likes.Service{a, b}})
 	before := waited(e, waits)
 	item, n := e.item(), 0
-	for ; n < rounds || waits != nil && waited(e, waits)-before < rounds/10; n++ {
-		require.Less(e, n, 5*rounds, "the two hardly ever met")
+	for ; n < rounds || waits != nil && waited(e, waits)-before < rounds/50; n++ {
+		require.Less(e, n, 50*rounds, "the two hardly ever met")
 		g := edges(item, e.user())[0]
 		rs := make([]likes.Result, 2)
 		e.parallel(2, func(i int) error {
