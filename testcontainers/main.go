@@ -76,6 +76,12 @@ func Main(m *testing.M, leakOptions ...goleak.Option) {
 		// what clears its idle workers up to a second longer than the server.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
+	if os.Getenv(poolVariable) != "" {
+		// testcontainers closes its connection to Docker only with the container, which is handed on.
+		leakOptions = append(leakOptions,
+			goleak.IgnoreAnyFunction("net/http.(*persistConn).readLoop"),
+			goleak.IgnoreAnyFunction("net/http.(*persistConn).writeLoop"))
+	}
 	sharing.mu.Lock()
 	sharing.main = true
 	sharing.mu.Unlock()

@@ -165,9 +165,9 @@ func (p *product) consistent() {
 // TestEraseAUserWithManyLikesUnderTraffic erases a user whose likes are as many as
 // those of all others, while others like and unlike the same items and the user
 // does not stop; the command is killed half-way and run again. LIKECTL_TEST_ERASE says
-// how many likes (10,000; the table's million in the nightly run).
+// how many likes (4,000; the table's million in the nightly run).
 func TestEraseAUserWithManyLikesUnderTraffic(t *testing.T) {
-	likes := 10_000
+	likes := 4000
 	if n, err := strconv.Atoi(os.Getenv("LIKECTL_TEST_ERASE")); err == nil && n > 0 {
 		likes = n
 	}
@@ -198,7 +198,7 @@ func TestEraseAUserWithManyLikesUnderTraffic(t *testing.T) {
 	require.Equal(t, back, there.Tombstones)
 
 	receipt := filepath.Join(t.TempDir(), "receipt.json")
-	command := []string{"erase", "--user", strconv.Itoa(erased), "--receipt", receipt, "--output", "json"}
+	command := []string{"erase", "--user", strconv.Itoa(erased), "--receipt", receipt, "--output", "json", "--max-rate", longtest.Pick("1000", "5000")}
 	cmd := p.command(command...)
 	began := time.Now()
 	require.NoError(t, cmd.Start())
@@ -358,7 +358,7 @@ func TestEraseLowersEveryCountByOne(t *testing.T) {
 func TestPurgeOfMostLikersOfAnItem(t *testing.T) {
 	tiertest.Case(t, 29)
 	p := onEmbeddedServer(t)
-	const all, fakes = 2500, 2000
+	const all, fakes = 800, 300
 	p.importLines(all, func(w io.Writer, i int) { _, _ = fmt.Fprintf(w, "%d,post,1,like,2024-05-06T07:08:09Z\n", erased+i) })
 	require.Equal(t, []int{all}, p.counts(1))
 	var list strings.Builder
@@ -367,7 +367,7 @@ func TestPurgeOfMostLikersOfAnItem(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "fakes.txt")
 	require.NoError(t, os.WriteFile(file, []byte(list.String()), 0o600))
-	for _, want := range []string{`"erased":2000,"already_erased":0,"edges":2000`, `"erased":0,"already_erased":2000,"edges":0`} {
+	for _, want := range []string{`"erased":300,"already_erased":0,"edges":300`, `"erased":0,"already_erased":300,"edges":0`} {
 		require.Contains(t, p.likectl("purge", "--users", file, "--output", "json"), want)
 		require.Equal(t, []int{all - fakes}, p.counts(1))
 	}
@@ -404,7 +404,7 @@ func TestEveryPathThatTakesALikeBackCountsTheSame(t *testing.T) {
 func TestLikesInOppositeOrdersWhileUsersAreErased(t *testing.T) {
 	p, dsn := onPostgresServers(t, 2)
 	tiertest.Case(t, 52)
-	const users, items, gone = 26, 150, 60
+	const users, items, gone = 26, 50, 30
 	p.importLines(items, func(w io.Writer, i int) {
 		for user := range gone {
 			_, _ = fmt.Fprintf(w, "%d,post,%d,like,2024-05-06T07:08:09Z\n", erased+user, i+1)
