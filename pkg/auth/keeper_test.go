@@ -320,7 +320,7 @@ func TestOpen_NamesTheSourceAndTheFileThatIsBad(t *testing.T) {
 		{jwks(jwkOf(ec.key.Public(), map[string]any{"d": "AAAA"})), "private key"},
 		{jwks(jwkOf(ec.key.Public(), map[string]any{"x": "AAAA"})), "want 32"},
 		{jwks(jwkOf(ec.key.Public(), map[string]any{"x": must(jwkOf(ec.key.Public(), nil)["y"].(string), nil)})), "point"}, //nolint:forcetypeassert // it is text
-		{jwks(jwkOf(ec.key.Public(), map[string]any{"kid": 1})), "kid is no text"},
+		{jwks(jwkOf(ec.key.Public(), map[string]any{"kid": 1})), "kid is not a string"},
 		{[]byte(`{"kty":"EC"`), "not a JSON object"},
 		{[]byte(`{"a":1}`), "neither a JWK nor a JWKS"},
 		{bytes.Repeat([]byte{' '}, maxDocument+1), "more than"},

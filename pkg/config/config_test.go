@@ -340,7 +340,7 @@ func TestBadConfigurationIsRefusedAndNamed(t *testing.T) {
 		"erase:\n  max_rate: 1.9\n":                  "erase.max_rate: want a whole number",
 		"visibility:\n  cache: true\n":               "visibility.cache: want a duration",
 		"telemetry:\n  sample_ratio: \"\"\n":         "telemetry.sample_ratio: want a number",
-		"auth:\n  issuer: true\n":                    "auth.issuer: want a text",
+		"auth:\n  issuer: true\n":                    "auth.issuer: want a string",
 		"stop_delay: -1s\n":                          "stop_delay: want 0s to 5m0s",
 		"stop_delay: 6m\n":                           "stop_delay: want 0s to 5m0s",
 		"a: [\n":                                     "read configuration file",

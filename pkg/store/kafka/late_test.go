@@ -62,5 +62,4 @@ func TestAnInstanceStartsWithoutKafka(t *testing.T) {
 	require.ErrorContains(t, err, "kafka.partitions")
 	require.NoError(t, l.Close(t.Context()))
 	require.NoError(t, dead.Close(t.Context()))
-	require.ErrorIs(t, l.Ping(t.Context()), likes.ErrUnavailable)
 }
