@@ -55,7 +55,10 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	if err != nil {
 		return err
 	}
-	deps := tier2.Deps{Primary: told{s.All, done}, Cells: s.Cache, Clock: clk, Spool: s.Spool, PrimaryGuard: primary, CacheGuard: cache}
+	deps := tier2.Deps{
+		Primary: told{roleStore{s.All, &t.role}, done}, Cells: roleCells{s.Cache, &t.role}, Clock: clk, Spool: roleSpool{s.Spool, &t.role},
+		PrimaryGuard: primary, CacheGuard: cache,
+	}
 	if s.Replica != nil {
 		if err := t.guardReplica(s.Replica); err != nil {
 			return err
@@ -68,7 +71,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 		return err
 	}
 	t.opened.Push("write path", service.Close)
-	t.Service, t.Queued, t.Spool, t.Guarded, t.Cache = service, service.Queued, s.Spool, primary.Do, service
+	t.Service, t.Queued, t.Spool, t.Guarded, t.Cache = outwaiting{service, clk, &t.role}, service.Queued, s.Spool, primary.Do, service
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"likectl/pkg/clock"
@@ -86,7 +87,7 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 	s := t.stores
 	b := logtier.Backends{
 		Slots: s.Slots, Follow: s.Follow, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Layout().Stripes,
-		Log: s.Log, Cells: s.Cache, Recents: s.Cache.Recents(), Beats: s.Cache, Clock: clk,
+		Log: s.Log, Cells: roleCells{s.Cache, &t.role}, Recents: s.Cache.Recents(), Beats: s.Cache, Clock: clk,
 	}
 	for _, db := range s.Databases {
 		of := logtier.Cluster{Database: db}
@@ -152,6 +153,10 @@ func (h *Hooks) ofInstance(lanes int) logtier.Hooks {
 // tallies, which at the other tiers the write path does.
 func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks logtier.AggregatorHooks, forgot func(int, time.Duration, error)) error {
 	cfg := t.cfg
+	b.Clusters = slices.Clone(b.Clusters)
+	for i := range b.Clusters {
+		b.Clusters[i].Database = roleDatabase{b.Clusters[i].Database, &t.role}
+	}
 	host, _ := os.Hostname()                                                      // only to be recognised by
 	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // its windows are nobody's call; Close ends them
 		Member: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6]),
@@ -175,7 +180,7 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 	}
 	own := logtier.Own{TypeName: types.Name}
 	if waiting := t.stores.Spool; waiting != nil {
-		own.Spool, t.Spool = waiting, waiting
+		own.Spool, t.Spool = roleSpool{waiting, &t.role}, waiting
 	}
 	appends := batching(cfg.Write)
 	appends.Lanes = appendLanes

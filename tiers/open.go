@@ -28,8 +28,10 @@ type Options struct {
 	Serve bool
 	// Migrating allows a database that another tier has its edges in or counts for.
 	Migrating bool
-	Hooks     Hooks
-	Log       *slog.Logger
+	// Role is the one that it begins in; see [Tier.SetRole].
+	Role  Role
+	Hooks Hooks
+	Log   *slog.Logger
 }
 
 // Hooks report the measurements of every tier. A nil function is not called.
@@ -95,6 +97,7 @@ type Tier struct {
 	log     *slog.Logger
 	opened  lifecycle.Stack
 	late    lateSteps
+	role    role
 	sight   atomic.Pointer[visibility.Guard] // nil: the API asks no database that may be down
 	replica *ladder.Backend                  // nil: there is none
 	behind  atomic.Int64                     // the replica's lag, in nanoseconds
@@ -103,6 +106,7 @@ type Tier struct {
 // Open starts the configured tier over its stores. Either all of it runs or nothing does.
 func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, error) {
 	t := &Tier{Store: s.All, Ledgers: s.Ledgers(cfg.Kafka.Topic), cfg: cfg, stores: s, log: o.Log, late: lateSteps{log: o.Log}}
+	t.SetRole(o.Role)
 	err := t.WhenAnswered(ctx, func(ctx context.Context) error { return t.checkPlacement(ctx, o.Migrating) })
 	switch {
 	case err != nil:

@@ -118,7 +118,7 @@ func (t *Tier) settledSlots(ctx context.Context) (shard.Map, error) {
 
 // OpenForRestore opens a store to restore a backup into. An embedded one may be new.
 func OpenForRestore(ctx context.Context, cfg config.Config) (*Tier, backup.Target, error) {
-	t := &Tier{log: Quiet(), evenIfClosed: true}
+	t := &Tier{log: Quiet(), local: new(local), side: sideOf(cfg), evenIfClosed: true}
 	if err := t.open(ctx, cfg, tiers.Options{Log: t.log}, false); err != nil {
 		return nil, backup.Target{}, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}

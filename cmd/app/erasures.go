@@ -20,7 +20,11 @@ import (
 // Receipts returns the erasures of the tier's store, with receipts that the
 // instances' secret signs: it must be loaded.
 func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
-	return erase.NewLocal(t.Erasures, erase.ReceiptConfig{
+	return t.receipts(cfg, t.Erasures)
+}
+
+func (t *Tier) receipts(cfg config.Config, of erase.Store) (*erase.Local, error) {
+	return erase.NewLocal(of, erase.ReceiptConfig{
 		Secret: t.Secret, Store: string(t.stores.Engine), LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
 	})
 }
@@ -91,7 +95,7 @@ const resumeEvery = 10 * time.Second
 // resumeErasures goes on in the background with what broke off: nobody may ever
 // run the command again. Several instances that start at once share the work. While the
 // store is away it is waited for.
-func (s *Server) resumeErasures(ctx context.Context, erasures erase.Store) {
+func (s *stack) resumeErasures(ctx context.Context, erasures erase.Store) {
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
 	go func() {
@@ -113,7 +117,7 @@ func (s *Server) resumeErasures(ctx context.Context, erasures erase.Store) {
 			s.log.Info("no erasure is left unfinished", "users", sum.Users, "rows", sum.Rows())
 		}
 	}()
-	s.opened.Push("erasures", func(ctx context.Context) error {
+	s.workers.Push("erasures", func(ctx context.Context) error {
 		stop()
 		select {
 		case <-done:

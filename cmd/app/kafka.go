@@ -20,12 +20,15 @@ func (t *Tier) logConfig(ctx context.Context, cfg config.Config) (kafka.Config, 
 	if len(c.Addrs) > 0 {
 		return c, nil
 	}
-	broker, err := kafkastandin.Start(ctx, filepath.Join(cfg.Data, logFolder))
-	if err != nil {
-		return c, err
+	if t.local.kafka == "" {
+		broker, err := kafkastandin.Start(ctx, filepath.Join(cfg.Data, logFolder))
+		if err != nil {
+			return c, err
+		}
+		t.local.opened.Push("kafka stand-in", func(context.Context) error { broker.Close(); return nil })
+		t.local.kafka = broker.Addr()
 	}
-	t.opened.Push("kafka stand-in", func(context.Context) error { broker.Close(); return nil })
-	c.Addrs, c.Replication, c.MinISR = []string{broker.Addr()}, 1, 1
+	c.Addrs, c.Replication, c.MinISR = []string{t.local.kafka}, 1, 1
 	return c, nil
 }
 

@@ -44,9 +44,10 @@ func logHooks(m *telemetry.Metrics) (tier3.Hooks, tier3.AggregatorHooks) {
 }
 
 // gauges shows how far the databases and the replica are behind, and what waits.
-func (t *Tier) gauges(m *telemetry.Metrics) {
+func gauges(m *telemetry.Metrics, t func() *Tier) {
 	behind := func(of func(tier3.Behind) float64) func() float64 {
 		return func() (worst float64) {
+			t := t()
 			if t.Behind == nil {
 				return 0
 			}
@@ -61,22 +62,25 @@ func (t *Tier) gauges(m *telemetry.Metrics) {
 	m.Gauge("likectl_log_lag_seconds", "Age of the oldest log record that has been read but not applied.",
 		behind(func(b tier3.Behind) float64 { return b.Oldest.Seconds() }))
 	m.Gauge("likectl_replica_lag_seconds", "Age of the last commit that the replica has replayed; it also grows while nothing is written.", func() float64 {
-		return t.ReplicaLag().Seconds()
+		return t().ReplicaLag().Seconds()
 	})
 	m.Gauge("likectl_instance_lease_seconds", "Time left on the lease of this instance's id.", func() float64 {
+		t := t()
 		if t.Held == nil {
 			return 0
 		}
 		return t.Held().Seconds()
 	})
-	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return float64(t.Queued()) })
+	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return float64(t().Queued()) })
 	m.Gauge("likectl_sharded_counters", "Hot counters that have shards, as this aggregator last saw them.", func() float64 {
+		t := t()
 		if t.Sharded == nil {
 			return 0
 		}
 		return float64(t.Sharded())
 	})
 	filter := func() (keys, bytes int64) {
+		t := t()
 		if t.FilterSize == nil {
 			return 0, 0
 		}

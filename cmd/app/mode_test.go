@@ -21,7 +21,8 @@ func (spooled) Full() bool            { return false }
 // Who stops an instance during an outage is told that its folder still has likes.
 func TestStoppedWithOperationsInTheSpool(t *testing.T) {
 	var log bytes.Buffer
-	s := &Server{tier: &Tier{Tier: &tiers.Tier{Spool: spooled(3)}}, log: slog.New(slog.NewTextHandler(&log, nil))}
+	s := &Server{log: slog.New(slog.NewTextHandler(&log, nil))}
+	s.host.serving.Store(&stack{tier: &Tier{Tier: &tiers.Tier{Spool: spooled(3)}}})
 	s.cfg.Data = "here"
 	ctx, stop := context.WithCancel(t.Context())
 	stop()

@@ -30,6 +30,7 @@ func (t *Tier) openPostgres(ctx context.Context, cfg config.Config, serve bool) 
 		if i == 0 {
 			t.shared = db
 		}
+		t.postgres = append(t.postgres, db)
 		s.Databases, all, maps = append(s.Databases, db), append(all, db), append(maps, db)
 	}
 	if cfg.Needs().Log {
@@ -101,6 +102,7 @@ func (t *Tier) openOne(ctx context.Context, cfg config.Config, dsn config.Secret
 	c := cfg.Postgres.Store(dsn)
 	c.Writers, c.SchemaUp, c.Logger = cfg.Writers(), schemaUp(cfg), t.log
 	c.Cached, c.FollowCached, c.Late = cfg.Needs().Cache, !serve, late
+	c.Writer = t.side.Writer(!serve)
 	if late {
 		c.Accept = t.key.Accept
 	}

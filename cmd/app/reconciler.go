@@ -10,7 +10,7 @@ import (
 
 // reconcileOnSchedule notes what the write path does, and returns the function that
 // starts the passes over the open tier; nil for an instance without that role.
-func (s *Server) reconcileOnSchedule(cfg config.Config, metrics *telemetry.Metrics, hooks *writepath.Hooks) (start func() error, err error) {
+func reconcileOnSchedule(cfg config.Config, metrics *telemetry.Metrics, hooks *writepath.Hooks) (start func(*stack) error, err error) {
 	if !cfg.Has(config.RoleReconciler) {
 		return nil, nil
 	}
@@ -24,7 +24,7 @@ func (s *Server) reconcileOnSchedule(cfg config.Config, metrics *telemetry.Metri
 		others(lane, writes, written)
 		recent.Wrote(lane, writes, written)
 	}
-	return func() error {
+	return func(s *stack) error {
 		schedule, err := reconcile.StartSchedule(reconcile.ScheduleConfig{
 			Sample: c.Sample, Every: c.Every, Tolerance: c.Tolerance,
 			BigEvery: c.BigEvery, BigTolerance: c.BigTolerance, PerSecond: c.MaxRate,
@@ -35,7 +35,7 @@ func (s *Server) reconcileOnSchedule(cfg config.Config, metrics *telemetry.Metri
 		if err != nil {
 			return err
 		}
-		s.opened.Push("scheduled reconcile", schedule.Close)
+		s.workers.Push("scheduled reconcile", schedule.Close)
 		return nil
 	}, nil
 }

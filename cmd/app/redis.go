@@ -13,14 +13,17 @@ import (
 func (t *Tier) openCache(ctx context.Context, cfg config.Config) error {
 	c := cfg.Redis.Store()
 	if len(c.Addrs) == 0 { // embedded: the command line has asked for it
-		server, err := standin.Start(ctx)
-		if err != nil {
-			return err
+		if t.local.redis == "" {
+			server, err := standin.Start(ctx)
+			if err != nil {
+				return err
+			}
+			t.local.opened.Push("redis stand-in", func(context.Context) error { server.Close(); return nil })
+			t.local.redis = server.Addr()
 		}
-		t.opened.Push("redis stand-in", func(context.Context) error { server.Close(); return nil })
-		c.Addrs = []string{server.Addr()}
+		c.Addrs = []string{t.local.redis}
 	}
-	c.Logger = t.log
+	c.Logger, c.Prefix = t.log, c.Prefix+t.side.CachePrefix()
 	cells, err := redis.Open(ctx, c)
 	if err != nil {
 		return fmt.Errorf("%w; check redis.addrs, redis.username and redis.password (LIKECTL_REDIS_PASSWORD): `%s`", err, command("likectl doctor", cfg))

@@ -14,22 +14,22 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
 
+	"likectl/migrate"
 	"likectl/pkg/abuse"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
-	"likectl/pkg/erase"
 	"likectl/pkg/hot"
 	"likectl/pkg/httpapi"
+	"likectl/pkg/ladder"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
 	"likectl/pkg/telemetry"
-	"likectl/pkg/version"
 	"likectl/pkg/visibility"
 	"likectl/pkg/writepath"
 	"likectl/tiers"
@@ -37,19 +37,26 @@ import (
 
 // Server is a tier behind its two listeners.
 type Server struct {
-	cfg    config.Config
-	log    *slog.Logger
-	tier   *Tier
-	health *httpapi.Health
-	hot    *hot.Tracker
-	tokens *auth.Authority
-	guard  *abuse.Guard // nil: none
-	tracer trace.Tracer // nil: no traces
-	api    net.Listener
-	admin  net.Listener
+	cfg  config.Config
+	log  *slog.Logger
+	host host
+	node *migrate.Node
 
-	opened lifecycle.Stack
-	failed chan error // a listener ended by itself
+	// What outlives a migration.
+	metrics     *telemetry.Metrics
+	hooks       tiers.Hooks
+	reconciling func(*stack) error     // nil: the instance does not have that role
+	outside     *visibility.Authorizer // nil: none
+	hot         *hot.Tracker
+	tokens      *auth.Authority
+	guard       *abuse.Guard // nil: none
+	tracer      trace.Tracer // nil: no traces
+	api         net.Listener
+	admin       net.Listener
+
+	opened   lifecycle.Stack
+	stopping atomic.Bool
+	failed   chan error // a listener ended by itself
 }
 
 // Open opens the tier and both listeners. Requests are answered from then on.
@@ -94,51 +101,27 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	if traces != nil {
 		hooks.Waited, hooks.Instance.Waited, s.tracer = traces.Waited, traces.Waited, traces.Tracer()
 	}
-	reconciling, err := s.reconcileOnSchedule(cfg, metrics, &hooks.Hooks.Hooks) //nolint:contextcheck // its passes are nobody's call; Close ends them
+	reconciling, err := reconcileOnSchedule(cfg, metrics, &hooks.Hooks.Hooks) //nolint:contextcheck // its passes are nobody's call; Close ends them
 	if err != nil {
 		return nil, err
 	}
-	s.tier, err = openTier(ctx, cfg, tiers.Options{Serve: true, Hooks: hooks, Log: log}, true)
+	s.metrics, s.hooks, s.reconciling, s.outside = metrics, hooks, reconciling, outside
+	t, err := openTier(ctx, cfg, tiers.Options{Serve: true, Hooks: hooks, Log: log}, true)
 	if err != nil {
 		return nil, err
 	}
-	s.opened.Push("tier", s.tier.Close)
-	s.tier.warnUnapplied(ctx, cfg)
-	if reconciling != nil {
-		if err := reconciling(); err != nil {
-			return nil, err
-		}
+	if err := s.openTokens(ctx, t, sources, adopt); err != nil {
+		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
-	if err := s.tier.LoadSecret(ctx, cfg, adopt); err != nil {
+	t.warnUnapplied(ctx, t.cfg)
+	t.warnMoved(cfg)
+	if err := s.start(ctx, t); err != nil {
 		return nil, err
 	}
-	if err := s.tier.ShareLimits(cfg); err != nil {
-		return nil, err
-	}
-	s.tier.gauges(metrics)
-	s.tokens, err = auth.Open(ctx, authConfig(cfg, s.tier.Secret, cfg.Auth.Cache), auth.Keys{
-		Sources: sources, FileEvery: cfg.Auth.FileRefresh, URLEvery: cfg.Auth.JWKSRefresh, Log: log, Read: metrics.KeysRead,
-	})
-	if err != nil {
-		return nil, err
-	}
-	s.opened.Push("token keys", s.tokens.Close)
-	steps, err := s.startLadder(ctx, metrics)
-	if err != nil {
-		return nil, err
-	}
-	health := httpapi.NewHealth(log, steps)
-	s.health = health
-	erasures, err := s.tier.Receipts(cfg)
-	if err != nil {
-		return nil, err
-	}
-	s.resumeErasures(ctx, erasures)
-	if waiting := s.tier.stores.Spool; waiting != nil {
-		s.opened.Go(ctx, "spool's erasures", func(ctx context.Context) { waiting.ForgetErased(ctx, s.tier.People, log) })
-	}
-	admin := s.adminHandler(health, metrics, erasures)
-	adminServer, err := httpapi.NewAdminServer(admin, s.bounds(adminConnections), log)
+	gauges(metrics, s.tier)
+	metrics.Ladder(func() ladder.Status { return s.host.serving.Load().ladder.Status() })
+	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().side.Tier) })
+	adminServer, err := httpapi.NewAdminServer(s.adminListener(), s.bounds(adminConnections), log)
 	if err != nil {
 		return nil, err
 	}
@@ -148,16 +131,8 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	if !cfg.Has(config.RoleAPI) {
 		return s, nil
 	}
-	guard, err := s.openSight(ctx, outside)
-	if err != nil {
-		return nil, err
-	}
-	api, err := s.apiHandler(health, metrics, guard)
-	if err != nil {
-		return nil, err
-	}
-	metrics.Gauge("likectl_waiting_requests", "Requests queued behind http.max_in_flight.", func() float64 { return float64(api.Waiting()) })
-	apiServer, err := httpapi.NewServer(api, s.bounds(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // its requests are not part of the start; Shutdown ends them
+	metrics.Gauge("likectl_waiting_requests", "Requests queued behind http.max_in_flight.", func() float64 { return float64(s.host.serving.Load().api.Waiting()) })
+	apiServer, err := httpapi.NewServer(&s.host.front, s.bounds(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // its requests are not part of the start; Shutdown ends them
 	if err != nil {
 		return nil, err
 	}
@@ -167,47 +142,33 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	return s, nil
 }
 
-func (s *Server) apiHandler(health *httpapi.Health, metrics *telemetry.Metrics, guard *visibility.Guard) (*httpapi.API, error) {
-	types, err := s.cfg.ItemTypes()
-	if err != nil {
-		return nil, err
+// tier returns the tier that serves.
+func (s *Server) tier() *Tier { return s.host.serving.Load().tier }
+
+// openTokens loads the first tier's secret and the keys of other issuers.
+func (s *Server) openTokens(ctx context.Context, t *Tier, sources []auth.Source, adopt bool) (err error) {
+	cfg := s.cfg
+	if err := t.LoadSecret(ctx, cfg, adopt); err != nil {
+		return err
 	}
-	versions, err := version.New(s.tier.Secret)
-	if err != nil {
-		return nil, err
-	}
-	rates, err := rates(s.cfg, s.tier.Limits, metrics, s.log)
-	if err != nil {
-		return nil, err
-	}
-	asked := catalog{s.tier.Catalog, s.tier}
-	return httpapi.New(httpapi.Config{
-		Service: s.tier.Service, Guard: guard, Catalog: asked, Auth: s.tokens, Versions: versions, Types: types, Health: health,
-		Limits: httpapi.Limits{
-			MaxBody: s.cfg.HTTP.MaxBody, RequestTimeout: s.cfg.HTTP.RequestTimeout, MinVersionWait: s.cfg.HTTP.MinVersionWait,
-			MaxInFlight: s.cfg.HTTP.MaxInFlight, MaxWait: s.cfg.HTTP.MaxWait,
-		},
-		Rates: rates,
-		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),
-		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},
-		Gzip:     s.cfg.HTTP.Gzip,
-		Observer: metrics, Tracer: s.tracer, UserHash: s.tier.UserHash, Logger: s.log,
+	s.tokens, err = auth.Open(ctx, authConfig(cfg, t.Secret, cfg.Auth.Cache), auth.Keys{
+		Sources: sources, FileEvery: cfg.Auth.FileRefresh, URLEvery: cfg.Auth.JWKSRefresh, Log: s.log, Read: s.metrics.KeysRead,
 	})
+	if err == nil {
+		s.opened.Push("token keys", s.tokens.Close)
+	}
+	return err
 }
 
-func (s *Server) adminHandler(health *httpapi.Health, metrics *telemetry.Metrics, erasures erase.Registry) http.Handler {
-	mux := httpapi.NewAdmin(health)
+// adminListener returns the admin listener's routes. Those that depend on the tier are the stack's.
+func (s *Server) adminListener() http.Handler {
+	mux := http.NewServeMux()
+	for _, path := range []string{"GET /healthz", "GET /readyz", "/admin/v1/"} {
+		mux.HandleFunc(path, s.host.serveAdmin)
+	}
 	mux.HandleFunc("GET /{$}", adminIndex)
-	config := adminapi.Config{
-		Service: s.tier.Service, Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Shards: s.tier.Shards, Erasures: erasures, Types: s.cfg.Items.Types,
-		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log, Transfer: s.tier.Transfer(),
-		Cache: s.tier.Cache, Drifted: metrics.Drifted, Reconciled: metrics.Reconciled,
-	}
-	if waiting := s.tier.stores.Spool; waiting != nil {
-		config.Spool, config.Erasures = waiting, spool.Erasures{Registry: erasures, Spool: waiting}
-	}
-	mux.Handle("/admin/v1/", adminapi.New(config).WithBackup(s.tier.Backups(s.cfg)))
-	mux.Handle("GET /metrics", metrics.Handler())
+	mux.Handle(adminapi.PathMigrate, adminapi.Migrate(adminapi.Config{Authorize: adminapi.AdminOnly(s.tokens), Log: s.log}, s.migrate))
+	mux.Handle("GET /metrics", s.metrics.Handler())
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
@@ -230,6 +191,7 @@ func adminIndex(w http.ResponseWriter, _ *http.Request) {
 /admin/v1/backup       backup,
 /admin/v1/hot          the items that are liked most often
 /admin/v1/erasures/    erase, purge and merge-users,
+/admin/v1/migrate      migrate,
 /admin/v1/spool/       spool discard
 `) // a client that is gone needs no list
 }
@@ -294,15 +256,15 @@ func (s *Server) Serve(ctx context.Context) error {
 	defer cancel()
 	err = errors.Join(err, s.opened.Close(ctx, s.log))
 	waiting := 0
-	if s.tier.Spool != nil {
-		waiting = s.tier.Spool.Len()
+	if s.tier().Spool != nil {
+		waiting = s.tier().Spool.Len()
 	}
 	switch {
 	case waiting > 0:
 		s.log.Warn("stopped: accepted writes still wait in the spool; keep the data folder and start an instance on it to apply them",
 			"operations", waiting, "data", s.cfg.Data)
 	case err == nil:
-		s.log.Info("stopped: every acknowledged write is " + s.tier.Service.Contract().Ack.String())
+		s.log.Info("stopped: every acknowledged write is " + s.tier().Service.Contract().Ack.String())
 	}
 	return err
 }
@@ -313,7 +275,8 @@ func (s *Server) leave() error {
 	if s.cfg.StopDelay == 0 {
 		return nil
 	}
-	s.health.Stopping()
+	s.stopping.Store(true)
+	s.host.serving.Load().health.Stopping()
 	s.log.Info("stopping: /readyz returns 503, requests are still served", "for", s.cfg.StopDelay)
 	delay := time.NewTimer(s.cfg.StopDelay)
 	defer delay.Stop()
@@ -333,7 +296,7 @@ const bannerTTL = time.Hour
 // On a terminal the example has a token. Elsewhere what is printed is kept, so it has
 // the command that makes one, with whole paths, and works when pasted as well.
 func (s *Server) Banner(w io.Writer, terminal bool) error {
-	c := s.tier.Service.Contract()
+	c := s.tier().Service.Contract()
 	token, err := s.exampleToken(terminal)
 	if err != nil {
 		return err
@@ -349,7 +312,7 @@ func (s *Server) Banner(w io.Writer, terminal bool) error {
 
   curl -X POST http://%s/v1/like -H 'Content-Type: application/json' -H "Authorization: Bearer %s" -d '{"item_id":"1","item_type":"%s"}'
 
-`, c.Tier, c.Name, s.tier.Backend, promise(c), s.cfg.Data, s.cfg.Data, s.Addr(), s.admin.Addr(), s.Addr(), token, s.itemType())
+`, c.Tier, c.Name, s.tier().Backend, promise(c), s.cfg.Data, s.cfg.Data, s.Addr(), s.admin.Addr(), s.Addr(), token, s.itemType())
 	return err
 }
 
@@ -374,8 +337,8 @@ func quoted(path string) string { return "'" + strings.ReplaceAll(path, "'", `'\
 
 // Announce logs what the banner says to people, without a token.
 func (s *Server) Announce() {
-	c := s.tier.Service.Contract()
-	s.log.Info("listening", "api", s.Addr(), "admin", s.admin.Addr().String(), "tier", c.Tier, "roles", s.cfg.Roles, "backend", s.tier.Backend)
+	c := s.tier().Service.Contract()
+	s.log.Info("listening", "api", s.Addr(), "admin", s.admin.Addr().String(), "tier", c.Tier, "roles", s.cfg.Roles, "backend", s.tier().Backend)
 }
 
 // itemType is a configured item type for the example, the one with the least

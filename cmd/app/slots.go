@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"likectl/cmd/cli"
+	"likectl/migrate"
 	"likectl/pkg/config"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/slots"
@@ -29,6 +30,7 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 			err = errors.Join(err, opened.Close(context.WithoutCancel(ctx), Quiet()))
 		}
 	}()
+	var first *postgres.Store
 	m = &slots.Mover{Topic: cfg.Kafka.Topic}
 	for i, dsn := range cfg.Postgres.DSNs() {
 		// Not Cached: no cache knows anything of the rows that it writes.
@@ -41,12 +43,17 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 		}
 		opened.Push("postgres", func(ctx context.Context) error { return within(ctx, db.Close) })
 		if i == 0 {
-			m.First = db
+			m.First, first = db, db
 		}
 		m.Databases, names = append(m.Databases, db), append(names, db.String())
 	}
 	if !log {
 		return m, names, closeAll, nil
+	}
+	if r, err := migrate.Load(ctx, first); err != nil {
+		return nil, nil, nil, err
+	} else if r.Active() {
+		return nil, nil, nil, cli.Usagef("slots cannot be moved during a migration; nothing was changed; finish it or roll it back first")
 	}
 	l, err := kafka.Open(ctx, cfg.Kafka.Store())
 	if err != nil {

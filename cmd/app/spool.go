@@ -12,6 +12,9 @@ import (
 )
 
 func (t *Tier) openSpool(ctx context.Context, cfg config.Config) error {
+	if t.stores.Spool = t.local.spool; t.stores.Spool != nil {
+		return nil
+	}
 	s, err := spool.Open(ctx, spool.PathIn(cfg.Data), spool.Config{
 		MaxEntries: cfg.Spool.MaxEntries, MaxBytes: int64(cfg.Spool.MaxBytes), Log: t.log,
 	})
@@ -22,7 +25,7 @@ func (t *Tier) openSpool(ctx context.Context, cfg config.Config) error {
 	if err != nil {
 		return fmt.Errorf("open the spool: %w", err)
 	}
-	t.opened.Push("spool", s.Close)
-	t.stores.Spool = s
+	t.local.opened.Push("spool", s.Close)
+	t.stores.Spool, t.local.spool = s, s
 	return nil
 }

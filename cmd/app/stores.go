@@ -9,8 +9,8 @@ import (
 	"log/slog"
 
 	"likectl/cmd/cli"
+	"likectl/migrate"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
@@ -18,7 +18,6 @@ import (
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/sqlite"
 	"likectl/pkg/writepath"
 	"likectl/tiers"
 	"likectl/tiers/tier2"
@@ -38,6 +37,15 @@ type Tier struct {
 
 	// evenIfClosed opens a store that is out of service, to fill it.
 	evenIfClosed bool
+
+	cfg   config.Config
+	local *local
+	// side is what it is open as, by the record as it was then.
+	side   migrate.Side
+	record migrate.Record
+	// placed: side was given. forMigrate: it is open for `likectl migrate`.
+	placed, forMigrate bool
+	postgres           []*postgres.Store
 
 	stores tiers.Stores
 	opened lifecycle.Stack
@@ -59,18 +67,40 @@ func openTier(ctx context.Context, cfg config.Config, o tiers.Options, register 
 	if cfg.Tier > tiers.Built {
 		return nil, notBuilt(cfg.Tier)
 	}
-	t := &Tier{log: o.Log}
-	if err := t.open(ctx, cfg, o, register); err != nil {
-		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+	return openServing(ctx, cfg, o, register, false)
+}
+
+// openServing opens the configured tier, or the one that a migration has led to since.
+func openServing(ctx context.Context, own config.Config, o tiers.Options, register, forMigrate bool) (*Tier, error) {
+	const tries = 4 // the record may change meanwhile, or lead to another database with its own
+	for cfg, try := own, 1; ; try++ {
+		t := &Tier{log: o.Log, local: new(local), side: sideOf(cfg), forMigrate: forMigrate}
+		err := t.open(ctx, cfg, o, register)
+		if err == nil {
+			return t, nil
+		}
+		err = errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+		moved := (*movedError)(nil)
+		if !errors.As(err, &moved) || try == tries {
+			return nil, err
+		}
+		if cfg, err = movedConfig(own, &moved.record, o.Serve); err != nil {
+			return nil, err
+		}
 	}
-	return t, nil
 }
 
 func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, register bool) (err error) {
+	t.cfg = cfg
+	t.opened.Push("data folder", t.local.use(t.log))
 	if cfg.Postgres.DSN == "" {
 		err = t.openEmbedded(ctx, cfg)
 	} else {
 		err = t.openPostgres(ctx, cfg, o.Serve)
+	}
+	if err == nil && !t.placed {
+		err = t.findSide(ctx, cfg, o.Serve)
+		o.Role, o.Migrating = roleIn(&t.record), t.record.Active()
 	}
 	if err != nil {
 		return err
@@ -150,20 +180,10 @@ func (t *Tier) nameBackends(cfg config.Config) {
 func (t *Tier) Close(ctx context.Context) error { return t.opened.Close(ctx, t.log) }
 
 func (t *Tier) openEmbedded(ctx context.Context, cfg config.Config) error {
-	dir, err := datadir.Open(cfg.Data)
-	if err != nil {
+	if err := t.local.openFolder(ctx, cfg); err != nil {
 		return err
 	}
-	t.opened.Push("data folder", func(context.Context) error { return dir.Close() })
-	open := sqlite.Open
-	if cfg.Needs().Cache {
-		open = sqlite.OpenCached
-	}
-	db, err := open(ctx, dir.Database())
-	if err != nil {
-		return err
-	}
-	t.opened.Push("sqlite", func(context.Context) error { return db.Close() })
+	dir, db := t.local.dir, t.local.db
 	t.stores = tiers.Stores{Engine: tiers.SQLite, All: db, Databases: []tiers.Database{db}} // which has all slots: the zero map
 	if cfg.Needs().Registers {
 		t.stores.Registers, t.stores.RegistersFound = db.EdgeRegisters(), true

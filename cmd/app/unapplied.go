@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"likectl/migrate"
 	"likectl/pkg/config"
 	"likectl/pkg/spool"
 	"likectl/pkg/store/kafka"
@@ -51,6 +52,9 @@ func serveAt(tier int, cfg config.Config) string {
 // leftInLog returns how many records of the data folder's log, if it has one, the embedded
 // database has not applied.
 func (t *Tier) leftInLog(ctx context.Context, cfg config.Config) (int64, error) {
+	if r, err := migrate.Load(ctx, t.registry()); err != nil || r.Exists() {
+		return 0, err // a migration drains the log, and may have it open
+	}
 	dir := filepath.Join(cfg.Data, logFolder)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return 0, nil

@@ -59,7 +59,7 @@ func (c catalog) ask(ctx context.Context, question func(context.Context, tiers.V
 }
 
 // openSight returns what decides who sees what, from the tier's store or an authorizer.
-func (s *Server) openSight(ctx context.Context, outside *visibility.Authorizer) (*visibility.Guard, error) {
+func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (*visibility.Guard, error) {
 	cfg, t := s.cfg, s.tier
 	v := visibility.Config{Registered: cfg.Items.Registered, Cache: cfg.Visibility.Cache, MaxEntries: cfg.Visibility.MaxEntries, Stale: cfg.Visibility.Stale}
 	if outside != nil {

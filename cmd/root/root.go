@@ -18,6 +18,7 @@ import (
 	"likectl/cmd/hot"
 	"likectl/cmd/imports"
 	"likectl/cmd/man"
+	"likectl/cmd/migrate"
 	"likectl/cmd/purge"
 	"likectl/cmd/ready"
 	"likectl/cmd/reconcile"
@@ -59,6 +60,7 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 		erase.NewCmd(),
 		purge.NewCmd(),
 		erase.NewMergeCmd(),
+		migrate.NewCmd(),
 		schema.NewCmd(),
 		config.NewCmd(),
 		spool.NewCmd(),

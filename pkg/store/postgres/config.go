@@ -59,6 +59,9 @@ type Config struct {
 	// Topic, unless "", is the log that the caller writes or applies: a database that applies
 	// another one, and not this, is refused with ErrInvalid.
 	Topic string
+	// Writer is the name by which the fence of a migration knows this store
+	// ([registry.Registry]). The fence lets a store without one through.
+	Writer string
 	// SchemaUp is the command that messages name where the schema is missing or
 	// old; "" means `likectl schema up`.
 	SchemaUp string
@@ -106,6 +109,9 @@ func (c Config) pool() (*pgxpool.Config, error) {
 	p.MaxConns = int32(min(c.MaxConns, 1<<15)) //nolint:gosec // bounded
 	p.MinConns = min(p.MinConns, p.MaxConns)
 	p.PingTimeout = pingTimeout
+	if params := p.ConnConfig.RuntimeParams; params["application_name"] == "" && c.Writer != "" {
+		params["application_name"] = "likectl tier " + c.Writer
+	}
 	dial(p.ConnConfig)
 	return p, nil
 }

@@ -30,10 +30,12 @@ func dirtyRow(epoch likes.Epoch, id int64) (int64, bool) {
 
 // everCachedSQL says whether there has ever been a row in the log of dirty cells. A
 // user who may not look at its sequence does not see it.
+// A migration to tier 1 has switched the cache off.
 const everCachedSQL = `
 select exists (select from pg_sequences s
 	join pg_class c on c.relname = s.sequencename join pg_namespace n on n.oid = c.relnamespace and n.nspname = s.schemaname
-	where c.oid = to_regclass('cache_dirty_id_seq') and s.last_value is not null)`
+	where c.oid = to_regclass('cache_dirty_id_seq') and s.last_value is not null)
+and not exists (select from likectl_migration where id and '1' = any(writers))`
 
 // followCached keeps the log of dirty cells, or warns, where the configuration says
 // that there is no cache and somebody else's has said that there is one.

@@ -131,7 +131,7 @@ func (s *Store) enter(ctx context.Context, conn *pgconn.PgConn) error {
 		return err
 	}
 	if behindPooler {
-		l.local = settingsSQL(s.timeout-grace, true) + s.path.column(true) + ", " + sameServerSQL(r.started)
+		l.local = settingsSQL(s.timeout-grace, true) + s.path.column(true) + s.writerColumn(true) + ", " + sameServerSQL(r.started)
 		l.texts = make(map[string]string)
 		for _, st := range statements(s.cached) {
 			l.texts[st.name] = st.sql

@@ -25,6 +25,7 @@ type Store struct {
 	pool    pool
 	path    searchPath
 	passive bool
+	writer  string
 	place   string
 	cached  bool
 	replica bool                         // a standby will do, and nothing is written
@@ -77,7 +78,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	s := &Store{
 		place: place(config.ConnConfig), hosts: hosts(config.ConnConfig), replica: replica, cached: c.Cached, timeout: c.StatementTimeout + grace,
 		reading: make(chan struct{}, int(config.MaxConns)-c.Writers), server: serverClock{started: time.Now()},
-		path: takePath(config.ConnConfig), passive: c.Passive, log: c.Logger, looking: make(chan struct{}, 1),
+		path: takePath(config.ConnConfig), passive: c.Passive, writer: c.Writer, log: c.Logger, looking: make(chan struct{}, 1),
 	}
 	s.params.New = func() any { return new(params) }
 	plain := config.ConnConfig.Copy()
@@ -104,7 +105,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		}
 		return s.enter(ctx, conn)
 	}
-	setup := sessionSQL(c.StatementTimeout) + s.path.column(false)
+	setup := sessionSQL(c.StatementTimeout) + s.path.column(false) + s.writerColumn(false)
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		if err := s.prepare(ctx, conn, setup); err != nil {
 			return err

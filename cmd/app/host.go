@@ -1,0 +1,241 @@
+package app
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/retry"
+	"likectl/pkg/spool"
+	"likectl/tiers"
+)
+
+// host opens, swaps and closes a server's stacks as a migration asks. Its node calls Follow and
+// Describe from one goroutine, and Move only while Follow is not running.
+type host struct {
+	front
+	s      *Server
+	stacks []*stack
+	local  *local
+	spool  atomic.Pointer[spool.Spool] // nil: no tier has needed one
+	// striped is the open tier that keeps its edges in Cassandra; nil if there is none.
+	striped atomic.Pointer[Tier]
+	// followed is the record that Follow was last given.
+	followed atomic.Pointer[migrate.Record]
+}
+
+var _ migrate.Host = (*host)(nil)
+
+// instanceName stays the same across restarts, and differs between instances that run at once.
+func instanceName(cfg config.Config) string {
+	name, _ := os.Hostname()
+	data, _ := filepath.Abs(cfg.Data)
+	return fmt.Sprintf("%s,%s,%s", name, cfg.AdminListen, data)
+}
+
+// Describe implements [migrate.Host].
+func (h *host) Describe() migrate.Member {
+	m := migrate.Member{Tier: h.serving.Load().tier.side.Tier, Aggregates: true}
+	for _, s := range h.stacks {
+		m.Aggregates = m.Aggregates && (!s.tier.side.Needs().Log || s.tier.Behind != nil)
+	}
+	if waiting := h.spool.Load(); waiting != nil {
+		m.Spooled = waiting.Len()
+	}
+	return m
+}
+
+// Follow implements [migrate.Host].
+func (h *host) Follow(ctx context.Context, r migrate.Record) error {
+	h.followed.Store(&r)
+	sides := []migrate.Side{r.Side(r.Serving())}
+	if r.BothOpen() {
+		sides = append(sides, r.Side(r.Serving().Other()))
+	}
+	h.keep(ctx, sides)
+	serving, err := h.open(ctx, &r, sides[0])
+	if err != nil {
+		return err
+	}
+	if db := h.local.db; db != nil {
+		if err := db.SetCached(ctx, slices.ContainsFunc(sides, func(s migrate.Side) bool { return s.Needs().Cache && (r.Mixed() || s == sides[0]) })); err != nil {
+			return err
+		}
+	}
+	serving.tier.SetRole(roleIn(&r))
+	if err := h.serve(ctx, serving); err != nil {
+		return err
+	}
+	h.keep(ctx, sides)
+	if !sides[0].Embedded {
+		text, _ := json.Marshal(r)
+		_ = os.WriteFile(hintIn(h.s.cfg.Data), text, 0o600) // the folder of tier 1 may be read-only
+	}
+	if r.BothOpen() {
+		_, err = h.open(ctx, &r, sides[1])
+	}
+	return err
+}
+
+func (h *host) record() *migrate.Record { return h.followed.Load() }
+
+// roleIn returns the role of the tier that serves.
+func roleIn(r *migrate.Record) tiers.Role {
+	if r.Mixed() {
+		return tiers.Mixed
+	}
+	return tiers.Alone
+}
+
+// serve sends the requests to a stack, and makes the one before a standby.
+func (h *host) serve(ctx context.Context, to *stack) error {
+	from := h.serving.Load()
+	if from == to {
+		return nil
+	}
+	if from != nil {
+		_ = from.workers.Close(ctx, h.s.log) // which logs it
+	}
+	if err := h.swap(ctx, to); err != nil {
+		return err
+	}
+	if from != nil {
+		from.tier.SetRole(tiers.Standby)
+	}
+	if h.s.stopping.Load() {
+		to.health.Stopping()
+	}
+	return to.startWorkers(ctx)
+}
+
+// keep closes the stacks that are of none of the sides and do not serve.
+func (h *host) keep(ctx context.Context, sides []migrate.Side) {
+	h.stacks = slices.DeleteFunc(h.stacks, func(s *stack) bool {
+		if s == h.serving.Load() || slices.ContainsFunc(sides, s.tier.side.Same) {
+			return false
+		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.s.cfg.Stop)
+		defer cancel()
+		h.striped.CompareAndSwap(s.tier, nil)
+		_ = s.close(ctx) // which logs it
+		return true
+	})
+}
+
+// find returns the open stack of a side; nil if there is none.
+func (h *host) find(side migrate.Side) *stack {
+	if i := slices.IndexFunc(h.stacks, func(s *stack) bool { return s.tier.side.Same(side) }); i >= 0 {
+		return h.stacks[i]
+	}
+	return nil
+}
+
+// warmUp is how long a new stack may take to become ready.
+const warmUp = 10 * time.Second
+
+// open returns the stack of a side, which it opens as a standby if need be.
+func (h *host) open(ctx context.Context, r *migrate.Record, side migrate.Side) (*stack, error) {
+	if s := h.find(side); s != nil {
+		return s, nil
+	}
+	s, err := h.openSide(ctx, r, side)
+	if err != nil {
+		return nil, fmt.Errorf("open %v: %w", side, err)
+	}
+	for began := time.Now(); ; {
+		if err = s.ready(ctx); err == nil || time.Since(began) > warmUp || retry.Sleep(ctx, 50*time.Millisecond) != nil {
+			break
+		}
+	}
+	// Later on the tier has data of its own, and is needed even while a backend is down.
+	if err != nil && r.Step == migrate.Copying {
+		return nil, errors.Join(fmt.Errorf("%v is not ready: %w", side, err), s.close(context.WithoutCancel(ctx)))
+	}
+	h.add(s)
+	return s, nil
+}
+
+func (h *host) add(s *stack) {
+	h.stacks, h.local = append(h.stacks, s), s.tier.local
+	h.spool.Store(h.local.spool)
+	if s.tier.side.Needs().Registers {
+		h.striped.Store(s.tier)
+	}
+}
+
+func (h *host) openSide(ctx context.Context, r *migrate.Record, side migrate.Side) (*stack, error) {
+	cfg, err := sideConfig(h.s.cfg, r, side)
+	if err == nil {
+		err = checkStore(cfg, !side.Embedded)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if r.Step == migrate.Copying && side.Fingerprint != "" && side.Fingerprint != fingerprint(cfg) {
+		return nil, errors.New("its configuration here names other Redis or Kafka servers than where the migration was started")
+	}
+	t := &Tier{log: h.s.log, local: h.local, side: side, placed: true}
+	err = t.open(ctx, cfg, tiers.Options{Serve: true, Hooks: h.s.hooks, Log: h.s.log, Role: tiers.Standby, Migrating: r.Active()}, true)
+	serving := h.serving.Load().tier
+	if err == nil && side.Embedded == serving.side.Embedded {
+		err = sameService(ctx, t, r)
+	}
+	if err != nil {
+		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+	}
+	t.Secret = serving.Secret
+	return h.s.newStack(ctx, t)
+}
+
+// sameService refuses a tier whose first database is not the one that has the record.
+func sameService(ctx context.Context, t *Tier, r *migrate.Record) error {
+	there, err := migrate.Load(ctx, t.registry())
+	if err == nil && !there.Started.Equal(r.Started) {
+		err = errors.New("its configuration here names another database than the one that serves")
+	}
+	return err
+}
+
+// close closes all stacks, the one that serves first.
+func (h *host) close(ctx context.Context) (err error) {
+	for _, s := range h.stacks {
+		err = errors.Join(err, s.workers.Close(ctx, h.s.log))
+	}
+	for _, s := range h.stacks {
+		err = errors.Join(err, s.close(ctx))
+	}
+	return err
+}
+
+// registry is that of whichever stack serves.
+type registry struct{ h *host }
+
+func (r registry) now() migrate.Registry { return r.h.serving.Load().tier.registry() }
+
+func (r registry) LoadMigration(ctx context.Context) ([]byte, error) {
+	return r.now().LoadMigration(ctx)
+}
+
+func (r registry) SaveMigration(ctx context.Context, version int64, record []byte, writers []string) (bool, error) {
+	return r.now().SaveMigration(ctx, version, record, writers)
+}
+
+func (r registry) Heartbeat(ctx context.Context, name string, state []byte) error {
+	return r.now().Heartbeat(ctx, name, state)
+}
+
+func (r registry) Peers(ctx context.Context, forget time.Duration) ([]migrate.Peer, error) {
+	return r.now().Peers(ctx, forget)
+}
+
+func (r registry) RemovePeer(ctx context.Context, name string) error {
+	return r.now().RemovePeer(ctx, name)
+}

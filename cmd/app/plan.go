@@ -1,0 +1,269 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/doctor"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/postgres"
+	"likectl/tiers"
+)
+
+// control returns the control of the migrations of the service that a tier belongs to. own is the
+// configuration that the process was given.
+func control(own config.Config, reg migrate.Registry, t *Tier) migrate.Control {
+	return migrate.Control{Registry: reg, Current: t.side, Plan: func(ctx context.Context, from migrate.Side, q migrate.Request) (*migrate.Plan, error) {
+		p := planner{own: own, t: t, reg: reg, Plan: &migrate.Plan{MaxRate: cmp.Or(q.MaxRate, migrate.DefaultMaxRate)}}
+		return p.Plan, p.run(ctx, from, q)
+	}}
+}
+
+// planner checks a migration before it starts. It changes nothing.
+type planner struct {
+	*migrate.Plan
+	own config.Config
+	t   *Tier
+	reg migrate.Registry
+}
+
+func invalid(format string, args ...any) error {
+	return likes.Errorf(likes.ErrInvalid, format+"; nothing was changed", args...)
+}
+
+func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) error {
+	// The configuration in use may have changed since the record was written.
+	now := sideOf(p.t.cfg)
+	from.File, from.Topic, from.Fingerprint = now.File, now.Topic, ""
+	to, err := p.target(from, q)
+	if err != nil {
+		return err
+	}
+	if p.Route = migrate.Route(from, to); len(p.Route) == 1 {
+		return p.checkDatabase(ctx, from, to)
+	}
+	if err := p.nameTopics(q); err != nil {
+		return err
+	}
+	for i := 1; i < len(p.Route); i++ {
+		if why := unsupported(p.Route[i-1], p.Route[i]); why != "" {
+			return invalid("%s", why)
+		}
+		if err := p.checkSide(ctx, p.Route[i-1], &p.Route[i]); err != nil {
+			return err
+		}
+	}
+	if p.Edges, err = p.t.Walker.EstimateEdges(ctx, 0); err != nil {
+		return err
+	}
+	if p.Counts, err = p.t.Auditor.Estimate(ctx); err != nil {
+		return err
+	}
+	if users, err := p.t.People.Unfinished(ctx, 1); err != nil {
+		return err
+	} else if len(users) > 0 {
+		p.Fail("erasures", "an erasure or a merge is not finished", "a merge cannot be continued during a migration", "run `likectl erase resume` first")
+	}
+	p.Explain()
+	return p.checkOlder(ctx)
+}
+
+// target returns the side that a request names.
+func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, error) {
+	to := migrate.Side{Tier: q.To, Embedded: from.Embedded, File: from.File}
+	if q.Target != "" {
+		cfg, err := config.Load(q.Target, nil)
+		if err == nil {
+			err = checkStore(cfg, true)
+		}
+		if err != nil {
+			return to, invalid("--target: %v", err)
+		}
+		if q.To != 0 && q.To != cfg.Tier {
+			return to, invalid("--to is %d, but %s configures tier %d", q.To, q.Target, cfg.Tier)
+		}
+		to = sideOf(cfg)
+		to.Topic = ""
+	}
+	if to.Tier < 1 || to.Tier > tiers.Built {
+		return to, invalid("name the tier to move to with --to, 1 to %d, or its configuration with --target", tiers.Built)
+	}
+	return to, nil
+}
+
+// nameTopics gives each side with a log its topic. Tiers 3 and 4 cannot share one, so a side that
+// has no configuration of its own gets the name with its tier appended.
+func (p planner) nameTopics(q migrate.Request) error {
+	for i := len(p.Route) - 1; i > 0; i-- {
+		side := &p.Route[i]
+		if !side.Needs().Log {
+			continue
+		}
+		cfg, err := loadSide(p.own, *side)
+		if err != nil {
+			return invalid("%v", err)
+		}
+		side.Topic = cfg.Kafka.Topic
+		if !slices.ContainsFunc(p.Route, func(o migrate.Side) bool {
+			return o.Topic == side.Topic && o.Needs().Registers != side.Needs().Registers
+		}) {
+			continue
+		}
+		if q.Target != "" && i == len(p.Route)-1 && !side.Embedded {
+			return invalid("%s names the topic %s, which the service uses now; tiers 3 and 4 divide a topic differently, so set kafka.topic to a new name", q.Target, side.Topic)
+		}
+		side.Topic = fmt.Sprintf("%s-%d", side.Topic, side.Tier)
+	}
+	return nil
+}
+
+// checkSide completes a side of the route and checks its backends.
+func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migrate.Side) error {
+	cfg, err := loadSide(p.own, *side)
+	if err != nil {
+		return invalid("%v", err)
+	}
+	if checkStore(cfg, true) != nil {
+		return invalid("the configuration does not name the backends of tier %d; give one that does with --target FILE (configs/tier%[1]d.yaml is an example)", side.Tier)
+	}
+	side.Fingerprint = fingerprint(cfg)
+	if side.Embedded { // its backends are in this process
+		return nil
+	}
+	if !before.Embedded {
+		if err := p.checkDatabase(ctx, before, *side); err != nil || !p.Feasible() {
+			return err
+		}
+	}
+	if *side != p.Route[len(p.Route)-1] && !side.Needs().Log { // the last side has these backends too, or none
+		return nil
+	}
+	running, err := p.reg.Peers(ctx, time.Minute)
+	if err != nil {
+		return err
+	}
+	for _, f := range doctor.Run(ctx, cfg, 2*max(len(running), 1)).Findings { // each has two tiers open
+		// That the database has not heard of the topic is what the migration changes.
+		if !slices.Contains(p.Findings, f) && (!strings.Contains(f.Check, "postgres") || !strings.HasSuffix(f.Check, " topic")) {
+			p.Findings = append(p.Findings, f)
+		}
+	}
+	if side.Needs().Log && p.Feasible() {
+		err = p.checkTopic(ctx, cfg)
+	}
+	if err == nil && side.Needs().Registers && !before.Needs().Registers && p.Feasible() {
+		err = p.checkKeyspace(ctx, cfg)
+	}
+	return err
+}
+
+// checkKeyspace demands an empty keyspace. A rollback empties it again.
+func (p planner) checkKeyspace(ctx context.Context, cfg config.Config) error {
+	c, err := cfg.CassandraStore()
+	if err != nil {
+		return err
+	}
+	edges, err := cassandra.Open(ctx, c)
+	if err != nil {
+		return err
+	}
+	keys, err := edges.ScanItems(ctx, store.Key{}, 1)
+	if len(keys) > 0 {
+		p.Fail("target keyspace", fmt.Sprintf("%v is not empty", edges), "its edges would appear as this service's likes",
+			"set cassandra.keyspace in the target's configuration to a new name, and run `likectl schema up` with it")
+	}
+	return errors.Join(err, edges.Close())
+}
+
+// checkDatabase demands that two sides on Postgres have the same databases.
+func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error {
+	if p.t.shared == nil || from.Embedded || to.Embedded {
+		return nil
+	}
+	cfg, err := loadSide(p.own, to)
+	if err != nil {
+		return invalid("%v", err)
+	}
+	want := len(p.t.postgres)
+	if !to.Needs().Log {
+		if want = 1; p.t.stores.Follow != nil && p.t.stores.Follow.Map().Home.Clusters() > 1 {
+			p.Fail("databases", "the slots are spread over several databases", fmt.Sprintf("tier %d has only one", to.Tier),
+				"move all slots to database 0 with `likectl slots move`")
+		}
+	} else if len(cfg.Postgres.DSNs()) != want {
+		p.Fail("databases", fmt.Sprintf("the target names %d databases and the service has %d", len(cfg.Postgres.DSNs()), want),
+			"a migration does not move slots", "migrate with the same databases, then add others with `likectl slots move`")
+		return nil
+	}
+	for i, dsn := range cfg.Postgres.DSNs()[:want] {
+		c := cfg.Postgres.Store(dsn)
+		c.AllowUnsafe, c.Passive, c.Cached, c.Writer, c.SchemaUp = true, true, true, to.Writer(true), schemaUp(cfg)
+		db, err := postgres.Open(ctx, c)
+		if err != nil {
+			p.Fail("target database", err.Error(), "the target cannot be opened", "name the database that the service uses now")
+			return nil
+		}
+		if db.HashUser(1) != p.t.postgres[i].HashUser(1) {
+			p.Fail("target database", fmt.Sprintf("%v is not the service's database", db), "tiers on Postgres share their database; likes would be missing in another",
+				"name the database that the service uses now; to change databases, use likectl backup and likectl restore")
+		}
+		_ = db.Close() // it was only read
+	}
+	return nil
+}
+
+// checkTopic demands a topic that holds nothing but what these databases have applied.
+func (p planner) checkTopic(ctx context.Context, cfg config.Config) error {
+	c := cfg.Kafka.Store()
+	found, err := kafka.Inspect(ctx, c)
+	if err != nil || found.Missing {
+		return err
+	}
+	log, err := kafka.Open(ctx, c)
+	if err != nil {
+		return err
+	}
+	ends, err := log.Bounds(ctx)
+	if err := errors.Join(err, log.Close()); err != nil {
+		return err
+	}
+	ledgers := p.t.stores.Ledgers(c.Topic)
+	ledgers.Stripes = cfg.Layout().Stripes
+	left, err := ledgers.Left(ctx, ends)
+	if left > 0 {
+		p.Fail("target topic", fmt.Sprintf("topic %s is not empty: it has %d records that this service has not applied", c.Topic, left),
+			"they would be counted as this service's likes", "set kafka.topic in the target's configuration to a new name")
+	}
+	return err
+}
+
+// checkOlder looks for instances that know nothing of migrations. The sessions of this program's
+// own checks look alike, but end at once.
+func (p planner) checkOlder(ctx context.Context) error {
+	for began := time.Now(); p.t.shared != nil; {
+		n, err := p.t.shared.UnnamedSessions(ctx)
+		if err != nil || n == 0 {
+			return err
+		}
+		if time.Since(began) > 2*time.Second {
+			p.Fail("older instances", fmt.Sprintf("%d sessions on the database belong to a likectl that cannot follow a migration", n),
+				"its writes would be refused", "upgrade or stop it; pg_stat_activity shows it with the application_name likectl")
+			break
+		}
+		if err := retry.Sleep(ctx, 100*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
+}

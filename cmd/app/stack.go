@@ -1,0 +1,165 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"likectl/pkg/adminapi"
+	"likectl/pkg/config"
+	"likectl/pkg/erase"
+	"likectl/pkg/httpapi"
+	"likectl/pkg/ladder"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
+	"likectl/pkg/spool"
+	"likectl/pkg/version"
+	"likectl/pkg/visibility"
+)
+
+// stack is a tier with the handlers over it. A server has one, and two during a migration.
+type stack struct {
+	*Server
+	tier     *Tier
+	ladder   *ladder.Ladder
+	health   *httpapi.Health
+	erasures *erase.Local
+	api      *httpapi.API // nil: the instance does not have that role
+	admin    http.Handler
+
+	calls   calls
+	opened  lifecycle.Stack
+	workers lifecycle.Stack // which only the stack that serves has
+}
+
+// newStack puts the handlers over a tier, whose secret is loaded, and takes it over.
+func (s *Server) newStack(ctx context.Context, t *Tier) (_ *stack, err error) {
+	st := &stack{Server: s, tier: t}
+	st.opened.Push("tier", t.Close)
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, st.close(context.WithoutCancel(ctx)))
+		}
+	}()
+	if st.ladder, err = ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Spool: t.Spool, Log: s.log}, t.Backends...); err != nil {
+		return nil, err
+	}
+	st.opened.Push("ladder", st.ladder.Close)
+	st.health = httpapi.NewHealth(s.log, st.ladder)
+	if s.tokens == nil { // it only carries out a migration
+		return st, nil
+	}
+	if err := t.ShareLimits(s.cfg); err != nil {
+		return nil, err
+	}
+	if st.erasures, err = t.receipts(s.cfg, migratingErasures{t.Erasures, &s.host}); err != nil {
+		return nil, err
+	}
+	st.admin = st.adminHandler()
+	if !s.cfg.Has(config.RoleAPI) {
+		return st, nil
+	}
+	guard, err := st.openSight(ctx, s.outside)
+	if err == nil {
+		st.api, err = st.apiHandler(guard)
+	}
+	return st, err
+}
+
+// spoolEvery is how often tier 1 checks a spool that a migration has left it.
+const spoolEvery = 200 * time.Millisecond
+
+// startWorkers starts what runs in the background of the stack that serves.
+func (s *stack) startWorkers(ctx context.Context) error {
+	if s.erasures != nil {
+		s.resumeErasures(ctx, s.erasures)
+	}
+	if waiting := s.tier.local.spool; waiting != nil {
+		s.workers.Go(ctx, "spool's erasures", func(ctx context.Context) { waiting.ForgetErased(ctx, s.tier.People, s.log) })
+		if !s.tier.side.Needs().Cache {
+			s.workers.Go(ctx, "spool", func(ctx context.Context) {
+				spool.Replay(ctx, waiting, spoolEvery, func() bool { return true }, s.tier.Service.Apply, s.metrics.Replayed)
+			})
+		}
+	}
+	if s.reconciling == nil {
+		return nil
+	}
+	return s.reconciling(s)
+}
+
+func (s *stack) close(ctx context.Context) error {
+	return errors.Join(s.workers.Close(ctx, s.log), s.opened.Close(ctx, s.log))
+}
+
+// ready returns nil if all backends are up and counts are fresh.
+func (s *stack) ready(ctx context.Context) error {
+	t := s.tier
+	for _, b := range t.Backends {
+		if !b.Up() {
+			return b.Err()
+		}
+	}
+	if t.stores.Cache != nil {
+		if err := t.stores.Cache.Ping(ctx); err != nil {
+			return err
+		}
+	}
+	if t.stores.Log != nil {
+		if err := t.stores.Log.Ping(ctx); err != nil {
+			return err
+		}
+	}
+	if t.Held != nil && t.Held() == 0 {
+		return errors.New("it has no instance id yet")
+	}
+	count := t.Service.Counts(ctx, likes.Likes, []likes.Item{{Type: 1, ID: likes.ItemID(time.Now().UnixMicro())}}, nil)[0] // never a cached one
+	if count.Err == nil && count.Source == likes.FromStale {
+		return errors.New("its counts are behind the log")
+	}
+	return count.Err
+}
+
+func (s *stack) apiHandler(guard *visibility.Guard) (*httpapi.API, error) {
+	types, err := s.cfg.ItemTypes()
+	if err != nil {
+		return nil, err
+	}
+	versions, err := version.New(s.tier.Secret)
+	if err != nil {
+		return nil, err
+	}
+	rates, err := rates(s.cfg, s.tier.Limits, s.metrics, s.log)
+	if err != nil {
+		return nil, err
+	}
+	asked := catalog{s.tier.Catalog, s.tier}
+	return httpapi.New(httpapi.Config{
+		Service: s.tier.Service, Guard: guard, Catalog: asked, Auth: s.tokens, Versions: versions, Types: types, Health: s.health,
+		Limits: httpapi.Limits{
+			MaxBody: s.cfg.HTTP.MaxBody, RequestTimeout: s.cfg.HTTP.RequestTimeout, MinVersionWait: s.cfg.HTTP.MinVersionWait,
+			MaxInFlight: s.cfg.HTTP.MaxInFlight, MaxWait: s.cfg.HTTP.MaxWait,
+		},
+		Rates: rates,
+		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),
+		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},
+		Gzip:     s.cfg.HTTP.Gzip,
+		Observer: s.metrics, Tracer: s.tracer, UserHash: s.tier.UserHash, Logger: s.log,
+	})
+}
+
+// adminHandler returns the admin listener's routes that depend on the tier.
+func (s *stack) adminHandler() http.Handler {
+	mux := httpapi.NewAdmin(s.health)
+	config := adminapi.Config{
+		Service: s.tier.Service, Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Shards: s.tier.Shards, Erasures: s.erasures, Types: s.cfg.Items.Types,
+		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log, Transfer: s.tier.Transfer(),
+		Cache: s.tier.Cache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled,
+	}
+	if waiting := s.tier.stores.Spool; waiting != nil {
+		config.Spool, config.Erasures = waiting, spool.Erasures{Registry: s.erasures, Spool: waiting}
+	}
+	mux.Handle("/admin/v1/", adminapi.New(config).WithBackup(s.tier.Backups(s.tier.cfg)))
+	return mux
+}

@@ -1,0 +1,203 @@
+// Package migrate is the command `likectl migrate`.
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"likectl/cmd/app"
+	"likectl/cmd/cli"
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+)
+
+// Options are what a subcommand is told.
+type Options struct {
+	Config config.Config
+	// Admin is the URL of a running server's admin listener; "": the store is opened.
+	Admin   string
+	Request migrate.Request
+	// Watch keeps printing the status until the migration waits for the operator or ends.
+	Watch  bool
+	Output cli.Output
+}
+
+// NewCmd returns the command with its subcommands.
+func NewCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "migrate",
+		Short: "Move a running service to another tier, or back",
+		Long: `Move a service to another tier while it keeps answering requests.
+
+  plan      check the target and list the steps
+  start     open the target on every instance, and copy what it lacks
+  cutover   verify, then switch the instances to the target
+  finish    close the old tier; until then, rollback returns to it
+  run       all of these in one go
+
+The running instances do the work and need no restart. These commands set the
+goal and wait for it, so interrupting one is harmless: run it again. Nothing is
+changed without --execute.
+
+-c names the configuration that the service runs with now, and --target the new
+one. Every instance must have that file at the same path. An embedded service
+needs no --target.`,
+		Example: `  # the server that likectl serve has started, up to tier 3
+  likectl migrate run --to 3 --admin http://127.0.0.1:9090 --execute
+
+  # on real servers, step by step
+  likectl migrate plan    -c tier1.yaml --target tier2.yaml
+  likectl migrate start   -c tier1.yaml --target tier2.yaml --execute
+  likectl migrate cutover -c tier1.yaml --execute
+  likectl migrate finish  -c tier1.yaml --execute`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	var o Options
+	stores := app.AddStoreFlags(cmd)
+	flags := cmd.PersistentFlags()
+	flags.StringVar(&o.Admin, "admin", "", "admin listener of a running instance, such as http://127.0.0.1:9090; the token is made from the secret in --data")
+	flags.IntVar(&o.Request.To, "to", 0, "tier to move to (default: that of --target)")
+	flags.StringVar(&o.Request.Target, "target", "", "configuration file of the tier to move to")
+	flags.BoolVar(&o.Request.Execute, "execute", false, "carry the command out; without it, it is only checked")
+	flags.IntVar(&o.Request.MaxRate, "max-rate", 0, fmt.Sprintf("rows a second that are copied or compared (default %d)", migrate.DefaultMaxRate))
+	sub := func(action migrate.Action, short, example string) *cobra.Command {
+		c := &cobra.Command{Use: string(action), Short: short, Example: "  likectl migrate " + string(action) + " " + example, Args: cobra.NoArgs}
+		c.RunE = func(cmd *cobra.Command, args []string) (err error) {
+			if o.Request.Action = action; len(args) > 0 {
+				o.Request.Instance = args[0]
+			}
+			if cmd.Flags().Changed("max-rate") && o.Request.MaxRate < 1 {
+				return cli.Usagef("--max-rate is %d, want 1 or more", o.Request.MaxRate)
+			}
+			if o.Request.Target != "" {
+				if o.Request.Target, err = filepath.Abs(o.Request.Target); err != nil {
+					return err
+				}
+			}
+			if o.Config, err = stores.LoadFor(o.Admin); err != nil {
+				return err
+			}
+			return Run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
+		}
+		cli.OutputFlag(c, &o.Output)
+		cmd.AddCommand(c)
+		return c
+	}
+	sub(migrate.ActionPlan, "Check the target as doctor does, and list each step with its undo and an estimate", "-c tier1.yaml --target tier2.yaml")
+	sub(migrate.ActionStart, "Open the target on every instance and copy what it lacks; the old tier keeps serving", "-c tier1.yaml --target tier2.yaml --execute")
+	sub(migrate.ActionStatus, "Show the phase, the progress and the instances", "-c tier1.yaml --watch").
+		Flags().BoolVar(&o.Watch, "watch", false, "print progress until the migration waits for a command or ends")
+	sub(migrate.ActionPause, "Suspend copying, verifying and switching; changes are still passed on", "-c tier1.yaml --execute")
+	sub(migrate.ActionResume, "Continue a paused migration", "-c tier1.yaml --execute")
+	sub(migrate.ActionVerify, "Compare the two tiers under traffic; the exit code is 4 if they differ", "-c tier1.yaml --repair --execute").
+		Flags().BoolVar(&o.Request.Repair, "repair", false, "correct the differences; needs --execute")
+	sub(migrate.ActionCutover, "Verify, then switch the instances to the target", "-c tier1.yaml --execute")
+	sub(migrate.ActionRollback, "Return to the old tier with all that was written since, and end the migration", "-c tier1.yaml --execute")
+	sub(migrate.ActionFinish, "Close the old tier for good", "-c tier1.yaml --execute")
+	sub(migrate.ActionRun, "Start, cut over and finish", "--to 2 --admin http://127.0.0.1:9090 --execute")
+	evict := sub(migrate.ActionEvict, "Stop waiting for an instance that is gone for good", "NAME -c tier1.yaml --execute")
+	evict.Use, evict.Args = "evict NAME", cobra.ExactArgs(1)
+	return cmd
+}
+
+// Run carries out a request. The result goes to w and the progress to notes.
+func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
+	q := o.Request
+	if q.Action == migrate.ActionVerify && !q.Repair {
+		q.Execute = true // it only reads
+	}
+	q.Execute = q.Execute && q.Action != migrate.ActionPlan && q.Action != migrate.ActionStatus
+	waits := q.Execute && q.Action != migrate.ActionPause && q.Action != migrate.ActionEvict
+	service, err := app.OpenMigrations(ctx, o.Config, o.Admin, waits)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
+	s, err := service.Do(ctx, q)
+	if errors.Is(err, likes.ErrInvalid) {
+		return cli.WithCode(cli.Usage, err)
+	} else if err != nil {
+		return err
+	}
+	plan, goal := s.Plan, s.Record.Goal
+	if plan != nil && (!q.Execute || !plan.Feasible() || len(plan.Route) == 1) {
+		return printPlan(w, o, &s)
+	}
+	if plan != nil {
+		printWarnings(notes, plan)
+	}
+	// A resumed copy may take hours, and has a command that waits for it already.
+	if o.Watch || waits && (q.Action != migrate.ActionResume || service.Alone) {
+		if s, err = wait(ctx, notes, service, s); err != nil {
+			return err
+		}
+	}
+	if err := printStatus(w, o.Output, &s); err != nil || q.Action == migrate.ActionStatus {
+		return err
+	}
+	if !q.Execute {
+		_, err = fmt.Fprintf(notes, "Nothing was changed. Add --execute to %s.\n", q.Action)
+		return err
+	}
+	return outcome(q, goal, &s)
+}
+
+const (
+	pollEvery = 100 * time.Millisecond
+	// noteEvery is the time between two lines of progress within one step.
+	noteEvery = 2 * time.Second
+	// patience is how long the status may be unreadable, as while an instance restarts.
+	patience = 30 * time.Second
+)
+
+// wait prints the progress until the migration has arrived.
+func wait(ctx context.Context, notes io.Writer, service *app.Migrations, s migrate.Status) (migrate.Status, error) {
+	var said, phase string
+	var saidAt time.Time
+	for read := time.Now(); !s.Arrived(); {
+		if now := headline(&s); now != phase || time.Since(saidAt) >= noteEvery && now+details(&s) != said {
+			if said = now; now == phase { // a step that has just begun always waits for the instances
+				said += details(&s)
+			}
+			phase, saidAt = now, time.Now()
+			_, _ = fmt.Fprintln(notes, said) // the result is what counts
+		}
+		if retry.Sleep(ctx, pollEvery) != nil {
+			return s, cli.WithCode(cli.Interrupted, errors.New("interrupted; running instances continue the migration: "+
+				"run the command again to wait for it, or `likectl migrate pause --execute` to suspend it"))
+		}
+		next, err := service.Do(ctx, migrate.Request{Action: migrate.ActionStatus})
+		switch {
+		case err == nil:
+			s, read = next, time.Now()
+		case time.Since(read) > patience:
+			return s, fmt.Errorf("the status cannot be read; nothing is lost, and running the command again resumes: %w", err)
+		}
+	}
+	return s, nil
+}
+
+// outcome returns an error unless a request has had its effect.
+func outcome(q migrate.Request, goal migrate.Goal, s *migrate.Status) error {
+	r := &s.Record
+	switch v := r.Verified; {
+	case q.Action == migrate.ActionPause || q.Action == migrate.ActionResume || q.Action == migrate.ActionEvict || q.Action == migrate.ActionRollback:
+		return nil
+	case r.Active() && v != nil && v.Left() > 0 && (q.Action == migrate.ActionVerify || r.Goal != goal):
+		return cli.WithCode(cli.Difference, fmt.Errorf("verification found %s, and tier %d keeps serving; correct that with `likectl migrate verify --repair --execute`",
+			cli.Count(v.Left(), "difference"), s.Tier))
+	case r.Step == migrate.RolledBack || r.Returning && !r.Active():
+		return fmt.Errorf("the migration was rolled back meanwhile; tier %d serves", s.Tier)
+	default:
+		return nil
+	}
+}

@@ -1,0 +1,149 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// maxSuspects is how many edges that differ are gathered before they are compared again.
+const maxSuspects = 5000
+
+// Verify implements [Move]. It scans each end and looks the registers up in the other. Under
+// traffic many differ for a moment, so a difference counts only if it outlasts a drain.
+func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
+	serving := j.Record.Serving()
+	total, err := m.Ends[serving].Estimate(ctx)
+	if err != nil {
+		return err
+	}
+	j.Begin(ctx, "comparing edges", 0, 2*total)
+	for _, e := range []End{serving, serving.Other()} {
+		var suspects []likes.Edge
+		for cursor, more := []byte(nil), true; more; more = cursor != nil {
+			var rs []store.SlotEdge
+			if rs, cursor, err = m.Ends[e].Scan(ctx, cursor, min(scanPage, j.Record.MaxRate)); err != nil {
+				return err
+			}
+			if suspects, err = m.suspect(ctx, suspects, rs, e.Other(), e == serving); err != nil {
+				return err
+			}
+			if len(suspects) >= maxSuspects || cursor == nil {
+				if err := m.judge(ctx, j, v, suspects); err != nil {
+					return err
+				}
+				suspects = suspects[:0]
+			}
+			v.Checked += int64(len(rs))
+			if err := j.Pace(ctx, len(rs)); err != nil {
+				return err
+			}
+		}
+	}
+	for _, end := range m.Ends {
+		if err := VerifyCounts(ctx, j, end.Counts(), v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// suspect adds the edges whose registers differ in an end. Unless it is the first scan, only
+// those that the end lacks: the first has compared the others.
+func (m *Relayed) suspect(ctx context.Context, suspects []likes.Edge, rs []store.SlotEdge, in End, first bool) ([]likes.Edge, error) {
+	edges := make([]likes.Edge, len(rs))
+	for i := range rs {
+		edges[i] = rs[i].Edge
+	}
+	there, err := m.get(ctx, in, edges)
+	for i := 0; err == nil && i < len(rs); i++ {
+		if !there[i].Erased && !equal(rs[i].Register, there[i].Register) && (first || there[i].Clock == 0) {
+			suspects = append(suspects, edges[i])
+		}
+	}
+	return suspects, err
+}
+
+func equal(a, b likes.Register) bool {
+	return a.Clock == b.Clock && a.Liked == b.Liked && (!a.Liked || a.LikedAt.Equal(b.LikedAt))
+}
+
+func (m *Relayed) get(ctx context.Context, in End, edges []likes.Edge) ([]store.EdgeAt, error) {
+	out := make([]store.EdgeAt, 0, len(edges))
+	for some := range slices.Chunk(edges, likes.MaxRead) {
+		n := len(out)
+		out = out[:n+len(some)]
+		if err := m.Ends[in].Get(ctx, some, out[n:]); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// both reads edges in the end that serves and in the standby.
+func (m *Relayed) both(ctx context.Context, serving End, edges []likes.Edge) (own, other []store.EdgeAt, err error) {
+	if own, err = m.get(ctx, serving, edges); err == nil {
+		other, err = m.get(ctx, serving.Other(), edges)
+	}
+	return own, other, err
+}
+
+// judge compares edges across a drain. After it, each end must have at least what the other had
+// before, however often the edge is written meanwhile.
+func (m *Relayed) judge(ctx context.Context, j *Job, v *Verification, edges []likes.Edge) error {
+	if len(edges) == 0 {
+		return nil
+	}
+	serving := j.Record.Serving()
+	ownBefore, otherBefore, err := m.both(ctx, serving, edges)
+	for _, e := range []End{serving, serving.Other()} {
+		if err == nil {
+			err = m.Drain(ctx, j, e)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	own, other, err := m.both(ctx, serving, edges)
+	if err != nil {
+		return err
+	}
+	var repairs []store.SlotEdge
+	for i, e := range edges {
+		a, b := own[i].Register, other[i].Register
+		lagging := b.Clock >= ownBefore[i].Clock && a.Clock >= otherBefore[i].Clock && a.Clock != b.Clock
+		if own[i].Erased || other[i].Erased || equal(a, b) || lagging {
+			continue
+		}
+		v.Found(v.Repair, "%s: %s in tier %d", Describe(e), difference(a, b), j.Record.Side(serving.Other()).Tier)
+		if b.Clock >= a.Clock { // the state that serves has to win in both
+			a.Clock = min(b.Clock.Next(), likes.MaxClock)
+		}
+		repairs = append(repairs, store.SlotEdge{Edge: e, Register: a})
+	}
+	for _, e := range []End{serving, serving.Other()} {
+		if err == nil && v.Repair && len(repairs) > 0 {
+			if err = m.send(ctx, e, replays(repairs)); err == nil {
+				err = AwaitApplied(ctx, j, m.Ends[e])
+			}
+		}
+	}
+	return err
+}
+
+// difference says how a standby's register differs from the one that serves.
+func difference(own, other likes.Register) string {
+	switch {
+	case other.Clock == 0:
+		return "an edge is missing"
+	case own.Clock == 0:
+		return "there is an extra edge"
+	case own.Liked != other.Liked:
+		return fmt.Sprintf("an edge is flipped to liked=%t", other.Liked)
+	default:
+		return "an edge has another time"
+	}
+}

@@ -1,0 +1,259 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"likectl/pkg/likes"
+)
+
+// Action is what an operator asks for. Each is a subcommand of `likectl migrate`.
+type Action string
+
+// The actions.
+const (
+	ActionStatus   Action = "status"
+	ActionPlan     Action = "plan"
+	ActionStart    Action = "start"
+	ActionRun      Action = "run"
+	ActionPause    Action = "pause"
+	ActionResume   Action = "resume"
+	ActionVerify   Action = "verify"
+	ActionCutover  Action = "cutover"
+	ActionRollback Action = "rollback"
+	ActionFinish   Action = "finish"
+	ActionEvict    Action = "evict"
+)
+
+// DefaultMaxRate is how many rows a second are copied or compared unless a request says otherwise.
+const DefaultMaxRate = 50_000
+
+// Request is an action with its options.
+type Request struct {
+	Action Action `json:"action"`
+	// To and Target name the last side: its tier, and the absolute path of its configuration.
+	To     int    `json:"to,omitempty"`
+	Target string `json:"target,omitempty"`
+	// Execute: without it the request is only checked.
+	Execute  bool   `json:"execute,omitempty"`
+	Repair   bool   `json:"repair,omitempty"`
+	MaxRate  int    `json:"max_rate,omitempty"`
+	Instance string `json:"instance,omitempty"`
+}
+
+// Status answers a request.
+type Status struct {
+	// Tier is the one that serves.
+	Tier      int      `json:"tier"`
+	Phase     string   `json:"phase"`
+	Record    Record   `json:"migration,omitzero"`
+	Instances []Member `json:"instances"`
+	// Plan is set where a migration would begin.
+	Plan *Plan `json:"plan,omitempty"`
+}
+
+// Arrived reports whether the migration has reached its goal and every instance has followed.
+func (s *Status) Arrived() bool {
+	behind := func(m Member) bool { return m.Alive() && m.Confirmed != s.Record.Sequence }
+	return s.Record.Arrived() && !slices.ContainsFunc(s.Instances, behind)
+}
+
+// Waiting says why the migration is slowed or stands still; "" if it does not.
+func (s *Status) Waiting() string {
+	switch r := &s.Record; {
+	case !r.Active():
+		return ""
+	case r.Paused:
+		return "paused; continue with `likectl migrate resume --execute`"
+	case !slices.ContainsFunc(s.Instances, Member.Alive):
+		return "no instance is running; start one"
+	case !s.Arrived() && r.blocker(s.Instances) != "":
+		return r.blocker(s.Instances)
+	default:
+		return r.Progress.Waiting
+	}
+}
+
+// Control carries out requests by changing the record. The instances do the work.
+type Control struct {
+	Registry Registry
+	// Current is the side that serves if there never was a migration.
+	Current Side
+	// Plan finds the route from the side that serves and checks its backends, changing nothing.
+	Plan func(ctx context.Context, from Side, q Request) (*Plan, error)
+}
+
+var errDryRun = errors.New("dry run")
+
+func refuse(format string, args ...any) error {
+	return likes.Errorf(likes.ErrInvalid, format+"; nothing was changed", args...)
+}
+
+// Do carries out a request and returns the status after it. A plan that has failed is no error.
+func (c Control) Do(ctx context.Context, q Request) (Status, error) {
+	s, err := c.status(ctx)
+	if err != nil {
+		return s, err
+	}
+	r := &s.Record
+	begins := q.Action == ActionPlan || q.Action == ActionStart || q.Action == ActionRun
+	switch {
+	case q.MaxRate < 0:
+		return s, refuse("--max-rate is %d, want 1 or more", q.MaxRate)
+	case q.Action == ActionStatus:
+		return s, nil
+	case q.Action == ActionEvict:
+		err = c.evict(ctx, &s, q)
+	case begins && !r.Active():
+		return c.begin(ctx, s, q)
+	default:
+		_, err = update(ctx, c.Registry, func(r *Record) error {
+			if err := r.order(q); err != nil || q.Execute {
+				return err
+			}
+			return errDryRun
+		})
+	}
+	if err != nil && !errors.Is(err, errDryRun) {
+		return s, err
+	}
+	return c.status(ctx)
+}
+
+func (c Control) status(ctx context.Context) (s Status, err error) {
+	if s.Record, err = Load(ctx, c.Registry); err != nil {
+		return s, err
+	}
+	s.Tier, s.Phase = c.serving(&s.Record).Tier, s.Record.Phase()
+	s.Instances, err = members(ctx, c.Registry)
+	return s, err
+}
+
+func (c Control) serving(r *Record) Side {
+	if !r.Exists() {
+		return c.Current
+	}
+	return r.Side(r.Serving())
+}
+
+// begin plans a migration and, if asked to, starts it.
+func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error) {
+	from := c.serving(&s.Record)
+	if i := slices.IndexFunc(s.Instances, func(m Member) bool {
+		return m.Alive() && m.Confirmed == s.Record.Sequence && m.Tier != from.Tier
+	}); i >= 0 {
+		return s, refuse("instance %s serves tier %d, not %d; give the running service's configuration with -c and the new one with --target",
+			s.Instances[i].Name, s.Instances[i].Tier, from.Tier)
+	}
+	plan, err := c.Plan(ctx, from, q)
+	if s.Plan = plan; err != nil || !plan.Feasible() || len(plan.Route) < 2 || !q.Execute || q.Action == ActionPlan {
+		return s, err
+	}
+	_, err = update(ctx, c.Registry, func(r *Record) error {
+		if r.Sequence != s.Record.Sequence {
+			return refuse("another migration has begun meanwhile")
+		}
+		r.Route, r.Goal, r.Returning, r.Paused = slices.Clone(plan.Route), Prepared, false, false
+		if r.MaxRate, r.Started = plan.MaxRate, time.Now().UTC(); q.Action == ActionRun {
+			r.Goal = Finished
+		}
+		r.begin(0)
+		return nil
+	})
+	if err == nil {
+		s, err = c.status(ctx)
+		s.Plan = plan
+	}
+	return s, err
+}
+
+// order applies a request to a migration that exists. Repeating one is harmless.
+func (r *Record) order(q Request) error {
+	undoing := r.Goal == RolledBack || r.Returning
+	switch {
+	case !r.Active() && r.Exists() && (q.Action == ActionRollback && undoing || !undoing && (q.Action == ActionFinish || q.Action == ActionCutover)):
+		return errDryRun // it is done
+	case r.Step == Finished && q.Action == ActionRollback:
+		return refuse("the migration has finished; to go back, run `likectl migrate run --to %d --execute`", r.Route[0].Tier)
+	case !r.Active():
+		return refuse("no migration is under way; begin one with `likectl migrate start --to N --execute`")
+	}
+	last := r.Route[len(r.Route)-1]
+	if q.Action == ActionPlan || !undoing && (q.To != 0 && q.To != last.Tier || q.Target != "" && q.Target != last.File) {
+		return refuse("a migration from %v to %v is under way (%s); see `likectl migrate status`, and finish it or roll it back first", r.Route[0], last, r.Phase())
+	}
+	if q.MaxRate > 0 && q.MaxRate != r.MaxRate {
+		r.MaxRate = q.MaxRate
+		r.Orders++
+	}
+	if r.Paused = q.Action == ActionPause; r.Paused || q.Action == ActionResume {
+		return nil
+	}
+	if undoing && q.Action != ActionRollback && (q.Action != ActionVerify || r.Goal == RolledBack) {
+		return refuse("the migration is being rolled back; wait for that with `likectl migrate rollback --execute`")
+	}
+	goal, err := r.goalOf(q)
+	if goal != r.Goal {
+		r.Goal = goal
+		r.Orders++
+	}
+	return err
+}
+
+// goalOf returns the goal after a request, which is never one that lies behind.
+func (r *Record) goalOf(q Request) (Goal, error) {
+	switch q.Action {
+	case ActionStart:
+		return r.Goal, nil
+	case ActionVerify:
+		if r.Step != Prepared && r.Step != Switched {
+			return r.Goal, refuse("the migration is %s; verify runs when it is prepared or switched", r.Phase())
+		}
+		r.Asked = &Verification{Repair: q.Repair}
+		r.Orders++
+		return r.Goal, nil
+	case ActionCutover:
+		if r.Goal == Prepared {
+			return Switched, nil
+		}
+		return r.Goal, nil
+	case ActionFinish:
+		if r.Goal == Prepared {
+			return r.Goal, refuse("%v still serves; run `likectl migrate cutover --execute` first", r.Side(Source))
+		}
+		return Finished, nil
+	case ActionRun:
+		return Finished, nil
+	case ActionRollback:
+		switch {
+		case r.Returning:
+			return Finished, nil
+		case r.Step == Closing:
+			return r.Goal, refuse("%v is being closed; let this move finish, then migrate back", r.Side(Source))
+		}
+		// No instance serves the target, so one that cannot open it need not be waited for.
+		if r.Asked = nil; r.Step == Starting || r.Step == Copying || r.Step == Prepared {
+			r.enter(Aborting)
+		}
+		return RolledBack, nil
+	default:
+		return r.Goal, refuse("unknown action %q", q.Action)
+	}
+}
+
+// evict removes an instance that is gone from the list.
+func (c Control) evict(ctx context.Context, s *Status, q Request) error {
+	i := slices.IndexFunc(s.Instances, func(m Member) bool { return m.Name == q.Instance })
+	switch {
+	case i < 0:
+		return refuse("there is no instance %q; `likectl migrate status` lists them", q.Instance)
+	case s.Instances[i].Alive():
+		return refuse("instance %s reported %v ago; stop it, or wait until it has been silent for %v", q.Instance, s.Instances[i].Silent.Round(time.Second), silentAfter)
+	case !q.Execute:
+		return nil
+	default:
+		return c.Registry.RemovePeer(ctx, q.Instance)
+	}
+}

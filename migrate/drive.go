@@ -1,0 +1,215 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/pkg/killpoint"
+	"likectl/pkg/retry"
+)
+
+// holdLimit is how long an exclusive move holds requests before it gives up and tries again.
+const holdLimit = 100 * time.Millisecond
+
+// driver does the work of one step.
+type driver struct {
+	*Node
+	job  *Job
+	move Move
+	r    *Record
+}
+
+// drive does the work of the record's step and runs the feeds, until the context ends.
+func (n *Node) drive(ctx context.Context, r Record) {
+	d := &driver{Node: n, job: &Job{Record: r, reg: n.reg, latest: n.Record, reported: time.Now()}, r: &r}
+	d.persist(ctx, func() (err error) { d.move, err = n.host.Move(r); return err })
+	if d.move == nil {
+		return
+	}
+	var feeds sync.WaitGroup
+	defer feeds.Wait()
+	if r.BothOpen() {
+		feeds.Go(func() { d.persist(ctx, func() error { return d.move.Feed(ctx, d.job) }) })
+	}
+	d.persist(ctx, func() error { return d.step(ctx) })
+	n.Wake()
+}
+
+// persist repeats work until it succeeds, and shows its errors meanwhile.
+func (d *driver) persist(ctx context.Context, work func() error) {
+	said := ""
+	for {
+		err := work()
+		if err == nil || ctx.Err() != nil || errors.Is(err, errOvertaken) {
+			return
+		}
+		if err.Error() != said {
+			said = err.Error()
+			d.log.Warn("migration step failed; retrying", "step", d.r.Step, "error", err)
+		}
+		_ = d.job.change(ctx, func(r *Record) { r.Progress.Problem = said }) // only for display
+		if retry.Sleep(ctx, retryAfter) != nil {
+			return
+		}
+	}
+}
+
+// step does what is due in the present step and enters the next, unless the goal is reached.
+func (d *driver) step(ctx context.Context) error {
+	r, back := d.r, d.r.Goal == RolledBack
+	if r.Arrived() {
+		return nil
+	}
+	if err := d.job.Await(ctx, func() (string, error) { return d.blocker(ctx) }); err != nil {
+		return err
+	}
+	if r.Asked != nil && (r.Step == Prepared || r.Step == Switched) {
+		return d.verify(ctx, r.Asked.Repair, false)
+	}
+	switch {
+	case r.Step == Starting:
+		return d.then(ctx, d.move.Prepare(ctx, d.job), Copying)
+	case r.Step == Copying:
+		return d.then(ctx, d.move.Copy(ctx, d.job), Prepared)
+	case r.Step == Prepared && back:
+		return d.enter(ctx, Aborting)
+	case r.Step == Prepared && r.Verified.recent():
+		return d.enter(ctx, MixedOld)
+	case r.Step == Prepared:
+		return d.verify(ctx, false, true)
+	case r.Step == MixedOld && back:
+		return d.then(ctx, d.drain(ctx, Target), Prepared)
+	case r.Step == MixedOld:
+		return d.swap(ctx, Source, func(r *Record) { r.enter(MixedNew) })
+	case r.Step == MixedNew && back:
+		// The target has written without telling the source's cache.
+		return d.swap(ctx, Target, func(r *Record) { r.renew(Source); r.enter(MixedOld) })
+	case r.Step == MixedNew:
+		return d.then(ctx, d.drain(ctx, Source), Switched)
+	case r.Step == Switched && back:
+		return d.enter(ctx, MixedNew)
+	case r.Step == Switched:
+		return d.then(ctx, d.drain(ctx, Source), Closing)
+	default:
+		if err := d.move.Retire(ctx, d.job, r.Serving().Other()); err != nil {
+			return err
+		}
+		return d.save(ctx, (*Record).settle)
+	}
+}
+
+func (d *driver) save(ctx context.Context, change func(*Record)) error {
+	killpoint.Here("migrate: before leaving " + string(d.r.Step))
+	return d.job.change(ctx, change)
+}
+
+func (d *driver) enter(ctx context.Context, s Step) error {
+	return d.save(ctx, func(r *Record) { r.enter(s) })
+}
+
+// then enters a step unless the work before has failed.
+func (d *driver) then(ctx context.Context, err error, s Step) error {
+	if err != nil {
+		return err
+	}
+	return d.enter(ctx, s)
+}
+
+// drain waits for an end that no longer serves. An exclusive move has drained it at the swap.
+func (d *driver) drain(ctx context.Context, from End) error {
+	if d.r.Exclusive() {
+		return nil
+	}
+	return d.move.Drain(ctx, d.job, from)
+}
+
+// swap saves the step in which the other end serves. An exclusive move first holds the requests
+// and drains. They are released once the node has read the record again, whatever became of it.
+func (d *driver) swap(ctx context.Context, from End, change func(*Record)) error {
+	if !d.r.Exclusive() {
+		return d.save(ctx, change)
+	}
+	if err := d.move.Drain(ctx, d.job, from); err != nil { // most of it, under traffic
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, holdLimit)
+	defer cancel()
+	release, err := d.host.Hold(limited)
+	if err == nil {
+		if err = d.move.Drain(limited, d.job, from); err != nil {
+			release()
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("the last changes were not copied within %v, so requests were let through again: %w", holdLimit, err)
+	}
+	err = d.save(ctx, change)
+	d.held.Store(&release)
+	d.Wake()
+	return err
+}
+
+// verify compares the ends. Before a cutover, a pass lets it go on and a difference calls it off.
+func (d *driver) verify(ctx context.Context, repair, cutover bool) error {
+	v := &Verification{Repair: repair, Began: time.Now()}
+	if err := d.move.Verify(ctx, d.job, v); err != nil {
+		return err
+	}
+	v.Ended = time.Now()
+	return d.save(ctx, func(r *Record) {
+		r.Asked, r.Verified, r.Progress = nil, v, Progress{}
+		r.Orders++ // the driver starts afresh
+		switch {
+		case cutover && v.Left() == 0:
+			r.enter(MixedOld)
+		case v.Left() > 0:
+			r.Goal = r.Step
+		}
+	})
+}
+
+// blocker says why the step's work cannot begin; "" if it can.
+func (d *driver) blocker(ctx context.Context) (string, error) {
+	if d.Record().Paused {
+		return "paused; continue with `likectl migrate resume --execute`", nil
+	}
+	all, err := members(ctx, d.reg)
+	if err != nil {
+		return "", err
+	}
+	return d.r.blocker(all), nil
+}
+
+// blocker says which instance keeps the step from going on; "" if none does.
+func (r *Record) blocker(all []Member) string {
+	// The fence stops a lost instance from writing to a database, but not to a log.
+	logged := r.Side(Source).Needs().Log || r.Side(Target).Needs().Log
+	alive := 0
+	for _, m := range all {
+		switch {
+		case !m.Alive() && (logged || m.Spooled > 0):
+			return fmt.Sprintf("instance %s has stopped reporting; start it again or, if it is gone for good, run `likectl migrate evict '%[1]s' --execute`", m.Name)
+		case !m.Alive():
+			continue
+		case m.Problem != "":
+			return fmt.Sprintf("instance %s cannot follow: %s", m.Name, m.Problem)
+		case m.Confirmed != r.Sequence:
+			return fmt.Sprintf("instance %s has not confirmed this step yet", m.Name)
+		case m.Spooled > 0 && (r.Step == Switched || r.Step == Prepared) && r.Asked == nil && r.Goal != RolledBack:
+			return fmt.Sprintf("instance %s has operations in its spool", m.Name)
+		}
+		alive++
+	}
+	switch {
+	case r.Exclusive() && alive > 1:
+		return "a move between SQLite and Postgres needs a single instance; stop the others"
+	case logged && r.BothOpen() && !slices.ContainsFunc(all, func(m Member) bool { return m.Alive() && m.Aggregates }):
+		return "no running instance has the role aggregator; start one"
+	default:
+		return ""
+	}
+}

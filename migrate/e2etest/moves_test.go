@@ -1,0 +1,73 @@
+package e2etest
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/longtest"
+)
+
+// step takes the service one rung, with a rollback after writes on the new tier first.
+func step(f *fleet, l *load, from, to int) {
+	target := f.to(to)
+	f.do("start", target...)
+	f.requireAt("prepared", from)
+	f.do("cutover")
+	f.requireAt("switched", to)
+	l.more()
+	f.do("rollback")
+	f.requireAt("rolled back", from)
+	l.more()
+	f.do("run", target...)
+	f.requireAt("finished", to)
+	l.more()
+}
+
+func TestEmbeddedUpAndDown(t *testing.T) {
+	f := embedded(t, 1)
+	l := startLoad(f)
+	since := l.since()
+	f.do("run", f.to(4)...)
+	f.requireAt("finished", 4)
+	l.more()
+	require.Equal(t, since, l.since())
+	// A jump is rolled back all the way.
+	f.do("start", f.to(2)...)
+	f.do("cutover")
+	f.requireAt("switched", 2)
+	f.do("rollback")
+	f.requireAt("rolled back", 4)
+	f.do("run", f.to(1)...)
+	f.requireAt("finished", 1)
+	l.finish()
+	require.Equal(t, since, l.since())
+}
+
+func TestServersUpAndDown(t *testing.T) {
+	f := onServers(t, 1)
+	l := startLoad(f)
+	since := l.since()
+	step(f, l, 1, 2)
+	step(f, l, 2, 3)
+	f.do("run", f.to(1)...)
+	f.requireAt("finished", 1)
+	l.finish()
+	require.Equal(t, since, l.since())
+}
+
+// Every move by itself, so that each ends with a comparison with the oracle.
+func TestEveryMove(t *testing.T) {
+	longtest.Only(t, "migrate")
+	for name, start := range map[string]func(*testing.T, int) *fleet{"embedded": embedded, "servers": onServers} {
+		for _, m := range [][2]int{{1, 2}, {2, 1}, {2, 3}, {3, 2}, {3, 4}, {4, 3}} {
+			t.Run(fmt.Sprintf("%s %d to %d", name, m[0], m[1]), func(t *testing.T) {
+				f := start(t, m[0])
+				l := startLoad(f)
+				step(f, l, m[0], m[1])
+				l.finish()
+			})
+		}
+	}
+}

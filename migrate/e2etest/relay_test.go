@@ -1,0 +1,135 @@
+package e2etest
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/longtest"
+	"likectl/tiers/tiertest"
+)
+
+// tier returns the one that the first instance's metrics name.
+func (l *load) tier() int {
+	resp, err := http.Get(l.f.servers[0].AdminURL + "/metrics")
+	require.NoError(l.f.t, err)
+	defer func() { _ = resp.Body.Close() }()
+	text, err := io.ReadAll(resp.Body)
+	require.NoError(l.f.t, err)
+	n, err := strconv.Atoi(regexp.MustCompile(`(?m)^likectl_tier (\d)`).FindStringSubmatch(string(text))[1])
+	require.NoError(l.f.t, err)
+	return n
+}
+
+// seed imports n likes of users from first on, and tells the oracle of those that it watches.
+func (l *load) seed(n, first int, item func(i int) int) {
+	var csv strings.Builder
+	csv.WriteString("user_id,item_id,item_type\n")
+	for i := range n {
+		e := edge{first + i, item(i)}
+		fmt.Fprintf(&csv, "%d,%d,post\n", e.user, l.base+e.item)
+		if e.item < items {
+			l.locked(func() { l.liked[e], l.ever[e] = true, true })
+		}
+	}
+	l.f.admin(0, "import", l.f.write("likes.csv", csv.String()))
+}
+
+// copying waits until the backfill has come further than it was, and returns how far.
+func (f *fleet) copying(than int64) (done int64) {
+	eventually(f.t, func() error {
+		if p := f.status().Record.Progress; p.Work == "copying edges" && p.Done > than {
+			done = p.Done
+			return nil
+		}
+		return errors.New("the backfill has not gone on")
+	})
+	return done
+}
+
+// A hot item is copied slowly under load, with a pause and a crash on the way.
+func TestSlowBackfill(t *testing.T) {
+	tiertest.Case(t, 74)
+	tiertest.Case(t, 78)
+	f := embedded(t, 3)
+	l := startLoad(f)
+	l.crashes.Store(true)
+	others := longtest.Pick(1000, 1_000_000)
+	l.seed(200, 2000, func(int) int { return 0 })
+	l.seed(others, 10_000, func(i int) int { return items + 1 + i })
+	start := f.command(t.Context(), append([]string{"migrate", "start", "--to", "4", "--max-rate", "10", "--execute"}, f.flags...)...)
+	require.NoError(t, start.Start())
+	done := f.copying(0)
+	require.NoError(t, start.Process.Kill())
+	_ = start.Wait() // it says "killed"
+	require.Contains(t, f.migrate(0, "pause", "--execute"), "paused")
+	l.more()
+	f.do("resume")
+	done = f.copying(done + 20)
+	require.NoError(t, f.servers[0].Kill())
+	require.NoError(t, f.servers[0].Start(t.Context()))
+	f.copying(done)
+	f.do("run", "--max-rate", "1000000")
+	f.requireAt("finished", 4)
+	l.finish()
+	require.Equal(t, l.total()+others, strings.Count(f.admin(0, "export"), ",post"))
+}
+
+func (l *load) total() (n int) {
+	for item := range items {
+		n += l.count(l.liked, item)
+	}
+	return n
+}
+
+// Every write path is used while the edges are in two places, and then the standby is damaged.
+func TestVerifyFindsWhatIsInjected(t *testing.T) {
+	tiertest.Case(t, 76)
+	f := onServers(t, 3)
+	l := startLoad(f)
+	l.seed(10, 2000, func(int) int { return 1 })
+	f.do("start", f.to(4)...)
+	erase := func(user int) {
+		f.admin(0, "erase", "--user", fmt.Sprint(user))
+		l.locked(func() { l.liked[edge{user, 1}] = false })
+	}
+	erase(2000)
+	l.seed(10, 3000, func(int) int { return 1 })
+	f.admin(0, "reconcile", "--all")
+	require.Contains(t, f.admin(2, "merge-users", "--from", "2001", "--into", "2002"), "during a migration")
+	code, out := f.try(append([]string{"import", f.write("one.csv", "user_id,item_id,item_type\n1,1,post\n")}, f.flags...)...)
+	require.Equal(t, 2, code, out)
+	require.Contains(t, out, "--admin")
+	f.migrate(0, "verify")
+	f.do("run")
+	f.requireAt("finished", 4)
+
+	// On the way back the standby's edges are in Postgres, where they are easy to damage.
+	f.name += "b"
+	f.do("start", f.to(3)...)
+	erase(3000)
+	f.migrate(0, "verify")
+	require.NoError(t, f.sql(fmt.Sprintf(`
+		delete from edges where user_id = 2001;
+		update edges set liked = false where user_id = 2002;
+		insert into edges select item_id, 4000, clock, liked_at, counter, item_type, liked, was from edges where user_id = 2003;
+		update counters set count = count + 5 where counter = 1 and item_id = %d`, l.base+2)))
+	out = f.migrate(4, "verify")
+	for _, want := range []string{"5 differences", "an edge is missing in tier 3", "flipped to liked=false", "an extra edge", "the count is"} {
+		require.Contains(t, out, want)
+	}
+	f.migrate(4, "cutover", "--execute")
+	f.requireAt("prepared", 4)
+	f.do("verify", "--repair")
+	f.do("run")
+	f.requireAt("finished", 3)
+	l.locked(func() { l.liked[edge{4000, 1}] = false })
+	l.finish()
+}

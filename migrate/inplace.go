@@ -1,0 +1,97 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/reconcile"
+	"likectl/pkg/store"
+)
+
+// Log is a tier's log together with the databases that apply it.
+type Log interface {
+	// Ends returns where the log ends now.
+	Ends(ctx context.Context) ([]store.LogBounds, error)
+	// Left returns how many records before these ends are not applied.
+	Left(ctx context.Context, ends []store.LogBounds) (int64, error)
+}
+
+// InPlace is the move between neighbours among tiers 1 to 3. They share their tables, so nothing
+// is copied, and verifying compares each count with its edges.
+type InPlace struct {
+	Nothing
+	Auditor store.Auditor
+	// Logs are those of the ends; nil for one without.
+	Logs [2]Log
+	// Allow lets the databases be opened for the target's topic.
+	Allow func(context.Context) error
+}
+
+// Prepare implements [Move].
+func (m InPlace) Prepare(ctx context.Context, _ *Job) error { return m.Allow(ctx) }
+
+// Drain implements [Move].
+func (m InPlace) Drain(ctx context.Context, j *Job, from End) error {
+	if m.Logs[from] == nil {
+		return nil
+	}
+	return AwaitApplied(ctx, j, m.Logs[from])
+}
+
+// Verify implements [Move].
+func (m InPlace) Verify(ctx context.Context, j *Job, v *Verification) error {
+	return VerifyCounts(ctx, j, m.Auditor, v)
+}
+
+// AwaitApplied returns once all that is in a log now has been applied.
+func AwaitApplied(ctx context.Context, j *Job, log Log) error {
+	ends, err := log.Ends(ctx)
+	if err != nil {
+		return err
+	}
+	return j.Await(ctx, func() (string, error) {
+		left, err := log.Left(ctx, ends)
+		if left == 0 {
+			return "", err
+		}
+		return fmt.Sprintf("%d records of the log are not applied yet", left), err
+	})
+}
+
+// auditPage is how many counts are compared at a time.
+const auditPage = 500
+
+// VerifyCounts compares every count of a store with its edges, and with v.Repair corrects it.
+func VerifyCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification) error {
+	total, err := a.Estimate(ctx)
+	if err != nil {
+		return err
+	}
+	j.Begin(ctx, "comparing counts with their edges", 0, total)
+	for after := (store.Key{}); ; {
+		page, err := a.Audit(ctx, after, auditPage)
+		if err != nil {
+			return err
+		}
+		for _, d := range page.Drifts {
+			if v.Repair {
+				if _, err := a.Repair(ctx, d.Key); err != nil {
+					return err
+				}
+			}
+			v.Found(v.Repair, "%s: the count is %d, but there are %d edges (%s)", Describe(likes.Edge{Counter: d.Counter, Item: d.Item}),
+				d.Stored, d.Edges, reconcile.Found{Drift: d}.Cause())
+		}
+		v.Checked += int64(page.Checked)
+		if err := j.Pace(ctx, page.Checked); err != nil || page.Next == (store.Key{}) {
+			return err
+		}
+		after = page.Next
+	}
+}
+
+// Describe names an edge's counter and item. The user is left out: the record outlives erasures.
+func Describe(e likes.Edge) string {
+	return fmt.Sprintf("%v of item %d (type %d)", e.Counter, e.Item.ID, e.Item.Type)
+}

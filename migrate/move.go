@@ -1,0 +1,192 @@
+package migrate
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"likectl/pkg/pace"
+	"likectl/pkg/retry"
+)
+
+// Move is what is particular to one pair of tiers. Any call may be cut off and repeated, on
+// another instance too, so a move keeps its state in checkpoints ([Job.Save]). An error is shown
+// to the operator and the call is retried. Embed [Nothing] for the methods that have no work.
+type Move interface {
+	// Prepare makes the target ready to be opened.
+	Prepare(ctx context.Context, j *Job) error
+	// Feed passes each end's changes on to the other until the context ends. It runs beside the
+	// other methods whenever both ends are open.
+	Feed(ctx context.Context, j *Job) error
+	// Copy gives the target what the source had before the feeds began.
+	Copy(ctx context.Context, j *Job) error
+	// Verify compares the ends under traffic and notes in v what it has checked and found. With
+	// v.Repair it also corrects the end that does not serve.
+	Verify(ctx context.Context, j *Job, v *Verification) error
+	// Drain returns once the other end has all that this one has acknowledged so far.
+	Drain(ctx context.Context, j *Job, from End) error
+	// Retire cleans up after an end that every instance has closed for good.
+	Retire(ctx context.Context, j *Job, closed End) error
+}
+
+// Nothing implements the methods of [Move] that not every move needs.
+type Nothing struct{}
+
+// Prepare does nothing.
+func (Nothing) Prepare(context.Context, *Job) error { return nil }
+
+// Feed does nothing.
+func (Nothing) Feed(context.Context, *Job) error { return nil }
+
+// Copy does nothing.
+func (Nothing) Copy(context.Context, *Job) error { return nil }
+
+// Retire does nothing.
+func (Nothing) Retire(context.Context, *Job, End) error { return nil }
+
+// errOvertaken says that the record has gone on without this driver.
+var errOvertaken = errors.New("the migration has moved on")
+
+const (
+	// reportEvery is the least time between two saves of progress.
+	reportEvery = 500 * time.Millisecond
+	// checkEvery is the time between two checks of something that is waited for.
+	checkEvery = 50 * time.Millisecond
+)
+
+// Job is a move's access to the record during one step. It is safe for concurrent use.
+type Job struct {
+	// Record is as it was when the step's work began.
+	Record Record
+
+	reg    Registry
+	latest func() *Record
+
+	mu        sync.Mutex
+	pacer     *pace.Pacer
+	progress  Progress
+	since     time.Time // when progress.Done was from
+	from      int64
+	reported  time.Time
+	lag       int64
+	lagSaved  time.Time
+	throttled bool
+}
+
+// change updates the record, unless its step or the operator's orders have changed.
+func (j *Job) change(ctx context.Context, f func(*Record)) error {
+	_, err := update(ctx, j.reg, func(r *Record) error {
+		if r.Sequence != j.Record.Sequence || r.Orders != j.Record.Orders {
+			return errOvertaken
+		}
+		f(r)
+		return nil
+	})
+	return err
+}
+
+// Save stores a checkpoint, which lasts until the move ends.
+func (j *Job) Save(ctx context.Context, name string, value any) error {
+	text, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return j.change(ctx, func(r *Record) {
+		if r.Checkpoints == nil {
+			r.Checkpoints = make(map[string]json.RawMessage)
+		}
+		r.Checkpoints[name] = text
+	})
+}
+
+// Load reads a checkpoint. Without one it leaves the value as it is.
+func (j *Job) Load(ctx context.Context, name string, value any) error {
+	r, err := Load(ctx, j.reg)
+	if text := r.Checkpoints[name]; err == nil && text != nil {
+		err = json.Unmarshal(text, value)
+	}
+	return err
+}
+
+// Begin names the work that [Job.Pace] counts from now on. A total of 0 is not known.
+func (j *Job) Begin(ctx context.Context, work string, done, total int64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.progress, j.since, j.from = Progress{Work: work, Done: done, Total: total}, time.Now(), done
+	j.pacer = pace.New(j.Record.MaxRate)
+	j.report(ctx, "")
+}
+
+// Pace counts n rows as done. It then waits as long as the rate limit demands or the migration
+// is paused.
+func (j *Job) Pace(ctx context.Context, n int) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.progress.Done += int64(n)
+	began := time.Now()
+	if err := j.pacer.Wait(ctx, n); err != nil {
+		return err
+	}
+	j.throttled = j.throttled || time.Since(began) > time.Millisecond
+	if j.latest().Paused {
+		j.save(ctx, "")
+		for j.latest().Paused {
+			if err := retry.Sleep(ctx, checkEvery); err != nil {
+				return err
+			}
+		}
+		j.since, j.from = time.Now(), j.progress.Done
+	}
+	why := ""
+	if j.throttled {
+		why = fmt.Sprintf("limited to %d rows/s by --max-rate", j.Record.MaxRate)
+	}
+	j.report(ctx, why)
+	return nil
+}
+
+// Await calls check until it returns no reason to wait, and shows the reason meanwhile.
+func (j *Job) Await(ctx context.Context, check func() (why string, err error)) error {
+	for pause := time.Millisecond; ; pause = min(2*pause, checkEvery) {
+		why, err := check()
+		if why == "" || err != nil {
+			return err
+		}
+		j.mu.Lock()
+		j.report(ctx, why)
+		j.mu.Unlock()
+		if err := retry.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// Lag shows how many changes the feeds have yet to pass on. Only Feed calls it, from one goroutine.
+func (j *Job) Lag(ctx context.Context, changes int64) {
+	if changes == j.lag && !j.lagSaved.IsZero() || time.Since(j.lagSaved) < reportEvery {
+		return
+	}
+	j.lag, j.lagSaved = changes, time.Now()
+	_ = j.change(ctx, func(r *Record) { r.Lag = changes }) // only for display
+}
+
+// report saves the progress if that is due. j.mu is held.
+func (j *Job) report(ctx context.Context, waiting string) {
+	if time.Since(j.reported) >= reportEvery {
+		j.save(ctx, waiting)
+	}
+}
+
+func (j *Job) save(ctx context.Context, waiting string) {
+	p := j.progress
+	if p.Waiting = waiting; p.Done > j.from {
+		p.Rate = float64(p.Done-j.from) / max(time.Since(j.since).Seconds(), 0.001)
+	}
+	j.reported, j.throttled = time.Now(), false
+	if p != j.latest().Progress {
+		_ = j.change(ctx, func(r *Record) { r.Progress = p }) // only for display
+	}
+}

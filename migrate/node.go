@@ -1,0 +1,233 @@
+package migrate
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/killpoint"
+)
+
+// Host is the process that a [Node] belongs to.
+type Host interface {
+	// Follow opens the tiers that the record asks for, sends requests to the one that serves, and
+	// closes any other. It returns once the requests given to another tier have been answered.
+	// After an error the process serves as before.
+	Follow(ctx context.Context, r Record) error
+	// Move returns the record's move over the tiers that are open.
+	Move(r Record) (Move, error)
+	// Hold makes new requests wait until release is called, and returns when those in flight have
+	// been answered. After an error nothing is held.
+	Hold(ctx context.Context) (release func(), err error)
+	// Describe fills in the process's Tier, Aggregates and Spooled.
+	Describe() Member
+}
+
+const (
+	// How often an instance reads the record and sends a heartbeat, without and during a migration.
+	idlePoll, idleHeartbeat     = time.Second, 5 * time.Second
+	activePoll, activeHeartbeat = 100 * time.Millisecond, time.Second
+	// driverSilence is after how long another instance takes over from a silent driver.
+	driverSilence = 4 * time.Second
+	// retryAfter is the pause after a failure.
+	retryAfter = time.Second
+	// leaveTimeout bounds the removal of an instance from the list.
+	leaveTimeout = 2 * time.Second
+)
+
+// Node makes one instance follow the record, and drives the migration when it is its turn.
+type Node struct {
+	name string
+	reg  Registry
+	host Host
+	log  *slog.Logger
+
+	latest atomic.Pointer[Record]
+	wake   chan struct{}
+	held   atomic.Pointer[func()] // releases the requests that the driver has held
+
+	// The rest belongs to Run.
+	self     Member
+	sent     Member
+	sentAt   time.Time
+	failedAt time.Time
+	release  *func()
+	driving  *Record // nil: another instance drives
+	stop     context.CancelFunc
+	driver   sync.WaitGroup
+}
+
+// NewNode returns the node of an instance. Its name must be the same after a restart.
+func NewNode(name string, reg Registry, host Host, log *slog.Logger) *Node {
+	n := &Node{name: name, reg: reg, host: host, log: log, wake: make(chan struct{}, 1)}
+	n.self.Confirmed = -1
+	n.latest.Store(&Record{})
+	return n
+}
+
+// Record returns the record as it was last read.
+func (n *Node) Record() *Record { return n.latest.Load() }
+
+// Wake has the record read now.
+func (n *Node) Wake() {
+	select {
+	case n.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Join lists the instance and follows the record once. It is called before requests are served:
+// a driver then either waits for this instance or has saved its step before it was read here.
+func (n *Node) Join(ctx context.Context) error {
+	if err := n.heartbeat(ctx); err != nil {
+		return err
+	}
+	r, err := Load(ctx, n.reg)
+	if err == nil {
+		n.follow(ctx, r)
+	}
+	return err
+}
+
+// Run follows the record until the context ends.
+func (n *Node) Run(ctx context.Context) {
+	defer n.resign()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		case <-n.wake:
+		}
+		// A database that is down is reported by the tier.
+		if err := n.sync(ctx); err != nil {
+			n.log.Debug("migration record not read", "error", err)
+		}
+		if timer.Reset(idlePoll); n.Record().Active() {
+			timer.Reset(activePoll)
+		}
+	}
+}
+
+// Leave removes the instance from the list, after it has stopped serving. One that leaves
+// operations in its spool stays listed, so that no migration finishes without them unnoticed.
+func (n *Node) Leave(ctx context.Context) {
+	if n.sentAt.IsZero() || n.host.Describe().Spooled > 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	if err := n.reg.RemovePeer(ctx, n.name); err != nil {
+		n.log.Debug("instance not removed from the list", "error", err)
+	}
+}
+
+func (n *Node) sync(ctx context.Context) error {
+	if err := n.heartbeat(ctx); err != nil {
+		return err
+	}
+	if release := n.held.Swap(nil); release != nil { // before the read, which then shows its outcome
+		n.release = release
+	}
+	r, err := Load(ctx, n.reg)
+	if err != nil {
+		return err
+	}
+	if !n.follow(ctx, r) {
+		return nil
+	}
+	if n.release != nil {
+		(*n.release)()
+		n.release = nil
+	}
+	if err := n.heartbeat(ctx); err != nil || !r.Active() {
+		return err
+	}
+	all, err := members(ctx, n.reg)
+	if err == nil {
+		n.elect(ctx, r, all)
+	}
+	return err
+}
+
+// follow has the host follow a record, and reports whether it does.
+func (n *Node) follow(ctx context.Context, r Record) bool {
+	n.latest.Store(&r)
+	if r.Sequence == n.self.Confirmed {
+		return true
+	}
+	n.resign()
+	if time.Since(n.failedAt) < retryAfter {
+		return false
+	}
+	if r.Exists() {
+		killpoint.Here("migrate: before following " + string(r.Step))
+		if err := n.host.Follow(ctx, r); err != nil {
+			if err.Error() != n.self.Problem && ctx.Err() == nil {
+				n.log.Error("cannot follow the migration; this instance serves as before and keeps trying", "step", r.Step, "error", err)
+			}
+			n.self.Problem, n.failedAt = err.Error(), time.Now()
+			return false
+		}
+		if r.Active() || n.self.Confirmed >= 0 {
+			n.log.Info("migration", "from", r.Side(Source).Tier, "to", r.Side(Target).Tier, "step", r.Step, "serving", r.Side(r.Serving()).Tier)
+		}
+	}
+	n.self.Confirmed, n.self.Problem = r.Sequence, ""
+	return true
+}
+
+// heartbeat reports the instance's state if that has changed or a report is due.
+func (n *Node) heartbeat(ctx context.Context) error {
+	m := n.host.Describe()
+	m.Name, m.Confirmed, m.Problem = n.name, n.self.Confirmed, n.self.Problem
+	every := idleHeartbeat
+	if n.Record().Active() {
+		every = activeHeartbeat
+	}
+	if m == n.sent && time.Since(n.sentAt) < every {
+		return nil
+	}
+	state, err := json.Marshal(m)
+	if err == nil {
+		err = n.reg.Heartbeat(ctx, n.name, state)
+	}
+	if err == nil {
+		n.sent, n.sentAt = m, time.Now()
+	}
+	return err
+}
+
+// elect starts or stops the driver. It is the first instance by name that is able to.
+func (n *Node) elect(ctx context.Context, r Record, all []Member) {
+	for _, m := range all {
+		if m.Name == n.name {
+			break
+		}
+		if m.Silent < driverSilence && m.Problem == "" {
+			n.resign()
+			return
+		}
+	}
+	if n.driving != nil && n.driving.Orders == r.Orders {
+		return
+	}
+	n.resign()
+	n.driving = &r
+	ctx, n.stop = context.WithCancel(ctx) //nolint:fatcontext // not in a loop
+	n.driver.Go(func() { n.drive(ctx, r) })
+}
+
+// resign stops the driver, if it runs.
+func (n *Node) resign() {
+	if n.driving != nil {
+		n.stop()
+		n.driver.Wait()
+		n.driving = nil
+	}
+}

@@ -1,0 +1,296 @@
+package migrate
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"likectl/pkg/config"
+)
+
+// Step is where a move stands. The package comment lists what each means.
+type Step string
+
+// The steps, in the order of a move that succeeds, and then those of a rollback.
+const (
+	Starting   Step = "starting"
+	Copying    Step = "copying"
+	Prepared   Step = "prepared"
+	MixedOld   Step = "mixed-old"
+	MixedNew   Step = "mixed-new"
+	Switched   Step = "switched"
+	Closing    Step = "closing"
+	Finished   Step = "finished"
+	Aborting   Step = "aborting"
+	RolledBack Step = "rolled-back"
+)
+
+// Goal is the step at which a migration stops and waits for the operator.
+type Goal = Step
+
+// End is one of the two ends of a move.
+type End int
+
+// The ends.
+const (
+	Source End = iota
+	Target
+)
+
+// Other returns the opposite end.
+func (e End) Other() End { return 1 - e }
+
+// Side is a tier on particular backends.
+type Side struct {
+	Tier     int  `json:"tier"`
+	Embedded bool `json:"embedded,omitempty"`
+	// File is its configuration; "": each instance's own, with the tier changed.
+	File string `json:"file,omitempty"`
+	// Fingerprint identifies its backends; "": instances are not asked to agree.
+	Fingerprint string `json:"fingerprint,omitempty"`
+	// Topic is its log, if it has one.
+	Topic string `json:"topic,omitempty"`
+	// Generation names its keys in the cache.
+	Generation int `json:"generation,omitempty"`
+}
+
+// Needs returns the backends that the side runs on.
+func (s Side) Needs() config.Needs { return config.NeedsOf(s.Tier) }
+
+// Same reports whether an open tier of one side serves for the other.
+func (s Side) Same(o Side) bool {
+	return s.Tier == o.Tier && s.Embedded == o.Embedded && s.Generation == o.Generation
+}
+
+// CachePrefix begins the side's keys in Redis. A service that was never migrated has none.
+func (s Side) CachePrefix() string {
+	if s.Generation == 0 {
+		return ""
+	}
+	return strconv.FormatInt(int64(s.Generation), 36) + ":"
+}
+
+// Writer is the name under which the fence knows a process of this side.
+func (s Side) Writer(command bool) string {
+	if command {
+		return strconv.Itoa(s.Tier) + " command"
+	}
+	return strconv.Itoa(s.Tier)
+}
+
+func (s Side) String() string {
+	if s.Embedded {
+		return fmt.Sprintf("tier %d (embedded)", s.Tier)
+	}
+	return fmt.Sprintf("tier %d", s.Tier)
+}
+
+// Record is the state of the latest migration. The zero Record says that there was none.
+type Record struct {
+	// Version counts all changes. Sequence counts changes of step, which instances confirm, and
+	// Orders those by the operator, which interrupt the work under way.
+	Version  int64 `json:"version"`
+	Sequence int64 `json:"sequence"`
+	Orders   int64 `json:"orders"`
+
+	// Route lists the sides from first to last. The present move is from Route[Rung] to the next.
+	Route []Side `json:"route"`
+	Rung  int    `json:"rung"`
+	Step  Step   `json:"step"`
+	Goal  Goal   `json:"goal"`
+	// Returning: Route leads back to where a jump that was rolled back began.
+	Returning bool      `json:"returning,omitempty"`
+	Paused    bool      `json:"paused,omitempty"`
+	MaxRate   int       `json:"max_rate"`
+	Started   time.Time `json:"started"`
+
+	// Generations is the last generation given to a side, and Retired are topics no longer read.
+	Generations int      `json:"generations"`
+	Retired     []string `json:"retired,omitempty"`
+
+	Progress Progress `json:"progress"`
+	// Lag is how many changes the feeds have yet to pass on.
+	Lag int64 `json:"lag,omitempty"`
+	// Asked is a verification that is due; Verified is the last one of this move.
+	Asked    *Verification `json:"asked,omitempty"`
+	Verified *Verification `json:"verified,omitempty"`
+	// Checkpoints are the move's own.
+	Checkpoints map[string]json.RawMessage `json:"checkpoints,omitempty"`
+}
+
+// Progress is what the driver is doing.
+type Progress struct {
+	Work  string `json:"work,omitempty"`
+	Done  int64  `json:"done,omitempty"`
+	Total int64  `json:"total,omitempty"`
+	// Rate is in rows per second.
+	Rate float64 `json:"rate,omitempty"`
+	// Waiting says why the work is slowed or stands still, and Problem what is being retried.
+	Waiting string `json:"waiting,omitempty"`
+	Problem string `json:"problem,omitempty"`
+}
+
+// Verification is a comparison of the two sides.
+type Verification struct {
+	Repair      bool  `json:"repair,omitempty"`
+	Checked     int64 `json:"checked"`
+	Differences int64 `json:"differences"`
+	Repaired    int64 `json:"repaired"`
+	// Examples describe the first differences.
+	Examples []string  `json:"examples,omitempty"`
+	Began    time.Time `json:"began,omitzero"`
+	Ended    time.Time `json:"ended,omitzero"`
+}
+
+const maxExamples = 20
+
+// Found notes a difference.
+func (v *Verification) Found(repaired bool, format string, args ...any) {
+	v.Differences++
+	if repaired {
+		v.Repaired++
+	}
+	if len(v.Examples) < maxExamples {
+		v.Examples = append(v.Examples, fmt.Sprintf(format, args...))
+	}
+}
+
+// Left returns how many differences remain.
+func (v *Verification) Left() int64 { return v.Differences - v.Repaired }
+
+// recent reports whether a cutover can rely on the verification: it has passed, and repeating it
+// would take longer than it is old.
+func (v *Verification) recent() bool {
+	return v != nil && v.Left() == 0 && time.Since(v.Ended) < v.Ended.Sub(v.Began)
+}
+
+// Exists reports whether there ever was a migration.
+func (r *Record) Exists() bool { return r.Step != "" }
+
+// Active reports whether a migration is under way.
+func (r *Record) Active() bool { return r.Exists() && r.Step != Finished && r.Step != RolledBack }
+
+// Side returns one end of the present move.
+func (r *Record) Side(e End) Side { return r.Route[r.Rung+int(e)] }
+
+// Serving returns the end that answers requests.
+func (r *Record) Serving() End {
+	if slices.Contains([]Step{MixedNew, Switched, Closing, Finished}, r.Step) {
+		return Target
+	}
+	return Source
+}
+
+// Mixed reports whether other instances may be serving the other end.
+func (r *Record) Mixed() bool { return r.Step == MixedOld || r.Step == MixedNew }
+
+// BothOpen reports whether the end that does not serve is open as a standby.
+func (r *Record) BothOpen() bool {
+	return r.Mixed() || r.Step == Copying || r.Step == Prepared || r.Step == Switched
+}
+
+// Exclusive reports whether the two ends can never serve at once: they share no database. Such a
+// move needs a single instance, which holds its requests for the last drain.
+func (r *Record) Exclusive() bool { return r.Side(Source).Embedded != r.Side(Target).Embedded }
+
+// Copies reports whether the two ends keep the edges in different places.
+func (r *Record) Copies() bool { return copies(r.Side(Source), r.Side(Target)) }
+
+func copies(a, b Side) bool {
+	return a.Embedded != b.Embedded || a.Needs().Registers != b.Needs().Registers
+}
+
+// Fence returns the writers ([Side.Writer]) that Postgres accepts. It covers instances that are
+// still in the step before. A standby with a log keeps applying it. What commands write directly
+// would not be copied.
+func (r *Record) Fence() []string {
+	writers := []string{}
+	for _, e := range []End{Source, Target} {
+		side := r.Side(e)
+		open := r.BothOpen() && (side.Needs().Log || r.Copies())
+		if side.Embedded || e != r.Serving() && !r.Mixed() && !open {
+			continue
+		}
+		writers = append(writers, side.Writer(false))
+		if !r.Active() || !r.Copies() {
+			writers = append(writers, side.Writer(true))
+		}
+	}
+	return writers
+}
+
+// lastRung reports whether the present move ends the route.
+func (r *Record) lastRung() bool { return r.Rung+2 == len(r.Route) }
+
+// goal returns how far the present move goes: those before the last are passed through.
+func (r *Record) goal() Goal {
+	if r.Goal == Switched && !r.lastRung() {
+		return Finished
+	}
+	return r.Goal
+}
+
+// Arrived reports whether the migration waits for the operator or has ended.
+func (r *Record) Arrived() bool { return !r.Active() || r.Step == r.goal() && r.Asked == nil }
+
+// enter goes to a step.
+func (r *Record) enter(s Step) {
+	r.Step, r.Progress = s, Progress{}
+	r.Sequence++
+}
+
+// begin starts the move of a rung.
+func (r *Record) begin(rung int) {
+	r.Rung, r.Lag, r.Asked, r.Verified, r.Checkpoints = rung, 0, nil, nil, nil
+	r.renew(Target)
+	r.enter(Starting)
+}
+
+// renew gives an end empty cache keys. Counting from the time keeps a database that was restored
+// or made anew from meeting keys of its past.
+func (r *Record) renew(e End) {
+	r.Generations = max(r.Generations+1, int(r.Started.Unix()))
+	r.Route[r.Rung+int(e)].Generation = r.Generations
+}
+
+// settle ends the present move on the end that serves, and begins the next one if there is any.
+func (r *Record) settle() {
+	kept := r.Serving()
+	r.Retired = slices.DeleteFunc(append(r.Retired, r.Side(kept.Other()).Topic), func(t string) bool { return t == "" || t == r.Side(kept).Topic })
+	r.Lag, r.Asked, r.Checkpoints = 0, nil, nil
+	switch {
+	case kept == Target && !r.lastRung():
+		r.begin(r.Rung + 1)
+	case kept == Target:
+		r.enter(Finished)
+	case r.Rung > 0:
+		r.Route = r.Route[:r.Rung+1]
+		slices.Reverse(r.Route)
+		r.Goal, r.Returning = Finished, true
+		r.begin(0)
+	default:
+		r.enter(RolledBack)
+	}
+}
+
+// Phase returns the step in the words of the manual.
+func (r *Record) Phase() string {
+	switch {
+	case !r.Exists():
+		return "none"
+	case r.Step == Starting || r.Step == Copying:
+		return "preparing"
+	case r.Mixed():
+		return "mixed"
+	case r.Step == Closing:
+		return "finishing"
+	case r.Step == Aborting:
+		return "rolling back"
+	case r.Step == RolledBack || r.Step == Finished && r.Returning:
+		return "rolled back"
+	default:
+		return string(r.Step)
+	}
+}

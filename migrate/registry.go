@@ -1,0 +1,99 @@
+package migrate
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"likectl/pkg/store/registry"
+)
+
+// Registry keeps the record and the list of instances.
+type Registry = registry.Registry
+
+// Peer is an entry of that list.
+type Peer = registry.Peer
+
+// Member is what an instance says of itself.
+type Member struct {
+	// Name stays the same when the instance restarts.
+	Name string `json:"name"`
+	// Tier is the one that it serves, and Confirmed the record's Sequence that it has followed.
+	Tier      int   `json:"tier"`
+	Confirmed int64 `json:"confirmed"`
+	// Aggregates: it applies the log of every open tier that has one.
+	Aggregates bool `json:"aggregates"`
+	// Spooled is how many operations wait on its disk.
+	Spooled int `json:"spooled,omitempty"`
+	// Problem says why it cannot follow the record.
+	Problem string `json:"problem,omitempty"`
+	// Silent is the age of its last heartbeat.
+	Silent time.Duration `json:"silent_ns"`
+}
+
+const (
+	// An instance is taken for dead after silentAfter. Its row is removed after forgetAfter, which
+	// outlasts the lease without which it cannot append to a log.
+	silentAfter = 20 * time.Second
+	forgetAfter = 2 * time.Hour
+)
+
+// Alive reports whether the instance has sent a heartbeat lately.
+func (m Member) Alive() bool { return m.Silent < silentAfter }
+
+// Load reads the record.
+func Load(ctx context.Context, reg Registry) (Record, error) {
+	text, err := reg.LoadMigration(ctx)
+	if err != nil {
+		return Record{}, err
+	}
+	return Parse(text)
+}
+
+// Parse decodes a record; no text is the zero Record.
+func Parse(text []byte) (r Record, err error) {
+	if len(text) == 0 {
+		return r, nil
+	}
+	if err = json.Unmarshal(text, &r); err == nil && (r.Rung < 0 || r.Rung+2 > len(r.Route)) {
+		err = errors.New("it names no move")
+	}
+	if err != nil {
+		return Record{}, fmt.Errorf("the record of the last migration is damaged: %w", err)
+	}
+	return r, nil
+}
+
+// update changes the record by compare-and-set. An error of change leaves it as it is.
+func update(ctx context.Context, reg Registry, change func(*Record) error) (Record, error) {
+	for {
+		r, err := Load(ctx, reg)
+		if err != nil {
+			return r, err
+		}
+		if err := change(&r); err != nil {
+			return r, err
+		}
+		r.Version++
+		text, err := json.Marshal(r)
+		if err != nil {
+			return r, err
+		}
+		if saved, err := reg.SaveMigration(ctx, r.Version, text, r.Fence()); saved || err != nil {
+			return r, err
+		}
+	}
+}
+
+// members lists the instances by name.
+func members(ctx context.Context, reg Registry) ([]Member, error) {
+	peers, err := reg.Peers(ctx, forgetAfter)
+	all := make([]Member, len(peers))
+	for i, p := range peers {
+		err = errors.Join(err, json.Unmarshal(p.State, &all[i]))
+		all[i].Name, all[i].Silent = p.Name, p.Silent
+	}
+	return all, err
+}

@@ -1,0 +1,325 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"likectl/pkg/event"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+)
+
+// Logged is an open tier with a log, as a relay sees it.
+type Logged interface {
+	Log
+	// Topic returns the log and how it is divided.
+	Topic() (store.Log, shard.Layout)
+	// Applied returns, for each partition, an offset below which Scan shows every record's effect.
+	Applied(ctx context.Context) ([]int64, error)
+	// Scan returns about limit registers, unlikes included. The first cursor is nil, and so is the
+	// one after the last page.
+	Scan(ctx context.Context, cursor []byte, limit int) (rs []store.SlotEdge, next []byte, err error)
+	// Get reads registers with all that is applied; out[i] answers edges[i].
+	Get(ctx context.Context, edges []likes.Edge, out []store.EdgeAt) error
+	// Estimate returns about how many edges there are.
+	Estimate(ctx context.Context) (int64, error)
+	// Counts compares the tier's counts with its edges.
+	Counts() store.Auditor
+}
+
+// Relayed is the move between two tiers that each have a log and their own edges: 3 and 4.
+//
+// A relay appends each log's likes and unlikes to the other, marked so that they are not passed
+// back. A backfill then appends all registers of the source. Registers commute, so the order does
+// not matter, and the target derives its own counts. Views, shares, the catalog and erasures are
+// in tables that both tiers share.
+type Relayed struct {
+	// Ends are nil while they are closed.
+	Ends [2]Logged
+	// Allow lets the databases be opened for the target's topic.
+	Allow func(context.Context) error
+	// Drop deletes the edges and counts of a closed end.
+	Drop func(context.Context, *Job, End) error
+
+	mu      sync.Mutex
+	relayed [2][]int64 // for each partition, the offset below which all is passed on
+}
+
+const (
+	relayCheckpoint    = "relay"
+	backfillCheckpoint = "backfill"
+	// checkpointEvery bounds the work that is repeated after a crash.
+	checkpointEvery = time.Second
+	// scanPage is how many registers are read at a time.
+	scanPage = 1000
+	// maxBacklog is how far the backfill may get ahead of the target's aggregators.
+	maxBacklog = 20_000
+)
+
+func mirrored() map[string]string { return map[string]string{store.Mirrored: "migrate"} }
+
+// Prepare implements [Move].
+func (m *Relayed) Prepare(ctx context.Context, _ *Job) error { return m.Allow(ctx) }
+
+// Retire implements [Move].
+func (m *Relayed) Retire(ctx context.Context, j *Job, closed End) error {
+	return m.Drop(ctx, j, closed)
+}
+
+// Copy implements [Move]. It first fixes where the relay begins. That is after every instance has
+// opened both tiers, and so erases users in both.
+func (m *Relayed) Copy(ctx context.Context, j *Job) (err error) {
+	var from [2][]int64
+	if err := j.Load(ctx, relayCheckpoint, &from); err != nil {
+		return err
+	}
+	if from[Source] == nil {
+		for e, end := range m.Ends {
+			if from[e], err = end.Applied(ctx); err != nil {
+				return err
+			}
+		}
+		if err := j.Save(ctx, relayCheckpoint, from); err != nil {
+			return err
+		}
+	}
+	if err := m.backfill(ctx, j); err != nil {
+		return err
+	}
+	return m.Drain(ctx, j, Source)
+}
+
+// backfill appends all registers of the source to the target's log.
+func (m *Relayed) backfill(ctx context.Context, j *Job) error {
+	var at struct {
+		Cursor []byte
+		Rows   int64
+		Done   bool
+	}
+	if err := j.Load(ctx, backfillCheckpoint, &at); err != nil {
+		return err
+	}
+	total, err := m.Ends[Source].Estimate(ctx)
+	if err != nil {
+		return err
+	}
+	j.Begin(ctx, "copying edges", at.Rows, total)
+	for saved, unchecked := time.Now(), 0; !at.Done; {
+		rs, next, err := m.Ends[Source].Scan(ctx, at.Cursor, min(scanPage, j.Record.MaxRate))
+		if err == nil {
+			err = m.send(ctx, Target, replays(rs))
+		}
+		at.Cursor, at.Rows, at.Done = next, at.Rows+int64(len(rs)), next == nil
+		if err == nil && (at.Done || time.Since(saved) > checkpointEvery) {
+			err, saved = j.Save(ctx, backfillCheckpoint, at), time.Now()
+		}
+		if unchecked += len(rs); err == nil && unchecked >= maxBacklog/4 {
+			err, unchecked = j.Await(ctx, func() (string, error) { return m.backlog(ctx) }), 0
+		}
+		if err == nil {
+			err = j.Pace(ctx, len(rs))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// backlog says why the backfill has to wait for the target; "" if it does not.
+func (m *Relayed) backlog(ctx context.Context) (string, error) {
+	ends, err := m.Ends[Target].Ends(ctx)
+	if err != nil {
+		return "", err
+	}
+	left, err := m.Ends[Target].Left(ctx, ends)
+	if left <= maxBacklog {
+		return "", err
+	}
+	return fmt.Sprintf("slowed by the target, which has %d records to apply", left), err
+}
+
+func replays(rs []store.SlotEdge) []likes.Mutation {
+	ms := make([]likes.Mutation, 0, len(rs))
+	for _, r := range rs {
+		m := likes.Mutation{Op: likes.Clear, Edge: r.Edge, Fixed: r.Clock}
+		if r.Liked {
+			m.Op, m.LikedAt = likes.Set, r.LikedAt
+		}
+		if r.Clock != store.Gone { // or else its user is erased
+			ms = append(ms, m)
+		}
+	}
+	return ms
+}
+
+func (m *Relayed) send(ctx context.Context, to End, ms []likes.Mutation) error {
+	log, layout := m.Ends[to].Topic()
+	return event.AppendTo(ctx, log, layout, ms, mirrored())
+}
+
+// Feed implements [Move].
+func (m *Relayed) Feed(ctx context.Context, j *Job) error {
+	var from [2][]int64
+	for pause := time.Duration(0); from[Source] == nil; pause = activePoll { // until Copy has begun
+		if err := errors.Join(retry.Sleep(ctx, pause), j.Load(ctx, relayCheckpoint, &from)); err != nil {
+			return err
+		}
+	}
+	m.mu.Lock()
+	m.relayed = [2][]int64{slices.Clone(from[Source]), slices.Clone(from[Target])}
+	m.mu.Unlock()
+	g, ctx := errgroup.WithContext(ctx)
+	for _, e := range []End{Source, Target} {
+		batches := make(chan batch, len(from[e]))
+		for p, offset := range from[e] {
+			g.Go(func() error { return m.read(ctx, e, p, offset, batches) })
+		}
+		g.Go(func() error { return m.forward(ctx, e, batches) })
+	}
+	g.Go(func() error { return m.checkpoint(ctx, j, from) })
+	return g.Wait()
+}
+
+// batch is what a partition has to pass on, up to an offset.
+type batch struct {
+	partition int
+	next      int64
+	ms        []likes.Mutation
+}
+
+// read passes on a partition's likes and unlikes that did not come from the other log.
+func (m *Relayed) read(ctx context.Context, e End, partition int, from int64, out chan<- batch) error {
+	log, layout := m.Ends[e].Topic()
+	reader, err := log.Read(ctx, partition, from)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = reader.Close() }() // it has only read
+	for {
+		rs, _, err := reader.Next(ctx)
+		if err != nil || ctx.Err() != nil {
+			return errors.Join(err, ctx.Err())
+		}
+		if len(rs) == 0 {
+			continue
+		}
+		b := batch{partition: partition, next: rs[len(rs)-1].Offset + 1}
+		for _, r := range rs {
+			item, err := event.ParseKey(r.Key)
+			if _, copied := r.Headers[store.Mirrored]; copied || err != nil {
+				continue
+			}
+			// What cannot be parsed, the tier's own aggregators move to the dead letters.
+			if op, err := event.ParseIn(layout, item, r.Value, partition); err == nil && op.Op != likes.Add {
+				b.ms = append(b.ms, op)
+			}
+		}
+		select {
+		case out <- b:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// forward appends whatever the readers have gathered to the other log.
+func (m *Relayed) forward(ctx context.Context, from End, batches <-chan batch) error {
+	for {
+		var all []batch
+		select {
+		case b := <-batches:
+			all = append(all, b)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		for range len(batches) {
+			all = append(all, <-batches)
+		}
+		var ms []likes.Mutation
+		for _, b := range all {
+			ms = append(ms, b.ms...)
+		}
+		if err := m.send(ctx, from.Other(), ms); err != nil {
+			return err
+		}
+		m.mu.Lock()
+		for _, b := range all {
+			m.relayed[from][b.partition] = b.next
+		}
+		m.mu.Unlock()
+	}
+}
+
+// checkpoint saves the relay's offsets and shows its lag.
+func (m *Relayed) checkpoint(ctx context.Context, j *Job, saved [2][]int64) error {
+	tick := time.NewTicker(checkpointEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick.C:
+		}
+		m.mu.Lock()
+		now := [2][]int64{slices.Clone(m.relayed[Source]), slices.Clone(m.relayed[Target])}
+		m.mu.Unlock()
+		if !slices.Equal(now[Source], saved[Source]) || !slices.Equal(now[Target], saved[Target]) {
+			if err := j.Save(ctx, relayCheckpoint, now); err != nil {
+				return err
+			}
+			saved = now
+		}
+		serving := j.Record.Serving()
+		own, err1 := m.Ends[serving].Ends(ctx)
+		other, err2 := m.Ends[serving.Other()].Ends(ctx)
+		if errors.Join(err1, err2) != nil {
+			continue // the readers say so
+		}
+		if left, err := m.Ends[serving.Other()].Left(ctx, other); err == nil {
+			j.Lag(ctx, left+m.unrelayed(serving, own))
+		}
+	}
+}
+
+// unrelayed returns how many records before these ends of a log have not been passed on.
+func (m *Relayed) unrelayed(from End, ends []store.LogBounds) (n int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.relayed[from] == nil {
+		return 1 // the relay has not begun
+	}
+	for p, b := range ends {
+		n += max(0, b.End-m.relayed[from][p])
+	}
+	return n
+}
+
+// Drain implements [Move].
+func (m *Relayed) Drain(ctx context.Context, j *Job, from End) error {
+	ends, err := m.Ends[from].Ends(ctx)
+	if err != nil {
+		return err
+	}
+	err = j.Await(ctx, func() (string, error) {
+		if n := m.unrelayed(from, ends); n > 0 {
+			return fmt.Sprintf("%d records of the log are not relayed yet", n), nil
+		}
+		return "", nil
+	})
+	if err == nil {
+		err = AwaitApplied(ctx, j, m.Ends[from.Other()])
+	}
+	if err == nil {
+		err = AwaitApplied(ctx, j, m.Ends[from])
+	}
+	return err
+}

@@ -1,0 +1,14 @@
+package sqlite
+
+import "context"
+
+// SetCached changes whether transactions insert dirty rows, as [OpenCached] decides at the start.
+func (s *Store) SetCached(ctx context.Context, cached bool) error {
+	c, err := s.take(ctx, s.writer, "change whether there is a cache")
+	if err != nil {
+		return err
+	}
+	s.dirty.cached = cached
+	s.writer <- c
+	return nil
+}

@@ -1,0 +1,135 @@
+package tiers
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/clock"
+	"likectl/pkg/likes"
+	"likectl/pkg/spool"
+	"likectl/pkg/store"
+	"likectl/tiers/internal/logtier"
+)
+
+// Role is how a tier shares its data with another one during a migration.
+type Role int32
+
+// The roles.
+const (
+	// Alone: no other tier takes writes.
+	Alone Role = iota
+	// Mixed: other instances may serve another tier, whose writes this one's cache does not hear
+	// of. The cache is kept up to date, but neither read nor filled.
+	Mixed
+	// Standby is Mixed for a tier that gets no requests. It leaves the spool and the dirty rows
+	// to the tier that does.
+	Standby
+)
+
+type role struct{ atomic.Int32 }
+
+func (r *role) is(o Role) bool { return Role(r.Load()) == o }
+
+// SetRole changes the role that the tier was opened with.
+func (t *Tier) SetRole(r Role) { t.role.Store(int32(r)) }
+
+// roleCells is the count cache, which seems empty and stays so unless the tier is alone. Without
+// a lease nothing is put into an empty entry.
+type roleCells struct {
+	store.Cells
+	role *role
+}
+
+func (c roleCells) Get(ctx context.Context, keys []store.CellKey, out []store.Cell) {
+	if c.role.is(Alone) {
+		c.Cells.Get(ctx, keys, out)
+		return
+	}
+	clear(out[:len(keys)])
+}
+
+func (c roleCells) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey, out []error) {
+	if c.role.is(Alone) {
+		c.Cells.Mark(ctx, id, keys, out)
+		return
+	}
+	clear(out[:len(keys)])
+}
+
+// roleSpool is the spool, which a standby does not replay.
+type roleSpool struct {
+	spool.Queue
+	role *role
+}
+
+func (s roleSpool) Drain(ctx context.Context, limit int, apply spool.ApplyFunc) (int, error) {
+	if s.role.is(Standby) {
+		return 0, nil
+	}
+	return s.Queue.Drain(ctx, limit, apply)
+}
+
+// dirty returns no rows to a standby, which would remove them without telling the cache in use.
+func (r *role) dirty(ctx context.Context, db store.DirtyLog, age time.Duration, limit int) ([]store.Dirty, error) {
+	if r.is(Standby) {
+		return nil, nil
+	}
+	return db.Dirty(ctx, age, limit)
+}
+
+// roleStore is tier 2's database in a role.
+type roleStore struct {
+	Store
+	role *role
+}
+
+func (s roleStore) Dirty(ctx context.Context, age time.Duration, limit int) ([]store.Dirty, error) {
+	return s.role.dirty(ctx, s.Store, age, limit)
+}
+
+// roleDatabase is a database behind a log in a role.
+type roleDatabase struct {
+	logtier.Database
+	role *role
+}
+
+func (d roleDatabase) Dirty(ctx context.Context, age time.Duration, limit int) ([]store.Dirty, error) {
+	return d.role.dirty(ctx, d.Database, age, limit)
+}
+
+// maxOutwait is the longest wait for a clock. One further ahead was imported; a tier with a log
+// steps over it when it reads the row.
+const maxOutwait = 2 * time.Second
+
+// outwaiting is tier 2 beside a tier with a log, which orders operations by clock alone. It
+// answers only when the time has passed an operation's clock, so that the next one's is greater.
+type outwaiting struct {
+	likes.Service
+	clock *clock.Clock
+	role  *role
+}
+
+func (s outwaiting) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	out := s.Service.Apply(ctx, ms)
+	if s.role.is(Alone) {
+		return out
+	}
+	newest, far := likes.Clock(0), likes.ClockAt(s.clock.Time().Add(maxOutwait), 0)
+	for i := range out {
+		if c := out[i].Version.Clock; out[i].Err == nil && ms[i].Fixed == 0 && c < far {
+			newest = max(newest, c)
+		}
+	}
+	if newest == 0 {
+		return out
+	}
+	if err := s.clock.Outwait(ctx, newest); err != nil {
+		for i := range out {
+			if out[i].Err == nil {
+				out[i] = likes.Result{Err: likes.Errorf(likes.ErrUncertain, "the operation was applied, but its order was not certain in time; repeating it is safe: %w", err)}
+			}
+		}
+	}
+	return out
+}
