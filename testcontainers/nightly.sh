@@ -17,7 +17,8 @@ shard_outages2() { long -run '^TestTier2' -skip UnderOverload ./tiers/balancetes
 shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetest; }
 shard_simulations() { LIKECTL_RUNS=500 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
-shard_tiers() { long -skip "$simulations" $(go list ./tiers/... | grep -vE 'test$|/tier1$'); }
+shard_tiers() { long -skip "$simulations" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
+shard_regions() { long -run '^TestRegions$' ./tiers/tier5; }
 shard_stores() { long ./pkg/store/... ./testcontainers/...; }
 shard_commands() { long $(go list ./... | grep -E '^likectl/(cmd|pkg|migrate)(/|$)' | grep -v /pkg/store); }
 shard_million() {

@@ -54,7 +54,7 @@ func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func
 		t.log.Warn("reference clock not read; likes are refused until it is", "error", err)
 	}
 	if t.cfg.Has(config.RoleAPI) {
-		instanceid.Hold(ctx, &t.opened, s.Databases[0], clk, s.Answered(), t.log)
+		instanceid.Hold(ctx, &t.opened, regionalIDs{s.Databases[0], t.cfg.RegionNumber()}, clk, s.Answered(), t.log)
 		t.Held = clk.Held
 	}
 	b = t.unguarded(clk)
@@ -157,9 +157,10 @@ func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks lo
 	for i := range b.Clusters {
 		b.Clusters[i].Database = roleDatabase{b.Clusters[i].Database, &t.role}
 	}
-	host, _ := os.Hostname()                                                      // only to be recognised by
+	host, _ := os.Hostname() // only to be recognised by
+	t.member = fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6])
 	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // its windows are nobody's call; Close ends them
-		Member: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6]),
+		Member: t.member,
 		Life:   cfg.Aggregate.Life, Lanes: cfg.Aggregate.Lanes, MaxEvents: cfg.Aggregate.MaxEvents, Remembered: cfg.Events.Retention,
 	}, t.loud(hooks))
 	if err != nil {
@@ -178,7 +179,7 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 	if err != nil {
 		return err
 	}
-	own := logtier.Own{TypeName: types.Name}
+	own := logtier.Own{TypeName: types.Name, Region: uint8(cfg.RegionNumber()), RegionName: cfg.Region} //nolint:gosec // at most 7
 	if waiting := t.stores.Spool; waiting != nil {
 		own.Spool, t.Spool = roleSpool{waiting, &t.role}, waiting
 	}

@@ -19,6 +19,7 @@ import (
 	"likectl/pkg/visibility"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/tier2"
+	"likectl/tiers/tier5"
 )
 
 // Options say what a tier is opened for.
@@ -59,6 +60,8 @@ type Tier struct {
 	// overtake the log.
 	People   People
 	Erasures erase.Store
+	// LocalErasures is Erasures for those who follow the home region: it begins them in any region.
+	LocalErasures erase.Store
 
 	// Backends are what the tier runs on, for a ladder to probe.
 	Backends []*ladder.Backend
@@ -89,10 +92,13 @@ type Tier struct {
 	Flush func(context.Context) ([]int64, error)
 	// Store is all stores as one. From tier 4 on its replays go through the log.
 	Store Store
+	// Changes collects, at tier 5, what this process's aggregator commits.
+	Changes tier5.Changes
 	// Ledgers are the databases as those see them who compare them with the log.
 	Ledgers fromlog.Stores
 
 	cfg     config.Config
+	member  string // the aggregator's name in the leases
 	stores  Stores
 	log     *slog.Logger
 	opened  lifecycle.Stack
@@ -111,7 +117,9 @@ func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, e
 	switch {
 	case err != nil:
 	case cfg.Tier < 1 || cfg.Tier > Built:
-		err = likes.Errorf(likes.ErrInvalid, "tier %d is not built yet; tiers 1 to %d are", cfg.Tier, Built)
+		err = likes.Errorf(likes.ErrInvalid, "there is no tier %d; want 1 to %d", cfg.Tier, Built)
+	case cfg.Tier == 5:
+		err = t.startTier5(ctx, o)
 	case cfg.Tier == 4:
 		err = t.startTier4(ctx, o)
 	case cfg.Tier == 1 || !o.Serve:
@@ -130,6 +138,7 @@ func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, e
 	if t.Erasures = t.People; cfg.Needs().Log {
 		t.Erasures = t.merges()
 	}
+	t.followHome()
 	return t, nil
 }
 

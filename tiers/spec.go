@@ -6,7 +6,7 @@ import (
 )
 
 // Built is the highest tier there is.
-const Built = 4
+const Built = 5
 
 // Spec is a tier as data.
 type Spec struct {
@@ -18,7 +18,7 @@ type Spec struct {
 
 // Specs returns all tiers, tier 1 once for each engine.
 func Specs() []Spec {
-	contracts := []likes.Contract{Contract(SQLite), Contract(Postgres), Tier2(), Tier3(), Tier4()}
+	contracts := []likes.Contract{Contract(SQLite), Contract(Postgres), Tier2(), Tier3(), Tier4(), Tier5()}
 	specs := make([]Spec, len(contracts))
 	for i, c := range contracts {
 		specs[i] = Spec{c, config.NeedsOf(c.Tier)}

@@ -13,6 +13,7 @@ import (
 	"likectl/pkg/store/redis"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/tier1"
+	"likectl/tiers/tier5"
 )
 
 // People erases and merges users.
@@ -63,6 +64,9 @@ type Stores struct {
 	// RegistersFound says that they responded when they were opened.
 	Registers      store.Registers
 	RegistersFound bool
+
+	// Peers are the other regions of tier 5, in the order of the configuration.
+	Peers []*tier5.Peer
 
 	// Log and Dead are the topics of the operations and of the dead letters.
 	Log, Dead Log

@@ -59,7 +59,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 		}
 		t.Sharded = s.count
 	}
-	return t.startInstance(b, Tier4(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // its flushes outlive the callers; Close ends them
+	return t.startInstance(b, t.contract(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // its flushes outlive the callers; Close ends them
 }
 
 // startCommand gives a command a write path through the log. Where no aggregator is running, it
@@ -120,14 +120,14 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, hooks Hooks) *st
 				Rule:   hotitems.Rule{Threshold: float64(h.Threshold), Window: h.Window, Predict: h.Predict, FoldBelow: float64(h.FoldBelow), FoldAfter: h.FoldAfter},
 				Layout: c.Layout, Log: t.log, Changed: hooks.Resharded,
 			})
-			c.Observer, s.detectors = d, append(s.detectors, d)
+			c.Observer, s.detectors = t.observed(d), append(s.detectors, d)
 		}
 		l := splitledger.New(db, c)
 		t.opened.Push("ledger", l.Close)
 		s.ledgers = append(s.ledgers, l)
 		b.Clusters[i].Database, b.Clusters[i].Guard = l, splitledger.DatabaseGuard{Guard: ladder.OrTrusted(b.Clusters[i].Guard)}
 	}
-	s.Store = splitledger.Join(t.stores.All, s.ledgers, t.stores.Slots, b.Log)
+	s.Store = splitledger.Join(t.databases(), s.ledgers, t.stores.Slots, b.Log)
 	t.Store, t.Flush, t.Shards, t.Ledgers.Stripes = s.Store, s.Flush, s, s.stripes
 	for i, l := range s.ledgers {
 		t.Ledgers.Databases[i] = struct {

@@ -2,7 +2,6 @@ package app
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/tiers"
 )
 
 // StoreFlags are the flags with which a command that opens the stores itself
@@ -33,6 +31,8 @@ func AddStoreFlags(cmd *cobra.Command) *StoreFlags {
 	flags.String("data", d.Data, "data folder: holds the secret, the spool and the embedded database")
 	flags.Bool("embedded", false, "store the likes in SQLite in the data folder, even with -c or --tier")
 	flags.String("dsn", "", "Postgres connection string; prefer LIKECTL_POSTGRES_DSN, flags are visible to other users")
+	flags.String("region", "", "at tier 5: the region to work in")
+	f.Override("region", flags.Lookup("region"))
 	f.Override("data", flags.Lookup("data"))
 	f.Override("embedded", flags.Lookup("embedded"))
 	f.Override("postgres.dsn", flags.Lookup("dsn"))
@@ -46,7 +46,7 @@ func (f *StoreFlags) Override(key string, flag *pflag.Flag) { f.overrides[key] =
 func AddServeFlags(cmd *cobra.Command, f *StoreFlags) {
 	d := config.Default()
 	set := cmd.PersistentFlags()
-	set.Int("tier", d.Tier, fmt.Sprintf("architecture {1|2|3|4|5}; 1 to %d are built", tiers.Built))
+	set.Int("tier", d.Tier, "architecture {1|2|3|4|5}")
 	set.String("listen", d.Listen, "address of the API")
 	set.String("admin-listen", d.AdminListen, "loopback address of metrics, profiles and the admin API")
 	set.String("roles", strings.Join(d.Roles, ","), "roles of this instance, a list of api, aggregator (from tier 3 on) and reconciler")
@@ -84,8 +84,11 @@ func (f *StoreFlags) LoadFor(admin string) (config.Config, error) {
 // names a file or a tier means the store in it.
 func checkStore(cfg config.Config, explicit bool) error {
 	switch {
-	case cfg.Tier > tiers.Built:
-		return notBuilt(cfg.Tier)
+	case cfg.Needs().Regions && len(cfg.Regions) == 0:
+		return cli.Usagef("tier 5 needs regions: list them in a file given with -c; configs/tier5.yaml shows how; " +
+			"or add --embedded (embedded: true in the file) to run three in this process")
+	case cfg.Needs().Regions && cfg.Region == "":
+		return cli.Usagef("name the region of this process with --region or LIKECTL_REGION: one of %v", cfg.RegionNames())
 	case cfg.Needs().Log:
 		return checkLog(cfg)
 	case explicit && !cfg.Embedded && cfg.Postgres.DSN == "":
@@ -119,10 +122,6 @@ func checkLog(cfg config.Config) error {
 	default:
 		return nil
 	}
-}
-
-func notBuilt(tier int) error {
-	return cli.Usagef("tier %d is not built yet; tiers 1 to %d are", tier, tiers.Built)
 }
 
 // LoadAny returns the configuration, whatever it says about stores.

@@ -12,8 +12,6 @@ func unsupported(from, to migrate.Side) string {
 	switch {
 	case from.Embedded != to.Embedded:
 		return "moving between the embedded store and Postgres is not built yet; use likectl export and likectl import"
-	case from.Needs().Regions || to.Needs().Regions:
-		return fmt.Sprintf("moving from tier %d to tier %d is not built yet", from.Tier, to.Tier)
 	default:
 		return ""
 	}

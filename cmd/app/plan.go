@@ -18,7 +18,6 @@ import (
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
-	"likectl/tiers"
 )
 
 // control returns the control of the migrations of the service that a tier belongs to. own is the
@@ -79,11 +78,20 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	return p.checkOlder(ctx)
 }
 
+const regionsAdvice = "no data moves between tiers 4 and 5: a service of tier 4 becomes the first region by its configuration, " +
+	"and other regions come and go with `likectl regions join` and `leave`; docs/tier-5.md has the steps"
+
 // target returns the side that a request names.
 func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, error) {
 	to := migrate.Side{Tier: q.To, Embedded: from.Embedded, File: from.File}
+	if config.NeedsOf(q.To).Regions || p.t.cfg.Needs().Regions {
+		return to, invalid(regionsAdvice)
+	}
 	if q.Target != "" {
 		cfg, err := config.Load(q.Target, nil)
+		if err == nil && cfg.Needs().Regions {
+			return to, invalid(regionsAdvice)
+		}
 		if err == nil {
 			err = checkStore(cfg, true)
 		}
@@ -96,8 +104,8 @@ func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, err
 		to = sideOf(cfg)
 		to.Topic = ""
 	}
-	if to.Tier < 1 || to.Tier > tiers.Built {
-		return to, invalid("name the tier to move to with --to, 1 to %d, or its configuration with --target", tiers.Built)
+	if to.Tier < 1 || to.Tier > regionTier {
+		return to, invalid("name the tier to move to with --to, 1 to %d, or its configuration with --target", regionTier)
 	}
 	return to, nil
 }

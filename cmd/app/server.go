@@ -118,9 +118,12 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	if err := s.start(ctx, t); err != nil {
 		return nil, err
 	}
+	if t.cfg.Needs().Regions && cfg.Has(config.RoleAggregator) {
+		t.startRegionWorkers(ctx, t.cfg, metrics.Regions())
+	}
 	gauges(metrics, s.tier)
 	metrics.Ladder(func() ladder.Status { return s.host.serving.Load().ladder.Status() })
-	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().side.Tier) })
+	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().cfg.Tier) })
 	adminServer, err := httpapi.NewAdminServer(s.adminListener(), s.bounds(adminConnections), log)
 	if err != nil {
 		return nil, err

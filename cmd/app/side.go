@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -66,9 +67,12 @@ func names(cfg config.Config, r *migrate.Record, side migrate.Side) bool {
 	return own.Tier == side.Tier && own.Embedded == side.Embedded && (own.Topic == side.Topic || !r.Active() && !slices.Contains(r.Retired, own.Topic))
 }
 
+// regionTier is what a region of tier 5 is to a migration: it has the same data in the same stores.
+const regionTier = 4
+
 // sideOf describes a configuration.
 func sideOf(cfg config.Config) migrate.Side {
-	side := migrate.Side{Tier: cfg.Tier, Embedded: cfg.Postgres.DSN == ""}
+	side := migrate.Side{Tier: min(cfg.Tier, regionTier), Embedded: cfg.Postgres.DSN == ""}
 	if cfg.Needs().Log {
 		side.Topic = cfg.Kafka.Topic
 	}
@@ -104,6 +108,13 @@ func sideConfig(own config.Config, r *migrate.Record, side migrate.Side) (config
 
 // loadSide returns a side's backends with what belongs to this process.
 func loadSide(own config.Config, side migrate.Side) (cfg config.Config, err error) {
+	if own.Needs().Regions {
+		if side.Tier != regionTier {
+			return own, errors.New("tier 5 is reached from tier 4")
+		}
+		own.Kafka.Topic = side.Topic
+		return own, nil
+	}
 	if cfg = own; side.File != "" && side.File != sideOf(own).File { // own has what flags have set
 		if cfg, err = config.Load(side.File, nil); err != nil {
 			return cfg, asUsage(err)

@@ -47,6 +47,7 @@ type Tier struct {
 	placed, forMigrate bool
 	postgres           []*postgres.Store
 
+	regional
 	stores tiers.Stores
 	opened lifecycle.Stack
 	log    *slog.Logger
@@ -64,9 +65,6 @@ func OpenTier(ctx context.Context, cfg config.Config, log *slog.Logger, hooks wr
 // openTier opens the stores and the tier. Without register, the configured item types are only
 // compared with those in the store.
 func openTier(ctx context.Context, cfg config.Config, o tiers.Options, register bool) (*Tier, error) {
-	if cfg.Tier > tiers.Built {
-		return nil, notBuilt(cfg.Tier)
-	}
 	return openServing(ctx, cfg, o, register, false)
 }
 
@@ -91,13 +89,7 @@ func openServing(ctx context.Context, own config.Config, o tiers.Options, regist
 }
 
 func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, register bool) (err error) {
-	t.cfg = cfg
-	t.opened.Push("data folder", t.local.use(t.log))
-	if cfg.Postgres.DSN == "" {
-		err = t.openEmbedded(ctx, cfg)
-	} else {
-		err = t.openPostgres(ctx, cfg, o.Serve)
-	}
+	err = t.openDatabases(ctx, cfg, o.Serve)
 	if err == nil && !t.placed {
 		err = t.findSide(ctx, cfg, o.Serve)
 		o.Role, o.Migrating = roleIn(&t.record), t.record.Active()
@@ -132,6 +124,15 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 	return t.WhenAnswered(ctx, types)
 }
 
+func (t *Tier) openDatabases(ctx context.Context, cfg config.Config, serve bool) error {
+	t.cfg = cfg
+	t.opened.Push("data folder", t.local.use(t.log))
+	if cfg.Postgres.DSN == "" {
+		return t.openEmbedded(ctx, cfg)
+	}
+	return t.openPostgres(ctx, cfg, serve)
+}
+
 // openOthers opens what the tier needs besides its databases. None of it has to be up.
 func (t *Tier) openOthers(ctx context.Context, cfg config.Config, serve bool) error {
 	needs := cfg.Needs()
@@ -147,6 +148,9 @@ func (t *Tier) openOthers(ctx context.Context, cfg config.Config, serve bool) er
 		{needs.Log, t.openLog},
 		{needs.Log && (!serve || cfg.Has(config.RoleAggregator)), t.openDeadLetters},
 		{needs.Registers && t.stores.Registers == nil, t.openCassandra},
+		{needs.Regions, t.addPeers},
+		{needs.Regions && serve, t.openProbes},
+		{needs.Regions && serve, t.openGlobal},
 		{needs.Cache && serve, t.openSpool},
 		{needs.Cache && !needs.Log && cfg.Postgres.ReplicaDSN != "", t.openReplica},
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"likectl/cmd/audit"
 	"likectl/cmd/backup"
 	"likectl/cmd/bench"
 	"likectl/cmd/cli"
@@ -23,6 +24,7 @@ import (
 	"likectl/cmd/ready"
 	"likectl/cmd/reconcile"
 	"likectl/cmd/restore"
+	"likectl/cmd/regions"
 	"likectl/cmd/schema"
 	"likectl/cmd/serve"
 	"likectl/cmd/slots"
@@ -67,6 +69,8 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 		dlq.NewCmd(),
 		slots.NewCmd(),
 		hot.NewCmd(),
+		regions.NewCmd(),
+		audit.NewCmd(),
 		doctor.NewCmd(),
 		ready.NewCmd(),
 		top.NewCmd(),

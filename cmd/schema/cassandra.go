@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -35,5 +36,17 @@ func withKeyspace(ctx context.Context, cfg config.Config, list []store.Migration
 	for _, table := range found.Missing {
 		list = append(list, store.Migration{Version: 1, Name: "cassandra: " + c.Keyspace + "." + table, AppliedAt: at})
 	}
+	if err == nil && up {
+		err = globalUp(ctx, cfg)
+	}
 	return list, err
+}
+
+// globalUp creates the tables of the global counter store, if there is one.
+func globalUp(ctx context.Context, cfg config.Config) error {
+	s, err := app.OpenGlobal(ctx, cfg)
+	if s == nil {
+		return err
+	}
+	return errors.Join(s.SchemaUp(ctx), s.Close())
 }

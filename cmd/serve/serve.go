@@ -42,6 +42,9 @@ command to try. With a configuration file it uses the backends named there.`,
   # tier 3 in this process, to try it out
   likectl serve --tier 3 --embedded
 
+  # the three regions of tier 5 in this process
+  likectl serve --tier 5 --embedded
+
   # tier 3 on Kafka, Redis and Postgres: instances that answer, others that apply the log
   likectl schema up -c configs/tier3.yaml
   likectl serve -c configs/tier3.yaml --roles api
@@ -77,7 +80,17 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 }
 
 func run(ctx context.Context, w io.Writer, o Options, log *slog.Logger) error {
-	server, err := app.Open(ctx, o.Config, log, o.AdoptSecret)
+	var server interface {
+		Announce()
+		Banner(w io.Writer, terminal bool) error
+		Serve(context.Context) error
+	}
+	var err error
+	if o.Config.Embedded && o.Config.Needs().Regions {
+		server, err = app.OpenEmbeddedRegions(ctx, o.Config, log)
+	} else {
+		server, err = app.Open(ctx, o.Config, log, o.AdoptSecret)
+	}
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,10 @@ type Config struct {
 	Stop        time.Duration `mapstructure:"stop_timeout" doc:"how long a shutdown waits for requests in flight"`
 	Roles       []string      `mapstructure:"roles" doc:"what this instance does: api, aggregator, reconciler"`
 
+	Region  string   `mapstructure:"region" doc:"at tier 5: the region of this process, one of regions"`
+	Regions []Region `mapstructure:"regions" doc:"at tier 5: all regions and their backends; the first is the home region"`
+	Global  Global   `mapstructure:"global" doc:"at tier 5: the global counter store"`
+
 	Items     Items     `mapstructure:"items" doc:"item types and registration"`
 	Postgres  Postgres  `mapstructure:"postgres" doc:"the database, or the databases of tier 3"`
 	Kafka     Kafka     `mapstructure:"kafka" doc:"the log of tier 3"`
@@ -222,6 +226,8 @@ func Default() Config {
 		Stop:        20 * time.Second,
 		Items:       Items{Types: map[string]int{"post": 1, "reel": 2, "comment": 3}},
 		Roles:       roles(),
+		Regions:     []Region{},
+		Global:      Global{AuditRetention: 30 * 24 * time.Hour},
 		Postgres:    Postgres{Clusters: []Cluster{}, MaxConns: 8, StatementTimeout: 3 * time.Second, Partitions: 1},
 		Kafka:       defaultKafka(),
 		Cassandra:   defaultCassandra(),

@@ -82,6 +82,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 		cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN // what is of all databases is asked of the first
 	}
 	cfg.Postgres.applySchema()
+	problems = append(problems, cfg.enterRegion()...)
 	tree.spell(cfg.Items.Types)
 	if cfg.Items.Types == nil {
 		cfg.Items.Types = types
@@ -226,6 +227,7 @@ func (c Config) problems() (bad []Problem) {
 	c.checkTier2(check)
 	c.checkTier3(check)
 	c.checkTier4(check)
+	c.checkTier5(check)
 	if _, err := c.ItemTypes(); err != nil {
 		check(false, "items.types", err.Error())
 	}

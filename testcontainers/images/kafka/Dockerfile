@@ -1,7 +1,7 @@
 FROM likectl/jre:17
 COPY libs /opt/kafka/libs
 COPY log4j2.xml cds.properties /opt/kafka/config/
-COPY kafka-java kafka-storage /opt/kafka/bin/
+COPY kafka-java kafka-storage connect-mirror-maker.sh /opt/kafka/bin/
 COPY run /etc/kafka/docker/run
 ENV PATH=/opt/kafka/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 # One trial run at build time dumps a class archive (AppCDS): start-up 2 to 3 times faster.

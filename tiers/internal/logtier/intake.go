@@ -125,7 +125,7 @@ func (in *intake) take(ctx context.Context, rs []store.Record) error {
 				return err
 			}
 		}
-		if mine {
+		if mine && !in.p.forgotten(m, r) {
 			events = append(events, held{m, r.Offset, r.Time.UnixMilli(), mirrored(r)})
 		}
 	}
@@ -164,6 +164,12 @@ func (p *applier) setAside(ctx context.Context, partition int, r store.Record, r
 func mirrored(r *store.Record) bool {
 	_, ok := r.Headers[store.Mirrored]
 	return ok
+}
+
+// forgotten says whether a record is a mirrored event so old that the database cannot tell any more
+// whether it has counted it. A region that joins is sent such events, and has them in its snapshot.
+func (p *applier) forgotten(m likes.Mutation, r *store.Record) bool {
+	return m.Op == likes.Add && mirrored(r) && time.Since(r.Time) > p.cfg.Remembered
 }
 
 // noted notes when the newest of records was appended, by the appender's clock: not later

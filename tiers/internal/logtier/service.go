@@ -30,6 +30,8 @@ type Own struct {
 	Spool spool.Queue
 	// Region is where the instance is, 0 to 7.
 	Region uint8
+	// RegionName tells the regions' logs, which all have one topic name, apart in version tokens.
+	RegionName string
 	// TypeName names item types in events, for other tools; nil: they have none.
 	TypeName func(likes.ItemType) string
 }
@@ -102,7 +104,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	}
 	s := &Service{Backends: b, slots: b.follower(), own: own, contract: contract, hooks: hooks, timing: t, parts: b.Log.Partitions(), calls: newGate()}
 	s.layout = b.logLayout()
-	binary.BigEndian.PutUint32(s.topicSum[:], crc32.ChecksumIEEE([]byte(b.Topic)))
+	binary.BigEndian.PutUint32(s.topicSum[:], crc32.ChecksumIEEE([]byte(b.Topic+own.RegionName)))
 	s.countFlights, s.edgeFlights = near.NewFlights[store.Key, count](fresh), near.NewFlights[likes.Edge, edge](fresh)
 	if n := s.slots.Map().Home.Clusters(); n > len(s.Clusters) || len(s.Clusters) == 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "the slots name %d databases, and there are %d", n, len(s.Clusters))

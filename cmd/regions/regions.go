@@ -1,0 +1,247 @@
+// Package regions is the command `likectl regions`.
+package regions
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"likectl/cmd/app"
+	"likectl/cmd/cli"
+	"likectl/migrate/regionsync"
+	"likectl/pkg/config"
+	"likectl/pkg/mirror"
+	"likectl/pkg/progress"
+	"likectl/tiers/tier5"
+)
+
+// NewCmd returns the command with its subcommands.
+func NewCmd() *cobra.Command {
+	var output cli.Output
+	cmd := &cobra.Command{
+		Use:   "regions",
+		Short: "Show lag and divergence between regions; add, remove and repair regions (tier 5)",
+		Long: `Show, for each pair of regions, how long a probe takes through the mirror, and how many
+counters of a sample differ although no like for them is arriving.
+
+The exit code is 1 if a flow does not work or a region is out of reach, 4 if counts have diverged.`,
+		Example: `  likectl regions -c configs/tier5.yaml
+  likectl regions mirror-config -c configs/tier5.yaml > mm2.properties
+  likectl regions join -c configs/tier5.yaml --region eu-west
+  likectl regions verify -c configs/tier5.yaml --repair`,
+		Args: cobra.NoArgs,
+	}
+	flags := app.AddStoreFlags(cmd)
+	cli.OutputFlag(cmd, &output)
+	timeout := cmd.Flags().Duration("timeout", 20*time.Second, "how long to wait for probes, and for a region's databases")
+	sample := cmd.Flags().Int("sample", 1000, "counters to compare for each pair, 1 to 100000")
+	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) error {
+		if *timeout <= 0 || *sample < 1 || *sample > 100_000 {
+			return cli.Usagef("want --timeout above 0 and --sample from 1 to 100000")
+		}
+		return printStatus(cmd.OutOrStdout(), output, status(cmd.Context(), cfg, *timeout, *sample))
+	})
+	cmd.AddCommand(mirrorConfigCmd(flags), joinCmd(flags), leaveCmd(flags), verifyCmd(flags))
+	return cmd
+}
+
+// run gives a command the configuration of a service with real regions.
+func run(flags *app.StoreFlags, do func(*cobra.Command, config.Config, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		switch cfg, err := flags.LoadAny(); {
+		case err != nil:
+			return err
+		case cfg.Embedded:
+			return cli.Usagef("embedded regions join and are mirrored inside `likectl serve`; each one's admin listener shows lag and divergence under /metrics")
+		case len(cfg.Regions) == 0:
+			return cli.Usagef("no regions are configured; give the configuration of a tier 5 service with -c; configs/tier5.yaml is an example")
+		default:
+			return do(cmd, cfg, args)
+		}
+	}
+}
+
+func mirrorConfigCmd(flags *app.StoreFlags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "mirror-config",
+		Short: "Print the properties of the MirrorMaker 2 that connects the regions",
+		Long: `Print the properties file for Kafka's connect-mirror-maker.sh. It connects to nothing.
+
+Run one MirrorMaker in each region, with --from that region: a flow drops the records that
+came from elsewhere, and beside its source it does so before they cross the link.`,
+		Example: `  likectl regions mirror-config -c configs/tier5.yaml --from us-west > mm2.properties
+  connect-mirror-maker.sh mm2.properties`,
+		Args: cobra.NoArgs,
+	}
+	from := cmd.Flags().String("from", "", "only the flows out of this region; default: all flows")
+	dir := cmd.Flags().String("dir", "", "instead of printing, write REGION.properties into this folder for the flows out of each region")
+	cmd.MarkFlagsMutuallyExclusive("from", "dir")
+	tasks := cmd.Flags().Int("tasks", 1, fmt.Sprintf("tasks of each flow; heartbeats and probes cover up to %d", mirror.ProbePartitions))
+	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) error {
+		switch {
+		case *from != "" && !slices.Contains(cfg.RegionNames(), *from):
+			return cli.Usagef("--from: %q is not one of %v", *from, cfg.RegionNames())
+		case *tasks < 1 || *tasks > cfg.Kafka.Partitions:
+			return cli.Usagef("--tasks is %d, want 1 to kafka.partitions (%d)", *tasks, cfg.Kafka.Partitions)
+		case len(cfg.Regions) == 1:
+			return cli.Usagef("a single region needs no mirror")
+		}
+		mesh := cfg.Mesh()
+		mesh.From, mesh.Tasks = *from, *tasks
+		if *dir == "" {
+			_, err := io.WriteString(cmd.OutOrStdout(), mesh.Properties())
+			return err
+		}
+		for _, mesh.From = range cfg.RegionNames() {
+			if err := os.WriteFile(filepath.Join(*dir, mesh.From+".properties"), []byte(mesh.Properties()), 0o644); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return cmd
+}
+
+// counting shows progress until stop is called.
+func counting(w io.Writer, unit string) (add func(int), stop func()) {
+	var done atomic.Int64
+	r := progress.Start(w, unit, func() progress.Sample { return progress.Sample{Done: done.Load()} })
+	return func(n int) { done.Add(int64(n)) }, r.Stop
+}
+
+func joinCmd(flags *app.StoreFlags) *cobra.Command {
+	var output cli.Output
+	cmd := &cobra.Command{
+		Use:   "join",
+		Short: "Fill a new or lost region from the home region, which keeps serving",
+		Long: `Fill an empty region with the home region's likes, views, shares, items, blocks, follows and
+erasures, and create its topics. Every region but the first must join before it can serve.
+
+It needs the region's schema (likectl schema up), and the secret of the other regions in the
+data folder. If it is interrupted, run it again.`,
+		Example: `  likectl schema up -c configs/tier5.yaml --region eu-west
+  likectl regions join -c configs/tier5.yaml --region eu-west`,
+		Args: cobra.NoArgs,
+	}
+	cli.OutputFlag(cmd, &output)
+	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) error {
+		if cfg.Region == "" || cfg.Region == cfg.Home() {
+			return cli.Usagef("name the region that joins with --region, one of %v; %s is the home region, which the others join", cfg.RegionNames()[1:], cfg.Home())
+		}
+		add, stop := counting(cmd.ErrOrStderr(), "rows")
+		j, err := app.JoinRegion(cmd.Context(), cfg, add)
+		if stop(); err != nil {
+			return err
+		}
+		if output == cli.JSON {
+			return json.NewEncoder(cmd.OutOrStdout()).Encode(j)
+		}
+		if j.Already {
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s has already joined; nothing was copied\n", cfg.Region)
+			return err
+		}
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s has joined; copied: edges %d, tallies %d, catalog rows %d, erasures %d\n"+
+			"start MirrorMaker and this region's servers, and send it traffic when `likectl regions` exits with 0\n", cfg.Region, j.Edges, j.Tallies, j.Catalog, j.Erasures)
+		return err
+	})
+	return cmd
+}
+
+func leaveCmd(flags *app.StoreFlags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "leave NAME",
+		Short: "Make the home region forget a region that was removed from the configuration",
+		Long: `Make the home region stop recording changes of items, blocks and follows for a region that is
+gone. It deletes no likes, here or there.
+
+Before: take the region's traffic away, wait until its spools are empty, run
+likectl regions verify --repair, stop its servers, and remove it from regions everywhere.`,
+		Example: "  likectl regions leave ap-south -c configs/tier5.yaml",
+		Args:    cobra.ExactArgs(1),
+	}
+	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, args []string) error {
+		if slices.Contains(cfg.RegionNames(), args[0]) {
+			return cli.Usagef("%s is still in regions; remove it from the configuration first; nothing was changed", args[0])
+		}
+		home, err := app.OpenRegion(cmd.Context(), cfg.In(cfg.Regions[0]), false)
+		if err != nil {
+			return err
+		}
+		if err = regionsync.Leave(cmd.Context(), home.Stores, args[0]); err == nil {
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s records no changes for %s\n", cfg.Home(), args[0])
+		}
+		return errors.Join(err, home.Close(context.WithoutCancel(cmd.Context())))
+	})
+	return cmd
+}
+
+func verifyCmd(flags *app.StoreFlags) *cobra.Command {
+	var output cli.Output
+	var v regionsync.Verification
+	cmd := &cobra.Command{
+		Use:   "verify",
+		Short: "Compare every like and save between all regions, and copy what one lacks",
+		Long: `Read every edge of every region and look it up in the others. It is safe under traffic.
+Run it with --repair after a region was lost, or a mirror was down for longer than
+kafka.retention. A repair never undoes a newer like or unlike. Views and shares are not compared.
+
+The exit code is 4 if edges are missing and were not repaired.`,
+		Example: `  likectl regions verify -c configs/tier5.yaml
+  likectl regions verify -c configs/tier5.yaml --repair`,
+		Args: cobra.NoArgs,
+	}
+	cli.OutputFlag(cmd, &output)
+	cmd.Flags().BoolVar(&v.Repair, "repair", false, "copy the missing edges")
+	cmd.Flags().DurationVar(&v.Grace, "grace", 5*time.Second, "how long an edge may take to arrive before it counts as missing")
+	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) (err error) {
+		if v.Grace < 0 {
+			return cli.Usagef("--grace is %v, want 0s or more", v.Grace)
+		}
+		ctx := cmd.Context()
+		v.Regions = make([]*tier5.Stores, len(cfg.Regions))
+		for i, r := range cfg.Regions {
+			region, failed := app.OpenRegion(ctx, cfg.In(r), true)
+			if failed != nil {
+				return fmt.Errorf("%w; nothing was compared or changed", failed)
+			}
+			defer func() { err = errors.Join(err, region.Close(context.WithoutCancel(ctx))) }()
+			v.Regions[i] = region.Stores
+		}
+		add, stop := counting(cmd.ErrOrStderr(), "edges")
+		v.Progress = add
+		all, err := v.Run(ctx)
+		if stop(); err != nil {
+			return err
+		}
+		return printComparisons(cmd.OutOrStdout(), output, all, v.Repair)
+	})
+	return cmd
+}
+
+func printComparisons(w io.Writer, output cli.Output, all []regionsync.Comparison, repaired bool) (err error) {
+	table, missing := [][]string{{"FROM", "TO", "EDGES", "MISSING"}}, int64(0)
+	if repaired {
+		table[0][3] = "REPAIRED"
+	}
+	for _, c := range all {
+		table, missing = append(table, []string{c.From, c.To, fmt.Sprint(c.Edges), fmt.Sprint(c.Missing)}), missing+c.Missing
+	}
+	if output == cli.JSON {
+		err = json.NewEncoder(w).Encode(append([]regionsync.Comparison{}, all...))
+	} else {
+		err = cli.PrintTable(w, table)
+	}
+	if err == nil && missing > 0 && !repaired {
+		return cli.WithCode(cli.Difference, fmt.Errorf("regions lack %s; if `likectl regions` shows that all flows work, run this again with --repair", cli.Count(missing, "edge")))
+	}
+	return err
+}

@@ -1,0 +1,125 @@
+package regions
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"likectl/cmd/app"
+	"likectl/cmd/cli"
+	"likectl/pkg/config"
+	"likectl/pkg/mirror"
+	"likectl/tiers/tier5"
+)
+
+// settle is how long a difference must stay the same to count as divergence.
+const settle = 3 * time.Second
+
+// pair is the state of the flow from one region to another. What could not be measured is null.
+type pair struct {
+	From       string   `json:"from"`
+	To         string   `json:"to"`
+	LagSeconds *float64 `json:"lag_seconds"`
+	Compared   *int     `json:"compared"`
+	Diverged   *int     `json:"diverged"`
+	// Likes is the sum of the diverged counters' differences.
+	Likes    *int64   `json:"diverged_likes"`
+	Problems []string `json:"problems"`
+}
+
+// status probes all flows, and then compares each two regions.
+func status(ctx context.Context, cfg config.Config, timeout time.Duration, sample int) []pair {
+	var flows []mirror.Flow
+	var all sync.WaitGroup
+	all.Go(func() { flows = cfg.Mesh().Probe(ctx, timeout) })
+	regions, errs := make([]*app.Region, len(cfg.Regions)), make([]error, len(cfg.Regions))
+	for i, r := range cfg.Regions {
+		all.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			regions[i], errs[i] = app.OpenRegion(ctx, cfg.In(r), false)
+		})
+	}
+	all.Wait()
+	pairs := make([]pair, len(flows))
+	for i, f := range flows {
+		if pairs[i] = (pair{From: f.From, To: f.To, Problems: []string{}}); f.Err != nil {
+			pairs[i].Problems = append(pairs[i].Problems, f.Err.Error())
+		} else {
+			pairs[i].LagSeconds = new(f.Lag.Round(time.Millisecond).Seconds())
+		}
+	}
+	for a := range regions {
+		for b := range a {
+			all.Go(func() {
+				ctx, cancel := context.WithTimeout(ctx, timeout+settle)
+				defer cancel()
+				d, err := tier5.Divergence{}, errors.Join(errs[a], errs[b])
+				if err == nil {
+					d, err = tier5.Diverge(ctx, regions[a].Stores, regions[b].Stores, sample, settle)
+				}
+				both := []string{cfg.Regions[a].Name, cfg.Regions[b].Name}
+				for i, f := range flows {
+					switch p := &pairs[i]; {
+					case !slices.Contains(both, f.From) || !slices.Contains(both, f.To):
+					case err != nil:
+						p.Problems = append(p.Problems, "counts not compared: "+err.Error())
+					default:
+						p.Compared, p.Diverged, p.Likes = &d.Compared, &d.Diverged, &d.Likes
+					}
+				}
+			})
+		}
+	}
+	all.Wait()
+	for _, r := range regions {
+		if r != nil {
+			_ = r.Close(context.WithoutCancel(ctx)) // it has only read
+		}
+	}
+	return pairs
+}
+
+func printStatus(w io.Writer, output cli.Output, pairs []pair) (err error) {
+	table, diverged := [][]string{{"FROM", "TO", "LAG", "DIVERGED COUNTERS"}}, false
+	var problems []string
+	for _, p := range pairs {
+		lag, counters := "?", "?"
+		if p.LagSeconds != nil {
+			lag = fmt.Sprintf("%.0f ms", *p.LagSeconds*1000)
+		}
+		if p.Compared != nil {
+			if counters = fmt.Sprintf("%d of %d", *p.Diverged, *p.Compared); *p.Diverged > 0 {
+				counters, diverged = counters+", by "+cli.Count(*p.Likes, "like"), true
+			}
+		}
+		for _, problem := range p.Problems {
+			problems = append(problems, fmt.Sprintf("%s -> %s: %s", p.From, p.To, strings.Join(strings.Fields(problem), " ")))
+		}
+		table = append(table, []string{p.From, p.To, lag, counters})
+	}
+	switch {
+	case output == cli.JSON:
+		err = json.NewEncoder(w).Encode(pairs)
+	case len(pairs) == 0:
+		_, err = fmt.Fprintln(w, "there is only one region")
+	default:
+		err = cli.PrintTable(w, table)
+	}
+	switch {
+	case err != nil:
+		return err
+	case len(problems) > 0:
+		return fmt.Errorf("likes wait in their region's log, for kafka.retention, until the flows work; read MirrorMaker's log\n  %s", strings.Join(problems, "\n  "))
+	case diverged:
+		return cli.WithCode(cli.Difference, errors.New("counts differ; if no region is catching up, `likectl regions verify --repair` copies missing likes, "+
+			"and `likectl reconcile --all` in a region corrects its counts"))
+	}
+	return nil
+}

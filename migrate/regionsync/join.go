@@ -1,0 +1,183 @@
+package regionsync
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"likectl/migrate/copier"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+	"likectl/tiers/tier5"
+)
+
+// Joined is what a region was given.
+type Joined struct {
+	// Already: it had joined before, and nothing was copied.
+	Already bool `json:"already"`
+
+	Erasures int64 `json:"erasures"`
+	Catalog  int64 `json:"catalog_rows"`
+	Tallies  int64 `json:"tallies"`
+	Edges    int64 `json:"edges"`
+}
+
+// Join fills a region that has never served with what the home region has, while that one serves.
+// If it is interrupted it starts over. progress is told of the rows as they are copied.
+//
+// Edges go to the region's log, so that its aggregators derive the counts. Whatever happens
+// meanwhile arrives through the mirror, which begins at the start of each log; what it repeats
+// changes nothing.
+func Join(ctx context.Context, own, home *tier5.Stores, progress func(rows int)) (j Joined, err error) {
+	if is, err := tier5.Member(ctx, own.Databases[0]); err != nil {
+		return j, err
+	} else if is != "" {
+		return Joined{Already: true}, tier5.CheckMember(ctx, own.Databases[0], own.Region, home.Region)
+	}
+	if err := tier5.CheckMember(ctx, home.Databases[0], home.Region, home.Region); err != nil {
+		return j, fmt.Errorf("home region: %w", err)
+	}
+	if err := adoptKey(ctx, own, home); err != nil {
+		return j, err
+	}
+	counting := func(sum *int64) func(int) { return func(n int) { *sum += int64(n); progress(n) } }
+	if err := copyErasures(ctx, own, home, counting(&j.Erasures)); err != nil {
+		return j, fmt.Errorf("copy erasures: %w", err)
+	}
+	if err := copyCatalog(ctx, catalogCopier(own, home), counting(&j.Catalog)); err != nil {
+		return j, fmt.Errorf("copy items, blocks and follows: %w", err)
+	}
+	// The home region's log may have records of this region's earlier life, which no mirror brings back.
+	if err := awaitApplied(ctx, home); err != nil {
+		return j, err
+	}
+	if err := copyTallies(ctx, own, home, counting(&j.Tallies)); err != nil {
+		return j, fmt.Errorf("copy views and shares: %w", err)
+	}
+	err = scan(ctx, home, func(rs []store.SlotEdge) error {
+		counting(&j.Edges)(len(rs))
+		return replay(ctx, own, home.Region, rs)
+	})
+	if err != nil {
+		return j, fmt.Errorf("copy edges: %w", err)
+	}
+	return j, tier5.SetMember(ctx, own.Databases[0], own.Region)
+}
+
+// Leave makes the home region stop recording changes for a region.
+func Leave(ctx context.Context, home *tier5.Stores, region string) error {
+	return home.Databases[0].Tables().Unfollow(ctx, followerName(region))
+}
+
+// adoptKey gives empty databases the home region's key for the hashes of erased users.
+func adoptKey(ctx context.Context, own, home *tier5.Stores) error {
+	key, err := home.Databases[0].Tables().HashKey(ctx)
+	if err != nil {
+		return err
+	}
+	var others []tables.Store
+	for _, db := range own.Databases {
+		has, err := db.Tables().HashKey(ctx)
+		if err != nil {
+			return err
+		}
+		if has != key { // or else an earlier try has come this far
+			others = append(others, db.Tables())
+		}
+		used, err := tables.FirstUsed(ctx, db.Tables())
+		if err != nil {
+			return err
+		}
+		counts, err := db.CountKeys(ctx, store.Key{}, 1)
+		if err != nil {
+			return err
+		}
+		if len(counts) > 0 || used != nil && has != key {
+			return likes.Errorf(likes.ErrInvalid, "region %s has data of its own, and only an empty region can join; nothing was changed", own.Region)
+		}
+	}
+	// Edges that the counts do not include would never be counted.
+	if items, err := own.Registers.ScanItems(ctx, store.Key{}, 1); err != nil {
+		return err
+	} else if len(items) > 0 {
+		return likes.Errorf(likes.ErrInvalid, "the keyspace of region %s has edges, and only an empty region can join; nothing was changed; give it a new keyspace", own.Region)
+	}
+	for _, t := range others {
+		if err := t.Adopt(ctx, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyErasures copies the records of erasures to every database. An unfinished one stays so, and
+// the region's servers carry it out.
+func copyErasures(ctx context.Context, own, home *tier5.Stores, copied func(int)) error {
+	return tables.Walk(ctx, home.Databases[0].Tables(), tables.Erasures, func(rows []tables.Row) error {
+		for i := range rows {
+			rows[i] = tables.WithoutTotals(rows[i])
+		}
+		for _, db := range own.Databases {
+			if err := db.Tables().Write(ctx, tables.Batch{Table: tables.Erasures, Put: rows}); err != nil {
+				return err
+			}
+		}
+		copied(len(rows))
+		return nil
+	})
+}
+
+func copyCatalog(ctx context.Context, c *copier.Copier, copied func(int)) error {
+	if err := c.Start(ctx); err != nil {
+		return err
+	}
+	if err := c.Copy(ctx, copier.Position{}, func(p copier.Page) error { copied(p.Rows); return nil }); err != nil {
+		return err
+	}
+	_, err := c.Drain(ctx)
+	return err
+}
+
+// copyTallies copies each database's tallies and the ids of their events from one snapshot, so that
+// the mirror's copy of an event counts exactly if the snapshot did not include it.
+func copyTallies(ctx context.Context, own, home *tier5.Stores, copied func(int)) error {
+	for from, db := range home.Databases {
+		err := db.Tables().Snapshot(ctx, func(r tables.Reader) error {
+			for _, t := range []*tables.Table{tables.Counters, tables.Events} {
+				err := tables.Walk(ctx, r, t, func(rows []tables.Row) error {
+					rows = slices.DeleteFunc(rows, func(row tables.Row) bool {
+						return home.Slots.Cluster(t.ItemOf(row)) != from || t == tables.Counters && !tables.CountOf(row).Counter.IsTally()
+					})
+					if t == tables.Counters {
+						copied(len(rows))
+					}
+					return distribute(ctx, own, t, rows)
+				})
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// distribute writes each row to the database of its item.
+func distribute(ctx context.Context, to *tier5.Stores, t *tables.Table, rows []tables.Row) error {
+	by := map[int][]tables.Row{}
+	for _, row := range rows {
+		c := to.Slots.Cluster(t.ItemOf(row))
+		by[c] = append(by[c], row)
+	}
+	for c, some := range by {
+		if err := to.Databases[c].Tables().Write(ctx, tables.Batch{Table: t, Put: some}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

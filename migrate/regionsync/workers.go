@@ -1,0 +1,198 @@
+// Package regionsync moves between the regions of tier 5 what the mirror does not carry. It fills
+// a region that joins, keeps its catalog and erasures those of the home region, and compares and
+// repairs edges.
+package regionsync
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/erase"
+	"likectl/pkg/mirror"
+	"likectl/pkg/pace"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/tiers/tier5"
+)
+
+const (
+	// stepEvery is the pause between two heartbeats, copies of changes, and checks of who leads.
+	stepEvery = 500 * time.Millisecond
+	// stepTimeout ends a step that hangs on a connection to another region.
+	stepTimeout = time.Minute
+	// Every divergeEvery, about divergeSample counters are compared with each other region's.
+	divergeEvery, divergePause, divergeSample = time.Minute, 10 * time.Second, 1000
+	// publishEvery is the pause between two updates of the sketches and the global counter store.
+	publishEvery = time.Second
+	// eraseStep is how many edges one step of an erasure removes.
+	eraseStep = 500
+)
+
+// Metrics receives what the workers measure.
+type Metrics interface {
+	MirrorLag(from string, lag time.Duration)
+	CatalogLag(time.Duration)
+	Diverged(peer string, counters int)
+	// ForgetLeader removes the last two, which only the leader measures.
+	ForgetLeader()
+}
+
+// Workers are the background work of an aggregator in a region. Most of it is done by one
+// aggregator only, the leader.
+type Workers struct {
+	Own *tier5.Stores
+	// Peers are the other regions. Home is among them, or nil in the home region.
+	Peers []*tier5.Peer
+	Home  *tier5.Peer
+	// Probes is the region's topic of heartbeats.
+	Probes store.Log
+	// Erasures are the region's own, carried out at EraseRate rows a second.
+	Erasures  erase.Store
+	EraseRate int
+	Publisher *tier5.Publisher
+	// Leads says whether this process is the region's leader.
+	Leads   func(context.Context) bool
+	Metrics Metrics
+	Log     *slog.Logger
+}
+
+// Run works until the context ends.
+func (w *Workers) Run(ctx context.Context) {
+	names := make([]string, len(w.Peers))
+	for i, p := range w.Peers {
+		names[i] = p.Name
+	}
+	monitor := mirror.NewMonitor(w.Probes, names)
+	var all sync.WaitGroup
+	defer all.Wait()
+	all.Go(func() { monitor.Run(ctx) })
+	all.Go(func() {
+		every(ctx, stepEvery, func() {
+			for _, name := range names {
+				w.Metrics.MirrorLag(name, monitor.Lag(name))
+			}
+		})
+	})
+	all.Go(func() {
+		w.repeat(ctx, publishEvery, "the estimates of hot items miss likers; counts are not affected", w.Publisher.Sketch)
+	})
+	if w.Publisher.Global != nil {
+		all.Go(func() {
+			w.repeat(ctx, publishEvery, "the global counter store is not updated; the service is not affected", w.Publisher.Flush)
+		})
+	}
+	every(ctx, stepEvery, func() {
+		if w.Leads(ctx) {
+			w.lead(ctx)
+		}
+	})
+}
+
+func every(ctx context.Context, pause time.Duration, step func()) {
+	for step(); retry.Sleep(ctx, pause) == nil; {
+		step()
+	}
+}
+
+// repeat runs a step until the context ends, and logs when it begins to fail.
+func (w *Workers) repeat(ctx context.Context, pause time.Duration, failure string, step func(context.Context) error) {
+	failing := false
+	every(ctx, pause, func() {
+		err := step(ctx)
+		if err != nil && !failing && ctx.Err() == nil {
+			w.Log.Warn(failure, "error", err)
+		}
+		failing = err != nil
+	})
+}
+
+// lead does the leader's work for as long as this process leads.
+func (w *Workers) lead(ctx context.Context) {
+	ctx, resign := context.WithCancel(ctx)
+	defer resign()
+	var all sync.WaitGroup
+	repeat := func(pause time.Duration, failure string, step func(context.Context) error) {
+		all.Go(func() { w.repeat(ctx, pause, failure, step) })
+	}
+	repeat(publishEvery, "the estimates of hot items lack earlier likers", w.Publisher.Seed)
+	if w.Publisher.Global != nil {
+		scanned := time.Time{}
+		repeat(divergeEvery, "the scan that completes the global counter store has failed; it starts again", func(ctx context.Context) (err error) {
+			if time.Since(scanned) > compareEvery {
+				if err = w.Publisher.Scan(ctx); err == nil {
+					scanned = time.Now()
+				}
+			}
+			return err
+		})
+	}
+	repeat(stepEvery, "heartbeat not sent; other regions will report that the mirror lags", func(ctx context.Context) error {
+		return mirror.Beat(ctx, w.Own.Region, w.Probes)
+	})
+	repeat(stepEvery, "erasures are unfinished; they are tried again", w.erase)
+	for _, p := range w.Peers {
+		repeat(divergeEvery, "counts not compared with region "+p.Name, func(ctx context.Context) error { return w.diverge(ctx, p) })
+	}
+	var copied atomic.Int64 // when the last complete copy began
+	copied.Store(time.Now().UnixNano())
+	if w.Home != nil {
+		f := &follower{own: w.Own, home: w.Home, erasures: w.Erasures}
+		repeat(stepEvery, "changes of items, blocks, follows and erasures are not arriving from the home region; likes go on", func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+			defer cancel()
+			began := time.Now()
+			err := f.step(ctx)
+			if err == nil {
+				copied.Store(began.UnixNano())
+			}
+			return err
+		})
+	}
+	for retry.Sleep(ctx, stepEvery) == nil && w.Leads(ctx) {
+		if w.Home != nil {
+			w.Metrics.CatalogLag(time.Since(time.Unix(0, copied.Load())))
+		}
+	}
+	resign()
+	all.Wait()
+	w.Metrics.ForgetLeader()
+}
+
+// erase takes each unfinished erasure as far as it goes without waiting, so that one that waits for
+// another region does not hold up the rest.
+func (w *Workers) erase(ctx context.Context) (failed error) {
+	users, err := w.Erasures.Unfinished(ctx, store.MaxErase)
+	if err != nil {
+		return err
+	}
+	pacer, limit := pace.New(w.EraseRate), min(eraseStep, w.EraseRate)
+	for _, u := range users {
+		for ctx.Err() == nil {
+			at, err := w.Erasures.StepErase(ctx, u, limit)
+			if err != nil {
+				failed = err
+			}
+			if err != nil || at.Waits > 0 || !at.Finished.IsZero() || pacer.Wait(ctx, limit) != nil {
+				break
+			}
+		}
+	}
+	return failed
+}
+
+func (w *Workers) diverge(ctx context.Context, p *tier5.Peer) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	there, err := p.Open(ctx)
+	if err != nil {
+		return err
+	}
+	d, err := tier5.Diverge(ctx, w.Own, there, divergeSample, divergePause)
+	if err == nil {
+		w.Metrics.Diverged(p.Name, d.Diverged)
+	}
+	return err
+}

@@ -1,0 +1,188 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+
+	"likectl/pkg/mirror"
+	"likectl/pkg/store/cassandra"
+)
+
+// Region is where one region of tier 5 has its backends. All their other settings are common.
+type Region struct {
+	Name       string   `mapstructure:"name" doc:"up to 30 of a-z, 0-9 and -; it never changes"`
+	Postgres   []Secret `mapstructure:"postgres" doc:"connection strings of its databases; other regions connect to them too"`
+	Redis      []string `mapstructure:"redis" doc:"its redis.addrs"`
+	Kafka      []string `mapstructure:"kafka" doc:"its kafka.addrs"`
+	Cassandra  []string `mapstructure:"cassandra" doc:"its cassandra.addrs"`
+	Keyspace   string   `mapstructure:"keyspace" doc:"its cassandra.keyspace, which no other region has"`
+	Datacenter string   `mapstructure:"datacenter" doc:"its cassandra.datacenter; empty: that key's value"`
+}
+
+// Global is the optional store that has every region's counts.
+type Global struct {
+	DSN            Secret        `mapstructure:"dsn" doc:"connection string of a database that speaks the Postgres protocol; or else keyspace"`
+	Keyspace       string        `mapstructure:"keyspace" doc:"Cassandra keyspace with replicas in every region's data centre; both empty: no global store"`
+	Audit          bool          `mapstructure:"audit" doc:"also keep the versions of each count, for likectl audit"`
+	AuditRetention time.Duration `mapstructure:"audit_retention" doc:"how long versions are kept"`
+}
+
+func (c Config) checkGlobal(report func(ok bool, key, want string)) {
+	g := c.Global
+	used := g.DSN != "" || g.Keyspace != ""
+	report(!used || c.Needs().Regions && !c.Embedded, "global", "is for tier 5 on real backends")
+	report(g.DSN == "" || g.Keyspace == "", "global.dsn", "and global.keyspace exclude each other: leave out one of them")
+	report(used || !g.Audit, "global.audit", "needs global.dsn or global.keyspace")
+	report(g.AuditRetention >= time.Minute && g.AuditRetention <= 10*365*24*time.Hour, "global.audit_retention", "want 1m to 3650d")
+	if g.Keyspace != "" {
+		report(cassandra.CheckNames(g.Keyspace, "any") == nil, "global.keyspace", "want up to 48 of a-z, 0-9 and _, beginning with a letter")
+		report(!slices.ContainsFunc(c.Regions, func(r Region) bool { return r.Keyspace == g.Keyspace }), "global.keyspace", "is a region's keyspace, want another one")
+	}
+}
+
+// MaxRegions is how many regions the three bits of a clock tell apart.
+const MaxRegions = 8
+
+var regionName = regexp.MustCompile(`^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$`)
+
+// RegionNumber returns the position of this process's region, which its clocks carry; 0 below tier 5.
+func (c Config) RegionNumber() int {
+	return max(0, slices.IndexFunc(c.Regions, func(r Region) bool { return r.Name == c.Region }))
+}
+
+// Home returns the name of the region that takes changes of items, blocks, follows and erasures.
+func (c Config) Home() string {
+	if len(c.Regions) == 0 {
+		return ""
+	}
+	return c.Regions[0].Name
+}
+
+// In returns the configuration of a process in one of the regions. Embedded regions have their
+// data folders inside that of the home region.
+func (c Config) In(r Region) Config {
+	if c.Embedded {
+		if c.Region != "" && c.Region != c.Home() {
+			c.Data = filepath.Dir(filepath.Dir(c.Data))
+		}
+		if r.Name != c.Home() {
+			c.Data = filepath.Join(c.Data, "regions", r.Name)
+		}
+	}
+	c.Region, c.Postgres.DSN, c.Postgres.Clusters = r.Name, "", []Cluster{}
+	if len(r.Postgres) > 0 {
+		c.Postgres.DSN = r.Postgres[0]
+	}
+	if len(r.Postgres) > 1 {
+		for _, dsn := range r.Postgres {
+			c.Postgres.Clusters = append(c.Postgres.Clusters, Cluster{DSN: dsn})
+		}
+	}
+	c.Postgres.applySchema()
+	c.Redis.Addrs, c.Kafka.Addrs, c.Cassandra.Addrs = r.Redis, r.Kafka, r.Cassandra
+	c.Cassandra.Keyspace, c.Cassandra.Datacenter = cmp.Or(r.Keyspace, c.Cassandra.Keyspace), cmp.Or(r.Datacenter, c.Cassandra.Datacenter)
+	return c
+}
+
+// Mesh returns the flows between all regions.
+func (c Config) Mesh() mirror.Mesh {
+	m := mirror.Mesh{Kafka: c.Kafka.Store(), Tasks: 1}
+	for _, r := range c.Regions {
+		m.Clusters = append(m.Clusters, mirror.Cluster{Region: r.Name, Addrs: r.Kafka})
+	}
+	return m
+}
+
+// enterRegion gives the configuration the backends of its own region.
+func (c *Config) enterRegion() (bad []Problem) {
+	if !c.Needs().Regions {
+		return nil
+	}
+	if c.Embedded && len(c.Regions) == 0 {
+		c.Regions = []Region{{Name: "us-west"}, {Name: "eu-west"}, {Name: "ap-south"}}
+	}
+	for _, key := range []struct {
+		name string
+		set  bool
+	}{
+		{"postgres.dsn", c.Postgres.DSN != ""},
+		{"redis.addrs", len(c.Redis.Addrs) > 0},
+		{"kafka.addrs", len(c.Kafka.Addrs) > 0},
+		{"cassandra.addrs", len(c.Cassandra.Addrs) > 0},
+	} {
+		if key.set {
+			bad = append(bad, Problem{key.name, "at tier 5 each entry of regions names its own; configs/tier5.yaml shows how"})
+		}
+	}
+	for i := range c.Regions {
+		c.Regions[i].Datacenter = cmp.Or(c.Regions[i].Datacenter, c.Cassandra.Datacenter)
+	}
+	name := c.Region
+	if name == "" && (c.Embedded || len(c.Regions) == 1) {
+		name = c.Home()
+	}
+	if i := slices.IndexFunc(c.Regions, func(r Region) bool { return r.Name == name }); i >= 0 {
+		c.Region = ""
+		*c = c.In(c.Regions[i])
+	}
+	return bad
+}
+
+// RegionNames returns the names of all regions, the home region first.
+func (c Config) RegionNames() []string {
+	names := make([]string, len(c.Regions))
+	for i, r := range c.Regions {
+		names[i] = r.Name
+	}
+	return names
+}
+
+func (c Config) checkTier5(report func(ok bool, key, want string)) {
+	c.checkGlobal(report)
+	if !c.Needs().Regions {
+		report(len(c.Regions) == 0, "regions", "are for tier 5")
+		report(c.Region == "", "region", "is for tier 5")
+		return
+	}
+	report(len(c.Regions) <= MaxRegions, "regions", fmt.Sprintf("want at most %d", MaxRegions))
+	report(c.Region == "" || len(c.Regions) == 0 || slices.Contains(c.RegionNames(), c.Region), "region", fmt.Sprintf("%q is not one of %v", c.Region, c.RegionNames()))
+	owners := map[[2]string]int{}
+	for i, r := range c.Regions {
+		key := func(name string) string { return fmt.Sprintf("regions[%d].%s", i, name) }
+		own := func(name, value string) {
+			if other, taken := owners[[2]string{name, value}]; taken {
+				report(false, key(name), fmt.Sprintf("is also in regions[%d]; each region needs its own", other))
+			}
+			owners[[2]string{name, value}] = i
+		}
+		report(regionName.MatchString(r.Name), key("name"), "want up to 30 of a-z, 0-9 and -, such as us-west")
+		own("name", r.Name)
+		if c.Embedded {
+			report(len(r.Postgres)+len(r.Redis)+len(r.Kafka)+len(r.Cassandra) == 0, "embedded", "and the backends of "+key("name")+" exclude each other")
+			continue
+		}
+		report(len(r.Postgres) > 0 && !slices.Contains(r.Postgres, ""), key("postgres"), "want a list of connection strings")
+		for _, dsn := range r.Postgres {
+			own("postgres", dsn.Reveal())
+		}
+		for _, list := range []struct {
+			name, port string
+			addrs      []string
+		}{{"redis", "6379", r.Redis}, {"kafka", "9092", r.Kafka}, {"cassandra", "9042", r.Cassandra}} {
+			report(len(list.addrs) > 0, key(list.name), "want a list of HOST:PORT")
+			for n, a := range list.addrs {
+				if report(isAddress(a), key(list.name), notAnAddress(n, a, list.port)); list.name != "cassandra" { // there the keyspace separates them
+					own(list.name, a)
+				}
+			}
+		}
+		if err := cassandra.CheckNames(r.Keyspace, cmp.Or(r.Datacenter, c.Cassandra.Datacenter)); err != nil {
+			report(false, key("keyspace"), err.Error())
+		}
+		own("keyspace", r.Keyspace)
+	}
+}

@@ -1,0 +1,75 @@
+package mirror
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"sync"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// Forwarder does MirrorMaker's work for regions that run in one process.
+type Forwarder struct {
+	origin string
+	from   store.Log
+	to     []store.Log
+
+	mu   sync.Mutex
+	next []int64
+}
+
+// NewForwarder returns the flows out of a region's log. They begin at offsets that
+// [Forwarder.Offsets] has returned, or without any at the start.
+func NewForwarder(origin string, from store.Log, offsets []int64, to ...store.Log) *Forwarder {
+	f := &Forwarder{origin: origin, from: from, to: to, next: make([]int64, from.Partitions())}
+	copy(f.next, offsets)
+	return f
+}
+
+// Offsets returns, for each partition, the offset below which all is copied.
+func (f *Forwarder) Offsets() []int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.next)
+}
+
+// Run copies until the context ends.
+func (f *Forwarder) Run(ctx context.Context) {
+	tail(ctx, f.from, f.Offsets(), func(partition int, rs []store.Record) {
+		copies := Copies(f.origin, rs)
+		for _, log := range f.to {
+			for some := range slices.Chunk(copies, maxAppend) {
+				for appendTo(ctx, log, partition, some) != nil {
+					if retry.Sleep(ctx, againAfter) != nil {
+						return
+					}
+				}
+			}
+		}
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.next[partition] = rs[len(rs)-1].Offset + 1
+	})
+}
+
+// maxAppend records are far below a broker's limit for a batch.
+const maxAppend = 1000
+
+// Copies returns what a flow makes of records of a region's log.
+func Copies(origin string, rs []store.Record) (copies []store.Record) {
+	header := map[string]string{store.Mirrored: origin}
+	for _, r := range rs {
+		if _, mirrored := r.Headers[store.Mirrored]; !mirrored {
+			copies = append(copies, store.Record{Time: r.Time, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Headers: header})
+		}
+	}
+	return copies
+}
+
+func appendTo(ctx context.Context, log store.Log, partition int, rs []store.Record) error {
+	parts := []store.Part{{Partition: partition, Records: rs}}
+	log.Append(ctx, parts)
+	return parts[0].Err
+}

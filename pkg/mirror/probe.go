@@ -1,0 +1,188 @@
+package mirror
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/pkg/store/kafka"
+)
+
+// Topic is a region's topic of probes.
+type Topic struct {
+	Region string
+	Log    store.Log
+	// Err says why there is no Log.
+	Err error
+}
+
+// Flow is what became of a probe on its way from one region to another.
+type Flow struct {
+	From, To string
+	// Lag is how long it took, by the prober's clock.
+	Lag time.Duration
+	// Err is nil if it arrived in every partition, with the header, and did not come back.
+	Err error
+}
+
+// ErrMisconfigured is the error of a flow that works, but not as [Mesh] describes.
+var ErrMisconfigured = errors.New("the flow is misconfigured")
+
+// Probe opens every region's topic of probes and probes the flows. It creates no topic.
+func (m Mesh) Probe(ctx context.Context, timeout time.Duration) []Flow {
+	topics := make([]Topic, len(m.Clusters))
+	var opening sync.WaitGroup
+	for i, c := range m.Clusters {
+		opening.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			k := Probes(m.Kafka)
+			k.Addrs, k.Create = c.Addrs, false
+			log, err := kafka.Open(ctx, k)
+			topics[i] = Topic{c.Region, log, err}
+		})
+	}
+	opening.Wait()
+	flows := Probe(ctx, topics, timeout)
+	for _, t := range topics {
+		if t.Err == nil {
+			_ = t.Log.(*kafka.Log).Close() //nolint:forcetypeassert // as opened above
+		}
+	}
+	return flows
+}
+
+// echoWait is how long a probe that has arrived is given to come back.
+const echoWait = 500 * time.Millisecond
+
+// Probe sends a record through every flow and waits until all have arrived, at most for a timeout.
+func Probe(ctx context.Context, topics []Topic, timeout time.Duration) []Flow {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	p := &probe{id: rand.Text(), seen: map[[2]string]*arrival{}}
+	topics = slices.Clone(topics)
+	var readers sync.WaitGroup
+	each(topics, func(t *Topic) error {
+		from, err := ends(ctx, t.Log)
+		if err == nil {
+			region, log := t.Region, t.Log
+			readers.Go(func() { tail(ctx, log, from, func(partition int, rs []store.Record) { p.note(region, partition, rs) }) })
+		}
+		return err
+	})
+	p.sent = time.Now()
+	each(topics, func(t *Topic) error { return send(ctx, t.Region, t.Log, p.id) })
+	waiting := func(f Flow) bool { return errors.Is(f.Err, errNotArrived) }
+	for slices.ContainsFunc(p.flows(topics), waiting) && ctx.Err() == nil {
+		_ = retry.Sleep(ctx, 5*time.Millisecond)
+	}
+	_ = retry.Sleep(ctx, echoWait)
+	cancel()
+	readers.Wait()
+	flows := p.flows(topics)
+	for i, f := range flows {
+		if waiting(f) {
+			flows[i].Err = fmt.Errorf("%w within %v", f.Err, timeout)
+		}
+	}
+	return flows
+}
+
+// each does the same to all topics at once, except those that have failed.
+func each(topics []Topic, do func(*Topic) error) {
+	var all sync.WaitGroup
+	for i := range topics {
+		if t := &topics[i]; t.Err == nil {
+			all.Go(func() { t.Err = do(t) })
+		}
+	}
+	all.Wait()
+}
+
+var errNotArrived = errors.New("the probe did not arrive")
+
+type probe struct {
+	id   string
+	sent time.Time
+
+	mu   sync.Mutex
+	seen map[[2]string]*arrival // by origin and region
+}
+
+// arrival is what a region has seen of one origin's probe.
+type arrival struct {
+	partitions map[int]bool
+	last       time.Time
+	// unmarked: a copy had no header. via names a region other than the origin that sent one.
+	unmarked bool
+	via      string
+}
+
+func (p *probe) note(region string, partition int, rs []store.Record) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range rs {
+		if string(r.Value) != p.id {
+			continue
+		}
+		origin := string(r.Key)
+		a := p.seen[[2]string{origin, region}]
+		if a == nil {
+			a = &arrival{partitions: map[int]bool{}}
+			p.seen[[2]string{origin, region}] = a
+		}
+		if !a.partitions[partition] {
+			a.partitions[partition], a.last = true, time.Now()
+		}
+		switch by, marked := r.Headers[store.Mirrored]; {
+		case !marked:
+			a.unmarked = origin != region
+		case by != origin:
+			a.via = by
+		}
+	}
+}
+
+func (p *probe) flows(topics []Topic) (flows []Flow) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, from := range topics {
+		for _, to := range topics {
+			if from.Region != to.Region {
+				flows = append(flows, p.flow(from, to, topics))
+			}
+		}
+	}
+	return flows
+}
+
+func (p *probe) flow(from, to Topic, all []Topic) Flow {
+	f, a := Flow{From: from.Region, To: to.Region}, p.seen[[2]string{from.Region, to.Region}]
+	passesOn := slices.ContainsFunc(all, func(origin Topic) bool {
+		other := p.seen[[2]string{origin.Region, to.Region}]
+		return other != nil && other.via == from.Region
+	})
+	switch {
+	case from.Err != nil:
+		f.Err = fmt.Errorf("region %s: %w", from.Region, from.Err)
+	case to.Err != nil:
+		f.Err = fmt.Errorf("region %s: %w", to.Region, to.Err)
+	case a != nil && a.unmarked:
+		f.Err = fmt.Errorf("%w: it does not add the header %q, so records can loop", ErrMisconfigured, store.Mirrored)
+	case passesOn:
+		f.Err = fmt.Errorf("%w: it does not drop records with the header %q, so records can loop", ErrMisconfigured, store.Mirrored)
+	case a == nil:
+		f.Err = errNotArrived
+	case len(a.partitions) < to.Log.Partitions():
+		f.Err = fmt.Errorf("%w in %d of %d partitions", errNotArrived, to.Log.Partitions()-len(a.partitions), to.Log.Partitions())
+	default:
+		f.Lag = a.last.Sub(p.sent)
+	}
+	return f
+}

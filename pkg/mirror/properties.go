@@ -1,0 +1,123 @@
+package mirror
+
+import (
+	"fmt"
+	"strings"
+
+	"likectl/pkg/store"
+	"likectl/pkg/store/kafka"
+)
+
+// Cluster is a region's Kafka.
+type Cluster struct {
+	Region string
+	Addrs  []string
+}
+
+// Mesh is what MirrorMaker 2 is to do.
+type Mesh struct {
+	Clusters []Cluster
+	// Kafka has the topic, its replication and the login. Its addresses are not used.
+	Kafka kafka.Config
+	// From limits the flows to those out of one region; empty: all.
+	From string
+	// Tasks is how many tasks share the partitions of each flow.
+	Tasks int
+}
+
+// flowProperties follow "A->B.". With the default header converter InsertHeader kills every task.
+const flowProperties = `enabled=true
+topics=%[1]s
+predicates=mirrored
+predicates.mirrored.type=org.apache.kafka.connect.transforms.predicates.HasHeaderKey
+predicates.mirrored.name=%[2]s
+transforms=drop,mark
+transforms.drop.type=org.apache.kafka.connect.transforms.Filter
+transforms.drop.predicate=mirrored
+transforms.mark.type=org.apache.kafka.connect.transforms.InsertHeader
+transforms.mark.header=%[2]s
+transforms.mark.value.literal=%[3]s
+header.converter=org.apache.kafka.connect.storage.SimpleHeaderConverter
+`
+
+const commonProperties = `
+# Topics keep their names; the header above is what prevents loops.
+replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy
+tasks.max=%[1]d
+refresh.topics.interval.seconds=30
+sync.topic.configs.enabled=false
+sync.topic.acls.enabled=false
+emit.heartbeats.enabled=false
+heartbeats.replication.enabled=false
+# After a crash, what was copied since the last flush is copied again, which changes no count.
+offset.flush.interval.ms=1000
+scheduled.rebalance.max.delay.ms=0
+plugin.discovery=service_load
+
+replication.factor=%[2]d
+heartbeats.topic.replication.factor=%[2]d
+checkpoints.topic.replication.factor=%[2]d
+offset-syncs.topic.replication.factor=%[2]d
+config.storage.replication.factor=%[2]d
+offset.storage.replication.factor=%[2]d
+status.storage.replication.factor=%[2]d
+offset.storage.partitions=1
+status.storage.partitions=1
+`
+
+// Properties returns the file for connect-mirror-maker.sh. It contains no password.
+func (m Mesh) Properties() string {
+	var b strings.Builder
+	names := make([]string, len(m.Clusters))
+	for i, c := range m.Clusters {
+		names[i] = c.Region
+	}
+	fmt.Fprintf(&b, "# MirrorMaker 2, as `likectl regions mirror-config` printed it.\nclusters=%s\n", strings.Join(names, ","))
+	for _, c := range m.Clusters {
+		prefix(&b, c.Region+".", "bootstrap.servers="+strings.Join(c.Addrs, ",")+"\n"+m.security())
+	}
+	if m.Kafka.Username != "" {
+		b.WriteString("config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n")
+	}
+	if m.Kafka.CertFile != "" {
+		b.WriteString("# Add each cluster's ssl.keystore.type=PEM and ssl.keystore.location, a file with both certificate and key.\n")
+	}
+	topics := strings.ReplaceAll(m.Kafka.Topic+","+Probes(m.Kafka).Topic, ".", "[.]") // they are patterns
+	for _, from := range names {
+		for _, to := range names {
+			if from != to && (m.From == "" || m.From == from) {
+				b.WriteString("\n")
+				prefix(&b, from+"->"+to+".", fmt.Sprintf(flowProperties, topics, store.Mirrored, from))
+			}
+		}
+	}
+	fmt.Fprintf(&b, commonProperties, m.Tasks, m.Kafka.Replication)
+	return b.String()
+}
+
+func prefix(b *strings.Builder, with, lines string) {
+	for line := range strings.Lines(lines) {
+		b.WriteString(with + line)
+	}
+}
+
+// security returns the properties of a client that connects as likectl does.
+func (m Mesh) security() (lines string) {
+	k, protocol := m.Kafka, "PLAINTEXT"
+	if k.TLS {
+		protocol = "SSL"
+	}
+	if k.CAFile != "" {
+		lines = "ssl.truststore.type=PEM\nssl.truststore.location=" + k.CAFile + "\n"
+	}
+	if k.Username != "" {
+		module := "scram.ScramLoginModule"
+		if k.Mechanism == kafka.Plain {
+			module = "plain.PlainLoginModule"
+		}
+		protocol = "SASL_" + protocol
+		lines += fmt.Sprintf("sasl.mechanism=%s\nsasl.jaas.config=org.apache.kafka.common.security.%s required username=%q password=\"${env:LIKECTL_KAFKA_PASSWORD}\";\n",
+			strings.ToUpper(string(k.Mechanism)), module, k.Username)
+	}
+	return "security.protocol=" + protocol + "\n" + lines
+}

@@ -1,0 +1,128 @@
+package cassandra
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gocql/gocql"
+
+	"likectl/pkg/global"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+const (
+	globalColumns = "counter smallint, item_type smallint, item_id bigint, region text, count bigint, version bigint, as_of timestamp"
+	globalValues  = " (counter, item_type, item_id, region, count, version, as_of) VALUES (?, ?, ?, ?, ?, ?, ?)"
+	globalKey     = " WHERE counter = ? AND item_type = ? AND item_id = ?"
+)
+
+// Global implements [global.Store] in a keyspace that has replicas in every region's data centre.
+// Each region writes its own rows, at LOCAL_QUORUM.
+type Global struct {
+	s           Store
+	datacenters []string
+}
+
+// OpenGlobal returns the store. It connects when it is first used.
+func OpenGlobal(c Config, datacenters []string) *Global {
+	return &Global{s: Store{cfg: c}, datacenters: slices.Compact(slices.Sorted(slices.Values(datacenters)))}
+}
+
+// Close implements [global.Store].
+func (g *Global) Close() error { return g.s.Close() }
+
+// SchemaUp implements [global.Store]. It does not alter a keyspace that exists.
+func (g *Global) SchemaUp(ctx context.Context) error {
+	c := g.s.cfg
+	c.Timeout = max(c.Timeout, schemaTimeout)
+	s, err := c.connect("")
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	replication := "'class': 'NetworkTopologyStrategy'"
+	for _, dc := range g.datacenters {
+		replication += fmt.Sprintf(", '%s': %d", dc, c.Replication)
+	}
+	for _, cql := range []string{
+		fmt.Sprintf("CREATE KEYSPACE IF NOT EXISTS %s WITH replication = {%s}", c.Keyspace, replication),
+		fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s.like_counts (%s, PRIMARY KEY ((counter, item_type, item_id), region))", c.Keyspace, globalColumns),
+		fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s.like_count_versions (%s, PRIMARY KEY ((counter, item_type, item_id, region), version)) "+
+			"WITH CLUSTERING ORDER BY (version DESC)", c.Keyspace, globalColumns),
+	} {
+		if err := s.Query(cql).WithContext(ctx).Exec(); err != nil {
+			return likes.Errorf(likes.ErrUncertain, "create the schema of %v; it is safe to run the command again: %w", c, err)
+		}
+	}
+	return nil
+}
+
+// do is [Store.do] on a session that is opened as needed, and dropped when it has no node left.
+func (g *Global) do(ctx context.Context, n int, statement func(context.Context, *gocql.Session, int) error) error {
+	on, err := g.session()
+	if err != nil {
+		return err
+	}
+	err = g.s.do(ctx, "use the global counter store", likes.ErrUnavailable, n, statement)
+	if errors.Is(err, gocql.ErrNoConnections) && on != nil && g.s.session.CompareAndSwap(on, nil) {
+		on.Close()
+	}
+	return err
+}
+
+func (g *Global) session() (on *gocql.Session, err error) {
+	g.s.dialing.Lock()
+	defer g.s.dialing.Unlock()
+	if on = g.s.session.Load(); on == nil && !g.s.closed {
+		if on, err = g.s.cfg.connect(g.s.cfg.Keyspace); err == nil {
+			g.s.session.Store(on)
+		}
+	}
+	return on, err
+}
+
+func globalKeyOf(k store.Key, more ...any) []any {
+	return append([]any{int16(k.Counter), int16(k.Item.Type), int64(k.Item.ID)}, more...)
+}
+
+// Put implements [global.Store].
+func (g *Global) Put(ctx context.Context, counts []global.Count) error {
+	return g.do(ctx, len(counts), func(ctx context.Context, on *gocql.Session, i int) error {
+		c := counts[i]
+		return on.Query("INSERT INTO like_counts"+globalValues+" USING TIMESTAMP ?", globalKeyOf(c.Key, c.Region, c.N, c.Version, c.At, c.At.UnixMicro())...).WithContext(ctx).Exec()
+	})
+}
+
+// Record implements [global.Store].
+func (g *Global) Record(ctx context.Context, counts []global.Count, keep time.Duration) error {
+	return g.do(ctx, len(counts), func(ctx context.Context, on *gocql.Session, i int) error {
+		c := counts[i]
+		return on.Query("INSERT INTO like_count_versions"+globalValues+" USING TTL ?", globalKeyOf(c.Key, c.Region, c.N, c.Version, c.At, int(keep.Seconds()))...).WithContext(ctx).Exec()
+	})
+}
+
+// Get implements [global.Store].
+func (g *Global) Get(ctx context.Context, k store.Key) ([]global.Count, error) {
+	return g.read(ctx, "like_counts"+globalKey, k)
+}
+
+// Versions implements [global.Store].
+func (g *Global) Versions(ctx context.Context, k store.Key, region string, limit int) ([]global.Count, error) {
+	return g.read(ctx, "like_count_versions"+globalKey+" AND region = ? LIMIT ?", k, region, limit)
+}
+
+func (g *Global) read(ctx context.Context, from string, k store.Key, more ...any) (counts []global.Count, err error) {
+	err = g.do(ctx, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
+		counts = nil
+		rows := on.Query("SELECT region, count, version, as_of FROM "+from, globalKeyOf(k, more...)...).WithContext(ctx).Iter()
+		for c := (global.Count{Key: k}); rows.Scan(&c.Region, &c.N, &c.Version, &c.At); {
+			counts = append(counts, c)
+		}
+		return rows.Close()
+	})
+	return counts, err
+}

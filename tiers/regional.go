@@ -1,0 +1,132 @@
+package tiers
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
+	"likectl/tiers/internal/splitledger"
+	"likectl/tiers/tier5"
+)
+
+// At tier 5 a process runs tier 4 for its own region.
+
+// Tier5 returns what tier 5 promises: within a region, what tier 4 does.
+func Tier5() likes.Contract {
+	c := Tier4()
+	c.Tier, c.Name = 5, "active regions of tier 4, mirrored by MirrorMaker 2"
+	c.Losses = append(c.Losses, likes.Loss{
+		Backend: "the mirror, or the link between regions",
+		Away:    "each region takes and counts its own likes; those of other regions, and changes of items, blocks and erasures, arrive when it is back",
+		Lost:    "after longer than the log's retention (7 days): views and shares of that time; `likectl regions verify --repair` restores the likes",
+	}, likes.Loss{
+		Backend: "a region",
+		Away:    "the others go on; no erasure gets its receipt; without the home region, items, blocks and follows cannot be changed",
+		Lost:    "the operations that it had acknowledged and no other region had received",
+	})
+	return c
+}
+
+// startTier5 starts a region.
+func (t *Tier) startTier5(ctx context.Context, o Options) error {
+	err := t.WhenAnswered(ctx, func(ctx context.Context) error {
+		return tier5.CheckMember(ctx, t.stores.Region(t.cfg).Databases[0], t.cfg.Region, t.cfg.Home())
+	})
+	if err != nil {
+		return err
+	}
+	return t.startTier4(ctx, o)
+}
+
+// contract returns what a tier with registers promises.
+func (t *Tier) contract() likes.Contract {
+	if t.cfg.Needs().Regions {
+		return Tier5()
+	}
+	return Tier4()
+}
+
+// databases returns all databases as one, for the registers to be joined with.
+func (t *Tier) databases() clusters.DB {
+	if t.cfg.Needs().Regions && t.cfg.Region == t.cfg.Home() {
+		return tier5.AtHome(t.stores.All, t.stores.Peers)
+	}
+	return t.stores.All
+}
+
+// observed adds what follows a ledger at tier 5.
+func (t *Tier) observed(o splitledger.Observer) splitledger.Observer {
+	if !t.cfg.Needs().Regions {
+		return o
+	}
+	return observers{o, &t.Changes}
+}
+
+type observers struct {
+	splitledger.Observer
+	changes *tier5.Changes
+}
+
+func (o observers) Committed(writes []store.Write) {
+	o.Observer.Committed(writes)
+	o.changes.Committed(writes)
+}
+
+// followHome leaves the changes of catalog and erasures to the home region.
+func (t *Tier) followHome() {
+	if t.LocalErasures = t.Erasures; t.cfg.Region != t.cfg.Home() {
+		t.Catalog, t.Erasures = tier5.CatalogCopy{Catalog: t.Catalog, Home: t.cfg.Home()}, tier5.ErasuresCopy{Store: t.Erasures, Home: t.cfg.Home()}
+	}
+}
+
+// Leads says whether this process is the aggregator that holds the first partition that any holds.
+// While leases change hands it may be true of two, or of none.
+func (t *Tier) Leads(ctx context.Context) bool {
+	for _, db := range t.stores.Databases {
+		leases, err := db.Progress(ctx, t.cfg.Kafka.Topic)
+		if err != nil {
+			return false
+		}
+		if i := slices.IndexFunc(leases, func(p store.Progress) bool { return p.Member != "" }); i >= 0 {
+			return leases[i].Member == t.member
+		}
+	}
+	return false
+}
+
+// regionalIDs puts a region's number above the ids that its first database leases.
+type regionalIDs struct {
+	store.Instances
+	region int
+}
+
+func (r regionalIDs) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (uint16, error) {
+	id, err := r.Instances.LeaseInstance(ctx, ask)
+	return id + uint16(r.region*store.InstanceIDs), err //nolint:gosec // of at most 8 regions
+}
+
+// Region returns the stores as other regions, and the work between regions, see them.
+func (s Stores) Region(cfg config.Config) *tier5.Stores {
+	r := &tier5.Stores{
+		Region: cfg.Region, Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Slots: s.Ledgers("").Slots, Registers: s.Registers, Log: s.Log,
+	}
+	for _, db := range s.Databases {
+		r.Databases = append(r.Databases, db.(tier5.Database)) //nolint:forcetypeassert // both SQL stores have tables
+	}
+	r.Flush = func(ctx context.Context) ([]int64, error) {
+		ledgers := make([]*splitledger.Ledger, len(s.Databases))
+		for i, db := range s.Databases {
+			ledgers[i] = splitledger.New(db, splitledger.Config{Topic: r.Topic, Layout: r.Layout, Registers: s.Registers})
+		}
+		applied, err := splitledger.Join(s.All, ledgers, r.Slots, s.Log).Flush(ctx)
+		for _, l := range ledgers {
+			err = errors.Join(err, l.Close(ctx))
+		}
+		return applied, err
+	}
+	return r
+}

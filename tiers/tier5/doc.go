@@ -1,0 +1,25 @@
+// Package tier5 is what several active regions need beyond tier 4.
+//
+// Each region is a whole tier 4 and answers every request from its own backends. MirrorMaker 2
+// copies each region's log to the others (package mirror), and every region applies all records.
+// Registers commute and events of tallies have ids, so regions that have the same records have the
+// same counts, whatever the order and however often a record came. There is no lease or failover
+// between regions; the price is that each like is processed once in every region.
+//
+// # Invariants
+//
+//   - Of two operations on an edge the greater clock wins, and of equal clocks the unlike. A clock
+//     carries its region, so clocks of different regions are never equal.
+//   - A version token names its region. Elsewhere its offset means nothing, and its clock orders
+//     the user's next operation.
+//   - A keyspace of edges belongs to one region. A register that Cassandra replicated ahead of its
+//     record would make that record count nothing.
+//   - Only the home region takes changes of the catalog and erasures; the others follow it
+//     (package regionsync). Its record of an erasure keeps the user's id, and stays unfinished,
+//     until every region has finished.
+//
+// # What a failure loses
+//
+// A cut between regions loses nothing unless it outlasts the log's retention. A region that is lost
+// for good takes with it the likes that no other region had received.
+package tier5

@@ -1,0 +1,293 @@
+package tier5_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/client"
+	"likectl/pkg/config"
+	"likectl/pkg/datadir"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/redis"
+	containers "likectl/testcontainers"
+	"likectl/tiers"
+	"likectl/tiers/tiertest"
+)
+
+// fleet is regions on real servers. Each has a Kafka, a Redis and a real likectl of its own; they
+// share a Postgres and a Cassandra, by name.
+type fleet struct {
+	bin, name, token string
+	// link is the way from a region to the databases of the others.
+	link    *containers.Proxy
+	regions []*region
+	mirror  *containers.Container
+}
+
+type region struct {
+	config.Region
+	file, data string
+	server     *tiertest.Server
+	client     *client.Client
+}
+
+// common is what all regions configure. Timeouts are long, for a busy machine.
+const common = `
+kafka: {topic: likes-%[1]s, dead_letter_topic: dead-%[1]s, partitions: 8, stripes: 4, replication: 1, min_isr: 1, timeout: 30s%[2]s}
+cassandra: {replication: 1, timeout: 20s%[3]s}
+postgres: {statement_timeout: 20s%[4]s}
+redis: {timeout: 2s%[5]s}
+write: {timeout: 40s}
+replay: {timeout: 40s}
+tally: {timeout: 40s}
+http: {request_timeout: 30s, write_timeout: 2m}
+aggregate: {life: 5s}
+near: {fresh: 50ms}
+filter: {min_keys: 1000}
+`
+
+func newFleet(t *testing.T, regions int) *fleet {
+	f := &fleet{bin: tiertest.Build(t), name: tiertest.NameOf(t), link: containers.NewProxy(t, containers.SharedPostgres(t).Addr())}
+	secret, err := datadir.Secret(filepath.Join(t.TempDir(), "data"))
+	require.NoError(t, err)
+	for i, name := range names[:regions] {
+		r := &region{data: filepath.Join(t.TempDir(), "data"), file: filepath.Join(t.TempDir(), "tier5.yaml"), Region: config.Region{
+			Name: name, Postgres: []config.Secret{config.Secret(containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp))},
+			Redis: []string{containers.StartRedis(t).Addr()}, Kafka: []string{containers.RegionKafka(t, i).Addr()},
+			Cassandra: []string{containers.SharedCassandra(t).Addr()}, Keyspace: fmt.Sprintf("likes_%s_%d", f.name, i),
+		}}
+		require.NoError(t, os.Mkdir(r.data, 0o700))
+		require.NoError(t, os.WriteFile(datadir.SecretIn(r.data), secret, 0o600))
+		f.regions = append(f.regions, r)
+	}
+	global := containers.SharedPostgres(t).Database(t)
+	for _, own := range f.regions {
+		text := fmt.Sprintf("tier: 5\nregion: %s\ndata: %s", own.Name, own.data) + fmt.Sprintf(common, f.name, "", "", "", "") +
+			fmt.Sprintf("global: {dsn: %q, audit: true}\nregions:\n", global)
+		for _, r := range f.regions {
+			dsn := r.Postgres[0].Reveal()
+			if r != own {
+				dsn = strings.Replace(dsn, containers.SharedPostgres(t).Addr(), f.link.Addr(), 1)
+				require.Contains(t, dsn, f.link.Addr())
+			}
+			text += fmt.Sprintf("  - {name: %s, postgres: [%q], redis: %q, kafka: %q, cassandra: %q, keyspace: %s}\n", r.Name, dsn, r.Redis, r.Kafka, r.Cassandra, r.Keyspace)
+		}
+		require.NoError(t, os.WriteFile(own.file, []byte(text), 0o600))
+	}
+	f.token = tiertest.Likectl(t, f.bin, nil, "token", "--user", "1", "--scope", "service", "--data", f.regions[0].data)
+	return f
+}
+
+// tier4 returns the configuration that the first region had before there were regions.
+func (f *fleet) tier4(t *testing.T) string {
+	r, file := f.regions[0], filepath.Join(t.TempDir(), "tier4.yaml")
+	addrs := func(list []string) string { return fmt.Sprintf(", addrs: %q", list) }
+	text := "tier: 4\ndata: " + r.data +
+		fmt.Sprintf(common, f.name, addrs(r.Kafka), addrs(r.Cassandra)+", keyspace: "+r.Keyspace, fmt.Sprintf(", dsn: %q", r.Postgres[0].Reveal()), addrs(r.Redis))
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	return file
+}
+
+// likectl runs a command with a region's configuration, and returns its exit code and all its output.
+func (f *fleet) likectl(ctx context.Context, r *region, args ...string) (int, string) {
+	cmd := exec.CommandContext(ctx, f.bin, append(args, "-c", r.file)...)
+	out, _ := cmd.CombinedOutput()
+	return cmd.ProcessState.ExitCode(), string(out)
+}
+
+// expect requires that a command ends with a code, at the latest when the machine is less busy.
+func (f *fleet) expect(t *testing.T, want int, r *region, args ...string) (out string) {
+	t.Helper()
+	require.NoError(t, until(t.Context(), func() error {
+		code := 0
+		if code, out = f.likectl(t.Context(), r, args...); code != want {
+			return fmt.Errorf("likectl %v in %s ended with %d, want %d:\n%s", args, r.Name, code, want, out)
+		}
+		return nil
+	}))
+	return out
+}
+
+func (f *fleet) serve(t *testing.T, r *region, file string) {
+	t.Helper()
+	r.server = tiertest.StartServer(t, f.bin, nil, "-c", file)
+	var err error
+	r.client, err = client.Open(t.Context(), client.Default(r.server.URL, client.Static(f.token)))
+	require.NoError(t, err)
+	t.Cleanup(r.client.Close)
+}
+
+// call sends a request, with the service's token if it has a body.
+func (f *fleet) call(ctx context.Context, method, url, body string) (int, string, error) {
+	req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	if err != nil {
+		return 0, "", err
+	}
+	if req.Close = true; body != "" {
+		req.Header.Set("Authorization", "Bearer "+f.token)
+		req.Header.Set("Content-Type", "application/json")
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return 0, "", err
+	}
+	text, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(text), errors.Join(err, resp.Body.Close())
+}
+
+// answers requires that a request gets a status sooner or later, and returns the body.
+func (f *fleet) answers(t *testing.T, want int, method, url, body string) (text string) {
+	t.Helper()
+	require.NoError(t, until(t.Context(), func() (err error) {
+		status := 0
+		if status, text, err = f.call(t.Context(), method, url, body); err == nil && status != want {
+			err = fmt.Errorf("%s %s: %d, want %d: %s", method, url, status, want, text)
+		}
+		return err
+	}))
+	return text
+}
+
+// counts requires that a counter comes to a value in some regions.
+func counts(t *testing.T, want int64, c likes.Counter, item int, in ...*region) {
+	t.Helper()
+	for _, r := range in {
+		require.NoError(t, until(t.Context(), func() error {
+			if got := r.client.Counts(t.Context(), c, []likes.Item{post(item)}, nil)[0]; got.Err != nil || got.N != want {
+				return fmt.Errorf("%v of item %d in %s: %+v, want %d", c, item, r.Name, got, want)
+			}
+			return nil
+		}))
+	}
+}
+
+// instance starts one more API instance of a region, in this process, for the suites.
+func (r *region) instance(tb testing.TB) *instance {
+	tb.Helper()
+	cfg, err := config.Load(r.file, map[string]any{"roles": config.RoleAPI})
+	require.NoError(tb, err)
+	n, ctx := newInstance(tb), context.WithoutCancel(tb.Context())
+	pg := cfg.Postgres.Store(cfg.Postgres.DSN)
+	pg.Writers, pg.Cached = cfg.Writers(), true
+	db, err := postgres.Open(ctx, pg)
+	n.keep(tb, db.Close, err)
+	cache, err := redis.Open(ctx, cfg.Redis.Store())
+	n.keep(tb, cache.Close, err)
+	log, err := kafka.OpenLate(ctx, cfg.Kafka.Store(), quiet)
+	n.keep(tb, func() error { return log.Close(ctx) }, err)
+	c, err := cfg.CassandraStore()
+	require.NoError(tb, err)
+	edges, err := cassandra.Open(ctx, c)
+	n.keep(tb, edges.Close, err)
+	n.stores = tiers.Stores{
+		Engine: tiers.Postgres, All: db, Databases: []tiers.Database{db}, Cache: cache, Log: log, Ends: log.Bounds, Registers: edges, RegistersFound: true,
+	}
+	n.serve(tb, cfg)
+	return n
+}
+
+// drift adds n to a stored counter, as an operator would by hand.
+func (r *region) drift(ctx context.Context, k store.Key, n int64) error {
+	conn, err := pgx.Connect(ctx, r.Postgres[0].Reveal())
+	if err != nil {
+		return err
+	}
+	_, err = conn.Exec(ctx, `with dirty as (
+		insert into cache_dirty (counters, types, items, users) values (array[$2::smallint], array[$3::smallint], array[$4::bigint], array[0::bigint]))
+		update edge_counts set count = count + $1, changes = changes + 1
+		where counter = $2 and item_type = $3 and item_id = $4 and shard = generation % 2`, n, k.Counter, k.Item.Type, k.Item.ID)
+	return errors.Join(err, conn.Close(ctx))
+}
+
+// logs reads the regions' logs, to tell what the mirror has done.
+type logs struct {
+	of   []store.Log
+	next []map[int]int64
+	// own has, for each region, the events that it took, and copies how often it received each.
+	own, copies []map[string]int
+}
+
+func newLogs(of ...store.Log) *logs {
+	l := &logs{of: of}
+	for range of {
+		l.next, l.own, l.copies = append(l.next, map[int]int64{}), append(l.own, map[string]int{}), append(l.copies, map[string]int{})
+	}
+	return l
+}
+
+// mirrored returns an error unless every region has every event that any has taken.
+func (l *logs) mirrored(ctx context.Context) error {
+	for i, log := range l.of {
+		ends, err := log.Bounds(ctx)
+		for p := 0; err == nil && p < len(ends); p++ {
+			err = l.read(ctx, i, p, ends[p].End)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for from := range l.of {
+		for e := range l.own[from] {
+			for to := range l.of {
+				if to != from && l.copies[to][e] == 0 {
+					return fmt.Errorf("%s lacks an event of %s: %s", names[to], names[from], e)
+				}
+			}
+			if l.copies[from][e] > 0 {
+				return fmt.Errorf("an event came back to %s: %s", names[from], e)
+			}
+		}
+	}
+	return nil
+}
+
+func (l *logs) read(ctx context.Context, region, partition int, end int64) error {
+	if l.next[region][partition] >= end {
+		return nil
+	}
+	r, err := l.of[region].Read(ctx, partition, l.next[region][partition])
+	if err != nil {
+		return err
+	}
+	for err == nil && l.next[region][partition] < end {
+		var rs []store.Record
+		rs, _, err = r.Next(ctx)
+		for _, record := range rs {
+			into := l.own[region]
+			if _, mirrored := record.Headers[store.Mirrored]; mirrored {
+				into = l.copies[region]
+			}
+			// A view that a client repeats in another region is another record.
+			into[fmt.Sprint(partition, record.Time.UnixMilli(), string(record.Value))]++
+			l.next[region][partition] = record.Offset + 1
+		}
+	}
+	return errors.Join(err, r.Close())
+}
+
+// duplicates returns how many records have arrived more often than they were taken.
+func (l *logs) duplicates() (n int) {
+	for to := range l.of {
+		for from := range l.of {
+			for e, taken := range l.own[from] {
+				n += max(0, l.copies[to][e]-taken)
+			}
+		}
+	}
+	return n
+}

@@ -1,0 +1,150 @@
+package tier5_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"likectl/pkg/config"
+	"likectl/pkg/ladder"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	containers "likectl/testcontainers"
+	"likectl/tiers"
+	"likectl/tiers/internal/logtier"
+)
+
+func TestMain(m *testing.M) {
+	containers.Main(m,
+		// pgx closes a broken connection in the background, for up to 15 s.
+		goleak.IgnoreAnyFunction("github.com/jackc/pgx/v5/pgconn.(*PgConn).asyncClose.func1"))
+}
+
+// patience is how long a state that must come may take. It covers the start of a JVM on a busy machine.
+const patience = 5 * time.Minute
+
+var (
+	quiet = slog.New(slog.DiscardHandler)
+	names = []string{"us-west", "eu-west", "ap-south"}
+)
+
+// until asks again and again, until there is no error or patience ends.
+func until(ctx context.Context, ask func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
+		if err := ask(); err == nil || retry.Sleep(ctx, pause) != nil {
+			return err
+		}
+	}
+}
+
+// instance is a tier that runs in the test's own process.
+type instance struct {
+	*tiers.Tier
+	stores tiers.Stores
+	opened lifecycle.Stack
+}
+
+func newInstance(tb testing.TB) *instance {
+	n := &instance{}
+	tb.Cleanup(func() { require.NoError(tb, n.opened.Close(context.Background(), quiet)) })
+	return n
+}
+
+// keep has something that was just opened closed with the instance.
+func (n *instance) keep(tb testing.TB, closeIt func() error, err error) {
+	tb.Helper()
+	require.NoError(tb, err)
+	n.opened.Push("store", func(context.Context) error { return closeIt() })
+}
+
+// serve starts the tier over the instance's stores.
+func (n *instance) serve(tb testing.TB, cfg config.Config) {
+	tb.Helper()
+	ctx := context.WithoutCancel(tb.Context())
+	var err error
+	n.Tier, err = tiers.Open(ctx, cfg, n.stores, tiers.Options{Serve: true, Log: quiet})
+	require.NoError(tb, err)
+	n.opened.Push("tier", n.Close)
+	steps, err := ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Log: quiet}, n.Backends...)
+	require.NoError(tb, err)
+	n.opened.Push("ladder", steps.Close)
+}
+
+// settle waits until the instances' logs are counted, in the registers and in the cache, and no
+// in-process cache has an older value that is still fresh.
+func settle(ctx context.Context, all ...*instance) error {
+	wait := func(ok func(*instance, logtier.Lag) bool) error {
+		return until(ctx, func() error {
+			for _, n := range all {
+				lag, err := n.Service.(*logtier.Service).Lag(ctx) //nolint:forcetypeassert // as at every tier with a log
+				if err == nil && !ok(n, lag) {
+					err = fmt.Errorf("not settled: %+v", lag)
+				}
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	if err := wait(func(_ *instance, l logtier.Lag) bool { return l.Records == 0 && l.Dirty == 0 }); err != nil {
+		return err
+	}
+	applied := map[*instance]time.Time{} // by each region's own clock
+	for _, n := range all {
+		if err := until(ctx, func() (err error) { applied[n], err = n.stores.All.Now(ctx); return err }); err != nil {
+			return err
+		}
+	}
+	if err := wait(func(n *instance, l logtier.Lag) bool { return !l.Blind && l.Told.After(applied[n]) }); err != nil {
+		return err
+	}
+	for _, n := range all {
+		if err := until(ctx, func() error { _, err := n.Flush(ctx); return err }); err != nil {
+			return err
+		}
+	}
+	return retry.Sleep(ctx, 50*time.Millisecond)
+}
+
+// apply repeats the operations that a busy machine refuses or leaves uncertain, as a client would.
+func apply(ctx context.Context, s likes.Service, ms ...likes.Mutation) ([]likes.Result, error) {
+	out, left := make([]likes.Result, len(ms)), make([]int, len(ms))
+	for i := range left {
+		left[i] = i
+	}
+	var final error
+	err := until(ctx, func() (err error) {
+		some, again := make([]likes.Mutation, len(left)), []int(nil)
+		for n, i := range left {
+			some[n] = ms[i]
+		}
+		for n, r := range s.Apply(ctx, some) {
+			if out[left[n]] = r; retry.Temporary(r.Err) {
+				again, err = append(again, left[n]), r.Err
+			} else if r.Err != nil {
+				final = r.Err
+			}
+		}
+		left = again
+		return err
+	})
+	if err != nil {
+		return out, err
+	}
+	return out, final
+}
+
+func post(id int) likes.Item { return likes.Item{Type: 1, ID: likes.ItemID(id)} }
+
+func op(o likes.Op, user, item int) likes.Mutation {
+	return likes.Mutation{Op: o, Edge: likes.Edge{Counter: likes.Likes, Item: post(item), User: likes.UserID(user)}}
+}

@@ -1,0 +1,218 @@
+package tier5
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/pkg/global"
+	"likectl/pkg/likes"
+	"likectl/pkg/pace"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/pkg/store/redis/sketches"
+)
+
+const (
+	// Between two flushes, up to maxChanged counters and maxLikers likers are remembered.
+	maxChanged, maxLikers = 100_000, 1_000_000
+	// page is how many counters or likers are read and written at a time.
+	page = 500
+	// scanRate is the counters a second of a scan, and seedRate the likers a second of a seeding.
+	scanRate, seedRate = 2000, 50_000
+	// seedAfter is how long all aggregators are given to notice that a counter is hot.
+	seedAfter = 3 * time.Second
+)
+
+// origin is the likes of a counter from the region with a number.
+type origin struct {
+	store.Key
+	region int
+}
+
+func originOf(e likes.Edge, c likes.Clock) origin {
+	return origin{store.Key{Counter: e.Counter, Item: e.Item}, int(c.Instance()) / store.InstanceIDs}
+}
+
+// Changes collects what an aggregator commits, for its [Publisher]. The zero value is ready.
+type Changes struct {
+	mu       sync.Mutex
+	counters map[store.Key]bool // nil: nobody wants them
+	hot      map[store.Key]bool
+	likers   map[origin][]likes.UserID
+	held     int // likers
+}
+
+// Committed notes the writes of a window.
+func (c *Changes) Committed(writes []store.Write) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range writes {
+		w := &writes[i]
+		o := originOf(w.Edge, w.Clock)
+		if c.counters != nil && len(c.counters) < maxChanged {
+			c.counters[o.Key] = true
+		}
+		if w.Liked && c.hot[o.Key] && c.held < maxLikers {
+			c.likers[o], c.held = append(c.likers[o], w.Edge.User), c.held+1
+		}
+	}
+}
+
+// Publisher writes what is derived from a region's counts and never read to answer a request: the
+// global counter store with its audit trail, and the sketches of hot items.
+type Publisher struct {
+	Own      *Stores
+	Changes  *Changes
+	Sketches *sketches.Sketches
+	// Global is nil if there is none. Audit is how long it keeps versions; 0: not at all.
+	Global global.Store
+	Audit  time.Duration
+}
+
+func (p *Publisher) hot(ctx context.Context) (all []store.Shape, err error) {
+	for _, db := range p.Own.Databases {
+		some, err := db.ShardedCounts(ctx)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	return all, nil
+}
+
+// Sketch adds the likers since the last call to the sketches. Every aggregator calls it.
+func (p *Publisher) Sketch(ctx context.Context) error {
+	shapes, err := p.hot(ctx)
+	if err != nil {
+		return err
+	}
+	hot := make(map[store.Key]bool, len(shapes))
+	for _, s := range shapes {
+		hot[s.Key] = true
+	}
+	c := p.Changes
+	c.mu.Lock()
+	likers := c.likers
+	c.hot, c.likers, c.held = hot, map[origin][]likes.UserID{}, 0
+	c.mu.Unlock()
+	return p.add(ctx, likers)
+}
+
+func (p *Publisher) add(ctx context.Context, likers map[origin][]likes.UserID) error {
+	for o, users := range likers {
+		for some := range slices.Chunk(users, page) {
+			if err := retry.Do(ctx, func() error { return temporary(p.Sketches.Add(ctx, o.Key, o.region, some)) }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func temporary(err error) error {
+	if err == nil {
+		return nil
+	}
+	return likes.Errorf(likes.ErrUnavailable, "%w", err)
+}
+
+// Seed adds to the sketches the likers from before their items became hot. One aggregator calls it.
+func (p *Publisher) Seed(ctx context.Context) error {
+	shapes, err := p.hot(ctx)
+	for i := 0; err == nil && i < len(shapes); i++ {
+		k, generation, done := shapes[i].Key, store.Generation(shapes[i].Version), false
+		if done, err = p.Sketches.Seeded(ctx, k, generation); err == nil && !done {
+			err = errors.Join(retry.Sleep(ctx, seedAfter), p.seed(ctx, k))
+		}
+		if err == nil {
+			err = p.Sketches.SetSeeded(ctx, k, generation)
+		}
+	}
+	return err
+}
+
+func (p *Publisher) seed(ctx context.Context, k store.Key) error {
+	for pacer, after := pace.New(seedRate), likes.UserID(0); ; {
+		rs, more, err := p.Own.Registers.ByItem(ctx, k, after, page)
+		if err != nil {
+			return err
+		}
+		likers := map[origin][]likes.UserID{}
+		for _, r := range rs {
+			o := originOf(r.Edge, r.Clock)
+			if after = r.User; r.Liked {
+				likers[o] = append(likers[o], r.User)
+			}
+		}
+		if err := errors.Join(p.add(ctx, likers), pacer.Wait(ctx, len(rs))); err != nil || !more {
+			return err
+		}
+	}
+}
+
+// Flush writes the counters that have changed since the last call to the global store. Every
+// aggregator calls it.
+func (p *Publisher) Flush(ctx context.Context) error {
+	c := p.Changes
+	c.mu.Lock()
+	changed := c.counters
+	c.counters = map[store.Key]bool{}
+	c.mu.Unlock()
+	keys := slices.SortedFunc(maps.Keys(changed), store.Key.Compare) // so that writers lock rows in one order
+	for done := 0; done < len(keys); done += page {
+		if err := p.publish(ctx, keys[done:min(done+page, len(keys))], p.Audit); err != nil {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			for _, k := range keys[done:min(len(keys), done+maxChanged-len(c.counters))] {
+				c.counters[k] = true
+			}
+			return err
+		}
+	}
+	return nil
+}
+
+// Scan writes all counters to the global store, for what a flush has missed. One aggregator calls it.
+func (p *Publisher) Scan(ctx context.Context) error {
+	pacer := pace.New(scanRate)
+	for _, db := range p.Own.Databases {
+		for after := (store.Key{}); ; {
+			keys, err := db.CountKeys(ctx, after, page)
+			if err == nil && len(keys) > 0 {
+				err = errors.Join(retry.Do(ctx, func() error { return p.publish(ctx, keys, 0) }), pacer.Wait(ctx, len(keys)))
+			}
+			if err != nil {
+				return err
+			}
+			if len(keys) < page {
+				break
+			}
+			after = keys[page-1]
+		}
+	}
+	return nil
+}
+
+func (p *Publisher) publish(ctx context.Context, keys []store.Key, audit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	at := time.Now()
+	read, err := p.Own.Counts(ctx, keys)
+	if err != nil {
+		return err
+	}
+	var counts []global.Count
+	for i, c := range read {
+		if c.Version != 0 { // or else it was only ever unliked
+			counts = append(counts, global.Count{Key: keys[i], Region: p.Own.Region, N: c.N, Version: c.Version, At: at})
+		}
+	}
+	if err := p.Global.Put(ctx, counts); err != nil || audit == 0 {
+		return err
+	}
+	return p.Global.Record(ctx, counts, audit)
+}

@@ -1,0 +1,124 @@
+package tier5
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+)
+
+// Database is one of a region's SQL databases.
+type Database interface {
+	store.CountLedger
+	store.People
+	Tables() tables.Store
+}
+
+// Stores are a region's stores.
+type Stores struct {
+	Region    string
+	Topic     string
+	Layout    shard.Layout
+	Databases []Database
+	Slots     shard.Map
+
+	// Registers and Log are nil in what a server knows of another region. Flush writes committed
+	// edges to the registers, and returns the offsets below which those have everything.
+	Registers store.Registers
+	Log       store.Log
+	Flush     func(context.Context) ([]int64, error)
+}
+
+// Counts reads counters from the databases; the result answers keys by position.
+func (s *Stores) Counts(ctx context.Context, keys []store.Key) ([]store.Counted, error) {
+	out := make([]store.Counted, len(keys))
+	for c, db := range s.Databases {
+		q, at := store.CountQuery{Topic: s.Topic}, []int(nil)
+		for i, k := range keys {
+			if s.Slots.Cluster(k.Item) == c {
+				q.Keys, at = append(q.Keys, k), append(at, i)
+			}
+		}
+		if len(at) == 0 {
+			continue
+		}
+		snap, err := db.ReadCounts(ctx, q)
+		if err != nil {
+			return nil, fmt.Errorf("region %s: %w", s.Region, err)
+		}
+		for n, i := range at {
+			out[i] = snap.Counts[n]
+		}
+	}
+	return out, nil
+}
+
+// memberNote is the note in a region's first database that has the region's name. A region other
+// than the home region gets it when it has joined.
+const memberNote = "region"
+
+// Member returns the name of the region that a first database belongs to; "" if none.
+func Member(ctx context.Context, db Database) (string, error) {
+	return db.Tables().Note(ctx, memberNote)
+}
+
+// SetMember records which region a first database belongs to.
+func SetMember(ctx context.Context, db Database, region string) error {
+	return db.Tables().SetNote(ctx, memberNote, region)
+}
+
+// CheckMember refuses the first database of another region, or of one that has not joined.
+func CheckMember(ctx context.Context, db Database, region, home string) error {
+	switch is, err := Member(ctx, db); {
+	case err != nil || is == region:
+		return err
+	case is != "":
+		return likes.Errorf(likes.ErrInvalid, "this database belongs to region %s, not %s; nothing was changed; check region and regions in the configuration", is, region)
+	case region != home:
+		return likes.Errorf(likes.ErrInvalid, "region %s has not joined yet, so it lacks the likes, items and erasures of the others; nothing was changed; "+
+			"run `likectl regions join --region %[1]s` with this configuration", region)
+	default:
+		return SetMember(ctx, db, region)
+	}
+}
+
+// Peer is another region, which may be out of reach.
+type Peer struct {
+	Name string
+	// Open returns its stores. It is called for each use, and remembers a success.
+	Open func(context.Context) (*Stores, error)
+
+	mu     sync.Mutex
+	err    error
+	failed time.Time
+}
+
+// askTimeout ends a short query to another region. After a failure, none is sent for askAgain.
+const askTimeout, askAgain = 10 * time.Second, 2 * time.Second
+
+// ask runs a short query.
+func (p *Peer) ask(ctx context.Context, query func(context.Context, *Stores) error) error {
+	p.mu.Lock()
+	err, failed := p.err, p.failed
+	p.mu.Unlock()
+	if err != nil && time.Since(failed) < askAgain {
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	s, err := p.Open(limited)
+	if err == nil {
+		err = query(limited, s)
+	}
+	if ctx.Err() == nil {
+		p.mu.Lock()
+		p.err, p.failed = err, time.Now()
+		p.mu.Unlock()
+	}
+	return err
+}
