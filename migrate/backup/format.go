@@ -27,7 +27,7 @@ const (
 	formatVersion = 1
 
 	// maxLine and maxWindow bound the memory that a damaged file can ask for.
-	maxLine   = 4 << 20
+	maxLine   = 256 << 10
 	maxWindow = 128 << 20
 )
 
@@ -87,6 +87,9 @@ func (e *encoder) line(v any) error { return json.NewEncoder(e).Encode(v) }
 func (e *encoder) rows(t *tables.Table, rows []tables.Row) error {
 	text := e.text[:0]
 	for _, r := range rows {
+		if t == tables.Edges {
+			r = tables.WithoutStaleTime(r)
+		}
 		for i, c := range t.Columns {
 			if c.Kind == tables.UUID {
 				text = hex.AppendEncode(text, []byte(r.Bytes))

@@ -147,9 +147,9 @@ func replaysOf(rows []tables.Row) []likes.Mutation {
 	ms := make([]likes.Mutation, len(rows))
 	for i, r := range rows {
 		e := tables.EdgeOf(r)
-		ms[i] = likes.Mutation{Op: likes.Clear, Edge: e.Edge, Fixed: min(e.Clock, likes.MaxClock), LikedAt: e.LikedAt}
+		ms[i] = likes.Mutation{Op: likes.Clear, Edge: e.Edge, Fixed: min(e.Clock, likes.MaxClock)}
 		if e.Liked {
-			ms[i].Op = likes.Set
+			ms[i].Op, ms[i].LikedAt = likes.Set, e.LikedAt
 		}
 	}
 	return ms

@@ -30,6 +30,13 @@ func EdgeRow(e store.SlotEdge) Row {
 	return r
 }
 
+// WithoutStaleTime clears liked_at of an edge that is not liked. Nothing reads it, and tiers fill
+// it differently.
+func WithoutStaleTime(edge Row) Row {
+	edge.N[6] *= edge.N[4]
+	return edge
+}
+
 // CountOf converts a row of [Counters].
 func CountOf(r Row) store.Counted {
 	return store.Counted{Key: store.Key{Counter: likes.Counter(r.N[0]), Item: Counters.ItemOf(r)}, N: r.N[3]}
