@@ -145,6 +145,7 @@ func (s *stack) apiHandler(guard *visibility.Guard) (*httpapi.API, error) {
 		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),
 		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},
 		Gzip:     s.cfg.HTTP.Gzip,
+		BasePath: s.cfg.HTTP.BasePath,
 		Observer: s.metrics, Tracer: s.tracer, UserHash: s.tier.UserHash, Logger: s.log,
 	})
 }
