@@ -109,7 +109,7 @@ func (c Control) Do(ctx context.Context, q Request) (Status, error) {
 	case begins && !r.Active():
 		return c.begin(ctx, s, q)
 	default:
-		_, err = update(ctx, c.Registry, func(r *Record) error {
+		err = update(ctx, c.Registry, func(r *Record) error {
 			if err := r.order(q); err != nil || q.Execute {
 				return err
 			}
@@ -151,7 +151,7 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 	if s.Plan = plan; err != nil || !plan.Feasible() || len(plan.Route) < 2 || !q.Execute || q.Action == ActionPlan {
 		return s, err
 	}
-	_, err = update(ctx, c.Registry, func(r *Record) error {
+	err = update(ctx, c.Registry, func(r *Record) error {
 		if r.Sequence != s.Record.Sequence {
 			return refuse("another migration has begun meanwhile")
 		}

@@ -78,7 +78,7 @@ type Job struct {
 
 // change updates the record, unless its step or the operator's orders have changed.
 func (j *Job) change(ctx context.Context, f func(*Record)) error {
-	_, err := update(ctx, j.reg, func(r *Record) error {
+	err := update(ctx, j.reg, func(r *Record) error {
 		if r.Sequence != j.Record.Sequence || r.Orders != j.Record.Orders {
 			return errOvertaken
 		}

@@ -219,7 +219,7 @@ func (n *Node) elect(ctx context.Context, r Record, all []Member) {
 	}
 	n.resign()
 	n.driving = &r
-	ctx, n.stop = context.WithCancel(ctx) //nolint:fatcontext // not in a loop
+	ctx, n.stop = context.WithCancel(ctx)
 	n.driver.Go(func() { n.drive(ctx, r) })
 }
 

@@ -67,22 +67,22 @@ func Parse(text []byte) (r Record, err error) {
 }
 
 // update changes the record by compare-and-set. An error of change leaves it as it is.
-func update(ctx context.Context, reg Registry, change func(*Record) error) (Record, error) {
+func update(ctx context.Context, reg Registry, change func(*Record) error) error {
 	for {
 		r, err := Load(ctx, reg)
 		if err != nil {
-			return r, err
+			return err
 		}
 		if err := change(&r); err != nil {
-			return r, err
+			return err
 		}
 		r.Version++
 		text, err := json.Marshal(r)
 		if err != nil {
-			return r, err
+			return err
 		}
 		if saved, err := reg.SaveMigration(ctx, r.Version, text, r.Fence()); saved || err != nil {
-			return r, err
+			return err
 		}
 	}
 }

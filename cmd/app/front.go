@@ -104,7 +104,7 @@ func (f *front) serveAdmin(w http.ResponseWriter, r *http.Request) {
 	defer s.calls.n.Add(-1)
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	defer context.AfterFunc(s.calls.cut.Load().ctx, cancel)()
+	defer context.AfterFunc(s.calls.cut.Load().ctx, cancel)() //nolint:contextcheck // a second reason to end
 	s.admin.ServeHTTP(w, r.WithContext(ctx))
 }
 

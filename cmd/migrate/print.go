@@ -143,7 +143,7 @@ func advice(r *migrate.Record) string {
 }
 
 func instanceRows(s *migrate.Status) [][]string {
-	rows := [][]string{{"INSTANCE", "TIER", "SPOOLED", "STATE"}}
+	rows := append(make([][]string, 0, 1+len(s.Instances)), []string{"INSTANCE", "TIER", "SPOOLED", "STATE"})
 	for _, m := range s.Instances {
 		state := "up to date"
 		switch {

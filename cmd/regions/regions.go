@@ -228,7 +228,7 @@ The exit code is 4 if edges are missing and were not repaired.`,
 }
 
 func printComparisons(w io.Writer, output cli.Output, all []regionsync.Comparison, repaired bool) (err error) {
-	table, missing := [][]string{{"FROM", "TO", "EDGES", "MISSING"}}, int64(0)
+	table, missing := append(make([][]string, 0, 1+len(all)), []string{"FROM", "TO", "EDGES", "MISSING"}), int64(0)
 	if repaired {
 		table[0][3] = "REPAIRED"
 	}

@@ -87,7 +87,7 @@ func status(ctx context.Context, cfg config.Config, timeout time.Duration, sampl
 }
 
 func printStatus(w io.Writer, output cli.Output, pairs []pair) (err error) {
-	table, diverged := [][]string{{"FROM", "TO", "LAG", "DIVERGED COUNTERS"}}, false
+	table, diverged := append(make([][]string, 0, 1+len(pairs)), []string{"FROM", "TO", "LAG", "DIVERGED COUNTERS"}), false
 	var problems []string
 	for _, p := range pairs {
 		lag, counters := "?", "?"

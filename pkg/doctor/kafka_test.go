@@ -61,11 +61,11 @@ func TestKafkaIsLookedAtFromTier3On(t *testing.T) {
 		"message.timestamp.type":         {"LogAppendTime", "message.timestamp.type", Warn},
 		"max.message.bytes":              {"1000", "max.message.bytes", Warn},
 	} {
-		set(t, addr, "likes", setting, test.value)
+		set(t, addr, setting, test.value)
 		require.Eventually(t, func() bool {
 			return worse(t, Run(t.Context(), cfg, 1))["kafka topic likes "+test.check] == test.want
 		}, time.Minute, 50*time.Millisecond, setting)
-		set(t, addr, "likes", setting, "")
+		set(t, addr, setting, "")
 	}
 	cfg.Kafka.Addrs, cfg.Kafka.Timeout = []string{"127.0.0.1:1"}, time.Second
 	r := Run(t.Context(), cfg, 1)
@@ -74,8 +74,9 @@ func TestKafkaIsLookedAtFromTier3On(t *testing.T) {
 }
 
 // set sets a topic's setting, or takes it back if the value is "".
-func set(t *testing.T, addr, topic, name, value string) {
+func set(t *testing.T, addr, name, value string) {
 	t.Helper()
+	const topic = "likes"
 	transport := &driver.Transport{}
 	defer transport.CloseIdleConnections()
 	client := &driver.Client{Addr: driver.TCP(addr), Transport: transport}

@@ -61,7 +61,8 @@ func (c *call) fromForm(form string) error {
 	if len(pairs) > maxFormPairs {
 		return likes.Errorf(likes.ErrInvalid, "query: more than %d parameters", maxFormPairs)
 	}
-	b := append(c.in[:0], '{')
+	b := c.in[:0]
+	b = append(b, '{')
 	for i, pair := range pairs {
 		name, value, _ := strings.Cut(pair, "=")
 		name, badName := url.QueryUnescape(name)

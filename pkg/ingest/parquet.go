@@ -22,7 +22,7 @@ type sizedReaderAt interface {
 
 // parquetRows gives the rows of a Parquet file as text.
 type parquetRows struct {
-	reader  *parquet.Reader
+	reader  *parquet.Reader //nolint:staticcheck // the generic reader needs the columns as a Go type
 	names   []string
 	logical []*format.LogicalType
 	batch   []parquet.Row

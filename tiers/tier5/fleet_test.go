@@ -114,7 +114,7 @@ func (f *fleet) likectl(ctx context.Context, r *region, args ...string) (int, st
 func (f *fleet) expect(t *testing.T, want int, r *region, args ...string) (out string) {
 	t.Helper()
 	require.NoError(t, until(t.Context(), func() error {
-		code := 0
+		var code int
 		if code, out = f.likectl(t.Context(), r, args...); code != want {
 			return fmt.Errorf("likectl %v in %s ended with %d, want %d:\n%s", args, r.Name, code, want, out)
 		}
@@ -154,7 +154,7 @@ func (f *fleet) call(ctx context.Context, method, url, body string) (int, string
 func (f *fleet) answers(t *testing.T, want int, method, url, body string) (text string) {
 	t.Helper()
 	require.NoError(t, until(t.Context(), func() (err error) {
-		status := 0
+		var status int
 		if status, text, err = f.call(t.Context(), method, url, body); err == nil && status != want {
 			err = fmt.Errorf("%s %s: %d, want %d: %s", method, url, status, want, text)
 		}

@@ -124,7 +124,8 @@ func temporary(err error) error {
 func (p *Publisher) Seed(ctx context.Context) error {
 	shapes, err := p.hot(ctx)
 	for i := 0; err == nil && i < len(shapes); i++ {
-		k, generation, done := shapes[i].Key, store.Generation(shapes[i].Version), false
+		k, generation := shapes[i].Key, store.Generation(shapes[i].Version)
+		var done bool
 		if done, err = p.Sketches.Seeded(ctx, k, generation); err == nil && !done {
 			err = errors.Join(retry.Sleep(ctx, seedAfter), p.seed(ctx, k))
 		}

@@ -21,9 +21,12 @@ import (
 
 // The users and items of the sample that are special.
 const (
-	Users, Items       = 12, 20
-	Erased, Merged     = 11, 12
-	Private, Followers = 1, 2
+	Users     = 12
+	Items     = 20
+	Erased    = 11
+	Merged    = 12
+	Private   = 1
+	Followers = 2
 	// ViewID is the event id of a view of item 5.
 	ViewID = "0b7e6a52-5d0c-4f4e-9a51-0123456789ab"
 )

@@ -35,10 +35,10 @@ func execute(t *testing.T, conn *pgx.Conn, statements string) {
 	require.NoError(t, err)
 }
 
-func countOf(t *testing.T, s store.Edges, id likes.ItemID) store.CountRow {
+func countOf(t *testing.T, s store.Edges) store.CountRow {
 	t.Helper()
 	out := make([]store.CountRow, 1)
-	require.NoError(t, s.Counts(t.Context(), likes.Likes, []likes.Item{{Type: 1, ID: id}}, out))
+	require.NoError(t, s.Counts(t.Context(), likes.Likes, []likes.Item{{Type: 1, ID: 7}}, out))
 	return out[0]
 }
 
@@ -82,7 +82,7 @@ func TestNothingOutlivesATransactionBehindAPooler(t *testing.T) {
 	require.NoError(t, s.ClaimSecret(t.Context(), "aa", false))
 	require.NoError(t, s.ProbeWrite(t.Context()))
 	require.NoError(t, commit(t.Context(), s, like(1, 7), like(2, 7)))
-	require.Equal(t, int64(2), countOf(t, s, 7).N)
+	require.Equal(t, int64(2), countOf(t, s).N)
 	requireExact(t, s)
 	release, err := s.LockMove(t.Context())
 	require.NoError(t, err)
@@ -136,7 +136,7 @@ func TestHistoryOnlyGrows(t *testing.T) {
 			after := epochOf(t, r, like(2, 7))
 			require.GreaterOrEqual(t, after, before)
 			require.Equal(t, c.rises, after > before)
-			require.Equal(t, after, countOf(t, open(t, r.dsn), 7).Version.Epoch, "all instances agree")
+			require.Equal(t, after, countOf(t, open(t, r.dsn)).Version.Epoch, "all instances agree")
 		})
 	}
 }
@@ -172,7 +172,7 @@ func TestHostedUpgradeOfAPromotedDatabase(t *testing.T) {
 	after := epochOf(t, pooled, like(3, 7))
 	require.Greater(t, after, before)
 	require.Equal(t, after, epochOf(t, direct, like(4, 7)))
-	restarted := countOf(t, open(t, dsn), 7)
+	restarted := countOf(t, open(t, dsn))
 	require.Equal(t, int64(4), restarted.N)
 	require.Equal(t, after, restarted.Version.Epoch)
 }
@@ -217,7 +217,7 @@ func TestRoleWithoutWALFunctions(t *testing.T) {
 	s := open(t, dsn)
 	before := epochOf(t, s, like(1, 7))
 	require.NoError(t, s.ProbeWrite(t.Context()))
-	require.Equal(t, before, countOf(t, open(t, admin), 7).Version.Epoch, "a role that sees more agrees")
+	require.Equal(t, before, countOf(t, open(t, admin)).Version.Epoch, "a role that sees more agrees")
 	execute(t, conn, "update likectl_meta set server_started = 1")
 	postgres.CloseIdle(s)
 	require.Greater(t, epochOf(t, s, like(2, 7)), before, "a restart may have been a failover")

@@ -123,7 +123,8 @@ func (s *Store) drop(ctx context.Context, c likes.Counter, user likes.UserID, th
 // send appends the records that take registers from their user, and give them to another unless
 // that is 0.
 func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into likes.UserID) error {
-	var removals, unions []likes.Mutation
+	removals := make([]likes.Mutation, 0, len(rs))
+	var unions []likes.Mutation
 	var theirs []likes.Edge
 	for _, r := range rs {
 		removals = append(removals, replayOf(r.Edge, likes.Register{Clock: likes.MaxClock}))

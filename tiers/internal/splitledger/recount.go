@@ -98,7 +98,7 @@ func (l *Ledger) paused(ctx context.Context, c recounted, repair bool) (recounte
 		defer cancel()
 		now, err := l.recount(brief, []store.Key{c.Key})
 		if err != nil {
-			return false, nil //nolint:nilerr // it is reported as busy; an outage shows in the next step
+			return false, nil // it is reported as busy; an outage shows in the next step
 		}
 		c, s.N = now[0], now[0].Edges
 		return repair && c.stable, nil

@@ -143,8 +143,8 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 			defer l.tidying.Store(false)
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidyTimeout)
 			defer cancel()
-			defer context.AfterFunc(l.open, cancel)()
-			_ = l.tidy(ctx, idle) // the next renewal tries again
+			defer context.AfterFunc(l.open, cancel)() //nolint:contextcheck // a second reason to end
+			_ = l.tidy(ctx, idle)                     // the next renewal tries again
 		})
 	}
 	if l.cfg.Observer != nil {

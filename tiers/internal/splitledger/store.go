@@ -133,14 +133,14 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 		return err
 	}
 	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, ms, nil); err != nil {
-		return likes.Errorf(likes.ErrUncertain, "some of %d operations may be in the log; repeating them is safe: %v", len(ms), err) //nolint:errorlint // its kind must not show
+		return likes.Errorf(likes.ErrUncertain, "some of %d operations may be in the log; repeating them is safe: %v", len(ms), err) // %v: its kind must not show
 	}
 	ends, err := s.log.Bounds(ctx)
 	if err == nil {
 		_, err = s.await(ctx, ends, math.MaxInt64)
 	}
 	if err != nil {
-		return likes.Errorf(likes.ErrUncertain, "%d operations are in the log and not counted yet; check that an aggregator runs and that Cassandra is up: %v", len(ms), err) //nolint:errorlint // as above
+		return likes.Errorf(likes.ErrUncertain, "%d operations are in the log and not counted yet; check that an aggregator runs and that Cassandra is up: %v", len(ms), err)
 	}
 	return nil
 }
