@@ -39,8 +39,8 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 		"those that were accepted are applied when it is back")
 	primary, done, err := t.guardDatabase(s.All, ladder.BackendConfig{
 		Name: string(s.Engine),
-		Means: "likes are kept on this machine and answered 202 accepted, applied when it is back; reads give the last known values, marked stale, " +
-			"and 503 for what nobody knows; without a replica both for visibility.stale, " + cfg.Visibility.Stale.String(),
+		Means: "likes are spooled on this machine and answered 202 accepted, applied when it is back; reads return the last known values, marked stale, " +
+			"or 503 if none is cached; without a replica this lasts for visibility.stale, " + cfg.Visibility.Stale.String(),
 		Instead: func() string { return cmp.Or(full(), t.withoutSight()) },
 		// A database that hangs is noticed before the commits under way give up, so the likes
 		// queued behind them reach the spool while their callers still wait.
@@ -51,7 +51,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	}
 	proven(ctx, primary)
 	cache, err := t.guardCache("counts and memberships are read from the database, exact and slower; nothing is lost",
-		saying(func() bool { return !primary.Up() }, "without the database too, only what this process or a replica last knew is read; nothing is lost"))
+		saying(func() bool { return !primary.Up() }, "if the database is down too, only values cached in this process or held by a replica can be read; nothing is lost"))
 	if err != nil {
 		return err
 	}

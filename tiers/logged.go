@@ -68,7 +68,7 @@ func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func
 	policy.Timeout = t.cfg.Kafka.Timeout
 	guard, err := t.guard(ladder.BackendConfig{
 		Name: "kafka", Role: ladder.Log, Policy: policy, Probe: s.Log.Ping,
-		Means: "likes are kept on this machine and answered 202 accepted, and go to the log when it is back; counts stand still",
+		Means: "likes are spooled on this machine and answered 202 accepted, and go to the log when it is back; counts stop advancing",
 		Instead: saying(func() bool { return s.Spool != nil && s.Spool.Full() },
 			"the spool or its disk is full: further likes are refused with 503; those that were accepted go to the log when it is back"),
 	})
@@ -233,9 +233,9 @@ func (t *Tier) loud(h logtier.AggregatorHooks) logtier.AggregatorHooks {
 	letter, out := h.DeadLetter, h.OutOfLog
 	h.DeadLetter = func(cluster, partition int, offset int64, reason, err error) {
 		if err != nil {
-			t.log.Warn("a record of the log cannot be set aside; it and those behind it wait", "database", cluster, "partition", partition, "offset", offset, "error", err)
+			t.log.Warn("a log record cannot be dead-lettered; its partition is blocked until it can", "database", cluster, "partition", partition, "offset", offset, "error", err)
 		} else {
-			t.log.Error("a record of the log cannot be applied and was set aside in the topic of dead letters", "database", cluster, "partition", partition, "offset", offset, "reason", reason)
+			t.log.Error("a log record cannot be applied and was moved to the dead-letter topic", "database", cluster, "partition", partition, "offset", offset, "reason", reason)
 		}
 		if letter != nil {
 			letter(cluster, partition, offset, reason, err)
@@ -248,8 +248,8 @@ func (t *Tier) loud(h logtier.AggregatorHooks) logtier.AggregatorHooks {
 		}
 	}
 	h.Regained = func(cluster int, slots shard.Set) {
-		t.log.Error("a database had forgotten that it has these slots, and has them again: it has lost commits, or an older backup was put back; "+
-			"`likectl reconcile --from-log --dry-run` lists what is missing", "database", cluster, "slots", slots.String())
+		t.log.Error("a database had lost its slots and has them again: it lost commits, or an older backup was restored; `likectl reconcile "+
+			"--from-log --dry-run` lists what is missing", "database", cluster, "slots", slots.String())
 	}
 	return h
 }

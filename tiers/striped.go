@@ -89,7 +89,7 @@ func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {
 	policy.Timeout, policy.ProbeTimeout = max(policy.Timeout, statement), statement/2 // a probe queues behind the windows' statements
 	guard, err := t.guard(ladder.BackendConfig{
 		Name: "cassandra", Role: ladder.Edges, Policy: policy, Probe: t.stores.Registers.Ping,
-		Means: "likes wait in the log and are counted when it is back; counts stand still; has_liked answers from recent likes and the filter, " +
+		Means: "likes wait in the log and are counted when it is back; counts are not updated; has_liked answers from recent likes and the filter, " +
 			"and 503 where neither knows; lists answer 503",
 	})
 	if err == nil && t.stores.RegistersFound {

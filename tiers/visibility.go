@@ -28,6 +28,6 @@ func (t *Tier) withoutSight() string {
 		return "items that are not restricted go on: likes are accepted with 202, and reads give the last known values, marked stale; " +
 			"restricted items get 503, and so do all after visibility.stale; what was accepted is applied when it is back"
 	}
-	return "likes and reads are refused with 503, since it is not known who may see an item, but for a user and item that this instance " +
-		"has decided on within visibility.stale; what was accepted is applied when it is back"
+	return "likes and reads are refused with 503, since it is not known who may see an item, except for a user and item that this " +
+		"instance decided on within visibility.stale; accepted writes are applied when it is back"
 }

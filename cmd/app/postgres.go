@@ -61,7 +61,8 @@ func (t *Tier) followSlots(ctx context.Context, cfg config.Config, maps []store.
 	}
 	home := follow.Map().Home
 	if home != t.stores.Slots && cfg.Postgres.SlotsGiven() {
-		t.log.Warn("slots have been moved: postgres.clusters gives others to the databases than their own map does, which holds; `likectl slots list` shows it")
+		t.log.Warn("slots have been moved: the slots in postgres.clusters are ignored in favor of the databases' own map; `likectl slots list` " +
+			"shows it")
 	}
 	t.stores.Slots, t.stores.Follow = home, follow
 	t.opened.Go(ctx, "map of slots", run)

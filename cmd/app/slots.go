@@ -18,7 +18,7 @@ import (
 // the databases. The log is only opened if it is asked for.
 func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover, names []string, closeAll func(context.Context) error, err error) {
 	if !cfg.Needs().Log || cfg.Postgres.DSN == "" {
-		return nil, nil, nil, cli.Usagef("only from tier 3 on slots are divided among databases: give the configuration of the service with -c, as in -c configs/tier3.yaml")
+		return nil, nil, nil, cli.Usagef("slots exist only from tier 3 on: pass the configuration of the service, as in -c configs/tier3.yaml")
 	}
 	if log && cfg.Needs().Registers {
 		return nil, nil, nil, cli.Usagef("slots cannot be moved at tier %d; nothing was changed; move them at tier 3, before `likectl migrate run --to 4`", cfg.Tier)

@@ -21,7 +21,7 @@ import (
 func (t *Tier) warnUnapplied(ctx context.Context, cfg config.Config) {
 	if !cfg.Needs().Log && cfg.Postgres.DSN == "" {
 		if n, err := t.leftInLog(ctx, cfg); err != nil {
-			t.log.Warn("not known whether acknowledged operations wait in the log that tier 3 has left in the data folder", "error", err)
+			t.log.Warn("cannot check whether the tier 3 log in the data folder has unapplied operations", "error", err)
 		} else if n > 0 {
 			t.log.Warn("acknowledged operations wait in the log of tier 3, and are missing at this tier; to apply them, stop and run `"+
 				serveAt(3, cfg)+"`, configured as it was, until likectl_log_lag_records stays at 0", "records", n)
@@ -29,7 +29,7 @@ func (t *Tier) warnUnapplied(ctx context.Context, cfg config.Config) {
 	}
 	if !cfg.Needs().Cache {
 		if n, err := leftInSpool(ctx, cfg.Data); err != nil {
-			t.log.Warn("not known whether acknowledged operations wait in the spool of the data folder", "error", err)
+			t.log.Warn("cannot check whether the spool in the data folder has unapplied operations", "error", err)
 		} else if n > 0 {
 			t.log.Warn("acknowledged operations wait in the spool, and are missing at this tier; to apply them, stop and run `"+
 				serveAt(2, cfg)+"`, or the server that has left them, until likectl_spool_operations is 0", "operations", n)

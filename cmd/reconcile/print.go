@@ -127,7 +127,7 @@ func (p *printer) ranked() error {
 		}
 	}
 	if at := p.largest[0].RightAt; !at.IsZero() {
-		return p.line("none is older than the complete walk of %s, which left all counters right", at.Format(time.RFC3339))
+		return p.line("none is older than the full run of %s, which left all counters correct", at.Format(time.RFC3339))
 	}
 	return nil
 }
@@ -189,7 +189,7 @@ func (p *printer) counters(sum reconcile.Summary, seconds float64, complete bool
 	case sum.Checked == 0:
 		return p.line("no counter was compared in %.3f s", seconds)
 	case sum.Drifted == 0 && !complete:
-		text = "they equal their likes, the rest was not looked at"
+		text = "they equal their likes, the rest was not checked"
 	case sum.Drifted > 0 && p.dryRun:
 		text = fmt.Sprintf("%d differ by %d in sum; nothing was changed (dry run)", sum.Drifted, sum.Magnitude)
 	case sum.Drifted > 0:

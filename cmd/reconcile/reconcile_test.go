@@ -174,7 +174,7 @@ func TestThroughARunningServer(t *testing.T) {
 	damage(t, data, "update counters set count = count - 5 * item_id where item_id > 1")
 	out, _, _ = execute(t, "--dry-run", "--data", data, "--admin", server.URL)
 	require.Regexp(t, `post:5 .* deficit +differs`, out)
-	require.Contains(t, out, "none is older than the complete walk of 20")
+	require.Contains(t, out, "none is older than the full run of 20")
 	require.NotContains(t, out, "the largest of them")
 	out, _, err = execute(t, "--all", "--data", data, "--admin", server.URL, "--output", "json")
 	require.NoError(t, err)

@@ -40,8 +40,8 @@ func NewItemTypes(registered, configured map[string]likes.ItemType) (map[string]
 		owner, taken := names[n]
 		switch {
 		case known && was != n:
-			bad = append(bad, likes.Errorf(likes.ErrInvalid, "the item type %s is %d in the configuration and %d in the store: "+
-				"its likes so far would be out of sight and other instances would count into them; nothing was changed; set %s: %d again",
+			bad = append(bad, likes.Errorf(likes.ErrInvalid, "the item type %s is %d in the configuration and %d in the store: its existing likes would be hidden, and instances would "+
+				"disagree; nothing was changed; set %s: %d again",
 				name, n, was, name, was))
 		case !known && taken:
 			bad = append(bad, likes.Errorf(likes.ErrInvalid, "the item type %s is %d in the configuration, which is %s in the store: "+

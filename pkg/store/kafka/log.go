@@ -133,7 +133,7 @@ func Remedy(partitions int) string {
 	if shard.CheckPartitions(partitions) != nil {
 		return "likectl needs a power of two up to 256: set kafka.topic to a new name, and the topic is created"
 	}
-	return fmt.Sprintf("set kafka.partitions to %d, or kafka.topic and kafka.dead_letter_topic to new names (\"Another topic\" in tiers/tier3/README.md)", partitions)
+	return fmt.Sprintf("set kafka.partitions to %d, or kafka.topic and kafka.dead_letter_topic to new names (see docs/tier-3.md#changing-the-topic)", partitions)
 }
 
 // create makes the topic, or only asks whether it could. That somebody else has made it
