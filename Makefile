@@ -45,7 +45,7 @@ bench-peers: ## tier 1 beside plain Postgres, Redis and PocketBase, 20 minutes; 
 	go run ./benchmarks/peers $(if $(SHORT),,-full)
 
 .PHONY: bench-tiers
-bench-tiers: ## tiers 1, 2 and 3 beside each other: processor time, fastest rate, latency; 20 minutes
+bench-tiers: ## tiers 1 to 4 beside each other: processor time, fastest rate, latency; 20 minutes
 	go run ./benchmarks/tiers
 
 .PHONY: fuzz

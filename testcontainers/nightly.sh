@@ -15,6 +15,7 @@ shard_crashes() { LIKECTL_KILLS=200 long -run '^TestCrash' ./tiers/tiertest; }
 shard_outages1() { long -skip '^TestTier' ./tiers/balancetest; }
 shard_outages2() { long -run '^TestTier2' -skip UnderOverload ./tiers/balancetest; }
 shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetest; }
+shard_outages4() { long -run '^TestTier4' ./tiers/balancetest; }
 shard_simulations() { LIKECTL_RUNS=500 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
 shard_tiers() { long -skip "$simulations" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }

@@ -72,6 +72,10 @@ func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 		}
 		check("kafka", err)
 	}
+	if needs.Registers {
+		_, err := c.CassandraStore()
+		check("cassandra", err)
+	}
 	return bad
 }
 

@@ -83,7 +83,7 @@ func TestTier4Kills(t *testing.T) {
 
 // The cases of the API, visibility among them. They differ from tier 3's only below the engine.
 func TestTier4OverHTTP(t *testing.T) {
-	longtest.Only(t, "tiers")
+	longtest.Only(t, "outages4")
 	t.Parallel()
 	w := newWorld4(t, tiertest.Build(t), containers.SharedCassandra(t))
 	w.env = append(w.env, "LIKECTL_VISIBILITY_CACHE=1ns")

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"likectl/pkg/config"
+	"likectl/pkg/longtest"
 	"likectl/tiers/tiertest"
 )
 
@@ -25,4 +26,7 @@ func TestMetamorphic(t *testing.T) {
 	tiertest.Metamorphic(t, harness(restless))
 }
 
-func TestConcurrent(t *testing.T) { tiertest.Concurrent(t, harness(restless)) }
+func TestConcurrent(t *testing.T) {
+	longtest.Only(t, "tiers")
+	tiertest.Concurrent(t, harness(restless))
+}
