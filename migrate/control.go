@@ -148,8 +148,12 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 			s.Instances[i].Name, s.Instances[i].Tier, from.Tier)
 	}
 	plan, err := c.Plan(ctx, from, q)
-	if s.Plan = plan; err != nil || !plan.Feasible() || len(plan.Route) < 2 || !q.Execute || q.Action == ActionPlan {
+	if err != nil {
 		return s, err
+	}
+	plan.requireCache()
+	if s.Plan = plan; !plan.Feasible() || len(plan.Route) < 2 || !q.Execute || q.Action == ActionPlan {
+		return s, nil
 	}
 	err = update(ctx, c.Registry, func(r *Record) error {
 		if r.Sequence != s.Record.Sequence {

@@ -3,6 +3,7 @@ package migrate
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"likectl/pkg/doctor"
@@ -34,6 +35,16 @@ type PlanStep struct {
 // Feasible reports whether no check has failed.
 func (p *Plan) Feasible() bool {
 	return !slices.ContainsFunc(p.Findings, func(f doctor.Finding) bool { return f.State == doctor.Fail })
+}
+
+// requireCache fails a Redis that cannot be reached. doctor only warns of it, since a running
+// service does without.
+func (p *Plan) requireCache() {
+	for i, f := range p.Findings {
+		if f.Check == "redis" && strings.Contains(f.Do, "redis.addrs") {
+			p.Findings[i].State, p.Findings[i].Means = doctor.Fail, "no instance could open the target"
+		}
+	}
 }
 
 // Fail adds a finding that rules the migration out.

@@ -21,7 +21,8 @@ shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|Firs
 shard_tiers() { long -skip "$simulations" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
 shard_regions() { long -run '^TestRegions$' ./tiers/tier5; }
 shard_stores() { long ./pkg/store/... ./testcontainers/...; }
-shard_commands() { long $(go list ./... | grep -E '^likectl/(cmd|pkg|migrate)(/|$)' | grep -v /pkg/store); }
+shard_commands() { long $(go list ./... | grep -E '^likectl/(cmd|pkg)(/|$)' | grep -v /pkg/store); }
+shard_migrate() { long ./migrate/...; }
 shard_million() {
   LIKECTL_TEST_EVENTS=1000000 long -run TestImportEqualsRecount ./benchmarks/recount &&
     LIKECTL_TEST_ERASE=1000000 long -run TestEraseAUser ./tiers/tier1

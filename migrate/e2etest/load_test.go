@@ -80,7 +80,7 @@ func (l *load) call(ctx context.Context, instance int, method, path, body, versi
 	defer func() { _ = resp.Body.Close() }()
 	text, err := io.ReadAll(resp.Body)
 	a = answer{status: resp.StatusCode, version: resp.Header.Get("Like-Version"), text: string(text)}
-	if err == nil {
+	if err == nil && method == "GET" {
 		err = json.Unmarshal(text, &a)
 	}
 	return a, err
