@@ -32,8 +32,9 @@ const (
 	activePoll, activeHeartbeat = 100 * time.Millisecond, time.Second
 	// driverSilence is after how long another instance takes over from a silent driver.
 	driverSilence = 4 * time.Second
-	// retryAfter is the pause after a failure.
-	retryAfter = time.Second
+	// retryAfter is the pause after a failure. Where a tier cannot be opened it grows to maxBackoff,
+	// since each try may use up an instance id for a minute.
+	retryAfter, maxBackoff = time.Second, 30 * time.Second
 	// leaveTimeout bounds the removal of an instance from the list.
 	leaveTimeout = 2 * time.Second
 )
@@ -54,6 +55,7 @@ type Node struct {
 	sent     Member
 	sentAt   time.Time
 	failedAt time.Time
+	backoff  time.Duration
 	release  *func()
 	driving  *Record // nil: another instance drives
 	stop     context.CancelFunc
@@ -157,12 +159,14 @@ func (n *Node) sync(ctx context.Context) error {
 
 // follow has the host follow a record, and reports whether it does.
 func (n *Node) follow(ctx context.Context, r Record) bool {
-	n.latest.Store(&r)
+	if n.latest.Swap(&r).Sequence != r.Sequence {
+		n.backoff = 0
+	}
 	if r.Sequence == n.self.Confirmed {
 		return true
 	}
 	n.resign()
-	if time.Since(n.failedAt) < retryAfter {
+	if time.Since(n.failedAt) < n.backoff {
 		return false
 	}
 	if r.Exists() {
@@ -171,7 +175,7 @@ func (n *Node) follow(ctx context.Context, r Record) bool {
 			if err.Error() != n.self.Problem && ctx.Err() == nil {
 				n.log.Error("cannot follow the migration; this instance serves as before and keeps trying", "step", r.Step, "error", err)
 			}
-			n.self.Problem, n.failedAt = err.Error(), time.Now()
+			n.self.Problem, n.failedAt, n.backoff = err.Error(), time.Now(), min(max(2*n.backoff, retryAfter), maxBackoff)
 			return false
 		}
 		if r.Active() || n.self.Confirmed >= 0 {

@@ -36,10 +36,13 @@ func TestPlanRefusesAndChangesNothing(t *testing.T) {
 	like := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}, Fixed: 1}
 	require.NoError(t, event.AppendTo(t.Context(), log, shard.Layout{Partitions: 4}, []likes.Mutation{like}, nil))
 	require.NoError(t, log.Close())
+	other := containers.SharedPostgres(t).Database(t)
+	_, err = postgres.SchemaUp(t.Context(), other)
+	require.NoError(t, err)
 	for want, change := range map[string][2]string{
 		nobody:                          {containers.SharedRedis(t).Addr(), nobody},
 		"is not empty":                  {"likes3-" + f.name, used},
-		"is not the service's database": {f.dsn, containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)},
+		"is not the service's database": {f.dsn, other},
 	} {
 		bad := f.write("bad.yaml", strings.Replace(string(good), change[0], change[1], 1))
 		require.Contains(t, f.migrate(1, "run", "--target", bad, "--execute"), want)
