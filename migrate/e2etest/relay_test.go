@@ -9,10 +9,15 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/datadir"
+	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
+	"likectl/pkg/store"
+	"likectl/pkg/store/sqlite"
 	"likectl/tiers/tiertest"
 )
 
@@ -91,6 +96,7 @@ func (l *load) total() (n int) {
 
 // Every write path is used while the edges are in two places, and then the standby is damaged.
 func TestVerifyFindsWhatIsInjected(t *testing.T) {
+	longtest.Only(t, "migrate")
 	tiertest.Case(t, 76)
 	f := onServers(t, 3)
 	l := startLoad(f)
@@ -132,4 +138,46 @@ func TestVerifyFindsWhatIsInjected(t *testing.T) {
 	f.requireAt("finished", 3)
 	l.locked(func() { l.liked[edge{4000, 1}] = false })
 	l.finish()
+}
+
+// The same write paths within a data folder. The standby is damaged while the server is stopped.
+func TestEveryWritePathEmbedded(t *testing.T) {
+	tiertest.Case(t, 76)
+	f := embedded(t, 3)
+	l := startLoad(f)
+	l.seed(10, 2000, func(int) int { return 1 })
+	f.do("start", f.to(4)...)
+	f.admin(0, "erase", "--user", "2000")
+	l.locked(func() { l.liked[edge{2000, 1}] = false })
+	l.seed(10, 3000, func(int) int { return 1 })
+	f.admin(0, "reconcile", "--all")
+	require.Contains(t, f.admin(2, "merge-users", "--from", "2001", "--into", "2002"), "during a migration")
+	f.migrate(0, "verify")
+
+	l.crashes.Store(true)
+	require.NoError(t, f.servers[0].Stop())
+	db, err := sqlite.Open(t.Context(), datadir.DatabaseIn(f.data(0)))
+	require.NoError(t, err)
+	like := func(user likes.UserID) likes.Edge {
+		return likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(l.base + 1)}, User: user}
+	}
+	now := likes.ClockAt(time.Now(), 0)
+	require.NoError(t, db.EdgeRegisters().Put(t.Context(), []store.SlotEdge{
+		{Edge: like(2002), Register: likes.Register{Clock: now}},
+		{Edge: like(4000), Register: likes.Register{Liked: true, Clock: now, LikedAt: now.Time()}},
+		{Edge: like(4001), Register: likes.Register{Liked: true, Clock: now, LikedAt: now.Time()}},
+	}))
+	require.NoError(t, db.Close())
+	require.NoError(t, f.servers[0].Start(t.Context()))
+	out := f.migrate(4, "verify")
+	require.Contains(t, out, "an edge is flipped to liked=false in tier 4")
+	require.Equal(t, 2, strings.Count(out, "there is an extra edge in tier 4"), out)
+	f.migrate(4, "cutover", "--execute")
+	f.requireAt("prepared", 3)
+	l.stop() // a count that is being written cannot be compared at tier 4
+	f.do("verify", "--repair")
+	f.do("run")
+	f.requireAt("finished", 4)
+	l.liked[edge{4000, 1}] = false
+	l.settle()
 }
