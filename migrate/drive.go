@@ -86,8 +86,12 @@ func (d *driver) step(ctx context.Context) error {
 	case r.Step == MixedOld:
 		return d.swap(ctx, Source, func(r *Record) { r.enter(MixedNew) })
 	case r.Step == MixedNew && back:
-		// The target has written without telling the source's cache.
-		return d.swap(ctx, Target, func(r *Record) { r.renew(Source); r.enter(MixedOld) })
+		return d.swap(ctx, Target, func(r *Record) {
+			if !r.Exclusive() { // which has no cache, and holds requests while a renewed end is opened
+				r.renew(Source) // the target has written without telling the source's cache
+			}
+			r.enter(MixedOld)
+		})
 	case r.Step == MixedNew:
 		return d.then(ctx, d.drain(ctx, Source), Switched)
 	case r.Step == Switched && back:

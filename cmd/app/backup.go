@@ -31,7 +31,7 @@ func (t *Tier) tables() []tables.Store {
 
 // refuseClosed refuses a store that is half restored, or that a migration fills or has left.
 func (t *Tier) refuseClosed(ctx context.Context) error {
-	if t.evenIfClosed {
+	if t.evenIfClosed || t.placed || t.record.Active() && t.record.Exclusive() { // the migration opens it
 		return nil
 	}
 	why, err := t.tables()[0].Note(ctx, tables.Closed)
@@ -119,7 +119,11 @@ func (t *Tier) settledSlots(ctx context.Context) (shard.Map, error) {
 // OpenForRestore opens a store to restore a backup into. An embedded one may be new.
 func OpenForRestore(ctx context.Context, cfg config.Config) (*Tier, backup.Target, error) {
 	t := &Tier{log: Quiet(), local: new(local), side: sideOf(cfg), evenIfClosed: true}
-	if err := t.open(ctx, cfg, tiers.Options{Log: t.log}, false); err != nil {
+	err := t.open(ctx, cfg, tiers.Options{Log: t.log}, false)
+	if err == nil {
+		err = refuseRunning(ctx, t.registry())
+	}
+	if err != nil {
 		return nil, backup.Target{}, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
 	return t, backup.Target{Databases: t.tables(), Registers: t.stores.Registers, Slots: t.stores.Slots, ItemTypes: t.stores.All, Apply: t.Service.Apply}, nil

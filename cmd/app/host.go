@@ -70,6 +70,9 @@ func (h *host) Follow(ctx context.Context, r migrate.Record) error {
 			return err
 		}
 	}
+	if err := h.takeOver(ctx, &r, serving); err != nil {
+		return err
+	}
 	serving.tier.SetRole(roleIn(&r))
 	if err := h.serve(ctx, serving); err != nil {
 		return err
@@ -183,7 +186,7 @@ func (h *host) openSide(ctx context.Context, r *migrate.Record, side migrate.Sid
 		return nil, errors.New("its configuration here names other Redis or Kafka servers than where the migration was started")
 	}
 	t := &Tier{log: h.s.log, local: h.local, side: side, placed: true}
-	err = t.open(ctx, cfg, tiers.Options{Serve: true, Hooks: h.s.hooks, Log: h.s.log, Role: tiers.Standby, Migrating: r.Active()}, true)
+	err = t.open(ctx, cfg, tiers.Options{Serve: true, Hooks: h.s.hooks, Log: h.s.log, Role: tiers.Standby, Migrating: r.Active()}, !r.Exclusive()) // item types are copied
 	serving := h.serving.Load().tier
 	if err == nil && side.Embedded == serving.side.Embedded {
 		err = sameService(ctx, t, r)

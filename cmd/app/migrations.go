@@ -46,8 +46,11 @@ func OpenMigrations(ctx context.Context, cfg config.Config, admin string, work b
 	}
 	c := control(cfg, t.registry(), t)
 	status, err := c.Do(ctx, migrate.Request{Action: migrate.ActionStatus})
+	if err == nil && work && len(status.Instances) > 0 && status.Record.Active() && migrate.CrossesStores(status.Record.Route) {
+		err = asUsage(errNeedsAdmin(cfg))
+	}
 	if err == nil && (!work || len(status.Instances) > 0) {
-		return &Migrations{c.Do, t.Close, false}, nil
+		return &Migrations{throughServer(cfg, c).Do, t.Close, false}, nil
 	}
 	if err := errors.Join(err, t.Close(ctx)); err != nil {
 		return nil, err

@@ -10,8 +10,6 @@ import (
 // unsupported says why there is no move between two neighbouring sides; "" if there is one.
 func unsupported(from, to migrate.Side) string {
 	switch {
-	case from.Embedded != to.Embedded:
-		return "moving between the embedded store and Postgres is not built yet; use likectl export and likectl import"
 	default:
 		return ""
 	}
@@ -22,6 +20,9 @@ func (h *host) Move(r migrate.Record) (migrate.Move, error) {
 	from, to := r.Side(migrate.Source), r.Side(migrate.Target)
 	if why := unsupported(from, to); why != "" {
 		return nil, fmt.Errorf("this version cannot go on: %s", why)
+	}
+	if r.Exclusive() {
+		return h.crossStore(&r)
 	}
 	serving := h.serving.Load().tier
 	allow := func(ctx context.Context) error { return serving.allowTopic(ctx, to.Topic) }

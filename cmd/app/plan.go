@@ -62,6 +62,11 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 		if err := p.checkSide(ctx, p.Route[i-1], &p.Route[i]); err != nil {
 			return err
 		}
+		if p.Route[i-1].Embedded != p.Route[i].Embedded && p.Feasible() {
+			if err := p.checkOtherStore(ctx, p.Route[i]); err != nil {
+				return err
+			}
+		}
 	}
 	if p.Edges, err = p.t.Walker.EstimateEdges(ctx, 0); err != nil {
 		return err
@@ -222,13 +227,21 @@ func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error
 			p.Fail("target database", err.Error(), "the target cannot be opened", "name the database that the service uses now")
 			return nil
 		}
-		if db.HashUser(1) != p.t.postgres[i].HashUser(1) {
+		if db.HashUser(1) != p.t.postgres[i].HashUser(1) || i == 0 && p.isCopy(ctx, db) {
 			p.Fail("target database", fmt.Sprintf("%v is not the service's database", db), "tiers on Postgres share their database; likes would be missing in another",
 				"name the database that the service uses now; to change databases, use likectl backup and likectl restore")
 		}
 		_ = db.Close() // it was only read
 	}
 	return nil
+}
+
+// isCopy reports whether a database lacks the heartbeats of the running instances. A copy has the
+// service's hash key. If this cannot tell, the instances refuse it when they open the target.
+func (p planner) isCopy(ctx context.Context, db *postgres.Store) bool {
+	here, err1 := p.reg.Peers(ctx, 10*time.Second)
+	there, err2 := db.Peers(ctx, time.Minute)
+	return errors.Join(err1, err2) == nil && len(here) > 0 && len(there) == 0
 }
 
 // checkTopic demands a topic that holds nothing but what these databases have applied.

@@ -49,13 +49,16 @@ func (t *Tier) findSide(ctx context.Context, cfg config.Config, serve bool) (err
 	if err != nil || !t.record.Exists() {
 		return err
 	}
+	side := t.record.Side(t.record.Serving())
+	if !names(cfg, &t.record, side) {
+		if err := t.forwardRecord(ctx, cfg); err != nil {
+			t.log.Debug("the record of the migration was not passed on", "error", err) // opening that store reports it
+		}
+		return &movedError{t.record}
+	}
 	if !serve && t.record.Active() && t.record.Copies() && !t.forMigrate {
 		return cli.Usagef("a migration to %v is copying this store, and would miss what a command writes to it directly; "+
 			"go through a running server with --admin URL, or wait until it has finished; nothing was changed", t.record.Side(migrate.Target))
-	}
-	side := t.record.Side(t.record.Serving())
-	if !names(cfg, &t.record, side) {
-		return &movedError{t.record}
 	}
 	t.side = side
 	return nil

@@ -87,6 +87,9 @@ func TestTier3IntoTier1AndBack(t *testing.T) {
 	one.Admin(t, "backup", dir+"/1.backup")
 	require.ElementsMatch(t, rows(t, file), rows(t, dir+"/1.backup"))
 
+	if !longtest.Pick(false, true) {
+		return
+	}
 	// The new databases get the old Redis, whose counts must not be believed.
 	three.Call(t, 200, "POST", "/v1/like", sampletest.Edge, 998, 7)
 	tiertest.Likectl(t, bin, nil, "backup", dir+"/later", "-c", config)

@@ -57,10 +57,13 @@ func killable(t *testing.T, tier int) *fleet {
 
 // killedAt moves a service while each instance that comes to a place is killed there.
 func killedAt(t *testing.T, f *fleet, to int, place string) {
+	killedOnWay(t, f, f.to(to), to, place)
+}
+
+func killedOnWay(t *testing.T, f *fleet, target []string, to int, place string) {
 	deaths := supervise(f, "migrate: "+place)
 	l := startLoad(f)
 	l.crashes.Store(true)
-	target := f.to(to)
 	// The command is killed as well, once it has started the migration.
 	first := f.command(t.Context(), append(append([]string{"migrate", "run", "--execute"}, target...), f.flags...)...)
 	notes, err := first.StderrPipe()
@@ -82,6 +85,7 @@ func killedAt(t *testing.T, f *fleet, to int, place string) {
 }
 
 func TestKilledWhileMixed(t *testing.T) {
+	longtest.Only(t, "migrate")
 	killedAt(t, killable(t, 3), 2, "before leaving "+string(migrate.MixedNew))
 }
 

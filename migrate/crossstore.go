@@ -1,0 +1,220 @@
+package migrate
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"likectl/migrate/copier"
+	"likectl/pkg/killpoint"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store/tables"
+)
+
+const (
+	// follower is the name under which each store records its changes for the other.
+	follower = "migration"
+	// standbyNote closes the store that does not serve. It stays after the move, so that nobody
+	// serves the outdated rows.
+	standbyNote = "`likectl migrate` keeps this store out of service: it is a copy, and another store has the current data; " +
+		"use the configuration of that one, which `likectl migrate status --admin URL` names"
+
+	// feedEvery bounds what is left to copy while requests are held.
+	feedEvery = 20 * time.Millisecond
+	// saveCopyEvery is how much of a copy a restart repeats.
+	saveCopyEvery = 2 * time.Second
+)
+
+// CrossStore is the move between SQLite and Postgres, at tier 1.
+//
+// Both stores record their changes, and the one that does not serve is closed ([tables.Closed]),
+// so the move is symmetric and a rollback is a second swap. A store is opened only after the other
+// has been closed and drained ([TakeOver]): they never both take writes.
+type CrossStore struct {
+	serving End
+	// copier copies from the store that serves. It has no target in the first and last steps.
+	copier *copier.Copier
+	// withTarget lends the target's store before its tier is open.
+	withTarget func(context.Context, func(tables.Store) error) error
+}
+
+// NewCrossStore returns the move for a step of a record. standby is nil unless both ends are open.
+func NewCrossStore(r *Record, serving, standby tables.Store, withTarget func(context.Context, func(tables.Store) error) error) *CrossStore {
+	return &CrossStore{r.Serving(), copierOf(serving, standby), withTarget}
+}
+
+func copierOf(from, to tables.Store) *copier.Copier {
+	return &copier.Copier{Name: follower, From: from, To: to, Tables: tables.All()}
+}
+
+// CheckTarget returns ErrInvalid unless the target is empty, or is an outdated copy that an earlier
+// move of this service has left behind.
+func CheckTarget(ctx context.Context, source, target tables.Store) error {
+	note, err := target.Note(ctx, tables.Closed)
+	if err != nil {
+		return err
+	}
+	if note != "" && note != standbyNote {
+		return likes.Errorf(likes.ErrInvalid, "%s", note)
+	}
+	used, err := tables.FirstUsed(ctx, target)
+	if err != nil || used == nil {
+		return err
+	}
+	ours, err1 := source.HashKey(ctx)
+	theirs, err2 := target.HashKey(ctx)
+	if err := errors.Join(err1, err2); err != nil || note == standbyNote && ours == theirs {
+		return err
+	}
+	return likes.Errorf(likes.ErrInvalid, "it is not empty: it has rows in %s", used.Name)
+}
+
+// Prepare implements [Move].
+func (m *CrossStore) Prepare(ctx context.Context, _ *Job) error {
+	source := m.copier.From
+	key, err := source.HashKey(ctx)
+	if err != nil {
+		return err
+	}
+	err = m.withTarget(ctx, func(target tables.Store) error {
+		if err := CheckTarget(ctx, source, target); err != nil {
+			return fmt.Errorf("the target: %w", err)
+		}
+		if err := copierOf(target, source).Start(ctx); err != nil {
+			return err
+		}
+		if err := target.SetNote(ctx, tables.Closed, standbyNote); err != nil {
+			return err
+		}
+		return target.Adopt(ctx, key)
+	})
+	if err != nil {
+		return err
+	}
+	return m.copier.Start(ctx)
+}
+
+// Feed implements [Move].
+func (m *CrossStore) Feed(ctx context.Context, j *Job) error {
+	for {
+		waited, err := m.copier.Drain(ctx)
+		if err != nil {
+			return err
+		}
+		j.Lag(ctx, int64(waited))
+		if err := retry.Sleep(ctx, feedEvery); err != nil {
+			return err
+		}
+	}
+}
+
+// copied is the checkpoint of a copy. JSON would spoil a key's bytes in a string.
+type copied struct {
+	At    copier.Position
+	Bytes []byte
+	Rows  int64
+}
+
+// Copy implements [Move].
+func (m *CrossStore) Copy(ctx context.Context, j *Job) error {
+	var done copied
+	if err := j.Load(ctx, "copy", &done); err != nil {
+		return err
+	}
+	if done.At.After != nil {
+		done.At.After.Bytes = string(done.Bytes)
+	}
+	total, err := m.copier.Estimate(ctx)
+	if err != nil {
+		return err
+	}
+	j.Begin(ctx, "copying rows", done.Rows, total)
+	saved := time.Now()
+	return m.copier.Copy(ctx, done.At, func(p copier.Page) error {
+		if done = (copied{At: p.Next, Rows: done.Rows + int64(p.Rows)}); p.Next.After != nil {
+			done.Bytes = []byte(p.Next.After.Bytes)
+		}
+		if time.Since(saved) > saveCopyEvery {
+			if err := j.Save(ctx, "copy", done); err != nil {
+				return err
+			}
+			saved = time.Now()
+		}
+		return j.Pace(ctx, p.Rows)
+	})
+}
+
+// Verify implements [Move].
+func (m *CrossStore) Verify(ctx context.Context, j *Job, v *Verification) error {
+	total, err := m.copier.Estimate(ctx)
+	if err != nil {
+		return err
+	}
+	j.Begin(ctx, "comparing rows", 0, total)
+	return m.copier.Verify(ctx, v.Repair, func(p copier.Page) error {
+		v.Checked += int64(p.Rows)
+		for _, d := range p.Differences {
+			v.Found(v.Repair, "%v", d)
+		}
+		return j.Pace(ctx, p.Rows)
+	})
+}
+
+// Drain implements [Move]. The store that does not serve has no changes of its own.
+func (m *CrossStore) Drain(ctx context.Context, _ *Job, from End) (err error) {
+	if from == m.serving {
+		_, err = m.copier.Drain(ctx)
+	}
+	return err
+}
+
+// Retire implements [Move]. It leaves the closed store alone, which may be unreachable.
+func (m *CrossStore) Retire(ctx context.Context, _ *Job, _ End) error { return m.copier.Stop(ctx) }
+
+// TakeOver puts a store into service that the record has named to serve, and does nothing if it
+// serves already. It may be repeated after a crash. before returns the store that served until now.
+//
+// Requests were held and drained before the record was saved; the last drain is for what background
+// work has written since.
+func TakeOver(ctx context.Context, next tables.Store, before func() (tables.Store, error)) error {
+	if note, err := next.Note(ctx, tables.Closed); err != nil || note == "" {
+		return err
+	}
+	killpoint.Here("migrate: before taking over")
+	old, err := before()
+	if err != nil {
+		return err
+	}
+	if err := old.SetNote(ctx, tables.Closed, standbyNote); err != nil {
+		return err
+	}
+	if _, err := copierOf(old, next).Drain(ctx); err != nil {
+		return err
+	}
+	killpoint.Here("migrate: before opening the new store")
+	return next.SetNote(ctx, tables.Closed, "")
+}
+
+// HandOver gives the record to the registry of the store that it names to serve, unless that has
+// this step or a later one. A record lives with the store that serves; the other keeps the last one
+// that it had, which points here.
+func HandOver(ctx context.Context, r Record, to Registry) error {
+	there, err := Load(ctx, to)
+	if err != nil || there.Sequence >= r.Sequence {
+		return err
+	}
+	r.Version = max(r.Version, there.Version+1)
+	text, err := json.Marshal(r)
+	if err == nil {
+		_, err = to.SaveMigration(ctx, r.Version, text, r.Fence())
+	}
+	return err
+}
+
+// CrossesStores reports whether a route leads between SQLite and Postgres.
+func CrossesStores(route []Side) bool {
+	return len(route) > 0 && route[0].Embedded != route[len(route)-1].Embedded
+}
