@@ -46,6 +46,7 @@ func TestEmbeddedUpAndDown(t *testing.T) {
 }
 
 func TestServersUpAndDown(t *testing.T) {
+	longtest.Only(t, "migrate")
 	f := onServers(t, 1)
 	l := startLoad(f)
 	since := l.since()
