@@ -61,7 +61,9 @@ func (e *EmbeddedRegions) open(ctx context.Context, cfg config.Config) error {
 		var logs, probes []store.Log
 		for _, other := range e.servers {
 			if t := other.tier(); other != s {
-				s.tier().peers[len(logs)].stores.Store(t.stores.Region(t.cfg))
+				p := s.tier().peers[len(logs)]
+				p.stores.Store(t.stores.Region(t.cfg))
+				close(p.linked)
 				logs, probes = append(logs, t.stores.Log), append(probes, t.probes)
 			}
 		}

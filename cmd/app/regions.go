@@ -85,11 +85,18 @@ type peer struct {
 	cfg     config.Config
 	log     *slog.Logger
 	stores  atomic.Pointer[tier5.Stores]
+	linked  chan struct{} // in an embedded server: closed when stores is set
 	opening chan struct{} // held while it is opened
 	region  *Region       // under opening
 }
 
 func (p *peer) open(ctx context.Context) (*tier5.Stores, error) {
+	if p.linked != nil {
+		select {
+		case <-p.linked:
+		case <-ctx.Done():
+		}
+	}
 	select {
 	case p.opening <- struct{}{}:
 		defer func() { <-p.opening }()
@@ -106,6 +113,14 @@ func (p *peer) open(ctx context.Context) (*tier5.Stores, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Joining replaces the key for the hashes of users, which an open database does not read again.
+	member, err := tier5.Member(ctx, r.Databases[0])
+	if err == nil && member != p.cfg.Region {
+		err = likes.Errorf(likes.ErrUnavailable, "region %s has not joined yet", p.cfg.Region)
+	}
+	if err != nil {
+		return nil, errors.Join(err, r.Close(ctx))
+	}
 	p.region = r
 	p.stores.Store(r.Stores)
 	return r.Stores, nil
@@ -121,15 +136,17 @@ func (p *peer) close(ctx context.Context) error {
 }
 
 // addPeers lets the tier reach the other regions. It connects to none.
-func (t *Tier) addPeers(_ context.Context, cfg config.Config) error {
+func (t *Tier) addPeers(cfg config.Config, serve bool) {
 	for _, r := range cfg.Regions {
 		if r.Name != cfg.Region {
 			p := &peer{cfg: cfg.In(r), log: t.log.With("peer", r.Name), opening: make(chan struct{}, 1)}
+			if cfg.Embedded && serve {
+				p.linked = make(chan struct{})
+			}
 			t.opened.Push("region "+r.Name, p.close)
 			t.peers, t.stores.Peers = append(t.peers, p), append(t.stores.Peers, &tier5.Peer{Name: r.Name, Open: p.open})
 		}
 	}
-	return nil
 }
 
 // startRegionWorkers starts what an aggregator of tier 5 does besides counting.

@@ -148,7 +148,6 @@ func (t *Tier) openOthers(ctx context.Context, cfg config.Config, serve bool) er
 		{needs.Log, t.openLog},
 		{needs.Log && (!serve || cfg.Has(config.RoleAggregator)), t.openDeadLetters},
 		{needs.Registers && t.stores.Registers == nil, t.openCassandra},
-		{needs.Regions, t.addPeers},
 		{needs.Regions && serve, t.openProbes},
 		{needs.Regions && serve, t.openGlobal},
 		{needs.Cache && serve, t.openSpool},
@@ -162,6 +161,7 @@ func (t *Tier) openOthers(ctx context.Context, cfg config.Config, serve bool) er
 			return err
 		}
 	}
+	t.addPeers(cfg, serve)
 	t.nameBackends(cfg)
 	return nil
 }

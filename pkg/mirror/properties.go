@@ -40,6 +40,13 @@ transforms.mark.value.literal=%[3]s
 header.converter=org.apache.kafka.connect.storage.SimpleHeaderConverter
 `
 
+// workerProperties follow a cluster's name: without it MirrorMaker ignores them. With the defaults, a
+// restart after a crash waits five minutes and then copies the last minute again.
+const workerProperties = `offset.flush.interval.ms=1000
+scheduled.rebalance.max.delay.ms=0
+plugin.discovery=service_load
+`
+
 const commonProperties = `
 # Topics keep their names; the header above is what prevents loops.
 replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy
@@ -49,10 +56,6 @@ sync.topic.configs.enabled=false
 sync.topic.acls.enabled=false
 emit.heartbeats.enabled=false
 heartbeats.replication.enabled=false
-# After a crash, what was copied since the last flush is copied again, which changes no count.
-offset.flush.interval.ms=1000
-scheduled.rebalance.max.delay.ms=0
-plugin.discovery=service_load
 
 replication.factor=%[2]d
 heartbeats.topic.replication.factor=%[2]d
@@ -74,7 +77,7 @@ func (m Mesh) Properties() string {
 	}
 	fmt.Fprintf(&b, "# MirrorMaker 2, as `likectl regions mirror-config` printed it.\nclusters=%s\n", strings.Join(names, ","))
 	for _, c := range m.Clusters {
-		prefix(&b, c.Region+".", "bootstrap.servers="+strings.Join(c.Addrs, ",")+"\n"+m.security())
+		prefix(&b, c.Region+".", "bootstrap.servers="+strings.Join(c.Addrs, ",")+"\n"+m.security()+workerProperties)
 	}
 	if m.Kafka.Username != "" {
 		b.WriteString("config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n")

@@ -56,6 +56,7 @@ write: {timeout: 40s}
 replay: {timeout: 40s}
 tally: {timeout: 40s}
 http: {request_timeout: 30s, write_timeout: 2m}
+roles: [api, aggregator] # a reconciler would repair the drift that the suites plant
 aggregate: {life: 5s}
 near: {fresh: 50ms}
 filter: {min_keys: 1000}

@@ -18,9 +18,9 @@ import (
 	"likectl/pkg/mirror"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
-	"likectl/pkg/store/redis/standin"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/storetest"
+	containers "likectl/testcontainers"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 	"likectl/tiers/tiertest"
@@ -56,7 +56,8 @@ type world struct {
 func newWorld(t *testing.T, skew time.Duration) *world {
 	w, ctx := &world{T: t, cfg: config.Default()}, context.WithoutCancel(t.Context())
 	w.cfg.Tier, w.cfg.Embedded, w.cfg.Data, w.cfg.Kafka.Partitions, w.cfg.Kafka.Stripes = 5, true, t.TempDir(), 4, 2
-	w.cfg.Write.Timeout, w.cfg.Near.Fresh, w.cfg.Aggregate.Life, w.cfg.Filter.MinKeys = time.Minute, 50*time.Millisecond, time.Minute, 100_000
+	w.cfg.Write.Timeout, w.cfg.Near.Fresh, w.cfg.Aggregate.Life, w.cfg.Filter.MinKeys = time.Minute, 50*time.Millisecond, 5*time.Second, 100_000
+	w.cfg.Redis.Timeout, w.cfg.Kafka.Timeout = 30*time.Second, 30*time.Second
 	for _, name := range names {
 		w.cfg.Regions = append(w.cfg.Regions, config.Region{Name: name})
 	}
@@ -65,10 +66,8 @@ func newWorld(t *testing.T, skew time.Duration) *world {
 		db, err := sqlite.OpenCached(ctx, filepath.Join(t.TempDir(), "likes.db"))
 		n.keep(t, db.Close, err)
 		require.NoError(t, tier5.SetMember(ctx, db, r.Name))
-		server, err := standin.Start(ctx)
-		n.keep(t, func() error { server.Close(); return nil }, err)
-		c := redis.Default(server.Addr())
-		c.Timeout = time.Minute
+		c := redis.Default(containers.SharedRedis(t).Addr())
+		c.Prefix, c.Timeout = tiertest.NameOf(t)+r.Name+":", time.Minute
 		cache, err := redis.Open(ctx, c)
 		n.keep(t, cache.Close, err)
 		n.stores = tiers.Stores{
@@ -160,12 +159,12 @@ func (w *world) newest() map[likes.Item]likes.Mutation {
 	return newest
 }
 
-// TestSimulation has one user like and unlike each of 10,000 items in an order of its own, from
+// TestOrders has one user like and unlike each of many items in an order of its own, from
 // regions whose clocks are 10 s apart, while records arrive late, twice and out of order. For every
 // second item the user carries the version token.
-func TestSimulation(t *testing.T) {
-	const orders, steps = 10_000, 3
-	seed := longtest.Seed()
+func TestOrders(t *testing.T) {
+	const steps = 3
+	orders, seed := longtest.Pick(1000, 10_000), longtest.Seed()
 	w, rng := newWorld(t, 10*time.Second), rand.New(rand.NewPCG(seed, 5))
 	items, last, tokens := make([]likes.Item, orders), make([]likes.Op, orders), make([]likes.Clock, orders)
 	share := func(p float64) func([]store.Record) []store.Record {

@@ -9,6 +9,7 @@ import (
 
 	"likectl/pkg/global"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres/globalcounts"
@@ -19,6 +20,7 @@ import (
 )
 
 func TestGlobalStores(t *testing.T) {
+	longtest.Only(t, "regions")
 	sql, err := globalcounts.Open(t.Context(), containers.SharedPostgres(t).Database(t))
 	require.NoError(t, err)
 	cql := cassandra.OpenGlobal(cassandra.Config{

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -51,6 +53,7 @@ func hide(item int) string {
 // TestRegions takes a service of tier 4 to several regions with a real MirrorMaker 2 between them.
 // It is one story, because the servers take longer to start than the checks to run.
 func TestRegions(t *testing.T) {
+	longtest.Only(t, "regions")
 	f := newFleet(t, longtest.Pick(2, 3))
 	home, other := f.regions[0], f.regions[1]
 	step := func(name string, f func(*testing.T)) { require.True(t, t.Run(name, f), name) }
@@ -108,8 +111,9 @@ func TestRegions(t *testing.T) {
 	})
 	step("clients spread over the regions", func(t *testing.T) {
 		suites.Services, suites.Settle = nil, converge
+		tokens := &sync.Map{}
 		for _, n := range instances {
-			suites.Services = append(suites.Services, n.Service)
+			suites.Services = append(suites.Services, travelling{n.Service, tokens})
 		}
 		tiertest.Metamorphic(t, harness)
 	})
@@ -209,6 +213,33 @@ func TestRegions(t *testing.T) {
 			return contains(text, `likectl_mirror_lag_seconds{from="us-west"} 0.`, "\nlikectl_catalog_lag_seconds ")
 		}))
 	})
+}
+
+// travelling is a region whose users carry their version tokens from one region to the next.
+type travelling struct {
+	likes.Service
+	tokens *sync.Map // of likes.Clock by edge; no two clients share an edge
+}
+
+func (s travelling) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	token := func(e likes.Edge) likes.Clock {
+		held, _ := s.tokens.Load(e)
+		c, _ := held.(likes.Clock)
+		return c
+	}
+	ms = slices.Clone(ms)
+	for i, m := range ms {
+		if m.Op != likes.Add && m.Fixed == 0 {
+			ms[i].After = token(m.Edge)
+		}
+	}
+	out := s.Service.Apply(ctx, ms)
+	for i, m := range ms {
+		if m.Op != likes.Add {
+			s.tokens.Store(m.Edge, max(token(m.Edge), m.Fixed, out[i].Version.Clock))
+		}
+	}
+	return out
 }
 
 func contains(text string, parts ...string) error {
