@@ -55,6 +55,9 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	if err := p.nameTopics(q); err != nil {
 		return err
 	}
+	if err := p.avoidRetiredTopics(ctx); err != nil {
+		return err
+	}
 	for i := 1; i < len(p.Route); i++ {
 		if why := unsupported(p.Route[i-1], p.Route[i]); why != "" {
 			return invalid("%s", why)
@@ -139,6 +142,19 @@ func (p planner) nameTopics(q migrate.Request) error {
 		side.Topic = fmt.Sprintf("%s-%d", side.Topic, side.Tier)
 	}
 	return nil
+}
+
+// avoidRetiredTopics gives an embedded side a new topic if the service has used its own before. The
+// edges of that time have been dropped, so the tier would take the topic for damaged.
+func (p planner) avoidRetiredTopics(ctx context.Context) error {
+	r, err := migrate.Load(ctx, p.t.registry())
+	for i := 1; i < len(p.Route); i++ {
+		side := &p.Route[i]
+		for n := 2; side.Embedded && slices.Contains(r.Retired, side.Topic); n++ {
+			side.Topic = fmt.Sprintf("%s-%d-%d", p.own.Kafka.Topic, side.Tier, n)
+		}
+	}
+	return err
 }
 
 // checkSide completes a side of the route and checks its backends.
