@@ -78,6 +78,10 @@ func openServing(ctx context.Context, own config.Config, o tiers.Options, regist
 			return t, nil
 		}
 		err = errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+		if placed := (*placedError)(nil); errors.As(err, &placed) {
+			cfg = placed.config(cfg)
+			continue
+		}
 		moved := (*movedError)(nil)
 		if !errors.As(err, &moved) || try == tries {
 			return nil, err

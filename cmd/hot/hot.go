@@ -89,9 +89,6 @@ func open(ctx context.Context, cfg config.Config, admin string, do func(hot.Shar
 		defer client.Close()
 		return do(client, types)
 	}
-	if !cfg.Needs().Registers {
-		return cli.Usagef("tier %d keeps every counter in one row; give the configuration of a tier 4 service with -c, or a running server with --admin URL", cfg.Tier)
-	}
 	types, err := cfg.ItemTypes()
 	if err != nil {
 		return err
@@ -100,7 +97,12 @@ func open(ctx context.Context, cfg config.Config, admin string, do func(hot.Shar
 	if err != nil {
 		return err
 	}
-	return errors.Join(do(tier.Shards, types), tier.Close(context.WithoutCancel(ctx)))
+	if tier.Shards == nil {
+		err = cli.Usagef("tiers 1 to 3 keep every counter in one row; give the configuration of a tier 4 service with -c, or a running server with --admin URL")
+	} else {
+		err = do(tier.Shards, types)
+	}
+	return errors.Join(err, tier.Close(context.WithoutCancel(ctx)))
 }
 
 func parseKey(types likes.ItemTypes, counter, item string) (k store.Key, err error) {
