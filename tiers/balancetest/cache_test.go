@@ -122,8 +122,9 @@ func TestCachedCounts(t *testing.T) {
 	a = ask(t, http.MethodGet, item, "", "", "If-None-Match", a.header.Get("ETag"))
 	require.Equal(t, http.StatusNotModified, a.status)
 
-	// "0" is a token too, and no good one.
-	require.Equal(t, http.StatusUnauthorized, answered(t, http.MethodGet, item, "", "", "Authorization", "0").status)
+	// nginx takes "0" for false, but it is a header like any other.
+	require.Equal(t, "BYPASS", answered(t, http.MethodGet, item, "", "", "Authorization", "0").header.Get("X-Cache"))
+	require.Equal(t, http.StatusUnauthorized, answered(t, http.MethodGet, item, "", "", "Authorization", "Bearer 0").status)
 
 	service := w.token(t, 1, auth.Service)
 	told := answered(t, http.MethodPut, cache+"/v1/items", service, `{"item_id":"2","item_type":"post","owner_id":"7","counts":"hidden"}`)
