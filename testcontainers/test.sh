@@ -1,7 +1,8 @@
 #!/bin/bash
 # Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it.
 #   test.sh [PART...]        default: all parts
-# After everything is installed and compiled, three lanes run side by side, since many tests mostly wait for their servers.
+# After everything is installed and compiled, tests with servers run beside those without. Fleets come last and alone:
+# they judge modes and timeouts. More at once is slower on two cores, since waiting servers poll.
 # A failed part does not end the run. The run ends with the skipped tests, the slowest ones, and the time of each part.
 # New packages and tests are found without a change here. Logs are kept in .cache/test.
 set -uo pipefail
@@ -42,28 +43,38 @@ tests() { # NAME ARGUMENT...: go test, with a report of what fails
 }
 
 # Fleets run likectl in processes of their own, which the race detector would not see. Nor does it need to see test support.
+# Tier 4's suites would take too long under it; the nightly shard `shuffle` runs them so.
 fleets='^likectl/tiers/balancetest$'
-plain='^likectl/(tiers/tiertest|testcontainers|benchmarks)(/|$)'
-# Packages that need servers come first: they take longest.
-tested=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... |
-  awk '{ print ($0 ~ /[[ ]likectl\/testcontainers[] ]/ ? 0 : 1), $1 }' | sort -k1,1 -k2,2r | cut -d' ' -f2) || exit
+plain='^likectl/(tiers/tiertest|tiers/tier4|migrate/e2etest|testcontainers|benchmarks)(/|$)'
+imports=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | sort -r) || exit
+tested=$(cut -d' ' -f1 <<<"$imports")
 raced=$(grep -vE "$fleets|$plain" <<<"$tested")
+with_servers=$(grep -E '[[ ]likectl/testcontainers[] ]' <<<"$imports" | cut -d' ' -f1)
 
 # Compiling beside the tests would take their processor time.
 compile() {
   make -s build && go build -o "$work/report" ./testcontainers/report &&
+    go build -tags killpoints -o "$LIKECTL_TEST_BIN/likectl-killpoints" ./cmd/likectl &&
     go list -export -deps -test $(grep -E "$fleets|$plain" <<<"$tested") >/dev/null &&
     go list -export -deps -test "${race[@]}" $raced >/dev/null
 }
 install() { step images testcontainers/images/setup.sh; step tools testcontainers/tools.sh; } # both use apt
 
 servers() {
-  part fleets tests fleets -parallel 3 $(grep -E "$fleets" <<<"$tested")
+  part race tests race -p 2 "${race[@]}" -skip "$simulations" $(grep -xF "$with_servers" <<<"$raced")
   part plain tests plain -p 2 $(grep -E "$plain" <<<"$tested")
+}
+serverless() {
+  part units tests units -p 1 "${race[@]}" -skip "$simulations" $(grep -vxF "$with_servers" <<<"$raced")
   part manual testcontainers/readme.sh
   part schemathesis testcontainers/schemathesis.sh
 }
-detector() { part race tests race -p 3 "${race[@]}" -skip "$simulations" $raced; }
+suites() {
+  serverless &
+  servers
+  wait
+  part fleets tests fleets -parallel 2 $(grep -E "$fleets" <<<"$tested")
+}
 # These need only the processor, and get what the others leave of it.
 spare() {
   renice -n 19 -p $BASHPID >/dev/null
@@ -80,8 +91,7 @@ lane install
 step compile compile
 wait
 ! failed || exit
-lane servers
-lane detector
+lane suites
 lane spare
 wait
 [ $# = 0 ] || for name; do grep -q "^$name " "$work/parts" || { echo "there is no part $name" >&2; exit 2; }; done
