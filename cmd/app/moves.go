@@ -2,25 +2,13 @@ package app
 
 import (
 	"context"
-	"fmt"
 
 	"likectl/migrate"
 )
 
-// unsupported says why there is no move between two neighbouring sides; "" if there is one.
-func unsupported(from, to migrate.Side) string {
-	switch {
-	default:
-		return ""
-	}
-}
-
 // Move implements [migrate.Host]. In the first and the last step of a move only one end is open.
 func (h *host) Move(r migrate.Record) (migrate.Move, error) {
 	from, to := r.Side(migrate.Source), r.Side(migrate.Target)
-	if why := unsupported(from, to); why != "" {
-		return nil, fmt.Errorf("this version cannot go on: %s", why)
-	}
 	if r.Exclusive() {
 		return h.crossStore(&r)
 	}

@@ -59,9 +59,6 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 		return err
 	}
 	for i := 1; i < len(p.Route); i++ {
-		if why := unsupported(p.Route[i-1], p.Route[i]); why != "" {
-			return invalid("%s", why)
-		}
 		if err := p.checkSide(ctx, p.Route[i-1], &p.Route[i]); err != nil {
 			return err
 		}
