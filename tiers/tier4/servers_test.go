@@ -13,7 +13,6 @@ import (
 	"go.uber.org/goleak"
 
 	"likectl/pkg/config"
-	"likectl/pkg/ladder"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
@@ -110,7 +109,8 @@ func (p *process) openStores(tb testing.TB, cfg config.Config) {
 	s.Engine, s.Ends, s.Registers, s.RegistersFound = tiers.Postgres, s.Log.Bounds, edges, true
 }
 
-// start opens a process, until close or the end of the test.
+// start opens a process, until close or the end of the test. Its backends are not probed: on a busy
+// machine probes time out, and outages are tested with fleets.
 func start(tb testing.TB, cfg config.Config, o tiers.Options) *process {
 	tb.Helper()
 	p, ctx := &process{}, context.WithoutCancel(tb.Context())
@@ -121,9 +121,6 @@ func start(tb testing.TB, cfg config.Config, o tiers.Options) *process {
 	p.Tier, err = tiers.Open(ctx, cfg, p.stores, o)
 	require.NoError(tb, err)
 	p.opened.Push("tier", p.Close)
-	steps, err := ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Log: quiet}, p.Backends...)
-	require.NoError(tb, err)
-	p.opened.Push("ladder", steps.Close)
 	return p
 }
 
