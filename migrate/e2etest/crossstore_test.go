@@ -55,6 +55,7 @@ func TestSQLiteToPostgresAndBack(t *testing.T) {
 		insert into edges values (5, 5, 5, now(), 1, 1, true, true);
 		insert into counters values (5, 1, 1, 1, 1);
 		delete from erasures; commit`, loyal, l.base)))
+	f.migrate(4, "verify") // or cutover might trust the one before
 	f.migrate(4, "cutover", "--execute")
 	f.requireStore("prepared", true)
 	require.EqualValues(t, 5, f.status().Record.Verified.Differences)
