@@ -29,9 +29,10 @@ func TestKafkaIsLookedAtFromTier3On(t *testing.T) {
 	cfg.Tier = 2
 	require.NotContains(t, states(t, Run(t.Context(), cfg, 1)), "kafka", "tier 2 has none")
 	cfg.Tier = 3
-	all := states(t, Run(t.Context(), cfg, 1))
-	require.Equal(t, OK, all["kafka"])
-	require.Equal(t, OK, all["kafka topic likes"], "it would be made")
+	require.Eventually(t, func() bool { // a broker that has just started is slow to give its first answers
+		all := states(t, Run(t.Context(), cfg, 1))
+		return all["kafka"] == OK && all["kafka topic likes"] == OK
+	}, time.Minute, 50*time.Millisecond, "the topic would be created")
 	cfg.Kafka.Replication, cfg.Kafka.MinISR = 3, 2
 	require.Equal(t, map[string]State{"kafka": Fail, "kafka topic likes": Fail, "kafka topic dead": Fail}, worse(t, Run(t.Context(), cfg, 1)), "one broker")
 
