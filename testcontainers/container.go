@@ -26,7 +26,7 @@ const (
 	// label marks every container of these tests with the pid that started it, so that images/clean.sh finds leftovers.
 	label = "likectl.test"
 	// startPatience bounds one start, the slowest being Cassandra: 4 to 6 s on an idle machine, 35 s on a busy one.
-	startPatience = 2 * time.Minute
+	startPatience = 5 * time.Minute
 	// callPatience bounds one fault or clean-up call; they take 10 to 300 ms on an idle machine.
 	callPatience = time.Minute
 	pollInterval = 25 * time.Millisecond

@@ -62,7 +62,7 @@ install() { step images testcontainers/images/setup.sh; step tools testcontainer
 
 servers() {
   part race tests race -p 2 "${race[@]}" -skip "$simulations" $(grep -xF "$with_servers" <<<"$raced")
-  part plain tests plain -p 2 $(grep -E "$plain" <<<"$tested")
+  part plain tests plain -p 1 $(grep -E "$plain" <<<"$tested")
 }
 serverless() {
   part units tests units -p 1 "${race[@]}" -skip "$simulations" $(grep -vxF "$with_servers" <<<"$raced")
@@ -73,7 +73,7 @@ suites() {
   serverless &
   servers
   wait
-  part fleets tests fleets -parallel 2 $(grep -E "$fleets" <<<"$tested")
+  part fleets tests fleets -parallel 1 $(grep -E "$fleets" <<<"$tested")
 }
 # These need only the processor, and get what the others leave of it.
 spare() {
