@@ -38,7 +38,9 @@ func OpenWithLog(ctx context.Context, cfg config.Config) (t *LogTier, err error)
 	if err != nil {
 		return nil, asUsage(err)
 	}
-	opened.Backend = fmt.Sprintf("%v, %s", log, opened.Backend)
+	if opened.stores.Log == nil { // or else it is named already
+		opened.Backend = fmt.Sprintf("%v, %s", log, opened.Backend)
+	}
 	t = &LogTier{Tier: opened, Stores: opened.Ledgers}
 	t.Log = log
 	if f := opened.stores.Follow; f != nil {

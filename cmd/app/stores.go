@@ -175,11 +175,11 @@ func (t *Tier) nameBackends(cfg config.Config) {
 	switch needs := cfg.Needs(); {
 	case needs.Log:
 		if t.Backend = fmt.Sprintf("%v, %s, %v", t.stores.Log, t.Backend, t.stores.Cache); cfg.Embedded {
-			t.Backend += fmt.Sprintf("; kafka and redis are in-process substitutes, for trying tier %d out", cfg.Tier)
+			t.Backend += " (kafka and redis are in-process substitutes, not for production)"
 		}
 	case needs.Cache:
 		if t.Backend += " behind " + t.stores.Cache.String(); len(cfg.Redis.Addrs) == 0 {
-			t.Backend += ", an in-process substitute for trying tier 2 out"
+			t.Backend += " (an in-process substitute, not for production)"
 		}
 	}
 }

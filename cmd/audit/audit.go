@@ -46,10 +46,14 @@ func NewCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		k, err := parseKey(cfg, *counter, *item)
+		types, err := cfg.ItemTypes()
+		if err != nil {
+			return err
+		}
+		k, err := cli.ParseKey(types, *counter, *item)
 		switch {
 		case err != nil:
-			return cli.WithCode(cli.Usage, err)
+			return fmt.Errorf("--item and --counter: %w", err)
 		case *limit < 1 || *limit > 10_000:
 			return cli.Usagef("--limit is %d, want 1 to 10000", *limit)
 		case !cfg.Needs().Regions || cfg.Embedded:
@@ -66,22 +70,6 @@ func NewCmd() *cobra.Command {
 		return errors.Join(err, closeAll(context.WithoutCancel(cmd.Context())))
 	}
 	return cmd
-}
-
-func parseKey(cfg config.Config, counter, item string) (k store.Key, err error) {
-	types, err := cfg.ItemTypes()
-	if err != nil {
-		return k, err
-	}
-	name, digits, _ := strings.Cut(item, ":")
-	id, err := likes.ParseID(digits)
-	t, known := types.Type(name)
-	if err != nil || !known {
-		return k, fmt.Errorf("--item: want TYPE:ID with one of the types %s, such as post:123", strings.Join(types.Names(), ", "))
-	}
-	k.Item = likes.Item{Type: t, ID: likes.ItemID(id)}
-	k.Counter, err = likes.ParseSetCounter(counter)
-	return k, err
 }
 
 type version struct {

@@ -5,6 +5,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -34,6 +35,15 @@ func WithCode(code int, err error) error { return &codeError{code: code, err: er
 // Usagef returns an error that ends the process with [Usage].
 func Usagef(format string, args ...any) error {
 	return WithCode(Usage, fmt.Errorf(format, args...))
+}
+
+// Unchanged adds to an error that nothing was changed, unless it says so already.
+func Unchanged(err error) error {
+	const text = "nothing was changed"
+	if strings.Contains(err.Error(), text) {
+		return err
+	}
+	return fmt.Errorf(text+": %w", err)
 }
 
 // Reported returns err as one that the command itself has told of, in a form

@@ -23,7 +23,7 @@ import (
 func within(ctx context.Context, o Options, do func(*app.Erasures) error) (err error) {
 	e, err := app.OpenErasures(ctx, o.Config, o.Admin)
 	if err != nil {
-		return fmt.Errorf("nothing was changed: %w", err)
+		return cli.Unchanged(err)
 	}
 	defer func() { err = errors.Join(err, e.Close(context.WithoutCancel(ctx))) }()
 	return do(e)
@@ -75,7 +75,7 @@ func save(file *export.File, receipt erase.Receipt, err error) error {
 func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Erasures) (erase.Receipt, error) {
 	left, err := e.Remains(ctx, o.User)
 	if err != nil {
-		return erase.Receipt{}, fmt.Errorf("nothing was changed: %w", err)
+		return erase.Receipt{}, cli.Unchanged(err)
 	}
 	work, err := erase.New(e, erase.Config{Users: []likes.UserID{o.User}, Into: o.Into, PerSecond: o.PerSecond},
 		func(likes.UserID, store.Erasure) error { return nil })

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -51,6 +50,12 @@ promote and fold do it by hand. A count is exact either way.`,
 			return list(cmd.Context(), cmd.OutOrStdout(), s, types, output)
 		})
 	}
+	listCmd := &cobra.Command{
+		Use: "list", Short: "List the sharded counters, as likectl hot does", Example: "  likectl hot list -c configs/tier4.yaml",
+		Args: cobra.NoArgs, RunE: cmd.RunE,
+	}
+	cli.OutputFlag(listCmd, &output)
+	cmd.AddCommand(listCmd)
 	for _, sub := range []struct {
 		use, short string
 		sharded    bool
@@ -63,9 +68,9 @@ promote and fold do it by hand. A count is exact either way.`,
 		counter := c.Flags().String("counter", likes.Likes.String(), "likes or saves")
 		c.RunE = func(c *cobra.Command, args []string) error {
 			return with(c.Context(), func(s hot.Shards, types likes.ItemTypes) error {
-				k, err := parseKey(types, *counter, args[0])
+				k, err := cli.ParseKey(types, *counter, args[0])
 				if err != nil {
-					return cli.WithCode(cli.Usage, err)
+					return err
 				}
 				changed, err := s.Reshard(c.Context(), k, sub.sharded)
 				if err == nil {
@@ -103,18 +108,6 @@ func open(ctx context.Context, cfg config.Config, admin string, do func(hot.Shar
 		err = do(tier.Shards, types)
 	}
 	return errors.Join(err, tier.Close(context.WithoutCancel(ctx)))
-}
-
-func parseKey(types likes.ItemTypes, counter, item string) (k store.Key, err error) {
-	name, digits, _ := strings.Cut(item, ":")
-	id, err := likes.ParseID(digits)
-	t, known := types.Type(name)
-	if err != nil || !known {
-		return k, fmt.Errorf("%q is no item: want TYPE:ID with one of the types %s, such as post:123", item, strings.Join(types.Names(), ", "))
-	}
-	k.Item = likes.Item{Type: t, ID: likes.ItemID(id)}
-	k.Counter, err = likes.ParseSetCounter(counter)
-	return k, err
 }
 
 func outcome(sharded, changed bool) string {

@@ -31,7 +31,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	}
 	e, err := app.OpenErasures(ctx, o.Config, o.Admin)
 	if err != nil {
-		return fmt.Errorf("nothing was changed: %w", err)
+		return cli.Unchanged(err)
 	}
 	defer func() { err = errors.Join(err, e.Close(context.WithoutCancel(ctx))) }()
 	began := time.Now()
