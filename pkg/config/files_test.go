@@ -33,7 +33,9 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"limts: {}": "limts: there is no such key", "limts:": "limts: there is no such key", "tier: 1\n---\ntier: 2": "one YAML document",
 		"items: {types: {Post: 1, post: 2}}": "items.types", "redis: {addrs: ['redis://:hunter2@h:1']}": "is a URL",
 		"redis: {ca_file: ca.pem}": "redis.tls: is false", "postgres: {schema: 'a b'}": "postgres.schema", "http: {base_path: likes/}": "http.base_path",
-		"limits: {like: [{limit: 2, window: 1s, burst: 3}]}": "burst 3",
+		"limits: {like: [{limit: 2, window: 1s, burst: 3}]}": "burst 3", "filter: {max_bytes: 1}": "filter.max_bytes: is too small",
+
+		"http:\n\tgzip: true": "line 2 is indented with a tab", "tier:\u00a01\ndata: d": "line 1 has a non-breaking space", "```yaml\ntier: 1\n```": "code fence",
 	} {
 		_, err := Load(write(t, content), nil)
 		require.ErrorContains(t, err, want, content)

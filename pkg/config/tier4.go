@@ -77,6 +77,9 @@ func (c Config) checkTier4(report func(ok bool, key, want string)) {
 	report(c.Cassandra.CAFile == "" || c.Cassandra.TLS, "cassandra.ca_file", "has no effect without cassandra.tls")
 	_, err := shard.ParseUserRanges(c.Filter.Users)
 	check("filter.users", err)
+	f := c.Filter // an edge takes 10 bits
+	report(!f.Enabled || f.MaxBytes < 1 || f.MaxBytes-f.MinKeys >= f.MinKeys/4, "filter.max_bytes",
+		fmt.Sprintf("is too small for the %d edges of filter.min_keys, at 10 bits each: raise it, or lower filter.min_keys", f.MinKeys))
 	report(c.Hot.Window >= time.Second && c.Hot.Window <= time.Hour, "hot.window", "want 1s to 1h")
 	if c.Needs().Registers && shard.CheckPartitions(c.Kafka.Partitions) == nil {
 		check("kafka.stripes", c.Layout().Check())

@@ -3,6 +3,7 @@ package config
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"path/filepath"
@@ -50,13 +51,30 @@ func (t *fileTree) Decode(text []byte, into map[string]any) error {
 		return err
 	}
 	if err := decoder.Decode(text, into); err != nil {
-		return err
+		return withCause(err, text)
 	}
 	if t.format == "yaml" && documents(text) > 1 {
 		return errors.New("it has settings after a --- line, which would be ignored: want one YAML document")
 	}
 	t.root, t.types = into, maps.Clone(section(section(into, "items"), "types"))
 	return nil
+}
+
+// withCause adds to a parser's error the first thing in the text that editors and web pages
+// bring in unnoticed. Parsers do not name those.
+func withCause(err error, text []byte) error {
+	for i, line := range strings.Split(string(text), "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		switch rest := strings.TrimLeft(line, " "); {
+		case strings.HasPrefix(rest, "```"):
+			return fmt.Errorf("%w; line %d is a Markdown code fence: remove it", err, i+1)
+		case strings.Contains(rest, "\u00a0"):
+			return fmt.Errorf("%w; line %d has a non-breaking space: replace it with a plain one", err, i+1)
+		case strings.HasPrefix(rest, "\t") && strings.Contains(err.Error(), "yaml:"):
+			return fmt.Errorf("%w; line %d is indented with a tab: use spaces", err, i+1)
+		}
+	}
+	return err
 }
 
 // documents counts those in a YAML text, up to the last one that is not empty.
