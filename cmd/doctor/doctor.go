@@ -55,6 +55,8 @@ The exit code is 1 if anything failed, else 0.`,
 		Args: cobra.NoArgs,
 	}
 	stores := app.AddStoreFlags(cmd)
+	cmd.Flags().Int("tier", config.Default().Tier, "architecture {1|2|3|4|5}")
+	stores.Override("tier", cmd.Flags().Lookup("tier"))
 	cmd.Flags().IntVar(&o.Instances, "instances", 1, "servers that share the backends, 1 to 512")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -72,6 +74,12 @@ The exit code is 1 if anything failed, else 0.`,
 // Run checks, prints and judges.
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	report := doctor.Run(ctx, o.Config, o.Instances)
+	if err := app.Refusal(ctx, o.Config); err != nil {
+		report.Findings = append(report.Findings, doctor.Finding{
+			Check: "tier", State: doctor.Fail, Found: err.Error(), Means: "the service does not start",
+			Do: "do as the message says; give doctor the same -c, --tier and --embedded as serve",
+		})
+	}
 	if ctx.Err() != nil {
 		return cli.WithCode(cli.Interrupted, errors.New("interrupted; nothing was changed"))
 	}

@@ -72,6 +72,21 @@ func Verify(ctx context.Context, path string) (types map[string]likes.ItemType, 
 	return types, explain(path, err)
 }
 
+// View calls look with a store that can only be read, and must not be closed. It changes nothing,
+// not even an old schema, and may run beside a server.
+func View(ctx context.Context, path string, look func(*Store) error) error {
+	if _, err := os.Stat(path); err != nil { // a connection would make it
+		return err
+	}
+	c, err := view(ctx, path)
+	if err != nil {
+		return explain(path, err)
+	}
+	s := &Store{path: path, readers: make(pool, 1)}
+	s.readers <- c
+	return errors.Join(look(s), c.close())
+}
+
 // view opens a file read-only. Without a WAL nobody has it open, and SQLite must be kept from
 // creating one, which would belong to whoever looks.
 func view(ctx context.Context, path string) (*conn, error) {

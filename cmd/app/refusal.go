@@ -1,0 +1,104 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"likectl/cmd/cli"
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/datadir"
+	"likectl/pkg/likes"
+	"likectl/pkg/placement"
+	"likectl/pkg/store"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/tables"
+)
+
+// refusalTimeout bounds everything that [Refusal] asks.
+const refusalTimeout = 30 * time.Second
+
+// Refusal returns why serve would refuse what the databases hold under this configuration. It changes
+// nothing, and returns nil if they cannot be read.
+func Refusal(ctx context.Context, cfg config.Config) error {
+	ctx, cancel := context.WithTimeout(ctx, refusalTimeout)
+	defer cancel()
+	var err error
+	if cfg.Postgres.DSN == "" {
+		err = embeddedRefusal(ctx, cfg)
+	} else {
+		err = postgresRefusal(ctx, cfg)
+	}
+	if errors.Is(err, likes.ErrInvalid) || cli.CodeOf(err) == cli.Usage {
+		return err
+	}
+	return nil
+}
+
+func embeddedRefusal(ctx context.Context, cfg config.Config) error {
+	record, err := migrate.OpenFile(recordIn(cfg.Data))
+	if err != nil {
+		return err
+	}
+	return sqlite.View(ctx, datadir.DatabaseIn(cfg.Data), func(db *sqlite.Store) error {
+		return refusal(ctx, cfg, record, anySchema{db}, db)
+	})
+}
+
+// anySchema is a database whose schema may be older than tier 4. serve would add the empty table.
+type anySchema struct{ *sqlite.Store }
+
+func (s anySchema) Placements(ctx context.Context) ([]store.Placement, error) {
+	all, _ := s.Store.Placements(ctx)
+	return all, nil
+}
+
+func postgresRefusal(ctx context.Context, cfg config.Config) error {
+	var first *postgres.Store
+	var all []store.Walker
+	for _, dsn := range cfg.Postgres.DSNs() {
+		c := cfg.Postgres.Store(dsn)
+		c.Passive, c.AllowUnsafe = true, true
+		db, err := postgres.Open(ctx, c)
+		if err != nil {
+			return nil //nolint:nilerr // doctor's own session reports it
+		}
+		defer func() { _ = db.Close() }() // it was only read
+		if all = append(all, db); first == nil {
+			first = db
+		}
+	}
+	return refusal(ctx, cfg, first, first, all...)
+}
+
+// firstDatabase has what is not divided among the databases.
+type firstDatabase interface {
+	placement.Database
+	Tables() tables.Store
+}
+
+// refusal follows [Tier.open]: the record of a migration, a closed store, the placement.
+func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, first firstDatabase, all ...store.Walker) error {
+	record, err := migrate.Load(ctx, registry)
+	if err != nil {
+		return err
+	}
+	if record.Exists() && !names(cfg, &record, record.Side(record.Serving())) {
+		moved, err := movedConfig(cfg, &record, true)
+		if err != nil || moved.Postgres.DSN != cfg.Postgres.DSN { // then these databases are not served
+			return err
+		}
+		cfg = moved
+	}
+	if why, _ := first.Tables().Note(ctx, tables.Closed); why != "" && (!record.Active() || !record.Exclusive()) {
+		return likes.Errorf(likes.ErrInvalid, "%s", why)
+	}
+	for _, edges := range all {
+		if _, err := placement.Check(ctx, cfg, first, edges, record.Active()); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,70 @@
+// Package placement decides whether a configuration fits the tier that a database was used by.
+package placement
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// Database is the first database of a service.
+type Database interface {
+	Placements(ctx context.Context) ([]store.Placement, error)
+	Progress(ctx context.Context, topic string) ([]store.Progress, error)
+}
+
+// Of returns where a configuration of tier 4 or above keeps the edges.
+func Of(cfg config.Config) store.Placement {
+	return store.Placement{Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Keyspace: cfg.Cassandra.Keyspace}
+}
+
+// Check returns ErrInvalid for a database whose likes the configured tier would not see, or would
+// count again. edges are those of all databases. It only reads; unplaced says that a server has yet
+// to record [Of] in the database.
+func Check(ctx context.Context, cfg config.Config, db Database, edges store.Walker, migrating bool) (unplaced bool, err error) {
+	all, err := db.Placements(ctx)
+	if err != nil {
+		return false, err
+	}
+	if !cfg.Needs().Registers {
+		if len(all) == 0 || migrating {
+			return false, nil
+		}
+		return false, likes.Errorf(likes.ErrInvalid, "the likes of this database are kept at tier 4 or above, where tier %d would not see them; nothing was changed; "+
+			"start with that tier's configuration, or move them with `likectl migrate`", cfg.Tier)
+	}
+	at := slices.IndexFunc(all, func(p store.Placement) bool { return p.Topic == cfg.Kafka.Topic })
+	if len(all) > 0 {
+		if is := all[max(at, 0)]; is != Of(cfg) && (at >= 0 || !migrating) {
+			return false, likes.Errorf(likes.ErrInvalid, "this database counts the likes of kafka.topic %q with kafka.partitions %d and kafka.stripes %d, whose edges are in "+
+				"cassandra.keyspace %q; with other values likes would be missed or counted twice; nothing was changed; configure those",
+				is.Topic, is.Partitions, is.Stripes, is.Keyspace)
+		}
+	}
+	if at >= 0 || migrating {
+		return at < 0, nil
+	}
+	return true, checkUnused(ctx, cfg, db, edges)
+}
+
+// checkUnused refuses databases and a topic that a lower tier has used.
+func checkUnused(ctx context.Context, cfg config.Config, db Database, edges store.Walker) error {
+	page, err := edges.WalkEdges(ctx, likes.Edge{}, 1)
+	if err != nil {
+		return err
+	}
+	if len(page.Members) > 0 || page.Next != (likes.Edge{}) {
+		return likes.Errorf(likes.ErrInvalid, "this database has likes of tier 1, 2 or 3, which tier %d would not see; nothing was changed; "+
+			"start with that tier's configuration, and move them with `likectl migrate run --to %[1]d`", cfg.Tier)
+	}
+	used, err := db.Progress(ctx, cfg.Kafka.Topic)
+	// Another process of this tier may have started meanwhile.
+	if all, e := db.Placements(ctx); err == nil && e == nil && len(used) > 0 && len(all) == 0 {
+		return likes.Errorf(likes.ErrInvalid, "tier 3 has used this database with topic %q, and the two tiers divide a topic differently; nothing was changed; "+
+			"start with tier 3's configuration, and move up with `likectl migrate run --to %d`", cfg.Kafka.Topic, cfg.Tier)
+	}
+	return err
+}
