@@ -122,6 +122,11 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 		return asUsage(err)
 	}
 	t.opened.Push("tier", t.Tier.Close)
+	if o.Serve && cfg.Needs().Cache && t.shared == nil {
+		if err := t.watchDisk(ctx, cfg.Data); err != nil {
+			return err
+		}
+	}
 	if checked {
 		return nil
 	}
