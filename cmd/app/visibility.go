@@ -67,6 +67,12 @@ func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (
 		return visibility.New(v)
 	}
 	v.Source, v.Do = t.Catalog, t.Guarded
+	if lister, ok := t.stores.All.(visibility.Lister); ok { // from tier 4 on the catalog hides it
+		v.Source = struct {
+			visibility.Source
+			visibility.Lister
+		}{t.Catalog, lister}
+	}
 	v.Standby, v.StandbyDo = t.Standby, t.StandbyGuarded
 	g, err := visibility.New(v)
 	if err == nil && t.Guarded != nil { // the tier goes on without its database

@@ -68,8 +68,11 @@ func (a *API) apply(ctx context.Context, c *call, ms []likes.Mutation, d abuse.D
 		users[i], items[i] = m.Edge.User, m.Edge.Item
 	}
 	look, err := a.cfg.Guard.LookEach(ctx, users, items)
+	var unknown []int
 	if err != nil {
-		return nil, nil, err
+		if look, unknown = a.lastKnownEach(users, items); len(unknown) == len(ms) {
+			return nil, nil, err
+		}
 	}
 	c.stale = c.stale || slices.ContainsFunc(look, stale)
 	some, at := those(look, ms, visible)
@@ -77,7 +80,22 @@ func (a *API) apply(ctx context.Context, c *call, ms []likes.Mutation, d abuse.D
 	if len(some) > 0 {
 		results = a.applyBatch(ctx, c, some, d)
 	}
-	return spread(len(ms), at, results, likes.Result{Err: likes.ErrNotFound}), look, nil
+	results = spread(len(ms), at, results, likes.Result{Err: likes.ErrNotFound})
+	for _, i := range unknown {
+		results[i].Err = err
+	}
+	return results, look, nil
+}
+
+// lastKnownEach is [visibility.Guard.LastKnown] with a user for each item.
+func (a *API) lastKnownEach(users []likes.UserID, items []likes.Item) (look visibility.Decisions, unknown []int) {
+	for i, user := range users {
+		known, missing := a.cfg.Guard.LastKnown(user, items[i:i+1])
+		if look = append(look, known...); len(missing) > 0 {
+			unknown = append(unknown, i)
+		}
+	}
+	return look, unknown
 }
 
 func visible(d visibility.Decision) bool     { return d.Visible }
