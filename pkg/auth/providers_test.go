@@ -38,6 +38,7 @@ func TestVerify_ClaimsAsProvidersWriteThem(t *testing.T) {
 			42,
 		},
 		"client_id for aud":    {client, jwt.MapClaims{"aud": nil, "client_id": "likes"}, 42},
+		"azp for aud":          {func(s *Source) { s.AudienceClaim = "azp" }, jwt.MapClaims{"aud": "other", "azp": "likes"}, 42},
 		"another client_id":    {client, jwt.MapClaims{"client_id": "other"}, 0},
 		"no client_id":         {client, nil, 0},
 		"client_id not set up": {user(""), jwt.MapClaims{"aud": nil, "client_id": "likes"}, 0},

@@ -20,6 +20,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store/kafka"
 	containers "likectl/testcontainers"
 )
@@ -102,9 +103,7 @@ func TestPostgresAsServicesRunIt(t *testing.T) {
 }
 
 func TestHostedKafkaWithACLsAndAPrivateAuthority(t *testing.T) {
-	if os.Getenv("LIKECTL_TEST_LONG") != "1" {
-		t.Skip("nightly; set LIKECTL_TEST_LONG=1")
-	}
+	longtest.Only(t, "commands")
 	pki := containers.NewCertificate(t)
 	admin, secured := containers.StartKafkaWithACLs(t, pki)
 	transport := &driver.Transport{}

@@ -75,6 +75,8 @@ func like(c likes.Counter, op likes.Op) likes.Mutation {
 func TestDrift(t *testing.T) {
 	m := telemetry.New()
 	require.Contains(t, scrape(m), `likectl_drift_found_total{cause="missing"} 0`)
+	m.ImpossibleCount()
+	require.Contains(t, scrape(m), `likectl_drift_found_total{cause="impossible"} 1`)
 	found := func(stored, edges int64, missing, repaired bool) {
 		m.Drifted(reconcile.Found{Drift: store.Drift{Stored: stored, Edges: edges, Missing: missing}, Repaired: repaired})
 	}

@@ -1,7 +1,6 @@
 package postgres_test
 
 import (
-	"os"
 	"strings"
 	"testing"
 
@@ -9,18 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
 )
-
-func nightly(t *testing.T) {
-	t.Helper()
-	if os.Getenv("LIKECTL_TEST_LONG") != "1" {
-		t.Skip("nightly; set LIKECTL_TEST_LONG=1")
-	}
-}
 
 // text runs a query the way an application behind a pooler would, and returns its one value.
 func text(t *testing.T, conn *pgx.Conn, query string) (value string) {
@@ -92,7 +85,7 @@ func TestNothingOutlivesATransactionBehindAPooler(t *testing.T) {
 }
 
 func TestHostedSuitesBehindAPooler(t *testing.T) {
-	nightly(t)
+	longtest.Only(t, "stores")
 	server := containers.SharedPostgres(t)
 	pooler := containers.StartPgBouncer(t, server.Addr(), 6)
 	behind := func(tb testing.TB, cached bool) raw {
@@ -144,7 +137,7 @@ func TestHistoryOnlyGrows(t *testing.T) {
 // Stores that run through a real pg_upgrade of a promoted cluster, one of them behind a pooler
 // that keeps its connections open, go on in a later epoch: their counts win over cached ones.
 func TestHostedUpgradeOfAPromotedDatabase(t *testing.T) {
-	nightly(t)
+	longtest.Only(t, "stores")
 	box := containers.StartPostgres(t)
 	script := func(commands string) {
 		_, err := box.Exec(t.Context(), "setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups", "bash", "-ec", `cd /tmp
