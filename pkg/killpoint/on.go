@@ -16,7 +16,8 @@ var (
 )
 
 func parse(text string) (name string, after int64) {
-	name, count, _ := strings.Cut(text, ":")
+	at := strings.LastIndexByte(text, ':') // a name may have one too
+	name, count := text[:max(at, 0)], text[at+1:]
 	after, err := strconv.ParseInt(count, 10, 64)
 	if text != "" && (err != nil || after < 1) {
 		panic("LIKECTL_TEST_KILL=" + text + ": want NAME:N")

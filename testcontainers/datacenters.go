@@ -1,0 +1,45 @@
+package containers
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/testcontainers/testcontainers-go"
+
+	"likectl/pkg/porttest"
+)
+
+// StartDatacenters starts one Cassandra cluster with a node in each data centre. The nodes are on
+// the machine's own network, at 127.0.0.1, 127.0.0.2 and so on.
+func StartDatacenters(tb testing.TB, names ...string) []*Cassandra {
+	tb.Helper()
+	ports, err := porttest.Free(tb.Context(), 2+len(names))
+	require.NoError(tb, err)
+	hosts, nodes := make([]string, len(names)), make([]*Cassandra, len(names))
+	for i := range names {
+		hosts[i] = fmt.Sprint("127.0.0.", i+1)
+	}
+	for i, name := range names {
+		addr := net.JoinHostPort(hosts[i], strconv.Itoa(ports[0]))
+		env := cassandraEnv(hosts[i], fmt.Sprintf(
+			" -Dcassandra.settings.rpc_address=%s -Dcassandra.native_transport_port=%d -Dcassandra.storage_port=%d -Dcassandra.jmx.local.port=%d",
+			hosts[i], ports[0], ports[1], ports[2+i]))
+		// All are seeds, so none streams data or waits for the ring to settle.
+		env["CASSANDRA_LISTEN_ADDRESS"], env["CASSANDRA_SEEDS"] = hosts[i], strings.Join(hosts[:i+1], ",")
+		env["CASSANDRA_ENDPOINT_SNITCH"], env["CASSANDRA_DC"] = "GossipingPropertyFileSnitch", name
+		nodes[i] = start(tb, func(ctx context.Context) (*Cassandra, error) {
+			c, err := run(ctx, spec{
+				image: cassandraImage, hostPorts: ports[:1], onHost: true, ready: cassandraReady(addr),
+				options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(env)},
+			})
+			return &Cassandra{Container: c}, err
+		})
+		nodes[i].addr = addr
+	}
+	return nodes
+}
