@@ -2,6 +2,7 @@ package tiertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -44,6 +45,9 @@ type Server struct {
 	with []string
 	log  string
 	cmd  *exec.Cmd
+	// ended is closed when the process is gone; exit is then how it ended.
+	ended chan struct{}
+	exit  error
 }
 
 // StartServer starts `likectl serve` with the arguments and listeners of its own
@@ -51,13 +55,20 @@ type Server struct {
 // when the test ends.
 func StartServer(tb testing.TB, bin string, env []string, args ...string) *Server {
 	tb.Helper()
+	s := NewServer(tb, bin, env, args...)
+	require.NoError(tb, s.Start(tb.Context()))
+	return s
+}
+
+// NewServer is [StartServer] without the start.
+func NewServer(tb testing.TB, bin string, env []string, args ...string) *Server {
+	tb.Helper()
 	api, admin := freeAddr(tb), freeAddr(tb)
 	s := &Server{
 		URL: "http://" + api, AdminURL: "http://" + admin, bin: bin, env: env,
 		args: append([]string{"serve", "--listen", api, "--admin-listen", admin}, args...),
 		log:  filepath.Join(tb.TempDir(), "serve.log"),
 	}
-	require.NoError(tb, s.Start(tb.Context()))
 	tb.Cleanup(func() {
 		if s.cmd != nil {
 			require.NoError(tb, s.Kill())
@@ -96,7 +107,17 @@ func (s *Server) Launch() error {
 	// The suites like faster than anybody may. env comes later and can say else.
 	s.cmd.Env = append(append(append(os.Environ(), "LIKECTL_LIMITS_ENABLED=false"), s.env...), s.with...)
 	s.cmd.Stdout, s.cmd.Stderr = log, log
-	return s.cmd.Start()
+	if err := s.cmd.Start(); err != nil {
+		s.cmd = nil
+		return err
+	}
+	cmd, ended := s.cmd, make(chan struct{})
+	s.ended = ended
+	go func() {
+		s.exit = cmd.Wait()
+		close(ended)
+	}()
+	return nil
 }
 
 // With sets what the next start has in its environment besides, instead of what it was
@@ -112,22 +133,18 @@ func (s *Server) Signal(sig os.Signal) error { return s.cmd.Process.Signal(sig) 
 // Kill ends the process as kill -9 does and returns once it is gone.
 func (s *Server) Kill() error {
 	err := s.cmd.Process.Kill()
-	_ = s.cmd.Wait() // it says "killed"
-	s.cmd = nil
+	<-s.ended
+	if s.cmd = nil; errors.Is(err, os.ErrProcessDone) {
+		return nil
+	}
 	return err
 }
 
 // Gone returns once the process has ended by itself, or with the context's error; it
 // can be started again then.
 func (s *Server) Gone(ctx context.Context) error {
-	ended := make(chan struct{})
-	cmd := s.cmd
-	go func() {
-		_ = cmd.Wait() // it says how it ended
-		close(ended)
-	}()
 	select {
-	case <-ended:
+	case <-s.ended:
 		s.cmd = nil
 		return nil
 	case <-ctx.Done():
@@ -141,9 +158,9 @@ func (s *Server) Stop() error {
 	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return err
 	}
-	err := s.cmd.Wait()
+	<-s.ended
 	s.cmd = nil
-	return err
+	return s.exit
 }
 
 // Ready returns once /readyz answers 200.
@@ -160,6 +177,8 @@ func (s *Server) Ready(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%s is not ready after %v: %w\n%s", s.URL, patience, last, s.tail())
+		case <-s.ended:
+			return fmt.Errorf("%s has ended before it was ready: %w\n%s", s.URL, errors.Join(s.exit, last), s.tail())
 		case <-tick.C:
 		}
 	}
