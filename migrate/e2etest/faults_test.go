@@ -85,7 +85,6 @@ func killedOnWay(t *testing.T, f *fleet, target []string, to int, place string) 
 }
 
 func TestKilledWhileMixed(t *testing.T) {
-	longtest.Only(t, "migrate")
 	killedAt(t, killable(t, 3), 2, "before leaving "+string(migrate.MixedNew))
 }
 

@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
@@ -50,9 +49,6 @@ func slow() []string {
 }
 
 func newFleet(t *testing.T) *fleet {
-	if strings.HasPrefix(t.Name(), "TestKilled") { // these need a second binary
-		longtest.Only(t, "migrate")
-	}
 	return &fleet{t: t, bin: tiertest.Build(t), dir: t.TempDir(), env: slow(), name: tiertest.NameOf(t)}
 }
 

@@ -28,6 +28,8 @@ const (
 	loyal, owner, erased = 1001, 1002, 1003
 	// pause keeps the load light.
 	pause = 5 * time.Millisecond
+	// Users from firstNew on each like one item for good, so that counts have a rising floor.
+	firstNew = 5_000_000
 )
 
 type edge struct{ user, item int }
@@ -42,18 +44,22 @@ type load struct {
 	crashes atomic.Bool
 	stop    func()
 
-	mu        sync.Mutex
-	liked     map[edge]bool
-	ever      map[edge]bool // a like was sent
-	views     [items]struct{ sent, acked int }
-	version   string // of loyal's first like
-	failures  []error
-	latencies []time.Duration
+	mu       sync.Mutex
+	liked    map[edge]bool
+	ever     map[edge]bool // a like was sent
+	views    [items]struct{ sent, acked int }
+	newUsers int
+	// kept and viewed have the times at which lasting likes and views were acknowledged.
+	kept, viewed [items][]time.Time
+	version      string // of loyal's first like
+	failures     []error
+	latencies    []time.Duration
 }
 
 type answer struct {
 	status  int
 	version string
+	stale   bool
 	Counts  map[string]json.Number
 	Liked   map[string]bool
 	Likers  []struct {
@@ -79,7 +85,7 @@ func (l *load) call(ctx context.Context, instance int, method, path, body, versi
 	}
 	defer func() { _ = resp.Body.Close() }()
 	text, err := io.ReadAll(resp.Body)
-	a = answer{status: resp.StatusCode, version: resp.Header.Get("Like-Version"), text: string(text)}
+	a = answer{status: resp.StatusCode, version: resp.Header.Get("Like-Version"), stale: resp.Header.Get("X-Stale-Data") != "", text: string(text)}
 	if err == nil && method == "GET" {
 		err = json.Unmarshal(text, &a)
 	}
@@ -119,10 +125,15 @@ func (l *load) has(instance int, e edge, version string) bool {
 }
 
 func (l *load) counts(instance, item int, version string) (liked, views int) {
+	liked, views, _ = l.countsOrStale(instance, item, version)
+	return liked, views
+}
+
+func (l *load) countsOrStale(instance, item int, version string) (liked, views int, stale bool) {
 	a := l.must(instance, "GET", fmt.Sprintf("/v1/count?item_id=%d&item_type=post&counter_types=likes,views", l.base+item), "", version)
 	n, _ := a.Counts["likes"].Int64()
 	v, _ := a.Counts["views"].Int64()
-	return int(n), int(v)
+	return int(n), int(v), a.stale
 }
 
 // startLoad gives the service its first data and starts the clients.
@@ -163,8 +174,12 @@ func (l *load) write(rng *rand.Rand, e edge) {
 	if rng.IntN(4) == 0 {
 		l.locked(func() { l.views[e.item].sent++ })
 		l.must(instance, "POST", "/v1/view", fmt.Sprintf(`{"item_id":"%d","item_type":"post","event_id":"%v"}`, l.base+e.item, likes.NewEventID(time.Now())), "")
-		l.locked(func() { l.views[e.item].acked++ })
+		l.locked(func() { l.views[e.item].acked++; l.viewed[e.item] = append(l.viewed[e.item], time.Now()) })
 		return
+	}
+	if rng.IntN(16) == 0 {
+		l.locked(func() { like, e.user, l.newUsers = true, firstNew+l.newUsers, l.newUsers+1 })
+		defer l.locked(func() { l.kept[e.item] = append(l.kept[e.item], time.Now()) })
 	}
 	method := "DELETE"
 	if like {
@@ -180,14 +195,20 @@ func (l *load) write(rng *rand.Rand, e edge) {
 	}
 }
 
-// read demands counts that are possible given what has been sent.
+// read demands counts between what was acknowledged a while ago and what has been sent. Only at
+// night is that while near the contract's, since it is real time.
 func (l *load) read(rng *rand.Rand) {
-	item := rng.IntN(items)
-	liked, views := l.counts(rng.IntN(2), item, "")
-	most, sent := 0, 0
-	l.locked(func() { most, sent = l.count(l.ever, item), l.views[item].sent })
-	if liked < 1 || liked > most || views > sent {
-		l.fail("item %d has %d likes and %d views, want 1 to %d and at most %d", item, liked, views, most, sent)
+	item, ago := rng.IntN(items), time.Now().Add(-longtest.Pick(time.Minute, 5*time.Second))
+	liked, views, stale := l.countsOrStale(rng.IntN(2), item, "")
+	var least, most, viewed, sent int
+	l.locked(func() {
+		if most, sent = l.count(l.ever, item), l.views[item].sent; !stale {
+			least, _ = slices.BinarySearchFunc(l.kept[item], ago, time.Time.Compare)
+			viewed, _ = slices.BinarySearchFunc(l.viewed[item], ago, time.Time.Compare)
+		}
+	})
+	if liked < 1+least || liked > most || views < viewed || views > sent {
+		l.fail("item %d has %d likes and %d views, want %d to %d and %d to %d", item, liked, views, 1+least, most, viewed, sent)
 	}
 }
 
