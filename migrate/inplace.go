@@ -55,7 +55,7 @@ func AwaitApplied(ctx context.Context, j *Job, log Log) error {
 		if left == 0 {
 			return "", err
 		}
-		return fmt.Sprintf("%d records of the log are not applied yet", left), err
+		return fmt.Sprintf("records of the log still to apply: %d", left), err
 	})
 }
 

@@ -311,7 +311,7 @@ func (m *Relayed) Drain(ctx context.Context, j *Job, from End) error {
 	}
 	err = j.Await(ctx, func() (string, error) {
 		if n := m.unrelayed(from, ends); n > 0 {
-			return fmt.Sprintf("%d records of the log are not relayed yet", n), nil
+			return fmt.Sprintf("records of the log still to relay: %d", n), nil
 		}
 		return "", nil
 	})

@@ -65,7 +65,17 @@ func printWarnings(w io.Writer, p *migrate.Plan) {
 // headline names the present move and its phase.
 func headline(s *migrate.Status) string {
 	r := &s.Record
-	return fmt.Sprintf("tier %d -> %d: %s", r.Side(migrate.Source).Tier, r.Side(migrate.Target).Tier, s.Phase)
+	line := fmt.Sprintf("tier %d -> %d: %s", r.Side(migrate.Source).Tier, r.Side(migrate.Target).Tier, s.Phase)
+	switch last := r.Route[len(r.Route)-1]; {
+	case !r.Active():
+	case r.Returning:
+		line += fmt.Sprintf(" (rolling back to %v)", last)
+	case r.Goal == migrate.RolledBack:
+		line += fmt.Sprintf(" (rolling back to %v)", r.Route[0])
+	case r.Rung+2 < len(r.Route):
+		line += fmt.Sprintf(" (on the way to %v)", last)
+	}
+	return line
 }
 
 // details returns the progress, the lag and what holds the migration up, to follow a headline.
