@@ -63,7 +63,7 @@ func postgresRefusal(ctx context.Context, cfg config.Config) error {
 		c.Passive, c.AllowUnsafe = true, true
 		db, err := postgres.Open(ctx, c)
 		if err != nil {
-			return nil //nolint:nilerr // doctor's own session reports it
+			return nil // doctor's own session reports it
 		}
 		defer func() { _ = db.Close() }() // it was only read
 		if all = append(all, db); first == nil {
