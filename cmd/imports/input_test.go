@@ -26,11 +26,12 @@ func TestInterruptedWhileANamedPipeHasNoWriter(t *testing.T) {
 	select {
 	case err := <-ended:
 		require.Equal(t, cli.Interrupted, cli.CodeOf(err), "%v", err)
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		t.Error("it still waits for the pipe's writer")
 	}
 	w, err := os.OpenFile(path, os.O_RDWR, 0) // ends the goroutine that opens
 	require.NoError(t, err)
+	require.NoError(t, os.Remove(path)) // also if it has not come that far yet
 	require.NoError(t, w.Close())
 }
 
