@@ -141,14 +141,18 @@ func (p planner) nameTopics(q migrate.Request) error {
 	return nil
 }
 
-// avoidRetiredTopics gives an embedded side a new topic if the service has used its own before. The
-// edges of that time have been dropped, so the tier would take the topic for damaged.
+// avoidRetiredTopics keeps a side from the topic of an earlier stay at its tier. The edges of that
+// time have been dropped, so the tier would take the topic for damaged. An embedded side gets a new one.
 func (p planner) avoidRetiredTopics(ctx context.Context) error {
 	r, err := migrate.Load(ctx, p.t.registry())
 	for i := 1; i < len(p.Route); i++ {
 		side := &p.Route[i]
 		for n := 2; side.Embedded && slices.Contains(r.Retired, side.Topic); n++ {
 			side.Topic = fmt.Sprintf("%s-%d-%d", p.own.Kafka.Topic, side.Tier, n)
+		}
+		if slices.Contains(r.Retired, side.Topic) && side.Needs().Registers != p.Route[i-1].Needs().Registers {
+			p.Fail("target topic", fmt.Sprintf("topic %s was closed by an earlier migration or rollback", side.Topic),
+				"its records are of edges that were deleted then", "give a --target whose kafka.topic has a new name")
 		}
 	}
 	return err

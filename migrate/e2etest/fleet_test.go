@@ -26,12 +26,14 @@ const patience = 3 * time.Minute
 
 // fleet is a service and what is needed to move it.
 type fleet struct {
-	t       *testing.T
-	bin     string
-	dir     string
-	env     []string
-	dsn     string // "": embedded
-	name    string
+	t    *testing.T
+	bin  string
+	dir  string
+	env  []string
+	dsn  string // "": embedded
+	name string
+	// again ends the topic's name in configurations that are written from now on.
+	again   string
 	servers []*tiertest.Server
 	token   string
 	// flags name the service to commands, as it was first started.
@@ -100,8 +102,8 @@ func (f *fleet) config(tier int) string {
 		text += fmt.Sprintf("redis: {addrs: [%q]}\n", containers.SharedRedis(f.t).Addr())
 	}
 	if tier >= 3 {
-		text += fmt.Sprintf("kafka: {addrs: [%q], topic: likes%d-%s, dead_letter_topic: dead-%[3]s, replication: 1, min_isr: 1}\n",
-			containers.SharedKafka(f.t).Addr(), tier, f.name)
+		text += fmt.Sprintf("kafka: {addrs: [%q], topic: likes%d-%s%s, dead_letter_topic: dead-%[3]s, replication: 1, min_isr: 1}\n",
+			containers.SharedKafka(f.t).Addr(), tier, f.name, f.again)
 	}
 	if tier >= 4 {
 		text += fmt.Sprintf("cassandra: {addrs: [%q], keyspace: likes_%s, replication: 1, allow_unsafe: true}\n", containers.SharedCassandra(f.t).Addr(), f.name)

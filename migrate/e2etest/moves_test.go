@@ -20,6 +20,11 @@ func step(f *fleet, l *load, from, to int) {
 	f.do("rollback")
 	f.requireAt("rolled back", from)
 	l.more()
+	if f.dsn != "" && max(from, to) == 4 {
+		require.Contains(f.t, f.migrate(1, "plan", target...), "closed by an earlier migration")
+		f.again = "b"
+		target = f.to(to)
+	}
 	f.do("run", target...)
 	f.requireAt("finished", to)
 	l.more()

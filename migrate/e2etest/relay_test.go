@@ -118,7 +118,7 @@ func TestVerifyFindsWhatIsInjected(t *testing.T) {
 	f.requireAt("finished", 4)
 
 	// On the way back the standby's edges are in Postgres, where they are easy to damage.
-	f.name += "b"
+	f.flags, f.again = []string{"--data", f.data(0), "-c", f.config(4)}, "b"
 	f.do("start", f.to(3)...)
 	erase(3000)
 	f.migrate(0, "verify")
