@@ -189,7 +189,7 @@ func (r *Record) order(q Request) error {
 		return refuse("a migration from %v to %v is under way (%s); see `likectl migrate status`, and finish it or roll it back first", r.Route[0], last, r.Phase())
 	}
 	if q.MaxRate > 0 && q.MaxRate != r.MaxRate {
-		r.MaxRate = q.MaxRate
+		r.MaxRate, r.Progress.Waiting, r.Progress.Rate = q.MaxRate, "", 0
 		r.Orders++
 	}
 	if r.Paused = q.Action == ActionPause; r.Paused || q.Action == ActionResume {
@@ -206,10 +206,14 @@ func (r *Record) order(q Request) error {
 	return err
 }
 
-// goalOf returns the goal after a request, which is never one that lies behind.
+// goalOf returns the goal after a request, which is never one that lies behind. A request stops
+// where it says, also after a `run` that was interrupted: who asks for less wants the way back.
 func (r *Record) goalOf(q Request) (Goal, error) {
 	switch q.Action {
 	case ActionStart:
+		if r.Rung == 0 && (r.Step == Starting || r.Step == Copying || r.Step == Prepared) {
+			return Prepared, nil
+		}
 		return r.Goal, nil
 	case ActionVerify:
 		if r.Step != Prepared && r.Step != Switched {
@@ -219,7 +223,7 @@ func (r *Record) goalOf(q Request) (Goal, error) {
 		r.Orders++
 		return r.Goal, nil
 	case ActionCutover:
-		if r.Goal == Prepared {
+		if r.Step != Closing || !r.lastRung() {
 			return Switched, nil
 		}
 		return r.Goal, nil

@@ -139,6 +139,8 @@ func printStatus(w io.Writer, output cli.Output, s *migrate.Status) error {
 // advice says what the operator can do next.
 func advice(r *migrate.Record) string {
 	switch {
+	case !r.Arrived() && r.Goal == migrate.Finished && !r.Returning:
+		return " The migration goes on until it has finished; `cutover` makes it stop while it can be rolled back."
 	case !r.Arrived() || r.Step == migrate.RolledBack || r.Returning:
 		return ""
 	case r.Step == migrate.Finished:
