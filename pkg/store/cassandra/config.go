@@ -37,6 +37,9 @@ type Config struct {
 	// SchemaUp is the command that errors name for making the keyspace.
 	SchemaUp string
 	Logger   *slog.Logger
+
+	// anyNode: the keyspace may have no replica in this data centre yet; see ownKeyspace.
+	anyNode bool
 }
 
 var (
@@ -77,7 +80,10 @@ func (c Config) cluster(keyspace string) (*gocql.ClusterConfig, error) {
 	cluster.ReconnectionPolicy = &gocql.ConstantReconnectionPolicy{MaxRetries: 1}
 	// The policy alone would fall back to other data centres.
 	cluster.HostFilter = gocql.DataCentreHostFilter(c.Datacenter)
-	cluster.PoolConfig.HostSelectionPolicy = gocql.TokenAwareHostPolicy(gocql.DCAwareRoundRobinPolicy(c.Datacenter))
+	cluster.PoolConfig.HostSelectionPolicy = gocql.DCAwareRoundRobinPolicy(c.Datacenter)
+	if keyspace != "" && !c.anyNode {
+		cluster.PoolConfig.HostSelectionPolicy = ownKeyspace{gocql.TokenAwareHostPolicy(cluster.PoolConfig.HostSelectionPolicy), keyspace}
+	}
 	// The driver's 200 µs become a millisecond of an idle process's timers, on every round trip.
 	cluster.WriteCoalesceWaitTime = 0
 	cluster.Logger = slog.NewLogLogger(c.logger().Handler(), slog.LevelDebug)
@@ -88,6 +94,19 @@ func (c Config) cluster(keyspace string) (*gocql.ClusterConfig, error) {
 		cluster.SslOpts = &gocql.SslOptions{Config: c.TLS, EnableHostVerification: true}
 	}
 	return cluster, nil
+}
+
+// ownKeyspace keeps other keyspaces from the token-aware policy. In gocql 1.7 it panics over one
+// that has its replicas in another data centre, such as another region's.
+type ownKeyspace struct {
+	gocql.HostSelectionPolicy
+	name string
+}
+
+func (p ownKeyspace) KeyspaceChanged(e gocql.KeyspaceUpdateEvent) {
+	if e.Keyspace == p.name {
+		p.HostSelectionPolicy.KeyspaceChanged(e)
+	}
 }
 
 func (c Config) logger() *slog.Logger {

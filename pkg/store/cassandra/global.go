@@ -29,6 +29,7 @@ type Global struct {
 
 // OpenGlobal returns the store. It connects when it is first used.
 func OpenGlobal(c Config, datacenters []string) *Global {
+	c.anyNode = true
 	return &Global{s: Store{cfg: c}, datacenters: slices.Compact(slices.Sorted(slices.Values(datacenters)))}
 }
 
