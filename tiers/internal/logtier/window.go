@@ -42,7 +42,7 @@ func (l *lane) window(ctx context.Context) bool {
 		return false
 	}
 	l.wait.reset()
-	l.most = min(2*l.most, l.cfg.MaxEvents)
+	l.most = min(grown(l.most, time.Since(began)), l.cfg.MaxEvents)
 	l.passing = false
 	l.history(done.Epoch)
 	for _, a := range w.Advances {
@@ -53,6 +53,15 @@ func (l *lane) window(ctx context.Context) bool {
 	killpoint.Here("after window")
 	l.publish(ctx, done)
 	return true
+}
+
+// grown returns the size limit after a window that succeeded. Doubling after a slow one would have
+// every second window time out, and the store do its work for nothing.
+func grown(most int, took time.Duration) int {
+	if took > time.Second {
+		return most + 1 + most/16
+	}
+	return 2 * most
 }
 
 // commit runs a transaction to its end: one that is given up is uncertain, and all that
