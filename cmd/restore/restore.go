@@ -46,11 +46,14 @@ that is not empty, is refused with exit code 2 and nothing is changed.
 If a restore is interrupted, run the same command again. Until it has finished,
 servers and other commands refuse the store.`,
 		Example: `  likectl restore likes.backup --data likectl-data
+  likectl restore likes.backup --data likectl-data --tier 4 --embedded
   likectl schema up -c configs/tier3.yaml && likectl restore likes.backup -c configs/tier3.yaml
   likectl restore likes.backup --check`,
 		Args: cobra.ExactArgs(1),
 	}
 	stores := app.AddStoreFlags(cmd)
+	cmd.Flags().Int("tier", config.Default().Tier, "the tier that will serve the store; tiers 1 to 3 share one form")
+	stores.Override("tier", cmd.Flags().Lookup("tier"))
 	cmd.Flags().BoolVar(&o.check, "check", false, "only check the file and list what it holds; needs no store")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the file and the store, and write nothing")
 	cli.OutputFlag(cmd, &o.output)
@@ -83,6 +86,9 @@ func run(ctx context.Context, in io.Reader, out, errOut io.Writer, o options) er
 		}
 		if result = fmt.Sprintf("restored %s into %s in %.1f s", what, into, time.Since(began).Seconds()); o.dryRun {
 			result = fmt.Sprintf("dry run: %s can be restored into %s", what, into)
+		}
+		if config.NeedsOf(sum.Header.Tier).Registers && !o.config.Needs().Registers {
+			_, _ = fmt.Fprintln(errOut, "note: this store is for tiers 1 to 3; for tier 4, restore with its -c, or with --tier 4 --embedded")
 		}
 		for _, name := range slices.Sorted(maps.Keys(sum.Header.ItemTypes)) {
 			if _, ok := o.config.Items.Types[name]; !ok {
