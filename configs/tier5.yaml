@@ -55,6 +55,8 @@ global:
   dsn: ""
   # A keyspace with replicas in every region's data centre, if all are one Cassandra cluster.
   keyspace: ""
+  # What writes the counts: aggregators, or flink for the job in configs/flink, which needs dsn.
+  writer: aggregators
   # Also keep each count's versions, up to one a second from each aggregator, for this long.
   audit: false
   audit_retention: 720h

@@ -48,6 +48,7 @@ func (t *Tier) openGlobal(ctx context.Context, cfg config.Config) (err error) {
 // publisher returns the stores that are derived from a region's counts.
 func (t *Tier) publisher(cfg config.Config) *tier5.Publisher {
 	p := &tier5.Publisher{Own: t.stores.Region(cfg), Sketches: sketches.New(t.stores.Cache.Client(), cfg.RegionNames()), Global: t.global}
+	p.AuditOnly = cfg.Global.Writer == config.WriterFlink
 	if cfg.Global.Audit {
 		p.Audit = cfg.Global.AuditRetention
 	}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
@@ -14,6 +15,7 @@ import (
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/mirror"
+	"likectl/pkg/retry"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
@@ -164,4 +166,35 @@ func (t *Tier) startRegionWorkers(ctx context.Context, cfg config.Config, metric
 	workers.Go(ctx, "work between regions", w.Run)
 	t.stopRegionWorkers = sync.OnceFunc(func() { _ = workers.Close(context.WithoutCancel(ctx), t.log) }) // it only waits
 	t.opened.Push("work between regions", func(context.Context) error { t.stopRegionWorkers(); return nil })
+}
+
+// warmUp keeps an instance out of rotation while its region, which has just joined, would answer
+// with counts that are too low, and then until the filter is built.
+func (s *stack) warmUp(ctx context.Context) {
+	t := s.tier
+	uncounted := func(ctx context.Context) (int64, error) {
+		ctx, cancel := context.WithTimeout(ctx, warmUp)
+		defer cancel()
+		return regionsync.Uncounted(ctx, t.stores.Region(t.cfg))
+	}
+	left, _ := uncounted(ctx) // a backend that is down shows in the mode
+	if left == 0 {
+		return
+	}
+	s.health.Warming(true)
+	s.log.Info("not ready until this region's aggregators have counted what it was given on joining", "records", left)
+	s.opened.Go(ctx, "warming up", func(ctx context.Context) {
+		for retry.Sleep(ctx, 200*time.Millisecond) == nil {
+			if left, err := uncounted(ctx); left > 0 || err != nil {
+				continue
+			}
+			if t.FilterSize != nil {
+				if _, bytes := t.FilterSize(); bytes == 0 {
+					continue
+				}
+			}
+			s.health.Warming(false)
+			return
+		}
+	})
 }

@@ -60,6 +60,9 @@ func (s *Server) newStack(ctx context.Context, t *Tier) (_ *stack, err error) {
 	if !s.cfg.Has(config.RoleAPI) {
 		return st, nil
 	}
+	if t.cfg.Needs().Regions {
+		st.warmUp(ctx)
+	}
 	guard, err := st.openSight(ctx, s.outside)
 	if err == nil {
 		st.api, err = st.apiHandler(guard)

@@ -181,6 +181,9 @@ func (t *Tier) nameBackends(cfg config.Config) {
 	case needs.Log:
 		if t.Backend = fmt.Sprintf("%v, %s, %v", t.stores.Log, t.Backend, t.stores.Cache); cfg.Embedded {
 			t.Backend += " (kafka and redis are in-process substitutes, not for production)"
+			if needs.Registers {
+				t.Backend += "; SQLite stands in for Cassandra"
+			}
 		}
 	case needs.Cache:
 		if t.Backend += " behind " + t.stores.Cache.String(); len(cfg.Redis.Addrs) == 0 {

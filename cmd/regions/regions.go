@@ -50,7 +50,7 @@ The exit code is 1 if a flow does not work or a region is out of reach, 4 if cou
 		}
 		return printStatus(cmd.OutOrStdout(), output, status(cmd.Context(), cfg, *timeout, *sample))
 	})
-	cmd.AddCommand(mirrorConfigCmd(flags), joinCmd(flags), leaveCmd(flags), verifyCmd(flags))
+	cmd.AddCommand(mirrorConfigCmd(flags), joinCmd(flags), leaveCmd(flags), verifyCmd(flags), seedCmd(flags))
 	return cmd
 }
 
@@ -180,6 +180,36 @@ likectl regions verify --repair, stop its servers, and remove it from regions ev
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s records no changes for %s\n", cfg.Home(), args[0])
 		}
 		return errors.Join(err, home.Close(context.WithoutCancel(cmd.Context())))
+	})
+	return cmd
+}
+
+func seedCmd(flags *app.StoreFlags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "seed",
+		Short: "Append every like and save of a region to its log again, for a new Flink job",
+		Long: `Append a record for every edge of a region to its own log. A Flink job that starts without
+state counts only what the log has, and the log forgets after kafka.retention.
+
+It changes no count, is not mirrored, and is safe under traffic.`,
+		Example: "  likectl regions seed -c configs/tier5.yaml --region us-west",
+		Args:    cobra.NoArgs,
+	}
+	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) error {
+		if cfg.Region == "" {
+			return cli.Usagef("name the region with --region, one of %v", cfg.RegionNames())
+		}
+		own, err := app.OpenRegion(cmd.Context(), cfg, true)
+		if err != nil {
+			return err
+		}
+		add, stop := counting(cmd.ErrOrStderr(), "edges")
+		var edges int64
+		err = regionsync.Seed(cmd.Context(), own.Stores, func(n int) { edges += int64(n); add(n) })
+		if stop(); err == nil {
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "appended %s to the log of %s\n", cli.Count(edges, "edge"), cfg.Region)
+		}
+		return errors.Join(err, own.Close(context.WithoutCancel(cmd.Context())))
 	})
 	return cmd
 }

@@ -2,6 +2,7 @@ package regionsync
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -62,7 +63,44 @@ func Join(ctx context.Context, own, home *tier5.Stores, progress func(rows int))
 	if err != nil {
 		return j, fmt.Errorf("copy edges: %w", err)
 	}
+	ends, err := own.Log.Bounds(ctx)
+	if err != nil {
+		return j, err
+	}
+	text, _ := json.Marshal(ends)
+	if err := own.Databases[0].Tables().SetNote(ctx, joinedNote, string(text)); err != nil {
+		return j, err
+	}
 	return j, tier5.SetMember(ctx, own.Databases[0], own.Region)
+}
+
+// joinedNote has where the region's log ended when it had joined.
+const joinedNote = "joined"
+
+// Uncounted returns how many of the records that a region was given on joining it has yet to apply.
+func Uncounted(ctx context.Context, own *tier5.Stores) (int64, error) {
+	text, err := own.Databases[0].Tables().Note(ctx, joinedNote)
+	if err != nil || text == "" {
+		return 0, err
+	}
+	var ends []store.LogBounds
+	if err := json.Unmarshal([]byte(text), &ends); err != nil {
+		return 0, err
+	}
+	left, err := unapplied(ctx, own, ends)
+	if err == nil && left == 0 { // so that later starts depend on nothing
+		err = own.Databases[0].Tables().SetNote(ctx, joinedNote, "")
+	}
+	return left, err
+}
+
+// Seed appends all of a region's edges to its own log, for a reader that starts after the log has
+// dropped their records. They change no count and are not mirrored.
+func Seed(ctx context.Context, own *tier5.Stores, progress func(edges int)) error {
+	return scan(ctx, own, func(rs []store.SlotEdge) error {
+		progress(len(rs))
+		return replay(ctx, own, own.Region, rs)
+	})
 }
 
 // Leave makes the home region stop recording changes for a region.

@@ -179,13 +179,9 @@ func replay(ctx context.Context, to *tier5.Stores, origin string, rs []store.Slo
 func awaitApplied(ctx context.Context, s *tier5.Stores) error {
 	ends, err := s.Log.Bounds(ctx)
 	for before, moved := int64(0), time.Now(); err == nil; err = retry.Sleep(ctx, 100*time.Millisecond) {
-		var applied []int64
-		if applied, err = s.Flush(ctx); err != nil {
+		var left int64
+		if left, err = unapplied(ctx, s, ends); err != nil {
 			break
-		}
-		left := int64(0)
-		for p, b := range ends {
-			left += max(0, b.End-max(b.First, applied[p]))
 		}
 		switch {
 		case left == 0:
@@ -197,4 +193,13 @@ func awaitApplied(ctx context.Context, s *tier5.Stores) error {
 		}
 	}
 	return fmt.Errorf("region %s: %w", s.Region, err)
+}
+
+// unapplied returns how many records before these ends of its log a region's registers lack.
+func unapplied(ctx context.Context, s *tier5.Stores, ends []store.LogBounds) (left int64, err error) {
+	applied, err := s.Flush(ctx)
+	for p := range min(len(ends), len(applied)) {
+		left += max(0, ends[p].End-max(ends[p].First, applied[p]))
+	}
+	return left, err
 }

@@ -79,7 +79,7 @@ func (w *Workers) Run(ctx context.Context) {
 	all.Go(func() {
 		w.repeat(ctx, publishEvery, "the estimates of hot items miss likers; counts are not affected", w.Publisher.Sketch)
 	})
-	if w.Publisher.Global != nil {
+	if p := w.Publisher; p.Global != nil && (!p.AuditOnly || p.Audit > 0) {
 		all.Go(func() {
 			w.repeat(ctx, publishEvery, "the global counter store is not updated; the service is not affected", w.Publisher.Flush)
 		})
@@ -118,7 +118,7 @@ func (w *Workers) lead(ctx context.Context) {
 		all.Go(func() { w.repeat(ctx, pause, failure, step) })
 	}
 	repeat(publishEvery, "the estimates of hot items lack earlier likers", w.Publisher.Seed)
-	if w.Publisher.Global != nil {
+	if w.Publisher.Global != nil && !w.Publisher.AuditOnly {
 		scanned := time.Time{}
 		repeat(divergeEvery, "the scan that completes the global counter store has failed; it starts again", func(ctx context.Context) (err error) {
 			if time.Since(scanned) > compareEvery {

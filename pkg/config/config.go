@@ -227,7 +227,7 @@ func Default() Config {
 		Items:       Items{Types: map[string]int{"post": 1, "reel": 2, "comment": 3}},
 		Roles:       roles(),
 		Regions:     []Region{},
-		Global:      Global{AuditRetention: 30 * 24 * time.Hour},
+		Global:      Global{Writer: WriterAggregators, AuditRetention: 30 * 24 * time.Hour},
 		Postgres:    Postgres{Clusters: []Cluster{}, MaxConns: 8, StatementTimeout: 3 * time.Second, Partitions: 1},
 		Kafka:       defaultKafka(),
 		Cassandra:   defaultCassandra(),

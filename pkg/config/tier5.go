@@ -27,15 +27,24 @@ type Region struct {
 type Global struct {
 	DSN            Secret        `mapstructure:"dsn" doc:"connection string of a database that speaks the Postgres protocol; or else keyspace"`
 	Keyspace       string        `mapstructure:"keyspace" doc:"Cassandra keyspace with replicas in every region's data centre; both empty: no global store"`
+	Writer         string        `mapstructure:"writer" doc:"what writes the counts: aggregators, or flink for the job in configs/flink"`
 	Audit          bool          `mapstructure:"audit" doc:"also keep the versions of each count, for likectl audit"`
 	AuditRetention time.Duration `mapstructure:"audit_retention" doc:"how long versions are kept"`
 }
+
+// The writers of the global counter store.
+const (
+	WriterAggregators = "aggregators"
+	WriterFlink       = "flink"
+)
 
 func (c Config) checkGlobal(report func(ok bool, key, want string)) {
 	g := c.Global
 	used := g.DSN != "" || g.Keyspace != ""
 	report(!used || c.Needs().Regions && !c.Embedded, "global", "is for tier 5 on real backends")
 	report(g.DSN == "" || g.Keyspace == "", "global.dsn", "and global.keyspace exclude each other: leave out one of them")
+	report(g.Writer == WriterAggregators || g.Writer == WriterFlink, "global.writer", "want aggregators or flink")
+	report(g.Writer != WriterFlink || g.DSN != "", "global.writer", "flink needs global.dsn")
 	report(used || !g.Audit, "global.audit", "needs global.dsn or global.keyspace")
 	report(g.AuditRetention >= time.Minute && g.AuditRetention <= 10*365*24*time.Hour, "global.audit_retention", "want 1m to 3650d")
 	if g.Keyspace != "" {

@@ -14,6 +14,7 @@ type Health struct {
 	log      *slog.Logger
 	ladder   *ladder.Ladder
 	stopping atomic.Bool
+	warming  atomic.Bool
 }
 
 // NewHealth returns the health of a process with these backends; nil: it has none.
@@ -45,6 +46,9 @@ func (h *Health) live(w http.ResponseWriter, _ *http.Request) {
 // are to send new requests to others. Those that come are served all the same.
 func (h *Health) Stopping() { h.stopping.Store(true) }
 
+// Warming makes /readyz say 503 while it is true. Requests that come are served all the same.
+func (h *Health) Warming(is bool) { h.warming.Store(is) }
+
 // readyz answers 200 if the process can serve, in whatever mode, else 503; a backend
 // that the query excludes does not count (as in Kubernetes' /readyz?exclude=etcd). It
 // names the mode, who is away and what that means; why is in the log. It asks nobody
@@ -53,8 +57,11 @@ func (h *Health) Stopping() { h.stopping.Store(true) }
 func (h *Health) readyz(w http.ResponseWriter, r *http.Request) {
 	s := h.ladder.Status()
 	status, b := http.StatusOK, []byte(`{"status":"ready"`)
-	if h.stopping.Load() || !s.Ready(r.URL.Query()["exclude"]...) {
+	if h.stopping.Load() || h.warming.Load() || !s.Ready(r.URL.Query()["exclude"]...) {
 		status, b = http.StatusServiceUnavailable, []byte(`{"status":"not_ready"`)
+	}
+	if h.warming.Load() {
+		b = append(b, `,"warming":true`...)
 	}
 	b = strconv.AppendInt(append(b, `,"mode":`...), int64(s.Mode), 10)
 	if h.ladder != nil {

@@ -71,6 +71,8 @@ type Publisher struct {
 	// Global is nil if there is none. Audit is how long it keeps versions; 0: not at all.
 	Global global.Store
 	Audit  time.Duration
+	// AuditOnly: Flink writes the counts.
+	AuditOnly bool
 }
 
 func (p *Publisher) hot(ctx context.Context) (all []store.Shape, err error) {
@@ -212,7 +214,10 @@ func (p *Publisher) publish(ctx context.Context, keys []store.Key, audit time.Du
 			counts = append(counts, global.Count{Key: keys[i], Region: p.Own.Region, N: c.N, Version: c.Version, At: at})
 		}
 	}
-	if err := p.Global.Put(ctx, counts); err != nil || audit == 0 {
+	if !p.AuditOnly {
+		err = p.Global.Put(ctx, counts)
+	}
+	if err != nil || audit == 0 {
 		return err
 	}
 	return p.Global.Record(ctx, counts, audit)
