@@ -3,6 +3,7 @@ import java.nio.file.Path;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.flink.configuration.Configuration;
+import org.apache.flink.configuration.CoreOptions;
 import org.apache.flink.configuration.DeploymentOptions;
 import org.apache.flink.configuration.GlobalConfiguration;
 import org.apache.flink.table.api.EnvironmentSettings;
@@ -16,6 +17,8 @@ public class Submit {
   public static void main(String[] args) throws Exception {
     Configuration cluster = GlobalConfiguration.loadConfiguration();
     cluster.set(DeploymentOptions.TARGET, "remote");
+    // Unless it is set, the job would get as many tasks as this machine has cores.
+    cluster.set(CoreOptions.DEFAULT_PARALLELISM, cluster.get(CoreOptions.DEFAULT_PARALLELISM));
     TableEnvironment tables = TableEnvironment.create(EnvironmentSettings.newInstance().withConfiguration(cluster).build());
     for (String template : Files.readString(Path.of(args[0])).replaceAll("(?m)^--.*", "").split(";\\s*\\n")) {
       String statement = VARIABLE.matcher(template.strip())

@@ -1,6 +1,6 @@
 #!/bin/bash
 # From a fresh Debian machine (root) to a running Docker engine that has the images the tests use:
-#   setup.sh [IMAGE...]        default: all that are known
+#   setup.sh [IMAGE...]        default: those of `make test`; a nightly shard also needs likectl/flink:2.2
 # An image that is there is left alone. Else it is pulled, and where no image registry answers it is built here under the
 # same name from Debian packages and Maven Central jars (a stand-in with the real server binaries, see docs/testing.md).
 # Idempotent; about 2 minutes from nothing, well under a second when all is there.
@@ -33,6 +33,7 @@ dir_of() {
     likectl/pgbouncer:1) echo pgbouncer ;;
     apache/kafka:4.1.2) echo kafka ;;
     cassandra:5.0) echo cassandra ;;
+    likectl/flink:2.2) echo flink ;;
     *) echo "unknown image $1: known are ${known[*]}" >&2; exit 2 ;;
   esac
 }
@@ -73,6 +74,13 @@ jars() { # DIR: the server's jars from Maven Central, once per pom
   rm -f "$libs"/*-{osx,windows,linux-aarch_64,linux-riscv64}*.jar
   echo "$stamp" >"$ctx/$1.jars"
 }
+flink_dist() { # Flink's own jars, from the package that its project publishes on PyPI
+  [ ! -d "$ctx/flink/dist" ] || return 0
+  python3 -m pip --version >/dev/null 2>&1 || "$here/apt.sh" python3-pip
+  local to; to=$(mktemp -d "$W/flink.XXXX")
+  quiet pip-flink python3 -m pip install -q --no-deps --target "$to" apache-flink-libraries==2.2.0
+  mv "$to/pyflink/lib" "$ctx/flink/dist"; rm -rf "$to"
+}
 base() { # debian:bookworm: pulled, or made with debootstrap
   docker image inspect debian:bookworm >/dev/null 2>&1 && return
   if pull debian:bookworm; then return; fi
@@ -94,7 +102,7 @@ if [ ${#to_build[@]} -gt 0 ]; then
   mkdir -p "$ctx"
   java_dirs=()
   for image in "${to_build[@]}"; do
-    case $image in apache/kafka:*|cassandra:*) java_dirs+=("$(dir_of "$image")") ;; esac
+    case $image in apache/kafka:*|cassandra:*|likectl/flink:*) java_dirs+=("$(dir_of "$image")") ;; esac
   done
   if [ ${#java_dirs[@]} -gt 0 ]; then
     command -v mvn >/dev/null || { "$here/apt.sh" maven openjdk-17-jdk-headless; say "maven installed"; }
@@ -105,9 +113,10 @@ if [ ${#to_build[@]} -gt 0 ]; then
   for image in "${to_build[@]}"; do
     dir=$(dir_of "$image")
     case $dir in
-      kafka|cassandra)
+      kafka|cassandra|flink)
         if [ -n "${jars_pid:-}" ]; then wait "$jars_pid"; jars_pid=; say "jars are there"; build likectl/jre:17 jre; fi ;;
     esac
+    [ "$dir" != flink ] || flink_dist
     build "$image" "$dir"
   done
   docker image prune -f >/dev/null

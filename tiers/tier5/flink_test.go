@@ -30,7 +30,7 @@ func randomEvents(n int) ([]likes.Mutation, map[store.Key]int64) {
 	rng, began := rand.New(rand.NewPCG(longtest.Seed(), 7)), time.Now().Add(-time.Hour)
 	all, last := make([]likes.Mutation, n), map[likes.Edge]likes.Mutation{}
 	for i := range all {
-		m := op([]likes.Op{likes.Set, likes.Set, likes.Clear}[rng.IntN(3)], 1+rng.IntN(n/1000), 1+rng.IntN(200))
+		m := op([]likes.Op{likes.Set, likes.Set, likes.Clear}[rng.IntN(3)], 1+rng.IntN(2000), 1+rng.IntN(25))
 		if m.Fixed = likes.ClockAt(began.Add(time.Duration(rng.IntN(20))*time.Second), 0); rng.IntN(10) == 0 {
 			m.Edge.Counter = likes.Saves
 		}
@@ -70,7 +70,7 @@ func TestFlinkAgreesWithTheAggregators(t *testing.T) {
 	home, ctx := f.regions[0], t.Context()
 	f.expect(t, 0, home, "schema", "up")
 	f.serve(t, home, home.file)
-	log, layout := home.instance(t).stores.Log, shard.Layout{Partitions: 8, Stripes: 4}
+	here, layout := home.instance(t), shard.Layout{Partitions: 8, Stripes: 4}
 	events, want := randomEvents(1_000_000)
 
 	// Seeding repeats a like, which must not count twice.
@@ -91,26 +91,30 @@ func TestFlinkAgreesWithTheAggregators(t *testing.T) {
 		"LIKECTL_KAFKA_TOPIC=likes-"+f.name, "GLOBAL_JDBC_URL=jdbc:postgresql://"+u.Host+u.Path, "PGUSER="+u.User.Username(), "PGPASSWORD="+password)
 	_, job, found := strings.Cut(said, "submitted job ")
 	require.True(t, found, said)
+	path := "/jobs/" + strings.Fields(job)[0]
 	var checkpoints struct {
 		Counts struct{ Completed, Restored int }
 	}
 	await := func(what string, done func() bool) {
 		require.NoError(t, until(ctx, func() error {
-			if err := flink.Get(ctx, "/jobs/"+strings.Fields(job)[0]+"/checkpoints", &checkpoints); err != nil || !done() {
-				return errors.Join(err, fmt.Errorf("no %s: %+v", what, checkpoints))
+			if err := flink.Get(ctx, path+"/checkpoints", &checkpoints); err != nil || !done() {
+				var failures any
+				err = errors.Join(err, flink.Get(ctx, path+"/exceptions?maxExceptions=1", &failures))
+				return errors.Join(err, fmt.Errorf("no %s: %+v; %.3000s", what, checkpoints, fmt.Sprint(failures)))
 			}
 			return nil
 		}))
 	}
 	const parts = 4
 	for i, some := range slices.Collect(slices.Chunk(events, len(events)/parts)) {
-		require.NoError(t, event.AppendTo(ctx, log, layout, some, nil))
+		require.NoError(t, event.AppendTo(ctx, here.stores.Log, layout, some, nil))
 		switch i {
 		case 0:
 			await("checkpoint", func() bool { return checkpoints.Counts.Completed > 0 })
 		case 1:
 			flink.KillTaskManager(t)
 		}
+		require.NoError(t, settle(ctx, here)) // part by part, since all would outlast its patience
 	}
 	await("recovery from a checkpoint", func() bool { return checkpoints.Counts.Restored > 0 })
 	for k, n := range want {
