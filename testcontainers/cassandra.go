@@ -15,6 +15,7 @@ import (
 	"github.com/gocql/gocql"
 	"github.com/testcontainers/testcontainers-go"
 
+	"likectl/pkg/longtest"
 	"likectl/pkg/porttest"
 )
 
@@ -73,20 +74,26 @@ func OpenCassandra(ctx context.Context) (*Cassandra, error) {
 	}
 	c, err := run(ctx, spec{
 		image: cassandraImage, port: 9042, hostPorts: ports,
-		options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(map[string]string{
-			"CASSANDRA_BROADCAST_RPC_ADDRESS": "127.0.0.1", // what clients are told; they keep the port they were given
-			"MAX_HEAP_SIZE":                   "512M",
-			"HEAP_NEWSIZE":                    "128M", // the official image wants both
-			// Both images sync their commit log every 10 s, which likectl refuses.
-			"JVM_EXTRA_OPTS": "-Dcassandra.config.allow_system_properties=true -Dcassandra.settings.commitlog_sync=batch " +
-				"-Dcassandra.settings.commitlog_sync_period=0ms -Dcassandra.settings.concurrent_writes=64",
-		})},
-		ready: cassandraReady(loopback(ports[0])),
+		options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(cassandraEnv("127.0.0.1", ""))},
+		ready:   cassandraReady(loopback(ports[0])),
 	})
 	if err != nil {
 		return nil, err
 	}
 	return &Cassandra{Container: c}, nil
+}
+
+func cassandraEnv(host, options string) map[string]string {
+	return map[string]string{
+		"CASSANDRA_BROADCAST_RPC_ADDRESS": host, // what clients are told; they keep the port they were given
+		"MAX_HEAP_SIZE":                   "512M",
+		// The substitute image leaves out the optimising compiler, which pays only in long runs.
+		"CASSANDRA_TIER": longtest.Pick("1", "4"),
+		"HEAP_NEWSIZE":   "128M", // the official image wants both
+		// Both images sync their commit log every 10 s, which likectl refuses.
+		"JVM_EXTRA_OPTS": "-Dcassandra.config.allow_system_properties=true -Dcassandra.settings.commitlog_sync=batch " +
+			"-Dcassandra.settings.commitlog_sync_period=0ms -Dcassandra.settings.concurrent_writes=64" + options,
+	}
 }
 
 func cassandraConfig(addr string) *gocql.ClusterConfig {

@@ -32,6 +32,7 @@ func StartDatacenters(tb testing.TB, names ...string) []*Cassandra {
 		// All are seeds, so none streams data or waits for the ring to settle.
 		env["CASSANDRA_LISTEN_ADDRESS"], env["CASSANDRA_SEEDS"] = hosts[i], strings.Join(hosts[:i+1], ",")
 		env["CASSANDRA_ENDPOINT_SNITCH"], env["CASSANDRA_DC"] = "GossipingPropertyFileSnitch", name
+		env["CASSANDRA_TIER"] = "1" // several optimising compilers would leave the test no processor time
 		nodes[i] = start(tb, func(ctx context.Context) (*Cassandra, error) {
 			c, err := run(ctx, spec{
 				image: cassandraImage, hostPorts: ports[:1], onHost: true, ready: cassandraReady(addr),

@@ -19,7 +19,9 @@ shard_outages4() { long -run '^TestTier4' ./tiers/balancetest; }
 shard_simulations() { LIKECTL_RUNS=500 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
 shard_tiers() { long -skip "$simulations" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
-shard_regions() { long ./tiers/tier5; }
+shard_regions() { long -skip 'Flink|Datacenters' ./tiers/tier5; }
+shard_datacenters() { long -run Datacenters ./tiers/tier5; }
+shard_flink() { testcontainers/images/setup.sh likectl/flink:2.2 && long -run Flink ./tiers/tier5; }
 shard_stores() { long ./pkg/store/... ./testcontainers/...; }
 shard_commands() { long $(go list ./... | grep -E '^likectl/(cmd|pkg)(/|$)' | grep -v /pkg/store); }
 shard_migrate() { long ./migrate/...; }

@@ -182,13 +182,7 @@ func execute(ctx context.Context, cfg config.Config, item likes.Item, sql string
 
 // drift adds n to a stored counter.
 func drift(ctx context.Context, cfg config.Config, k store.Key, n int64) error {
-	if k.Counter.IsTally() {
-		return tiertest.Drift(ctx, dsnOf(cfg, k.Item), k, n)
-	}
-	return execute(ctx, cfg, k.Item, `with dirty as (
-		insert into cache_dirty (counters, types, items, users) values (array[$2::smallint], array[$3::smallint], array[$4::bigint], array[0::bigint]))
-		update edge_counts set count = count + $1, changes = changes + 1
-		where counter = $2 and item_type = $3 and item_id = $4 and shard = generation % 2`, n, k.Counter, k.Item.Type, k.Item.ID)
+	return tiertest.DriftSplit(ctx, dsnOf(cfg, k.Item), k, n)
 }
 
 // harness gives the suites processes of tier 4.

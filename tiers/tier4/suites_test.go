@@ -22,7 +22,6 @@ func restless(cfg *config.Config) {
 }
 
 func TestMetamorphic(t *testing.T) {
-	longtest.Only(t, "tiers")
 	t.Parallel()
 	tiertest.Metamorphic(t, harness(restless))
 }

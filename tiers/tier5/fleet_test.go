@@ -9,10 +9,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/client"
@@ -30,9 +30,12 @@ import (
 )
 
 // fleet is regions on real servers. Each has a Kafka, a Redis and a real likectl of its own; they
-// share a Postgres and a Cassandra, by name.
+// share a Postgres, by name. Three have a data centre of Cassandra each; fewer share one node.
 type fleet struct {
 	bin, name, token string
+	secret           []byte
+	// global is the value of that key.
+	global string
 	// link is the way from a region to the databases of the others.
 	link    *containers.Proxy
 	regions []*region
@@ -42,6 +45,7 @@ type fleet struct {
 type region struct {
 	config.Region
 	file, data string
+	broker     *containers.Kafka
 	server     *tiertest.Server
 	client     *client.Client
 }
@@ -62,36 +66,58 @@ near: {fresh: 50ms}
 filter: {min_keys: 1000}
 `
 
-func newFleet(t *testing.T, regions int) *fleet {
-	f := &fleet{bin: tiertest.Build(t), name: tiertest.NameOf(t), link: containers.NewProxy(t, containers.SharedPostgres(t).Addr())}
-	secret, err := datadir.Secret(filepath.Join(t.TempDir(), "data"))
+func newFleet(t *testing.T, regions int, global string) *fleet {
+	f := &fleet{bin: tiertest.Build(t), name: tiertest.NameOf(t), global: global, link: containers.NewProxy(t, containers.SharedPostgres(t).Addr())}
+	var err error
+	f.secret, err = datadir.Secret(filepath.Join(t.TempDir(), "data"))
 	require.NoError(t, err)
-	for i, name := range names[:regions] {
-		r := &region{data: filepath.Join(t.TempDir(), "data"), file: filepath.Join(t.TempDir(), "tier5.yaml"), Region: config.Region{
-			Name: name, Postgres: []config.Secret{config.Secret(containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp))},
-			Redis: []string{containers.StartRedis(t).Addr()}, Kafka: []string{containers.RegionKafka(t, i).Addr()},
-			Cassandra: []string{containers.SharedCassandra(t).Addr()}, Keyspace: fmt.Sprintf("likes_%s_%d", f.name, i),
-		}}
-		require.NoError(t, os.Mkdir(r.data, 0o700))
-		require.NoError(t, os.WriteFile(datadir.SecretIn(r.data), secret, 0o600))
-		f.regions = append(f.regions, r)
+	var nodes []*containers.Cassandra
+	datacenters := names
+	if regions == len(names) {
+		nodes = containers.StartDatacenters(t, names...)
+	} else {
+		nodes, datacenters = slices.Repeat([]*containers.Cassandra{containers.SharedCassandra(t)}, regions), slices.Repeat([]string{"datacenter1"}, regions)
 	}
-	global := containers.SharedPostgres(t).Database(t)
+	for i, name := range names[:regions] {
+		f.regions = append(f.regions, f.newRegion(t, name, containers.RegionKafka(t, i), nodes[i].Addr(), datacenters[i]))
+	}
+	f.configure(t)
+	f.token = tiertest.Likectl(t, f.bin, nil, "token", "--user", "1", "--scope", "service", "--ttl", "2h", "--data", f.regions[0].data)
+	return f
+}
+
+// newRegion returns a region whose stores are empty.
+func (f *fleet) newRegion(t *testing.T, name string, broker *containers.Kafka, node, datacenter string) *region {
+	r := &region{broker: broker, data: filepath.Join(t.TempDir(), "data"), file: filepath.Join(t.TempDir(), "tier5.yaml"), Region: config.Region{
+		Name: name, Postgres: []config.Secret{config.Secret(containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp))},
+		Redis: []string{containers.StartRedis(t).Addr()}, Kafka: []string{broker.Addr()},
+		Cassandra: []string{node}, Datacenter: datacenter, Keyspace: "likes_" + tiertest.NameOf(t),
+	}}
+	require.NoError(t, os.Mkdir(r.data, 0o700))
+	require.NoError(t, os.WriteFile(datadir.SecretIn(r.data), f.secret, 0o600))
+	return r
+}
+
+// configure writes each region's file.
+func (f *fleet) configure(t *testing.T) {
 	for _, own := range f.regions {
 		text := fmt.Sprintf("tier: 5\nregion: %s\ndata: %s", own.Name, own.data) + fmt.Sprintf(common, f.name, "", "", "", "") +
-			fmt.Sprintf("global: {dsn: %q, audit: true}\nregions:\n", global)
+			"global: " + f.global + "\nregions:\n"
 		for _, r := range f.regions {
 			dsn := r.Postgres[0].Reveal()
 			if r != own {
 				dsn = strings.Replace(dsn, containers.SharedPostgres(t).Addr(), f.link.Addr(), 1)
 				require.Contains(t, dsn, f.link.Addr())
 			}
-			text += fmt.Sprintf("  - {name: %s, postgres: [%q], redis: %q, kafka: %q, cassandra: %q, keyspace: %s}\n", r.Name, dsn, r.Redis, r.Kafka, r.Cassandra, r.Keyspace)
+			text += fmt.Sprintf("  - {name: %s, postgres: [%q], redis: %q, kafka: %q, cassandra: %q, keyspace: %s, datacenter: %s}\n",
+				r.Name, dsn, r.Redis, r.Kafka, r.Cassandra, r.Keyspace, r.Datacenter)
 		}
 		require.NoError(t, os.WriteFile(own.file, []byte(text), 0o600))
 	}
-	f.token = tiertest.Likectl(t, f.bin, nil, "token", "--user", "1", "--scope", "service", "--data", f.regions[0].data)
-	return f
+}
+
+func (f *fleet) startMirror(t *testing.T) {
+	f.mirror = containers.StartMirrorMaker(t, tiertest.Likectl(t, f.bin, nil, "regions", "mirror-config", "-c", f.regions[0].file))
 }
 
 // tier4 returns the configuration that the first region had before there were regions.
@@ -99,7 +125,7 @@ func (f *fleet) tier4(t *testing.T) string {
 	r, file := f.regions[0], filepath.Join(t.TempDir(), "tier4.yaml")
 	addrs := func(list []string) string { return fmt.Sprintf(", addrs: %q", list) }
 	text := "tier: 4\ndata: " + r.data +
-		fmt.Sprintf(common, f.name, addrs(r.Kafka), addrs(r.Cassandra)+", keyspace: "+r.Keyspace, fmt.Sprintf(", dsn: %q", r.Postgres[0].Reveal()), addrs(r.Redis))
+		fmt.Sprintf(common, f.name, addrs(r.Kafka), addrs(r.Cassandra)+", keyspace: "+r.Keyspace+", datacenter: "+r.Datacenter, fmt.Sprintf(", dsn: %q", r.Postgres[0].Reveal()), addrs(r.Redis))
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	return file
 }
@@ -204,15 +230,7 @@ func (r *region) instance(tb testing.TB) *instance {
 
 // drift adds n to a stored counter, as an operator would by hand.
 func (r *region) drift(ctx context.Context, k store.Key, n int64) error {
-	conn, err := pgx.Connect(ctx, r.Postgres[0].Reveal())
-	if err != nil {
-		return err
-	}
-	_, err = conn.Exec(ctx, `with dirty as (
-		insert into cache_dirty (counters, types, items, users) values (array[$2::smallint], array[$3::smallint], array[$4::bigint], array[0::bigint]))
-		update edge_counts set count = count + $1, changes = changes + 1
-		where counter = $2 and item_type = $3 and item_id = $4 and shard = generation % 2`, n, k.Counter, k.Item.Type, k.Item.ID)
-	return errors.Join(err, conn.Close(ctx))
+	return tiertest.DriftSplit(ctx, r.Postgres[0].Reveal(), k, n)
 }
 
 // logs reads the regions' logs, to tell what the mirror has done.

@@ -1,6 +1,7 @@
 package tier5_test
 
 import (
+	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -9,7 +10,6 @@ import (
 
 	"likectl/pkg/global"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres/globalcounts"
@@ -20,7 +20,6 @@ import (
 )
 
 func TestGlobalStores(t *testing.T) {
-	longtest.Only(t, "regions")
 	sql, err := globalcounts.Open(t.Context(), containers.SharedPostgres(t).Database(t))
 	require.NoError(t, err)
 	cql := cassandra.OpenGlobal(cassandra.Config{
@@ -108,4 +107,16 @@ func TestSketches(t *testing.T) {
 	alone = estimate(900)
 	add(1, 0, 900)
 	require.Equal(t, alone, estimate(900))
+
+	tiertest.Case(t, 101)
+	k.Item.ID++
+	add(0, 0, 10_000) // the dense form: 16 bytes of header, then registers of 6 bits
+	const firstRegister, greatest = 16, 51
+	key := fmt.Sprintf("hll:{%d:%d:%d}:%s", k.Counter, k.Item.Type, k.Item.ID, names[0])
+	require.NoError(t, cache.Client().SetRange(t.Context(), key, firstRegister, string([]byte{greatest})).Err())
+	add(0, 10_000, 100_000)
+	estimate(100_000)
+	register, err := cache.Client().GetRange(t.Context(), key, firstRegister, firstRegister).Bytes()
+	require.NoError(t, err)
+	require.EqualValues(t, greatest, register[0]&63)
 }

@@ -3,6 +3,7 @@ package tier5_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -29,7 +30,8 @@ import (
 const (
 	oldItem, privateItem, blockedItem, erasedItem, lostItem = 7001, 7002, 7003, 7004, 7005
 	busyItems, firstBusy                                    = 10, 7100
-	erasedEarly, erasedLater, erasedInCut, remains          = 7001, 7002, 7003, 7004
+	erasedEarly, erasedLater, erasedInCut, remains          = firstUser + 1, firstUser + 2, firstUser + 3, firstUser + 4
+	firstUser                                               = 9_000_000
 )
 
 func view(item int) likes.Mutation {
@@ -53,21 +55,29 @@ func hide(item int) string {
 // TestRegions takes a service of tier 4 to several regions with a real MirrorMaker 2 between them.
 // It is one story, because the servers take longer to start than the checks to run.
 func TestRegions(t *testing.T) {
-	longtest.Only(t, "regions")
-	f := newFleet(t, longtest.Pick(2, 3))
+	story(t, newFleet(t, 2, fmt.Sprintf("{audit: true, dsn: %q}", containers.SharedPostgres(t).Database(t))))
+}
+
+func TestThreeDatacenters(t *testing.T) {
+	longtest.Only(t, "datacenters")
+	story(t, newFleet(t, 3, "{audit: true, keyspace: like_counts}"))
+}
+
+func story(t *testing.T, f *fleet) {
 	home, other := f.regions[0], f.regions[1]
 	step := func(name string, f func(*testing.T)) { require.True(t, t.Run(name, f), name) }
 
 	tier4 := f.tier4(t)
 	tiertest.Likectl(t, f.bin, nil, "schema", "up", "-c", tier4)
 	f.serve(t, home, tier4)
-	home.apply(t, op(likes.Set, 7010, oldItem), op(likes.Set, 7011, oldItem), op(likes.Set, erasedEarly, oldItem), view(oldItem), view(oldItem))
+	home.apply(t, op(likes.Set, firstUser+10, oldItem), op(likes.Set, firstUser+11, oldItem), op(likes.Set, erasedEarly, oldItem), view(oldItem), view(oldItem))
 	f.answers(t, http.StatusOK, http.MethodPut, home.server.URL+"/v1/items", hide(privateItem))
 	f.expect(t, 0, &region{file: tier4}, "erase", "--user", fmt.Sprint(erasedEarly), "--admin", home.server.AdminURL)
 	require.NoError(t, home.server.Stop())
+	f.expect(t, 0, home, "schema", "up")
 	f.serve(t, home, home.file)
 	here := home.instance(t)
-	unmirrored(t, here, 7012, oldItem)
+	unmirrored(t, here, firstUser+12, oldItem)
 
 	for _, r := range f.regions[1:] {
 		f.expect(t, 0, r, "schema", "up")
@@ -75,7 +85,10 @@ func TestRegions(t *testing.T) {
 		require.Contains(t, f.expect(t, 0, r, "regions", "join"), "copied: edges 3, tallies 1, catalog rows 1, erasures 1")
 		require.Contains(t, f.expect(t, 0, r, "regions", "join"), "already joined")
 	}
-	f.mirror = containers.StartMirrorMaker(t, tiertest.Likectl(t, f.bin, nil, "regions", "mirror-config", "-c", home.file))
+	api := tiertest.NewServer(t, f.bin, nil, "-c", other.file, "--roles", "api")
+	require.NoError(t, api.Launch())
+	require.Contains(t, f.answers(t, http.StatusServiceUnavailable, http.MethodGet, api.URL+"/readyz", ""), `"warming":true`, "nobody has counted yet")
+	require.NoError(t, api.Stop())
 	instances, topics := []*instance{here}, []store.Log{here.stores.Log}
 	for _, r := range f.regions[1:] {
 		f.serve(t, r, r.file)
@@ -90,6 +103,21 @@ func TestRegions(t *testing.T) {
 		return settle(ctx, instances...)
 	}
 
+	suites := &tiertest.Cluster{Auditor: instances[1].Auditor, Drift: other.drift}
+	harness := tiertest.Harness{Open: func(testing.TB, int) *tiertest.Cluster { return suites }}
+	// Before the mirror starts, since record by record it triples the cost. It copies all of this later.
+	step("conformance in a region", func(t *testing.T) {
+		if longtest.Only(t, "regions"); len(f.regions) > 2 { // `make test` runs it on tier 4, which a region is
+			t.Skip("TestRegions has it")
+		}
+		second := other.instance(t)
+		suites.Services = []likes.Service{instances[1].Service, second.Service}
+		suites.Settle = func(ctx context.Context) error { return settle(ctx, instances[1], second) }
+		require.NoError(t, suites.Settle(t.Context()))
+		tiertest.Run(t, harness)
+	})
+
+	f.startMirror(t)
 	step("a region that has joined has what was there before", func(t *testing.T) {
 		require.NoError(t, converge(t.Context()))
 		counts(t, 3, likes.Likes, oldItem, f.regions...)
@@ -100,15 +128,6 @@ func TestRegions(t *testing.T) {
 		require.Equal(t, 5, other.client.Contract().Tier)
 	})
 
-	suites := &tiertest.Cluster{Auditor: instances[1].Auditor, Drift: other.drift}
-	harness := tiertest.Harness{Open: func(testing.TB, int) *tiertest.Cluster { return suites }}
-	step("conformance in a region", func(t *testing.T) {
-		second := other.instance(t)
-		suites.Services = []likes.Service{instances[1].Service, second.Service}
-		suites.Settle = func(ctx context.Context) error { return settle(ctx, instances[1], second) }
-		require.NoError(t, suites.Settle(t.Context()))
-		tiertest.Run(t, harness)
-	})
 	step("clients spread over the regions", func(t *testing.T) {
 		suites.Services, suites.Settle = nil, converge
 		tokens := &sync.Map{}
@@ -136,13 +155,14 @@ func TestRegions(t *testing.T) {
 
 	step("a cut, with MirrorMaker killed under load", func(t *testing.T) {
 		load := startLoad(t, f.regions)
-		load.await(t, 200)
+		ops := longtest.Pick[int64](200, 1000)
+		before := load.await(t, ops)
 		f.mirror.Kill(t)
 		f.link.Down(t)
-		load.await(t, 200)
+		t.Logf("P99 of a batch: %v before the cut, %v during it", before, load.await(t, ops))
 		load.stop(t)
 		for i, r := range f.regions {
-			r.apply(t, op(likes.Set, 7020+i, lostItem))
+			r.apply(t, op(likes.Set, firstUser+20+i, lostItem))
 			counts(t, 1, likes.Likes, lostItem, r)
 		}
 		f.answers(t, http.StatusOK, http.MethodPut, home.server.URL+"/v1/items", hide(blockedItem))
@@ -172,7 +192,7 @@ func TestRegions(t *testing.T) {
 	})
 
 	step("a like that reached only one region is found and repaired", func(t *testing.T) {
-		unmirrored(t, instances[1], 7030, lostItem)
+		unmirrored(t, instances[1], firstUser+30, lostItem)
 		var found []struct {
 			From, To string
 			Missing  int
@@ -212,6 +232,37 @@ func TestRegions(t *testing.T) {
 			_, text, _ := f.call(t.Context(), http.MethodGet, other.server.AdminURL+"/metrics", "")
 			return contains(text, `likectl_mirror_lag_seconds{from="us-west"} 0.`, "\nlikectl_catalog_lag_seconds ")
 		}))
+	})
+
+	step("a region that is lost for good rejoins from empty", func(t *testing.T) {
+		if len(f.regions) < 3 {
+			t.Skip("nightly only: make nightly SHARD=datacenters")
+		}
+		last, want := len(f.regions)-1, int64(len(f.regions))+1
+		lost := f.regions[last]
+		require.NoError(t, errors.Join(lost.server.Kill(), instances[last].opened.Close(t.Context(), quiet)))
+		lost.broker.Kill(t)
+		f.mirror.Kill(t)
+		home.apply(t, op(likes.Set, firstUser+40, lostItem))
+
+		fresh := f.newRegion(t, lost.Name+"-2", containers.StartKafka(t), lost.Cassandra[0], lost.Datacenter)
+		f.regions[last] = fresh
+		f.configure(t)
+		for _, r := range f.regions[:last] {
+			require.NoError(t, errors.Join(r.server.Stop(), r.server.Start(t.Context())))
+		}
+		f.expect(t, 0, home, "regions", "leave", lost.Name)
+		f.expect(t, 0, fresh, "schema", "up")
+		f.expect(t, 0, fresh, "regions", "join")
+		f.serve(t, fresh, fresh.file)
+		f.startMirror(t)
+		fresh.apply(t, op(likes.Set, firstUser+41, lostItem))
+		other.apply(t, op(likes.Set, firstUser+42, lostItem))
+		counts(t, want+3, likes.Likes, lostItem, f.regions...)
+		counts(t, 2, likes.Views, oldItem, fresh)
+		counts(t, 1, likes.Likes, erasedItem, fresh)
+		f.answers(t, http.StatusNotFound, http.MethodGet, fresh.count(blockedItem), "")
+		t.Log(f.expect(t, 0, home, "regions", "verify"))
 	})
 }
 
@@ -268,6 +319,9 @@ type load struct {
 	done    []atomic.Int64
 	views   [busyItems]atomic.Int64
 	liked   []map[[2]int]bool
+
+	mu   sync.Mutex
+	took []time.Duration
 }
 
 func startLoad(t *testing.T, regions []*region) *load {
@@ -277,15 +331,18 @@ func startLoad(t *testing.T, regions []*region) *load {
 		l.liked = append(l.liked, liked)
 		l.clients.Go(func() error {
 			for !l.stopped.Load() {
-				user, ms := 8000+100*n+rng.IntN(100), []likes.Mutation(nil)
+				user, ms := firstUser+1000+100*n+rng.IntN(100), []likes.Mutation(nil)
 				for i := range busyItems {
 					o := []likes.Op{likes.Set, likes.Set, likes.Clear}[rng.IntN(3)]
 					ms, liked[[2]int{user, i}] = append(ms, op(o, user, firstBusy+i)), o == likes.Set
 				}
-				viewed := rng.IntN(busyItems)
+				viewed, began := rng.IntN(busyItems), time.Now()
 				if _, err := apply(t.Context(), r.client, append(ms, view(firstBusy+viewed))...); err != nil {
 					return err
 				}
+				l.mu.Lock()
+				l.took = append(l.took, time.Since(began))
+				l.mu.Unlock()
 				l.views[viewed].Add(1)
 				l.done[n].Add(busyItems)
 			}
@@ -295,11 +352,18 @@ func startLoad(t *testing.T, regions []*region) *load {
 	return l
 }
 
-// await returns when every region has taken so many more operations.
-func (l *load) await(t *testing.T, more int64) {
+// await returns when every region has taken so many more operations, with the P99 of their latency.
+func (l *load) await(t *testing.T, more int64) time.Duration {
 	t.Helper()
+	l.mu.Lock()
+	l.took = nil
+	l.mu.Unlock()
+	from := make([]int64, len(l.done))
+	for n := range from {
+		from[n] = l.done[n].Load()
+	}
 	for n := range l.done {
-		want := l.done[n].Load() + more
+		want := from[n] + more
 		require.NoError(t, until(t.Context(), func() error {
 			if l.done[n].Load() < want {
 				return fmt.Errorf("%s takes no likes", names[n])
@@ -307,6 +371,10 @@ func (l *load) await(t *testing.T, more int64) {
 			return nil
 		}))
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	slices.Sort(l.took)
+	return l.took[len(l.took)*99/100]
 }
 
 func (l *load) stop(t *testing.T) {

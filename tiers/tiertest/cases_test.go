@@ -15,7 +15,7 @@ import (
 )
 
 // built are the parts of the project that exist: their rows need a test, of whatever kind.
-var built = map[string]bool{"tier 1": true, "tier 2": true, "tier 3": true, "tier 4": true, "people": true, "migrate": true}
+var built = map[string]bool{"tier 1": true, "tier 2": true, "tier 3": true, "tier 4": true, "tier 5": true, "people": true, "migrate": true}
 
 // due are rows of a built part that belong to work of a later step.
 var due = map[int]string{}

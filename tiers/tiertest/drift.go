@@ -2,6 +2,7 @@ package tiertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
@@ -27,4 +28,23 @@ func Drift(ctx context.Context, dsn string, k store.Key, n int64) error {
 		err = fmt.Errorf("%d counters of %v", tag.RowsAffected(), k)
 	}
 	return err
+}
+
+// DriftSplit is [Drift] for a database of tier 4 or 5.
+func DriftSplit(ctx context.Context, dsn string, k store.Key, n int64) error {
+	if k.Counter.IsTally() {
+		return Drift(ctx, dsn, k, n)
+	}
+	conn, err := pgx.Connect(ctx, dsn)
+	if err != nil {
+		return err
+	}
+	tag, err := conn.Exec(ctx, `with dirty as (
+		insert into cache_dirty (counters, types, items, users) values (array[$2::smallint], array[$3::smallint], array[$4::bigint], array[0::bigint]))
+		update edge_counts set count = count + $1, changes = changes + 1
+		where counter = $2 and item_type = $3 and item_id = $4 and shard = generation % 2`, n, k.Counter, k.Item.Type, k.Item.ID)
+	if err == nil && tag.RowsAffected() == 0 {
+		err = fmt.Errorf("there is no counter %v", k)
+	}
+	return errors.Join(err, conn.Close(ctx))
 }
