@@ -88,11 +88,12 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("a preload of %d edges: %d users and %d items have no more than %d",
 			c.Preload, c.Population.Users, c.Population.Items, c.Population.Users*c.Population.Items)
 	}
-	l := c.load()
+	l := c.Load()
 	return l.Validate()
 }
 
-func (c *Config) load() load.Config {
+// Load returns the run as the generator sees it.
+func (c *Config) Load() load.Config {
 	address := c.URL.Host
 	if c.URL.Port() == "" {
 		address = net.JoinHostPort(c.URL.Hostname(), "80")
@@ -151,7 +152,7 @@ func (c *Config) progress(done, total int64) {
 
 // measure generates the load and fills in what it found.
 func (c *Config) measure(ctx context.Context, r *result.Run) error {
-	l := c.load()
+	l := c.Load()
 	watch, wal := newWatch(c.Watch), newLogWatch(ctx, c.Log)
 	before := c.readMetrics(ctx, c.Warmup)
 	watch.start(ctx, c.Warmup)

@@ -34,8 +34,8 @@ func (l *lab) ask(ctx context.Context, tier int, f func(*pgx.Conn) error) error 
 	return f(conn)
 }
 
-// backlog is how many records of the log the database has not applied.
-func (l *lab) backlog(ctx context.Context, tier int) (left int64, err error) {
+// ends returns where each partition of a tier's log ends.
+func (l *lab) ends(ctx context.Context, tier int) (map[int]int64, error) {
 	transport := &kafka.Transport{}
 	defer transport.CloseIdleConnections()
 	c := &kafka.Client{Addr: kafka.TCP(l.kafka.Addr()), Transport: transport}
@@ -46,17 +46,30 @@ func (l *lab) backlog(ctx context.Context, tier int) (left int64, err error) {
 	}
 	resp, err := c.ListOffsets(ctx, req)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
+	ends := map[int]int64{}
 	for _, p := range resp.Topics[topic] {
 		if p.Error != nil {
-			return 0, fmt.Errorf("the end of partition %d: %w", p.Partition, p.Error)
+			return nil, fmt.Errorf("the end of partition %d: %w", p.Partition, p.Error)
 		}
-		left += p.LastOffset
+		ends[p.Partition] = p.LastOffset
+	}
+	return ends, nil
+}
+
+// backlog is how many records of the log the database has not applied.
+func (l *lab) backlog(ctx context.Context, tier int) (left int64, err error) {
+	ends, err := l.ends(ctx, tier)
+	if err != nil {
+		return 0, err
+	}
+	for _, end := range ends {
+		left += end
 	}
 	var next int64
 	err = l.ask(ctx, tier, func(conn *pgx.Conn) error {
-		return conn.QueryRow(ctx, "select coalesce(sum(next), 0)::bigint from likectl_log where topic = $1", topic).Scan(&next)
+		return conn.QueryRow(ctx, "select coalesce(sum(next), 0)::bigint from likectl_log where topic = $1", topicOf(tier)).Scan(&next)
 	})
 	return left - next, err
 }

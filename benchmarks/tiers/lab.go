@@ -88,19 +88,20 @@ func openLab(ctx context.Context, top int) (l *lab, err error) {
 }
 
 // makeDatabase makes the database of a tier, with its schema.
-func (l *lab) makeDatabase(ctx context.Context, tier int) error {
-	name := "tier" + strconv.Itoa(tier)
+func (l *lab) makeDatabase(ctx context.Context, tier int) (err error) {
+	if l.dsns[tier], err = l.newDatabase(ctx, "tier"+strconv.Itoa(tier)); err == nil {
+		_, err = l.Command(ctx, l.env(tier), "schema", "up", "--data", l.Data)
+	}
+	return err
+}
+
+func (l *lab) newDatabase(ctx context.Context, name string) (dsn string, err error) {
 	conn, err := pgx.Connect(ctx, l.pg.DSN("postgres"))
 	if err != nil {
-		return err
+		return "", err
 	}
-	defer func() { _ = conn.Close(ctx) }()
-	if _, err := conn.Exec(ctx, "create database "+name); err != nil {
-		return err
-	}
-	l.dsns[tier] = l.pg.DSN(name)
-	_, err = l.Command(ctx, l.env(tier), "schema", "up", "--data", l.Data)
-	return err
+	_, err = conn.Exec(ctx, "create database "+name)
+	return l.pg.DSN(name), errors.Join(err, conn.Close(ctx))
 }
 
 // env is what the processes of a tier are told.
@@ -123,6 +124,7 @@ func topicOf(tier int) string { return "tier" + strconv.Itoa(tier) }
 // system is what is measured: the processes of one tier.
 type system struct {
 	tier      int
+	env       []string // besides the tier's
 	api       *process.Process
 	aggregate *process.Process // nil: the API does it all
 	url       *url.URL
@@ -133,8 +135,8 @@ type system struct {
 const nobody = 0
 
 // start starts the processes of a tier and returns once they are ready.
-func (l *lab) start(ctx context.Context, tier int) (s *system, err error) {
-	s = &system{tier: tier}
+func (l *lab) start(ctx context.Context, tier int, env ...string) (s *system, err error) {
+	s = &system{tier: tier, env: env}
 	if tier == nobody {
 		s.api, err = process.Start(ctx, l.Dir, nil, l.Self, func(addr string) []string { return []string{"nothing", addr, l.Data} })
 	} else {
@@ -142,7 +144,7 @@ func (l *lab) start(ctx context.Context, tier int) (s *system, err error) {
 		if tier >= 3 {
 			roles = "api,reconciler"
 		}
-		s.api, s.admin, err = l.serve(ctx, tier, roles, l.Data)
+		s.api, s.admin, err = l.serve(ctx, s, roles, l.Data)
 	}
 	if err != nil {
 		return nil, err
@@ -182,17 +184,17 @@ func (l *lab) startAggregator(ctx context.Context, s *system) error {
 	if err := os.WriteFile(datadir.SecretIn(data), secret, 0o600); err != nil {
 		return err
 	}
-	s.aggregate, _, err = l.serve(ctx, s.tier, "aggregator", data)
+	s.aggregate, _, err = l.serve(ctx, s, "aggregator", data)
 	return err
 }
 
 // serve starts `likectl serve`; an aggregator listens on its admin address alone.
-func (l *lab) serve(ctx context.Context, tier int, roles, data string) (p *process.Process, admin string, err error) {
+func (l *lab) serve(ctx context.Context, s *system, roles, data string) (p *process.Process, admin string, err error) {
 	other, err := porttest.Addr(ctx)
 	if err != nil {
 		return nil, "", err
 	}
-	env := append(l.env(tier), "LIKECTL_STOP_DELAY=0s")
+	env := append(append(l.env(s.tier), "LIKECTL_STOP_DELAY=0s"), s.env...)
 	p, err = process.Start(ctx, l.Dir, env, l.Likectl, func(addr string) []string {
 		listen, admin := addr, other
 		if roles == "aggregator" {

@@ -7,7 +7,8 @@
 // It prints the processor time that each process takes for a like, what the fastest
 // rate is, latency at 70 % of it, and for tier 3 how long after an answer the database
 // has the like and how fast an aggregator catches up. Beside them stands the API with a
-// service that does nothing. After every run the counts are compared with their edges:
+// service that does nothing. Then come tier 4's hot item and filter, and migrations under load.
+// After every run the counts are compared with their edges:
 // one difference, and nothing is published.
 package main
 
@@ -19,6 +20,9 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	"likectl/benchmarks/process"
@@ -31,6 +35,14 @@ type options struct {
 	top    int
 	rate   float64
 	out    string
+	only   *regexp.Regexp // nil: everything
+}
+
+func (o options) wants(name string) bool { return o.only == nil || o.only.MatchString(name) }
+
+// cases are those that are wanted.
+func (o options) cases() []Case {
+	return slices.DeleteFunc(cases(o.top), func(c Case) bool { return !o.wants(c.name()) })
 }
 
 func main() {
@@ -43,6 +55,10 @@ func main() {
 	flag.IntVar(&o.top, "top", 4, "the highest `tier` that is measured")
 	flag.Float64Var(&o.rate, "rate", 2000, "likes per second of the runs that compare processor time")
 	flag.StringVar(&o.out, "out", "benchmarks/results", "`folder` of the result")
+	flag.Func("only", "measure and print only what matches this `regexp`, such as 'hot, processor', 'spread' or 'moves'", func(text string) (err error) {
+		o.only, err = regexp.Compile(text)
+		return err
+	})
 	flag.Parse()
 	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.rate <= 0 || o.top < 1 || o.top > 4 {
 		fmt.Fprintln(os.Stderr, "tiers: want flags alone: a length of 1s or more, 1 round or more, a rate above 0, a top from 1 to 4")
@@ -63,7 +79,7 @@ func run(ctx context.Context, o options) (err error) {
 	defer func() { err = errors.Join(err, l.Close()) }()
 	r := newReport(o)
 	for round := range o.rounds {
-		for _, c := range cases(o.top) {
+		for _, c := range o.cases() {
 			fmt.Fprintf(os.Stderr, "%d of %d   %s\n", round+1, o.rounds, c.name())
 			m, err := l.measure(ctx, c, o)
 			switch {
@@ -76,13 +92,32 @@ func run(ctx context.Context, o options) (err error) {
 			}
 		}
 	}
-	if r.space, err = l.space(ctx, 1); err != nil {
-		return fmt.Errorf("nothing is published: space: %w", err)
+	if err := l.publish(ctx, r); err != nil {
+		return fmt.Errorf("nothing is published: %w", err)
 	}
-	name := filepath.Join(o.out, "tiers.md")
-	text := r.markdown()
-	if _, err := io.WriteString(os.Stdout, text); err != nil {
+	return nil
+}
+
+// publish prints the rounds, measures and prints what is measured once, and stores a whole result.
+func (l *lab) publish(ctx context.Context, r *report) error {
+	var all strings.Builder
+	out := io.MultiWriter(&all, os.Stdout)
+	_, err := io.WriteString(out, r.markdown())
+	for _, part := range []struct {
+		name    string
+		top     int
+		measure func(context.Context, options) (string, error)
+	}{{"space", 1, l.space}, {"spread", 4, l.spread}, {"moves", 2, l.moves}} {
+		if err == nil && r.o.top >= part.top && r.o.wants(part.name) {
+			var text string
+			if text, err = part.measure(ctx, r.o); err == nil {
+				_, err = io.WriteString(out, text)
+			}
+		}
+	}
+	if err != nil || r.o.only != nil {
 		return err
 	}
+	name, text := filepath.Join(r.o.out, "tiers.md"), all.String()
 	return os.WriteFile(name, []byte(text), 0o644) //nolint:gosec // results are for everybody
 }

@@ -15,7 +15,6 @@ type report struct {
 	started time.Time
 	machine result.Machine
 	of      map[Case][]Measured
-	space   space
 	empty   []string // what is missing, and why
 }
 
@@ -49,7 +48,6 @@ func (r *report) markdown() string {
 	if r.o.top >= 3 {
 		r.caught(&b)
 	}
-	r.space.markdown(&b)
 	if len(r.empty) > 0 {
 		fmt.Fprintf(&b, "\n## Missing\n\nOf these, %d runs one after the other said nothing:\n\n- %s\n", attempts, strings.Join(r.empty, "\n- "))
 	}
@@ -59,7 +57,7 @@ func (r *report) markdown() string {
 // processors is the table of what a like costs at one rate.
 func (r *report) processors(b *strings.Builder) {
 	fmt.Fprintf(b, "## Processor time of a like at %.0f/s, in microseconds\n\n| | likectl | aggregator | Postgres | Redis | Kafka | Cassandra | sum | likes per write of a counter | P99 ms |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n", r.o.rate)
-	for _, c := range cases(r.o.top) {
+	for _, c := range r.o.cases() {
 		if c.kind != cpu {
 			continue
 		}
@@ -81,7 +79,7 @@ func (r *report) knees(b *strings.Builder) {
 		"*Late* is by how much the generator itself was late at its 99th percentile; it is part of P99.\n\n"+
 		"Processor time is that of all servers at 70 %, in microseconds a like or count.\n\n"+
 		"| | likes or counts/s | processor time | P50 ms | P99 ms | late ms | counted P50 ms | counted P99 ms |\n|---|--:|--:|--:|--:|--:|--:|--:|\n")
-	for _, c := range cases(r.o.top) {
+	for _, c := range r.o.cases() {
 		if c.kind == knee {
 			fmt.Fprintf(b, "| %s | %.0f |", strings.TrimSuffix(c.name(), ", "+knee), r.median(c, func(m Measured) float64 { return m.Rate }))
 			for _, of := range []func(Measured) float64{
@@ -98,7 +96,7 @@ func (r *report) knees(b *strings.Builder) {
 // caught is the table of aggregators that come back.
 func (r *report) caught(b *strings.Builder) {
 	fmt.Fprint(b, "\n## An aggregator that was away\n\n| | live rate, likes/s | it takes, likes/s | times |\n|---|--:|--:|--:|\n")
-	for _, c := range cases(r.o.top) {
+	for _, c := range r.o.cases() {
 		if c.kind == catchUp {
 			live, took := r.median(c, func(m Measured) float64 { return m.Rate }), r.median(c, func(m Measured) float64 { return m.CaughtUp })
 			fmt.Fprintf(b, "| tier %d, %s | %.0f | %.0f | %.1f |\n", c.tier, c.mix, live, took, took/live)

@@ -3,18 +3,16 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 )
 
-// space is what edges take in Postgres, with their indexes, beside the leanest table that
+// space measures what edges take in Postgres, with their indexes, beside the leanest table that
 // has the same columns and serves the same two orders. Both were filled in the order in
 // which the likes came.
-type space struct{ edges, bytes, leanest int64 }
-
-func (l *lab) space(ctx context.Context, tier int) (s space, err error) {
-	return s, l.ask(ctx, tier, func(conn *pgx.Conn) error {
+func (l *lab) space(ctx context.Context, _ options) (string, error) {
+	var s struct{ edges, bytes, leanest int64 }
+	err := l.ask(ctx, 1, func(conn *pgx.Conn) error {
 		_, err := conn.Exec(ctx, `
 			create table leanest (item_id bigint not null, user_id bigint not null, clock bigint not null, liked_at timestamptz not null,
 				counter smallint not null, item_type smallint not null, liked bool not null, was bool not null,
@@ -27,10 +25,7 @@ func (l *lab) space(ctx context.Context, tier int) (s space, err error) {
 		return conn.QueryRow(ctx, "select (select count(*) from edges), pg_total_relation_size('edges'), pg_total_relation_size('leanest')").
 			Scan(&s.edges, &s.bytes, &s.leanest)
 	})
-}
-
-func (s space) markdown(b *strings.Builder) {
 	edges := float64(max(s.edges, 1))
-	fmt.Fprintf(b, "\n## Space\n\nAt tier 1 %d edges take %.0f bytes each in Postgres with both indexes, after all these runs; the leanest table\n"+
-		"with the same columns and orders takes %.0f: %.2f times.\n", s.edges, float64(s.bytes)/edges, float64(s.leanest)/edges, float64(s.bytes)/float64(max(s.leanest, 1)))
+	return fmt.Sprintf("\n## Space\n\nAt tier 1 %d edges take %.0f bytes each in Postgres with both indexes, after all these runs; the leanest table\n"+
+		"with the same columns and orders takes %.0f: %.2f times.\n", s.edges, float64(s.bytes)/edges, float64(s.leanest)/edges, float64(s.bytes)/float64(max(s.leanest, 1))), err
 }
