@@ -1,8 +1,8 @@
 #!/bin/bash
 # Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it.
 #   test.sh [PART...]        default: all parts
-# After everything is installed and compiled, tests with servers run beside those without. Fleets come last and alone:
-# they judge modes and timeouts. More at once is slower on two cores, since waiting servers poll.
+# After everything is installed and compiled, three lanes run side by side. Fleets come last, since they judge modes and
+# timeouts; beside them run only the checks that need nothing but the processor, at the lowest priority.
 # A failed part does not end the run. The run ends with the skipped tests, the slowest ones, and the time of each part.
 # New packages and tests are found without a change here. Logs are kept in .cache/test.
 set -uo pipefail
@@ -42,40 +42,41 @@ tests() { # NAME ARGUMENT...: go test, with a report of what fails
   go test -json -count=1 -vet=off -timeout 30m "$@" | tee "$logs/$name.json" | "$work/report"
 }
 
-# Fleets run likectl in processes of their own, which the race detector would not see. Nor does it need to see test support.
-# Tier 4's suites would take too long under it; the nightly shard `shuffle` runs them so.
-fleets='^likectl/tiers/balancetest$'
-plain='^likectl/(tiers/tiertest|tiers/tier4|migrate/e2etest|testcontainers|benchmarks)(/|$)'
+# Under the race detector, tests on servers take several times as long. It sees the packages without servers whole, and of the
+# others the tests that contend; the nightly shard `shuffle` races them all. Fleets run likectl in processes that it would not see.
+contending='Concurrent|DoNotDeadlock|ComeAndGo|^Test(Apply|Counts)_|^Test(LedgerSuite|WritersReaders|PromotingAndFolding|Conflicts)'
+fleets=likectl/tiers/balancetest
 imports=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | sort -r) || exit
-tested=$(cut -d' ' -f1 <<<"$imports")
-raced=$(grep -vE "$fleets|$plain" <<<"$tested")
-with_servers=$(grep -E '[[ ]likectl/testcontainers[] ]' <<<"$imports" | cut -d' ' -f1)
+pick() { grep -E "$1" <<<"$2"; }
+omit() { grep -vxF "$1" <<<"$2"; }
+tested=$(omit $fleets "$(cut -d' ' -f1 <<<"$imports")")
+logged=$(pick '^likectl/tiers/(tier[345]|internal/logtier)$' "$tested")
+stores=$(pick '^likectl/(tiers/tier[12]|pkg/store/(postgres|redis|kafka))$' "$tested")
+# Commands, file formats and test support have next to no concurrency of their own.
+units=$(pick '^likectl/(pkg|tiers|migrate)(/|$)' "$(grep -vE '[[ ]likectl/testcontainers[] ]' <<<"$imports" | cut -d' ' -f1)" |
+  grep -vE '/pkg/(config|export|deadletter)$')
+commands=$(omit "$logged"$'\n'"$stores"$'\n'"$units" "$tested")
 
 # Compiling beside the tests would take their processor time.
 compile() {
   make -s build && go build -o "$work/report" ./testcontainers/report &&
     go build -tags killpoints -o "$LIKECTL_TEST_BIN/likectl-killpoints" ./cmd/likectl &&
-    go list -export -deps -test $(grep -E "$fleets|$plain" <<<"$tested") >/dev/null &&
-    go list -export -deps -test "${race[@]}" $raced >/dev/null
+    go list -export -deps -test $logged $stores $commands $fleets >/dev/null &&
+    go list -export -deps -test "${race[@]}" $logged $stores $units >/dev/null
 }
 install() { step images testcontainers/images/setup.sh; step tools testcontainers/tools.sh; } # both use apt
 
-servers() {
-  part race tests race -p 2 "${race[@]}" -skip "$simulations" $(grep -xF "$with_servers" <<<"$raced")
-  part plain tests plain -p 1 $(grep -E "$plain" <<<"$tested")
+with_a_log() { part logged tests logged -p 1 -skip "$simulations|$contending" $logged; }
+without_a_log() {
+  part stores tests stores -p 1 -skip "$simulations|$contending" $stores
+  part race tests race -p 1 "${race[@]}" -run "$contending" $logged $stores
 }
-serverless() {
-  part units tests units -p 1 "${race[@]}" -skip "$simulations" $(grep -vxF "$with_servers" <<<"$raced")
+the_rest() {
+  part units tests units -p 1 "${race[@]}" -skip "$simulations" $units
+  part commands tests commands -p 1 $commands
   part manual testcontainers/readme.sh
   part schemathesis testcontainers/schemathesis.sh
 }
-suites() {
-  serverless &
-  servers
-  wait
-  part fleets tests fleets -parallel 1 $(grep -E "$fleets" <<<"$tested")
-}
-# These need only the processor, and get what the others leave of it.
 spare() {
   renice -n 19 -p $BASHPID >/dev/null
   part modules go mod tidy -diff
@@ -91,8 +92,12 @@ lane install
 step compile compile
 wait
 ! failed || exit
-lane suites
+lane with_a_log
+lane without_a_log
+lane the_rest
+wait
 lane spare
+lane part fleets tests fleets -parallel 2 $fleets
 wait
 [ $# = 0 ] || for name; do grep -q "^$name " "$work/parts" || { echo "there is no part $name" >&2; exit 2; }; done
 ! failed

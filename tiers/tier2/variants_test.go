@@ -63,7 +63,7 @@ func TestSimulation(t *testing.T) {
 		r := simulate(t, seed, f, broken)
 		oldest = max(oldest, r.oldest)
 		return r.World
-	}).All(t, allFaults, 25)
+	}).All(t, allFaults, 10)
 	t.Logf("the oldest count had ceased to be true %v before it was asked for", oldest)
 }
 

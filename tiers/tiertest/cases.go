@@ -39,7 +39,7 @@ func serviceCases() []caseCheck {
 		{number: 35, run: case35},
 		{number: 45, run: checkResultCount},
 		{number: 73, run: case73, needs: needsAuditor},
-		{number: 108, run: func(e *env) { checkWalk(e, 5565, likes.MaxPage/4) }},
+		{number: 108, run: func(e *env) { checkWalk(e, longtest.Pick(1065, 5565), likes.MaxPage/4) }},
 	}
 }
 
@@ -95,6 +95,11 @@ func case4(e *env) {
 func (e *env) agree(item likes.Item, gs []likes.Edge) {
 	e.Helper()
 	e.settle()
+	e.agreeNow(item, gs)
+}
+
+func (e *env) agreeNow(item likes.Item, gs []likes.Edge) {
+	e.Helper()
 	var liked []likes.UserID
 	for _, g := range gs {
 		if e.has(g).Liked {
@@ -187,8 +192,9 @@ func case10(e *env) {
 		return nil
 	})
 	require.Zero(e, below.Load(), "counts below 0")
+	e.settle()
 	for _, item := range all {
-		e.agree(item, edges(item, users...))
+		e.agreeNow(item, edges(item, users...))
 	}
 }
 
@@ -320,7 +326,7 @@ func case32(e *env) {
 }
 
 func case35(e *env) {
-	for range 5 {
+	for range longtest.Pick(2, 5) {
 		item := e.item()
 		gs := edges(item, e.users(9)...)
 		for range 30 {

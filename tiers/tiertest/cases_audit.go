@@ -1,6 +1,9 @@
 package tiertest
 
 import (
+	"errors"
+	"time"
+
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
@@ -64,6 +67,9 @@ func case73(e *env) {
 				require.NoError(e, e.Drift(e.Context(), keyOf(item), off))
 			}
 			d, err := e.Auditor.Repair(e.Context(), keyOf(item))
+			for began := time.Now(); errors.Is(err, likes.ErrUnavailable) && time.Since(began) < patience; { // too busy: nothing was changed
+				d, err = e.Auditor.Repair(e.Context(), keyOf(item))
+			}
 			require.NoError(e, err)
 			if drifted {
 				require.Equal(e, int64(off), d.Stored-d.Edges, "a repair measures the drift and nothing else")

@@ -113,15 +113,18 @@ func checkMalformed(e *env) {
 		"clock below zero": replay(likes.Set, good, -1),
 		"after too great":  {Op: likes.Set, Edge: good, After: math.MaxInt64},
 	}
+	applied := map[likes.Edge]bool{}
 	for name, m := range bad {
 		valid := set(e.edge())
 		rs := e.any().Apply(e.Context(), []likes.Mutation{valid, m, valid})
 		require.Len(e, rs, 3, name)
 		require.ErrorIs(e, rs[1].Err, likes.ErrInvalid, name)
 		require.Equal(e, likes.Result{Err: rs[1].Err}, rs[1], "%s: if Err is set nothing else is", name)
-		e.settle()
-		applied := rs[0].Err == nil
-		require.Equal(e, applied, e.has(valid.Edge).Liked, "%s: a valid neighbour is applied if and only if it is answered", name)
+		applied[valid.Edge] = rs[0].Err == nil
+	}
+	e.settle()
+	for g, want := range applied {
+		require.Equal(e, want, e.has(g).Liked, "a valid neighbour is applied if and only if it is answered")
 	}
 	require.Zero(e, e.count(good.Item).N)
 	require.Zero(e, e.countOf(likes.Views, good.Item).N)

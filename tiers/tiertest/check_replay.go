@@ -103,8 +103,10 @@ func checkEqualClocks(e *env) {
 func checkCommute(e *env) {
 	orders := [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
 	for last := range 2 {
-		for _, order := range orders {
+		gs := make([]likes.Edge, len(orders))
+		for i, order := range orders {
 			g := e.edge()
+			gs[i] = g
 			var ms []likes.Mutation
 			for _, n := range order {
 				op := likes.Set
@@ -119,8 +121,10 @@ func checkCommute(e *env) {
 			for _, r := range e.any().Apply(e.Context(), ms[1:]) { // two in one call
 				require.NoError(e, r.Err)
 			}
-			e.settle()
-			require.Equal(e, last == 0, e.has(g).Liked, "order %v", order)
+		}
+		e.settle()
+		for i, g := range gs {
+			require.Equal(e, last == 0, e.has(g).Liked, "order %v", orders[i])
 			require.Equal(e, past(12), e.has(g).Clock)
 			require.Equal(e, last == 0, e.count(g.Item).N == 1)
 		}

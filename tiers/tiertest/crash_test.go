@@ -10,6 +10,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/datadir"
+	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
 )
@@ -71,6 +72,7 @@ func TestCrashPostgres(t *testing.T) {
 // TestCrashCatchesAckBeforeCommit tests the suite: a binary that answers before
 // it has committed is found out.
 func TestCrashCatchesAckBeforeCommit(t *testing.T) {
+	longtest.Only(t, "crashes") // it builds a third binary
 	target := embedded(t, "ackbeforecommit")
 	target.Kills, target.Between = 5, 300
 	tiertest.CrashCatches(t, target)

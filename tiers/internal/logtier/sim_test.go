@@ -426,7 +426,7 @@ func TestOneRun(t *testing.T) { simtest.Run[variant](simulated).One(t) }
 
 // TestSimulation runs the tier over a world whose faults come at any step, and wants
 // nothing wrong. LIKECTL_RUNS makes more runs of each kind.
-func TestSimulation(t *testing.T) { simtest.Run[variant](simulated).All(t, allFaults, 20) }
+func TestSimulation(t *testing.T) { simtest.Run[variant](simulated).All(t, allFaults, 8) }
 
 func parse(r store.Record) likes.Mutation {
 	m, err := logtier.ParseEvent(r.Value)

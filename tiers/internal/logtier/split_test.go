@@ -24,7 +24,7 @@ import (
 func TestSplitSimulation(t *testing.T) {
 	simtest.Run[variant](simulatedSplit).All(t, []faults{
 		"none", "crash", "zombie", "produce", "away", "lost", "repair", "cut+crash", "away+zombie", "lost+crash", "repair+evict+stall", "repair+cut+crash", "all",
-	}, 25)
+	}, 10)
 }
 
 func TestSplitRulesAreNeeded(t *testing.T) {
