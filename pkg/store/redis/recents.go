@@ -83,7 +83,7 @@ func (s *Store) Beat(ctx context.Context, beats []store.Beat) error {
 	}
 	if err := beatScript.Run(ctx, s.client, []string{s.beatsKey()}, args...).Err(); err != nil {
 		s.client.ReloadState(ctx)
-		return likes.Errorf(likes.ErrUncertain, "give %d signs of life in %s: %w", len(beats), s, err)
+		return likes.Errorf(likes.ErrUncertain, "write %d heartbeats to %s: %w", len(beats), s, err)
 	}
 	return nil
 }
