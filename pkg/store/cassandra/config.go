@@ -82,7 +82,7 @@ func (c Config) cluster(keyspace string) (*gocql.ClusterConfig, error) {
 	cluster.HostFilter = gocql.DataCentreHostFilter(c.Datacenter)
 	cluster.PoolConfig.HostSelectionPolicy = gocql.DCAwareRoundRobinPolicy(c.Datacenter)
 	if keyspace != "" && !c.anyNode {
-		cluster.PoolConfig.HostSelectionPolicy = ownKeyspace{gocql.TokenAwareHostPolicy(cluster.PoolConfig.HostSelectionPolicy), keyspace}
+		cluster.PoolConfig.HostSelectionPolicy = ownKeyspace{gocql.TokenAwareHostPolicy(noHostIsRemote{cluster.PoolConfig.HostSelectionPolicy}), keyspace}
 	}
 	// The driver's 200 µs become a millisecond of an idle process's timers, on every round trip.
 	cluster.WriteCoalesceWaitTime = 0
@@ -107,6 +107,14 @@ func (p ownKeyspace) KeyspaceChanged(e gocql.KeyspaceUpdateEvent) {
 	if e.Keyspace == p.name {
 		p.HostSelectionPolicy.KeyspaceChanged(e)
 	}
+}
+
+// noHostIsRemote keeps gocql 1.7 from a panic. While its token ring is empty, as when the last node
+// returns with another address, it asks whether a nil host is local.
+type noHostIsRemote struct{ gocql.HostSelectionPolicy }
+
+func (p noHostIsRemote) IsLocal(h *gocql.HostInfo) bool {
+	return h != nil && p.HostSelectionPolicy.IsLocal(h)
 }
 
 func (c Config) logger() *slog.Logger {
