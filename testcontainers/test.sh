@@ -1,8 +1,8 @@
 #!/bin/bash
 # Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it.
 #   test.sh [PART...]        default: all parts
-# After everything is installed and compiled, three lanes run side by side. Fleets come last, since they judge modes and
-# timeouts; beside them run only the checks that need nothing but the processor, at the lowest priority.
+# After everything is installed and compiled, two lanes run side by side. Fleets come last and alone: they judge modes and
+# timeouts. More at once is no faster on two cores, and makes backends look down.
 # A failed part does not end the run. The run ends with the skipped tests, the slowest ones, and the time of each part.
 # New packages and tests are found without a change here. Logs are kept in .cache/test.
 set -uo pipefail
@@ -66,17 +66,19 @@ compile() {
 }
 install() { step images testcontainers/images/setup.sh; step tools testcontainers/tools.sh; } # both use apt
 
-with_a_log() { part logged tests logged -p 1 -skip "$simulations|$contending" $logged; }
-without_a_log() {
-  part stores tests stores -p 1 -skip "$simulations|$contending" $stores
+heavy() {
+  part logged tests logged -p 1 -skip "$simulations|$contending" $logged
   part race tests race -p 1 "${race[@]}" -run "$contending" $logged $stores
+  spare
 }
-the_rest() {
+light() {
+  part stores tests stores -p 1 -skip "$simulations|$contending" $stores
   part units tests units -p 1 "${race[@]}" -skip "$simulations" $units
   part commands tests commands -p 1 $commands
   part manual testcontainers/readme.sh
   part schemathesis testcontainers/schemathesis.sh
 }
+# These need only the processor, and get what the other lane leaves of it.
 spare() {
   renice -n 19 -p $BASHPID >/dev/null
   part modules go mod tidy -diff
@@ -92,12 +94,10 @@ lane install
 step compile compile
 wait
 ! failed || exit
-lane with_a_log
-lane without_a_log
-lane the_rest
+lane heavy
+lane light
 wait
-lane spare
-lane part fleets tests fleets -parallel 2 $fleets
+lane part fleets tests fleets -parallel 1 $fleets
 wait
 [ $# = 0 ] || for name; do grep -q "^$name " "$work/parts" || { echo "there is no part $name" >&2; exit 2; }; done
 ! failed

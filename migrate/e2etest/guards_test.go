@@ -13,6 +13,7 @@ import (
 
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/porttest"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
@@ -59,11 +60,13 @@ func TestPlanRefusesAndChangesNothing(t *testing.T) {
 	f.requireAt("none", 2)
 }
 
-func TestFenceThroughAPooler(t *testing.T) {
+// At night it goes through a pooler. PgBouncer 1.18 can crash on a cancelled query, as at the end of a step.
+func TestFence(t *testing.T) {
 	f := newFleet(t)
 	server := containers.SharedPostgres(t)
-	direct := server.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
-	f.dsn = containers.StartPgBouncer(t, server.Addr(), 10).Through(t, direct)
+	if f.dsn = newDatabase(t); longtest.Pick(false, true) {
+		f.dsn = containers.StartPgBouncer(t, server.Addr(), 10).Through(t, f.dsn)
+	}
 	f.start(1)
 	l := startLoad(f)
 	missed, err := postgres.Open(t.Context(), postgres.Config{

@@ -52,7 +52,7 @@ func Metamorphic(t *testing.T, h Harness) {
 }
 
 func metamorphic(e *env, seed uint64, ops int) error {
-	program := generate(rand.New(rand.NewPCG(seed, 1)), ops, len(e.Services), e.Restart != nil)
+	program := generate(rand.New(rand.NewPCG(seed, 1)), ops, len(e.Services), e.Restart != nil, e.takesFuture())
 	err := newPair(e).run(program)
 	if err == nil {
 		return nil
@@ -61,9 +61,13 @@ func metamorphic(e *env, seed uint64, ops int) error {
 	return fmt.Errorf("%w\nthe same with fewer operations: %w\n%s", err, newPair(e).run(program), strings.Join(program, "\n"))
 }
 
+// takesFuture says whether programs have replays from the future. With a log, an operation over
+// one is uncertain unless it is applied within 2 s of real time, which only a quiet machine keeps.
+func (e *env) takesFuture() bool { return longtest.Pick(e.contract.Tier < 3, true) }
+
 // generate writes a program, one call a line: the instance, then what it is asked.
 // Several mutations of one call are separated by semicolons.
-func generate(rng *rand.Rand, n, instances int, restarts bool) []string {
+func generate(rng *rand.Rand, n, instances int, restarts, future bool) []string {
 	mutation := func() string {
 		edge := fmt.Sprintf("u%d i%d", 1+rng.IntN(metaUsers), 1+rng.IntN(metaItems))
 		if rng.IntN(5) == 0 {
@@ -81,7 +85,7 @@ func generate(rng *rand.Rand, n, instances int, restarts bool) []string {
 		case 0:
 			return "replay " + op + edge + fmt.Sprintf(" @%d", past(rng.IntN(50)))
 		case 1: // rarely from the future, far enough apart for issues between
-			if rng.IntN(4) == 0 {
+			if rng.IntN(4) == 0 && future {
 				at := time.Date(2060, 1, 1, rng.IntN(50), 0, 0, 0, time.UTC)
 				return "replay " + op + edge + fmt.Sprintf(" @%d", likes.ClockAt(at, 2))
 			}
@@ -142,7 +146,7 @@ func metaClients(e *env, seed uint64, ops int) error {
 	for client := range clients {
 		p := newPair(e)
 		p.items, p.oracle, p.alone = shared.items, shared.oracle, false
-		program := generate(rand.New(rand.NewPCG(seed, uint64(2+client))), ops/clients, len(e.Services), false)
+		program := generate(rand.New(rand.NewPCG(seed, uint64(2+client))), ops/clients, len(e.Services), false, e.takesFuture())
 		go func() { errs <- errors.Join(p.run(program), p.compare()) }()
 	}
 	var all []error

@@ -441,7 +441,7 @@ func TestReducing(t *testing.T) {
 	err := metamorphic(e, 7, 400)
 	require.ErrorContains(t, err, "with fewer operations")
 	t.Log(err)
-	program := generate(rand.New(rand.NewPCG(7, 1)), 400, 1, false)
+	program := generate(rand.New(rand.NewPCG(7, 1)), 400, 1, false, true)
 	program = reduce(program, func(p []string) bool { return newPair(e).run(p) != nil })
 	require.LessOrEqual(t, len(program), 4, "%q", program)
 }
