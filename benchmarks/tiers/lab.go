@@ -234,9 +234,9 @@ func (s *system) stop() error {
 	return err
 }
 
-// eventually asks until it is so, for a minute.
+// eventually asks until it is so, for ten minutes: tier 4 accepts likes much faster than it counts them.
 func eventually(ctx context.Context, what string, so func() (bool, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	for {
 		ok, err := so()

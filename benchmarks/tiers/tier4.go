@@ -67,7 +67,7 @@ func (l *lab) hotItem(ctx context.Context, s *system, o options) (string, error)
 	var promoted time.Duration
 	var rows []float64
 	shards := func(conn *pgx.Conn) (bool, error) {
-		found, _ := conn.Query(ctx, "select count::float8 from edge_counts where item_id = 1 and shard > 0")
+		found, _ := conn.Query(ctx, "select changes::float8 from edge_counts where item_id = 1 and shard > 0")
 		rows, err = pgx.CollectRows(found, pgx.RowTo[float64])
 		return len(rows) > 0, err
 	}
@@ -95,7 +95,7 @@ func (l *lab) hotItem(ctx context.Context, s *system, o options) (string, error)
 	}
 	due := time.Duration(float64(rule.Window) * float64(rule.Threshold) / c.Rate)
 	return fmt.Sprintf("- One item at %.0f writes/s reaches the threshold's average after %v, and was promoted after %v, without the predictor.\n"+
-		"- The busiest of its %d partitions took %.2f times its fair share, and the greatest of its %d counter rows %.2f times.\n",
+		"- The busiest of its %d partitions took %.2f times its fair share, and the most written of its %d counter rows %.2f times.\n",
 		c.Rate, due, promoted.Round(10*time.Millisecond), len(partitions), skew(partitions), len(rows), skew(rows)), err
 }
 
