@@ -1,6 +1,7 @@
 package tiertest
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
@@ -20,6 +21,20 @@ type check struct {
 	needs func(*env) bool
 	// local: it is about what a remote service does not have.
 	local bool
+	// number is its row in the table of cases, if it has one.
+	number int
+}
+
+func (k check) test(t *testing.T, c *Cluster, settle func(context.Context) error) {
+	if k.local && c.Remote {
+		t.Skip("a remote service has no replays, clocks or versions of counts")
+	}
+	if k.number != 0 {
+		Case(t, k.number)
+	}
+	e := newEnv(t, c)
+	e.wait = settle
+	k.run(e)
 }
 
 func checks() []check {
@@ -52,25 +67,26 @@ func conform(t *testing.T, c *Cluster, wanted func(needs func(*env) bool) bool) 
 	contract := c.Services[0].Contract()
 	require.True(t, contract.Tier == 0 || c.Auditor != nil && c.Drift != nil,
 		"tier %d stores counters: its harness needs Auditor and Drift", contract.Tier)
-	for _, k := range checks() {
-		if !wanted(k.needs) {
-			continue
-		}
-		t.Run(k.name, func(t *testing.T) {
-			if k.local && c.Remote {
-				t.Skip("a remote service has no replays, clocks or versions of counts")
-			}
-			k.run(newEnv(t, c))
-		})
-	}
+	all := checks()
 	for _, k := range serviceCases() {
-		if !wanted(k.needs) || k.local && c.Remote {
-			continue
+		if !k.local || !c.Remote {
+			all = append(all, check{name: fmt.Sprintf("case %d", k.number), run: k.run, needs: k.needs, number: k.number})
 		}
-		t.Run(fmt.Sprintf("case %d", k.number), func(t *testing.T) {
-			Case(t, k.number)
-			k.run(newEnv(t, c))
-		})
+	}
+	var together, alone []func(func(context.Context) error)
+	for _, k := range all {
+		run := func(settle func(context.Context) error) { t.Run(k.name, func(t *testing.T) { k.test(t, c, settle) }) }
+		switch {
+		case !wanted(k.needs):
+		case k.needs == nil && c.Settle != nil:
+			together = append(together, run)
+		default: // it restarts, breaks or audits the whole cluster, or never has to wait
+			alone = append(alone, run)
+		}
+	}
+	inTurns(t.Context(), c.Settle, together)
+	for _, run := range alone {
+		run(c.Settle)
 	}
 	if c.Auditor != nil {
 		t.Run("a full audit afterwards finds no drift", func(t *testing.T) { requireNoDrift(newEnv(t, c)) })

@@ -94,10 +94,12 @@ type env struct {
 	T
 	*Cluster
 	contract likes.Contract
+	// wait is the cluster's Settle, or what stands for it while checks take turns.
+	wait func(context.Context) error
 }
 
 func newEnv(t T, c *Cluster) *env {
-	return &env{T: t, Cluster: c, contract: c.Services[0].Contract()}
+	return &env{T: t, Cluster: c, contract: c.Services[0].Contract(), wait: c.Settle}
 }
 
 // any returns some instance.
@@ -131,12 +133,12 @@ const settleTimeout = time.Minute
 
 // settled waits until all instances show everything acknowledged so far.
 func (e *env) settled() error {
-	if e.Settle == nil {
+	if e.wait == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(e.Context(), settleTimeout)
 	defer cancel()
-	return e.Settle(ctx)
+	return e.wait(ctx)
 }
 
 // settle requires that the cluster settles.

@@ -36,12 +36,15 @@ func (w *watched) Errorf(format string, args ...any) {
 func (w *watched) FailNow() { runtime.Goexit() }
 
 // failures runs every check and every randomised suite on the service and
-// returns the names of those that fail.
+// returns the name of the first that fails, if any.
 func failures(t *testing.T, s likes.Service) []string {
 	t.Helper()
 	c := &Cluster{Services: []likes.Service{s, s, s}}
 	var failed []string
 	run := func(name string, body func(*env)) {
+		if len(failed) > 0 {
+			return
+		}
 		w := &watched{TB: t}
 		done := make(chan struct{})
 		go func() {
@@ -429,7 +432,7 @@ func TestPlantedBugsAreCaught(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			failed := failures(t, plant(memory.New()))
 			require.NotEmpty(t, failed, "no check notices")
-			t.Logf("caught by %d: %v", len(failed), failed)
+			t.Logf("caught by %v", failed)
 		})
 	}
 }
