@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -235,6 +236,7 @@ func (r *region) drift(ctx context.Context, k store.Key, n int64) error {
 
 // logs reads the regions' logs, to tell what the mirror has done.
 type logs struct {
+	mu   sync.Mutex // the suites' clients settle at the same time
 	of   []store.Log
 	next []map[int]int64
 	// own has, for each region, the events that it took, and copies how often it received each.
@@ -251,6 +253,8 @@ func newLogs(of ...store.Log) *logs {
 
 // mirrored returns an error unless every region has every event that any has taken.
 func (l *logs) mirrored(ctx context.Context) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	for i, log := range l.of {
 		ends, err := log.Bounds(ctx)
 		for p := 0; err == nil && p < len(ends); p++ {
