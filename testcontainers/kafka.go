@@ -40,27 +40,37 @@ func SharedKafka(tb testing.TB) *Kafka {
 	return share(tb, kind[*Kafka]{"kafka", func(ctx context.Context) (*Kafka, error) { return openKafka(ctx, sharedSession) }, adoptKafka})
 }
 
+// mostLeft is how many partitions are worth deleting. The broker deletes them one by one, long after
+// they have left its metadata, and serves no new topic meanwhile; a new broker starts sooner.
+const mostLeft = 100
+
 func adoptKafka(ctx context.Context, c *Container) (*Kafka, error) {
 	c.ready = func(ctx context.Context) error { return kafkaReady(ctx, c.addr) }
-	return &Kafka{Container: c}, poll(ctx, func(ctx context.Context) error {
-		return onKafka(c.addr, func(cl *kafka.Client) error {
-			m, err := cl.Metadata(ctx, &kafka.MetadataRequest{Addr: cl.Addr})
-			if err != nil {
-				return err
+	k := &Kafka{Container: c}
+	err := onKafka(c.addr, func(cl *kafka.Client) error {
+		m, err := cl.Metadata(ctx, &kafka.MetadataRequest{Addr: cl.Addr})
+		if err != nil {
+			return err
+		}
+		var left []string
+		partitions := 0
+		for _, topic := range m.Topics {
+			if !topic.Internal {
+				left, partitions = append(left, topic.Name), partitions+len(topic.Partitions)
 			}
-			var left []string
-			for _, topic := range m.Topics {
-				if !topic.Internal {
-					left = append(left, topic.Name)
-				}
-			}
-			if len(left) == 0 {
-				return nil
-			}
+		}
+		if partitions > mostLeft {
+			return fmt.Errorf("%d partitions are left", partitions)
+		}
+		if len(left) > 0 {
 			_, err = cl.DeleteTopics(ctx, &kafka.DeleteTopicsRequest{Addr: cl.Addr, Topics: left})
-			return errors.Join(err, fmt.Errorf("topics %v are still there", left))
-		})
+		}
+		return err
 	})
+	if err == nil {
+		_, err = k.createTopic(ctx, 1) // served only after the deletions
+	}
+	return k, err
 }
 
 func openKafka(ctx context.Context, session time.Duration) (*Kafka, error) {
@@ -125,33 +135,38 @@ func onKafka(addr string, f func(*kafka.Client) error) error {
 }
 
 // Topic creates a topic for this test and returns its name.
-func (k *Kafka) Topic(tb testing.TB, partitions int) string {
+func (k *Kafka) Topic(tb testing.TB, partitions int) (name string) {
 	tb.Helper()
-	name := fmt.Sprintf("test-%d-%d", os.Getpid(), k.topics.Add(1))
-	call(tb, "create topic", func(ctx context.Context) error {
-		return onKafka(k.Addr(), func(cl *kafka.Client) error {
-			if err := poll(ctx, func(ctx context.Context) error { // a busy broker may answer too late, and have it all the same
-				r, err := cl.CreateTopics(ctx, &kafka.CreateTopicsRequest{
-					Addr: cl.Addr, Topics: []kafka.TopicConfig{{Topic: name, NumPartitions: partitions, ReplicationFactor: 1}},
-				})
-				if err == nil {
-					err = r.Errors[name]
-				}
-				if errors.Is(err, kafka.TopicAlreadyExists) {
-					return nil
-				}
-				return err
-			}); err != nil {
-				return err
-			}
-			return poll(ctx, func(ctx context.Context) error { // created is not yet served
-				m, err := cl.Metadata(ctx, &kafka.MetadataRequest{Addr: cl.Addr, Topics: []string{name}})
-				if err == nil {
-					err = m.Topics[0].Error
-				}
-				return err
-			})
-		})
+	call(tb, "create topic", func(ctx context.Context) (err error) {
+		name, err = k.createTopic(ctx, partitions)
+		return err
 	})
 	return name
+}
+
+func (k *Kafka) createTopic(ctx context.Context, partitions int) (string, error) {
+	name := fmt.Sprintf("test-%d-%d", os.Getpid(), k.topics.Add(1))
+	return name, onKafka(k.Addr(), func(cl *kafka.Client) error {
+		if err := poll(ctx, func(ctx context.Context) error { // a busy broker may answer too late, and have it all the same
+			r, err := cl.CreateTopics(ctx, &kafka.CreateTopicsRequest{
+				Addr: cl.Addr, Topics: []kafka.TopicConfig{{Topic: name, NumPartitions: partitions, ReplicationFactor: 1}},
+			})
+			if err == nil {
+				err = r.Errors[name]
+			}
+			if errors.Is(err, kafka.TopicAlreadyExists) {
+				return nil
+			}
+			return err
+		}); err != nil {
+			return err
+		}
+		return poll(ctx, func(ctx context.Context) error { // created is not yet served
+			m, err := cl.Metadata(ctx, &kafka.MetadataRequest{Addr: cl.Addr, Topics: []string{name}})
+			if err == nil {
+				err = m.Topics[0].Error
+			}
+			return err
+		})
+	})
 }

@@ -151,6 +151,13 @@ func (w world3) start(t *testing.T) *fleet3 {
 		f.servers = append(f.servers, serve("api"))
 		f.aggregators = append(f.aggregators, serve("aggregator"))
 	}
+	// An instance is also ready while it spools, and a busy broker may take long over a new topic.
+	for _, s := range slices.Concat(f.servers, f.aggregators) {
+		require.Eventually(t, func() bool {
+			mode, err := sample(t.Context(), s.AdminURL, "likectl_mode")
+			return err == nil && mode == 1
+		}, 5*time.Minute, 50*time.Millisecond, "every backend is up")
+	}
 	f.Balancer = balancetest.NewBalancer(t, balancetest.Repeat, f.servers)
 	require.NoError(t, f.Up(t.Context(), balancetest.Instances))
 	f.fleet = tiertest.Fleet{URL: f.URL, ServiceToken: w.service, Contract: tiers.Tier3(), Settled: f.settled, Applied: w.applied, Clients: 6}
