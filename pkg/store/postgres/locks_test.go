@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
@@ -65,6 +67,7 @@ func (w waits) violations(t *testing.T, r raw) (found []string) {
 				mu.Lock()
 				defer mu.Unlock()
 				if err != nil {
+					t.Log(err) // now, since the wait for this client's lock will fail
 					found = append(found, err.Error())
 				}
 				told[i/2] = append(told[i/2], a)
@@ -215,7 +218,11 @@ func plantedOldCount() string {
 func byStore(s store.Edges) liker {
 	return func(ctx context.Context, e likes.Edge) (answer, error) {
 		out := make([]store.Written, 1)
-		err := s.Commit(ctx, store.Commit{Writes: []store.Write{{Edge: e, Liked: true, Clock: 1 << 20, LikedAt: time.Now()}}}, out)
+		like := store.Commit{Writes: []store.Write{{Edge: e, Liked: true, Clock: 1 << 20, LikedAt: time.Now()}}}
+		// On a busy machine one of many simultaneous logins times out. Nothing was applied then.
+		err := retry.Policy{Retries: 10, Base: time.Millisecond, Max: time.Second}.Do(ctx,
+			func(err error) bool { return errors.Is(err, likes.ErrUnavailable) },
+			func(ctx context.Context) error { return s.Commit(ctx, like, out) })
 		return answer{was: out[0].Was, count: out[0].Count}, err
 	}
 }
