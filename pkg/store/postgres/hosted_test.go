@@ -138,21 +138,11 @@ func TestHistoryOnlyGrows(t *testing.T) {
 // that keeps its connections open, go on in a later epoch: their counts win over cached ones.
 func TestHostedUpgradeOfAPromotedDatabase(t *testing.T) {
 	longtest.Only(t, "stores")
-	box := containers.StartPostgres(t)
-	script := func(commands string) {
-		_, err := box.Exec(t.Context(), "setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups", "bash", "-ec", `cd /tmp
-			create() { initdb -N -A trust -D $1; echo "host all all all trust" >>$1/pg_hba.conf; }
-			start() { pg_ctl -w -D $1 -l $1.log -o "-p 5433" start; }
-			`+commands)
-		require.NoError(t, err)
-	}
-	script("create old; touch old/standby.signal; start old; pg_ctl -w -D old promote")
-	ip, err := box.IP(t.Context())
+	server := containers.StartPromoted(t)
+	dsn := server.DSN
+	_, err := postgres.SchemaUp(t.Context(), dsn)
 	require.NoError(t, err)
-	dsn := "postgres://postgres@" + ip + ":5433/postgres?sslmode=disable"
-	_, err = postgres.SchemaUp(t.Context(), dsn)
-	require.NoError(t, err)
-	direct, pooled := open(t, dsn), open(t, containers.StartPgBouncer(t, ip+":5433", 2).Through(t, dsn))
+	direct, pooled := open(t, dsn), open(t, containers.StartPgBouncer(t, server.Addr, 2).Through(t, dsn))
 	before := epochOf(t, direct, like(1, 7))
 	require.Equal(t, before, epochOf(t, pooled, like(2, 7)))
 	const timeline = "select timeline_id::text from pg_control_checkpoint()"
@@ -160,7 +150,7 @@ func TestHostedUpgradeOfAPromotedDatabase(t *testing.T) {
 	execute(t, conn, "checkpoint")
 	require.Equal(t, "2", text(t, conn, timeline))
 
-	script(`pg_ctl -w -D old stop; create new; bin=$(dirname "$(readlink -f "$(command -v pg_upgrade)")"); pg_upgrade -N -b $bin -B $bin -d old -D new; start new`)
+	server.Upgrade(t)
 	require.Equal(t, "1", text(t, connect(t, dsn), timeline))
 	after := epochOf(t, pooled, like(3, 7))
 	require.Greater(t, after, before)
