@@ -78,6 +78,7 @@ func Join(ctx context.Context, own, home *tier5.Stores, progress func(rows int))
 const joinedNote = "joined"
 
 // Uncounted returns how many of the records that a region was given on joining it has yet to apply.
+// With an error the number is above 0 if the region is known not to have finished.
 func Uncounted(ctx context.Context, own *tier5.Stores) (int64, error) {
 	text, err := own.Databases[0].Tables().Note(ctx, joinedNote)
 	if err != nil || text == "" {
@@ -88,7 +89,10 @@ func Uncounted(ctx context.Context, own *tier5.Stores) (int64, error) {
 		return 0, err
 	}
 	left, err := unapplied(ctx, own, ends)
-	if err == nil && left == 0 { // so that later starts depend on nothing
+	if err != nil {
+		return max(left, 1), err
+	}
+	if left == 0 { // so that later starts depend on nothing
 		err = own.Databases[0].Tables().SetNote(ctx, joinedNote, "")
 	}
 	return left, err
