@@ -64,19 +64,24 @@ compile() {
     go list -export -deps -test $logged $stores $commands $fleets >/dev/null &&
     go list -export -deps -test "${race[@]}" $logged $stores $units >/dev/null
 }
-install() { step images testcontainers/images/setup.sh; step tools testcontainers/tools.sh; } # both use apt
+install() { # one after the other: all use apt
+  step images testcontainers/images/setup.sh
+  step tools testcontainers/tools.sh
+  step chromium testcontainers/browser.sh install
+}
 
 heavy() {
   part logged tests logged -p 1 -skip "$simulations|$contending" $logged
   part race tests race -p 1 "${race[@]}" -run "$contending" $logged $stores
+  part units tests units -p 1 "${race[@]}" -skip "$simulations" $units
   spare
 }
 light() {
   part stores tests stores -p 1 -skip "$simulations|$contending" $stores
-  part units tests units -p 1 "${race[@]}" -skip "$simulations" $units
   part commands tests commands -p 1 $commands
   part manual testcontainers/readme.sh
   part schemathesis testcontainers/schemathesis.sh
+  part browser testcontainers/browser.sh test
 }
 # These need only the processor, and get what the other lane leaves of it.
 spare() {
@@ -84,6 +89,7 @@ spare() {
   part modules go mod tidy -diff
   part vet go vet ./...
   part lint make -s lint
+  part typescript testcontainers/browser.sh check
   part api testcontainers/released/api.sh
   part alerts testcontainers/alerts.sh
   part simulations tests simulations -p 1 -run "$simulations" $(packages_with "${simulations//[$^]/}")

@@ -1,7 +1,7 @@
 // Report makes the output of `go test -json` readable.
 //
 //	report          reads it from standard input; prints a line for each package, and the output of what fails
-//	report FILE...  prints the skipped tests, the slowest packages and the 20 slowest tests
+//	report FILE...  prints the skipped tests, the slowest packages, the 20 slowest tests, and how failures began
 package main
 
 import (
@@ -85,6 +85,7 @@ func follow(w io.Writer, r io.Reader) error {
 
 func summarise(w io.Writer, files []string) error {
 	var packages, tests, failed []event
+	var causes []string
 	skipped := map[string][]string{} // by reason
 	for _, name := range files {
 		f, err := os.Open(name)
@@ -104,6 +105,9 @@ func summarise(w io.Writer, files []string) error {
 			if e.Action == "fail" && (top || e.Test == "") {
 				failed = append(failed, e)
 			}
+			if e.Action == "fail" && len(causes) < maxCauses {
+				causes = append(causes, cause(e, output))
+			}
 		})
 		if err := errors.Join(err, f.Close()); err != nil {
 			return err
@@ -116,8 +120,24 @@ func summarise(w io.Writer, files []string) error {
 	slowest(&b, "slowest packages", packages, 10)
 	slowest(&b, fmt.Sprintf("slowest of %d tests", len(tests)), tests, 20)
 	slowest(&b, "FAILED", failed, len(failed))
+	b.WriteString(strings.Join(causes, ""))
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// The end of a run is what CI keeps and what people read, so it repeats this much of the failures.
+const maxCauses, causeLines = 12, 14
+
+// cause returns the lines of a failure from its panic or its first failed assertion on.
+func cause(e event, output string) string {
+	from := 0
+	for _, mark := range []string{"Error Trace:", "fatal error: ", "panic: "} {
+		if at := strings.Index(output, mark); at >= 0 {
+			from = at
+		}
+	}
+	lines := slices.Collect(strings.Lines(output[from:]))
+	return "\n--- " + e.name() + "\n" + strings.Join(lines[:min(len(lines), causeLines)], "")
 }
 
 // reason returns the last thing that a skipped test logged.

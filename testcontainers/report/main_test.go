@@ -34,4 +34,5 @@ func TestSummary(t *testing.T) {
 	require.Contains(t, b.String(), "skipped (nightly only):\n  a TestLong\n")
 	require.Contains(t, b.String(), "slowest of 2 tests:\n    2.0 s  a TestBad\n    1.0 s  a TestGood\n")
 	require.Contains(t, b.String(), "FAILED:\n    9.0 s  a\n    2.0 s  a TestBad\n")
+	require.Contains(t, b.String(), "--- a TestBad\nwant 2\n\n--- a\npanic: test timed out\n")
 }
