@@ -6,7 +6,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 home=${LIKECTL_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/likectl-tools}
-declare -A version=([golangci-lint]=v2.15.0 [apidiff]=v0.0.0-20261211212107-2c960c75c82f [schemathesis]=4.32.5 [promtool]=debian)
+declare -A version=([golangci-lint]=v2.15.0 [apidiff]=v0.0.0-20261211212107-2c960c75c82f [schemathesis]=4.32.5 [promtool]=debian
+  [prometheus]=debian)
 
 fetch() { # TOOL FOLDER
   case $1 in
@@ -16,11 +17,11 @@ fetch() { # TOOL FOLDER
       python3 -c 'import ensurepip, venv' 2>/dev/null || testcontainers/images/apt.sh python3 python3-venv
       python3 -m venv --clear "$2"
       "$2/bin/pip" install --quiet --disable-pip-version-check "schemathesis==${version[$1]}" ;;
-    promtool) # taken out of Debian's package, which would start a server if it were installed
+    promtool | prometheus) # taken out of Debian's package, which would start a server if it were installed
       local work; work=$(mktemp -d)
       chmod 755 "$work" # for apt's own user
       (cd "$work" && apt-get update -qq && apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb .)
-      install -D "$work/usr/bin/promtool" "$2/bin/promtool"
+      install -D "$work/usr/bin/$1" "$2/bin/$1"
       rm -rf "$work" ;;
   esac
 }

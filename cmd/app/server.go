@@ -124,7 +124,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	gauges(metrics, s.tier)
 	metrics.Ladder(func() ladder.Status { return s.host.serving.Load().ladder.Status() })
 	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().cfg.Tier) })
-	adminServer, err := httpapi.NewAdminServer(s.adminListener(), s.bounds(adminConnections), log)
+	adminServer, err := httpapi.NewAdminServer(s.adminListener(ctx), s.bounds(adminConnections), log)
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +164,7 @@ func (s *Server) openTokens(ctx context.Context, t *Tier, sources []auth.Source,
 }
 
 // adminListener returns the admin listener's routes. Those that depend on the tier are the stack's.
-func (s *Server) adminListener() http.Handler {
+func (s *Server) adminListener(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	for _, path := range []string{"GET /healthz", "GET /readyz", "/admin/v1/"} {
 		mux.HandleFunc(path, s.host.serveAdmin)
@@ -172,6 +172,7 @@ func (s *Server) adminListener() http.Handler {
 	mux.HandleFunc("GET /{$}", adminIndex)
 	mux.Handle(adminapi.PathMigrate, adminapi.Migrate(adminapi.Config{Authorize: adminapi.AdminOnly(s.tokens), Log: s.log}, s.migrate))
 	mux.Handle("GET /metrics", s.metrics.Handler())
+	s.startDashboard(ctx).Register(mux)
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
@@ -183,6 +184,7 @@ func adminIndex(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, _ = io.WriteString(w, `likectl: the admin listener
 
+/dashboard             live plots, and what to run if something is wrong
 /healthz               the process is alive
 /readyz                it can serve, in which mode, and which backends are down
 /metrics               for Prometheus
@@ -309,7 +311,7 @@ func (s *Server) Banner(w io.Writer, terminal bool) error {
   promise   %s
   secret    %s/secret signs the tokens: likectl token --user ID --data %s
   API       http://%s
-  admin     http://%s (metrics, profiles)
+  admin     http://%s (/dashboard, /metrics, profiles)
 
   try it, as user 1 for an hour:
 

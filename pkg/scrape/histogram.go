@@ -52,6 +52,25 @@ func (r *Reading) total(name string, choose func(labels) bool) (sum float64) {
 	return sum
 }
 
+// increase is by how much the chosen counters have grown since an older reading. After a restart
+// all of it is new.
+func (r *Reading) increase(old *Reading, name string, choose func(labels) bool) float64 {
+	now, before := r.total(name, choose), old.total(name, choose)
+	if now < before {
+		return now
+	}
+	return now - before
+}
+
+// byLabel returns a family's gauges by the value of a label.
+func (r *Reading) byLabel(name, label string) map[string]float64 {
+	values := make(map[string]float64)
+	for _, m := range r.families[name].GetMetric() {
+		values[labelsOf(m)[label]] = m.GetGauge().GetValue()
+	}
+	return values
+}
+
 // without returns, in order, the values of a label whose gauge is 0; never nil.
 func (r *Reading) without(name, label string) []string {
 	names := []string{}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 
@@ -27,6 +28,16 @@ const (
 type Reading struct {
 	at       time.Time
 	families map[string]*dto.MetricFamily
+}
+
+// Gather reads the metrics of this process. It leaves out those whose collector fails.
+func Gather(g prometheus.Gatherer) *Reading {
+	families, _ := g.Gather()
+	r := &Reading{at: time.Now(), families: make(map[string]*dto.MetricFamily, len(families))}
+	for _, f := range families {
+		r.families[f.GetName()] = f
+	}
+	return r
 }
 
 // Client reads one server's metrics. It is safe for concurrent use.

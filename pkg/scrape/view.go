@@ -96,15 +96,9 @@ func Between(old, now *Reading) View {
 	}
 	flushes := delta(commits, transaction).plus(delta(windows, all))
 	v.Commits, v.CommitLatency = rate(flushes.count), latency(flushes)
-	failing := func(r *Reading) float64 {
-		// A window that is fenced is another server's, which commits it.
-		return r.total(failures, transaction) + r.total(unwindowed, func(l labels) bool { return l["reason"] != "fenced" })
-	}
-	failed := failing(now)
-	if before := failing(old); failed >= before {
-		failed -= before
-	}
-	v.FailedCommits = rate(failed)
+	// A window that is fenced is another server's, which commits it.
+	unfenced := func(l labels) bool { return l["reason"] != "fenced" }
+	v.FailedCommits = rate(now.increase(old, failures, transaction) + now.increase(old, unwindowed, unfenced))
 	v.Queued = now.total(queued, all)
 	v.Mode, v.Away, v.Spooled = int(now.total(mode, all)), now.without(backendUp, "backend"), now.total(spooled, all)
 	v.Lag, v.LagSeconds, v.Told = now.total(behind, all), now.total(behindFor, all), now.total(told, all)

@@ -1,0 +1,54 @@
+package app
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+
+	"likectl/migrate"
+	"likectl/pkg/dashboard"
+	"likectl/pkg/telemetry"
+)
+
+// startDashboard starts to record the history that the dashboard shows.
+func (s *Server) startDashboard(ctx context.Context) *dashboard.Dashboard {
+	host, _ := os.Hostname() // it is only shown
+	version := telemetry.ReadBuild().Version
+	d := dashboard.New(s.metrics.Gatherer(), func() dashboard.Instance {
+		serving := s.host.serving.Load()
+		cfg := serving.tier.cfg
+		in := dashboard.Instance{
+			Host: host, Version: version, Architecture: serving.tier.Service.Contract().Name, Tier: cfg.Tier, Roles: s.cfg.Roles,
+			Region: cfg.Region, Regions: cfg.RegionNames(), Migration: migrationOf(s.node.Record()), Status: serving.ladder.Status(),
+			Admin: "http://" + s.cfg.AdminListen, Data: shellPath(s.cfg.Data),
+		}
+		in.Store = "--data " + in.Data
+		if file := cfg.File(); file != "" {
+			in.Store += " -c " + shellPath(file)
+		}
+		if cfg.Region != "" {
+			in.Store += " --region " + cfg.Region
+		}
+		return in
+	})
+	s.opened.Go(ctx, "dashboard", d.Run)
+	return d
+}
+
+// shellPath returns a path that can be pasted into a shell in any folder.
+func shellPath(path string) string {
+	if abs, err := filepath.Abs(path); err == nil {
+		path = abs
+	}
+	return quoted(path)
+}
+
+func migrationOf(r *migrate.Record) *dashboard.Migration {
+	if !r.Active() {
+		return nil
+	}
+	return &dashboard.Migration{
+		From: r.Side(migrate.Source).Tier, To: r.Side(migrate.Target).Tier, Phase: r.Phase(),
+		Work: r.Progress.Work, Done: r.Progress.Done, Total: r.Progress.Total, Stalled: r.Paused || r.Progress.Problem != "",
+	}
+}

@@ -1,0 +1,168 @@
+// Package dashboard serves a page with one instance's health and its metrics of the last 15 minutes.
+//
+// The server keeps the history, so that a page opened after an alert shows how the trouble began.
+// Like /metrics, nothing here names an item or a user, and so it needs no token. The page gets the
+// hot items from the admin API, which needs one.
+package dashboard
+
+import (
+	"context"
+	"embed"
+	"encoding/json"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"likectl/pkg/ladder"
+	"likectl/pkg/retry"
+	"likectl/pkg/scrape"
+)
+
+//go:embed web/index.html web/style.css web/main.js
+var web embed.FS
+
+const (
+	interval = 2 * time.Second
+	history  = 15 * time.Minute
+	// judged is the period that findings are about. A single interval would make them flicker.
+	judged = 30 * time.Second
+)
+
+// Instance is what the metrics do not say about the process.
+type Instance struct {
+	Host         string   `json:"host"`
+	Version      string   `json:"version"`
+	Architecture string   `json:"architecture"`
+	Tier         int      `json:"tier"`
+	Roles        []string `json:"roles"`
+	// Region is this instance's. Regions are all of them, the home region first.
+	Region  string   `json:"region"`
+	Regions []string `json:"-"`
+	// Migration is nil unless one is running.
+	Migration *Migration    `json:"migration"`
+	Status    ladder.Status `json:"-"`
+	// Admin is the URL of the admin listener. Data is the data folder, and Store the flags that
+	// name the backends. They complete the commands that the page suggests, quoted for a shell.
+	Admin string `json:"-"`
+	Data  string `json:"data"`
+	Store string `json:"-"`
+}
+
+// Migration is the state of a move between tiers.
+type Migration struct {
+	From  int    `json:"from"`
+	To    int    `json:"to"`
+	Phase string `json:"phase"`
+	Work  string `json:"work"`
+	Done  int64  `json:"done"`
+	Total int64  `json:"total"`
+	// Stalled is true if it is paused, or retries after an error.
+	Stalled bool `json:"stalled"`
+}
+
+// Dashboard is safe for concurrent use.
+type Dashboard struct {
+	metrics  prometheus.Gatherer
+	instance func() Instance
+
+	mu       sync.Mutex
+	readings []*scrape.Reading // of the judged period
+	samples  []scrape.Signals  // of the history, one per interval
+}
+
+// New returns a dashboard whose history begins now.
+func New(metrics prometheus.Gatherer, instance func() Instance) *Dashboard {
+	return &Dashboard{metrics: metrics, instance: instance, readings: []*scrape.Reading{scrape.Gather(metrics)}}
+}
+
+// Run records the history until the context ends.
+func (d *Dashboard) Run(ctx context.Context) {
+	for retry.Sleep(ctx, interval) == nil {
+		d.sample()
+	}
+}
+
+func (d *Dashboard) sample() {
+	now := scrape.Gather(d.metrics)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.samples = keep(d.samples, scrape.SignalsBetween(d.readings[len(d.readings)-1], now), int(history/interval))
+	d.readings = keep(d.readings, now, int(judged/interval)+1)
+}
+
+// keep appends a value and drops the oldest beyond a limit. It changes no element, so a slice
+// that a request holds stays valid.
+func keep[T any](all []T, value T, limit int) []T {
+	return append(all[max(0, len(all)+1-limit):], value)
+}
+
+// Register adds the routes under /dashboard.
+func (d *Dashboard) Register(mux *http.ServeMux) {
+	for path, file := range map[string]string{"": "index.html", "/{$}": "index.html", "/style.css": "style.css", "/main.js": "main.js"} {
+		mux.HandleFunc("GET /dashboard"+path, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Security-Policy", "default-src 'self'; img-src data:; form-action 'none'; frame-ancestors 'none'")
+			w.Header().Set("Cache-Control", "no-cache")
+			http.ServeFileFS(w, r, web, "web/"+file)
+		})
+	}
+	mux.HandleFunc("GET /dashboard/state", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Cache-Control", "no-store")
+		_ = json.NewEncoder(w).Encode(d.state()) // the page asks again
+	})
+}
+
+// state is everything that the page shows. web/state.ts declares the same.
+type state struct {
+	Instance
+	Mode     ladder.Mode `json:"mode"`
+	Backends []backend   `json:"backends"`
+	Peers    []peer      `json:"peers"`
+	Findings []finding   `json:"findings"`
+	// Times are the ends of the intervals, in Unix seconds.
+	Times  []float64 `json:"times"`
+	Panels []plot    `json:"panels"`
+}
+
+type backend struct {
+	Name  string    `json:"name"`
+	Up    bool      `json:"up"`
+	Since time.Time `json:"since"`
+}
+
+// peer is a region. Its figures are nil where this instance does not measure them.
+type peer struct {
+	Name     string   `json:"name"`
+	Lag      *float64 `json:"lag"`
+	Diverged *float64 `json:"diverged"`
+}
+
+func (d *Dashboard) state() state {
+	d.mu.Lock()
+	readings, samples := d.readings, d.samples
+	d.mu.Unlock()
+	in, recent := d.instance(), scrape.SignalsBetween(readings[0], readings[len(readings)-1])
+	s := state{
+		Instance: in, Mode: in.Status.Mode, Findings: judge(&in, &recent), Panels: plots(in.Tier, samples),
+		Backends: []backend{}, Peers: []peer{}, Times: make([]float64, len(samples)),
+	}
+	for i := range samples {
+		s.Times[i] = float64(samples[i].At.UnixMilli()) / 1000
+	}
+	for _, b := range in.Status.Backends {
+		s.Backends = append(s.Backends, backend{b.Name, b.Up, b.Since})
+	}
+	for _, name := range in.Regions {
+		s.Peers = append(s.Peers, peer{name, lookup(recent.MirrorLag, name), lookup(recent.Diverged, name)})
+	}
+	return s
+}
+
+func lookup(values map[string]float64, name string) *float64 {
+	if v, ok := values[name]; ok {
+		return &v
+	}
+	return nil
+}

@@ -1,0 +1,125 @@
+package dashboard
+
+import (
+	"fmt"
+	"slices"
+
+	"likectl/pkg/ladder"
+	"likectl/pkg/scrape"
+)
+
+// finding is something that is wrong.
+type finding struct {
+	// Urgent is true if requests fail or writes are not applied.
+	Urgent bool   `json:"urgent"`
+	What   string `json:"what"`
+	Means  string `json:"means"`
+	Run    string `json:"run"`
+	// Panel is the title of the panel that shows it, if any.
+	Panel string `json:"panel"`
+}
+
+// enough is the number of events below which a share or a quantile says too little.
+const enough = 100
+
+// judge returns the findings, the urgent ones first.
+func judge(in *Instance, s *scrape.Signals) []finding {
+	online := fmt.Sprintf("--admin %s --data %s", in.Admin, in.Data)
+	doctor, top := "likectl doctor "+in.Store, "likectl top "+online
+	found := []finding{}
+	add := func(wrong bool, f finding) {
+		if wrong {
+			found = append(found, f)
+		}
+	}
+	status := &in.Status
+	for _, b := range status.Backends {
+		add(!b.Up, finding{status.Mode != ladder.Full, b.Name + " is down", b.Means, doctor, ""})
+	}
+	spool := "likectl spool status --data " + in.Data
+	add(status.Full, finding{true, "The spool is full", "Writes that need it get 503. Free disk space, or bring the backend back.", spool, "Spooled writes"})
+	add(status.Spooled > 0, finding{
+		false, fmt.Sprintf("Writes wait in the spool: %d", status.Spooled),
+		"They are on this instance's disk only, and not counted yet. Keep its data folder.", spool, "Spooled writes",
+	})
+
+	// sampled returns a figure, or 0 if the rate behind it is too low.
+	sampled := func(v *float64, rate float64) float64 {
+		if v == nil || rate*s.Seconds < enough {
+			return 0
+		}
+		return *v
+	}
+	requests := s.Writes + s.Reads
+	var failed float64
+	if p := errorPercent(s); p != nil { // on a quiet server too, where every request may fail
+		failed = *p
+	}
+	add(failed > maxErrorPercent, finding{
+		true, fmt.Sprintf("%.3g %% of requests fail", failed), "Clients can retry safely. The log has the cause of each failure.", doctor, "Error rate",
+	})
+	add(lag(s) > maxLag, finding{
+		true, fmt.Sprintf("Counts are %.0f s behind the log", lag(s)),
+		"No like is lost. Check that an aggregator runs and reaches its database, or add aggregators.", doctor, "Kafka lag",
+	})
+	write, read := sampled(s.WriteLatency.P99, s.Writes), sampled(s.ReadLatency.P99, s.Reads)
+	add(write > maxWriteP99, finding{
+		false, fmt.Sprintf("Writes are slow: P99 is %.0f ms", write), "No data is at risk. If commits are slow too, check the database and its disk.", top, "Write latency",
+	})
+	add(read > maxReadP99, finding{
+		false, fmt.Sprintf("Reads are slow: P99 is %.0f ms", read), "No data is at risk. The instance or a backend is overloaded.", top, "Read latency",
+	})
+	missed := sampled(percent(s.CacheReads-s.CacheHits, s.CacheReads), s.CacheReads)
+	add(missed > 100-minHitPercent && !redisDown(s), finding{
+		false, fmt.Sprintf("Only %.0f %% of counts come from the cache", 100-missed),
+		"The database serves the rest. Redis has restarted or is too small.", doctor, "Cache hit rate",
+	})
+	add(s.Drift > 0, finding{
+		100*s.Drift > maxDriftPercent, fmt.Sprintf("%.3g %% of counters were wrong in the last reconciliation", 100*s.Drift),
+		"The stored likes are correct. Repair the counters; a second run that finds nothing clears this.", "likectl reconcile --all " + online, "Counter drift",
+	})
+	add(s.HotItems > maxHotItems, finding{
+		false, fmt.Sprintf("%.0f items are hot", s.HotItems), "Counts stay exact. So many suggest an attack: lower limits.ip.", top, "Hot items",
+	})
+	repeats := sampled(repeatPercent(s), s.LikesOnly)
+	add(repeats > maxRepeatPercent, finding{
+		false, fmt.Sprintf("%.0f %% of likes are repeats", repeats), "Each counts once. A client may be retrying in a loop.", top, "Repeated likes",
+	})
+	limited := sampled(percent(s.RateLimited, requests), requests)
+	add(limited > maxLimitedPercent, finding{
+		false, fmt.Sprintf("%.0f %% of requests are rate-limited", limited),
+		"They change nothing. Check that your load balancer is in limits.trusted_proxies.", "likectl config print " + in.Store, "Rate limit hits",
+	})
+	for _, name := range in.Regions {
+		add(s.MirrorLag[name] > maxMirrorLag, finding{
+			true, fmt.Sprintf("Nothing has arrived from %s for %.0f s", name, s.MirrorLag[name]),
+			"Its likes wait in its own log. Check MirrorMaker.", "likectl regions " + in.Store, "",
+		})
+		add(s.Diverged[name] > 0, finding{
+			false, "Counts differ from those of " + name, "No like is lost while one region has it.", "likectl regions verify " + in.Store, "",
+		})
+	}
+	add(in.Migration != nil && in.Migration.Stalled, finding{
+		false, "The migration is paused or retrying", "Requests are served as before.", "likectl migrate status " + online, "",
+	})
+	slices.SortStableFunc(found, func(a, b finding) int { return a.rank() - b.rank() })
+	return found
+}
+
+func (f *finding) rank() int {
+	if f.Urgent {
+		return 0
+	}
+	return 1
+}
+
+// lag is how far counts are behind the log, in seconds. An instance that is no aggregator knows
+// that only from the heartbeats, which it cannot read while Redis is down.
+func lag(s *scrape.Signals) float64 {
+	if redisDown(s) {
+		return s.LagSeconds
+	}
+	return max(s.LagSeconds, s.Told)
+}
+
+func redisDown(s *scrape.Signals) bool { return slices.Contains(s.Away, "redis") }

@@ -1,0 +1,44 @@
+type Child = Node | string;
+
+export function byId(id: string): HTMLElement {
+  const found = document.getElementById(id);
+  if (!found) throw new Error(`the page has no #${id}`);
+  return found;
+}
+
+/** Creates an element from a name such as "p" or "p.muted". Strings become text, never markup. */
+export function el(name: string, ...children: Child[]): HTMLElement {
+  const [tag = "div", ...classes] = name.split(".");
+  const element = document.createElement(tag);
+  element.classList.add(...classes);
+  element.append(...children);
+  return element;
+}
+
+/** Replaces only the children that differ, so that a command stays selected while it is copied. */
+export function fill(parent: Element, ...children: Node[]): void {
+  while (parent.childNodes.length > children.length) parent.lastChild?.remove();
+  children.forEach((child, i) => {
+    const old = parent.childNodes[i];
+    if (!old) parent.append(child);
+    else if (!old.isEqualNode(child)) old.replaceWith(child);
+  });
+}
+
+export function table(head: string[], rows: Child[][]): HTMLElement {
+  const row = (cell: string, values: Child[]) => el("tr", ...values.map((value) => el(cell, value)));
+  return el("table", row("th", head), ...rows.map((values) => row("td", values)));
+}
+
+export function format(value: number | null | undefined): string {
+  if (value == null) return "–";
+  return value.toLocaleString("en", { maximumFractionDigits: value >= 100 ? 0 : value >= 1 ? 1 : 2 });
+}
+
+export const clock = (time: Date) => time.toLocaleTimeString("en-GB");
+
+export async function get<T>(path: string, headers: HeadersInit = {}): Promise<T> {
+  const response = await fetch(path, { headers, signal: AbortSignal.timeout(10_000) });
+  if (!response.ok) throw new Error(`${path}: ${response.status} ${response.statusText}`, { cause: response.status });
+  return response.json();
+}

@@ -1,0 +1,53 @@
+package scrape
+
+// Signals are a [View] and the further figures that the dashboard and the advice on tiers need.
+type Signals struct {
+	View
+	// Tier is 0 for a server that does not report it.
+	Tier int
+	// Embedded is true if the database is SQLite.
+	Embedded bool
+	// CacheReads are counts read per second from tier 2 on. CacheHits of them came from a cache.
+	CacheReads, CacheHits float64
+	// LikesOnly are likes per second without unlikes and saves. Repeats of them changed nothing.
+	LikesOnly, Repeats float64
+	// RateLimited are responses with 429 per second.
+	RateLimited float64
+	// HotItems is the number of items above hot.threshold.
+	HotItems float64
+	// Drift is the share of wrong counters in the last full reconciliation.
+	Drift float64
+	// Waiting is the number of requests queued behind http.max_in_flight.
+	Waiting float64
+	// ReplicaLag is in seconds.
+	ReplicaLag float64
+	// MirrorLag (seconds) and Diverged (counters) are by region. Only aggregators of tier 5 have them.
+	MirrorLag, Diverged map[string]float64
+}
+
+// SignalsBetween is [Between] with the further figures.
+func SignalsBetween(old, now *Reading) Signals {
+	all := func(labels) bool { return true }
+	rate := func(name string, choose func(labels) bool) float64 {
+		return now.increase(old, name, choose) / max(now.at.Sub(old.at).Seconds(), 1e-6)
+	}
+	counts := func(l labels) bool { return l["kind"] == "counters" }
+	like := func(l labels) bool { return l["operation"] == "like" }
+	_, embedded := now.byLabel(backendUp, "backend")["sqlite"]
+	return Signals{
+		View:        Between(old, now),
+		Tier:        int(now.total("likectl_tier", all)),
+		Embedded:    embedded,
+		CacheReads:  rate("likectl_cache_reads_total", counts),
+		CacheHits:   rate("likectl_cache_reads_total", func(l labels) bool { return counts(l) && (l["result"] == "near" || l["result"] == "hit") }),
+		LikesOnly:   rate("likectl_operations_total", like),
+		Repeats:     rate("likectl_operations_total", func(l labels) bool { return like(l) && l["outcome"] == "unchanged" }),
+		RateLimited: rate("likectl_rate_limited_total", all),
+		HotItems:    now.total("likectl_hot_items", all),
+		Drift:       now.total("likectl_drift_ratio", all),
+		Waiting:     now.total("likectl_waiting_requests", all),
+		ReplicaLag:  now.total("likectl_replica_lag_seconds", all),
+		MirrorLag:   now.byLabel("likectl_mirror_lag_seconds", "from"),
+		Diverged:    now.byLabel("likectl_diverged_counters", "peer"),
+	}
+}

@@ -1,0 +1,148 @@
+import { execFileSync, spawn } from "node:child_process";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { expect, type Page } from "@playwright/test";
+import { test as base, freeAddress, likectl, type Server } from "./server";
+
+const file = (path: string) => fileURLToPath(new URL(path, import.meta.url));
+const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: "utf8" }).trim();
+
+interface Fixtures {
+  redis: { address: string; kill(): void };
+  /** Starts a Prometheus that scrapes a server, and returns a function that queries it. */
+  prometheus: (server: Server) => Promise<(query: string) => Promise<number[]>>;
+}
+
+const test = base.extend<Fixtures>({
+  // biome-ignore lint/correctness/noEmptyPattern: Playwright reads a fixture's dependencies from this pattern
+  redis: async ({}, use) => {
+    const address = await freeAddress();
+    const id = run("docker", "run", "-d", "-p", `${address}:6379`, "redis:7", "redis-server", "--protected-mode", "no");
+    try {
+      await expect(() => expect(run("docker", "exec", id, "redis-cli", "ping")).toBe("PONG")).toPass();
+      await use({ address, kill: () => run("docker", "kill", id) });
+    } finally {
+      run("docker", "rm", "-fv", id);
+    }
+  },
+  // biome-ignore lint/correctness/noEmptyPattern: as above
+  prometheus: async ({}, use, info) => {
+    let stop = () => true;
+    await use(async (server) => {
+      const [address, cwd] = [await freeAddress(), info.outputPath("prometheus")];
+      const job = {
+        job_name: "likectl",
+        scrape_interval: "1s",
+        static_configs: [{ targets: [server.admin.slice(7)] }],
+      };
+      mkdirSync(cwd);
+      writeFileSync(`${cwd}/config.yml`, JSON.stringify({ scrape_configs: [job] }));
+      const flags = ["--config.file=config.yml", "--storage.tsdb.path=data", `--web.listen-address=${address}`];
+      const child = spawn(run(file("../tools.sh"), "prometheus"), flags, { cwd, stdio: "ignore" });
+      stop = () => child.kill("SIGKILL");
+      return async (query) => {
+        const body = await (await fetch(`http://${address}/api/v1/query?${new URLSearchParams({ query })}`)).json();
+        expect(body.status, `${query}: ${body.error}`).toBe("success");
+        return body.data.result.map((series: { value: [number, string] }) => Number(series.value[1]));
+      };
+    });
+    stop();
+  },
+});
+
+test.use({ viewport: { width: 1440, height: 820 } });
+
+const online = (server: Server) => ["--admin", server.admin, "--data", server.data];
+const card = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
+const adminToken = (server: Server) => likectl("token", "--user", "1", "--scope", "admin", "--data", server.data);
+
+/** Runs `likectl bench` and returns how many requests it sent. A busy machine may make the run invalid. */
+async function bench(server: Server, workload: string, rate: number): Promise<number> {
+  const flags = `--workload ${workload} --rate ${rate} --duration 1s --warmup 0s --connections 8 --items 500 --no-check`;
+  const output = await likectl(
+    "bench",
+    "run",
+    "--url",
+    server.url,
+    ...online(server),
+    ...flags.split(" "),
+    "-o",
+    "json",
+  )
+    // Exit code 3 still prints the result.
+    .catch((error) => (error.code === 3 ? error.stdout : Promise.reject(error)));
+  const { sent } = JSON.parse(output).kinds[0];
+  expect(sent).toBeGreaterThan(0);
+  return sent;
+}
+
+/** Waits until the area under a panel's plot is within 1 % of a number. */
+async function expectTotal(page: Page, panel: string, sent: number): Promise<void> {
+  const shown = async () => Number((await card(page, panel).getByText("total").innerText()).replace(/\D/g, ""));
+  await expect.poll(async () => Math.abs((await shown()) - sent)).toBeLessThanOrEqual(1 + sent / 100);
+}
+
+test("the figures are those of the bench, also with Redis killed", async ({ page, serve, redis }, info) => {
+  const server = await serve(["--tier", "2", "--embedded"], { LIKECTL_REDIS_ADDRS: redis.address });
+  const faults: string[] = [];
+  page.on("pageerror", (error) => faults.push(error.message));
+  page.on("request", (request) => request.url().startsWith(server.admin) || faults.push(request.url()));
+  page.on("console", (message) => message.text().includes("Content Security Policy") && faults.push(message.text()));
+  await page.goto(`${server.admin}/dashboard`);
+  await expect(page.getByRole("status")).toContainText("All is well");
+  await expect(page.locator("canvas")).toHaveCount(12);
+
+  const [likes, reads] = await Promise.all([bench(server, "write", 300), bench(server, "counts", 100)]);
+  await expect(card(page, "Top 10 items")).toContainText("only to administrators");
+  await page.getByLabel("Admin token").fill(await adminToken(server));
+  await expect(card(page, "Top 10 items")).toContainText(/post:\d+/);
+  await expectTotal(page, "Likes", likes);
+  await expectTotal(page, "Reads", reads + 2); // each bench also reads /openapi.json
+  await page.screenshot({ path: info.outputPath("healthy.png") });
+
+  redis.kill();
+  const [moreLikes, moreReads] = await Promise.all([bench(server, "write", 300), bench(server, "counts", 100)]);
+  await expect(page.getByRole("status")).toContainText("redis is down");
+  await expect(page.getByRole("status")).toContainText(`likectl doctor --data '${server.data}'`);
+  await expect(card(page, "Backends").getByRole("row", { name: "redis" })).toContainText("down");
+  await expectTotal(page, "Likes", likes + moreLikes);
+  await expectTotal(page, "Reads", reads + moreReads + 4);
+  await page.screenshot({ path: info.outputPath("redis-down.png") });
+
+  server.process.kill("SIGKILL");
+  await expect(page.getByRole("status")).toContainText("The server does not respond");
+  expect(faults).toEqual([]);
+});
+
+test("a running migration is shown", async ({ page, serve }) => {
+  const server = await serve();
+  await likectl("migrate", "start", "--to", "2", "--execute", ...online(server));
+  await page.goto(`${server.admin}/dashboard#token=expired`);
+  await expect(card(page, "Migration")).toContainText(/prepared.*Tier 1 → 2/);
+  await expect(card(page, "Top 10 items")).toContainText("The token was refused");
+  expect(page.url()).toBe(`${server.admin}/dashboard`);
+});
+
+test("tier 5 shows regions and shards, and answers Grafana's queries", async ({ page, serve, prometheus }, info) => {
+  const server = await serve(["--tier", "5", "--embedded"]);
+  const query = await prometheus(server);
+  await likectl("hot", "promote", "post:7", ...online(server));
+  await page.goto(`${server.admin}/dashboard#token=${await adminToken(server)}`);
+  await expect(card(page, "Regions").getByRole("row", { name: "eu-west" })).toContainText(/\d s/);
+  await expect(card(page, "Top 10 items").getByRole("row", { name: "post:7" })).toContainText(/16$/);
+  await page.screenshot({ path: info.outputPath("regions.png") });
+
+  const { panels } = JSON.parse(readFileSync(file("../../configs/grafana/likectl.json"), "utf8"));
+  // A rate needs traffic between two scrapes.
+  await expect(async () => expect(await query("up")).toEqual([1])).toPass({ intervals: [250] });
+  await expect(async () => {
+    await Promise.all([bench(server, "write", 50), bench(server, "counts", 20)]);
+    for (const { title, targets } of panels) {
+      for (const { expr } of targets) {
+        const values = await query(expr.replace(/\$job|\$instance/g, ".+").replaceAll("$__rate_interval", "5m"));
+        expect(values.filter(Number.isFinite), `${title}: ${expr}`).not.toEqual([]);
+        if (/^(Likes|Reads|Tier|.* latency)$/.test(title)) expect(values[0], title).toBeGreaterThan(0);
+      }
+    }
+  }).toPass({ intervals: [100], timeout: 120_000 });
+});
