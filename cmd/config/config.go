@@ -19,7 +19,7 @@ import (
 func NewCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config",
-		Short: "Show or check the configuration without connecting to anything",
+		Short: "Create, show or check the configuration without connecting to anything",
 		Long: `Show or check the configuration that a server would have with the same flags,
 environment and file. The first that sets a key wins: flag, environment
 (LIKECTL_POSTGRES_DSN for postgres.dsn), file, default. Nothing is changed,
@@ -51,6 +51,7 @@ and no backend is contacted: likectl doctor checks those.`,
 		"  likectl config print -c configs/tier1.yaml\n  LIKECTL_WRITE_LANES=4 likectl config print --output json", Print)
 	sub("validate", "List everything that serve would refuse in the configuration and its files (exit code 2)",
 		"  likectl config validate -c configs/tier1.yaml", Validate)
+	cmd.AddCommand(newInitCmd())
 	return cmd
 }
 

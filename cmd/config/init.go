@@ -1,0 +1,57 @@
+package config
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"likectl/cmd/cli"
+	"likectl/configs"
+	"likectl/tiers"
+)
+
+func newInitCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "init",
+		Short: "Print a commented configuration for a tier, to be edited",
+		Long: `Print a commented configuration for the tier given with --tier. Its backends have example
+addresses: put in yours. The other flags do not apply.
+
+Tier 1 lists the keys that all tiers have. A higher tier lists only what it adds.`,
+		Example: "  likectl config init --tier 2 > likectl.yaml",
+		Args:    cobra.NoArgs,
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		tier, err := cmd.Flags().GetInt("tier")
+		cmd.Flags().Visit(func(f *pflag.Flag) {
+			if f.Name != "tier" {
+				err = cli.Usagef("config init takes only --tier, not --%s; edit the file that it prints", f.Name)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		return printExample(cmd.OutOrStdout(), tier)
+	}
+	return cmd
+}
+
+// printExample prints a file of configs/ for somebody who has no checkout.
+func printExample(w io.Writer, tier int) error {
+	name := fmt.Sprintf("tier%d.yaml", tier)
+	text, err := configs.Tiers.ReadFile(name)
+	if err != nil {
+		return cli.Usagef("--tier is %d, want 1 to %d", tier, tiers.Built)
+	}
+	// The example of tier 5 is for all regions, but a file is valid only with one.
+	pairs := []string{"configs/" + name, "likectl.yaml", "\nregion: \"\"", "\nregion: us-west"}
+	for other := 1; other <= tiers.Built; other++ {
+		file, command := fmt.Sprintf("tier%d.yaml", other), fmt.Sprintf("`likectl config init --tier %d`", other)
+		pairs = append(pairs, "configs/"+file, command, file, command)
+	}
+	_, err = strings.NewReplacer(pairs...).WriteString(w, string(text))
+	return err
+}
