@@ -10,6 +10,10 @@ LINT := $(shell testcontainers/tools.sh --path golangci-lint)
 # Inputs are made smaller by count too: else one that is merely new can take a minute.
 FUZZ_INPUTS ?= 10000
 FUZZ_SECONDS ?= 0
+PREFIX ?= /usr/local
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+LIKECTL := bin/likectl
+SHARE = $(DESTDIR)$(PREFIX)/share
 # The packages everything else stands on: `quick` runs them under the race detector.
 CORE := $(foreach p,$(wildcard pkg/likes pkg/clock pkg/fold pkg/cursor pkg/batch pkg/memory),./$(p)/...)
 
@@ -19,7 +23,33 @@ help: ## list the targets
 
 .PHONY: build
 build: ## build bin/likectl
-	go build -o bin/likectl ./cmd/likectl
+	go build -buildvcs=auto -o bin/likectl ./cmd/likectl
+
+.PHONY: install
+install: build ## install the binary, man pages, completions, alert rules and Grafana dashboard under PREFIX (/usr/local)
+	install -d "$(DESTDIR)$(PREFIX)/bin"
+	install bin/likectl "$(DESTDIR)$(PREFIX)/bin"
+	@$(MAKE) -s install-files
+
+# What a package has besides the binary.
+.PHONY: install-files
+install-files:
+	install -d "$(SHARE)"/{likectl,bash-completion/completions,zsh/site-functions,fish/vendor_completions.d}
+	install -m 644 configs/alerts/*.rules.yml "$(SHARE)/likectl"
+	install -m 644 configs/grafana/likectl.json "$(SHARE)/likectl/grafana.json"
+	umask 022 && $(LIKECTL) man "$(SHARE)/man/man1" && \
+	$(LIKECTL) completion bash >"$(SHARE)/bash-completion/completions/likectl" && \
+	$(LIKECTL) completion zsh >"$(SHARE)/zsh/site-functions/_likectl" && \
+	$(LIKECTL) completion fish >"$(SHARE)/fish/vendor_completions.d/likectl.fish"
+
+.PHONY: uninstall
+uninstall: ## remove what install has put under PREFIX
+	rm -f "$(DESTDIR)$(PREFIX)/bin/likectl" "$(SHARE)"/{likectl/{*.rules.yml,grafana.json},man/man1/likectl{,-*}.1} \
+		"$(SHARE)"/{bash-completion/completions/likectl,zsh/site-functions/_likectl,fish/vendor_completions.d/likectl.fish}
+
+.PHONY: dist
+dist: ## build static binaries, Debian packages and checksums into dist/; PLATFORMS=linux/amd64 builds only that
+	configs/deploy/dist.sh $(PLATFORMS)
 
 .PHONY: run
 run: build ## build and start the service
