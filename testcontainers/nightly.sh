@@ -34,6 +34,7 @@ shard_benchmarks() { long ./benchmarks/...; }
 shard_shuffle() { shuffled $(go list ./... | grep -vE '/(benchmarks|testcontainers|balancetest|tiertest)(/|$)'); }
 shard_fuzz() { make -s fuzz FUZZ_INPUTS=50000 FUZZ_SECONDS=45; }
 shard_install() { testcontainers/install.sh; }
+shard_helm() { make -s build && testcontainers/helm.sh; }
 shard_api() { make -s build && LIKECTL_TEST_LONG=1 testcontainers/schemathesis.sh; }
 
 shards=$(compgen -A function shard_ | sed 's/^shard_//')

@@ -1,13 +1,13 @@
 #!/bin/bash
 # Installs the pinned tools where they are missing, and prints their paths. They are kept outside the clone, so that a fresh
 # clone finds them again; LIKECTL_TOOLS moves them.
-#   tools.sh [TOOL...]       default: all
+#   tools.sh [TOOL...]       default: all that `make test` needs
 #   tools.sh --path TOOL     only prints where it would be
 set -euo pipefail
 cd "$(dirname "$0")/.."
 home=${LIKECTL_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/likectl-tools}
 declare -A version=([golangci-lint]=v2.15.0 [apidiff]=v0.0.0-20261211212107-2c960c75c82f [schemathesis]=4.32.5 [promtool]=debian
-  [prometheus]=debian)
+  [prometheus]=debian [kube-apiserver]=1.34.3)
 
 fetch() { # TOOL FOLDER
   case $1 in
@@ -23,11 +23,14 @@ fetch() { # TOOL FOLDER
       (cd "$work" && apt-get update -qq && apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb .)
       install -D "$work/usr/bin/$1" "$2/bin/$1"
       rm -rf "$work" ;;
+    kube-apiserver) # with etcd, kubectl and helm beside it
+      command -v micromamba >/dev/null || { echo "install micromamba: Kubernetes and Helm come from conda-forge" >&2; exit 1; }
+      micromamba create -q -y -p "$2" -c conda-forge kubernetes-{server,client}="${version[$1]}" kubernetes-helm=4.2.0 etcd=3.4.16 ;;
   esac
 }
 
 if [ "${1:-}" = --path ]; then echo "$home/$2-${version[$2]}/bin/$2"; exit; fi
-[ $# -gt 0 ] || set -- "${!version[@]}"
+[ $# -gt 0 ] || set -- $(printf '%s\n' "${!version[@]}" | grep -vx kube-apiserver)
 mkdir -p "$home"
 exec 9>"$home/lock"
 for tool; do

@@ -1,0 +1,8 @@
+image: registry.example.com/likectl:1
+signingSecret: likectl-signing
+envSecret: likectl-passwords
+config:
+  tier: 1
+  postgres: {dsn: "postgres://likectl@postgres.db/likectl"}
+  # The addresses of your ingress pods.
+  limits: {trusted_proxies: [10.0.0.0/8]}

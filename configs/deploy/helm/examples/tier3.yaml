@@ -1,0 +1,13 @@
+image: registry.example.com/likectl:1
+signingSecret: likectl-signing
+envSecret: likectl-passwords
+config:
+  tier: 3
+  postgres:
+    clusters:
+      - {dsn: "postgres://likectl@postgres-0.db/likectl", slots: "0-127"}
+      - {dsn: "postgres://likectl@postgres-1.db/likectl", slots: "128-255"}
+  redis: {addrs: ["redis.db:6379"]}
+  kafka: {addrs: ["kafka.db:9092"]}
+  # The addresses of your ingress pods.
+  limits: {trusted_proxies: [10.0.0.0/8]}

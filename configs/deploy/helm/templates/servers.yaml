@@ -1,0 +1,79 @@
+{{- $name := include "likectl.name" . }}
+{{- $workloads := dict "api" "api,aggregator,reconciler" }}
+{{- if ge (int .Values.config.tier) 3 }}
+{{- $workloads = dict "api" "api" "aggregator" "aggregator" "reconciler" "reconciler" }}
+{{- end }}
+{{- range $workload, $roles := $workloads }}
+{{- $own := index $.Values $workload }}
+{{- $labels := printf "%s\napp.kubernetes.io/component: %s" (include "likectl.labels" $) $workload }}
+---
+# Every role is a StatefulSet: a migration waits for instances by host name, which must survive a restart.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}-{{ $workload }}
+  labels: {{- $labels | nindent 4 }}
+spec:
+  serviceName: {{ $name }}
+  replicas: {{ $own.replicas }}
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- $labels | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- $labels | nindent 8 }}
+      annotations:
+        {{- toYaml (merge (dict "checksum/config" (toYaml $.Values.config | sha256sum)) $.Values.podAnnotations) | nindent 8 }}
+    spec:
+      {{- include "likectl.pod" (list $ (print $name "-config")) | nindent 6 }}
+        {{- if ne $workload "api" }}
+        - {name: data, emptyDir: {}}
+        {{- end }}
+      terminationGracePeriodSeconds: {{ $.Values.terminationGracePeriodSeconds }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- $labels | nindent 14 }}
+      containers:
+        - name: likectl
+          args: [serve, -c, /etc/likectl/likectl.yaml, --roles, {{ quote $roles }}]
+          {{- include "likectl.container" $ | nindent 10 }}
+          resources: {{ toJson $own.resources }}
+          env:
+            - name: GOMEMLIMIT
+              valueFrom: {resourceFieldRef: {resource: limits.memory}}
+          {{- if eq $workload "api" }}
+          ports: [{name: http, containerPort: 8080}]
+          startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 150}
+          livenessProbe: {httpGet: {path: /healthz, port: http}, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2, timeoutSeconds: 2}
+          {{- else }}
+          # Its only listener is on loopback, which an HTTP probe cannot reach.
+          readinessProbe: {exec: {command: [/likectl, ready]}, periodSeconds: 5, timeoutSeconds: 5}
+          {{- end }}
+        {{- range $.Values.sidecars }}
+        - {{ toJson . }}
+        {{- end }}
+  {{- if eq $workload "api" }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: {{ $.Values.volume.size }}}}
+        {{- with $.Values.volume.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+  {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}-{{ $workload }}
+  labels: {{- $labels | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- $labels | nindent 6 }}
+{{- end }}
