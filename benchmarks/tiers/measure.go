@@ -91,6 +91,8 @@ type Measured struct {
 	Late float64
 	// CaughtUp is the rate of an aggregator that comes back, in likes per second.
 	CaughtUp float64
+	// Sustained is Rate, if the time until the last like was counted is taken into account.
+	Sustained float64
 }
 
 const (
@@ -190,9 +192,12 @@ func (l *lab) atRate(ctx context.Context, s *system, mix string, rate float64, d
 	if s.tier == nobody {
 		return m, nil
 	}
+	ended := time.Now()
 	if err := l.applied(ctx, s); err != nil {
 		return m, err
 	}
+	loaded := d + config.Warmup
+	m.Sustained = m.Rate * float64(loaded) / float64(loaded+time.Since(ended))
 	after, err := l.rows(ctx, s.tier)
 	if err == nil && after.counters > before.counters {
 		m.PerRow = float64(after.edges-before.edges) / float64(after.counters-before.counters)

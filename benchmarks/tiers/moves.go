@@ -27,7 +27,7 @@ const imported = 50_000
 type rest struct{ knee, p99, imports float64 }
 
 // moves migrates one instance up through the tiers and down again, under likes at a third of the
-// slower tier's fastest rate.
+// fastest rate that the slower tier sustains.
 func (l *lab) moves(ctx context.Context, o options) (text string, err error) {
 	rests := map[int]rest{}
 	for tier := 1; tier <= o.top; tier++ {
@@ -82,8 +82,9 @@ func (l *lab) atRest(ctx context.Context, tier int, o options) (r rest, err erro
 	if err != nil {
 		return r, err
 	}
-	third, err := l.atRate(ctx, s, "write", fastest.Rate/3, o.length, nil)
-	r.knee, r.p99 = fastest.Rate, third.P99
+	third, err := l.atRate(ctx, s, "write", fastest.Sustained/3, o.length, nil)
+	r.knee, r.p99 = fastest.Sustained, third.P99
+	fmt.Fprintf(os.Stderr, "tier %d at rest: %+v\n", tier, r)
 	return r, err
 }
 
@@ -97,6 +98,9 @@ func (l *lab) importRate(ctx context.Context, s *system) (float64, error) {
 	}
 	began := time.Now()
 	_, err := l.Command(ctx, nil, "import", file, "--admin", s.admin, "--data", l.Data)
+	if err == nil {
+		err = l.applied(ctx, s)
+	}
 	return imported / time.Since(began).Seconds(), err
 }
 
