@@ -33,9 +33,11 @@ type options struct {
 	length time.Duration
 	rounds int
 	top    int
-	rate   float64
-	out    string
-	only   *regexp.Regexp // nil: everything
+	// bottom is the lowest tier of the migrations, and imported how many likes they begin with.
+	bottom, imported int
+	rate             float64
+	out              string
+	only             *regexp.Regexp // nil: everything
 }
 
 func (o options) wants(name string) bool { return o.only == nil || o.only.MatchString(name) }
@@ -53,6 +55,8 @@ func main() {
 	flag.DurationVar(&o.length, "length", 5*time.Second, "how long each run measures")
 	flag.IntVar(&o.rounds, "rounds", 3, "rounds of all cases")
 	flag.IntVar(&o.top, "top", 4, "the highest `tier` that is measured")
+	flag.IntVar(&o.bottom, "bottom", 1, "the lowest `tier` of the migrations")
+	flag.IntVar(&o.imported, "imported", 50_000, "`likes` that are imported before the migrations")
 	flag.Float64Var(&o.rate, "rate", 2000, "likes per second of the runs that compare processor time")
 	flag.StringVar(&o.out, "out", "benchmarks/results", "`folder` of the result")
 	flag.Func("only", "measure and print only what matches this `regexp`, such as 'hot, processor', 'spread' or 'moves'", func(text string) (err error) {
@@ -60,8 +64,8 @@ func main() {
 		return err
 	})
 	flag.Parse()
-	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.rate <= 0 || o.top < 1 || o.top > 4 {
-		fmt.Fprintln(os.Stderr, "tiers: want flags alone: a length of 1s or more, 1 round or more, a rate above 0, a top from 1 to 4")
+	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.rate <= 0 || o.bottom < 1 || o.top < o.bottom || o.top > 4 || o.imported < 1 {
+		fmt.Fprintln(os.Stderr, "tiers: want flags alone: a length of 1s or more, 1 round or more, a rate above 0, a top from the bottom to 4")
 		os.Exit(2)
 	}
 	process.Main("tiers", func(ctx context.Context) error { return run(ctx, o) })

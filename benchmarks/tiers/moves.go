@@ -20,9 +20,6 @@ import (
 	"likectl/pkg/porttest"
 )
 
-// imported is how many likes measure a tier's import rate.
-const imported = 50_000
-
 // rest is what a tier does while it is not being migrated.
 type rest struct{ knee, p99, imports float64 }
 
@@ -30,23 +27,26 @@ type rest struct{ knee, p99, imports float64 }
 // fastest rate that the slower tier sustains.
 func (l *lab) moves(ctx context.Context, o options) (text string, err error) {
 	rests := map[int]rest{}
-	for tier := 1; tier <= o.top; tier++ {
+	for tier := o.bottom; tier <= o.top; tier++ {
 		if rests[tier], err = l.atRest(ctx, tier, o); err != nil {
 			return "", err
 		}
 	}
-	s, file, err := l.startMovable(ctx)
+	s, file, err := l.startMovable(ctx, o.bottom)
 	if err != nil {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, s.stop()) }()
-	if _, err := l.importRate(ctx, s); err != nil {
+	if err := l.whole(ctx, s); err != nil {
+		return "", err
+	}
+	if err := l.importLikes(ctx, s, o.imported); err != nil {
 		return "", err
 	}
 	text = "\n## Migrations under load\n\nLatencies are in milliseconds, from when a like was due. *At rest* is the slower tier at the same rate.\n\n" +
 		"| move | likes/s | seconds | likes | failed | P99 at rest | P99 | slowest | edges copied/s | target's import/s |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n"
-	for step := 1; step < 2*o.top-1; step++ {
-		from, to := s.tier, min(step+1, 2*o.top-1-step)
+	for step, rungs := 1, o.top-o.bottom; step <= 2*rungs; step++ {
+		from, to := s.tier, o.bottom+min(step, 2*rungs-step)
 		fmt.Fprintf(os.Stderr, "tier %d to %d\n", from, to)
 		slower := rests[from]
 		if rests[to].knee < slower.knee {
@@ -75,9 +75,11 @@ func (l *lab) atRest(ctx context.Context, tier int, o options) (r rest, err erro
 		return r, err
 	}
 	defer func() { err = errors.Join(err, s.stop()) }()
-	if r.imports, err = l.importRate(ctx, s); err != nil {
+	began := time.Now()
+	if err := errors.Join(l.importLikes(ctx, s, o.imported), l.applied(ctx, s)); err != nil {
 		return r, err
 	}
+	r.imports = float64(o.imported) / time.Since(began).Seconds()
 	fastest, err := l.atRate(ctx, s, "write", 0, o.length, nil)
 	if err != nil {
 		return r, err
@@ -88,25 +90,21 @@ func (l *lab) atRest(ctx context.Context, tier int, o options) (r rest, err erro
 	return r, err
 }
 
-func (l *lab) importRate(ctx context.Context, s *system) (float64, error) {
+func (l *lab) importLikes(ctx context.Context, s *system, imported int) error {
 	file, lines := filepath.Join(l.Dir, "likes.csv"), []byte("user_id,item_id,item_type\n")
 	for i := range imported {
-		lines = fmt.Appendf(lines, "%d,%d,post\n", 1+i*7919%population, 2+i%(imported/10))
+		lines = fmt.Appendf(lines, "%d,%d,post\n", 1+i*7919%population, 2+i%(1+imported/10))
 	}
 	if err := os.WriteFile(file, lines, 0o600); err != nil {
-		return 0, err
+		return err
 	}
-	began := time.Now()
 	_, err := l.Command(ctx, nil, "import", file, "--admin", s.admin, "--data", l.Data)
-	if err == nil {
-		err = l.applied(ctx, s)
-	}
-	return imported / time.Since(began).Seconds(), err
+	return err
 }
 
-// startMovable starts tier 1 on a database of its own. file writes the configuration of a tier on
+// startMovable starts a tier on a database of its own. file writes the configuration of a tier on
 // that database, with a topic that no earlier step has used.
-func (l *lab) startMovable(ctx context.Context) (s *system, file func(tier, step int) (string, error), err error) {
+func (l *lab) startMovable(ctx context.Context, tier int) (s *system, file func(tier, step int) (string, error), err error) {
 	dsn, err := l.newDatabase(ctx, "moves")
 	if err != nil {
 		return nil, nil, err
@@ -128,7 +126,7 @@ func (l *lab) startMovable(ctx context.Context) (s *system, file func(tier, step
 		_, err := l.Command(ctx, nil, "schema", "up", "-c", name, "--data", l.Data)
 		return name, err
 	}
-	first, err := file(1, 0)
+	first, err := file(tier, 0)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -136,7 +134,7 @@ func (l *lab) startMovable(ctx context.Context) (s *system, file func(tier, step
 	if err != nil {
 		return nil, nil, err
 	}
-	s = &system{tier: 1, admin: "http://" + admin}
+	s = &system{tier: tier, admin: "http://" + admin}
 	s.api, err = process.Start(ctx, l.Dir, []string{"LIKECTL_LIMITS_ENABLED=false", "LIKECTL_STOP_DELAY=0s"}, l.Likectl, func(addr string) []string {
 		s.url = &url.URL{Scheme: "http", Host: addr}
 		return []string{"serve", "-c", first, "--listen", addr, "--admin-listen", admin, "--data", l.Data}

@@ -1,0 +1,18 @@
+package cassandra
+
+import (
+	"testing"
+	"time"
+
+	"github.com/gocql/gocql"
+	"github.com/stretchr/testify/require"
+)
+
+func TestAnEmptyTokenRingHasNoHost(t *testing.T) {
+	cluster, err := Config{Addrs: []string{"127.0.0.1:9042"}, Keyspace: "likes", Datacenter: "here", Timeout: time.Second}.cluster("likes")
+	require.NoError(t, err)
+	policy, session := cluster.PoolConfig.HostSelectionPolicy, new(gocql.Session)
+	policy.Init(session)
+	policy.SetPartitioner("org.apache.cassandra.dht.Murmur3Partitioner")
+	require.Nil(t, policy.Pick(session.Query("").RoutingKey([]byte{1}))())
+}
