@@ -34,8 +34,12 @@ const (
 // sections are the tables of a file, in their order. Erasures are last because a store drops
 // the likes of an erased user, which an unfinished merge still has to move.
 var sections = []*tables.Table{
-	tables.Items, tables.Blocks, tables.ItemBlocks, tables.Follows, tables.Edges, tables.Counters, tables.Events, tables.Erasures,
+	tables.Items, tables.Blocks, tables.ItemBlocks, tables.Follows, tables.Edges, tables.Counters, tables.Events,
+	tables.CounterTypes, tables.TextIDs, tables.Erasures,
 }
+
+// optional says whether a file leaves out a table that has no rows.
+func optional(t *tables.Table) bool { return t == tables.CounterTypes || t == tables.TextIDs }
 
 // Header is the first line of a file.
 type Header struct {
@@ -91,9 +95,12 @@ func (e *encoder) rows(t *tables.Table, rows []tables.Row) error {
 			r = tables.WithoutStaleTime(r)
 		}
 		for i, c := range t.Columns {
-			if c.Kind == tables.UUID {
+			switch c.Kind {
+			case tables.UUID:
 				text = hex.AppendEncode(text, []byte(r.Bytes))
-			} else {
+			case tables.Text: // no name has a tab or a line end
+				text = append(text, r.Bytes...)
+			default:
 				text = strconv.AppendInt(text, r.N[i], 10)
 			}
 			text = append(text, '\t')
@@ -236,6 +243,9 @@ func (d *decoder) section(t *tables.Table, line []byte, f func([]tables.Row) err
 	if err != nil {
 		return nil, err
 	}
+	if c.Table != t.Name && optional(t) {
+		return line, nil
+	}
 	if c.Table != t.Name || !slices.Equal(c.Columns, columnNames(t)) {
 		return nil, bad("it is damaged: line %d does not begin the table %s", d.number, t.Name)
 	}
@@ -268,10 +278,13 @@ func parseRow(t *tables.Table, line []byte) (r tables.Row, ok bool) {
 	for i, c := range t.Columns {
 		var field []byte
 		var err error
-		if field, line, more = bytes.Cut(line, []byte{'\t'}); c.Kind == tables.UUID {
+		switch field, line, more = bytes.Cut(line, []byte{'\t'}); c.Kind {
+		case tables.UUID:
 			field, err = hex.AppendDecode(nil, field)
 			r.Bytes = string(field)
-		} else {
+		case tables.Text:
+			r.Bytes = string(field)
+		default:
 			r.N[i], err = strconv.ParseInt(string(field), 10, 64)
 		}
 		if err != nil || c.Kind == tables.UUID && len(field) != 16 {

@@ -48,7 +48,7 @@ func (s *Summary) count(t *tables.Table, rows []tables.Row) {
 				s.Tombstones++
 			case e.Counter == likes.Saves:
 				s.Saves++
-			default:
+			case e.Counter == likes.Likes:
 				s.Likes++
 			}
 		}
@@ -56,7 +56,7 @@ func (s *Summary) count(t *tables.Table, rows []tables.Row) {
 		for _, r := range rows {
 			if c := tables.CountOf(r); c.Counter == likes.Shares {
 				s.Shares += c.N
-			} else {
+			} else if c.Counter == likes.Views {
 				s.Views += c.N
 			}
 		}

@@ -109,6 +109,13 @@ func (s *snapshot) encode(ctx context.Context, e *encoder, h Header) error {
 		return err
 	}
 	for _, t := range sections {
+		if optional(t) {
+			if first, err := s.Databases[0].Scan(ctx, t, nil, 1); err != nil {
+				return err
+			} else if len(first) == 0 {
+				continue
+			}
+		}
 		if err := e.line(control{Table: t.Name, Columns: columnNames(t)}); err != nil {
 			return err
 		}
@@ -133,6 +140,8 @@ func (s *snapshot) walk(ctx context.Context, t *tables.Table, f func([]tables.Ro
 			}
 			return f(rows)
 		})
+	case optional(t): // not from the snapshot: edges that were read later may have newer names
+		return tables.Walk(ctx, s.Databases[0], t, f)
 	case !bySlot(t):
 		return tables.Walk(ctx, s.dbs[0], t, f)
 	}

@@ -77,6 +77,9 @@ type Config struct {
 	Refresh time.Duration
 	// Types are the names that the scorer is told.
 	Types likes.ItemTypes
+	// TextUsers says that the list names users by text ids.
+	TextUsers bool
+
 	Hooks Hooks
 	Log   *slog.Logger
 }
@@ -150,7 +153,7 @@ func (c *Config) read(file string) func(error) {
 
 // useList puts a list in force.
 func (g *Guard) useList(doc []byte) error {
-	l, err := parseList(doc)
+	l, err := parseList(doc, g.cfg.TextUsers)
 	if err != nil {
 		return err
 	}
@@ -176,7 +179,8 @@ func (g *Guard) Batch() bool { return g.cfg.Batch }
 // *LimitError, likes.ErrUnavailable if the scorer must answer and does not, or
 // what owners, which may be nil, returned.
 func (g *Guard) Check(ctx context.Context, a Attempt, owners OwnerFunc) error {
-	standing := g.list.Load().of(a)
+	known := g.list.Load()
+	standing := known.of(known.listed(ctx, a))
 	if standing == denied {
 		return g.refuse(reasonList, ErrRefused)
 	}
@@ -217,7 +221,7 @@ func (g *Guard) CheckBatch(ctx context.Context, as []Attempt, owners OwnerFunc) 
 	}
 	known := g.list.Load()
 	for i, a := range as {
-		switch standing := known.of(a); {
+		switch standing := known.of(known.listed(ctx, a)); {
 		case standing == denied:
 			errs[i] = g.refuse(reasonList, ErrRefused)
 		case err != nil:

@@ -2,12 +2,14 @@ package abuse
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"net/netip"
 	"strings"
 
 	"github.com/gaissmai/bart"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -29,6 +31,8 @@ type list struct {
 	users   map[likes.UserID]standing
 	devices map[Device]standing
 	nets    bart.Table[standing]
+	// textUsers: users holds the handles of text ids.
+	textUsers bool
 }
 
 // size is the number of entries.
@@ -45,11 +49,19 @@ func (l *list) of(a Attempt) standing {
 	return s
 }
 
+// listed returns the attempt with its user as the list has it.
+func (l *list) listed(ctx context.Context, a Attempt) Attempt {
+	if l.textUsers {
+		a.Edge.User = likes.UserID(ids.Handle(ids.Format(ctx, ids.Users, int64(a.Edge.User))))
+	}
+	return a
+}
+
 // parseList reads a list, or returns ErrInvalid that names the first line that is
 // wrong. A line holds what, which and how, such as "user 42 deny"; empty lines
 // and those that begin with # say nothing.
-func parseList(doc []byte) (*list, error) {
-	l := &list{users: make(map[likes.UserID]standing), devices: make(map[Device]standing)}
+func parseList(doc []byte, textUsers bool) (*list, error) {
+	l := &list{users: make(map[likes.UserID]standing), devices: make(map[Device]standing), textUsers: textUsers}
 	n := 0
 	for line := range bytes.Lines(doc) {
 		n++
@@ -82,6 +94,9 @@ func (l *list) add(fields []string) error {
 	switch what {
 	case "user":
 		id, err := likes.ParseID(which)
+		if l.textUsers {
+			id, err = ids.Handle(which), ids.Check(which)
+		}
 		if err != nil {
 			return err
 		}

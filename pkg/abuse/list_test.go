@@ -93,7 +93,7 @@ func TestABadLineIsNamed(t *testing.T) {
 		"device größe deny":                                  "visible ASCII",
 		"\x00":                                               "1 words",
 	} {
-		l, err := parseList([]byte("user 7 deny\n# good\nip 192.0.2.0/24 slow\ndevice x slow\n" + text + "\nuser 0 deny\n"))
+		l, err := parseList([]byte("user 7 deny\n# good\nip 192.0.2.0/24 slow\ndevice x slow\n"+text+"\nuser 0 deny\n"), false)
 		require.ErrorIs(t, err, likes.ErrInvalid, text)
 		require.ErrorContains(t, err, "line 5: ", text)
 		require.ErrorContains(t, err, want, text)
@@ -105,7 +105,7 @@ func FuzzList(f *testing.F) {
 	f.Add([]byte(cast + "device x deny\nip 2001:db8::/32 deny\n"))
 	f.Add([]byte("user 1 deny\nuser 1 deny"))
 	f.Fuzz(func(t *testing.T, doc []byte) {
-		l, err := parseList(doc)
+		l, err := parseList(doc, false)
 		if err != nil {
 			require.ErrorIs(t, err, likes.ErrInvalid)
 			return

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/outside"
 )
@@ -15,7 +16,7 @@ import (
 //
 //	{"user_id":"1","item_id":"2","item_type":"post","ip":"192.0.2.1","device":"sha256:…","action":"like"}
 //
-// where ip and device are "" if unknown and action is like or save, and answers
+// where ip and device are "" if unknown and action is like, save or a configured counter, and answers
 // 200 with {"decision":"allow"} or {"decision":"refuse"}; other members are not
 // read.
 type Scorer struct {
@@ -106,21 +107,24 @@ func resultOf(allow bool, err error) string {
 
 // question is what the scorer is sent.
 type question struct {
-	User   likes.UserID `json:"user_id,string"`
-	Item   likes.ItemID `json:"item_id,string"`
-	Type   string       `json:"item_type"`
-	IP     string       `json:"ip"`
-	Device string       `json:"device"`
-	Action string       `json:"action"`
+	User   string `json:"user_id"`
+	Item   string `json:"item_id"`
+	Type   string `json:"item_type"`
+	IP     string `json:"ip"`
+	Device string `json:"device"`
+	Action string `json:"action"`
 }
 
 // decide asks the scorer once.
 func (s *scorer) decide(ctx context.Context, a Attempt) (allow bool, err error) {
 	q := question{
-		User: a.Edge.User, Item: a.Edge.Item.ID, Type: s.types.Name(a.Edge.Item.Type), Device: a.Device.String(), Action: "like",
+		User: ids.Format(ctx, ids.Users, int64(a.Edge.User)), Item: ids.Format(ctx, ids.Items, int64(a.Edge.Item.ID)),
+		Type: s.types.Name(a.Edge.Item.Type), Device: a.Device.String(), Action: "like",
 	}
 	if a.Edge.Counter == likes.Saves {
 		q.Action = "save"
+	} else if a.Edge.Counter.IsConfigured() {
+		q.Action = a.Edge.Counter.String()
 	}
 	if a.Addr.IsValid() {
 		q.IP = a.Addr.String()

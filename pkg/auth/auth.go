@@ -11,6 +11,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -44,6 +45,8 @@ type Config struct {
 	Leeway time.Duration
 	// CacheSize is the number of verified tokens remembered, at least 1.
 	CacheSize int
+	// TextUsers accepts any text id as a token's user; see [Identity].
+	TextUsers bool
 }
 
 // Default returns the configuration for a secret unless anything else is said.
@@ -55,6 +58,8 @@ func Default(secret []byte) Config {
 type Identity struct {
 	User  likes.UserID
 	Scope Scope
+	// Name is the user's id where ids are text. User is then its [ids.Handle], not its key.
+	Name string
 }
 
 // Authority mints and verifies tokens. It is safe for concurrent use.
@@ -109,7 +114,9 @@ func New(cfg Config) (*Authority, error) {
 }
 
 func (a *Authority) policy(s *Source) *policy {
-	return newPolicy(s, a.cfg.Leeway, func() time.Time { return a.now() })
+	p := newPolicy(s, a.cfg.Leeway, func() time.Time { return a.now() })
+	p.textUsers = a.cfg.TextUsers
+	return p
 }
 
 // The reasons why a token is not accepted. The texts are fit for the caller:
@@ -196,6 +203,14 @@ func (a *Authority) Mint(user likes.UserID, scope Scope, ttl time.Duration) (str
 	if err := likes.CheckUser(user); err != nil {
 		return "", err
 	}
+	return a.MintText(strconv.FormatInt(int64(user), 10), scope, ttl)
+}
+
+// MintText is [Authority.Mint] for a user with a text id.
+func (a *Authority) MintText(user string, scope Scope, ttl time.Duration) (string, error) {
+	if err := ids.Check(user); err != nil {
+		return "", err
+	}
 	if _, err := ParseScope(scope.String()); err != nil {
 		return "", err
 	}
@@ -208,7 +223,7 @@ func (a *Authority) Mint(user likes.UserID, scope Scope, ttl time.Duration) (str
 		RegisteredClaims: jwt.RegisteredClaims{
 			Issuer:    a.cfg.Issuer,
 			Audience:  jwt.ClaimStrings{a.cfg.Audience},
-			Subject:   strconv.FormatInt(int64(user), 10),
+			Subject:   user,
 			IssuedAt:  jwt.NewNumericDate(now),
 			ExpiresAt: jwt.NewNumericDate(now.Add(ttl)),
 		},

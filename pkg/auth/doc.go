@@ -5,7 +5,7 @@
 // from a file or a JWKS URL ([Source]): EdDSA, ES256 or RS256. The claims:
 //
 //	iss, aud  what the key's source says; of ours, the configured ones
-//	sub       the caller's user id, in the one form that likes.ParseID reads;
+//	sub       the caller's user id, in the one form that likes.ParseID reads, or a text id;
 //	          a source may name another claim
 //	scope     user, service or admin, exactly one, and one that the key may
 //	          give; a source may name another claim and other words, or fix it

@@ -9,6 +9,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -29,6 +30,8 @@ type policy struct {
 	grants []Scope
 	// exact wants the claim to be one known name and nothing else.
 	exact bool
+	// textUsers takes the user as a text id.
+	textUsers bool
 }
 
 // newPolicy returns the policy of a source.
@@ -79,15 +82,22 @@ func (p *policy) identity(c *claims) (Identity, error) {
 	if err != nil {
 		return Identity{}, fmt.Errorf("%w: %w", ErrToken, err)
 	}
-	user, err := likes.ParseID(name)
+	id, err := p.userOf(name)
 	if err != nil {
 		return Identity{}, fmt.Errorf("%w: %s: %s", ErrToken, p.user, err.Error()) // not ErrInvalid: that is the request's fault
 	}
-	scope, err := p.scopeOf(c)
-	if err != nil {
+	if id.Scope, err = p.scopeOf(c); err != nil {
 		return Identity{}, fmt.Errorf("%w: %s", ErrToken, err.Error())
 	}
-	return Identity{User: likes.UserID(user), Scope: scope}, nil
+	return id, nil
+}
+
+func (p *policy) userOf(name string) (Identity, error) {
+	if p.textUsers {
+		return Identity{User: likes.UserID(ids.Handle(name)), Name: name}, ids.Check(name)
+	}
+	user, err := likes.ParseID(name)
+	return Identity{User: likes.UserID(user)}, err
 }
 
 // scopeOf returns the one scope that the token names and the key may give. A

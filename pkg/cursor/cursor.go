@@ -7,6 +7,7 @@ package cursor
 import (
 	"encoding/base64"
 	"encoding/binary"
+	"time"
 
 	"likectl/pkg/likes"
 )
@@ -15,6 +16,7 @@ import (
 const (
 	likers  = 1
 	likedBy = 2
+	latest  = 3
 )
 
 // Sizes of the fixed formats: kind, counter, type and id or user, then the
@@ -22,6 +24,8 @@ const (
 const (
 	likersLen  = 1 + 2 + 2 + 8 + 8
 	likedByLen = 1 + 2 + 8 + 2 + 8
+	edgeLen    = 2 + 2 + 8 + 8
+	latestLen  = 1 + edgeLen + edgeLen + 8
 )
 
 // Likers returns the cursor of an item's likers after the given user.
@@ -69,6 +73,35 @@ func ParseLikedBy(cur likes.Cursor, c likes.Counter, user likes.UserID) (likes.I
 		return likes.Item{}, errCursor()
 	}
 	return after, nil
+}
+
+// Latest returns the cursor of a listing by time, after one of its members. The listing is an edge
+// without a user, or without an item.
+func Latest(listing likes.Edge, after likes.Member) likes.Cursor {
+	b := appendEdge(appendEdge([]byte{latest}, listing), after.Edge)
+	return encode(binary.BigEndian.AppendUint64(b, uint64(after.LikedAt.UnixMicro())))
+}
+
+// ParseLatest returns the member that a cursor of this listing stopped at, or ErrInvalid.
+func ParseLatest(cur likes.Cursor, listing likes.Edge) (likes.Member, error) {
+	b, err := decode(cur, appendEdge([]byte{latest}, listing), latestLen)
+	if err != nil {
+		return likes.Member{}, err
+	}
+	be := binary.BigEndian
+	item := likes.Item{Type: likes.ItemType(be.Uint16(b[2:])), ID: likes.ItemID(be.Uint64(b[4:]))}
+	m := likes.Member{
+		Edge:    likes.Edge{Counter: likes.Counter(be.Uint16(b)), Item: item, User: likes.UserID(be.Uint64(b[12:]))},
+		LikedAt: time.UnixMicro(int64(be.Uint64(b[edgeLen:]))).UTC(),
+	}
+	if (likes.Mutation{Op: likes.Set, Edge: m.Edge, LikedAt: m.LikedAt}).Validate() != nil {
+		return likes.Member{}, errCursor()
+	}
+	return m, nil
+}
+
+func appendEdge(b []byte, e likes.Edge) []byte {
+	return binary.BigEndian.AppendUint64(append(b, listingOfItem(e.Counter, e.Item)[1:]...), uint64(e.User))
 }
 
 func listingOfItem(c likes.Counter, item likes.Item) []byte {

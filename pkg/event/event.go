@@ -84,7 +84,11 @@ func Append(b []byte, e Event) []byte {
 		b = append(b, add...)
 	}
 	b = append(b, `","counter":"`...)
-	b = append(b, e.Edge.Counter.String()...)
+	if e.Edge.Counter.IsConfigured() { // by number, which every reader knows
+		b = strconv.AppendInt(b, int64(e.Edge.Counter), 10)
+	} else {
+		b = append(b, e.Edge.Counter.String()...)
+	}
 	at := e.LikedAt
 	if at.IsZero() && e.Fixed != 0 {
 		at = e.Fixed.Time()

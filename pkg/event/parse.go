@@ -224,6 +224,9 @@ func counterOf(text []byte) (likes.Counter, error) {
 	if string(text) == "likes" {
 		return likes.Likes, nil
 	}
+	if len(text) == 3 && likes.Counter(digits(text)).IsConfigured() {
+		return likes.Counter(digits(text)), nil
+	}
 	return likes.ParseCounter(string(text))
 }
 

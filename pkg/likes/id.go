@@ -23,69 +23,6 @@ type Item struct {
 	ID   ItemID
 }
 
-// Counter says what is counted of an item. There are two kinds. A set counter is
-// the number of users who are in a relation to the item: it is derived from
-// edges. A tally is a sum of events: it has no edges and cannot be recounted.
-type Counter int16
-
-// The counters. The numbers are stored and never change their meaning.
-const (
-	// Likes and Saves are sets.
-	Likes Counter = 1
-	Saves Counter = 4
-	// Views and Shares are tallies.
-	Views  Counter = 2
-	Shares Counter = 3
-)
-
-// SetCounters returns the counters that are derived from edges, in order.
-func SetCounters() []Counter { return []Counter{Likes, Saves} }
-
-// Counters returns all counters, in order.
-func Counters() []Counter { return []Counter{Likes, Views, Shares, Saves} }
-
-// IsSet reports whether the counter is derived from edges.
-func (c Counter) IsSet() bool { return c == Likes || c == Saves }
-
-// IsTally reports whether the counter is a sum of events.
-func (c Counter) IsTally() bool { return c == Views || c == Shares }
-
-// String returns the counter's name on the wire.
-func (c Counter) String() string {
-	switch c {
-	case Likes:
-		return "likes"
-	case Views:
-		return "views"
-	case Shares:
-		return "shares"
-	case Saves:
-		return "saves"
-	default:
-		return "counter " + strconv.Itoa(int(c))
-	}
-}
-
-// ParseCounter returns the counter of that name, or ErrInvalid.
-func ParseCounter(name string) (Counter, error) {
-	for _, c := range Counters() {
-		if c.String() == name {
-			return c, nil
-		}
-	}
-	return 0, Errorf(ErrInvalid, "counter %q is unknown, want likes, saves, views or shares", clip(name))
-}
-
-// ParseSetCounter returns the set counter of that name, or ErrInvalid.
-func ParseSetCounter(name string) (Counter, error) {
-	switch c, err := ParseCounter(name); {
-	case err != nil:
-		return 0, Errorf(ErrInvalid, "counter %q is unknown, want likes or saves", clip(name))
-	default:
-		return c, CheckSet(c)
-	}
-}
-
 // String returns the item as operators read it, by the number of its type.
 func (i Item) String() string { return fmt.Sprintf("item %d:%d", i.Type, i.ID) }
 

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"encoding/binary"
 	"time"
 
 	"likectl/pkg/likes"
@@ -45,11 +46,24 @@ const MaxStartingTotal = 1_000_000_000_000_000
 // StartingTotal is the part of a tally that was counted elsewhere.
 //
 // It is stored as an event of the tally, so that whatever moves or copies a tally
-// takes it along. The event's id is [StartingEvent], and its time is N microseconds
-// after the year 3000 begins, which also keeps it from ever being forgotten.
+// takes it along. The event's id is [StartingTotal.Event], and its time is N
+// microseconds after the year 3000 begins, which also keeps it from ever being forgotten.
 type StartingTotal struct {
 	Key
 	N int64
+	// From is the item whose tally was merged into this one; zero for an import. An item has one
+	// total from each source.
+	From likes.Item
+}
+
+// Event returns the id of the event that stores the total.
+func (t StartingTotal) Event() likes.EventID {
+	e := StartingEvent()
+	if t.From != (likes.Item{}) {
+		binary.BigEndian.PutUint16(e[6:], uint16(t.From.Type)) // its top bit is 0, unlike an import's
+		binary.BigEndian.PutUint64(e[8:], uint64(t.From.ID))
+	}
+	return e
 }
 
 // startingEpoch is the year 3000 in microseconds since 1970.

@@ -57,7 +57,13 @@ func (m *Metrics) Answered(ms []likes.Mutation, results []likes.Result) {
 		case results[i].Outcome != likes.Changed:
 			outcome = unchanged
 		}
-		n[ms[i].Edge.Counter][ms[i].Op][outcome]++
+		counter := ms[i].Edge.Counter
+		if counter.IsConfigured() { // counted with the built-in one of its kind
+			if counter = likes.Likes; ms[i].Op == likes.Add {
+				counter = likes.Views
+			}
+		}
+		n[counter][ms[i].Op][outcome]++
 	}
 	for counter := range n {
 		for op := range n[counter] {

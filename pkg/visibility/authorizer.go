@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"strconv"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/outside"
 )
@@ -90,11 +90,11 @@ type (
 func (a *Authorizer) Decide(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error {
 	q := question{Items: make([]named, len(items))}
 	if viewer > 0 {
-		id := strconv.FormatInt(int64(viewer), 10)
+		id := ids.Format(ctx, ids.Users, int64(viewer))
 		q.Viewer = &id
 	}
 	for i, item := range items {
-		q.Items[i] = named{strconv.FormatInt(int64(item.ID), 10), a.types.Name(item.Type)}
+		q.Items[i] = named{ids.Format(ctx, ids.Items, int64(item.ID)), a.types.Name(item.Type)}
 	}
 	var answer struct {
 		Decisions []verdict `json:"decisions"`

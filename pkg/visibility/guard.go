@@ -28,6 +28,8 @@ type Source interface {
 type Config struct {
 	Source     Source
 	Authorizer *Authorizer
+	// Relations belong to Source, and let [Guard.Audiences] decide. They may be nil.
+	Relations Relations
 	// Registered: items that the source does not know are for nobody.
 	Registered bool
 	// Cache is for how long a decision is remembered, and so how long a change
@@ -65,6 +67,8 @@ type Guard struct {
 	ask func(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error
 	// restricts is nil if ask must always be asked.
 	restricts func(context.Context) (bool, error)
+	// audiences is nil if there are no relations to read.
+	audiences func(context.Context, []likes.Item, []Audience) error
 	keep      time.Duration
 	// stale is how much longer than keep what is known counts while the source is away.
 	stale time.Duration
@@ -128,6 +132,9 @@ func New(cfg Config) (*Guard, error) {
 		g.stale = cfg.Stale - cfg.Cache
 		source := cfg.behind()
 		g.ask = asking(source, cfg.Registered)
+		if cfg.Relations != nil {
+			g.audiences = cfg.readAudiences
+		}
 		if !cfg.Registered {
 			g.restricts = source.Restricts
 			if lister, ok := cfg.Source.(Lister); ok && g.stale > 0 {

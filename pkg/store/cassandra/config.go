@@ -34,6 +34,8 @@ type Config struct {
 	Timeout time.Duration
 	// AllowUnsafe accepts nodes that acknowledge a write before it is on their disk.
 	AllowUnsafe bool
+	// ByTime requires the table of [IndexByTime].
+	ByTime bool
 	// SchemaUp is the command that errors name for making the keyspace.
 	SchemaUp string
 	Logger   *slog.Logger

@@ -83,6 +83,10 @@ func (s *Store) GetOfUser(ctx context.Context, c likes.Counter, user likes.UserI
 // Put implements [store.Registers]. Rows of one partition go in one unlogged batch, which is a
 // single write to its replicas.
 func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
+	old, err := s.previous(ctx, rs)
+	if err != nil {
+		return err
+	}
 	live := slices.DeleteFunc(slices.Clone(rs), func(r store.SlotEdge) bool { return r.Clock == store.Gone })
 	items := byPartition(len(rs), perStatement, func(i int) stripe { return s.stripeOf(rs[i].Edge) })
 	users := byPartition(len(live), perStatement, func(i int) likes.UserID { return live[i].User })
@@ -90,7 +94,9 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 		batch := on.NewBatch(gocql.UnloggedBatch).WithContext(ctx)
 		if g < len(items) {
 			for _, i := range items[g] {
-				s.putByItem(batch, rs[i])
+				if s.putByItem(batch, rs[i]); old != nil {
+					s.putByTime(batch, rs[i], old[i])
+				}
 			}
 		} else {
 			for _, i := range users[g-len(items)] {

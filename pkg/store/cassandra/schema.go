@@ -44,6 +44,8 @@ type Found struct {
 	CommitLog string
 	// RestrictsTimestamps: the node is a ScyllaDB that refuses timestamps far from its clock.
 	RestrictsTimestamps bool
+
+	byTime bool // the keyspace has latestTable
 }
 
 // Replicas returns how many nodes of a data centre have each row, and the other data centres that
@@ -72,6 +74,9 @@ func (f Found) Refusal(c Config) error {
 	switch {
 	case len(f.Missing) > 0:
 		return likes.Errorf(likes.ErrInvalid, "%v lacks the tables %v; nothing was changed; run `%s`", c, f.Missing, cmp.Or(c.SchemaUp, "likectl schema up"))
+	case c.ByTime && !f.byTime:
+		return likes.Errorf(likes.ErrInvalid, "%v lacks the table that lists.latest_likers needs; nothing was changed; stop the aggregators and run `%s`",
+			c, cmp.Or(c.SchemaUp, "likectl schema up"))
 	case n == 0:
 		return likes.Errorf(likes.ErrInvalid, "%v has no replicas in data centre %q; set cassandra.datacenter, or alter the keyspace", c, c.Datacenter)
 	case f.RestrictsTimestamps:
@@ -112,6 +117,7 @@ func inspect(ctx context.Context, s *gocql.Session, c Config) (f Found, err erro
 		}
 	}
 	there := column("SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?", c.Keyspace)
+	f.byTime = slices.Contains(there, latestTable)
 	for _, t := range tables {
 		if !slices.Contains(there, t.name) {
 			f.Missing = append(f.Missing, t.name)

@@ -22,6 +22,7 @@ const inFlight = 64
 type Store struct {
 	cfg     Config
 	session atomic.Pointer[gocql.Session] // nil: not connected
+	byTime  atomic.Bool                   // the keyspace has latestTable
 	dialing sync.Mutex
 	closed  bool // under dialing
 }
@@ -91,6 +92,7 @@ func (s *Store) dial(ctx context.Context, old *gocql.Session) error {
 		if err := found.Refusal(s.cfg); err != nil {
 			return err
 		}
+		s.byTime.Store(found.byTime)
 	}
 	session, err := s.cfg.connect(s.cfg.Keyspace)
 	if err != nil {

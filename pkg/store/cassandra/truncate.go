@@ -15,9 +15,20 @@ func Truncate(ctx context.Context, c Config) error {
 		return err
 	}
 	defer s.Close()
+	found, err := inspect(ctx, s, c)
+	if err != nil {
+		return err
+	}
+	var names []string
 	for _, t := range tables {
-		if err := s.Query(fmt.Sprintf("TRUNCATE %s.%s", c.Keyspace, t.name)).WithContext(ctx).Exec(); err != nil {
-			return likes.Errorf(likes.ErrUnavailable, "empty %s in %v: %w", t.name, c, err)
+		names = append(names, t.name)
+	}
+	if found.byTime {
+		names = append(names, latestTable)
+	}
+	for _, name := range names {
+		if err := s.Query(fmt.Sprintf("TRUNCATE %s.%s", c.Keyspace, name)).WithContext(ctx).Exec(); err != nil {
+			return likes.Errorf(likes.ErrUnavailable, "empty %s in %v: %w", name, c, err)
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -156,6 +157,9 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 			return err
 		}
 		if _, err := tx.Exec(ctx, finishErasureSQL, hash); err != nil {
+			return err
+		}
+		if _, err := tx.Exec(ctx, eraseNameSQL, user, int64(ids.FirstItem)); err != nil {
 			return err
 		}
 		e, _, err = s.erasure(ctx, tx, user, "")

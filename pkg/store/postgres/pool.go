@@ -46,7 +46,7 @@ func (p pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	})
 }
 
-// collect runs a statement that changes nothing and hands its rows to f.
+// collect runs a statement that may be repeated and hands its rows to f.
 func (p pool) collect(ctx context.Context, f func(pgx.Rows) error, sql string, args ...any) error {
 	return p.useCurrent(ctx, func(on session) error {
 		rows, err := on.Query(ctx, sql, args...)

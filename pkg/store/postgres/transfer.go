@@ -23,11 +23,11 @@ select exists(select from items where level <> 1 or state <> 1 or hide_counts), 
 with w as materialized (
 	select * from (
 		select k.*, (extract(epoch from k.at - greatest(e.at, $6::timestamptz)) * 1000000)::bigint as delta
-		from unnest($1::smallint[], $2::smallint[], $3::bigint[], $4::timestamptz[]) with ordinality as k(c, t, i, at, n)
-		left join tally_events e on e.event_id = $5::uuid and e.counter = k.c and e.item_type = k.t and e.item_id = k.i) d
+		from unnest($1::smallint[], $2::smallint[], $3::bigint[], $4::timestamptz[], $5::uuid[]) with ordinality as k(c, t, i, at, event, n)
+		left join tally_events e on e.event_id = k.event and e.counter = k.c and e.item_type = k.t and e.item_id = k.i) d
 	where delta <> 0 order by c, t, i),
 kept as (
-	insert into tally_events (event_id, counter, item_type, item_id, at) select $5, c, t, i, at from w
+	insert into tally_events (event_id, counter, item_type, item_id, at) select event, c, t, i, at from w
 	on conflict (event_id, counter, item_type, item_id) do update set at = excluded.at),
 added as (
 	insert into counters as old (counter, item_type, item_id, count, version) select c, t, i, delta, 1 from w
@@ -60,7 +60,9 @@ func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTo
 	}
 	n := len(totals)
 	counters, types, items, times := make([]int16, n), make([]int16, n), make([]int64, n), make([]time.Time, n)
+	events := make([][16]byte, n)
 	for i, t := range totals {
+		events[i] = t.Event()
 		counters[i], types[i], items[i], times[i] = int16(t.Counter), int16(t.Item.Type), int64(t.Item.ID), t.At()
 	}
 	var positions []int64
@@ -73,8 +75,7 @@ func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTo
 		if s.cached {
 			set += markStartingTotalsSQL
 		}
-		return tx.QueryRow(ctx, set+changedTotalsSQL, counters, types, items, times,
-			store.StartingEvent().String(), store.StartingTotal{}.At()).Scan(&positions)
+		return tx.QueryRow(ctx, set+changedTotalsSQL, counters, types, items, times, events, store.StartingTotal{}.At()).Scan(&positions)
 	})
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -83,6 +84,10 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 		w.bind(done.Edges, done.Tombstones, done.Relations)
 		w.bindBytes(hash[:])
 		if err := w.exec(ctx, addToErasure, 1); err != nil || done.Edges+done.Tombstones+done.Relations >= int64(limit) {
+			return err
+		}
+		w.bind(int64(user), ids.FirstItem)
+		if err := w.exec(ctx, eraseName, 1); err != nil {
 			return err
 		}
 		e.Finished, e.Into = time.UnixMicro(time.Now().UnixMicro()).UTC(), 0

@@ -46,7 +46,7 @@ func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTo
 	changed := make([]bool, len(totals))
 	err := s.logged(ctx, "set starting totals", nil, func(ctx context.Context, w *conn) (err error) {
 		for i, t := range totals {
-			if changed[i], err = w.setStartingTotal(ctx, t, store.StartingEvent()); err != nil {
+			if changed[i], err = w.setStartingTotal(ctx, t, t.Event()); err != nil {
 				return err
 			}
 			if changed[i] {

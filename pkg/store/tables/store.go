@@ -89,11 +89,11 @@ func Walk(ctx context.Context, r Reader, t *Table, f func([]Row) error) error {
 	}
 }
 
-// FirstUsed returns the first table that has a row, or nil. Item types do not count: every
-// server registers them when it starts.
+// FirstUsed returns the first table that has a row, or nil. Item and counter types do not count:
+// every server registers them when it starts.
 func FirstUsed(ctx context.Context, r Reader) (*Table, error) {
 	for _, t := range append([]*Table{Edges}, All()...) {
-		if t == ItemTypes {
+		if t == ItemTypes || t == CounterTypes {
 			continue
 		}
 		if rows, err := r.Scan(ctx, t, nil, 1); err != nil || len(rows) > 0 {

@@ -61,6 +61,9 @@ var (
 	Items     = &Table{"items", []Column{
 		{"item_type", Small}, {"item_id", Int}, {"owner_id", Int}, {"level", Small}, {"state", Small}, {"hide_counts", Bool},
 	}, 2}
+	TextIDs      = &Table{"text_ids", []Column{{"key_number", Int}, {"digest", Int}, {"name", Text}}, 1}
+	CounterTypes = &Table{"counter_types", []Column{{"counter", Small}, {"name", Text}}, 1}
+
 	Blocks     = &Table{"blocks", []Column{{"blocker_id", Int}, {"blocked_id", Int}}, 2}
 	ItemBlocks = &Table{"item_blocks", []Column{{"item_type", Small}, {"item_id", Int}, {"blocked_id", Int}}, 3}
 	Follows    = &Table{"follows", []Column{{"follower_id", Int}, {"followee_id", Int}}, 2}
@@ -82,8 +85,10 @@ var (
 	Events   = &Table{"tally_events", []Column{{"event_id", UUID}, {"counter", Small}, {"item_type", Small}, {"item_id", Int}, {"at", Time}}, 4}
 )
 
-// Catalog returns the tables that say who may see and like what.
-func Catalog() []*Table { return []*Table{ItemTypes, Items, Blocks, ItemBlocks, Follows, Erasures} }
+// Catalog returns the tables that say what ids mean, and who may see and like what.
+func Catalog() []*Table {
+	return []*Table{ItemTypes, CounterTypes, TextIDs, Items, Blocks, ItemBlocks, Follows, Erasures}
+}
 
 // All returns every table.
 func All() []*Table { return append(Catalog(), Edges, Counters, Events) }
@@ -128,7 +133,7 @@ func (t *Table) Describe(r Row) string {
 	for i, c := range t.KeyColumns() {
 		if c.Kind.IsBytes() {
 			text += fmt.Sprintf(" %s=%x", c.Name, r.Bytes)
-		} else if !c.IsUser() {
+		} else if !c.IsUser() && t != TextIDs {
 			text += fmt.Sprintf(" %s=%d", c.Name, r.N[i])
 		}
 	}

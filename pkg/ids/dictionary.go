@@ -1,0 +1,232 @@
+package ids
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/dchest/siphash"
+
+	"likectl/pkg/batch"
+	"likectl/pkg/likes"
+)
+
+// Entry is a row of the dictionary. Text is empty for an erased user.
+type Entry struct {
+	Key, Digest int64
+	Text        string
+}
+
+// Store keeps the dictionary.
+type Store interface {
+	// Names returns the entries that exist for distinct keys, in any order.
+	Names(ctx context.Context, keys []int64) ([]Entry, error)
+	// AddNames durably stores those entries whose keys are free. It returns the entry that each
+	// key has then, in any order. The keys are distinct and ascending.
+	AddNames(ctx context.Context, entries []Entry) ([]Entry, error)
+}
+
+// Config is what a dictionary is made of.
+type Config struct {
+	Store Store
+	// Copy answers Cached lookups and may lag behind Store.
+	Copy Store
+	// Secret keys the hash. It is the same wherever the store is copied, and zero until the store
+	// has answered.
+	Secret func() [16]byte
+	// Absent is how long Cached lookups remember that an id has no key.
+	Absent time.Duration
+	// Collide leaves each id only 8 keys for its first two attempts. It is for tests.
+	Collide bool
+}
+
+const (
+	// recheck is how long a cached key is trusted. Asking again restores a row that a failover
+	// of the database has lost.
+	recheck  = 10 * time.Minute
+	maxBatch = 2 * likes.MaxApply
+	// maxAttempts only ends the search in a damaged table: among a billion ids a second attempt
+	// is needed about once.
+	maxAttempts = 16
+)
+
+// Dictionary is a [Resolver] over a store. It is safe for concurrent use.
+type Dictionary struct {
+	cfg   Config
+	start time.Time
+	cache cache
+	adds  *batch.Batcher[Entry, Entry]
+}
+
+// Start returns a dictionary that runs until Close.
+func Start(cfg Config) (d *Dictionary, err error) {
+	d = &Dictionary{cfg: cfg, start: time.Now()}
+	d.adds, err = batch.Start(batch.Config{Lanes: 1, MaxBatch: maxBatch, MaxQueue: 16 * maxBatch, FlushTimeout: 30 * time.Second}, d.flush)
+	return d, err
+}
+
+// Close finishes the entries that are being added.
+func (d *Dictionary) Close(ctx context.Context) error { return d.adds.Close(ctx) }
+
+// search is a name whose key is being looked for.
+type search struct {
+	at     int
+	digest digest
+}
+
+// Keys implements [Resolver].
+func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64, error) {
+	keys, secret, now := make([]int64, len(names)), d.cfg.Secret(), time.Since(d.start)
+	if secret == [16]byte{} && len(names) > 0 {
+		return keys, likes.Errorf(likes.ErrUnavailable, "text ids need the first database, which has not answered yet")
+	}
+	var open []search
+	for i, name := range names {
+		var sum digest
+		sum.first, sum.second = siphash.Hash128(binary.LittleEndian.Uint64(secret[:])+uint64(name.Kind), binary.LittleEndian.Uint64(secret[8:]), []byte(name.Text))
+		e := d.cache.get(sum)
+		if keys[i] = e.key; now >= e.until || e.key == 0 && mode != Cached {
+			open = append(open, search{i, sum})
+		}
+	}
+	for part := range slices.Chunk(open, maxBatch) {
+		// While the store is down, keys that are due for a recheck still count.
+		if err := d.find(ctx, names, keys, part, mode); err != nil && slices.ContainsFunc(open, func(s search) bool { return keys[s.at] == 0 }) {
+			return keys, err
+		}
+	}
+	return keys, nil
+}
+
+// find follows each name's sequence of keys until one is its own, or is free.
+func (d *Dictionary) find(ctx context.Context, names []Name, keys []int64, open []search, mode Mode) error {
+	now := time.Since(d.start)
+	for attempt := uint64(0); len(open) > 0; attempt++ {
+		if attempt == maxAttempts {
+			return likes.Errorf(likes.ErrUnavailable, "no key is free for a text id: the table of names is damaged")
+		}
+		wanted := make([]Entry, len(open))
+		for i, s := range open {
+			wanted[i] = d.candidate(names[s.at], s.digest, attempt)
+		}
+		found, err := d.read(ctx, wanted, mode)
+		if err != nil {
+			return err
+		}
+		var rest []search
+		for i, s := range open {
+			switch e := found[i]; {
+			case e.Key == 0 && d.cfg.Absent > 0:
+				d.cache.put(s.digest, cached{0, now + d.cfg.Absent})
+			case e.Key == 0:
+			case e.Text == wanted[i].Text, e.Text == "" && e.Digest == wanted[i].Digest:
+				keys[s.at] = e.Key
+				d.cache.put(s.digest, cached{e.Key, now + recheck})
+			default:
+				rest = append(rest, s)
+			}
+		}
+		open = rest
+	}
+	return nil
+}
+
+func (d *Dictionary) candidate(name Name, sum digest, attempt uint64) Entry {
+	n := sum.first + attempt*(sum.second|1)
+	if d.cfg.Collide && attempt < 2 {
+		n %= 8
+	}
+	return Entry{Key: int64(name.Kind)*FirstItem + 1 + int64(n%(FirstItem-1)), Digest: int64(sum.second >> 1), Text: name.Text}
+}
+
+// read returns the entry at each wanted key by position, the zero Entry for a free one.
+func (d *Dictionary) read(ctx context.Context, wanted []Entry, mode Mode) ([]Entry, error) {
+	found := make([]Entry, len(wanted))
+	if mode == Create {
+		answers := make([]batch.Answer[Entry], len(wanted))
+		d.adds.Do(ctx, wanted, make([]int, len(wanted)), answers)
+		for i, a := range answers {
+			if errors.Is(a.Err, likes.ErrUncertain) { // at most a name was stored, and nothing of what it is for
+				return nil, likes.Errorf(likes.ErrUnavailable, "store a text id: %s", a.Err.Error())
+			}
+			if a.Err != nil {
+				return nil, a.Err
+			}
+			found[i] = a.Res
+		}
+		return found, nil
+	}
+	store := d.cfg.Store
+	if mode == Cached {
+		store = d.cfg.Copy
+	}
+	entries, err := store.Names(ctx, KeysOf(distinct(wanted)))
+	match(wanted, entries, found)
+	return found, err
+}
+
+func (d *Dictionary) flush(ctx context.Context, _ int, wanted, found []Entry) error {
+	entries, err := d.cfg.Store.AddNames(ctx, distinct(wanted))
+	if match(wanted, entries, found); err == nil && slices.Contains(found, Entry{}) {
+		return likes.Errorf(likes.ErrUnavailable, "the database has not stored a text id")
+	}
+	return err
+}
+
+func byKey(a, b Entry) int { return cmp.Compare(a.Key, b.Key) }
+
+// distinct returns one entry for each key, by ascending key.
+func distinct(entries []Entry) []Entry {
+	entries = slices.Clone(entries)
+	slices.SortFunc(entries, byKey)
+	return slices.CompactFunc(entries, func(a, b Entry) bool { return a.Key == b.Key })
+}
+
+func match(wanted, entries, found []Entry) {
+	slices.SortFunc(entries, byKey)
+	for i, w := range wanted {
+		if at, ok := slices.BinarySearchFunc(entries, w, byKey); ok {
+			found[i] = entries[at]
+		}
+	}
+}
+
+// KeysOf returns the keys of entries.
+func KeysOf(entries []Entry) []int64 {
+	keys := make([]int64, len(entries))
+	for i, e := range entries {
+		keys[i] = e.Key
+	}
+	return keys
+}
+
+// Split divides entries into those whose keys are listed and the others.
+func Split(entries []Entry, keys []int64) (listed, others []Entry) {
+	keys = slices.Sorted(slices.Values(keys))
+	for _, e := range entries {
+		if _, ok := slices.BinarySearch(keys, e.Key); ok {
+			listed = append(listed, e)
+		} else {
+			others = append(others, e)
+		}
+	}
+	return listed, others
+}
+
+// Texts implements [Resolver]. It caches nothing, so an erased name is gone at once.
+func (d *Dictionary) Texts(ctx context.Context, keys []int64) (map[int64]string, error) {
+	texts := make(map[int64]string, len(keys))
+	for part := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(keys))), maxBatch) {
+		entries, err := d.cfg.Store.Names(ctx, part)
+		for _, e := range entries {
+			texts[e.Key] = e.Text
+		}
+		if err != nil {
+			return texts, err
+		}
+	}
+	return texts, nil
+}

@@ -1,0 +1,157 @@
+// Package ids gives text ids the 64-bit keys that the tiers store.
+//
+// A key is a keyed hash of the text, so every instance computes the same one. A table in the first
+// database says which text owns a key; a text whose key is taken tries the next one of its
+// sequence. Rows are never deleted, so a free key ends the search. Erasing a user blanks the text
+// and leaves a second hash, by which the user's later writes still find the key and are refused.
+package ids
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"likectl/pkg/likes"
+)
+
+// MaxLength is the length of the longest text id in bytes.
+const MaxLength = 512
+
+// Kind says what an id identifies.
+type Kind uint8
+
+// The kinds.
+const (
+	Users Kind = iota
+	Items
+)
+
+// String returns the kind's key in the configuration.
+func (k Kind) String() string { return [...]string{"users", "items"}[k] }
+
+// The keys of users are below FirstItem, those of items below FirstHandle.
+const (
+	FirstItem   = 1 << 61
+	FirstHandle = 1 << 62
+)
+
+// Text says which ids are text. The others are integers and are their own keys.
+type Text struct {
+	Users bool `json:"users"`
+	Items bool `json:"items"`
+}
+
+// Of reports whether the ids of a kind are text.
+func (t Text) Of(k Kind) bool { return k == Users && t.Users || k == Items && t.Items }
+
+// Any reports whether any ids are text.
+func (t Text) Any() bool { return t.Users || t.Items }
+
+// Name is a text id.
+type Name struct {
+	Kind Kind   `json:"kind"`
+	Text string `json:"text"`
+}
+
+// Check returns ErrInvalid unless the text can be an id. U+FFFD is refused because decoders put
+// it in place of invalid bytes, which would make one id of many.
+func Check(text string) error {
+	switch {
+	case text == "" || len(text) > MaxLength:
+		return likes.Errorf(likes.ErrInvalid, "an id has %d bytes, want 1 to %d", len(text), MaxLength)
+	case strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f || r == utf8.RuneError }):
+		return likes.Errorf(likes.ErrInvalid, "%.40q is not an id: want UTF-8 without control characters", text)
+	}
+	return nil
+}
+
+// Handle returns a number that stands in for a text id whose key is not known. Nothing is ever
+// stored under it, so reading it finds what an unused id has.
+func Handle(text string) int64 {
+	sum := sha256.Sum256([]byte(text))
+	return FirstHandle + int64(binary.LittleEndian.Uint64(sum[:])>>3)
+}
+
+// Mode says how keys are looked up.
+type Mode uint8
+
+// The modes.
+const (
+	// Cached may miss an id that another instance has only just created.
+	Cached Mode = iota
+	// Fresh finds every id that has been created.
+	Fresh
+	// Create gives a key to each id that has none.
+	Create
+)
+
+// Resolver translates between text ids and keys.
+type Resolver interface {
+	// Keys returns a key for each name, 0 if it has none. With an error it still returns those
+	// that are known.
+	Keys(ctx context.Context, names []Name, mode Mode) ([]int64, error)
+	// Texts returns the text of each key that exists, "" for an erased user. With an error it may
+	// return some.
+	Texts(ctx context.Context, keys []int64) (map[int64]string, error)
+}
+
+// Codec is the ids of one store. The zero Codec has integer ids.
+type Codec struct {
+	Text
+	Resolver
+}
+
+// Parse returns the keys of ids as people write them. A text id without a key gets its [Handle].
+func (c Codec) Parse(ctx context.Context, kind Kind, mode Mode, texts ...string) (keys []int64, err error) {
+	keys, names := make([]int64, len(texts)), make([]Name, len(texts))
+	for i, text := range texts {
+		if c.Of(kind) {
+			names[i], err = Name{kind, text}, Check(text)
+		} else {
+			keys[i], err = likes.ParseID(text)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if !c.Of(kind) {
+		return keys, nil
+	}
+	if keys, err = c.Keys(ctx, names, mode); err != nil {
+		return nil, err
+	}
+	for i, key := range keys {
+		if key == 0 {
+			keys[i] = Handle(texts[i])
+		}
+	}
+	return keys, nil
+}
+
+// Known is the text ids of one request, by kind and by key or handle.
+type Known [2]map[int64]string
+
+type knownKey struct{}
+
+// WithKnown returns a context in which [Format] finds these ids.
+func WithKnown(ctx context.Context, known *Known) context.Context {
+	return context.WithValue(ctx, knownKey{}, known)
+}
+
+// Format returns an id as the request has spelled it.
+func Format(ctx context.Context, kind Kind, id int64) string {
+	if known, ok := ctx.Value(knownKey{}).(*Known); ok && known[kind][id] != "" {
+		return known[kind][id]
+	}
+	return strconv.FormatInt(id, 10)
+}
+
+// LooksLikeFormula reports whether a spreadsheet might run the text, now or once its leading
+// apostrophes are gone. In CSV such an id has one more apostrophe in front.
+func LooksLikeFormula(text string) bool {
+	text = strings.TrimLeft(text, "' ")
+	return text != "" && strings.IndexByte("=+-@", text[0]) >= 0
+}

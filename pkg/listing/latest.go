@@ -1,0 +1,43 @@
+package listing
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"likectl/pkg/likes"
+)
+
+// ByTime is a store with an index of each item's likers by time.
+type ByTime interface {
+	// LatestLikers returns up to limit likers that follow a member in the order of [Newest].
+	LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) ([]likes.Member, error)
+}
+
+// Start returns the position before all members in the order of [Newest].
+func Start() likes.Member { return likes.Member{LikedAt: time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)} }
+
+// Newest orders members by descending time, and those of one time by descending edge.
+func Newest(a, b likes.Member) int {
+	return cmp.Or(b.LikedAt.Compare(a.LikedAt), b.Edge.Compare(a.Edge))
+}
+
+// ScanLatest reads all pages of a listing, and returns the first limit members that follow one in
+// the order of [Newest].
+func ScanLatest(after likes.Member, limit int, page func(likes.Cursor) ([]likes.Member, likes.Cursor, error)) (best []likes.Member, err error) {
+	for cur, more := likes.Cursor(""), true; more; more = cur != "" {
+		var members []likes.Member
+		if members, cur, err = page(cur); err != nil {
+			return nil, err
+		}
+		for _, m := range members {
+			if Newest(after, m) < 0 {
+				best = append(best, m)
+			}
+		}
+		slices.SortFunc(best, Newest)
+		best = best[:min(len(best), limit)]
+	}
+	return best, nil
+}

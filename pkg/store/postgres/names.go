@@ -1,0 +1,58 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/pkg/ids"
+)
+
+var _ ids.Store = (*Store)(nil)
+
+const (
+	namesSQL    = `select key_number, digest, name from text_ids where key_number = any($1::bigint[])`
+	addNamesSQL = `
+insert into text_ids (key_number, digest, name) select * from unnest($1::bigint[], $2::bigint[], $3::text[])
+on conflict do nothing returning key_number`
+
+	// With integer users, the id of a user may equal the key of an item.
+	eraseNameSQL = `update text_ids set name = '' where key_number = $1::bigint and key_number < $2::bigint`
+)
+
+// Names implements [ids.Store].
+func (s *Store) Names(ctx context.Context, keys []int64) (entries []ids.Entry, err error) {
+	err = s.ask(ctx, "read text ids", func(ctx context.Context) error {
+		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
+			entries, err = pgx.CollectRows(rows, pgx.RowToStructByPos[ids.Entry])
+			return err
+		}, namesSQL, keys)
+	})
+	return entries, err
+}
+
+// AddNames implements [ids.Store]. The rows that were in the way are read by a second statement,
+// whose snapshot includes those of concurrent transactions.
+func (s *Store) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry, error) {
+	digests, texts := make([]int64, len(entries)), make([]string, len(entries))
+	for i, e := range entries {
+		digests[i], texts[i] = e.Digest, e.Text
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	var inserted []int64
+	err := persist(ctx, again, func() error {
+		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
+			inserted, err = pgx.CollectRows(rows, pgx.RowTo[int64])
+			return err
+		}, addNamesSQL, ids.KeysOf(entries), digests, texts)
+	})
+	if err != nil {
+		return nil, s.writeErr("store text ids", err)
+	}
+	added, taken := ids.Split(entries, inserted)
+	if len(taken) > 0 {
+		taken, err = s.Names(ctx, ids.KeysOf(taken))
+	}
+	return append(added, taken...), err
+}

@@ -1,0 +1,104 @@
+package visibility
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+)
+
+// Relation is a user for whom an item is decided otherwise than for a stranger.
+type Relation struct {
+	// At is the item's position in the question.
+	At   int
+	User likes.UserID
+	// Blocked is as in [Facts]. Without it, the user follows the owner.
+	Blocked bool
+}
+
+// Relations is a store that lists the relations of items.
+type Relations interface {
+	// Relations returns at most limit relations for each item. It lists followers only for items
+	// that are meant for followers.
+	Relations(ctx context.Context, items []likes.Item, limit int) ([]Relation, error)
+}
+
+// maxRelations bounds what is read for one item.
+const maxRelations = 10_000
+
+// Audience decides about one item for any number of viewers, without further reads. The zero
+// Audience decides nothing.
+type Audience struct {
+	complete, registered, stale bool
+
+	facts              Facts
+	blocked, followers map[likes.UserID]bool
+}
+
+// Decide returns what a viewer gets, or false if the guard has to be asked about that viewer.
+func (a *Audience) Decide(viewer likes.UserID) (Decision, bool) {
+	f := a.facts
+	f.Blocked, f.Follows = a.blocked[viewer], a.followers[viewer]
+	d := Decide(f, viewer, a.registered)
+	d.Stale = a.stale
+	return d, a.complete
+}
+
+// Personal reports whether two users may get different decisions.
+func (a *Audience) Personal() bool {
+	f := a.facts
+	return !a.complete || len(a.blocked) > 0 || f.Known && (f.Level != Public || f.HideCounts)
+}
+
+// Audiences reads the audiences of items, by position. They decide nothing where an authorizer
+// decides, where the store fails, and for an item with too many relations.
+func (g *Guard) Audiences(ctx context.Context, items []likes.Item) []Audience {
+	if g == nil {
+		return slices.Repeat([]Audience{{complete: true}}, len(items))
+	}
+	if is, _ := g.restricted(ctx); is != restricted { // after an error, what was last known
+		return slices.Repeat([]Audience{{complete: true, stale: is == wasUnrestricted}}, len(items))
+	}
+	out := make([]Audience, len(items))
+	for from := 0; from < len(items) && g.audiences != nil && !g.resting(); from += likes.MaxRead {
+		if g.audiences(ctx, items[from:min(from+likes.MaxRead, len(items))], out[from:]) != nil {
+			break
+		}
+	}
+	return out
+}
+
+func (c Config) readAudiences(ctx context.Context, items []likes.Item, out []Audience) error {
+	facts := make([]Facts, len(items))
+	if err := c.behind().Facts(ctx, Anonymous, items, facts); err != nil {
+		return err
+	}
+	do := c.Do
+	if do == nil {
+		do = straight
+	}
+	var relations []Relation
+	err := do(ctx, func(ctx context.Context) (err error) {
+		relations, err = c.Relations.Relations(ctx, items, maxRelations)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	listed := make([]int, len(items))
+	for _, r := range relations {
+		users := &out[r.At].followers
+		if r.Blocked {
+			users = &out[r.At].blocked
+		}
+		if *users == nil {
+			*users = make(map[likes.UserID]bool)
+		}
+		(*users)[r.User] = true
+		listed[r.At]++
+	}
+	for i, f := range facts {
+		out[i].facts, out[i].registered, out[i].complete = f, c.Registered, listed[i] < maxRelations
+	}
+	return nil
+}
