@@ -25,6 +25,37 @@ stop_timeout: 20s
 # What this instance does: api serves requests, aggregator applies the log (from tier 3
 # on), reconciler periodically compares counters with their edges.
 roles: [api, aggregator, reconciler]
+# Serve a page of like buttons at /demo. Needs a loopback listen address.
+demo: false
+
+# integer, or text of up to 512 bytes. Fixed once the store has data; see docs/ids.md.
+ids:
+  users: integer
+  items: integer
+
+# Counters besides likes, saves, views and shares; see docs/counters.md. A set counts each
+# user once, a tally each event. Ids are 5 to 63. Never renumber.
+counters: {}
+# counters:
+#   upvote: {id: 10, kind: set, group: vote}
+#   downvote: {id: 11, kind: set, group: vote}
+#   plays: {id: 12, kind: tally}
+
+lists:
+  # Index each item's likers by time, for order=latest on items with more than 10,000
+  # likers. It makes likes more expensive. With Postgres or Cassandra, run schema up.
+  latest_likers: false
+
+# Live counts over /v1/stream and /v1/ws.
+live:
+  # How often watched counts are read, 10ms to 10s.
+  interval: 500ms
+  # Open streams of this instance. They count against http.max_connections.
+  max_watchers: 10000
+  # Different items that this instance watches.
+  max_items: 20000
+  # Time after which a client that does not read is disconnected.
+  write_timeout: 10s
 
 items:
   # Item type names and their stored numbers, 1 to 32767. Never renumber.

@@ -27,6 +27,12 @@ type Config struct {
 	Regions []Region `mapstructure:"regions" doc:"at tier 5: all regions and their backends; the first is the home region"`
 	Global  Global   `mapstructure:"global" doc:"at tier 5: the global counter store"`
 
+	IDs      IDs      `mapstructure:"ids" doc:"whether ids are integers or text"`
+	Counters Counters `mapstructure:"counters" doc:"counters besides likes, saves, views and shares, by name"`
+	Lists    Lists    `mapstructure:"lists" doc:"the order of lists"`
+	Live     Live     `mapstructure:"live" doc:"live counts over /v1/stream and /v1/ws"`
+	Demo     bool     `mapstructure:"demo" doc:"serve a page of like buttons at /demo; needs a loopback listen address"`
+
 	Items     Items     `mapstructure:"items" doc:"item types and registration"`
 	Postgres  Postgres  `mapstructure:"postgres" doc:"the database, or the databases of tier 3"`
 	Kafka     Kafka     `mapstructure:"kafka" doc:"the log of tier 3"`
@@ -225,6 +231,9 @@ func Default() Config {
 		Data:        "likectl-data",
 		Stop:        20 * time.Second,
 		Items:       Items{Types: map[string]int{"post": 1, "reel": 2, "comment": 3}},
+		IDs:         IDs{Users: integerIDs, Items: integerIDs},
+		Counters:    Counters{},
+		Live:        Live{Interval: 500 * time.Millisecond, MaxWatchers: 10_000, MaxItems: 20_000, WriteTimeout: 10 * time.Second},
 		Roles:       roles(),
 		Regions:     []Region{},
 		Global:      Global{Writer: WriterAggregators, AuditRetention: 30 * 24 * time.Hour},

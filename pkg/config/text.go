@@ -32,7 +32,7 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 	for _, key := range keys {
 		// Above a known key stands a section, which the decoder checks.
 		if !slices.ContainsFunc(known, func(k string) bool {
-			return k == key || strings.HasPrefix(k, key+".") || k == "items.types" && strings.HasPrefix(key, k+".")
+			return k == key || strings.HasPrefix(k, key+".") || (k == "items.types" || k == "counters") && strings.HasPrefix(key, k+".")
 		}) {
 			bad = append(bad, Problem{key, "there is no such key; the nearest is " + nearest(key, known)})
 		}
