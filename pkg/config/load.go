@@ -224,6 +224,7 @@ func (c Config) problems() (bad []Problem) {
 	check(c.Postgres.Schema == "" || schemaName.MatchString(c.Postgres.Schema), "postgres.schema", "want up to 63 of a-z, 0-9 and _, such as likectl")
 	check(c.StopDelay >= 0 && c.StopDelay <= maxStopDelay, "stop_delay", fmt.Sprintf("want 0s to %v", maxStopDelay))
 	c.Telemetry.check(check)
+	c.checkFeatures(check)
 	c.checkTier2(check)
 	c.checkTier3(check)
 	c.checkTier4(check)
