@@ -57,7 +57,7 @@ func (c *call) checkAbuse(ctx context.Context, m likes.Mutation, d abuse.Device)
 func (a *API) applyBatch(ctx context.Context, c *call, ms []likes.Mutation, d abuse.Device) []likes.Result {
 	guard := a.cfg.Abuse
 	if guard == nil || !guard.Batch() {
-		return a.cfg.Service.Apply(ctx, ms)
+		return c.write(ctx, ms)
 	}
 	var asked []abuse.Attempt
 	for _, m := range ms {
@@ -78,7 +78,7 @@ func (a *API) applyBatch(ctx context.Context, c *call, ms []likes.Mutation, d ab
 		}
 	}
 	if len(passed) > 0 {
-		for i, r := range a.cfg.Service.Apply(ctx, passed) {
+		for i, r := range c.write(ctx, passed) {
 			results[places[i]] = r
 		}
 	}

@@ -104,6 +104,11 @@ func TestAccess(t *testing.T) {
 		{"GET", "/v1/users/105/totals", "", "", above, nil, map[string]string{"service": `"received":{"likes":2,`}},
 		{"POST", "/v1/likes:batch", "", op, above, map[string][]likes.UserID{"service": {7, userB}, "admin": {7, userB}}, nil},
 		{"GET", "/openapi.json", "", "", all(200), nil, nil},
+		{"GET", "/like-button.js", "", "", all(200), nil, nil},
+		{"GET", "/v1/reactions", queryS, "", all(200), nil, map[string]string{"A": `"mine":{"post:1":["likes"]}`, "blocked": `"mine":{}`}},
+		{"POST", "/v1/reactions", "", `{"items":[{` + item + `}]` + as7 + "}", who{"A": 400, "service": 200, "none": 400}, nil, nil},
+		{"GET", "/v1/stream", queryS + "&user_id=7", "", who{"A": 400, "none": 400}, nil, nil},
+		{"GET", "/v1/ws", queryS, "", all(400), nil, nil},
 		{"GET", "/healthz", "", "", all(200), nil, nil},
 		{"GET", "/readyz", "", "", all(200), nil, nil},
 	} {

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +17,10 @@ import (
 	"likectl/pkg/abuse"
 	"likectl/pkg/admission"
 	"likectl/pkg/auth"
+	"likectl/pkg/ids"
+	"likectl/pkg/internal/widget"
 	"likectl/pkg/likes"
+	pages "likectl/pkg/listing"
 	"likectl/pkg/store"
 	"likectl/pkg/version"
 	"likectl/pkg/visibility"
@@ -57,8 +61,8 @@ func DefaultLimits() Limits {
 	return Limits{MaxBody: 1 << 20, RequestTimeout: 5 * time.Second, MinVersionWait: 200 * time.Millisecond, MaxInFlight: 1024, MaxWait: time.Second}
 }
 
-// Config is what the API is made of. Only Guard, Catalog, Observer, Abuse, OwnerOf, Tracer
-// and UserHash may be nil.
+// Config is what the API is made of. Only Guard, Catalog, ByTime, Demo, Observer, Abuse, OwnerOf,
+// Tracer and UserHash may be nil.
 type Config struct {
 	Service likes.Service
 	// Guard decides who may see what; nil: everybody everything.
@@ -69,9 +73,18 @@ type Config struct {
 	Auth     Verifier
 	Versions *version.Codec
 	Types    likes.ItemTypes
-	Health   *Health
-	Limits   Limits
-	Rates    Rates
+	// IDs says which ids are text, and has their keys. Auth must agree on those of users.
+	IDs      ids.Codec
+	Counters []Counter
+	// ByTime lists the latest likers; without it they are found by reading all.
+	ByTime pages.ByTime
+	// Live is [DefaultLive] if it is zero.
+	Live Live
+	// Demo is served at /demo, if it is set.
+	Demo   http.Handler
+	Health *Health
+	Limits Limits
+	Rates  Rates
 	// Abuse guards against fake likes, which DeviceHeader helps it to tell apart;
 	// OwnerOf tells it whose items are liked. Without OwnerOf no item has an owner.
 	Abuse        *abuse.Guard
@@ -105,7 +118,8 @@ type API struct {
 	calls    sync.Pool          // of *call
 	proxy    sync.Once          // its warning
 	sparse   [len(table)]sparse // by the row of the error
-	document document
+	rivals   map[likes.Counter][]likes.Counter
+	hub      *hub
 }
 
 var _ http.Handler = (*API)(nil)
@@ -152,12 +166,19 @@ func New(cfg Config) (*API, error) {
 		return nil, fmt.Errorf("requests in flight: %w", err)
 	}
 	contract := cfg.Service.Contract()
-	doc, err := newDocument(cfg.Types, contract)
+	for _, c := range cfg.Counters {
+		likes.DeclareCounter(c.Counter, c.Name)
+	}
+	if cfg.Live == (Live{}) {
+		cfg.Live = DefaultLive()
+	}
+	doc, err := newDocument(&cfg, contract)
 	if err != nil {
 		return nil, err
 	}
 	cfg.DeviceHeader = http.CanonicalHeaderKey(cfg.DeviceHeader)
-	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), exact: make(map[target]http.HandlerFunc), ids: newRequestIDs(), gate: gate, document: doc}
+	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), exact: make(map[target]http.HandlerFunc), ids: newRequestIDs(), gate: gate}
+	a.rivals, a.hub = counters(cfg.Counters).rivals(), newHub(a)
 	a.calls.New = func() any { return &call{api: a} }
 	routes := []route{
 		{"POST", "/v1/like", caller, jsonBody, a.mutate(likes.Likes, likes.Set)},
@@ -167,19 +188,27 @@ func New(cfg Config) (*API, error) {
 		{"POST", "/v1/view", anyone, beacon, a.tally(likes.Views)},
 		{"POST", "/v1/share", caller, jsonBody, a.tally(likes.Shares)},
 		{"GET", "/v1/count", anyone, noBody, a.count},
-		{"GET", "/v1/counts", anyone, noBody, a.counts},
-		{"POST", "/v1/counts", anyone, jsonBody, a.counts},
+		{"GET", "/v1/counts", anyone, noBody, a.counts(false)},
+		{"POST", "/v1/counts", anyone, jsonBody, a.counts(false)},
+		{"GET", "/v1/reactions", anyone, noBody, a.counts(true)},
+		{"POST", "/v1/reactions", anyone, jsonBody, a.counts(true)},
+		{"GET", "/v1/stream", anyone, noBody, a.stream},
+		{"GET", "/v1/ws", anyone, noBody, a.webSocket},
 		{"GET", "/v1/has_liked", caller, noBody, a.hasLiked},
 		{"POST", "/v1/has_liked", caller, jsonBody, a.hasLiked},
 		{"GET", "/v1/likers", caller, noBody, a.likers},
 		{"GET", "/v1/me/likes", caller, noBody, a.likedBy},
 		{"POST", "/v1/likes:batch", service, jsonBody, a.batch},
-		{"GET", "/openapi.json", public, noBody, a.openAPI},
+		{"GET", "/openapi.json", public, noBody, a.serveDocument(doc, jsonType)},
+		{"GET", "/like-button.js", public, noBody, a.serveDocument(documentOf(widget.Script), scriptType)},
 	}
 	if cfg.Catalog != nil {
 		routes = append(routes, a.catalogRoutes()...)
 	}
 	a.register(routes)
+	if cfg.Demo != nil {
+		a.mux.Handle("GET /demo", cfg.Demo)
+	}
 	a.entry = corsHandler(cfg.CORS, a.methods, http.HandlerFunc(a.known))
 	return a, nil
 }
@@ -257,14 +286,14 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.entry.ServeH
 func (a *API) known(w http.ResponseWriter, r *http.Request) {
 	if base := a.cfg.BasePath; base != "" {
 		if rest, ok := strings.CutPrefix(r.URL.Path, base); ok && strings.HasPrefix(rest, "/") {
-			r.URL.Path, r.URL.RawPath = rest, ""
+			r.URL.Path, r.URL.RawPath = rest, strings.TrimPrefix(r.URL.RawPath, base)
 		}
 	}
 	if serve, ok := a.exact[target{r.Method, r.URL.Path}]; ok {
 		serve(w, r)
 		return
 	}
-	if p := r.URL.Path; !strings.HasPrefix(p, "/") || strings.Contains(p, "//") || strings.Contains(p, "/.") {
+	if p := r.URL.EscapedPath(); !strings.HasPrefix(p, "/") || path.Clean(p) != p {
 		a.notFound(w, r)
 		return
 	}
@@ -293,7 +322,9 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, name string, rt *rou
 		}
 		c.release()
 	}()
-	c.answer(ctx, a.run(ctx, c, rt))
+	if err := a.run(ctx, c, rt); !c.detached {
+		c.answer(ctx, err)
+	}
 }
 
 // run checks what is common to all routes, in the order of cost: who calls, how
@@ -320,5 +351,8 @@ func (a *API) run(ctx context.Context, c *call, rt *route) error {
 	// body is the server's ReadTimeout.
 	ctx, cancel := timed(ctx, a.cfg.Limits.RequestTimeout)
 	defer cancel()
+	if c.names.text.Any() {
+		ctx = ids.WithKnown(ctx, &c.names.known)
+	}
 	return rt.serve(ctx, c)
 }

@@ -1,6 +1,9 @@
 package httpapi
 
-import "likectl/pkg/likes"
+import (
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+)
 
 // entry is an object with an item in it: the body of a like, one of the items
 // of counts, one of the operations of a batch. What was not given is 0.
@@ -26,17 +29,21 @@ func (d *decoder) entry(allowed, required fields) (e entry, err error) {
 		var id int64
 		switch f {
 		case fItemID:
-			id, err = d.id()
+			id, err = d.id(ids.Items)
 			e.item.ID = likes.ItemID(id)
 		case fItemType:
 			e.item.Type, err = d.itemType()
 		case fUserID:
-			id, err = d.id()
+			id, err = d.id(ids.Users)
 			e.user = likes.UserID(id)
 		case fAction:
 			e.op, err = d.action()
 		case fCounter:
-			e.counter, err = d.counter(likes.ParseSetCounter)
+			if allowed&fEventID != 0 {
+				e.counter, err = d.counter(parseViewCounter)
+			} else {
+				e.counter, err = d.counter(likes.ParseSetCounter)
+			}
 		case fEventID:
 			e.event, err = d.event()
 		case 0:
@@ -80,7 +87,7 @@ func (d *decoder) counter(parse func(string) (likes.Counter, error)) (likes.Coun
 	if err != nil {
 		return 0, err
 	}
-	c, err := parse(clip(name))
+	c, err := d.counters.parse(parse, name)
 	if err != nil {
 		return 0, d.fail("%w", err)
 	}
@@ -99,9 +106,17 @@ func (d *decoder) event() (likes.EventID, error) {
 	return e, nil
 }
 
+// counterField returns the member with which a route can name a counter other than its own.
+func counterField(own likes.Counter) fields {
+	if own == likes.Likes || own == likes.Views {
+		return fCounter
+	}
+	return 0
+}
+
 // tally reads the body of POST /v1/view and /v1/share.
-func (d *decoder) tally() (entry, error) {
-	e, err := d.entry(fItemID|fItemType|fUserID|fEventID, fItemID|fItemType)
+func (d *decoder) tally(more fields) (entry, error) {
+	e, err := d.entry(fItemID|fItemType|fUserID|fEventID|more, fItemID|fItemType)
 	if err != nil {
 		return e, err
 	}
@@ -109,8 +124,8 @@ func (d *decoder) tally() (entry, error) {
 }
 
 // like reads the body of POST and DELETE /v1/like and /v1/save.
-func (d *decoder) like() (entry, error) {
-	e, err := d.entry(fItemID|fItemType|fUserID, fItemID|fItemType)
+func (d *decoder) like(more fields) (entry, error) {
+	e, err := d.entry(fItemID|fItemType|fUserID|more, fItemID|fItemType)
 	if err != nil {
 		return e, err
 	}
@@ -163,7 +178,7 @@ func (d *decoder) counts() (body countsBody, err error) {
 	}
 }
 
-// maxCounterTypes bounds a list that names each of four counters, perhaps twice.
+// maxCounterTypes bounds a list of counters.
 const maxCounterTypes = 16
 
 // hasBody is the body of POST /v1/has_liked.
@@ -188,14 +203,14 @@ func (d *decoder) has() (body hasBody, err error) {
 		switch f {
 		case fItemIDs:
 			err = d.each(likes.MaxRead, func() error {
-				id, err := d.id()
+				id, err := d.id(ids.Items)
 				body.items = append(body.items, likes.Item{ID: likes.ItemID(id)})
 				return err
 			})
 		case fItemType:
 			itemType, err = d.itemType()
 		case fUserID:
-			id, err = d.id()
+			id, err = d.id(ids.Users)
 			body.user = likes.UserID(id)
 		case fCounter:
 			body.counter, err = d.counter(likes.ParseSetCounter)

@@ -16,6 +16,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"likectl/pkg/auth"
+	"likectl/pkg/ids"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
@@ -33,12 +34,18 @@ type call struct {
 	caller auth.Identity
 	user   likes.UserID // that it acts for, once known
 
+	names names
+
 	in  []byte // the body
 	out []byte // the answer
 
 	taken []limit.Decision // of the limits on how often
 
+	// detached says that a stream has taken over the connection.
+	detached bool
+
 	status int
+	media  []string // Content-Type
 	cache  []string // Cache-Control
 	vary   []string
 	like   string // Like-Version
@@ -53,6 +60,7 @@ const maxPooled = 64 << 10
 // Header values that never change; net/http only reads them.
 var (
 	jsonType    = []string{"application/json"}
+	scriptType  = []string{"text/javascript; charset=utf-8"}
 	problemType = []string{"application/problem+json"}
 	noSniff     = []string{"nosniff"}
 	closing     = []string{"close"}
@@ -73,6 +81,7 @@ func (c *call) isShared() bool { return strings.HasPrefix(c.cache[0], "public") 
 
 func (c *call) begin(w http.ResponseWriter, r *http.Request, route string) {
 	*c = call{api: c.api, w: w, r: r, route: route, in: c.in[:0], out: c.out[:0], taken: c.taken[:0], status: http.StatusOK, cache: private}
+	c.media, c.names.text = jsonType, c.api.cfg.IDs.Text
 	c.id = c.api.ids.of(r)
 }
 
@@ -92,7 +101,7 @@ func (c *call) authorise(a access) error {
 	if a == public {
 		return nil
 	}
-	token, err := auth.Bearer(c.r.Header["Authorization"])
+	token, err := c.bearer()
 	if a == anyone && errors.Is(err, auth.ErrNoToken) {
 		return nil
 	}
@@ -103,14 +112,23 @@ func (c *call) authorise(a access) error {
 	if err != nil {
 		return err
 	}
-	c.caller = caller
-	if caller.Scope < auth.Service {
-		c.user = caller.User
-	}
-	if a == service && c.caller.Scope < auth.Service {
+	if c.identify(caller); a == service && c.caller.Scope < auth.Service {
 		return errScope
 	}
 	return nil
+}
+
+func (c *call) identify(caller auth.Identity) {
+	if c.caller = caller; caller.Scope < auth.Service {
+		if c.user = caller.User; caller.Name != "" {
+			c.names.remember(ids.Users, int64(caller.User), caller.Name)
+		}
+	}
+}
+
+// decoder returns a decoder of the body.
+func (c *call) decoder() decoder {
+	return decoder{b: c.in, types: &c.api.cfg.Types, names: &c.names, counters: c.api.cfg.Counters}
 }
 
 // actor returns the user that the call acts for: the token's own, or the one
@@ -203,7 +221,7 @@ func (c *call) after() (likes.Clock, error) {
 // answer writes what is in c.out, or the problem.
 func (c *call) answer(ctx context.Context, err error) {
 	h := c.w.Header()
-	mediaType := jsonType
+	mediaType := c.media
 	if err != nil {
 		mediaType = problemType
 		c.problem(ctx, h, err)

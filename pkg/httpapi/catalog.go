@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
@@ -14,7 +15,7 @@ import (
 
 // putItem answers PUT /v1/items.
 func (a *API) putItem(ctx context.Context, c *call) error {
-	d := decoder{b: c.in, types: &a.cfg.Types}
+	d := c.decoder()
 	change, err := d.itemChange()
 	if err != nil {
 		return err
@@ -24,7 +25,7 @@ func (a *API) putItem(ctx context.Context, c *call) error {
 
 // deleteItem answers DELETE /v1/items.
 func (a *API) deleteItem(ctx context.Context, c *call) error {
-	d := decoder{b: c.in, types: &a.cfg.Types}
+	d := c.decoder()
 	e, err := d.entry(fItemID|fItemType, fItemID|fItemType)
 	if err != nil {
 		return err
@@ -36,22 +37,52 @@ func (a *API) deleteItem(ctx context.Context, c *call) error {
 }
 
 func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange) error {
+	owner := new(likes.UserID)
+	if change.Owner != nil {
+		owner = change.Owner
+	}
+	if err := c.resolveRelation(ctx, true, &change.Item, owner); err != nil {
+		return err
+	}
 	// After an error, too: it may have been applied.
 	defer a.cfg.Guard.ForgetItem(change.Item)
 	now, changed, err := a.cfg.Catalog.PutItem(ctx, change)
 	if err != nil {
 		return err
 	}
-	b := appendID(append(c.out, `{"item_id":`...), now.Item.ID)
+	b := c.appendItem(append(c.out, `{"item_id":`...), now.Item.ID)
 	b = append(append(append(b, `,"item_type":"`...), a.cfg.Types.Name(now.Item.Type)...), '"')
 	if now.Owner != 0 {
-		b = appendID(append(b, `,"owner_id":`...), now.Owner)
+		owners, err := c.spell(ctx, ids.Users, []likes.Member{{Edge: likes.Edge{User: now.Owner}}})
+		if err != nil {
+			return likes.Errorf(likes.ErrUncertain, "the item is stored, but its owner's id was not read: %w", err)
+		}
+		if len(owners) > 0 {
+			b = c.appendUser(append(b, `,"owner_id":`...), now.Owner)
+		}
 	}
 	b = append(append(append(b, `,"visibility":"`...), now.Level.String()...), '"')
 	b = append(append(append(b, `,"state":"`...), now.State.String()...), '"')
 	b = append(append(append(b, `,"counts":"`...), countsName(now.HideCounts)...), `",`...)
 	c.out = append(appendBool(b, "changed", changed), '}')
 	return nil
+}
+
+// resolveRelation replaces the handles of what is to be stored, or removed. Removing creates no keys.
+func (c *call) resolveRelation(ctx context.Context, on bool, item *likes.Item, users ...*likes.UserID) error {
+	mode, items, keys := ids.Fresh, []likes.Item{*item}, make([]likes.UserID, len(users))
+	if on {
+		mode = ids.Create
+	}
+	for i, u := range users {
+		keys[i] = *u
+	}
+	err := c.resolve(ctx, mode, keys, items)
+	for i, u := range users {
+		*u = keys[i]
+	}
+	*item = items[0]
+	return err
 }
 
 // countsName is what HideCounts is called on the wire.
@@ -65,8 +96,11 @@ func countsName(hide bool) string {
 // block returns the handler of PUT and DELETE /v1/blocks.
 func (a *API) block(on bool) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
-		d := decoder{b: c.in, types: &a.cfg.Types}
+		d := c.decoder()
 		b, err := d.block()
+		if err == nil {
+			err = c.resolveRelation(ctx, on, &b.Item, &b.Blocker, &b.Blocked)
+		}
 		if err != nil {
 			return err
 		}
@@ -83,8 +117,11 @@ func (a *API) block(on bool) func(context.Context, *call) error {
 // follow returns the handler of PUT and DELETE /v1/follows.
 func (a *API) follow(on bool) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
-		d := decoder{b: c.in, types: &a.cfg.Types}
+		d := c.decoder()
 		f, err := d.follow()
+		if err == nil {
+			err = c.resolveRelation(ctx, on, new(likes.Item), &f.Follower, &f.Followee)
+		}
 		if err != nil {
 			return err
 		}
@@ -108,11 +145,15 @@ func (a *API) userTotals(ctx context.Context, c *call) error {
 	if c.r.URL.RawQuery != "" {
 		return likes.Errorf(likes.ErrInvalid, "query: not read on this route")
 	}
-	id, err := likes.ParseID(c.r.PathValue("id"))
+	id, err := c.names.parse(ids.Users, c.r.PathValue("id"))
 	if err != nil {
 		return likes.Errorf(likes.ErrInvalid, "id: %w", err)
 	}
-	t, err := a.cfg.Catalog.Totals(ctx, likes.UserID(id))
+	user, err := c.findUser(ctx, likes.UserID(id))
+	if err != nil {
+		return err
+	}
+	t, err := a.cfg.Catalog.Totals(ctx, user)
 	if err != nil {
 		return err
 	}
@@ -123,9 +164,9 @@ func (a *API) userTotals(ctx context.Context, c *call) error {
 			}
 		}
 	}
-	all := []likes.Counter{likes.Likes, likes.Saves, likes.Views, likes.Shares}
-	b := appendID(append(c.out, `{"user_id":`...), id)
-	b = appendTotals(append(b, `,"given":`...), t.Given, likes.SetCounters())
+	all := counters(a.cfg.Counters).all()
+	b := c.appendUser(append(c.out, `{"user_id":`...), user)
+	b = appendTotals(append(b, `,"given":`...), t.Given, counters(a.cfg.Counters).sets())
 	b = appendTotals(append(b, `,"received":`...), t.Received, all)
 	b = append(appendTotals(append(b, `,"received_hidden":`...), t.ReceivedHidden, all), '}')
 	c.out = b

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
@@ -31,7 +32,7 @@ func (d *decoder) members(allowed, required fields, read func(fields) error) err
 
 // user reads an id into a place.
 func (d *decoder) user(to *likes.UserID) error {
-	id, err := d.id()
+	id, err := d.id(ids.Users)
 	*to = likes.UserID(id)
 	return err
 }
@@ -43,7 +44,7 @@ func (d *decoder) itemChange() (c store.ItemChange, err error) {
 		var id int64
 		switch f {
 		case fItemID:
-			id, err = d.id()
+			id, err = d.id(ids.Items)
 			c.Item.ID = likes.ItemID(id)
 		case fItemType:
 			c.Item.Type, err = d.itemType()
@@ -101,7 +102,7 @@ func (d *decoder) block() (b store.Block, err error) {
 		case fBlockedID:
 			err = d.user(&b.Blocked)
 		case fItemID:
-			id, err = d.id()
+			id, err = d.id(ids.Items)
 			b.Item.ID = likes.ItemID(id)
 		default:
 			b.Item.Type, err = d.itemType()

@@ -1,9 +1,11 @@
 package httpapi
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -12,7 +14,7 @@ import (
 // strict part of JSON (RFC 8259):
 //
 //   - every member at most once, none that is unknown, nothing behind the object;
-//   - strings without escapes: all names, ids and types are plain ASCII;
+//   - strings without escapes: all but text ids are plain ASCII;
 //   - ids as strings or as bare digits. A number with a sign, fraction, exponent
 //     or leading zero is refused and never rounded.
 //
@@ -21,6 +23,9 @@ type decoder struct {
 	b     []byte
 	i     int
 	types *likes.ItemTypes
+
+	names    *names
+	counters counters
 
 	list  fields // the list being read, 0 outside of one
 	index int
@@ -103,7 +108,43 @@ func (d *decoder) text(name string) ([]byte, error) {
 }
 
 // id reads an id as a string or as bare digits.
-func (d *decoder) id() (int64, error) {
+func (d *decoder) id(kind ids.Kind) (int64, error) {
+	if d.names.isText(kind) {
+		return d.textID(kind)
+	}
+	return d.integer()
+}
+
+// textID reads any JSON string, or an integer as its digits.
+func (d *decoder) textID(kind ids.Kind) (int64, error) {
+	if d.peek() != '"' {
+		n, err := d.integer()
+		if err != nil {
+			return 0, err
+		}
+		return d.parsed(d.names.parse(kind, strconv.FormatInt(n, 10)))
+	}
+	start, escaped := d.i, false
+	for d.i++; d.i < len(d.b) && d.b[d.i] != '"'; d.i++ {
+		if d.b[d.i] == '\\' {
+			d.i, escaped = d.i+1, true
+		}
+	}
+	if d.i >= len(d.b) {
+		return 0, d.wrong("the end of a string")
+	}
+	d.i++
+	if !escaped {
+		return d.parsed(d.names.parse(kind, string(d.b[start+1:d.i-1])))
+	}
+	var text string
+	if err := json.Unmarshal(d.b[start:d.i], &text); err != nil {
+		return 0, d.fail("%w", err)
+	}
+	return d.parsed(d.names.parse(kind, text))
+}
+
+func (d *decoder) integer() (int64, error) {
 	if c := d.peek(); c < '0' || c > '9' {
 		text, err := d.text("an id in quotes or plain digits")
 		if err != nil {

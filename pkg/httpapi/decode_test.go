@@ -18,7 +18,7 @@ func decodeAs(shape string, body []byte) error {
 	var err error
 	switch shape {
 	case "like":
-		_, err = d.like()
+		_, err = d.like(0)
 	case "counts":
 		_, err = d.counts()
 	case "has":
@@ -58,7 +58,7 @@ func TestDecode_AcceptsWhatTheAPIPromises(t *testing.T) {
 		}
 	}
 	d := decoder{b: []byte(goodBodies["like"][2]), types: &types}
-	e, err := d.like()
+	e, err := d.like(0)
 	require.NoError(t, err)
 	require.Equal(t, entry{user: 42, item: likes.Item{Type: 3, ID: 9007199254740993}}, e)
 
@@ -239,7 +239,7 @@ func sameAsReference(t *testing.T, shape string, body []byte) {
 	d := decoder{b: body, types: &types}
 	switch shape {
 	case "like":
-		e, err := d.like()
+		e, err := d.like(0)
 		require.NoError(t, err)
 		same(ref.ItemID, int64(e.item.ID))
 		require.Equal(t, ref.ItemType, types.Name(e.item.Type))

@@ -9,12 +9,17 @@
 //	GET    /v1/count        counts of one item      public
 //	GET    /v1/counts       counts of many items    public
 //	POST   /v1/counts       the same                public
+//	GET    /v1/reactions    counts and the caller's token or none
+//	POST   /v1/reactions    the same                token or none
+//	GET    /v1/stream       live counts, as events  token or none
+//	GET    /v1/ws           the same, by WebSocket  token or none
 //	GET    /v1/has_liked    what the user likes     token
 //	POST   /v1/has_liked    the same                token
 //	GET    /v1/likers       who likes an item       token
 //	GET    /v1/me/likes     what the caller likes   token
 //	POST   /v1/likes:batch  up to 1000 operations   service token
 //	GET    /openapi.json    this in OpenAPI 3.1     public
+//	GET    /like-button.js  the browser client      public
 //	GET    /healthz         the process is alive
 //	GET    /readyz          the process can serve, in which mode
 //

@@ -8,11 +8,13 @@ import (
 	"likectl/pkg/likes"
 )
 
-// appendString appends a JSON string. Only details, cursors and request ids come
-// here; everything else that is written needs no escaping by construction.
+// appendString appends a JSON string.
 func appendString(b []byte, s string) []byte {
+	return append(appendEscaped(append(b, '"'), s), '"')
+}
+
+func appendEscaped(b []byte, s string) []byte {
 	const hex = "0123456789abcdef"
-	b = append(b, '"')
 	for _, r := range s {
 		switch {
 		case r == '"' || r == '\\':
@@ -23,7 +25,7 @@ func appendString(b []byte, s string) []byte {
 			b = utf8.AppendRune(b, r) // bytes that are no UTF-8 arrive as U+FFFD
 		}
 	}
-	return append(b, '"')
+	return b
 }
 
 // appendTime appends an instant as RFC 3339 in UTC.
@@ -34,19 +36,6 @@ func appendTime(b []byte, t time.Time) []byte {
 func appendBool(b []byte, name string, v bool) []byte {
 	b = append(append(append(b, '"'), name...), `":`...)
 	return strconv.AppendBool(b, v)
-}
-
-// appendID appends an id as a JSON string, since JavaScript rounds numbers above
-// 2^53.
-func appendID[T ~int64](b []byte, id T) []byte {
-	b = append(b, '"')
-	return append(strconv.AppendInt(b, int64(id), 10), '"')
-}
-
-// appendItemKey appends "type:id", the key of batch answers, in quotes.
-func (a *API) appendItemKey(b []byte, item likes.Item) []byte {
-	b = append(append(append(b, '"'), a.cfg.Types.Name(item.Type)...), ':')
-	return append(strconv.AppendInt(b, int64(item.ID), 10), '"')
 }
 
 // words are what an operation on a set counter is called in answers.

@@ -8,7 +8,7 @@ import (
 
 // etag returns the entity tag of an item's counts. It is weak (RFC 9110, 8.8.1):
 // answers with the same counts differ in as_of, and mean the same.
-func (t totals) etag(item int) string {
+func (t *totals) etag(item int) string {
 	b := append(make([]byte, 0, 32), `W/"`...)
 	for i := range t.counters {
 		if i > 0 {

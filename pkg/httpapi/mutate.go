@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -11,8 +12,8 @@ import (
 // the first time: it answers 200 and changes nothing.
 func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
-		d := decoder{b: c.in, types: &a.cfg.Types}
-		e, err := d.like()
+		d := c.decoder()
+		e, err := d.like(counterField(counter))
 		if err != nil {
 			return err
 		}
@@ -28,18 +29,18 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 		if err != nil {
 			return err
 		}
-		m := likes.Mutation{Op: op, Edge: likes.Edge{Counter: counter, Item: e.item, User: user}, After: after}
+		m := likes.Mutation{Op: op, Edge: likes.Edge{Counter: cmp.Or(e.counter, counter), Item: e.item, User: user}, After: after}
 		if err := c.takeMutation(ctx, m); err != nil {
 			return err
 		}
-		sight, err := c.see(ctx, user, e.item)
+		sight, err := c.seeToWrite(ctx, &m.Edge.User, &m.Edge.Item)
 		if err != nil {
 			return err
 		}
 		if err := c.checkAbuse(ctx, m, device); err != nil {
 			return err
 		}
-		r := a.cfg.Service.Apply(ctx, []likes.Mutation{m})[0]
+		r := c.write(ctx, []likes.Mutation{m})[0]
 		if r.Err != nil {
 			return r.Err
 		}
@@ -71,7 +72,7 @@ func (a *API) batch(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	d := decoder{b: c.in, types: &a.cfg.Types}
+	d := c.decoder()
 	ms, err := d.batch(after)
 	if err != nil {
 		return err

@@ -7,8 +7,10 @@ import (
 	_ "embed" // the document
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -18,7 +20,7 @@ import (
 //go:embed openapi.json
 var openAPI string
 
-// document is what GET /openapi.json answers.
+// document is an answer that changes with a restart only.
 type document struct {
 	body []byte
 	etag string
@@ -29,12 +31,15 @@ type document struct {
 type extensions struct {
 	Contract  likes.Contract            `json:"x-likectl-contract"`
 	ItemTypes map[string]likes.ItemType `json:"x-likectl-item-types"`
+	IDs       ids.Text                  `json:"x-likectl-ids"`
+	Counters  map[string]likes.Counter  `json:"x-likectl-counters"`
 }
 
-// newDocument returns the document of an API with these item types and this
+// newDocument returns the document of an API with this configuration and
 // contract. The embedded one has the default types and no contract; a client made
 // from it must know the real ones.
-func newDocument(types likes.ItemTypes, contract likes.Contract) (document, error) {
+func newDocument(cfg *Config, contract likes.Contract) (document, error) {
+	types := cfg.Types
 	names := types.Names()
 	if len(names) == 0 {
 		return document{}, likes.Errorf(likes.ErrInvalid, "no item types, want at least one")
@@ -45,12 +50,22 @@ func newDocument(types likes.ItemTypes, contract likes.Contract) (document, erro
 		`["post", "reel", "comment"]`, `["`+strings.Join(names, `","`)+`"]`,
 		`: "post"`, `: "`+names[0]+`"`,
 		`"post:`, `"`+names[0]+`:`,
+		`"enum": ["likes", "saves", "views", "shares"]`, enum(counters(cfg.Counters).all()),
+		`"enum": ["likes", "saves"]`, enum(counters(cfg.Counters).sets()),
+		`"enum": ["views"]`, enum(slices.DeleteFunc(counters(cfg.Counters).all(), func(c likes.Counter) bool { return c.IsSet() || c == likes.Shares })),
 	).Replace(openAPI)
+	if cfg.IDs.Any() {
+		text = strings.ReplaceAll(text, `[1-9][0-9]{0,18}$`, `[\\s\\S]{1,512}$`)
+	}
 	var b bytes.Buffer
 	if err := json.Compact(&b, []byte(text)); err != nil {
 		return document{}, fmt.Errorf("openapi.json: %w", err)
 	}
 	own := extensions{Contract: contract, ItemTypes: make(map[string]likes.ItemType, len(names))}
+	own.IDs, own.Counters = cfg.IDs.Text, map[string]likes.Counter{}
+	for _, c := range cfg.Counters {
+		own.Counters[c.Name] = c.Counter
+	}
 	for _, name := range names {
 		own.ItemTypes[name], _ = types.Type(name)
 	}
@@ -61,21 +76,35 @@ func newDocument(types likes.ItemTypes, contract likes.Contract) (document, erro
 	b.Truncate(b.Len() - len("}"))
 	b.WriteByte(',')
 	b.Write(more[len("{"):])
-	sum := sha256.Sum256(b.Bytes())
-	return document{body: b.Bytes(), etag: fmt.Sprintf(`W/"%x"`, sum[:8])}, nil
+	return documentOf(b.Bytes()), nil
+}
+
+func documentOf(body []byte) document {
+	sum := sha256.Sum256(body)
+	return document{body: body, etag: fmt.Sprintf(`W/"%x"`, sum[:8])}
+}
+
+func enum(cs []likes.Counter) string {
+	b := []byte(`"enum": [`)
+	for _, c := range cs {
+		b = appendString(separate(b), c.String())
+	}
+	return string(b) + "]"
 }
 
 // forAMinute is the Cache-Control of the document: it changes with a restart only.
 var forAMinute = []string{"public, max-age=60"}
 
-// openAPI answers GET /openapi.json.
-func (a *API) openAPI(_ context.Context, c *call) error {
-	c.cache, c.etag = forAMinute, a.document.etag
-	switch {
-	case !c.unchanged():
-		c.out = append(c.out, a.document.body...)
-	case a.cfg.Gzip:
-		c.vary = varyEncoding // as the 200 that it stands for
+// serveDocument returns the handler of a document.
+func (a *API) serveDocument(d document, media []string) func(context.Context, *call) error {
+	return func(_ context.Context, c *call) error {
+		c.cache, c.etag, c.media = forAMinute, d.etag, media
+		switch {
+		case !c.unchanged():
+			c.out = append(c.out, d.body...)
+		case a.cfg.Gzip:
+			c.vary = varyEncoding // as the 200 that it stands for
+		}
+		return nil
 	}
-	return nil
 }

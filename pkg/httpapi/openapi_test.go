@@ -151,7 +151,7 @@ func TestOpenAPI_IsValidAndServed(t *testing.T) {
 		doc, err := openapi3.NewLoader().LoadFromData(rec.Body.Bytes())
 		require.NoError(t, err)
 		require.NoError(t, doc.Validate(t.Context(), openapi3.EnableExamplesValidation()))
-		require.Len(t, operations(doc), 24)
+		require.Len(t, operations(doc), 29)
 		var listed []string
 		for _, name := range doc.Components.Schemas["ItemType"].Value.Enum {
 			listed = append(listed, as[string](t, name))
@@ -164,7 +164,7 @@ func TestOpenAPI_IsValidAndServed(t *testing.T) {
 		require.Empty(t, again.Body.String())
 		conforms(t, f.request("GET", "/openapi.json", "", ""), again)
 	}
-	_, err = newDocument(likes.ItemTypes{}, likes.Contract{})
+	_, err = newDocument(&Config{}, likes.Contract{})
 	require.ErrorIs(t, err, likes.ErrInvalid)
 }
 
@@ -393,6 +393,9 @@ func encoded(t *testing.T, v any) string {
 func TestOpenAPI_EveryExampleWorks(t *testing.T) {
 	n := 0
 	for name, op := range operations(spec()) {
+		if op.OperationID == "stream" || op.OperationID == "webSocket" {
+			continue // they need a connection: see live_test.go
+		}
 		f := newFixture(t)
 		for who, req := range exampleRequests(t, f, name, op) {
 			route, _ := documented(req)
@@ -407,7 +410,7 @@ func TestOpenAPI_EveryExampleWorks(t *testing.T) {
 			n++
 		}
 	}
-	require.Equal(t, 24+5, n, "an example for each operation, and five for service tokens")
+	require.Equal(t, 27+5, n, "an example for each operation but the streams, and five for service tokens")
 }
 
 var errNoBearer = errors.New("no bearer token")

@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"strings"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -13,9 +14,21 @@ type query struct {
 	names  []string
 	values [maxParams]string
 	given  [maxParams]bool
+	// rawIDs is item_ids as it was sent: in a text id, %2C is not a separator.
+	rawIDs string
+
+	ids        *names
+	configured counters
 }
 
-const maxParams = 7
+const maxParams = 8
+
+// query reads the query string for a route's parameters.
+func (c *call) query(names ...string) (query, error) {
+	q, err := parseQuery(c.r.URL.RawQuery, names...)
+	q.ids, q.configured = &c.names, c.api.cfg.Counters
+	return q, err
+}
 
 // parseQuery reads the query string for a route's parameters.
 func parseQuery(raw string, names ...string) (query, error) {
@@ -35,6 +48,9 @@ func parseQuery(raw string, names ...string) (query, error) {
 		}
 		if q.given[i] {
 			return q, likes.Errorf(likes.ErrInvalid, "%s: given twice", name)
+		}
+		if name == "item_ids" {
+			q.rawIDs = value
 		}
 		if value, err = unescape(value); err != nil {
 			return q, likes.Errorf(likes.ErrInvalid, "%s: %w", name, err)
@@ -67,7 +83,7 @@ func (q *query) get(name string) (string, bool) {
 }
 
 // id returns a parameter that is an id, 0 if it was not given and need not be.
-func (q *query) id(name string, required bool) (int64, error) {
+func (q *query) id(kind ids.Kind, name string, required bool) (int64, error) {
 	s, ok := q.get(name)
 	switch {
 	case !ok && required:
@@ -75,7 +91,7 @@ func (q *query) id(name string, required bool) (int64, error) {
 	case !ok:
 		return 0, nil
 	}
-	id, err := likes.ParseID(s)
+	id, err := q.ids.parse(kind, s)
 	if err != nil {
 		return 0, likes.Errorf(likes.ErrInvalid, "%s: %w", name, err)
 	}
@@ -106,7 +122,7 @@ func (q *query) itemType(types *likes.ItemTypes) (likes.ItemType, error) {
 
 // item returns the item of item_id and item_type.
 func (q *query) item(types *likes.ItemTypes) (likes.Item, error) {
-	id, err := q.id("item_id", true)
+	id, err := q.id(ids.Items, "item_id", true)
 	if err != nil {
 		return likes.Item{}, err
 	}
@@ -124,13 +140,20 @@ func (q *query) items(types *likes.ItemTypes) ([]likes.Item, error) {
 	if err != nil {
 		return nil, err
 	}
+	text := q.ids.isText(ids.Items)
+	if text {
+		list = q.rawIDs
+	}
 	n := strings.Count(list, ",") + 1
 	if list == "" || n > likes.MaxRead {
 		return nil, likes.Errorf(likes.ErrInvalid, "item_ids: want 1 to %d ids", likes.MaxRead)
 	}
 	items := make([]likes.Item, 0, n)
 	for s := range strings.SplitSeq(list, ",") {
-		id, err := likes.ParseID(s)
+		if text {
+			s, _ = unescape(s) // parseQuery has checked the escapes
+		}
+		id, err := q.ids.parse(ids.Items, s)
 		if err != nil {
 			return nil, likes.Errorf(likes.ErrInvalid, "item_ids[%d]: %w", len(items), err)
 		}
@@ -141,12 +164,12 @@ func (q *query) items(types *likes.ItemTypes) ([]likes.Item, error) {
 
 // page returns the parameters cursor and limit.
 func (q *query) page() (likes.Cursor, int, error) {
-	limit, err := q.id("limit", false)
-	switch {
-	case err != nil || limit > likes.MaxPage:
-		return "", 0, likes.Errorf(likes.ErrInvalid, "limit: want 1 to %d", likes.MaxPage)
-	case limit == 0:
-		limit = defaultPage
+	limit := int64(defaultPage)
+	if text, ok := q.get("limit"); ok {
+		var err error
+		if limit, err = likes.ParseID(text); err != nil || limit > likes.MaxPage {
+			return "", 0, likes.Errorf(likes.ErrInvalid, "limit: want 1 to %d", likes.MaxPage)
+		}
 	}
 	cur, _ := q.get("cursor")
 	if len(cur) > maxCursor {
@@ -161,7 +184,7 @@ func (q *query) counter() (likes.Counter, error) {
 	if !ok {
 		return likes.Likes, nil
 	}
-	c, err := likes.ParseSetCounter(clip([]byte(s)))
+	c, err := q.configured.parse(likes.ParseSetCounter, []byte(s))
 	if err != nil {
 		return 0, likes.Errorf(likes.ErrInvalid, "counter: %w", err)
 	}
@@ -180,7 +203,7 @@ func (q *query) counters() ([]likes.Counter, error) {
 		if len(cs) == maxCounterTypes {
 			return nil, likes.Errorf(likes.ErrInvalid, "counter_types: more than %d entries", maxCounterTypes)
 		}
-		c, err := likes.ParseCounter(clip([]byte(name)))
+		c, err := q.configured.parse(likes.ParseCounter, []byte(name))
 		if err != nil {
 			return nil, likes.Errorf(likes.ErrInvalid, "counter_types[%d]: %w", len(cs), err)
 		}
@@ -191,7 +214,7 @@ func (q *query) counters() ([]likes.Counter, error) {
 
 // viewer returns through whose eyes the call sees, with the parameter user_id.
 func (q *query) viewer(c *call) (likes.UserID, error) {
-	named, err := q.id("user_id", false)
+	named, err := q.id(ids.Users, "user_id", false)
 	if err != nil {
 		return 0, err
 	}

@@ -34,6 +34,10 @@ type Rates struct {
 // of returns the limiter of a user's mutations.
 func (r *Rates) of(counter likes.Counter, op likes.Op) *limit.Limiter {
 	switch {
+	case counter.IsConfigured() && op == likes.Add:
+		return r.View
+	case counter.IsConfigured():
+		return r.of(likes.Likes, op)
 	case counter == likes.Likes && op == likes.Set:
 		return r.Like
 	case counter == likes.Likes:

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"likectl/pkg/cursor"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	pages "likectl/pkg/listing"
 	"likectl/pkg/visibility"
@@ -15,7 +17,7 @@ import (
 
 // count answers GET /v1/count.
 func (a *API) count(ctx context.Context, c *call) error {
-	q, err := parseQuery(c.r.URL.RawQuery, "item_id", "item_type", "type", "counter_types", "user_id")
+	q, err := c.query("item_id", "item_type", "type", "counter_types", "user_id")
 	if err != nil {
 		return err
 	}
@@ -40,11 +42,11 @@ func (a *API) count(ctx context.Context, c *call) error {
 		// more), or a cache would go on with the number from before.
 		c.cache, c.vary = shared, varyCount
 	}
-	sight, err := c.see(ctx, viewer, item)
+	sight, err := c.findAndSee(ctx, &viewer, &item)
 	if err != nil {
 		return err
 	}
-	b := appendID(append(c.out, `{"item_id":`...), item.ID)
+	b := c.appendItem(append(c.out, `{"item_id":`...), item.ID)
 	b = append(append(b, `,"item_type":"`...), a.cfg.Types.Name(item.Type)...)
 	if !sight.CountsShown {
 		b = append(b, `","hidden":true}`...)
@@ -64,49 +66,66 @@ func (a *API) count(ctx context.Context, c *call) error {
 	return nil
 }
 
-// counts answers GET and POST /v1/counts.
-func (a *API) counts(ctx context.Context, c *call) error {
-	start := time.Now()
-	body, err := a.countsInput(c)
-	if err != nil {
-		return err
+// counts returns the handler of /v1/counts, or of /v1/reactions, which adds the viewer's own.
+func (a *API) counts(reactions bool) func(context.Context, *call) error {
+	return func(ctx context.Context, c *call) error {
+		start := time.Now()
+		body, err := a.countsInput(c)
+		if err != nil {
+			return err
+		}
+		if reactions && len(body.counters) == 0 {
+			body.counters = counters(a.cfg.Counters).all()
+		}
+		seen, err := c.seen()
+		if err != nil {
+			return err
+		}
+		viewer, err := c.viewer(body.user)
+		if err != nil {
+			return err
+		}
+		items := unique(body.items)
+		if viewer, err = c.find(ctx, viewer, items); err != nil {
+			return err
+		}
+		look, unknown, err := c.lookAtEach(ctx, viewer, items)
+		if err != nil && look == nil {
+			return err
+		}
+		totals := c.totals(ctx, orLikes(body.counters), items, look, seen)
+		for _, i := range unknown {
+			totals.fail(i, err)
+		}
+		var mine [][]likes.Counter
+		if reactions && viewer > 0 {
+			if mine, err = c.mine(ctx, viewer, items, &totals, seen); err != nil {
+				return err
+			}
+		}
+		b, err := appendKeyed(ctx, c, `{"counts":{`, len(items),
+			func(b []byte, i int) []byte { return c.appendItemKey(b, items[i]) },
+			totals.append, totals.err)
+		if err != nil {
+			return err
+		}
+		if reactions {
+			b = c.appendReactions(b, items, &totals, mine)
+		}
+		b = totals.appendOrigin(b, c)
+		b = strconv.AppendInt(append(b, `,"took_ms":`...), time.Since(start).Milliseconds(), 10)
+		b = append(b, '}')
+		c.out = b
+		return nil
 	}
-	seen, err := c.seen()
-	if err != nil {
-		return err
-	}
-	viewer, err := c.viewer(body.user)
-	if err != nil {
-		return err
-	}
-	items := unique(body.items)
-	look, unknown, err := c.lookAtEach(ctx, viewer, items)
-	if err != nil && look == nil {
-		return err
-	}
-	totals := c.totals(ctx, orLikes(body.counters), items, look, seen)
-	for _, i := range unknown {
-		totals.counts[0][i].Err = err
-	}
-	b, err := appendKeyed(ctx, c, `{"counts":{`, len(items),
-		func(b []byte, i int) []byte { return a.appendItemKey(b, items[i]) },
-		totals.append, totals.err)
-	if err != nil {
-		return err
-	}
-	b = totals.appendOrigin(b, c)
-	b = strconv.AppendInt(append(b, `,"took_ms":`...), time.Since(start).Milliseconds(), 10)
-	b = append(b, '}')
-	c.out = b
-	return nil
 }
 
 func (a *API) countsInput(c *call) (countsBody, error) {
 	if c.r.Method == http.MethodPost {
-		d := decoder{b: c.in, types: &a.cfg.Types}
+		d := c.decoder()
 		return d.counts()
 	}
-	q, err := parseQuery(c.r.URL.RawQuery, "item_ids", "item_type", "type", "counter_types", "user_id")
+	q, err := c.query("item_ids", "item_type", "type", "counter_types", "user_id")
 	if err != nil {
 		return countsBody{}, err
 	}
@@ -114,7 +133,7 @@ func (a *API) countsInput(c *call) (countsBody, error) {
 	if err != nil {
 		return countsBody{}, err
 	}
-	user, err := q.id("user_id", false)
+	user, err := q.id(ids.Users, "user_id", false)
 	if err != nil {
 		return countsBody{}, err
 	}
@@ -127,6 +146,14 @@ type totals struct {
 	counters []likes.Counter
 	counts   [][]likes.Count // by counter, then by item
 	look     visibility.Decisions
+	failed   map[int]error // of items, apart from their counts
+}
+
+func (t *totals) fail(item int, err error) {
+	if t.failed == nil {
+		t.failed = map[int]error{}
+	}
+	t.failed[item] = err
 }
 
 // totals reads the counts that may be shown; no others reach this process.
@@ -151,19 +178,24 @@ func (c *call) totals(
 		}
 		t.counts[i] = spread(len(items), at, counts, likes.Count{Err: likes.ErrNotFound})
 	}
+	for i, item := range items {
+		if err := c.names.missing(ids.Items, int64(item.ID)); err != nil {
+			t.fail(i, err)
+		}
+	}
 	return t
 }
 
 // hidden says whether an item is to be seen and its counts are not.
-func (t totals) hidden(item int) bool {
+func (t *totals) hidden(item int) bool {
 	d := t.look.At(item)
 	return d.Visible && !d.CountsShown
 }
 
 // err returns the first error of an item: an item with one has no counts at all.
-func (t totals) err(item int) error {
-	if t.hidden(item) {
-		return nil
+func (t *totals) err(item int) error {
+	if err := t.failed[item]; err != nil || t.hidden(item) {
+		return err
 	}
 	for _, counts := range t.counts {
 		if err := counts[item].Err; err != nil {
@@ -174,7 +206,7 @@ func (t totals) err(item int) error {
 }
 
 // append appends the counts of an item.
-func (t totals) append(b []byte, item int) []byte {
+func (t *totals) append(b []byte, item int) []byte {
 	if t.hidden(item) {
 		return append(b, `{"hidden":true}`...)
 	}
@@ -190,7 +222,7 @@ func (t totals) append(b []byte, item int) []byte {
 }
 
 // appendOrigin appends where the counts come from and how old the oldest is.
-func (t totals) appendOrigin(b []byte, c *call) []byte {
+func (t *totals) appendOrigin(b []byte, c *call) []byte {
 	var oldest time.Time
 	cached := false
 	for _, counts := range t.counts {
@@ -230,30 +262,24 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 		body.counter = likes.Likes
 	}
 	items := unique(body.items)
+	if user, err = c.find(ctx, user, items); err == nil {
+		err = c.names.missing(ids.Users, int64(user))
+	}
+	if err != nil {
+		return err
+	}
 	look, unknown, err := c.lookAtEach(ctx, user, items)
 	if err != nil && look == nil {
 		return err
 	}
-	some, at := those(look, items, visible)
-	var members []likes.Membership
-	if len(some) > 0 {
-		w := c.waiter(seen)
-		defer w.stop()
-		members = reached(ctx, w, some, func(items []likes.Item) []likes.Membership {
-			return a.cfg.Service.Has(ctx, body.counter, user, items, seen)
-		}, func(m likes.Membership) error { return m.Err })
-	}
-	members = spread(len(items), at, members, likes.Membership{Err: likes.ErrNotFound})
+	members := c.memberships(ctx, body.counter, user, items, look, seen)
 	for _, i := range unknown {
 		members[i].Err = err
 	}
-	for _, m := range members {
-		c.stale = c.stale || m.Stale
-	}
 	b, err := appendKeyed(ctx, c, `{"liked":{`, len(items),
-		func(b []byte, i int) []byte { return appendID(b, items[i].ID) },
+		func(b []byte, i int) []byte { return c.appendItem(b, items[i].ID) },
 		func(b []byte, i int) []byte { return strconv.AppendBool(b, members[i].Liked) },
-		func(i int) error { return members[i].Err })
+		func(i int) error { return cmp.Or(c.names.missing(ids.Items, int64(items[i].ID)), members[i].Err) })
 	if err != nil {
 		return err
 	}
@@ -264,10 +290,10 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 
 func (a *API) hasInput(c *call) (hasBody, error) {
 	if c.r.Method == http.MethodPost {
-		d := decoder{b: c.in, types: &a.cfg.Types}
+		d := c.decoder()
 		return d.has()
 	}
-	q, err := parseQuery(c.r.URL.RawQuery, "item_ids", "item_type", "type", "user_id", "counter")
+	q, err := c.query("item_ids", "item_type", "type", "user_id", "counter")
 	if err != nil {
 		return hasBody{}, err
 	}
@@ -275,7 +301,7 @@ func (a *API) hasInput(c *call) (hasBody, error) {
 	if err != nil {
 		return hasBody{}, err
 	}
-	user, err := q.id("user_id", false)
+	user, err := q.id(ids.Users, "user_id", false)
 	if err != nil {
 		return hasBody{}, err
 	}
@@ -294,6 +320,7 @@ type listing struct {
 	counter likes.Counter
 	from    likes.Cursor
 	limit   int
+	latest  bool
 	// seen are the version tokens of the call.
 	seen []likes.Version
 }
@@ -314,6 +341,10 @@ func (c *call) listing(q *query) (l listing, err error) {
 	if l.from, l.limit, err = q.page(); err != nil {
 		return l, err
 	}
+	order, given := q.get("order")
+	if l.latest = order == "latest"; given && !l.latest && order != "id" {
+		return l, likes.Errorf(likes.ErrInvalid, "order: %q is unknown, want id or latest", clip([]byte(order)))
+	}
 	l.seen, err = c.seen()
 	return l, err
 }
@@ -329,7 +360,7 @@ func (c *call) page(ctx context.Context, l *listing, ask func(context.Context) e
 
 // likers answers GET /v1/likers.
 func (a *API) likers(ctx context.Context, c *call) error {
-	q, err := parseQuery(c.r.URL.RawQuery, "item_id", "item_type", "type", "counter", "cursor", "limit", "user_id")
+	q, err := c.query("item_id", "item_type", "type", "counter", "cursor", "limit", "order", "user_id")
 	if err != nil {
 		return err
 	}
@@ -345,7 +376,7 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	sight, err := c.see(ctx, viewer, item)
+	sight, err := c.findAndSee(ctx, &viewer, &item)
 	if err != nil {
 		return err
 	}
@@ -362,8 +393,11 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+	if page, err = c.spell(ctx, ids.Users, page); err != nil {
+		return err
+	}
 	c.appendPage(`{"likers":[`, page, next, func(b []byte, m likes.Member) []byte {
-		return appendID(append(b, `"user_id":`...), m.Edge.User)
+		return c.appendUser(append(b, `"user_id":`...), m.Edge.User)
 	})
 	return nil
 }
@@ -372,8 +406,14 @@ func (a *API) likers(ctx context.Context, c *call) error {
 // Such a page is filled up, and ends behind somebody who is in it: a cursor, or an empty
 // page between two people, would name who is not.
 func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, viewer likes.UserID) (shown []likes.Member, next likes.Cursor, err error) {
+	read := func(from likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
+		return a.cfg.Service.Likers(ctx, l.counter, item, from, limit)
+	}
+	if l.latest {
+		read = a.latestLikers(ctx, l, item)
+	}
 	for from, limit := l.from, l.limit; ; {
-		page, more, err := a.cfg.Service.Likers(ctx, l.counter, item, from, limit)
+		page, more, err := read(from, limit)
 		if err != nil {
 			return nil, "", err
 		}
@@ -385,7 +425,9 @@ func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, view
 			return page, more, nil
 		}
 		if shown = append(shown, page...); len(shown) > l.limit {
-			shown = shown[:l.limit]
+			if shown = shown[:l.limit]; l.latest {
+				return shown, cursor.Latest(likes.Edge{Counter: l.counter, Item: item}, shown[l.limit-1]), nil
+			}
 			return shown, cursor.Likers(l.counter, item, shown[l.limit-1].Edge.User), nil
 		}
 		if more == "" {
@@ -397,11 +439,11 @@ func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, view
 
 // likedBy answers GET /v1/me/likes.
 func (a *API) likedBy(ctx context.Context, c *call) error {
-	q, err := parseQuery(c.r.URL.RawQuery, "user_id", "counter", "cursor", "limit")
+	q, err := c.query("user_id", "counter", "cursor", "limit", "order")
 	if err != nil {
 		return err
 	}
-	named, err := q.id("user_id", false)
+	named, err := q.id(ids.Users, "user_id", false)
 	if err != nil {
 		return err
 	}
@@ -413,12 +455,22 @@ func (a *API) likedBy(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+	if user, err = c.findUser(ctx, user); err != nil {
+		return err
+	}
 	var page []likes.Member
 	var next likes.Cursor
 	err = c.page(ctx, &l, func(ctx context.Context) (err error) {
-		page, next, err = a.cfg.Service.LikedBy(ctx, l.counter, user, l.from, l.limit)
+		if l.latest {
+			page, next, err = a.latestLikes(ctx, &l, user)(l.from, l.limit)
+		} else {
+			page, next, err = a.cfg.Service.LikedBy(ctx, l.counter, user, l.from, l.limit)
+		}
 		return err
 	})
+	if err == nil {
+		page, err = c.spell(ctx, ids.Items, page)
+	}
 	if err != nil {
 		return err
 	}
@@ -426,7 +478,7 @@ func (a *API) likedBy(ctx context.Context, c *call) error {
 		return err
 	}
 	c.appendPage(`{"likes":[`, page, next, func(b []byte, m likes.Member) []byte {
-		b = appendID(append(b, `"item_id":`...), m.Edge.Item.ID)
+		b = c.appendItem(append(b, `"item_id":`...), m.Edge.Item.ID)
 		b = append(append(b, `,"item_type":"`...), a.cfg.Types.Name(m.Edge.Item.Type)...)
 		return append(b, '"')
 	})

@@ -6,6 +6,7 @@ import (
 
 	"likectl/pkg/abuse"
 	"likectl/pkg/auth"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/visibility"
 )
@@ -30,6 +31,25 @@ func (c *call) see(ctx context.Context, viewer likes.UserID, item likes.Item) (v
 		err = likes.ErrNotFound
 	}
 	return d, err
+}
+
+// findAndSee is see for ids that may be handles, which it replaces.
+func (c *call) findAndSee(ctx context.Context, viewer *likes.UserID, item *likes.Item) (visibility.Decision, error) {
+	if err := c.findOne(ctx, viewer, item); err != nil {
+		return visibility.Decision{}, err
+	}
+	return c.see(ctx, *viewer, *item)
+}
+
+// unchecked reports whether no check of a write needs the keys of its text ids.
+func (a *API) unchecked() bool { return a.cfg.Abuse == nil && a.cfg.Guard.Open() }
+
+// seeToWrite is findAndSee, without the lookup where it would decide nothing.
+func (c *call) seeToWrite(ctx context.Context, viewer *likes.UserID, item *likes.Item) (visibility.Decision, error) {
+	if c.api.unchecked() {
+		return visibility.Decision{Visible: true, CountsShown: true}, nil
+	}
+	return c.findAndSee(ctx, viewer, item)
 }
 
 // look is what the viewer gets of items. The answer says so if it is from before the
@@ -60,6 +80,12 @@ func stale(d visibility.Decision) bool { return d.Stale }
 // abuse refuses them; the results of the others are ErrNotFound. Who may not see an
 // item does not get as far as that guard: its answer would tell that it is there.
 func (a *API) apply(ctx context.Context, c *call, ms []likes.Mutation, d abuse.Device) ([]likes.Result, visibility.Decisions, error) {
+	if a.unchecked() {
+		return c.write(ctx, ms), nil, nil
+	}
+	if err := c.resolveEdges(ctx, ids.Cached, ms); err != nil {
+		return nil, nil, err
+	}
 	if a.cfg.Guard.Open() {
 		return a.applyBatch(ctx, c, ms, d), nil, nil
 	}

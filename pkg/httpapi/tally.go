@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +17,8 @@ import (
 // been counted is as good as a new one: it answers 200 and adds nothing.
 func (a *API) tally(counter likes.Counter) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
-		d := decoder{b: c.in, types: &a.cfg.Types}
-		e, err := d.tally()
+		d := c.decoder()
+		e, err := d.tally(counterField(counter))
 		if err != nil {
 			return err
 		}
@@ -29,15 +30,15 @@ func (a *API) tally(counter likes.Counter) func(context.Context, *call) error {
 		if minted {
 			e.event = likes.NewEventID(time.Now())
 		}
-		m := likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: counter, Item: e.item, User: max(viewer, visibility.Anonymous)}, Event: e.event}
+		m := likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: cmp.Or(e.counter, counter), Item: e.item, User: max(viewer, visibility.Anonymous)}, Event: e.event}
 		if err := c.takeMutation(ctx, m); err != nil {
 			return err
 		}
-		sight, err := c.see(ctx, viewer, e.item)
+		sight, err := c.seeToWrite(ctx, &viewer, &m.Edge.Item)
 		if err != nil {
 			return err
 		}
-		r := a.cfg.Service.Apply(ctx, []likes.Mutation{m})[0]
+		r := c.write(ctx, []likes.Mutation{m})[0]
 		switch {
 		case r.Err != nil && minted:
 			return repeatable(r.Err, m.Event)

@@ -1,0 +1,274 @@
+package httpapi
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/visibility"
+)
+
+// Live bounds the streams of live counts.
+type Live struct {
+	// Interval is the pause between two readings of the watched counts.
+	Interval time.Duration
+	// MaxWatchers is the number of streams, MaxItems that of the different items they watch.
+	MaxWatchers, MaxItems int
+	// WriteTimeout is how long a client may leave a message unread once its buffers are full.
+	WriteTimeout time.Duration
+}
+
+// DefaultLive returns the bounds unless configured otherwise.
+func DefaultLive() Live {
+	return Live{Interval: 500 * time.Millisecond, MaxWatchers: 10_000, MaxItems: 20_000, WriteTimeout: 10 * time.Second}
+}
+
+// topic is a watched item. With text ids it has a text and a handle, and may get a key later.
+type topic struct {
+	likes.Item
+	text string
+}
+
+// interest is what one stream watches.
+type interest struct {
+	topics   []topic
+	counters []likes.Counter
+	viewer   likes.UserID
+	// viewerText is set with text ids; viewer is then a handle.
+	viewerText string
+}
+
+// round is one reading of everything that is watched. It never changes once it is published.
+type round struct {
+	number  int64
+	items   map[topic]*reading
+	viewers map[string]likes.UserID // those with text ids that have keys, where it matters
+	// viewersErr is why some of them are missing.
+	viewersErr error
+	// superseded is closed when the next round is published.
+	superseded chan struct{}
+}
+
+// reading is what a round has found of one item.
+type reading struct {
+	item     likes.Item
+	counts   map[likes.Counter]likes.Count
+	audience *visibility.Audience
+	err      error
+}
+
+// hub reads the watched counts once for all streams. It polls, because that sees the writes of
+// every instance, region and import at every tier. It runs only while there are streams.
+type hub struct {
+	api    *API
+	latest atomic.Pointer[round]
+
+	mu       sync.Mutex
+	watchers map[*watcher]struct{}
+	topics   map[topic]map[likes.Counter]int // how many streams want each
+	viewers  map[string]int
+	begun    int64 // the number of the last round that has begun
+	running  bool
+}
+
+// watcher is one stream.
+type watcher struct {
+	end context.CancelFunc
+	// Under the hub's lock, and written only by the stream itself.
+	interest
+	// since is the last round that began before the interest was known.
+	since int64
+}
+
+func newHub(a *API) *hub {
+	h := &hub{api: a, watchers: map[*watcher]struct{}{}, topics: map[topic]map[likes.Counter]int{}, viewers: map[string]int{}}
+	h.latest.Store(&round{superseded: make(chan struct{})})
+	return h
+}
+
+// Watching returns the number of open streams, and of the items that they watch.
+func (a *API) Watching() (streams, items int) {
+	a.hub.mu.Lock()
+	defer a.hub.mu.Unlock()
+	return len(a.hub.watchers), len(a.hub.topics)
+}
+
+// EndStreams disconnects the streams that are open. Their clients reconnect.
+func (a *API) EndStreams() {
+	a.hub.mu.Lock()
+	defer a.hub.mu.Unlock()
+	for w := range a.hub.watchers {
+		w.end()
+	}
+}
+
+// join adds a stream. It stays until the returned context has been ended by the watcher's end.
+func (h *hub) join(want interest) (context.Context, *watcher, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.watchers) >= h.api.cfg.Live.MaxWatchers {
+		return nil, nil, &problemError{kind: likes.ErrOverloaded, detail: "this instance has as many streams as live.max_watchers allows"}
+	}
+	w := &watcher{}
+	if err := h.replace(w, want); err != nil {
+		return nil, nil, err
+	}
+	ctx, end := context.WithCancel(context.Background()) //nolint:forbidigo // a stream outlives its request
+	w.end, h.watchers[w] = end, struct{}{}
+	context.AfterFunc(ctx, func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(h.watchers, w)
+		h.count(&w.interest, -1)
+	})
+	if !h.running {
+		h.running = true
+		go h.run(context.WithoutCancel(ctx))
+	}
+	return ctx, w, nil
+}
+
+// change replaces what a stream watches.
+func (h *hub) change(w *watcher, want interest) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if _, ok := h.watchers[w]; !ok {
+		return context.Canceled
+	}
+	return h.replace(w, want)
+}
+
+func (h *hub) replace(w *watcher, want interest) error {
+	h.count(&w.interest, -1)
+	if h.count(&want, 1); len(h.topics) > h.api.cfg.Live.MaxItems {
+		h.count(&want, -1)
+		h.count(&w.interest, 1)
+		return &problemError{kind: likes.ErrOverloaded, detail: "this instance watches as many items as live.max_items allows"}
+	}
+	w.interest, w.since = want, h.begun
+	return nil
+}
+
+func (h *hub) count(in *interest, n int) {
+	for _, t := range in.topics {
+		if h.topics[t] == nil {
+			h.topics[t] = map[likes.Counter]int{}
+		}
+		for _, c := range in.counters {
+			adjust(h.topics[t], c, n)
+		}
+		if len(h.topics[t]) == 0 {
+			delete(h.topics, t)
+		}
+	}
+	if in.viewerText != "" {
+		adjust(h.viewers, in.viewerText, n)
+	}
+}
+
+func adjust[K comparable](m map[K]int, key K, n int) {
+	if m[key] += n; m[key] == 0 {
+		delete(m, key)
+	}
+}
+
+func (h *hub) run(ctx context.Context) {
+	for {
+		r, viewers := h.begin()
+		if r == nil {
+			return
+		}
+		limited, cancel := context.WithTimeout(ctx, h.api.cfg.Limits.RequestTimeout)
+		h.read(limited, r, viewers)
+		cancel()
+		close(h.latest.Swap(r).superseded)
+		_ = retry.Sleep(ctx, h.api.cfg.Live.Interval) // ctx never ends
+	}
+}
+
+// begin returns an unread round and the viewers with text ids, or nil if nobody watches.
+func (h *hub) begin() (*round, []string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.running = len(h.watchers) > 0; !h.running {
+		return nil, nil
+	}
+	h.begun++
+	r := &round{number: h.begun, items: make(map[topic]*reading, len(h.topics)), superseded: make(chan struct{})}
+	for t, counters := range h.topics {
+		r.items[t] = &reading{item: t.Item, counts: make(map[likes.Counter]likes.Count, len(counters))}
+		for c := range counters {
+			r.items[t].counts[c] = likes.Count{}
+		}
+	}
+	return r, slices.Collect(maps.Keys(h.viewers))
+}
+
+// read fills a round. Visibility is read last, so no count from after it was hidden is shown.
+func (h *hub) read(ctx context.Context, r *round, viewers []string) {
+	cfg := &h.api.cfg
+	all, names := make([]*reading, 0, len(r.items)), make([]ids.Name, 0, len(r.items))
+	byCounter := map[likes.Counter][]*reading{}
+	for t, one := range r.items {
+		all, names = append(all, one), append(names, ids.Name{Kind: ids.Items, Text: t.text})
+		for c := range one.counts {
+			byCounter[c] = append(byCounter[c], one)
+		}
+	}
+	if cfg.IDs.Items {
+		keys, err := cfg.IDs.Keys(ctx, names, ids.Cached)
+		for i, one := range all {
+			if keys[i] == 0 {
+				one.err = err
+			} else {
+				one.item.ID = likes.ItemID(keys[i])
+			}
+		}
+	}
+	for c, readings := range byCounter {
+		for part := range slices.Chunk(readings, likes.MaxRead) {
+			for i, n := range cfg.Service.Counts(ctx, c, itemsOf(part), nil) {
+				if n.Err == nil && !h.api.possible(n.N) {
+					n = likes.Count{Err: errImpossible}
+				}
+				part[i].counts[c] = n
+			}
+		}
+	}
+	audiences, personal := cfg.Guard.Audiences(ctx, itemsOf(all)), false
+	for i, one := range all {
+		one.audience, personal = &audiences[i], personal || audiences[i].Personal()
+	}
+	if personal && len(viewers) > 0 {
+		r.viewers, r.viewersErr = h.findViewers(ctx, viewers)
+	}
+}
+
+func (h *hub) findViewers(ctx context.Context, texts []string) (map[string]likes.UserID, error) {
+	names := make([]ids.Name, len(texts))
+	for i, text := range texts {
+		names[i] = ids.Name{Kind: ids.Users, Text: text}
+	}
+	keys, err := h.api.cfg.IDs.Keys(ctx, names, ids.Cached)
+	found := make(map[string]likes.UserID, len(keys))
+	for i, key := range keys {
+		if key != 0 {
+			found[texts[i]] = likes.UserID(key)
+		}
+	}
+	return found, err
+}
+
+func itemsOf(readings []*reading) []likes.Item {
+	items := make([]likes.Item, len(readings))
+	for i, one := range readings {
+		items[i] = one.item
+	}
+	return items
+}

@@ -1,0 +1,62 @@
+package httpapi
+
+import (
+	"context"
+
+	"likectl/pkg/cursor"
+	"likectl/pkg/likes"
+	pages "likectl/pkg/listing"
+)
+
+// maxScanned is how many likers are read to find the latest ones without an index.
+const maxScanned = 10_000
+
+// pager returns a page of a listing, and the cursor of the next.
+type pager func(from likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error)
+
+// byTime pages through a listing from its newest member on; read returns what follows a member.
+func byTime(of likes.Edge, read func(after likes.Member, limit int) ([]likes.Member, error)) pager {
+	return func(from likes.Cursor, limit int) (page []likes.Member, next likes.Cursor, err error) {
+		after := pages.Start()
+		if from != "" {
+			if after, err = cursor.ParseLatest(from, of); err != nil {
+				return nil, "", err
+			}
+		}
+		if page, err = read(after, limit+1); err != nil || len(page) <= limit {
+			return page, "", err
+		}
+		return page[:limit], cursor.Latest(of, page[limit-1]), nil
+	}
+}
+
+// latestLikers pages through an item's likers, newest first.
+func (a *API) latestLikers(ctx context.Context, l *listing, item likes.Item) pager {
+	return byTime(likes.Edge{Counter: l.counter, Item: item}, func(after likes.Member, limit int) ([]likes.Member, error) {
+		if a.cfg.ByTime != nil {
+			// The service waits for the versions that the client has seen, and says if lists lag.
+			if _, _, err := a.cfg.Service.Likers(ctx, l.counter, item, "", 1); err != nil {
+				return nil, err
+			}
+			return a.cfg.ByTime.LatestLikers(ctx, l.counter, item, after, limit)
+		}
+		scanned := 0
+		return pages.ScanLatest(after, limit, func(from likes.Cursor) ([]likes.Member, likes.Cursor, error) {
+			page, next, err := a.cfg.Service.Likers(ctx, l.counter, item, from, likes.MaxPage)
+			if scanned += len(page); err == nil && scanned > maxScanned {
+				err = likes.Errorf(likes.ErrInvalid, "order: latest needs the server's setting lists.latest_likers for an item with more than %d likers", maxScanned)
+			}
+			return page, next, err
+		})
+	})
+}
+
+// latestLikes pages through a user's likes, newest first. Each page reads all of them, which
+// spares every like a second index.
+func (a *API) latestLikes(ctx context.Context, l *listing, user likes.UserID) pager {
+	return byTime(likes.Edge{Counter: l.counter, User: user}, func(after likes.Member, limit int) ([]likes.Member, error) {
+		return pages.ScanLatest(after, limit, func(from likes.Cursor) ([]likes.Member, likes.Cursor, error) {
+			return a.cfg.Service.LikedBy(ctx, l.counter, user, from, likes.MaxPage)
+		})
+	})
+}

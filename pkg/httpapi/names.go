@@ -1,0 +1,213 @@
+package httpapi
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+)
+
+// names are the text ids of one call. Parsing gives each a handle, without asking a store; the
+// handle is replaced by the id's key once the request has been found valid. A nil *names has
+// integer ids.
+type names struct {
+	text  ids.Text
+	known ids.Known
+	// failed is why some handles could not be looked up.
+	failed error
+}
+
+func (n *names) isText(kind ids.Kind) bool { return n != nil && n.text.Of(kind) }
+
+// parse returns an integer id, or the handle of a text id.
+func (n *names) parse(kind ids.Kind, text string) (int64, error) {
+	if !n.isText(kind) {
+		return likes.ParseID(text)
+	}
+	if err := ids.Check(text); err != nil {
+		return 0, err
+	}
+	handle := ids.Handle(text)
+	for n.known[kind][handle] != "" && n.known[kind][handle] != text {
+		handle++
+	}
+	n.remember(kind, handle, text)
+	return handle, nil
+}
+
+func (n *names) remember(kind ids.Kind, id int64, text string) {
+	if n.known[kind] == nil {
+		n.known[kind] = make(map[int64]string)
+	}
+	n.known[kind][id] = text
+}
+
+func (n *names) isHandle(kind ids.Kind, id int64) bool {
+	return id >= ids.FirstHandle && n.text.Of(kind)
+}
+
+// missing returns an error if it is not known whether an id has a key.
+func (n *names) missing(kind ids.Kind, id int64) error {
+	if n.failed != nil && n.isHandle(kind, id) {
+		return n.failed
+	}
+	return nil
+}
+
+// appendID appends an id as a JSON string, after a prefix that needs no escaping.
+func (n *names) appendID(b []byte, prefix string, kind ids.Kind, id int64) []byte {
+	b = append(append(b, '"'), prefix...)
+	if prefix != "" {
+		b = append(b, ':')
+	}
+	if n.text.Of(kind) {
+		return append(appendEscaped(b, n.known[kind][id]), '"')
+	}
+	return append(strconv.AppendInt(b, id, 10), '"') // JavaScript rounds numbers above 2^53
+}
+
+func (c *call) appendUser(b []byte, u likes.UserID) []byte {
+	return c.names.appendID(b, "", ids.Users, int64(u))
+}
+
+func (c *call) appendItem(b []byte, id likes.ItemID) []byte {
+	return c.names.appendID(b, "", ids.Items, int64(id))
+}
+
+// appendItemKey appends "type:id", the key of batch answers.
+func (c *call) appendItemKey(b []byte, item likes.Item) []byte {
+	return c.names.appendID(b, c.api.cfg.Types.Name(item.Type), ids.Items, int64(item.ID))
+}
+
+// resolve replaces the handles of those ids that have keys.
+func (c *call) resolve(ctx context.Context, mode ids.Mode, users []likes.UserID, items []likes.Item) error {
+	n := &c.names
+	if !n.text.Any() {
+		return nil
+	}
+	each := func(replace func(ids.Kind, int64) int64) {
+		for i, u := range users {
+			if n.isHandle(ids.Users, int64(u)) {
+				users[i] = likes.UserID(replace(ids.Users, int64(u)))
+			}
+		}
+		for i, item := range items {
+			if n.isHandle(ids.Items, int64(item.ID)) {
+				items[i].ID = likes.ItemID(replace(ids.Items, int64(item.ID)))
+			}
+		}
+	}
+	asked := make([]ids.Name, 0, len(users)+len(items))
+	each(func(kind ids.Kind, handle int64) int64 {
+		asked = append(asked, ids.Name{Kind: kind, Text: n.known[kind][handle]})
+		return handle
+	})
+	keys, err := c.api.cfg.IDs.Keys(ctx, asked, mode)
+	next := -1
+	each(func(kind ids.Kind, handle int64) int64 {
+		if next++; keys[next] == 0 {
+			return handle
+		}
+		if n.remember(kind, keys[next], asked[next].Text); kind == ids.Users && c.user == likes.UserID(handle) {
+			c.user = likes.UserID(keys[next])
+		}
+		return keys[next]
+	})
+	return err
+}
+
+// reading returns how a read looks ids up. A client that has written must find its ids.
+func (c *call) reading() ids.Mode {
+	if len(c.r.Header["Like-Min-Version"]) > 0 {
+		return ids.Fresh
+	}
+	return ids.Cached
+}
+
+// find looks up a viewer and items, the latter in place. While the dictionary is down it goes on
+// with what is cached (see [names.missing]), unless it matters who the viewer is.
+func (c *call) find(ctx context.Context, viewer likes.UserID, items []likes.Item) (likes.UserID, error) {
+	if !c.names.text.Any() {
+		return viewer, nil
+	}
+	users := []likes.UserID{viewer}
+	c.names.failed = c.resolve(ctx, c.reading(), users, items)
+	if guard := c.api.cfg.Guard; c.names.failed == nil || guard.Open() || guard.Unrestricted() {
+		return users[0], nil
+	}
+	return users[0], c.names.missing(ids.Users, int64(users[0]))
+}
+
+// findOne is find for one item, which has to be found out.
+func (c *call) findOne(ctx context.Context, viewer *likes.UserID, item *likes.Item) (err error) {
+	items := []likes.Item{*item}
+	if *viewer, err = c.find(ctx, *viewer, items); err != nil {
+		return err
+	}
+	*item = items[0]
+	return c.names.missing(ids.Items, int64(item.ID))
+}
+
+// findUser looks up the user whose own data is asked for.
+func (c *call) findUser(ctx context.Context, user likes.UserID) (likes.UserID, error) {
+	users := []likes.UserID{user}
+	err := c.resolve(ctx, c.reading(), users, nil)
+	return users[0], err
+}
+
+// resolveEdges is resolve for mutations. Who caused an event is not stored, and gets no key.
+func (c *call) resolveEdges(ctx context.Context, mode ids.Mode, ms []likes.Mutation) error {
+	if !c.names.text.Any() {
+		return nil
+	}
+	users, items := make([]likes.UserID, len(ms)), make([]likes.Item, len(ms))
+	for i, m := range ms {
+		if items[i] = m.Edge.Item; m.Op != likes.Add || !c.names.isHandle(ids.Users, int64(m.Edge.User)) {
+			users[i] = m.Edge.User
+		}
+	}
+	err := c.resolve(ctx, mode, users, items)
+	for i := range ms {
+		ms[i].Edge.User, ms[i].Edge.Item = users[i], items[i]
+	}
+	return err
+}
+
+// write applies mutations that have passed every check. Only now do new ids get their keys.
+func (c *call) write(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	if err := c.resolveEdges(ctx, ids.Create, ms); err != nil {
+		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
+	}
+	return c.api.applyExclusive(ctx, ms)
+}
+
+// spell reads the text ids of a page's users or items. It leaves out the members that have none:
+// erased users, and ids that have not reached this region.
+func (c *call) spell(ctx context.Context, kind ids.Kind, page []likes.Member) ([]likes.Member, error) {
+	if !c.names.text.Of(kind) || len(page) == 0 {
+		return page, nil
+	}
+	keys := make([]int64, len(page))
+	for i, m := range page {
+		if keys[i] = int64(m.Edge.User); kind == ids.Items {
+			keys[i] = int64(m.Edge.Item.ID)
+		}
+	}
+	texts, err := c.api.cfg.IDs.Texts(ctx, keys)
+	if err != nil && len(texts) == 0 {
+		return nil, err
+	}
+	kept := page[:0]
+	for i, m := range page {
+		switch text, ok := texts[keys[i]]; {
+		case !ok:
+			c.stale = true
+		case text != "":
+			c.names.remember(kind, keys[i], text)
+			kept = append(kept, m)
+		}
+	}
+	return kept, nil
+}

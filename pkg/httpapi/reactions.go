@@ -1,0 +1,84 @@
+package httpapi
+
+import (
+	"context"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/visibility"
+)
+
+// mine reads which set counters the viewer has on each item. An item whose answer is not known
+// gets the error in its counts.
+func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item, t *totals, seen []likes.Version) ([][]likes.Counter, error) {
+	if err := c.names.missing(ids.Users, int64(viewer)); err != nil {
+		return nil, err
+	}
+	mine := make([][]likes.Counter, len(items))
+	for _, counter := range t.counters {
+		if !counter.IsSet() {
+			continue
+		}
+		for i, m := range c.memberships(ctx, counter, viewer, items, t.look, seen) {
+			if m.Err != nil && t.err(i) == nil {
+				t.fail(i, m.Err)
+			} else if m.Liked {
+				mine[i] = append(mine[i], counter)
+			}
+		}
+	}
+	return mine, nil
+}
+
+// memberships reads whether the user has the items that are visible.
+func (c *call) memberships(
+	ctx context.Context, counter likes.Counter, user likes.UserID, items []likes.Item, look visibility.Decisions, seen []likes.Version,
+) []likes.Membership {
+	some, at := those(look, items, visible)
+	var members []likes.Membership
+	if len(some) > 0 {
+		w := c.waiter(seen)
+		defer w.stop()
+		members = reached(ctx, w, some, func(items []likes.Item) []likes.Membership {
+			return c.api.cfg.Service.Has(ctx, counter, user, items, seen)
+		}, func(m likes.Membership) error { return m.Err })
+	}
+	for _, m := range members {
+		c.stale = c.stale || m.Stale
+	}
+	return spread(len(items), at, members, likes.Membership{Err: likes.ErrNotFound})
+}
+
+// appendReactions appends the viewer's reactions, if there is a viewer, and the groups of the
+// counters that have one.
+func (c *call) appendReactions(b []byte, items []likes.Item, t *totals, mine [][]likes.Counter) []byte {
+	if mine != nil {
+		b = append(b, `,"mine":{`...)
+		for i, item := range items {
+			if t.err(i) != nil {
+				continue
+			}
+			b = append(c.appendItemKey(separate(b), item), ":["...)
+			for _, counter := range mine[i] {
+				b = appendString(separate(b), counter.String())
+			}
+			b = append(b, ']')
+		}
+		b = append(b, '}')
+	}
+	b = append(b, `,"groups":{`...)
+	for _, counter := range c.api.cfg.Counters {
+		if counter.Group != "" {
+			b = appendString(append(appendString(separate(b), counter.Name), ':'), counter.Group)
+		}
+	}
+	return append(b, '}')
+}
+
+// separate appends a comma, unless an object or a list has just been opened.
+func separate(b []byte) []byte {
+	if last := b[len(b)-1]; last == '{' || last == '[' {
+		return b
+	}
+	return append(b, ',')
+}

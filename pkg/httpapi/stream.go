@@ -1,0 +1,215 @@
+package httpapi
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"likectl/pkg/auth"
+	"likectl/pkg/likes"
+)
+
+// stream answers GET /v1/stream with server-sent events.
+func (a *API) stream(_ context.Context, c *call) error {
+	body, err := a.countsInput(c)
+	if err != nil || c.r.Method == http.MethodHead {
+		return err
+	}
+	h := c.w.Header()
+	return c.watch(body, func() {
+		h["Content-Type"], h["Connection"], h["X-Accel-Buffering"] = []string{"text/event-stream"}, closing, []string{"no"}
+	}, func(ctx context.Context, f *feed, out *wire) {
+		out.WriteHeader(http.StatusOK)
+		go func() { // a client sends nothing, so this returns when it leaves
+			_, _ = out.Read(make([]byte, 1))
+			f.end()
+		}()
+		err := f.run(ctx, nil, func(message []byte) error {
+			_, err := out.Write(slices.Concat([]byte("data: "), message, []byte("\n\n")))
+			return err
+		})
+		if last := farewell(err); last != nil {
+			_, _ = out.Write(slices.Concat([]byte("event: end\ndata: "), last, []byte("\n\n"))) // it is closed anyway
+		}
+	})
+}
+
+// farewell returns the last message of a stream that ends for a reason which its client can mend.
+func farewell(err error) []byte {
+	if row := find(err); row.status < http.StatusInternalServerError || errors.Is(err, likes.ErrOverloaded) {
+		return appendEntryError(nil, err)
+	}
+	return nil
+}
+
+// Browsers cannot set headers on a WebSocket, so a page offers two subprotocols: this one, and
+// its token after tokenProtocol.
+const protocol, tokenProtocol = "likectl", "bearer."
+
+// bearer returns the request's token.
+func (c *call) bearer() (string, error) {
+	token, err := auth.Bearer(c.r.Header["Authorization"])
+	if errors.Is(err, auth.ErrNoToken) && c.route == "GET /v1/ws" {
+		for offer := range strings.SplitSeq(strings.Join(c.r.Header["Sec-Websocket-Protocol"], ","), ",") {
+			if token, ok := strings.CutPrefix(strings.TrimSpace(offer), tokenProtocol); ok {
+				return token, nil
+			}
+		}
+	}
+	return token, err
+}
+
+// webSocket answers GET /v1/ws. Each message of the client replaces what it watches.
+func (a *API) webSocket(ctx context.Context, c *call) (err error) {
+	var body countsBody
+	if c.r.URL.RawQuery != "" {
+		if body, err = a.countsInput(c); err != nil {
+			return err
+		}
+	}
+	if !strings.EqualFold(c.r.Header.Get("Upgrade"), "websocket") {
+		return likes.Errorf(likes.ErrInvalid, "header Upgrade: want websocket; GET /v1/stream works without one")
+	}
+	request, caller := c.r.Clone(context.WithoutCancel(ctx)), c.caller
+	// The library admits pages of the API's own host; CORS has admitted any others.
+	options := &websocket.AcceptOptions{Subprotocols: []string{protocol}, InsecureSkipVerify: c.w.Header().Get("Access-Control-Allow-Origin") != ""}
+	return c.watch(body, func() { c.status = http.StatusSwitchingProtocols }, func(ctx context.Context, f *feed, out *wire) {
+		socket, err := websocket.Accept(out, request, options)
+		if err != nil {
+			return // it has answered
+		}
+		defer func() { _ = socket.CloseNow() }() // the client may be gone
+		socket.SetReadLimit(a.cfg.Limits.MaxBody)
+		running, stop := context.WithCancelCause(ctx)
+		changes := make(chan interest)
+		go func() { stop(a.readInterests(ctx, socket, caller, changes)) }()
+		send := func(message []byte) error { return socket.Write(ctx, websocket.MessageText, message) }
+		if err = f.run(running, changes, send); running.Err() != nil {
+			err = context.Cause(running)
+		}
+		if last := farewell(err); last != nil && send(last) == nil {
+			_ = socket.Close(websocket.StatusPolicyViolation, find(err).code) // it is closed anyway
+		}
+	})
+}
+
+func (a *API) readInterests(ctx context.Context, socket *websocket.Conn, caller auth.Identity, changes chan<- interest) error {
+	for {
+		_, message, err := socket.Read(ctx)
+		if err != nil {
+			return err
+		}
+		c := &call{api: a, in: message, names: names{text: a.cfg.IDs.Text}}
+		c.identify(caller)
+		d := c.decoder()
+		body, err := d.counts()
+		if err != nil {
+			return err
+		}
+		want, err := c.interest(body)
+		if err != nil {
+			return err
+		}
+		select {
+		case changes <- want:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// watch takes the connection out of the server and hands it to serve, after the request has
+// returned: a stream holds neither a place in flight nor a migration. accepted runs before that.
+func (c *call) watch(body countsBody, accepted func(), serve func(context.Context, *feed, *wire)) error {
+	want, err := c.interest(body)
+	if err != nil {
+		return err
+	}
+	ctx, w, err := c.api.hub.join(want)
+	if err != nil {
+		return err
+	}
+	accepted()
+	f := &feed{api: c.api, watcher: w}
+	f.token, _ = c.bearer()
+	out := &wire{header: c.w.Header().Clone(), timeout: c.api.cfg.Live.WriteTimeout}
+	out.header["X-Request-Id"], out.header["Cache-Control"], out.header["X-Content-Type-Options"] = []string{c.id}, private, noSniff
+	abandoned := time.AfterFunc(time.Minute, w.end) // the server drops a connection that has failed meanwhile
+	err = takeOver(c.w, func(conn net.Conn) {
+		abandoned.Stop()
+		defer w.end()
+		context.AfterFunc(ctx, func() { _ = conn.Close() }) // which ends a read or write
+		out.Conn = conn
+		serve(ctx, f, out)
+	})
+	if c.detached = err == nil; err != nil {
+		w.end()
+	}
+	return err
+}
+
+// sendBuffer bounds what the kernel holds for a client that does not read.
+const sendBuffer = 64 << 10
+
+// takeOver runs serve with the request's connection, in another goroutine.
+func takeOver(w http.ResponseWriter, serve func(net.Conn)) error {
+	bounded := func(c net.Conn) {
+		if tcp, ok := c.(*net.TCPConn); ok {
+			_ = tcp.SetWriteBuffer(sendBuffer) // without it a slow client is only noticed later
+		}
+	}
+	if x, ok := w.(*exchange); ok {
+		own := x.conn
+		bounded(own.Conn)
+		x.fast.HijackSetNoResponse(true)
+		x.fast.Hijack(func(net.Conn) { serve(own) })
+		return nil
+	}
+	own, _, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		return fmt.Errorf("take over the connection: %w", err)
+	}
+	bounded(own)
+	go serve(own)
+	return nil
+}
+
+// wire is a connection that has been taken over, as a response that ends when it is closed.
+type wire struct {
+	net.Conn
+	header  http.Header
+	timeout time.Duration
+}
+
+// Header implements [http.ResponseWriter].
+func (w *wire) Header() http.Header { return w.header }
+
+// WriteHeader implements [http.ResponseWriter].
+func (w *wire) WriteHeader(status int) {
+	var b strings.Builder
+	fmt.Fprintf(&b, "HTTP/1.1 %d %s\r\n", status, http.StatusText(status))
+	_ = w.header.Write(&b)
+	_, _ = w.Write([]byte(b.String() + "\r\n")) // the next write fails too
+}
+
+// Write gives the client a limited time to take the bytes.
+func (w *wire) Write(b []byte) (int, error) {
+	if err := w.SetWriteDeadline(time.Now().Add(w.timeout)); err != nil {
+		return 0, err
+	}
+	return w.Conn.Write(b)
+}
+
+// Hijack implements [http.Hijacker].
+func (w *wire) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	const size = 512 // most messages are shorter
+	return w, bufio.NewReadWriter(bufio.NewReaderSize(w, size), bufio.NewWriterSize(w, size)), nil
+}

@@ -1,0 +1,169 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"strconv"
+	"time"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/visibility"
+)
+
+// heartbeat is the longest silence of a stream. Proxies close idle connections.
+const heartbeat = 15 * time.Second
+
+// interest returns what a request asks to watch.
+func (c *call) interest(body countsBody) (interest, error) {
+	viewer, err := c.viewer(body.user)
+	want := interest{counters: orLikes(body.counters), viewer: viewer, viewerText: c.names.known[ids.Users][int64(viewer)]}
+	for _, item := range unique(body.items) {
+		want.topics = append(want.topics, topic{item, c.names.known[ids.Items][int64(item.ID)]})
+	}
+	return want, err
+}
+
+// feed turns rounds into the messages of one stream. It queues nothing: a client that is behind
+// gets the latest values next.
+type feed struct {
+	api *API
+	*watcher
+	token string // "" without one
+
+	sent  [][]byte // what was last said of each topic; nil before the first message
+	stale bool
+}
+
+// run sends messages until the stream ends, and returns why. It takes a new interest from changes
+// at most once in a round.
+func (f *feed) run(ctx context.Context, changes <-chan interest, send func([]byte) error) error {
+	last := time.Now()
+	for r := f.api.hub.latest.Load(); ; {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-r.superseded:
+			r = f.api.hub.latest.Load()
+		}
+		if f.token != "" { // it may have expired, or its key been removed
+			if _, err := f.api.cfg.Auth.Verify(f.token); err != nil {
+				return err
+			}
+		}
+		if r.number > f.since {
+			if message := f.message(ctx, r, time.Since(last) >= heartbeat); message != nil {
+				if err := send(message); err != nil {
+					return err
+				}
+				last = time.Now()
+			}
+		}
+		select {
+		case want := <-changes:
+			if err := f.api.hub.change(f.watcher, want); err != nil {
+				return err
+			}
+			f.sent = nil
+		default:
+		}
+	}
+}
+
+// message returns what has changed since the last message; nil if nothing has, unless one is due.
+func (f *feed) message(ctx context.Context, r *round, due bool) []byte {
+	if f.sent == nil {
+		f.sent, due = make([][]byte, len(f.topics)), true
+	}
+	var counts, errs []byte
+	var scratch [128]byte
+	stale := false
+	look, failed := f.look(ctx, r)
+	for i, t := range f.topics {
+		one := r.items[t]
+		if one == nil { // the stream has just ended
+			return nil
+		}
+		value, old, err := f.appendCounts(scratch[:0], one, look[i])
+		to := &counts
+		if err = cmp.Or(one.err, failed[i], err); err != nil {
+			value, to = appendEntryError(scratch[:0], err), &errs
+		}
+		if stale = stale || old; !bytes.Equal(value, f.sent[i]) {
+			f.sent[i] = append(f.sent[i][:0], value...)
+			*to = append(append(f.appendKey(*to, t), ':'), value...)
+		}
+	}
+	if counts == nil && errs == nil && stale == f.stale && !due {
+		return nil
+	}
+	b := append(append([]byte(`{"counts":{`), counts...), '}')
+	if errs != nil {
+		b = append(append(append(b, `,"errors":{`...), errs...), '}')
+	}
+	if f.stale = stale; stale {
+		b = append(b, `,"stale":true`...)
+	}
+	return append(b, '}')
+}
+
+func (f *feed) appendKey(b []byte, t topic) []byte {
+	if len(b) > 0 {
+		b = append(b, ',')
+	}
+	return appendString(b, f.api.cfg.Types.Name(t.Type)+":"+cmp.Or(t.text, strconv.FormatInt(int64(t.ID), 10)))
+}
+
+func (f *feed) appendCounts(b []byte, one *reading, d visibility.Decision) (_ []byte, stale bool, err error) {
+	switch {
+	case !d.Visible:
+		return nil, d.Stale, likes.ErrNotFound
+	case !d.CountsShown:
+		return append(b, `{"hidden":true}`...), d.Stale, nil
+	}
+	b, stale = append(b, '{'), d.Stale
+	for _, c := range f.counters {
+		n := one.counts[c]
+		b = strconv.AppendInt(append(appendString(separate(b), c.String()), ':'), n.N, 10)
+		stale, err = stale || n.Source == likes.FromStale, cmp.Or(err, n.Err)
+	}
+	return append(b, '}'), stale, err
+}
+
+// look decides about the topics from the round, and asks the guard where that cannot.
+func (f *feed) look(ctx context.Context, r *round) (look []visibility.Decision, failed []error) {
+	look, failed = make([]visibility.Decision, len(f.topics)), make([]error, len(f.topics))
+	viewer, found := r.viewers[f.viewerText]
+	if !found {
+		viewer = f.viewer
+	}
+	var items []likes.Item
+	var at []int
+	for i, t := range f.topics {
+		one, decided := r.items[t], false
+		if one == nil {
+			continue
+		}
+		if !found && f.viewerText != "" && one.audience.Personal() {
+			failed[i] = r.viewersErr
+		}
+		if look[i], decided = one.audience.Decide(viewer); !decided {
+			items, at = append(items, one.item), append(at, i)
+		}
+	}
+	if len(items) == 0 {
+		return look, failed
+	}
+	known := ids.Known{{int64(viewer): f.viewerText}, {}}
+	for j, i := range at {
+		known[ids.Items][int64(items[j].ID)] = f.topics[i].text
+	}
+	ctx, cancel := context.WithTimeout(ids.WithKnown(ctx, &known), f.api.cfg.Limits.RequestTimeout)
+	defer cancel()
+	decisions, err := f.api.cfg.Guard.Look(ctx, viewer, items)
+	for j, i := range at {
+		look[i], failed[i] = decisions.At(j), cmp.Or(failed[i], err)
+	}
+	return look, failed
+}

@@ -1,0 +1,154 @@
+import { backoff, type Client, type Counts, type Item, LikeError } from "./client";
+
+/** How long live counts may lack a write: the longest lag that a tier allows. */
+const lag = 3000;
+const attempts = 3;
+
+export interface View {
+  readonly counter: string;
+  render(): void;
+  failed(error: LikeError): void;
+}
+
+/** What an entry needs of its page. */
+export interface Host {
+  readonly client: Client;
+  readonly groups: Record<string, string>;
+  load(entry: Entry): void;
+  wrote(entry: Entry): void;
+}
+
+/** One item, shared by its buttons: what the server has confirmed, and what the visitor has clicked since. */
+export class Entry {
+  readonly views = new Set<View>();
+  /** Grows with every write, so that a read from before it is discarded. */
+  writes = 0;
+  state: "loading" | "ready" | "unavailable" = "loading";
+
+  #counts: Counts = {};
+  #mine = new Set<string>();
+  readonly #wanted = new Map<string, boolean>();
+  /** The last live counts. They are held back while they may lack the visitor's own write. */
+  #live: Counts | undefined;
+  #held: ReturnType<typeof setTimeout> | undefined;
+  #sending = false;
+
+  constructor(
+    readonly item: Item,
+    readonly host: Host,
+  ) {}
+
+  get sending(): boolean {
+    return this.#sending;
+  }
+
+  isOn(counter: string): boolean {
+    return this.#wanted.get(counter) ?? this.#mine.has(counter);
+  }
+
+  /** The count with the clicks that are not confirmed yet; undefined if it is hidden or unknown. */
+  count(counter: string): number | undefined {
+    const n = this.#counts[counter];
+    if (typeof n !== "number" || this.state !== "ready") return undefined;
+    return Math.max(0, n + Number(this.isOn(counter)) - Number(this.#mine.has(counter)));
+  }
+
+  loaded(counts: Counts, mine: string[]) {
+    this.#counts = { ...(this.#held ? counts : (this.#live ?? counts)) };
+    this.#mine = new Set(mine);
+    this.state = "ready";
+    this.#render();
+  }
+
+  /** Takes live counts, or undefined when the stream is lost. */
+  live(counts: Counts | undefined) {
+    this.#live = counts;
+    if (counts && this.state === "unavailable") this.host.load(this);
+    if (counts?.hidden || !(this.#sending || this.#held)) this.#showLive();
+  }
+
+  unavailable() {
+    this.state = "unavailable";
+    this.#live = undefined;
+    this.#render();
+  }
+
+  toggle(counter: string) {
+    const on = !this.isOn(counter);
+    if (on) for (const rival of this.#rivals(counter)) this.#wanted.set(rival, false);
+    this.#wanted.set(counter, on);
+    this.#render();
+    if (!this.#sending) void this.#send();
+  }
+
+  /** Keeps live counts back until they can be expected to include a write. */
+  hold() {
+    clearTimeout(this.#held);
+    this.#held = setTimeout(() => {
+      this.#held = undefined;
+      if (!this.#sending) this.#showLive();
+    }, lag);
+  }
+
+  #rivals(counter: string): string[] {
+    const { groups } = this.host;
+    return Object.keys(groups).filter((other) => other !== counter && groups[other] === groups[counter]);
+  }
+
+  /** Sends one request at a time, until the server has what was clicked last. */
+  async #send() {
+    this.#sending = true;
+    this.writes++;
+    let doubt = false;
+    for (;;) {
+      const open = [...this.#wanted].filter(([counter, on]) => on !== this.#mine.has(counter));
+      const next = open.find(([, on]) => on) ?? open[0]; // a like also removes its rivals
+      if (!next) break;
+      try {
+        await this.#write(...next);
+      } catch (cause) {
+        const error = cause instanceof LikeError ? cause : new LikeError(0, "token", String(cause));
+        for (const view of this.views) if (view.counter === next[0]) view.failed(error);
+        doubt = true;
+        break;
+      }
+      this.#render();
+    }
+    this.#wanted.clear();
+    this.#sending = false;
+    this.writes++;
+    this.hold();
+    this.#render();
+    if (doubt) this.host.load(this); // it may have been applied all the same
+  }
+
+  async #write(counter: string, on: boolean, attempt = 1): Promise<void> {
+    try {
+      const { count } = await this.host.client.set(this.item, on, counter);
+      if (on) for (const rival of this.#rivals(counter)) this.#confirm(rival, false);
+      this.#confirm(counter, on);
+      if (count !== undefined) this.#counts[counter] = count;
+      this.host.wrote(this);
+    } catch (error) {
+      if (!(error instanceof LikeError && error.temporary) || attempt === attempts) throw error;
+      await new Promise((resolve) => setTimeout(resolve, backoff(attempt)));
+      return this.#write(counter, on, attempt + 1);
+    }
+  }
+
+  #confirm(counter: string, on: boolean) {
+    const n = this.#counts[counter];
+    if (typeof n === "number") this.#counts[counter] = n + Number(on) - Number(this.#mine.has(counter));
+    if (on) this.#mine.add(counter);
+    else this.#mine.delete(counter);
+  }
+
+  #showLive() {
+    if (this.#live) this.#counts = { ...this.#live };
+    this.#render();
+  }
+
+  #render() {
+    for (const view of this.views) view.render();
+  }
+}

@@ -1,0 +1,121 @@
+import { writeFileSync } from "node:fs";
+import { type Browser, expect, type Page } from "@playwright/test";
+import { likectl, type Server, test } from "./server";
+
+const text = { LIKECTL_IDS_USERS: "text", LIKECTL_IDS_ITEMS: "text" };
+const like = (page: Page, n: number) => page.getByRole("button", { name: /^Like/ }).nth(n);
+
+async function shows(page: Page, n: number, count: number, pressed: boolean) {
+  await expect(like(page, n)).toHaveAccessibleName(`Like ${count}`);
+  await expect(like(page, n)).toHaveAttribute("aria-pressed", String(pressed));
+}
+
+async function visit(browser: Browser, server: Server, visitor: number): Promise<Page> {
+  const page = await (await browser.newContext({ viewport: { width: 720, height: 720 } })).newPage();
+  await page.goto(`${server.url}/demo?visitor=${visitor}`);
+  await expect(like(page, 0)).toBeEnabled();
+  return page;
+}
+
+test("a click shows in another window, and ids stay text", async ({ browser, serve }, info) => {
+  const server = await serve(["--demo"], text);
+  const [one, two] = [await visit(browser, server, 1), await visit(browser, server, 2)];
+  const requests: string[] = [];
+  const dialogs: string[] = [];
+  two.on("request", (request) => requests.push(new URL(request.url()).pathname));
+  two.on("dialog", (dialog) => dialogs.push(dialog.message()));
+  await two.reload();
+  await shows(two, 0, 0, false);
+
+  const clicked = Date.now();
+  await like(one, 0).click();
+  await like(two, 0).filter({ hasText: "1" }).waitFor();
+  console.log(`the other window followed after ${Date.now() - clicked} ms`);
+  await shows(one, 0, 1, true);
+  await shows(two, 0, 1, false);
+
+  await like(one, 2).focus();
+  await one.keyboard.press("Space");
+  await shows(two, 2, 1, false);
+  await expect(two.getByText("post:<img src=x onerror=alert(1)>")).toBeVisible();
+  await expect(two.locator("img")).toHaveCount(0);
+  expect(dialogs).toEqual([]);
+  expect(requests).toEqual(["/demo", "/like-button.js", "/v1/reactions"]);
+  await one.screenshot({ path: info.outputPath("one.png") });
+  await two.emulateMedia({ colorScheme: "dark" });
+  await two.screenshot({ path: info.outputPath("two.png") });
+
+  const same = await one.context().newPage();
+  await same.goto(one.url());
+  await shows(same, 0, 1, true);
+  await like(one, 0).click();
+  await shows(same, 0, 0, false);
+  for (const headers of [{ "X-Forwarded-For": "192.0.2.1" }, { Host: "example.com" }] as Record<string, string>[]) {
+    expect((await one.request.get(one.url(), { headers })).status()).toBe(403);
+  }
+});
+
+test("rapid clicks and errors end right", async ({ browser, serve }) => {
+  const server = await serve(["--demo"]);
+  const [one, two] = [await visit(browser, server, 1), await visit(browser, server, 2)];
+  await like(two, 1).click();
+  await shows(one, 1, 1, false);
+
+  // The first request waits until all clicks are made, so the button has only its own guess to show.
+  let release = () => {};
+  const gate = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  await one.route("**/v1/like*", (route) => gate.then(() => route.continue()));
+  for (let i = 1; i <= 20; i++) {
+    await like(one, 1).click();
+    await shows(one, 1, 1 + (i % 2), i % 2 === 1);
+  }
+  const undone = one.waitForResponse((response) => response.request().method() === "DELETE");
+  release();
+  expect(await (await undone).json()).toMatchObject({ count: 1, user_liked: false });
+  await like(one, 1).click({ clickCount: 21 });
+  await shows(one, 1, 2, true);
+  await shows(two, 1, 2, true);
+
+  await one.route("**/v1/like*", (route) => route.fulfill({ status: 429, json: { error: "rate_limited" } }));
+  await like(one, 0).click();
+  await expect(one.getByRole("status").first()).toHaveText("Too many clicks. Try again shortly.");
+  await shows(one, 0, 0, false);
+
+  // The like is applied, but every response is lost.
+  await one.route("**/v1/like*", (route) => route.fetch().then(() => route.abort()));
+  await like(one, 0).click();
+  await expect(one.getByRole("status").first()).toHaveText("Not saved. Try again.");
+  await shows(one, 0, 1, true);
+});
+
+test("one script tag on another origin, with votes that exclude each other", async ({ page, serve }, info) => {
+  const file = info.outputPath("votes.yaml");
+  const vote = (id: number) => ({ id, kind: "set", group: "vote" });
+  const settings = { embedded: true, counters: { up: vote(10), down: vote(11) }, http: { cors: { origins: ["*"] } } };
+  writeFileSync(file, JSON.stringify(settings));
+  const server = await serve(["-c", file]);
+  await page.goto(server.admin);
+  await page.setContent(`<script src="${server.url}/like-button.js"></script>
+    <like-button item-type="post" item-id="1" counter="up" label="Like up"></like-button>
+    <like-button item-type="post" item-id="1" counter="down" label="Like down"></like-button>`);
+  await like(page, 0).click();
+  await expect(page.getByRole("status").first()).toHaveText("Sign in first.");
+
+  const token = await likectl("token", "--user", "7", "--data", server.data);
+  await page.evaluate(`likectl.configure({ token: async () => "${token}" }); 0`);
+  await like(page, 0).click();
+  await expect(like(page, 0)).toHaveAccessibleName("Like up 1");
+  await like(page, 1).click();
+  await expect(like(page, 0)).toHaveAccessibleName("Like up 0");
+  const counts = `${server.url}/v1/count?item_type=post&item_id=1&counter_types=up,down`;
+  await expect.poll(async () => (await (await page.request.get(counts)).json()).counts).toEqual({ up: 0, down: 1 });
+
+  const backend = await likectl("token", "--user", "1", "--scope", "service", "--data", server.data);
+  await page.request.put(`${server.url}/v1/items`, {
+    headers: { Authorization: `Bearer ${backend}` },
+    data: { item_type: "post", item_id: "1", counts: "hidden" },
+  });
+  await expect(like(page, 1)).toHaveAccessibleName("Like down");
+});
