@@ -25,7 +25,7 @@ func openGuard(ctx context.Context, cfg config.Config, metrics *telemetry.Metric
 		return nil, err
 	}
 	metrics.Abuse(abuse.Reasons(), abuse.Results())
-	c.Types, c.Log = types, log
+	c.Types, c.TextUsers, c.Log = types, cfg.IDs.Text().Users, log
 	c.Hooks = abuse.Hooks{Refused: metrics.AbuseRefused, Scored: metrics.Scored, Read: metrics.AbuseRead}
 	g, err := abuse.Open(ctx, c)
 	if errors.Is(err, likes.ErrInvalid) {

@@ -40,6 +40,9 @@ func AskServer(ctx context.Context, cfg config.Config, url string) (*adminapi.Cl
 		return nil, likes.ItemTypes{}, err
 	}
 	types, err := client.ItemTypes(ctx)
+	if err == nil {
+		_, err = client.IDs(ctx) // for its counters
+	}
 	if err != nil {
 		client.Close()
 		return nil, likes.ItemTypes{}, err

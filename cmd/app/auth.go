@@ -13,6 +13,7 @@ import (
 func authConfig(cfg config.Config, secret []byte, cache int) auth.Config {
 	return auth.Config{
 		Secret: secret, Issuer: cfg.Auth.Issuer, Audience: cfg.Auth.Audience, Leeway: cfg.Auth.Leeway, CacheSize: cache,
+		TextUsers: cfg.IDs.Text().Users,
 	}
 }
 

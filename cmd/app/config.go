@@ -127,6 +127,9 @@ func checkLog(cfg config.Config) error {
 // LoadAny returns the configuration, whatever it says about stores.
 func (f *StoreFlags) LoadAny() (config.Config, error) {
 	cfg, err := config.Load(f.File, f.given())
+	if err == nil {
+		cfg.Counters.Declare()
+	}
 	return cfg, asUsage(err)
 }
 

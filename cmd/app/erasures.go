@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/erase"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
@@ -34,6 +35,7 @@ type Erasures struct {
 	erase.Registry
 	// Name says in a few words where they are.
 	Name string
+	IDs  ids.Codec
 	// Close ends the work with them.
 	Close func(context.Context) error
 }
@@ -47,17 +49,25 @@ func OpenErasures(ctx context.Context, cfg config.Config, admin string) (*Erasur
 		if err != nil {
 			return nil, err
 		}
-		return &Erasures{client, "the server at " + admin, func(context.Context) error { client.Close(); return nil }}, nil
+		codec, err := client.IDs(ctx)
+		if err != nil {
+			client.Close()
+			return nil, err
+		}
+		return &Erasures{client, "the server at " + admin, codec, func(context.Context) error { client.Close(); return nil }}, nil
 	}
 	tier, err := OpenExisting(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
 	registry, err := erasuresOf(ctx, tier, cfg)
+	if err == nil {
+		err = tier.checkIDs(ctx, cfg)
+	}
 	if err != nil {
 		return nil, errors.Join(err, tier.Close(context.WithoutCancel(ctx)))
 	}
-	return &Erasures{registry, tier.Backend, tier.Close}, nil
+	return &Erasures{registry, tier.Backend, tier.ids, tier.Close}, nil
 }
 
 func erasuresOf(ctx context.Context, t *Tier, cfg config.Config) (*erase.Local, error) {

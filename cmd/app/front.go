@@ -116,6 +116,9 @@ func (f *front) swap(ctx context.Context, to *stack) error {
 	if from == nil {
 		return nil
 	}
+	if from.api != nil {
+		defer from.api.EndStreams() // they would go on reading the old tier
+	}
 	defer time.AfterFunc(from.cfg.HTTP.RequestTimeout, from.calls.cut.Load().cancel).Stop()
 	return from.calls.wait(ctx)
 }

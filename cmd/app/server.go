@@ -135,6 +135,8 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 		return s, nil
 	}
 	metrics.Gauge("likectl_waiting_requests", "Requests queued behind http.max_in_flight.", func() float64 { return float64(s.host.serving.Load().api.Waiting()) })
+	metrics.Gauge("likectl_live_streams", "Open streams of live counts.", func() float64 { n, _ := s.host.serving.Load().api.Watching(); return float64(n) })
+	metrics.Gauge("likectl_live_items", "Items that streams of live counts watch.", func() float64 { _, n := s.host.serving.Load().api.Watching(); return float64(n) })
 	apiServer, err := httpapi.NewServer(&s.host.front, s.bounds(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // its requests are not part of the start; Shutdown ends them
 	if err != nil {
 		return nil, err
@@ -318,6 +320,9 @@ func (s *Server) Banner(w io.Writer, terminal bool) error {
   curl -X POST http://%s/v1/like -H 'Content-Type: application/json' -H "Authorization: Bearer %s" -d '{"item_id":"1","item_type":"%s"}'
 
 `, c.Tier, c.Name, s.tier().Backend, promise(c), s.cfg.Data, s.cfg.Data, s.Addr(), s.admin.Addr(), s.Addr(), token, s.itemType())
+	if err == nil && s.cfg.Demo {
+		_, err = fmt.Fprintf(w, "  or open http://%s/demo in two windows\n\n", s.Addr())
+	}
 	return err
 }
 

@@ -158,6 +158,7 @@ func loadSide(own config.Config, side migrate.Side) (cfg config.Config, err erro
 		cfg.Roles = append(cfg.Roles, config.RoleAggregator)
 	}
 	cfg.Tier, cfg.Data, cfg.Items, cfg.HTTP = side.Tier, own.Data, own.Items, own.HTTP
+	cfg.IDs, cfg.Counters, cfg.Lists = own.IDs, own.Counters, own.Lists
 	cfg.Write.Lanes = min(cfg.Write.Lanes, own.Write.Lanes) // what counts writes by lane stays
 	if cfg.Embedded = side.Embedded; cfg.Embedded {
 		cfg.Postgres.DSN, cfg.Postgres.Clusters = "", nil

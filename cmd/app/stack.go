@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"likectl/cmd/internal/demo"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
@@ -65,7 +66,10 @@ func (s *Server) newStack(ctx context.Context, t *Tier) (_ *stack, err error) {
 	}
 	guard, err := st.openSight(ctx, s.outside)
 	if err == nil {
-		st.api, err = st.apiHandler(guard)
+		st.api, err = st.apiHandler(ctx, guard)
+	}
+	if err == nil {
+		st.opened.Push("streams", func(context.Context) error { st.api.EndStreams(); return nil })
 	}
 	return st, err
 }
@@ -124,7 +128,7 @@ func (s *stack) ready(ctx context.Context) error {
 	return count.Err
 }
 
-func (s *stack) apiHandler(guard *visibility.Guard) (*httpapi.API, error) {
+func (s *stack) apiHandler(ctx context.Context, guard *visibility.Guard) (*httpapi.API, error) {
 	types, err := s.cfg.ItemTypes()
 	if err != nil {
 		return nil, err
@@ -137,6 +141,14 @@ func (s *stack) apiHandler(guard *visibility.Guard) (*httpapi.API, error) {
 	if err != nil {
 		return nil, err
 	}
+	byTime, err := s.tier.openByTime(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var page http.Handler
+	if s.cfg.Demo {
+		page = adminapi.LocalOnly(demo.Page{Text: s.cfg.IDs.Text(), ItemType: s.itemType(), Tokens: s.tokens})
+	}
 	asked := catalog{s.tier.Catalog, s.tier}
 	return httpapi.New(httpapi.Config{
 		Service: s.tier.Service, Guard: guard, Catalog: asked, Auth: s.tokens, Versions: versions, Types: types, Health: s.health,
@@ -144,6 +156,7 @@ func (s *stack) apiHandler(guard *visibility.Guard) (*httpapi.API, error) {
 			MaxBody: s.cfg.HTTP.MaxBody, RequestTimeout: s.cfg.HTTP.RequestTimeout, MinVersionWait: s.cfg.HTTP.MinVersionWait,
 			MaxInFlight: s.cfg.HTTP.MaxInFlight, MaxWait: s.cfg.HTTP.MaxWait,
 		},
+		IDs: s.tier.ids, Counters: apiCounters(s.cfg), ByTime: byTime, Live: httpapi.Live(s.cfg.Live), Demo: page,
 		Rates: rates,
 		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),
 		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},
@@ -159,6 +172,7 @@ func (s *stack) adminHandler() http.Handler {
 	config := adminapi.Config{
 		Service: s.tier.Service, Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Shards: s.tier.Shards, Erasures: s.erasures, Types: s.cfg.Items.Types,
 		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log, Transfer: s.tier.Transfer(),
+		IDs: s.tier.ids, MergeItems: s.tier.MergeItems,
 		Cache: s.tier.Cache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled,
 	}
 	if waiting := s.tier.stores.Spool; waiting != nil {

@@ -11,6 +11,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate"
 	"likectl/pkg/config"
+	"likectl/pkg/ids"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
@@ -48,6 +49,7 @@ type Tier struct {
 	postgres           []*postgres.Store
 
 	regional
+	ids    ids.Codec
 	stores tiers.Stores
 	opened lifecycle.Stack
 	log    *slog.Logger
@@ -101,10 +103,19 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 	if err != nil {
 		return err
 	}
+	cfg.Counters.Declare()
 	t.UserHash = hashing(t.stores.All)
 	// Before the other stores are opened, which makes topics and a spool.
 	types := func(ctx context.Context) error {
 		if err := t.refuseClosed(ctx); err != nil {
+			return err
+		}
+		if register {
+			if err := t.checkIDs(ctx, cfg); err != nil {
+				return err
+			}
+		}
+		if err := t.checkCounters(ctx, cfg, register); err != nil {
 			return err
 		}
 		return checkTypes(ctx, cfg, t.stores.All, register)
@@ -122,6 +133,9 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 		return asUsage(err)
 	}
 	t.opened.Push("tier", t.Tier.Close)
+	if err := t.openIDs(cfg); err != nil { //nolint:contextcheck // its flushes outlive the callers; Close ends them
+		return err
+	}
 	if o.Serve && cfg.Needs().Cache && t.shared == nil {
 		if err := t.watchDisk(ctx, cfg.Data); err != nil {
 			return err

@@ -67,6 +67,7 @@ func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (
 		return visibility.New(v)
 	}
 	v.Source, v.Do = t.Catalog, t.Guarded
+	v.Relations, _ = t.stores.Databases[0].(visibility.Relations)
 	if lister, ok := t.stores.All.(visibility.Lister); ok { // from tier 4 on the catalog hides it
 		v.Source = struct {
 			visibility.Source

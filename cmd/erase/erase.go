@@ -3,6 +3,7 @@
 package erase
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -21,7 +23,9 @@ import (
 type Options struct {
 	// User is erased, or merged into Into unless that is 0.
 	User, Into likes.UserID
-	DryRun     bool
+	// Name and IntoName are in their place where the ids are not integers.
+	Name, IntoName string
+	DryRun         bool
 	// Receipt is the file that the receipt is written to, or is read from to be
 	// verified; empty: none.
 	Receipt string
@@ -72,11 +76,6 @@ If a server is running on the data folder, use --admin.`,
 	prepare := func(cmd *cobra.Command, user *string, run runFunc) {
 		cli.OutputFlag(cmd, &o.Output)
 		cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
-			if user != nil {
-				if o.User, err = parseUser("--user", *user); err != nil {
-					return err
-				}
-			}
 			if cmd.Flags().Lookup("max-rate") != nil {
 				if err := CheckRate(o.PerSecond); err != nil {
 					return err
@@ -84,6 +83,11 @@ If a server is running on the data folder, use --admin.`,
 			}
 			if o.Config, err = stores.LoadFor(o.Admin); err != nil {
 				return err
+			}
+			if user != nil {
+				if o.User, o.Name, err = o.parseUser("--user", *user); err != nil {
+					return err
+				}
 			}
 			return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 		}
@@ -165,19 +169,19 @@ If a server is running on the data folder, use --admin.`,
 	RateFlag(set, &o.PerSecond)
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
-		if o.User, err = parseUser("--from", from); err != nil {
+		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
 			return err
 		}
-		if o.Into, err = parseUser("--into", into); err != nil {
+		if o.User, o.Name, err = o.parseUser("--from", from); err != nil {
 			return err
 		}
-		if o.User == o.Into {
+		if o.Into, o.IntoName, err = o.parseUser("--into", into); err != nil {
+			return err
+		}
+		if from == into {
 			return cli.Usagef("--from and --into are the same user; nothing was changed")
 		}
 		if err := CheckRate(o.PerSecond); err != nil {
-			return err
-		}
-		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
 			return err
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
@@ -198,13 +202,29 @@ func CheckRate(n int) error {
 	return nil
 }
 
-func parseUser(flag, text string) (likes.UserID, error) {
+func (o *Options) parseUser(flag, text string) (likes.UserID, string, error) {
 	if text == "" {
-		return 0, cli.Usagef("%s is missing, want the id of a user; nothing was changed", flag)
+		return 0, "", cli.Usagef("%s is missing, want the id of a user; nothing was changed", flag)
 	}
-	id, err := likes.ParseID(text)
+	id, name, err := app.ParseID(o.Config, o.Admin, ids.Users, text)
 	if err != nil {
-		return 0, cli.Usagef("%s: %w; nothing was changed", flag, err)
+		return 0, "", cli.Usagef("%s: %w; nothing was changed", flag, err)
 	}
-	return likes.UserID(id), nil
+	return likes.UserID(id), name, nil
+}
+
+// resolve turns the users into keys, and keeps their ids in Name and IntoName for messages.
+func (o *Options) resolve(ctx context.Context, codec ids.Codec, mode ids.Mode) (err error) {
+	o.Name = cmp.Or(o.Name, id(o.User))
+	if o.Into != 0 || o.IntoName != "" {
+		o.IntoName = cmp.Or(o.IntoName, id(o.Into))
+		o.Into, err = app.Key(ctx, codec, ids.Users, mode, o.Into, o.IntoName)
+	}
+	if err == nil {
+		o.User, err = app.Key(ctx, codec, ids.Users, mode, o.User, o.Name)
+	}
+	if err != nil {
+		return cli.Unchanged(err)
+	}
+	return nil
 }

@@ -79,11 +79,8 @@ func dryRun(ctx context.Context, out io.Writer, o Options, e *app.Erasures) erro
 		return err
 	}
 	p := preview{
-		User: id(o.User), Target: e.Name, DryRun: true, State: stateOf(at, begun),
+		User: o.Name, Into: o.IntoName, Target: e.Name, DryRun: true, State: stateOf(at, begun),
 		Edges: left.Edges, Tombstones: left.Tombstones, Relations: left.Relations,
-	}
-	if o.Into != 0 {
-		p.Into = id(o.Into)
 	}
 	if o.Output == cli.JSON {
 		return writeJSON(out, p)
@@ -125,14 +122,14 @@ type verdict struct {
 
 func printFindings(w io.Writer, o Options, target string, found []erase.Finding) error {
 	if o.Output == cli.JSON {
-		return writeJSON(w, verdict{id(o.User), target, len(found) == 0, append([]erase.Finding{}, found...)})
+		return writeJSON(w, verdict{o.Name, target, len(found) == 0, append([]erase.Finding{}, found...)})
 	}
 	if len(found) == 0 {
 		with := ""
 		if o.Receipt != "" {
 			with = ", and the receipt is good"
 		}
-		_, err := fmt.Fprintf(w, "user %d is erased: no row in %s names the user%s\n", o.User, target, with)
+		_, err := fmt.Fprintf(w, "user %s is erased: no row in %s names the user%s\n", cli.Word(o.Name), target, with)
 		return err
 	}
 	rows := [][]string{{"FOUND", "WHAT"}}
@@ -153,8 +150,8 @@ type unfinished struct {
 	Relations  int64     `json:"relations"`
 }
 
-func newUnfinished(u likes.UserID, e store.Erasure) unfinished {
-	return unfinished{id(u), e.User.String(), e.Begun.UTC(), e.Merged, e.Edges, e.Tombstones, e.Relations}
+func newUnfinished(user string, e store.Erasure) unfinished {
+	return unfinished{user, e.User.String(), e.Begun.UTC(), e.Merged, e.Edges, e.Tombstones, e.Relations}
 }
 
 func printStatus(w io.Writer, output cli.Output, target string, list []unfinished) error {

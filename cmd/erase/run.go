@@ -1,6 +1,7 @@
 package erase
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/erase"
 	"likectl/pkg/export"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
 	"likectl/pkg/store"
@@ -32,6 +34,13 @@ func within(ctx context.Context, o Options, do func(*app.Erasures) error) (err e
 // run erases or merges a user and prints the receipt.
 func run(ctx context.Context, out, errOut io.Writer, o Options) error {
 	return within(ctx, o, func(e *app.Erasures) error {
+		mode := ids.Create // a user whom the store does not know yet is refused from now on too
+		if o.DryRun {
+			mode = ids.Fresh
+		}
+		if err := o.resolve(ctx, e.IDs, mode); err != nil {
+			return err
+		}
 		if o.DryRun {
 			return dryRun(ctx, out, o, e)
 		}
@@ -97,14 +106,14 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Erasures
 		return erase.Receipt{}, broken(ctx, sum, err)
 	}
 	took := time.Since(began).Seconds()
-	text := fmt.Sprintf("erased %s of user %d in %s, in %.3f s", cli.Count(sum.Rows(), "row"), o.User, e.Name, took)
+	text := fmt.Sprintf("erased %s of user %s in %s, in %.3f s", cli.Count(sum.Rows(), "row"), cli.Word(o.Name), e.Name, took)
 	switch {
 	case sum.Already > 0 && o.Into != 0:
-		text = fmt.Sprintf("user %d was merged before; nothing was changed, also not for user %d", o.User, o.Into)
+		text = fmt.Sprintf("user %s was merged before; nothing was changed, also not for user %s", cli.Word(o.Name), cli.Word(o.IntoName))
 	case sum.Already > 0:
-		text = fmt.Sprintf("user %d was erased before; nothing was changed", o.User)
+		text = fmt.Sprintf("user %s was erased before; nothing was changed", cli.Word(o.Name))
 	case o.Into != 0:
-		text = fmt.Sprintf("moved %s of user %d to user %d in %s, in %.3f s", cli.Count(sum.Rows(), "row"), o.User, o.Into, e.Name, took)
+		text = fmt.Sprintf("moved %s of user %s to user %s in %s, in %.3f s", cli.Count(sum.Rows(), "row"), cli.Word(o.Name), cli.Word(o.IntoName), e.Name, took)
 	}
 	if _, err := fmt.Fprintln(errOut, text); err != nil {
 		return erase.Receipt{}, err
@@ -139,6 +148,9 @@ func verify(ctx context.Context, out, _ io.Writer, o Options) error {
 		receipt = &r
 	}
 	return within(ctx, o, func(e *app.Erasures) error {
+		if err := o.resolve(ctx, e.IDs, ids.Fresh); err != nil {
+			return err
+		}
 		found, err := e.Verify(ctx, o.User, receipt)
 		if err != nil {
 			return err
@@ -147,7 +159,7 @@ func verify(ctx context.Context, out, _ io.Writer, o Options) error {
 			return err
 		}
 		if len(found) > 0 {
-			return cli.WithCode(cli.Difference, notErased(o.User, found[0]))
+			return cli.WithCode(cli.Difference, notErased(cli.Word(o.Name), found[0]))
 		}
 		return nil
 	})
@@ -156,15 +168,15 @@ func verify(ctx context.Context, out, _ io.Writer, o Options) error {
 // notErased says what the first finding means and what to do. Whoever mistyped the
 // id must not be told to erase a user of whom nobody asked it: an erasure cannot be
 // undone.
-func notErased(user likes.UserID, first erase.Finding) error {
+func notErased(user string, first erase.Finding) error {
 	switch first.What {
 	case "record":
-		return fmt.Errorf("user %d is not erased: %s; check the id and the store; `likectl erase --user %d --dry-run` shows what the user has", user, first.Text, user)
+		return fmt.Errorf("user %s is not erased: %s; check the id and the store; `likectl erase --user %s --dry-run` shows what the user has", user, first.Text, user)
 	case "signature", "receipt":
-		return fmt.Errorf("user %d is erased and no row is left, but %s; check which file is the user's; "+
-			"`likectl erase --user %d --receipt FILE` writes the store's receipt again and changes nothing else", user, first.Text, user)
+		return fmt.Errorf("user %s is erased and no row is left, but %s; check which file is the user's; "+
+			"`likectl erase --user %s --receipt FILE` writes the store's receipt again and changes nothing else", user, first.Text, user)
 	default:
-		return fmt.Errorf("user %d is not completely erased: %s; resume with `likectl erase --user %d`", user, first.Text, user)
+		return fmt.Errorf("user %s is not completely erased: %s; resume with `likectl erase --user %s`", user, first.Text, user)
 	}
 }
 
@@ -183,6 +195,16 @@ func status(ctx context.Context, out, _ io.Writer, o Options) error {
 		if err != nil {
 			return err
 		}
+		var texts map[int64]string
+		if e.IDs.Users {
+			keys := make([]int64, len(users))
+			for i, u := range users {
+				keys[i] = int64(u)
+			}
+			if texts, err = e.IDs.Texts(ctx, keys); err != nil {
+				return err
+			}
+		}
 		list := make([]unfinished, 0, len(users))
 		for _, u := range users {
 			at, begun, err := e.Erasure(ctx, u)
@@ -190,7 +212,7 @@ func status(ctx context.Context, out, _ io.Writer, o Options) error {
 				return err
 			}
 			if begun && at.Finished.IsZero() { // it may have ended just now
-				list = append(list, newUnfinished(u, at))
+				list = append(list, newUnfinished(cmp.Or(texts[int64(u)], id(u)), at))
 			}
 		}
 		return printStatus(out, o.Output, e.Name, list)

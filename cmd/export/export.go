@@ -12,6 +12,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/export"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
 )
@@ -24,6 +25,8 @@ type Options struct {
 	// Counter and User leave out the edges of others; 0: of all.
 	Counter likes.Counter
 	User    likes.UserID
+	// UserName is in place of User where the id is not an integer.
+	UserName string
 	// Pseudonymise puts pseudonyms in place of user ids.
 	Pseudonymise Pseudonymise
 	// Admin is the URL of a running server's admin listener; empty: the command
@@ -71,7 +74,7 @@ While a server runs on the data folder, export through it with --admin.
 	set := cmd.Flags()
 	set.StringVarP(&o.Path, "out", "o", "-", "`FILE` to write, - for standard output")
 	set.StringVar(&format, "format", "", "form of the output {csv|jsonl|parquet}; default: what the file's name ends with, else csv")
-	set.StringVar(&counter, "counter", "", "only this counter's edges {likes|saves}; default: all")
+	set.StringVar(&counter, "counter", "", "only this counter's edges: likes, saves or a configured set; default: all")
 	set.StringVar(&user, "user", "", "only the edges of the user with this `ID`")
 	set.StringVar(&o.Admin, "admin", "", "export from the running server with this admin listener, such as http://127.0.0.1:9090")
 	for flag, values := range map[string][]string{
@@ -83,25 +86,25 @@ While a server runs on the data folder, export through it with --admin.
 		if o.Format, err = formatOf(format, o.Path, cmd.OutOrStdout()); err != nil {
 			return err
 		}
+		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
+			return err
+		}
 		if counter != "" {
 			if o.Counter, err = likes.ParseSetCounter(counter); err != nil {
 				return cli.Usagef("--counter: %w", err)
 			}
 		}
 		if set.Changed("user") {
-			id, err := likes.ParseID(user)
+			id, name, err := app.ParseID(o.Config, o.Admin, ids.Users, user)
 			if err != nil {
 				return cli.Usagef("--user: %w", err)
 			}
-			o.User = likes.UserID(id)
+			o.User, o.UserName = likes.UserID(id), name
 		}
 		if o.Path == "" {
 			return cli.Usagef("--out is empty, want a file, or - for standard output")
 		}
 		if o.Pseudonymise, err = pseudonymise(o); err != nil {
-			return err
-		}
-		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
 			return err
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)

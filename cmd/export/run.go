@@ -10,6 +10,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/pkg/export"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
 	"likectl/pkg/store"
@@ -20,6 +21,7 @@ type source struct {
 	types  likes.ItemTypes
 	walker store.Walker
 	rest   store.Transfer
+	ids    func(context.Context) (ids.Codec, error)
 	close  func(context.Context) error
 }
 
@@ -29,7 +31,7 @@ func open(ctx context.Context, o Options) (*source, error) {
 		if err != nil {
 			return nil, err
 		}
-		return &source{types, client, client, func(context.Context) error { client.Close(); return nil }}, nil
+		return &source{types, client, client, client.IDs, func(context.Context) error { client.Close(); return nil }}, nil
 	}
 	types, err := o.Config.ItemTypes()
 	if err != nil {
@@ -39,7 +41,7 @@ func open(ctx context.Context, o Options) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &source{types, tier.Walker, tier.Transfer(), tier.Close}, nil
+	return &source{types, tier.Walker, tier.Transfer(), tier.IDs, tier.Close}, nil
 }
 
 // run exports and says how much.
@@ -54,8 +56,12 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	if err != nil {
 		return explain(ctx, o, sum, err)
 	}
-	_, err = fmt.Fprintf(errOut, "exported %s and %s to %s in %.3f s\n%s",
-		cli.Count(sum.ByCounter[likes.Likes], "like"), cli.Count(sum.ByCounter[likes.Saves], "save"), o.name(), time.Since(began).Seconds(),
+	more := ""
+	if n := sum.Edges - sum.ByCounter[likes.Likes] - sum.ByCounter[likes.Saves]; n > 0 {
+		more = " and " + cli.Count(n, "other reaction")
+	}
+	_, err = fmt.Fprintf(errOut, "exported %s and %s%s to %s in %.3f s\n%s",
+		cli.Count(sum.ByCounter[likes.Likes], "like"), cli.Count(sum.ByCounter[likes.Saves], "save"), more, o.name(), time.Since(began).Seconds(),
 		omitted(ctx, s.rest))
 	return err
 }
@@ -77,12 +83,19 @@ func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *source) 
 }
 
 func write(ctx context.Context, out, errOut io.Writer, o Options, s *source) (export.Summary, error) {
+	codec, err := s.ids(ctx)
+	if err == nil && (o.User != 0 || o.UserName != "") {
+		o.User, err = app.Key(ctx, codec, ids.Users, ids.Fresh, o.User, o.UserName)
+	}
+	if err != nil {
+		return export.Summary{}, err
+	}
 	pseudonyms, err := o.Pseudonymise.open(errOut)
 	if err != nil {
 		return export.Summary{}, err
 	}
 	work, err := export.New(s.walker, out, export.Config{
-		Counter: o.Counter, User: o.User, Format: o.Format, Types: s.types, Pseudonyms: pseudonyms,
+		Counter: o.Counter, User: o.User, Format: o.Format, Types: s.types, Pseudonyms: pseudonyms, IDs: codec,
 	})
 	if err != nil {
 		return export.Summary{}, err

@@ -18,7 +18,7 @@ func addReadingFlags(cmd *cobra.Command) func() (ingest.ReaderConfig, error) {
 	layout := cli.LayoutFlags(cmd, "user_id=UserId,item_id=PostId,liked_at=Created")
 	set := cmd.Flags()
 	set.StringVar(&itemType, "item-type", "", "`TYPE` of the items in rows without an item_type")
-	set.StringVar(&counter, "counter", "", "counter of rows without one {likes|saves|views|shares}; default: likes")
+	set.StringVar(&counter, "counter", "", "counter of rows without one {likes|saves|views|shares}, or a configured one; default: likes")
 	set.StringVar(&zone, "timezone", "", "`ZONE` of times without a UTC offset, such as Europe/Berlin or +05:30; default: UTC")
 	set.StringVar(&timeFormat, "time-format", "", "how to read ambiguous times {dmy|mdy|unix|excel}")
 	set.StringVar(&defaultTime, "default-time", "", "`TIME` of rows without a liked_at, or now; default: unknown, and older than all others")

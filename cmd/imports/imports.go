@@ -63,7 +63,7 @@ database instead, read-only. The fields, in any order:
   user_id, item_type, item_id   required; --item-type supplies the type
   action                        like (default) or unlike
   liked_at                      a date and time, or a Unix time in s, ms, µs or ns
-  counter                       likes (default) or saves
+  counter                       likes (default), saves or a configured one
 
 --columns maps other column names to these fields. Other columns are ignored. A row
 with item_type, item_id, counter (views or shares) and count sets a starting total.
@@ -110,6 +110,8 @@ While a server runs on the data folder, import through it with --admin.`,
 		cobra.CheckErr(cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)))
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		var loadErr error
+		o.Config, loadErr = stores.LoadFor(o.Admin) // first, since --counter may name a configured one
 		if o.Reading, err = reading(); err != nil {
 			return err
 		}
@@ -131,8 +133,8 @@ While a server runs on the data folder, import through it with --admin.`,
 		if o.Create && o.Admin != "" {
 			return cli.Usagef("--admin and --create exclude each other: the server has its store")
 		}
-		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
-			return err
+		if loadErr != nil {
+			return loadErr
 		}
 		return run(cmd.Context(), streams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/pkg/ids"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
@@ -19,6 +20,7 @@ import (
 type target struct {
 	name   string
 	types  likes.ItemTypes
+	ids    ids.Codec
 	apply  ingest.ApplyFunc
 	totals ingest.TotalsFunc
 	close  func(context.Context) error
@@ -37,6 +39,9 @@ func open(ctx context.Context, o Options) (t *target, err error) {
 		}
 		t.name, t.types, t.apply, t.totals = "the server at "+o.Admin, types, client.Apply, client.SetStartingTotals
 		t.close = func(context.Context) error { client.Close(); return nil }
+		if t.ids, err = client.IDs(ctx); err != nil {
+			return nil, errors.Join(fmt.Errorf("nothing was imported: %w", err), t.close(ctx))
+		}
 		return t, nil
 	}
 	t.connect = func(ctx context.Context) error {
@@ -45,8 +50,10 @@ func open(ctx context.Context, o Options) (t *target, err error) {
 			return fmt.Errorf("nothing was imported: %w", err)
 		}
 		t.name, t.apply, t.totals, t.close = tier.Backend, tier.Service.Apply, tier.Transfer().SetStartingTotals, tier.Close
-		return nil
+		t.ids, err = tier.IDs(ctx)
+		return err
 	}
+	t.ids.Text = o.Config.IDs.Text()
 	t.types, err = o.Config.ItemTypes()
 	return t, err
 }
@@ -76,7 +83,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 
 func importInto(ctx context.Context, s streams, o Options, in *input, t *target) error {
 	reading := o.Reading
-	reading.Format, reading.Types, reading.Totals = o.Format, t.types, true
+	reading.Format, reading.Types, reading.Totals, reading.Text = o.Format, t.types, true, t.ids.Text
 	reader, err := in.open(ctx, s.err, reading, o.Skip)
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -97,6 +104,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 		return err
 	}
 	work.SetTotalsWith(t.totals)
+	work.SetKeysWith(t.ids.Resolver)
 	began := time.Now()
 	bar := progress.Start(s.err, "lines", func() progress.Sample {
 		sample := in.sample(work.Done())

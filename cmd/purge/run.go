@@ -9,13 +9,13 @@ import (
 	"math"
 	"os"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/pkg/erase"
+	"likectl/pkg/ids"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
@@ -25,7 +25,11 @@ import (
 // run reads the list, then erases its users and prints what it did, also when it
 // fails half-way.
 func run(ctx context.Context, s streams, o Options) (err error) {
-	list, err := read(ctx, s.in, o)
+	text, err := textUsers(ctx, o)
+	if err != nil {
+		return cli.Unchanged(err)
+	}
+	list, err := read(ctx, s.in, o, text)
 	if err != nil {
 		return err
 	}
@@ -35,6 +39,9 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	}
 	defer func() { err = errors.Join(err, e.Close(context.WithoutCancel(ctx))) }()
 	began := time.Now()
+	if err := resolve(ctx, e.IDs, list, o.DryRun); err != nil {
+		return cli.Unchanged(err)
+	}
 	r := newReport(o, e.Name, list)
 	if len(list.IDs) > 0 {
 		if o.DryRun {
@@ -51,15 +58,44 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	return err
 }
 
+// textUsers reports whether the store's users have text ids.
+func textUsers(ctx context.Context, o Options) (bool, error) {
+	if o.Admin == "" {
+		return o.Config.IDs.Text().Users, nil
+	}
+	e, err := app.OpenErasures(ctx, o.Config, o.Admin)
+	if err != nil {
+		return false, err
+	}
+	return e.IDs.Users, e.Close(ctx)
+}
+
+// resolve gives the list the keys of its text ids.
+func resolve(ctx context.Context, codec ids.Codec, list ingest.Users, dryRun bool) error {
+	mode := ids.Create
+	if dryRun {
+		mode = ids.Fresh
+	}
+	keys, err := codec.Parse(ctx, ids.Users, mode, list.Texts...)
+	for i, key := range keys {
+		list.IDs[i] = likes.UserID(key)
+	}
+	return err
+}
+
 // read returns the users of the list.
-func read(ctx context.Context, stdin io.Reader, o Options) (ingest.Users, error) {
+func read(ctx context.Context, stdin io.Reader, o Options, text bool) (ingest.Users, error) {
 	open := func() (io.ReadCloser, error) { return os.Open(o.Path) }
 	if o.Path == "-" {
 		open = func() (io.ReadCloser, error) { return io.NopCloser(stdin), nil }
 	}
 	in := cli.Interruptible(ctx, open)
 	defer func() { _ = in.Close() }() // it was only read
-	list, err := ingest.ReadUsersWith(in, o.Layout, erase.MaxUsers, o.Skip)
+	readUsers := ingest.ReadUsersWith
+	if text {
+		readUsers = ingest.ReadTextUsers
+	}
+	list, err := readUsers(in, o.Layout, erase.MaxUsers, o.Skip)
 	var bad *ingest.LineError
 	switch {
 	case err == nil:
@@ -168,7 +204,9 @@ func newReport(o Options, target string, list ingest.Users) *report {
 	for _, b := range list.Bad {
 		r.Bad = append(r.Bad, badLine{b.Line, b.Err.Error(), b.Place()})
 	}
-	if o.DryRun {
+	if o.DryRun && list.Texts != nil {
+		r.Users = list.Texts
+	} else if o.DryRun {
 		for _, id := range list.IDs {
 			r.Users = append(r.Users, strconv.FormatInt(int64(id), 10))
 		}
@@ -220,7 +258,10 @@ func (r *report) print(w io.Writer, output cli.Output) error {
 // ids lists the users, as many as a person would look through.
 func (r *report) ids() string {
 	const shown = 200
-	text := "user ids: " + strings.Join(r.Users[:min(len(r.Users), shown)], " ")
+	text := "user ids:"
+	for _, id := range r.Users[:min(len(r.Users), shown)] {
+		text += " " + cli.Word(id)
+	}
 	if more := len(r.Users) - shown; more > 0 {
 		text += fmt.Sprintf(" and %d more; --output json lists all", more)
 	}

@@ -106,11 +106,11 @@ If a server is running on the data folder, use --admin.`,
 		if err := fromLog.complete(&o, time.Now()); err != nil {
 			return err
 		}
-		if o.Counter, err = likes.ParseSetCounter(counter); err != nil {
-			return cli.Usagef("--counter: %w", err)
-		}
 		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
 			return err
+		}
+		if o.Counter, err = likes.ParseSetCounter(counter); err != nil {
+			return cli.Usagef("--counter: %w", err)
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}

@@ -18,7 +18,9 @@ import (
 	"likectl/cmd/export"
 	"likectl/cmd/hot"
 	"likectl/cmd/imports"
+	"likectl/cmd/key"
 	"likectl/cmd/man"
+	"likectl/cmd/mergeitems"
 	"likectl/cmd/migrate"
 	"likectl/cmd/purge"
 	"likectl/cmd/ready"
@@ -62,6 +64,8 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 		erase.NewCmd(),
 		purge.NewCmd(),
 		erase.NewMergeCmd(),
+		mergeitems.NewCmd(),
+		key.NewCmd(),
 		migrate.NewCmd(),
 		schema.NewCmd(),
 		config.NewCmd(),

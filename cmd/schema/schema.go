@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/store"
+	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 )
@@ -71,7 +72,11 @@ func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 		if err != nil {
 			return done, err
 		}
-		return withKeyspace(ctx, cfg, done, true)
+		if done, err = withKeyspace(ctx, cfg, done, true); err != nil || !cfg.Lists.LatestLikers {
+			return done, err
+		}
+		indexes, err := indexByTime(ctx, cfg)
+		return append(done, indexes...), err
 	}
 	dir, err := datadir.Open(cfg.Data)
 	if err != nil {
@@ -79,6 +84,24 @@ func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	}
 	defer func() { _ = dir.Close() }()
 	return sqlite.SchemaUp(ctx, dir.Database())
+}
+
+// indexByTime creates what lists.latest_likers needs, in the stores that have the likes.
+func indexByTime(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
+	listed := func(made bool, err error) ([]store.Migration, error) {
+		if !made {
+			return nil, err
+		}
+		return []store.Migration{{Name: "index of likers by time", AppliedAt: time.Now().UTC()}}, err
+	}
+	if !cfg.Needs().Registers {
+		return each(cfg, func(dsn string) ([]store.Migration, error) { return listed(postgres.IndexByTime(ctx, dsn)) })
+	}
+	c, err := cfg.CassandraStore()
+	if err != nil {
+		return nil, err
+	}
+	return listed(cassandra.IndexByTime(ctx, c))
 }
 
 // Status returns all migrations; pending ones have no time.

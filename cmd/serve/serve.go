@@ -35,6 +35,9 @@ command to try. With a configuration file it uses the backends named there.`,
 		Example: `  # a like service on this machine, nothing else installed
   likectl serve
 
+  # the same, with a page of like buttons at http://127.0.0.1:8080/demo
+  likectl serve --demo
+
   # tier 1 on Postgres
   likectl schema up -c configs/tier1.yaml
   likectl serve --tier 1 -c configs/tier1.yaml
@@ -53,6 +56,8 @@ command to try. With a configuration file it uses the backends named there.`,
 	}
 	flags := app.AddStoreFlags(cmd)
 	app.AddServeFlags(cmd, flags)
+	cmd.Flags().Bool("demo", false, "serve a page of like buttons at /demo, on a loopback address only")
+	flags.Override("demo", cmd.Flags().Lookup("demo"))
 	adopt := cmd.Flags().Bool("adopt-secret", false, "register this data folder's secret as the one that all instances must use")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cfg, err := flags.Load()

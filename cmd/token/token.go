@@ -14,12 +14,15 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
 // Options are what `likectl token` is told.
 type Options struct {
-	User  likes.UserID
+	User likes.UserID
+	// Name is a text id, in place of User.
+	Name  string
 	Scope auth.Scope
 	TTL   time.Duration
 	// Data is the folder with the secret, which may be made with Create; Auth
@@ -73,7 +76,7 @@ until it expires. The only way to revoke it is to replace the secret.`,
 	set.Var(&f.ttl, "ttl", "how long it is valid, such as 30d or 12h, at least 1s")
 	set.StringVar(&f.data, "data", config.Default().Data, "data folder with the secret")
 	set.BoolVar(&f.create, "create", false, "create the data folder and secret if they do not exist")
-	set.StringVarP(&f.file, "config", "c", "", "configuration file, for its data folder, issuer and audience")
+	set.StringVarP(&f.file, "config", "c", "", "configuration file, for its data folder, issuer, audience and ids.users")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("scope", cobra.FixedCompletions(
 		[]string{auth.User.String(), auth.Service.String(), auth.Admin.String()}, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
@@ -83,10 +86,6 @@ until it expires. The only way to revoke it is to replace the secret.`,
 func (f *flags) options(given func(string) bool) (Options, error) {
 	if !given("user") {
 		return Options{}, cli.Usagef("--user is missing: give the id of the token's user")
-	}
-	user, err := likes.ParseID(f.user)
-	if err != nil {
-		return Options{}, cli.Usagef("--user: %w", err)
 	}
 	scope, err := auth.ParseScope(f.scope)
 	if err != nil {
@@ -106,7 +105,15 @@ func (f *flags) options(given func(string) bool) (Options, error) {
 	case err != nil:
 		return Options{}, err
 	}
-	return Options{User: likes.UserID(user), Scope: scope, TTL: time.Duration(f.ttl), Data: cfg.Data, Create: f.create, Auth: cfg.Auth}, nil
+	o := Options{Scope: scope, TTL: time.Duration(f.ttl), Data: cfg.Data, Create: f.create, Auth: cfg.Auth}
+	user, err := likes.ParseID(f.user)
+	if o.User = likes.UserID(user); cfg.IDs.Text().Users {
+		o.Name, err = f.user, ids.Check(f.user)
+	}
+	if err != nil {
+		return Options{}, cli.Usagef("--user: %w", err)
+	}
+	return o, nil
 }
 
 // Run prints a token and a line break to w.
@@ -122,6 +129,9 @@ func Run(w io.Writer, o Options) error {
 		return err
 	}
 	token, err := authority.Mint(o.User, o.Scope, o.TTL)
+	if o.Name != "" {
+		token, err = authority.MintText(o.Name, o.Scope, o.TTL)
+	}
 	if err != nil {
 		return err
 	}

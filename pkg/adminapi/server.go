@@ -1,6 +1,7 @@
 package adminapi
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +15,8 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/erase"
 	"likectl/pkg/hot"
+	"likectl/pkg/ids"
+	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
@@ -37,6 +40,9 @@ type Config struct {
 	Spool Spool
 	// Types are the configured item types.
 	Types map[string]int
+	IDs   ids.Codec
+	// MergeItems is nil where items cannot be merged.
+	MergeItems func(context.Context, itemmerge.Request) ([]itemmerge.Moved, error)
 	// Authorize returns nil for an administrator's request. An error that is
 	// ErrForbidden gives 403, any other 401. See [AdminOnly].
 	Authorize func(*http.Request) error
@@ -98,6 +104,10 @@ func New(c Config) *Handler {
 	h.mux.HandleFunc("POST "+pathShards, h.shards)
 	h.handleErasures()
 	h.handleTransfer()
+	h.handleIDs()
+	if c.MergeItems != nil {
+		h.mux.HandleFunc("POST "+pathMergeItems, h.mergeItems)
+	}
 	return h
 }
 
@@ -145,7 +155,13 @@ func loopback(host string) bool {
 }
 
 func (h *Handler) types(w http.ResponseWriter, _ *http.Request) {
-	h.answer(w, http.StatusOK, "application/json", typesAnswer{h.config.Types})
+	answer := typesAnswer{Types: h.config.Types, IDs: h.config.IDs.Text, Counters: map[string]likes.Counter{}}
+	for _, c := range likes.Counters() {
+		if c.IsConfigured() {
+			answer.Counters[c.String()] = c
+		}
+	}
+	h.answer(w, http.StatusOK, "application/json", answer)
 }
 
 func (h *Handler) replay(w http.ResponseWriter, r *http.Request) {

@@ -9,6 +9,9 @@
 //	POST /admin/v1/estimate    about how many there are
 //	GET  /admin/v1/contents    what the store holds besides likes and saves
 //	POST /admin/v1/starting_totals  set starting totals of views and shares
+//	POST /admin/v1/keys        the keys of text ids
+//	POST /admin/v1/texts       the text ids of keys
+//	POST /admin/v1/merge_items  merge one item into another
 //	GET  /admin/v1/hot         the items that are written most often; n=1 to 100
 //	POST /admin/v1/spool/discard  remove operations that were moved aside in the spool
 //	POST /admin/v1/erasures/…  begin, step, record, unfinished, remains, receipt and
@@ -23,6 +26,7 @@ import (
 	"errors"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
@@ -92,7 +96,9 @@ func (f *fault) err() error {
 }
 
 type typesAnswer struct {
-	Types map[string]int `json:"item_types"`
+	Types    map[string]int           `json:"item_types"`
+	IDs      ids.Text                 `json:"ids,omitzero"`
+	Counters map[string]likes.Counter `json:"counters,omitempty"`
 }
 
 // replay is a mutation on the wire. 64-bit numbers are strings, as everywhere.

@@ -10,12 +10,12 @@ import (
 
 // entry is an operation, a save, an event or an item on the wire.
 type entry struct {
-	UserID   likes.UserID `json:"user_id,omitempty,string"`
-	ItemID   likes.ItemID `json:"item_id,string"`
-	ItemType string       `json:"item_type"`
-	Action   string       `json:"action,omitempty"`
-	Counter  string       `json:"counter,omitempty"`
-	EventID  string       `json:"event_id,omitempty"`
+	UserID   string `json:"user_id,omitempty"`
+	ItemID   string `json:"item_id"`
+	ItemType string `json:"item_type"`
+	Action   string `json:"action,omitempty"`
+	Counter  string `json:"counter,omitempty"`
+	EventID  string `json:"event_id,omitempty"`
 }
 
 type batchQuery struct {
@@ -150,14 +150,20 @@ func route(m likes.Mutation) (method, path string) {
 	case likes.Shares:
 		return method, "/v1/share"
 	default:
+		if m.Op == likes.Add {
+			return method, "/v1/view"
+		}
 		return method, "/v1/like"
 	}
 }
 
 func (c *Client) entryOf(m likes.Mutation) entry {
-	e := entry{ItemID: m.Edge.Item.ID, ItemType: c.types.Name(m.Edge.Item.Type)}
+	e := entry{ItemID: c.itemID(m.Edge.Item), ItemType: c.types.Name(m.Edge.Item.Type)}
 	if c.cfg.User == 0 { // with a user's token it would be refused
-		e.UserID = m.Edge.User
+		e.UserID = c.userID(m.Edge.User)
+	}
+	if m.Edge.Counter.IsConfigured() {
+		e.Counter = c.counterName(m.Edge.Counter)
 	}
 	if m.Op == likes.Add {
 		e.EventID = m.Event.String()
@@ -185,7 +191,7 @@ func (c *Client) batch(ctx context.Context, ms []likes.Mutation, at []int, out [
 	for n, i := range at {
 		body.Ops[n] = c.entryOf(ms[i])
 		body.Ops[n].Action = ms[i].Op.String()
-		body.Ops[n].Counter = ms[i].Edge.Counter.String()
+		body.Ops[n].Counter = c.counterName(ms[i].Edge.Counter)
 	}
 	q := request{method: http.MethodPost, path: "/v1/likes:batch", body: body, header: "Like-Version", tokens: c.after, write: true}
 	var a batchAnswer

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -51,6 +52,10 @@ type Client struct {
 	http     *http.Client
 	contract likes.Contract
 	types    likes.ItemTypes
+	text     ids.Text
+	counters map[string]likes.Counter
+	names    Names // nil: ids are digits
+	latest   bool
 	// after are the tokens of the versions that writes are later than.
 	after []string
 }
@@ -61,6 +66,8 @@ var _ likes.Service = (*Client)(nil)
 type description struct {
 	Contract  *likes.Contract           `json:"x-likectl-contract"`
 	ItemTypes map[string]likes.ItemType `json:"x-likectl-item-types"`
+	IDs       ids.Text                  `json:"x-likectl-ids"`
+	Counters  map[string]likes.Counter  `json:"x-likectl-counters"`
 }
 
 // Open returns a client of the server at cfg.URL after it has asked it for its
@@ -89,7 +96,7 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 		c.Close()
 		return nil, likes.Errorf(likes.ErrUnavailable, "%s/openapi.json does not describe a likectl that this client knows: it needs x-likectl-contract and x-likectl-item-types", base)
 	}
-	c.contract = *d.Contract
+	c.contract, c.text, c.counters = *d.Contract, d.IDs, d.Counters
 	return c, nil
 }
 

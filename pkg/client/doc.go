@@ -29,6 +29,8 @@
 //   - Replays, LikedAt and After of a mutation: ErrInvalid. `likectl import` takes
 //     what happened elsewhere, [Client.After] takes versions.
 //
+// For a server with text ids, see [Client.WithNames].
+//
 // The contract and the item types are those of the server's /openapi.json at
 // [Open].
 package client

@@ -2,11 +2,13 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"strconv"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 )
@@ -17,25 +19,13 @@ type countsQuery struct {
 }
 
 // counted is an item's entry in the answer of counts.
-type counted struct {
-	Likes  *int64 `json:"likes"`
-	Saves  *int64 `json:"saves"`
-	Views  *int64 `json:"views"`
-	Shares *int64 `json:"shares"`
-	Hidden bool   `json:"hidden"`
-}
+type counted map[string]json.RawMessage
 
-func (c *counted) of(counter likes.Counter) *int64 {
-	switch counter {
-	case likes.Saves:
-		return c.Saves
-	case likes.Views:
-		return c.Views
-	case likes.Shares:
-		return c.Shares
-	default:
-		return c.Likes
+func (c counted) of(counter string) (n *int64) {
+	if json.Unmarshal(c[counter], &n) != nil {
+		return nil
 	}
+	return n
 }
 
 type countsAnswer struct {
@@ -80,13 +70,13 @@ func (c *Client) parts(err error, items []likes.Item, seen []likes.Version, byTy
 
 // keyOf is the name of an item in the answer of counts.
 func (c *Client) keyOf(item likes.Item) string {
-	return c.types.Name(item.Type) + ":" + strconv.FormatInt(int64(item.ID), 10)
+	return c.types.Name(item.Type) + ":" + c.itemID(item)
 }
 
 func (c *Client) countPart(ctx context.Context, counter likes.Counter, items []likes.Item, p *part, out []likes.Count) {
-	body := countsQuery{Counters: []string{counter.String()}, Items: make([]entry, len(p.at))}
+	body := countsQuery{Counters: []string{c.counterName(counter)}, Items: make([]entry, len(p.at))}
 	for n, i := range p.at {
-		body.Items[n] = entry{ItemID: items[i].ID, ItemType: c.types.Name(items[i].Type)}
+		body.Items[n] = entry{ItemID: c.itemID(items[i]), ItemType: c.types.Name(items[i].Type)}
 	}
 	q := request{method: http.MethodPost, path: "/v1/counts", body: body, header: "Like-Min-Version", tokens: p.tokens}
 	var a countsAnswer
@@ -101,12 +91,12 @@ func (c *Client) countPart(ctx context.Context, counter likes.Counter, items []l
 	for _, i := range p.at {
 		key := c.keyOf(items[i])
 		entry, failed := a.Counts[key], a.Errors[key]
-		switch n := entry.of(counter); {
+		switch n := entry.of(body.Counters[0]); {
 		case err != nil:
 			out[i].Err = err
 		case failed.Code != "":
 			out[i].Err = failed.err(&q, 0)
-		case entry.Hidden:
+		case string(entry["hidden"]) == "true":
 			out[i].Err = errHidden(items[i])
 		case n == nil:
 			out[i].Err = q.unclear("the response has no %v of %s", counter, key)
@@ -117,10 +107,10 @@ func (c *Client) countPart(ctx context.Context, counter likes.Counter, items []l
 }
 
 type hasQuery struct {
-	ItemIDs  []string     `json:"item_ids"`
-	ItemType string       `json:"item_type"`
-	UserID   likes.UserID `json:"user_id,omitempty,string"`
-	Counter  string       `json:"counter"`
+	ItemIDs  []string `json:"item_ids"`
+	ItemType string   `json:"item_type"`
+	UserID   string   `json:"user_id,omitempty"`
+	Counter  string   `json:"counter"`
 }
 
 type hasAnswer struct {
@@ -148,12 +138,12 @@ func (c *Client) Has(ctx context.Context, counter likes.Counter, user likes.User
 }
 
 func (c *Client) hasPart(ctx context.Context, counter likes.Counter, user likes.UserID, items []likes.Item, p *part, out []likes.Membership) {
-	body := hasQuery{Counter: counter.String(), ItemType: c.types.Name(items[p.at[0]].Type), ItemIDs: make([]string, len(p.at))}
+	body := hasQuery{Counter: c.counterName(counter), ItemType: c.types.Name(items[p.at[0]].Type), ItemIDs: make([]string, len(p.at))}
 	if c.cfg.User == 0 {
-		body.UserID = user
+		body.UserID = c.userID(user)
 	}
 	for n, i := range p.at {
-		body.ItemIDs[n] = strconv.FormatInt(int64(items[i].ID), 10)
+		body.ItemIDs[n] = c.itemID(items[i])
 	}
 	q := request{method: http.MethodPost, path: "/v1/has_liked", body: body, header: "Like-Min-Version", tokens: p.tokens}
 	var a hasAnswer
@@ -197,7 +187,7 @@ func (c *Client) Likers(ctx context.Context, counter likes.Counter, item likes.I
 			return nil, "", err
 		}
 	}
-	query := url.Values{"item_id": {strconv.FormatInt(int64(item.ID), 10)}, "item_type": {c.types.Name(item.Type)}}
+	query := url.Values{"item_id": {c.itemID(item)}, "item_type": {c.types.Name(item.Type)}}
 	p, q, err := c.page(ctx, "/v1/likers", query, counter, cur, limit)
 	switch {
 	case err != nil:
@@ -209,7 +199,7 @@ func (c *Client) Likers(ctx context.Context, counter likes.Counter, item likes.I
 	}
 	members := make([]likes.Member, len(p.Likers))
 	for i, l := range p.Likers {
-		user, err := likes.ParseID(l.UserID)
+		user, err := c.parse(ids.Users, l.UserID)
 		if err != nil {
 			return nil, "", q.unclear("likers[%d].user_id is %.40q, which is not an id", i, l.UserID)
 		}
@@ -223,7 +213,7 @@ func (c *Client) LikedBy(ctx context.Context, counter likes.Counter, user likes.
 	query := url.Values{}
 	switch own := c.cfg.User; {
 	case own == 0:
-		query.Set("user_id", strconv.FormatInt(int64(user), 10))
+		query.Set("user_id", c.userID(user))
 	case user != own:
 		return nil, "", errOther(user, own)
 	}
@@ -241,7 +231,7 @@ func (c *Client) LikedBy(ctx context.Context, counter likes.Counter, user likes.
 	}
 	members := make([]likes.Member, len(p.Likes))
 	for i, l := range p.Likes {
-		id, err := likes.ParseID(l.ItemID)
+		id, err := c.parse(ids.Items, l.ItemID)
 		if err != nil {
 			return nil, "", q.unclear("likes[%d].item_id is %.40q, which is not an id", i, l.ItemID)
 		}
@@ -256,7 +246,10 @@ func (c *Client) LikedBy(ctx context.Context, counter likes.Counter, user likes.
 }
 
 func (c *Client) page(ctx context.Context, path string, query url.Values, counter likes.Counter, cur likes.Cursor, limit int) (page, *request, error) {
-	query.Set("counter", counter.String())
+	if c.latest {
+		query.Set("order", "latest")
+	}
+	query.Set("counter", c.counterName(counter))
 	query.Set("limit", strconv.Itoa(limit))
 	if cur != "" {
 		query.Set("cursor", string(cur))

@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/pseudonym"
 )
@@ -20,6 +22,8 @@ type row struct {
 	// name is the user's pseudonym, if the export has pseudonyms: then the edge
 	// has no user.
 	name pseudonym.Name
+	// user and item are the ids where they are text.
+	user, item string
 }
 
 // sink writes rows in one form.
@@ -32,7 +36,7 @@ type sink interface {
 
 // newSink returns the sink of a format, for rows with a pseudonym in place of the
 // user's id or with the id.
-func newSink(out io.Writer, f Format, named bool) (sink, error) {
+func newSink(out io.Writer, f Format, named bool, text ids.Text) (sink, error) {
 	switch f {
 	case CSV:
 		l := &lines{out: bufio.NewWriterSize(out, bufferSize), header: csvHeader, line: csvLine}
@@ -47,10 +51,7 @@ func newSink(out io.Writer, f Format, named bool) (sink, error) {
 		}
 		return l, nil
 	case Parquet:
-		if named {
-			return newParquet(out, newNamedRow), nil
-		}
-		return newParquet(out, newLikeRow), nil
+		return parquetOf(out, named, text), nil
 	default:
 		return nil, likes.Errorf(likes.ErrInvalid, "format %q, want csv, jsonl or parquet", f)
 	}
@@ -105,8 +106,27 @@ const (
 	csvColumns     = ",item_type,item_id,liked_at,counter\n"
 )
 
+// csvID quotes a text id, and keeps spreadsheets from running it.
+func csvID(b []byte, id int64, text string) []byte {
+	if text == "" {
+		return strconv.AppendInt(b, id, 10)
+	}
+	if b = append(b, '"'); ids.LooksLikeFormula(text) {
+		b = append(b, '\'')
+	}
+	return append(append(b, strings.ReplaceAll(text, `"`, `""`)...), '"')
+}
+
+// jsonID appends an id within quotes. A text id has no control characters to escape.
+func jsonID(b []byte, id int64, text string) []byte {
+	if text == "" {
+		return strconv.AppendInt(b, id, 10)
+	}
+	return append(b, strings.ReplaceAll(strings.ReplaceAll(text, `\`, `\\`), `"`, `\"`)...)
+}
+
 func csvLine(b []byte, r *row) []byte {
-	return csvRest(strconv.AppendInt(b, int64(r.edge.User), 10), r)
+	return csvRest(csvID(b, int64(r.edge.User), r.user), r)
 }
 
 func csvNamedLine(b []byte, r *row) []byte { return csvRest(append(b, r.name[:]...), r) }
@@ -115,7 +135,7 @@ func csvRest(b []byte, r *row) []byte {
 	b = append(b, ',')
 	b = append(b, r.itemType...)
 	b = append(b, ',')
-	b = strconv.AppendInt(b, int64(r.edge.Item.ID), 10)
+	b = csvID(b, int64(r.edge.Item.ID), r.item)
 	b = append(b, ',')
 	if !r.likedAt.IsZero() {
 		b = appendTime(b, r.likedAt)
@@ -128,7 +148,7 @@ func csvRest(b []byte, r *row) []byte {
 // jsonLine writes ids as strings: 64-bit numbers do not survive JavaScript.
 func jsonLine(b []byte, r *row) []byte {
 	b = append(b, `{"user_id":"`...)
-	return jsonRest(strconv.AppendInt(b, int64(r.edge.User), 10), r)
+	return jsonRest(jsonID(b, int64(r.edge.User), r.user), r)
 }
 
 func jsonNamedLine(b []byte, r *row) []byte {
@@ -140,7 +160,7 @@ func jsonRest(b []byte, r *row) []byte {
 	b = append(b, `","item_type":"`...)
 	b = append(b, r.itemType...)
 	b = append(b, `","item_id":"`...)
-	b = strconv.AppendInt(b, int64(r.edge.Item.ID), 10)
+	b = jsonID(b, int64(r.edge.Item.ID), r.item)
 	if r.likedAt.IsZero() {
 		b = append(b, `","liked_at":null`...)
 	} else {

@@ -13,6 +13,7 @@ import (
 	"io"
 	"sync/atomic"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
@@ -30,6 +31,7 @@ type Config struct {
 	Types likes.ItemTypes
 	// Pseudonyms stand in place of user ids; nil: the ids are written.
 	Pseudonyms *Pseudonyms
+	IDs        ids.Codec
 }
 
 // Summary is what was written.
@@ -58,7 +60,7 @@ func New(w store.Walker, out io.Writer, c Config) (*Export, error) {
 	if c.User != 0 && c.Pseudonyms != nil {
 		return nil, likes.Errorf(likes.ErrInvalid, "an export of user %d alone hides nobody behind a pseudonym", c.User)
 	}
-	sink, err := newSink(out, c.Format, c.Pseudonyms != nil)
+	sink, err := newSink(out, c.Format, c.Pseudonyms != nil, c.IDs.Text)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +121,7 @@ func (e *Export) walk(ctx context.Context) error {
 				break
 			}
 		}
-		if err := e.write(page.Members); err != nil {
+		if err := e.write(ctx, page.Members); err != nil {
 			return err
 		}
 		if page.Next == (likes.Edge{}) || beyond(page.Next.Counter) {
@@ -131,7 +133,7 @@ func (e *Export) walk(ctx context.Context) error {
 
 // user writes one user's edges, counter by counter.
 func (e *Export) user(ctx context.Context) error {
-	counters := []likes.Counter{likes.Likes, likes.Saves}
+	counters := likes.SetCounters()
 	if e.config.Counter != 0 {
 		counters = []likes.Counter{e.config.Counter}
 	}
@@ -145,7 +147,7 @@ func (e *Export) user(ctx context.Context) error {
 			if err != nil {
 				return fmt.Errorf("read the %v of user %d: %w", c, e.config.User, err)
 			}
-			if err := e.write(page); err != nil {
+			if err := e.write(ctx, page); err != nil {
 				return err
 			}
 			if more = len(page) == likes.MaxPage; more {
@@ -156,7 +158,36 @@ func (e *Export) user(ctx context.Context) error {
 	return nil
 }
 
-func (e *Export) write(page []likes.Member) error {
+// texts returns the text ids of a page by key.
+func (e *Export) texts(ctx context.Context, page []likes.Member) (texts map[int64]string, err error) {
+	var keys []int64
+	for _, m := range page {
+		if e.config.IDs.Users {
+			keys = append(keys, int64(m.Edge.User))
+		}
+		if e.config.IDs.Items {
+			keys = append(keys, int64(m.Edge.Item.ID))
+		}
+	}
+	if len(keys) == 0 {
+		return texts, nil
+	}
+	if err := retry.Do(ctx, func() (err error) { texts, err = e.config.IDs.Texts(ctx, keys); return err }); err != nil {
+		return nil, fmt.Errorf("read text ids: %w", err)
+	}
+	for _, key := range keys {
+		if _, ok := texts[key]; !ok {
+			return nil, fmt.Errorf("the store has likes of the key %d, but not its text id", key)
+		}
+	}
+	return texts, nil
+}
+
+func (e *Export) write(ctx context.Context, page []likes.Member) error {
+	texts, err := e.texts(ctx, page)
+	if err != nil {
+		return err
+	}
 	e.rows = e.rows[:0]
 	for _, m := range page {
 		name := e.config.Types.Name(m.Edge.Item.Type)
@@ -166,6 +197,14 @@ func (e *Export) write(page []likes.Member) error {
 				m.Edge, m.Edge.Item.Type)
 		}
 		r := row{edge: m.Edge, itemType: name}
+		if e.config.IDs.Items {
+			r.item = texts[int64(m.Edge.Item.ID)]
+		}
+		if e.config.IDs.Users {
+			if r.user = texts[int64(m.Edge.User)]; r.user == "" {
+				continue // erased since the page was read
+			}
+		}
 		if m.Dated() {
 			r.likedAt = m.LikedAt
 		}
@@ -174,10 +213,10 @@ func (e *Export) write(page []likes.Member) error {
 	if err := e.out.add(e.rows); err != nil {
 		return writeError(err)
 	}
-	for _, m := range page {
-		e.sum.ByCounter[m.Edge.Counter]++
+	for i := range e.rows {
+		e.sum.ByCounter[e.rows[i].edge.Counter]++
 	}
-	e.sum.Edges += int64(len(page))
+	e.sum.Edges += int64(len(e.rows))
 	e.done.Store(e.sum.Edges)
 	return nil
 }

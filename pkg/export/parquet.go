@@ -4,6 +4,8 @@ import (
 	"io"
 
 	"github.com/parquet-go/parquet-go"
+
+	"likectl/pkg/ids"
 )
 
 // rowsPerGroup is how many rows share a row group, the part of a Parquet file
@@ -50,6 +52,48 @@ func newNamedRow(r *row) namedRow {
 	return namedRow{
 		Pseudonym: string(r.name[:]), ItemID: int64(r.edge.Item.ID), ItemType: r.itemType,
 		Counter: r.edge.Counter.String(), LikedAt: r.micros(),
+	}
+}
+
+// textRow is the schema of an export with text ids.
+type textRow[User, Item string | int64] struct {
+	UserID   User   `parquet:"user_id,zstd"`
+	ItemID   Item   `parquet:"item_id,zstd"`
+	ItemType string `parquet:"item_type,dict,zstd"`
+	Counter  string `parquet:"counter,dict,zstd"`
+	LikedAt  int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"`
+}
+
+func newTextRow[User, Item string | int64](user User, item Item, r *row) textRow[User, Item] {
+	return textRow[User, Item]{user, item, r.itemType, r.edge.Counter.String(), r.micros()}
+}
+
+// namedTextRow is namedRow with text ids of items.
+type namedTextRow struct {
+	Pseudonym string `parquet:"pseudonym,zstd"`
+	ItemID    string `parquet:"item_id,zstd"`
+	ItemType  string `parquet:"item_type,dict,zstd"`
+	Counter   string `parquet:"counter,dict,zstd"`
+	LikedAt   int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"`
+}
+
+// parquetOf returns the sink whose schema fits the ids.
+func parquetOf(out io.Writer, named bool, text ids.Text) sink {
+	switch {
+	case named && text.Items:
+		return newParquet(out, func(r *row) namedTextRow {
+			return namedTextRow{string(r.name[:]), r.item, r.itemType, r.edge.Counter.String(), r.micros()}
+		})
+	case named:
+		return newParquet(out, newNamedRow)
+	case text.Users && text.Items:
+		return newParquet(out, func(r *row) textRow[string, string] { return newTextRow(r.user, r.item, r) })
+	case text.Users:
+		return newParquet(out, func(r *row) textRow[string, int64] { return newTextRow(r.user, int64(r.edge.Item.ID), r) })
+	case text.Items:
+		return newParquet(out, func(r *row) textRow[int64, string] { return newTextRow(int64(r.edge.User), r.item, r) })
+	default:
+		return newParquet(out, newLikeRow)
 	}
 }
 

@@ -44,7 +44,7 @@ func newPseudonyms(out sink, p Pseudonyms, window int) *pseudonyms {
 func (p *pseudonyms) add(rows []row) error {
 	for _, r := range rows {
 		r.name = p.namer.Name(r.edge.User)
-		r.edge.User = 0 // whatever is done with the row, the id is gone
+		r.edge.User, r.user = 0, "" // whatever is done with the row, the id is gone
 		if !p.exact {
 			r.likedAt = r.likedAt.UTC().Truncate(24 * time.Hour)
 		}

@@ -20,6 +20,9 @@ const (
 // apply: replays may be repeated. A context that has ended lets the call in
 // flight finish, since its outcome would be unknown otherwise, and ends repeats.
 func (i *Import) applyAll(ctx context.Context, b *batch) error {
+	if err := i.resolve(ctx, b); err != nil {
+		return err
+	}
 	rest := b.replays
 	pause, since := minPause, time.Now()
 	for {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/unicode/norm"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -101,6 +102,7 @@ type schema struct {
 	usersOnly bool
 	// hasType: rows need no item_type.
 	hasType bool
+	text    ids.Text
 	types   likes.ItemTypes
 	ignored []string
 }

@@ -7,6 +7,8 @@ import (
 	"io"
 	"regexp"
 	"slices"
+
+	"likectl/pkg/ids"
 )
 
 // delimited reads CSV and its relatives. It does not use encoding/csv, which has no
@@ -26,6 +28,7 @@ type delimited struct {
 	list bool
 	// loose: rows may have any number of columns; see doubts.
 	loose bool
+	text  ids.Text
 	cells [][]byte // of the last row
 	line  int64    // where the last row began
 }
@@ -61,8 +64,7 @@ func (d *delimited) next(r *record) error {
 				continue
 			}
 		}
-		var state quoting
-		if d.cells, state = split(d.cells[:0], line, d.separator); state == unclosed {
+		if d.split(line) == unclosed {
 			if err := d.readOn(line); err != nil {
 				return err
 			}
@@ -113,7 +115,7 @@ func (d *delimited) readOn(first []byte) error {
 		if row = append(append(row, '\n'), line...); bytes.Count(line, []byte{'"'})%2 == 0 {
 			continue
 		}
-		if d.cells, state = split(d.cells[:0], row, d.separator); state == closed {
+		if state = d.split(row); state == closed {
 			return nil
 		}
 	}
@@ -131,9 +133,12 @@ const (
 	unclosed
 )
 
-// split appends the cells of a row. They are parts of the row: doubled quotes
-// stay doubled, since no value that is used contains one.
+// split appends the cells of a row. They are parts of the row: doubled quotes stay doubled.
 func split(cells [][]byte, row []byte, separator string) ([][]byte, quoting) {
+	return splitCells(cells, row, separator, false)
+}
+
+func splitCells(cells [][]byte, row []byte, separator string, keepQuotes bool) ([][]byte, quoting) {
 	sep, state := []byte(separator), closed
 	if separator == " " {
 		row = bytes.TrimSpace(row)
@@ -147,15 +152,18 @@ func split(cells [][]byte, row []byte, separator string) ([][]byte, quoting) {
 			if end < 0 {
 				return cells, unclosed
 			}
-			rest := row[end+1:]
+			cell, rest := row[1:end], row[end+1:]
+			if keepQuotes {
+				cell = row[:end+1]
+			}
 			if separator != " " {
 				rest = bytes.TrimLeft(rest, " ")
 			}
 			if len(rest) == 0 {
-				return append(cells, row[1:end]), state
+				return append(cells, cell), state
 			}
 			if bytes.HasPrefix(rest, sep) {
-				cells, row = append(cells, row[1:end]), rest[len(sep):]
+				cells, row = append(cells, cell), rest[len(sep):]
 				continue
 			}
 			state = stray

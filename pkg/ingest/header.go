@@ -28,7 +28,7 @@ func (l Layout) separators() []string {
 // openDelimited finds the separator and the header: the first line that names the
 // required columns, if no row of data comes before it.
 func openDelimited(in *lines, l Layout, s *schema) (table, error) {
-	d := &delimited{lines: in, list: s.usersOnly}
+	d := &delimited{lines: in, list: s.usersOnly, text: s.text}
 	var best *LineError // why the line that looks most like a header is none
 	bestScore, content := 0, false
 	for d.above <= maxAbove {
@@ -53,7 +53,7 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 			return openJSON(in, false, s), nil
 		}
 		comment := isComment(line)
-		switch data := isData(line, l, s); {
+		switch data := isData(line, l, s) && !s.text.Any(); {
 		case isDecoration(line), comment && (l.NoHeader || s.usersOnly), len(bytes.Trim(line, ",;\t \"")) == 0:
 			continue
 		case l.NoHeader, data && s.usersOnly && best == nil && !s.given[userID]:
@@ -78,6 +78,13 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 				best, bestScore = d.at(err), score
 			}
 		}
+		if s.usersOnly && s.text.Users { // any line may be an id, so none is a title
+			if s.given[userID] {
+				return nil, best
+			}
+			d.useColumn(line, l)
+			return d, nil
+		}
 		if !comment {
 			d.above++
 		}
@@ -90,6 +97,12 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 	default:
 		return nil, errEmpty
 	}
+}
+
+// useColumn prepares for a list of text ids without a header. A row with several columns is bad.
+func (d *delimited) useColumn(first []byte, l Layout) {
+	d.lines.unread(slices.Clone(first))
+	d.separator, d.fields, d.least = l.separators()[0], []field{userID}, 1
 }
 
 func countOf(fields []field, f field) (n int) {
@@ -150,7 +163,7 @@ func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema
 		d.least--
 	}
 	// Only a list whose ids come first is safe from a row with a column too few or too many.
-	d.loose = d.list && d.fields[0] == userID
+	d.loose = d.list && d.fields[0] == userID && !d.text.Users
 	return err
 }
 
@@ -190,6 +203,11 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 				score += 100
 			}
 		}
+		if s.text.Any() { // the likeliest that fits: ids may contain any of the others
+			if score = 0; err == nil {
+				score = 1
+			}
+		}
 		if score > bestScore {
 			d.separator, d.fields, d.least, bestScore, problem = sep, fields, len(fields), score, err
 		}
@@ -203,6 +221,6 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 			s.ignore("column " + strconv.Itoa(i+1))
 		}
 	}
-	d.loose = d.list && d.fields[0] == userID
+	d.loose = d.list && d.fields[0] == userID && !d.text.Users
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 )
@@ -80,6 +81,7 @@ const MaxBad = 20
 type Import struct {
 	reader            *Reader
 	apply             ApplyFunc
+	resolver          ids.Resolver
 	config            Config
 	lanes             []lane
 	totals            totals
@@ -103,6 +105,7 @@ type lane struct {
 
 type batch struct {
 	replays []likes.Mutation
+	names   []ids.Name
 	line    int64 // of the first replay
 }
 
@@ -203,7 +206,7 @@ func (i *Import) read(ctx context.Context) error {
 			continue
 		}
 		if m.Op == likes.Add {
-			if err := i.addTotal(ctx, m.Edge); err != nil {
+			if err := i.addTotal(ctx, &m); err != nil {
 				return err
 			}
 			continue
@@ -212,7 +215,7 @@ func (i *Import) read(ctx context.Context) error {
 		if l.next == nil {
 			l.next = l.empty(i.config.Batch, i.reader.Line())
 		}
-		l.next.replays = append(l.next.replays, m)
+		l.next.replays, l.next.names = append(l.next.replays, m), i.reader.names(l.next.names, &m)
 		if len(l.next.replays) == i.config.Batch {
 			l.queue <- l.next
 			l.next = nil
@@ -232,7 +235,7 @@ func (i *Import) skip(bad *LineError) {
 func (l *lane) empty(size int, line int64) *batch {
 	select {
 	case b := <-l.free:
-		b.replays, b.line = b.replays[:0], line
+		b.replays, b.names, b.line = b.replays[:0], b.names[:0], line
 		return b
 	default:
 		return &batch{replays: make([]likes.Mutation, 0, size), line: line}

@@ -56,7 +56,7 @@ func decompress(buf *bufio.Reader) (*bufio.Reader, error) {
 }
 
 // decode converts UTF-16 and UTF-32 to UTF-8. Other encodings pass unchanged:
-// every value that is used is ASCII, which they all share.
+// they all share ASCII, and a text id that is not UTF-8 is refused.
 func decode(buf *bufio.Reader) *bufio.Reader {
 	var enc encoding.Encoding
 	switch head, _ := buf.Peek(4); {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/format"
+
+	"likectl/pkg/likes"
 )
 
 // sizedReaderAt is an input with random access, such as an [io.SectionReader].
@@ -109,6 +111,10 @@ func appendValue(b []byte, v parquet.Value, logical *format.LogicalType) []byte 
 			return appendTimestamp(b, v.Int64(), t)
 		case *format.DateType:
 			return time.Unix(int64(v.Int32())*day, 0).UTC().AppendFormat(b, time.DateOnly)
+		case *format.UUIDType:
+			if raw := v.ByteArray(); len(raw) == len(likes.EventID{}) {
+				return append(b, likes.EventID(raw).String()...)
+			}
 		case *format.DecimalType:
 			return appendDecimal(b, v, t.Scale)
 		}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -28,6 +29,8 @@ type ReaderConfig struct {
 	TimeFormat TimeFormat
 	// Totals accepts starting totals of views and shares; see [Reader.Total].
 	Totals bool
+	// Text says which ids are text; see [Import.SetKeysWith].
+	Text ids.Text
 }
 
 // Findings are what a user should know about the rows that were read.
@@ -54,6 +57,7 @@ type Reader struct {
 	future    time.Time
 	ranks     *ranks // nil while surveying
 	fields    record
+	texts     [2]string // the last row's text ids, by kind
 	total     int64
 	totals    map[store.Key]int64
 	found     Findings
@@ -77,7 +81,7 @@ func OpenRows(rows Rows, c ReaderConfig) (*Reader, error) {
 func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error)) (r *Reader, err error) {
 	const clockSkew = time.Minute
 	r = &Reader{
-		schema: &schema{Columns: c.Layout.Columns, hasType: c.ItemType != "", types: c.Types},
+		schema: &schema{Columns: c.Layout.Columns, hasType: c.ItemType != "", types: c.Types, text: c.Text},
 		config: c, types: c.Types, typeNames: c.Types.Names(), totals: make(map[store.Key]int64),
 		times: newTimes(c.Zone, c.TimeFormat), future: time.Now().Add(clockSkew),
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -55,7 +56,9 @@ func parseID(text []byte) (int64, error) {
 func (r *Reader) mutation() (m likes.Mutation, err error) {
 	f := &r.fields
 	for i := range f {
-		f[i] = bytes.TrimSpace(f[i])
+		if !field(i).isText(r.config.Text) {
+			f[i] = bytes.TrimSpace(f[i])
+		}
 	}
 	if m.Edge.Counter, err = r.counter(f[counter]); err != nil {
 		return m, err
@@ -65,13 +68,13 @@ func (r *Reader) mutation() (m likes.Mutation, err error) {
 			return m, errors.New("it has a count and no user_id; likes and saves are imported one row per user, " +
 				"and a total needs views or shares in the column counter or in --counter")
 		}
-		user, err := parseID(f[userID])
+		user, err := r.id(userID, ids.Users)
 		if err != nil {
 			return m, fmt.Errorf("user_id %w", err)
 		}
 		m.Edge.User = likes.UserID(user)
 	}
-	item, err := parseID(f[itemID])
+	item, err := r.id(itemID, ids.Items)
 	if err != nil {
 		return m, fmt.Errorf("item_id %w", err)
 	}
@@ -127,7 +130,7 @@ func (r *Reader) counter(name []byte) (likes.Counter, error) {
 			return c, nil
 		}
 	}
-	return 0, fmt.Errorf("counter %q is unknown, want likes, saves, views or shares", clip(name))
+	return likes.ParseCounter(strings.ToLower(string(name)))
 }
 
 func parseAction(text []byte) (likes.Op, error) {

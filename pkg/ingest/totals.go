@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
@@ -17,6 +18,7 @@ type TotalsFunc func(context.Context, []store.StartingTotal) (changed []bool, er
 type totals struct {
 	set   TotalsFunc
 	batch []store.StartingTotal
+	names []ids.Name
 	line  int64 // of the first
 }
 
@@ -24,8 +26,9 @@ type totals struct {
 // called before Run.
 func (i *Import) SetTotalsWith(set TotalsFunc) { i.totals.set = set }
 
-func (i *Import) addTotal(ctx context.Context, e likes.Edge) error {
-	t := &i.totals
+func (i *Import) addTotal(ctx context.Context, m *likes.Mutation) error {
+	t, e := &i.totals, m.Edge
+	t.names = i.reader.names(t.names, m)
 	if len(t.batch) == 0 {
 		t.line = i.reader.Line()
 	}
@@ -41,17 +44,23 @@ func (i *Import) flushTotals(ctx context.Context) error {
 	if len(t.batch) == 0 {
 		return nil
 	}
-	defer func() { t.batch = t.batch[:0] }()
+	defer func() { t.batch, t.names = t.batch[:0], t.names[:0] }()
 	var changed []bool
-	err := retry.Do(ctx, func() (err error) {
-		if t.set == nil {
-			return errors.New("this import takes no starting totals")
+	keys, err := i.keys(ctx, t.names)
+	if err == nil {
+		for n, key := range keys {
+			t.batch[n].Item.ID = likes.ItemID(key)
 		}
-		call, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)
-		defer cancel()
-		changed, err = t.set(call, t.batch)
-		return err
-	})
+		err = retry.Do(ctx, func() (err error) {
+			if t.set == nil {
+				return errors.New("this import takes no starting totals")
+			}
+			call, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)
+			defer cancel()
+			changed, err = t.set(call, t.batch)
+			return err
+		})
+	}
 	if err != nil {
 		i.lose(&batch{line: t.line}, err)
 	}

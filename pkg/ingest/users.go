@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -15,6 +16,8 @@ import (
 type Users struct {
 	// IDs are the users, each once, in the order of the list.
 	IDs []likes.UserID
+	// Texts are the ids of [ReadTextUsers]; IDs then has their handles.
+	Texts []string
 	// Repeated is the number of lines with a user that an earlier one has.
 	Repeated int64
 	// Skipped is the number of bad lines, and Bad the first MaxBad of them.
@@ -32,7 +35,16 @@ func ReadUsers(r io.Reader, limit int, skip bool) (Users, error) {
 // [*LineError], unless skip is set. A list that can be read in two ways, or has
 // content but no user, is an error in either case, and an error comes without users.
 func ReadUsersWith(src io.Reader, l Layout, limit int, skip bool) (Users, error) {
-	t, err := openTable(src, Auto, l, &schema{Columns: l.Columns, usersOnly: true})
+	return readUsers(src, l, limit, skip, false)
+}
+
+// ReadTextUsers is [ReadUsersWith] for text ids.
+func ReadTextUsers(src io.Reader, l Layout, limit int, skip bool) (Users, error) {
+	return readUsers(src, l, limit, skip, true)
+}
+
+func readUsers(src io.Reader, l Layout, limit int, skip, text bool) (Users, error) {
+	t, err := openTable(src, Auto, l, &schema{Columns: l.Columns, usersOnly: true, text: ids.Text{Users: text}})
 	if errors.Is(err, errEmpty) {
 		return Users{}, nil
 	}
@@ -46,7 +58,7 @@ func ReadUsersWith(src io.Reader, l Layout, limit int, skip bool) (Users, error)
 	doubt := doubts{declared: l.Columns.given[userID]}
 	seen := make(map[likes.UserID]struct{})
 	for {
-		user, err := nextUser(t, &doubt)
+		user, name, err := nextUser(t, &doubt, text)
 		var bad *LineError
 		switch _, repeated := seen[user]; {
 		case errors.Is(err, io.EOF) && len(out.IDs) > 0:
@@ -67,30 +79,35 @@ func ReadUsersWith(src io.Reader, l Layout, limit int, skip bool) (Users, error)
 			return Users{}, refuse(t.at(fmt.Errorf("there are more than %d users: divide the list", limit)))
 		default:
 			seen[user] = struct{}{}
-			out.IDs = append(out.IDs, user)
+			if out.IDs = append(out.IDs, user); text {
+				out.Texts = append(out.Texts, name)
+			}
 		}
 	}
 }
 
-func nextUser(t table, doubt *doubts) (likes.UserID, error) {
+func nextUser(t table, doubt *doubts, text bool) (likes.UserID, string, error) {
 	var r record
 	err := t.next(&r)
 	if errors.Is(err, errOpenQuote) { // numbers in the quoted text must not be taken for users
-		return 0, refuse(t.at(errOpenQuote))
+		return 0, "", refuse(t.at(errOpenQuote))
 	}
 	if err != nil {
-		return 0, err
+		return 0, "", err
 	}
 	if d, ok := t.(*delimited); ok && d.loose {
 		if err := doubt.check(d); err != nil {
-			return 0, err
+			return 0, "", err
 		}
 	}
 	id, err := parseID(bytes.TrimSpace(r[userID]))
-	if err != nil {
-		return 0, t.at(fmt.Errorf("the user %w", err))
+	if text {
+		id, err = parseText(string(r[userID]))
 	}
-	return likes.UserID(id), nil
+	if err != nil {
+		return 0, "", t.at(fmt.Errorf("the user %w", err))
+	}
+	return likes.UserID(id), string(r[userID]), nil
 }
 
 // doubts finds lists whose first column may not be the whole truth: in "1,234" and

@@ -1,0 +1,70 @@
+// Package demo is the page of `likectl serve --demo`.
+package demo
+
+import (
+	"cmp"
+	_ "embed" // the page
+	"html/template"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"time"
+
+	"likectl/pkg/auth"
+	"likectl/pkg/ids"
+)
+
+//go:embed demo.html
+var source string
+
+var page = template.Must(template.New("demo").Parse(source))
+
+const (
+	visitors = 1_000_000
+	// firstID keeps the page's integer ids away from real ones.
+	firstID = 9_100_000_000_000_000_000
+)
+
+// Page is a feed of like buttons. It hands out tokens, but only for its own visitors.
+type Page struct {
+	Text     ids.Text
+	ItemType string
+	Tokens   *auth.Authority
+}
+
+type post struct{ ID, Title, Text string }
+
+func (p Page) id(kind ids.Kind, text string, n int) string {
+	if p.Text.Of(kind) {
+		return text
+	}
+	return strconv.FormatInt(firstID+int64(n), 10)
+}
+
+// ServeHTTP implements [http.Handler].
+func (p Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	h := w.Header()
+	h.Del("Access-Control-Allow-Origin") // no other page may read the token
+	h.Set("Cache-Control", "no-store")
+	if cmp.Or(r.Header.Get("X-Forwarded-For"), r.Header.Get("X-Real-Ip"), r.Header.Get("Forwarded")) != "" {
+		http.Error(w, "the demo is not served through a proxy", http.StatusForbidden)
+		return
+	}
+	visitor, err := strconv.Atoi(r.URL.Query().Get("visitor"))
+	if err != nil || visitor < 1 || visitor > visitors {
+		h.Set("Location", "?visitor="+strconv.Itoa(1+rand.IntN(visitors))) //nolint:gosec // anybody may be any visitor
+		w.WriteHeader(http.StatusFound)
+		return
+	}
+	token, err := p.Tokens.MintText(p.id(ids.Users, "demo-visitor-"+strconv.Itoa(visitor), visitor), auth.User, 24*time.Hour)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	h.Set("Content-Type", "text/html; charset=utf-8")
+	_ = page.Execute(w, map[string]any{"Token": token, "Visitor": visitor, "Type": p.ItemType, "Posts": []post{ // the client may be gone
+		{p.id(ids.Items, "https://example.com/demo/live?a=1,2", 1), "Counts are live", "Like this in one window and watch the other."},
+		{p.id(ids.Items, "demo-rapid-clicks", 2), "Click as fast as you can", "The button responds at once, and the count ends up right."},
+		{p.id(ids.Items, "<img src=x onerror=alert(1)>", 3), "No mouse needed", "Tab to a button and press Space or Enter."},
+	}})
+}

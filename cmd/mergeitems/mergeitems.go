@@ -1,0 +1,132 @@
+// Package mergeitems is the command `likectl merge-items`.
+package mergeitems
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"likectl/cmd/app"
+	"likectl/cmd/cli"
+	"likectl/pkg/ids"
+	"likectl/pkg/itemmerge"
+	"likectl/pkg/likes"
+)
+
+// report is what the command is told and prints.
+type report struct {
+	From     string            `json:"from"`
+	Into     string            `json:"into"`
+	DryRun   bool              `json:"dry_run"`
+	Counters []itemmerge.Moved `json:"counters"`
+}
+
+// NewCmd returns the command.
+func NewCmd() *cobra.Command {
+	var r report
+	var admin string
+	var output cli.Output
+	cmd := &cobra.Command{
+		Use:   "merge-items --from TYPE:ID --into TYPE:ID",
+		Short: "Move an item's likes and views to another item; it cannot be undone",
+		Long: `Merge a duplicate into another item. The second item gets the likes, saves and other
+reactions of both; a user who liked both counts once. Views, shares and other tallies
+are added. This cannot be undone.
+
+The first item is marked as deleted, so requests for it get 404. The second can be
+liked throughout. If the command is interrupted, run it again; nothing counts twice.
+
+If a server is running on the data folder, use --admin.`,
+		Example: `  likectl merge-items --from post:41 --into post:42 --dry-run
+  likectl merge-items --from post:41 --into reel:7 --admin http://127.0.0.1:9090`,
+		Args: cobra.NoArgs,
+	}
+	stores := app.AddStoreFlags(cmd)
+	set := cmd.Flags()
+	set.StringVar(&r.From, "from", "", "the item `TYPE:ID` is merged and deleted")
+	set.StringVar(&r.Into, "into", "", "into the item `TYPE:ID`")
+	set.BoolVar(&r.DryRun, "dry-run", false, "show what would be moved, change nothing")
+	set.StringVar(&admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
+	cli.OutputFlag(cmd, &output)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if r.From == "" || r.Into == "" {
+			return cli.Usagef("--from and --into are both needed, such as --from post:41 --into post:42; nothing was changed")
+		}
+		cfg, err := stores.LoadFor(admin)
+		if err != nil {
+			return err
+		}
+		if err := app.WithItems(cmd.Context(), cfg, admin, func(items app.Items) error { return r.merge(cmd.Context(), items) }); err != nil {
+			return err
+		}
+		return r.print(cmd.OutOrStdout(), output)
+	}
+	return cmd
+}
+
+func (r *report) merge(ctx context.Context, items app.Items) (err error) {
+	request := itemmerge.Request{DryRun: r.DryRun}
+	// Both are checked before either gets a key.
+	for _, mode := range []ids.Mode{ids.Fresh, ids.Create} {
+		if err != nil || mode == ids.Create && r.DryRun {
+			break
+		}
+		if request.From, err = parse(ctx, items, mode, r.From); err == nil {
+			request.Into, err = parse(ctx, items, mode, r.Into)
+		}
+	}
+	if err == nil {
+		r.Counters, err = items.Merge(ctx, request)
+	}
+	const again = "the first item may be deleted and partly moved; run the command again to finish"
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, likes.ErrInvalid):
+		return cli.Usagef("%w; nothing was changed", err)
+	case r.DryRun:
+		return cli.Unchanged(err)
+	case ctx.Err() != nil:
+		return cli.WithCode(cli.Interrupted, errors.New("interrupted; "+again))
+	default:
+		return fmt.Errorf("%w; %s", err, again)
+	}
+}
+
+func parse(ctx context.Context, items app.Items, mode ids.Mode, text string) (likes.Item, error) {
+	name, id, _ := strings.Cut(text, ":")
+	t, known := items.Types.Type(name)
+	if !known {
+		return likes.Item{}, likes.Errorf(likes.ErrInvalid, "%q is not an item: want TYPE:ID with one of the types %s", text, strings.Join(items.Types.Names(), ", "))
+	}
+	keys, err := items.IDs.Parse(ctx, ids.Items, mode, id)
+	if err != nil {
+		return likes.Item{}, err
+	}
+	return likes.Item{Type: t, ID: likes.ItemID(keys[0])}, nil
+}
+
+func (r *report) print(w io.Writer, output cli.Output) error {
+	if output == cli.JSON {
+		return json.NewEncoder(w).Encode(r)
+	}
+	rows := [][]string{{"COUNTER", "ADDED", "HAD BOTH"}}
+	for _, m := range r.Counters {
+		rows = append(rows, []string{m.Counter, strconv.FormatInt(m.Added, 10), strconv.FormatInt(m.Both, 10)})
+	}
+	last := fmt.Sprintf("%s is merged into %s and deleted", r.From, r.Into)
+	if r.DryRun {
+		last = "nothing was changed: this was a dry run. Without --dry-run it is done at once and cannot be undone"
+	}
+	if err := cli.PrintTable(w, rows); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(w, last)
+	return err
+}

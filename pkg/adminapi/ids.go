@@ -1,0 +1,87 @@
+package adminapi
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+)
+
+const (
+	pathKeys  = "/admin/v1/keys"
+	pathTexts = "/admin/v1/texts"
+
+	// namesPerCall keeps a request of the longest ids, fully escaped, below maxBody.
+	namesPerCall = 250
+)
+
+type keysRequest struct {
+	Names []ids.Name `json:"names"`
+	Mode  ids.Mode   `json:"mode"`
+}
+
+func (h *Handler) handleIDs() {
+	if !h.config.IDs.Any() {
+		return
+	}
+	h.mux.HandleFunc("POST "+pathKeys, func(w http.ResponseWriter, r *http.Request) {
+		var request keysRequest
+		if !h.read(w, r, &request) {
+			return
+		}
+		for i, name := range request.Names {
+			if ids.Check(name.Text) != nil || !h.config.IDs.Of(name.Kind) {
+				h.refuse(w, http.StatusBadRequest, "names[%d] is not a text id of this store", i)
+				return
+			}
+		}
+		keys, err := h.config.IDs.Keys(r.Context(), request.Names, request.Mode)
+		h.answerOr(w, err, keys)
+	})
+	h.mux.HandleFunc("POST "+pathTexts, func(w http.ResponseWriter, r *http.Request) {
+		var keys []int64
+		if h.read(w, r, &keys) {
+			texts, err := h.config.IDs.Texts(r.Context(), keys)
+			h.answerOr(w, err, texts)
+		}
+	})
+}
+
+// IDs returns the ids of the server, and declares its configured counters in this process.
+func (c *Client) IDs(ctx context.Context) (ids.Codec, error) {
+	var answer typesAnswer
+	err := c.call(ctx, http.MethodGet, pathTypes, nil, &answer)
+	for name, counter := range answer.Counters {
+		likes.DeclareCounter(counter, name)
+	}
+	return ids.Codec{Text: answer.IDs, Resolver: c}, err
+}
+
+// Keys implements [ids.Resolver].
+func (c *Client) Keys(ctx context.Context, names []ids.Name, mode ids.Mode) ([]int64, error) {
+	keys := make([]int64, len(names))
+	for from := 0; from < len(names); from += namesPerCall {
+		var answer []int64
+		if err := c.call(ctx, http.MethodPost, pathKeys, keysRequest{names[from:min(from+namesPerCall, len(names))], mode}, &answer); err != nil {
+			return keys, err
+		}
+		copy(keys[from:], answer)
+	}
+	return keys, nil
+}
+
+// Texts implements [ids.Resolver].
+func (c *Client) Texts(ctx context.Context, keys []int64) (map[int64]string, error) {
+	texts := make(map[int64]string, len(keys))
+	for part := range slices.Chunk(keys, 10*likes.MaxPage) {
+		var answer map[int64]string
+		if err := c.call(ctx, http.MethodPost, pathTexts, part, &answer); err != nil {
+			return texts, err
+		}
+		maps.Copy(texts, answer)
+	}
+	return texts, nil
+}

@@ -1,0 +1,97 @@
+package ingest
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+)
+
+// The reader gives a text id its handle, which does not depend on the store. The import replaces
+// handles by keys, a batch at a time.
+
+// isText reports whether a field is a text id.
+func (f field) isText(text ids.Text) bool {
+	return f == userID && text.Users || f == itemID && text.Items
+}
+
+// parseText returns the handle of a text id.
+func parseText(text string) (int64, error) {
+	if text == "" {
+		return 0, errors.New("is missing")
+	}
+	return ids.Handle(text), ids.Check(text)
+}
+
+// id reads the current record's user or item.
+func (r *Reader) id(f field, kind ids.Kind) (int64, error) {
+	if !r.config.Text.Of(kind) {
+		return parseID(r.fields[f])
+	}
+	r.texts[kind] = string(r.fields[f])
+	return parseText(r.texts[kind])
+}
+
+// split divides a row into d.cells. A quoted text id is taken exactly; an unquoted one is trimmed,
+// and may be a null.
+func (d *delimited) split(row []byte) (state quoting) {
+	if d.cells, state = splitCells(d.cells[:0], row, d.separator, d.text.Any()); !d.text.Any() {
+		return state
+	}
+	for i, cell := range d.cells {
+		if len(cell) > 1 && cell[0] == '"' && closingQuote(cell) == len(cell)-1 {
+			cell = bytes.ReplaceAll(cell[1:len(cell)-1], []byte(`""`), []byte(`"`))
+		} else if cell = bytes.TrimSpace(cell); string(cell) == `\N` || string(cell) == "NULL" {
+			cell = cell[:0]
+		}
+		if i < len(d.fields) && d.fields[i].isText(d.text) && ids.LooksLikeFormula(string(cell)) {
+			cell = bytes.TrimPrefix(cell, []byte("'"))
+		}
+		d.cells[i] = cell
+	}
+	return state
+}
+
+// SetKeysWith says where text ids get their keys. It is called before Run.
+func (i *Import) SetKeysWith(r ids.Resolver) { i.resolver = r }
+
+// names appends the text ids of the row that was read last: its user's, then its item's.
+func (r *Reader) names(names []ids.Name, m *likes.Mutation) []ids.Name {
+	if r.config.Text.Users && m.Op != likes.Add {
+		names = append(names, ids.Name{Kind: ids.Users, Text: r.texts[ids.Users]})
+	}
+	if r.config.Text.Items {
+		names = append(names, ids.Name{Kind: ids.Items, Text: r.texts[ids.Items]})
+	}
+	return names
+}
+
+func (i *Import) keys(ctx context.Context, names []ids.Name) (keys []int64, err error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	err = retry.Do(ctx, func() (err error) {
+		call, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)
+		defer cancel()
+		keys, err = i.resolver.Keys(call, names, ids.Create)
+		return err
+	})
+	return keys, err
+}
+
+// resolve replaces the handles of a batch.
+func (i *Import) resolve(ctx context.Context, b *batch) error {
+	keys, err := i.keys(ctx, b.names)
+	for n, text := 0, i.reader.config.Text; err == nil && len(keys) > 0; n++ {
+		if text.Users {
+			b.replays[n].Edge.User, keys = likes.UserID(keys[0]), keys[1:]
+		}
+		if text.Items {
+			b.replays[n].Edge.Item.ID, keys = likes.ItemID(keys[0]), keys[1:]
+		}
+	}
+	return err
+}
