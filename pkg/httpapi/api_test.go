@@ -561,10 +561,10 @@ func (panicking) Apply(context.Context, []likes.Mutation) []likes.Result {
 	panic("index 7, key hunter2")
 }
 
-// watcher keeps what an Observer is told.
-type watcher struct{ got []string }
+// observer keeps what an Observer is told.
+type observer struct{ got []string }
 
-func (w *watcher) Request(route string, status int, took time.Duration) {
+func (w *observer) Request(route string, status int, took time.Duration) {
 	if took <= 0 {
 		route = "no time: " + route
 	}
@@ -572,7 +572,7 @@ func (w *watcher) Request(route string, status int, took time.Duration) {
 }
 
 func TestAPI_APanicIsA500AndTheNextRequestIsServed(t *testing.T) {
-	w := &watcher{}
+	w := &observer{}
 	f := newFixture(t, func(c *Config) { c.Service, c.Observer = panicking{c.Service}, w })
 	a := f.do(f.request("POST", "/v1/like", goodLike, f.token(1, auth.User)))
 	require.Equal(t, 500, a.status)
@@ -585,7 +585,7 @@ func TestAPI_APanicIsA500AndTheNextRequestIsServed(t *testing.T) {
 }
 
 func TestAPI_ObserverSeesRoutesAndNeverPaths(t *testing.T) {
-	w := &watcher{}
+	w := &observer{}
 	f := newFixture(t, func(c *Config) { c.Observer = w })
 	f.like("POST", 1, "1")
 	f.do(f.request("GET", "/v1/count?item_id=1&item_type=post", "", ""))

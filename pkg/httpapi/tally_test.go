@@ -62,7 +62,7 @@ func TestTally_WhoMayCountWhat(t *testing.T) {
 		{"/v1/view", `{"item_id":"1","item_type":"post","event_id":7}`, "", 400, "event_id: "},
 		{"/v1/view", `{"item_id":"1","item_type":"post","event_id":""}`, "", 400, "event_id: "},
 		{"/v1/view", `{"item_type":"post"}`, "", 400, "item_id: missing"},
-		{"/v1/view", `{"item_id":"1","item_type":"post","counter":"shares"}`, "", 400, `member \"counter\" is unknown`},
+		{"/v1/view", `{"item_id":"1","item_type":"post","counter":"shares"}`, "", 400, "counter: shares is not counted here"},
 		{"/v1/like", goodEvent, user, 400, `member \"event_id\" is unknown`},
 		{"/v1/likes:batch", `{"ops":[{"user_id":"7","item_id":"1","item_type":"post","action":"like","counter":"views"}]}`, svc, 400, "ops[0].counter: views is not a set counter but a tally"},
 	} {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -86,6 +87,8 @@ func TestLog_NamesUsersByTheirHashOnly(t *testing.T) {
 			{"POST /v1/counts", "", `{"items":[{` + item + `}]`, ""},
 			{"GET /v1/has_liked", "?item_ids=1&item_type=post", "", "user_id"},
 			{"POST /v1/has_liked", "", `{"item_ids":["1"],"item_type":"post"`, named},
+			{"GET /v1/reactions", "?item_ids=1&item_type=post", "", "user_id"},
+			{"POST /v1/reactions", "", `{"items":[{` + item + `}]`, named},
 			{"GET /v1/likers", query, "", ""},
 			{"GET /v1/me/likes", "?limit=7", "", "user_id"},
 			{"PUT /v1/items", "", "{" + item, ""},
@@ -137,7 +140,9 @@ func TestLog_NamesUsersByTheirHashOnly(t *testing.T) {
 	}
 	for name := range operations(spec()) {
 		_, path, _ := strings.Cut(name, " ")
-		require.True(t, covered[name] || path == "/healthz" || path == "/readyz" || path == "/openapi.json", name)
+		// Streams outlive the request, and the others have no user.
+		exempt := []string{"/v1/stream", "/v1/ws", "/healthz", "/readyz", "/openapi.json", "/like-button.js"}
+		require.True(t, covered[name] || slices.Contains(exempt, path), name)
 	}
 }
 
