@@ -20,7 +20,7 @@ func TestTheListSaysWhoIsDeniedAndSlowed(t *testing.T) {
 	require.NoError(t, err)
 	hashed, err := ParseDevice("phone-2")
 	require.NoError(t, err)
-	l, err := parseList([]byte("\n\r\nuser 42 deny\r\n" + `# fakes
+	l, err := parseList([]byte("\n\r\nuser 42 deny\r\n"+`# fakes
 	user  43	slow
 ip 192.0.2.0/24 slow
 ip 192.0.2.7 deny
@@ -29,7 +29,7 @@ ip 10.1.0.0/16 slow
 ip 2001:db8::/32 deny
   # and devices
 device phone-1 deny
-device ` + hashed.String() + ` slow`))
+device `+hashed.String()+` slow`), false)
 	require.NoError(t, err)
 	require.Equal(t, 9, l.size())
 	for _, c := range []struct {

@@ -279,7 +279,7 @@ func TestNamesOfValues(t *testing.T) {
 func TestCountersAreAllThatThereAre(t *testing.T) {
 	var all []likes.Counter
 	for c := likes.Counter(-10); c < 1000; c++ {
-		if c.IsSet() || c.IsTally() {
+		if (c.IsSet() || c.IsTally()) && !c.IsConfigured() {
 			all = append(all, c)
 		}
 	}

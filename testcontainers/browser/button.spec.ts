@@ -96,7 +96,7 @@ test("one script tag on another origin, with votes that exclude each other", asy
   const settings = { embedded: true, counters: { up: vote(10), down: vote(11) }, http: { cors: { origins: ["*"] } } };
   writeFileSync(file, JSON.stringify(settings));
   const server = await serve(["-c", file]);
-  await page.goto(server.admin);
+  await page.goto(`${server.admin}/healthz`);
   await page.setContent(`<script src="${server.url}/like-button.js"></script>
     <like-button item-type="post" item-id="1" counter="up" label="Like up"></like-button>
     <like-button item-type="post" item-id="1" counter="down" label="Like down"></like-button>`);
