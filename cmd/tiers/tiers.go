@@ -27,6 +27,7 @@ func NewCmd() *cobra.Command {
 		},
 	}
 	cli.OutputFlag(cmd, &output)
+	cmd.AddCommand(newAdviseCmd())
 	return cmd
 }
 

@@ -1,0 +1,130 @@
+package capacity
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/benchmarks/result"
+	"likectl/pkg/scrape"
+)
+
+var machine = Machine{Cores: 16, Memory: 64e9, Disk: 4e12}
+
+func TestLowestTier(t *testing.T) {
+	for name, c := range map[string]struct {
+		load           Load
+		tier, services int
+		because        string
+	}{
+		"small":                {Load{Likes: 1000, Reads: 1000, Edges: 1e8, Regions: 1}, 1, 1, ""},
+		"reads":                {Load{Likes: 1000, Reads: 5e4, Edges: 1e8, Regions: 1}, 2, 1, "Postgres machines"},
+		"writes":               {Load{Likes: 1e6, Edges: 1e9, Regions: 1}, 3, 1, "Postgres machines"},
+		"disk":                 {Load{Likes: 1000, Edges: 1e11, Regions: 1}, 3, 1, "Postgres machines"},
+		"more than 256 disks":  {Load{Likes: 1000, Edges: 1e13, Regions: 1}, 4, 1, "can have 256"},
+		"one item":             {Load{Likes: 1e5, Hot: 1e5, Edges: 1e9, Regions: 1}, 4, 1, "busiest item"},
+		"regions":              {Load{Likes: 1000, Edges: 1e6, Regions: 3}, 5, 1, "3 regions"},
+		"beyond one service":   {Load{Likes: 1e8, Hot: 1e6, Edges: 1e13, Regions: 1}, 4, 32, "can have 256"},
+		"an item beyond reach": {Load{Likes: 5e6, Hot: 5e6, Edges: 1e9, Regions: 1}, 4, 0, "busiest item"},
+	} {
+		p := Lowest(c.load, machine, nil)
+		require.Equal(t, [2]int{c.tier, c.services}, [2]int{p.Tier, p.Services}, name)
+		require.Equal(t, c.services == 1, len(p.Exceeds) == 0, name)
+		require.Len(t, p.Lower, c.tier-1, name)
+		require.Contains(t, strings.Join(p.Lower, "\n"), c.because, name)
+		for _, part := range p.Parts {
+			n := float64(part.Machines)
+			require.True(t, part.Cores <= n*machine.Cores && part.Memory <= n*machine.Memory && part.Disk <= n*machine.Disk, "%s: %+v", name, part)
+		}
+	}
+}
+
+func run(achieved float64, cpu map[string]float64, kinds ...string) result.Run {
+	r := result.Run{Achieved: achieved}
+	for name, us := range cpu {
+		r.Processes = append(r.Processes, result.Process{Name: name, PerRequest: us})
+	}
+	for _, k := range kinds {
+		r.Kinds = append(r.Kinds, result.Kind{Name: k})
+	}
+	return r
+}
+
+func TestAPlanFromOwnRuns(t *testing.T) {
+	failed := run(9000, map[string]float64{api: 1}, "write")
+	failed.Invalid = []string{"requests failed"}
+	own, err := FromRuns([]result.Run{
+		run(1000, map[string]float64{api: 900, "Postgres": 900, generator: 10}, "write"),
+		run(5000, map[string]float64{api: 140, "Postgres": 350, generator: 10}, "write"),
+		failed,
+		run(6000, map[string]float64{api: 700, generator: 10}, "write", "count", "counts", "has"),
+	})
+	require.NoError(t, err)
+	p := Size(1, Load{Likes: 10_000, Edges: 50e6, Regions: 1}, Machine{Cores: 2, Memory: 64e9, Disk: 4e12}, own)
+	require.InDelta(t, 4000*writeKnee, p.Knee, 1, "2 cores at 500 µs")
+	require.InDelta(t, 2/writeKnee, p.Parts[0].Cores, 0.1, "1.4 cores, 70 % used")
+	require.InDelta(t, 5/writeKnee, p.Parts[1].Cores, 0.1)
+	require.InDelta(t, 51e6*178/0.7, p.Parts[1].Disk, 1)
+	require.Equal(t, "your run", p.Costs[0].Basis)
+	require.Equal(t, "your run; postgres as shipped", p.Costs[2].Basis)
+	require.InDelta(t, 700, p.Costs[2].CPU[api], 0)
+	require.Equal(t, shipped(2), own.costs(2))
+
+	for message, runs := range map[string][]result.Run{
+		"no valid run":         {failed, run(1, map[string]float64{api: 1}, "batch")},
+		"--watch likectl=PID":  {run(1, map[string]float64{generator: 1}, "write")},
+		`watches "db"`:         {run(1, map[string]float64{api: 1, "db": 1}, "write")},
+		"of tier 2 in another": {run(1, map[string]float64{api: 1}, "write"), run(1, map[string]float64{api: 1, redis: 1}, "has")},
+	} {
+		_, err := FromRuns(runs)
+		require.ErrorContains(t, err, message)
+	}
+}
+
+func TestEachRegionStoresAllLikesAndTakesAShareOfRequests(t *testing.T) {
+	load := Load{Likes: 1e6, Edges: 1e11, Regions: 3}
+	one, each := Size(4, load, machine, nil), Size(5, load, machine, nil)
+	require.InDelta(t, one.Parts[0].Cores/2, each.Parts[0].Cores, 0.1)
+	require.Equal(t, one.Parts[1:], each.Parts[1:])
+}
+
+func TestTriggers(t *testing.T) {
+	type signals = scrape.Signals
+	for name, c := range map[string]struct {
+		tier    int
+		change  func(*Observation, *signals)
+		reached string
+		command string
+	}{
+		"calm":        {1, func(*Observation, *signals) {}, "", ""},
+		"slow":        {1, func(_ *Observation, s *signals) { *s.WriteLatency.P99 = 101 }, "write latency", "init --tier 2"},
+		"slow, idle":  {1, func(_ *Observation, s *signals) { *s.WriteLatency.P99, s.Writes = 900, 1 }, "", ""},
+		"embedded":    {1, func(_ *Observation, s *signals) { *s.WriteLatency.P99, s.Embedded = 101, true }, "write latency", "init --tier 1"},
+		"CPU":         {1, func(o *Observation, _ *signals) { o.DatabaseCPU = new(71.0) }, "database CPU", "init --tier 2"},
+		"replica":     {1, func(_ *Observation, s *signals) { s.ReplicaLag = 2 }, "replica lag", "init --tier 2"},
+		"fleet":       {1, func(o *Observation, _ *signals) { o.Instances = 11 }, "rule of thumb", "init --tier 2"},
+		"timeouts":    {2, func(_ *Observation, s *signals) { s.FailedCommits = 0.1 }, "timed out", "init --tier 3"},
+		"hot, fast":   {2, func(_ *Observation, s *signals) { s.HotItems = 1 }, "", ""},
+		"hot, slow":   {2, func(_ *Observation, s *signals) { s.HotItems, *s.WriteLatency.P99 = 1, 101 }, "is hot", "init --tier 3"},
+		"queue":       {2, func(_ *Observation, s *signals) { s.Queued = 513 }, "waiting", "init --tier 3"},
+		"viral":       {3, func(o *Observation, _ *signals) { o.Hottest, o.Instances = new(2000.0), 10 }, "busiest item", "schema up"},
+		"lag":         {3, func(_ *Observation, s *signals) { s.LagSeconds = 5 }, "", ""},
+		"hot and lag": {3, func(_ *Observation, s *signals) { s.HotItems, s.Told = 1, 2.1 }, "delay of counts", "init --tier 4"},
+		"tier 4":      {4, func(_ *Observation, s *signals) { s.Likes = 2e7 }, "rule of thumb", ""},
+		"tier 5":      {5, func(_ *Observation, s *signals) { s.Likes = 2e8 }, "", ""},
+	} {
+		o := Observation{Instances: 1, Now: signals{Tier: c.tier, View: scrape.View{Seconds: 10, Likes: 1000, Writes: 1000, WriteLatency: scrape.Latency{P99: new(100.0)}}}}
+		c.change(&o, &o.Now)
+		o.Before = o.Now
+		a := Advise(&o, "--admin URL")
+		for _, trigger := range a.Triggers {
+			require.Equal(t, c.reached != "" && strings.Contains(trigger.Name, c.reached), trigger.Reached, "%s: %s", name, trigger.Name)
+		}
+		require.Equal(t, c.reached != "", a.Reached, name)
+		require.Equal(t, c.command != "", len(a.Commands) > 0, name)
+		require.Contains(t, strings.Join(a.Commands, "\n"), c.command, name)
+	}
+	spike := Observation{Instances: 1, Now: signals{Tier: 2, View: scrape.View{Queued: 9000}}}
+	require.False(t, Advise(&spike, "").Reached, "the queue was empty when the window began")
+}

@@ -1,0 +1,235 @@
+// Package capacity says which tier a load needs: in advance from the cost of a request ([Size]),
+// and for a running server from its metrics ([Advise]).
+package capacity
+
+import (
+	"fmt"
+	"math"
+	"slices"
+)
+
+// Load is what a service must carry. Rates are per second, at the peak.
+type Load struct {
+	Likes float64 `json:"likes_per_s"`
+	// Reads are requests, most of them for a page of 50 items.
+	Reads float64 `json:"reads_per_s"`
+	Edges float64 `json:"edges"`
+	// Hot is the rate of likes on the busiest item.
+	Hot     float64 `json:"hot_likes_per_s"`
+	Regions int     `json:"regions"`
+}
+
+// Machine is the size of every machine.
+type Machine struct {
+	Cores  float64 `json:"cores"`
+	Memory float64 `json:"memory_bytes"`
+	Disk   float64 `json:"disk_bytes"`
+}
+
+// Part is what one part of a service needs in one region.
+type Part struct {
+	Name     string  `json:"name"`
+	Cores    float64 `json:"cores"`
+	Machines int     `json:"machines"`
+	// Partitions are databases, Redis masters, Kafka partitions, or stripes of a hot item for aggregators.
+	Partitions int     `json:"partitions"`
+	Memory     float64 `json:"memory_bytes"`
+	Disk       float64 `json:"disk_bytes"`
+}
+
+// Plan is a tier sized for a load.
+type Plan struct {
+	Load    Load    `json:"load"`
+	Machine Machine `json:"machine"`
+	Tier    int     `json:"tier"`
+	// Exceeds says why the tier does not carry the load; empty if it does.
+	Exceeds []string `json:"exceeds"`
+	// Services is the number of independent services, each with a share of the items, that carry
+	// the load together. It is 0 if no number does.
+	Services int `json:"services"`
+	// Lower says why each lower tier does not carry it.
+	Lower []string `json:"lower_tiers"`
+	Parts []Part   `json:"parts"`
+	// Knee is the highest rate of requests in this mix on one machine that also runs all backends
+	// and the load generator.
+	Knee  float64 `json:"one_machine_knee"`
+	Costs Costs   `json:"costs"`
+}
+
+// Measured sizes and rates; docs/performance.md and benchmarks/results/knees.md have their sources.
+const (
+	edgeBytes     = 178
+	counterBytes  = 177 // in Redis
+	recentBytes   = 269 // in Redis, of a like in the last day
+	recordBytes   = 240 // in Kafka
+	filterBytes   = 10.0 / 8
+	instanceBytes = 256e6
+	// partitionRate is what an aggregator applies. A partition has only one.
+	partitionRate = 33_744
+)
+
+// Assumptions, which [Basis] states.
+const (
+	headroom      = 0.7
+	peakToAverage = 10
+	edgesPerItem  = 50
+	cachedShare   = 0.01
+	copies        = 3
+	day           = 24 * 60 * 60
+	logDays       = 7
+)
+
+// Limits and defaults of likectl.
+const (
+	maxDatabases, maxPartitions, maxStripes, maxInstances = 256, 256, 64, 512
+	defaultPartitions, defaultStripes, defaultFilterBytes = 64, 16, 1 << 30
+	topTier                                               = 5
+)
+
+// Basis says what a plan rests on besides its costs.
+func Basis() (measured, extrapolated []string) {
+	measured = []string{
+		"The shipped CPU times, on one machine with 2 cores.",
+		fmt.Sprintf("Latency passes its goal at %.0f %% of the highest rate for likes, and at %.0f %% for reads.", 100*writeKnee, 100*readKnee),
+		fmt.Sprintf("A like takes %d B in Postgres, %d B in Kafka, and %d B in Redis for a day. A cached count takes %d B.",
+			edgeBytes, recordBytes, recentBytes, counterBytes),
+		fmt.Sprintf("An aggregator applies %d likes per second; a partition is taken to carry no more.", partitionRate),
+	}
+	extrapolated = []string{
+		"Throughput grows in proportion to cores and machines, and does not fall with the number of likes stored.",
+		fmt.Sprintf("Cores, memory and disks are %.0f %% used at the peak. The day's average is 1/%d of the peak.", 100*headroom, peakToAverage),
+		fmt.Sprintf("An item has %d likes, %.0f %% of the counts are cached, and databases cache a day's likes.", edgesPerItem, 100*cachedShare),
+		fmt.Sprintf("Kafka (for %d days) and Cassandra keep %d copies, each at the full cost. A like in Cassandra is as large as in Postgres.", logDays, copies),
+		"Standbys, load balancers and MirrorMaker are not counted.",
+	}
+	return measured, extrapolated
+}
+
+// Lowest sizes the lowest tier that carries a load, or else the one that comes closest.
+// own may be nil.
+func Lowest(l Load, m Machine, own *Measured) Plan {
+	lower := []string{}
+	for tier := 1; ; tier++ {
+		p := Size(tier, l, m, own)
+		if len(p.Exceeds) == 0 || tier == topTier || tier == topTier-1 && l.Regions == 1 { // regions add no write capacity
+			p.Lower = lower
+			return p
+		}
+		lower = append(lower, fmt.Sprintf("tier %d: %s", tier, p.Exceeds[0]))
+	}
+}
+
+// Size sizes one tier for a load. own may be nil.
+func Size(tier int, l Load, m Machine, own *Measured) Plan {
+	p := Plan{Load: l, Machine: m, Tier: tier, Costs: own.costs(tier), Exceeds: []string{}, Lower: []string{}, Services: 1}
+	var cores float64
+	for _, part := range Parts {
+		cores += p.Costs.cores(part, l.Likes, l.Reads)
+	}
+	p.Knee = math.Round((l.Likes + l.Reads) * m.Cores / cores)
+	p.addParts()
+	p.checkLimits()
+	return p
+}
+
+// part sizes a part by its CPU and disk, and by the memory that it must have.
+func (p *Plan) part(name string, memory, disk float64) Part {
+	likes, reads := p.Load.Likes, p.Load.Reads
+	// Each region stores all likes. Requests are shared by those that are left when one is lost.
+	if others := float64(p.Load.Regions - 1); p.Tier == topTier && others > 0 {
+		if reads /= others; name == api {
+			likes /= others
+		}
+	}
+	least := 1
+	if name == kafka || name == cassandra {
+		likes, disk, least = likes*copies, disk*copies, copies
+	}
+	cores, memory, disk := p.Costs.cores(name, likes, reads)/headroom, memory/headroom, disk/headroom
+	machines := ceil(max(cores/p.Machine.Cores, memory/p.Machine.Memory, disk/p.Machine.Disk))
+	return Part{Name: name, Cores: math.Ceil(10*cores) / 10, Machines: max(least, machines), Memory: math.Round(memory), Disk: math.Round(disk)}
+}
+
+func (p *Plan) addParts() {
+	l := p.Load
+	daily := l.Likes / peakToAverage * day
+	// store is a part whose memory is a cache: it takes what its machines have, and needs none more.
+	store := func(name string, cache, disk float64) Part {
+		part := p.part(name, 0, disk)
+		part.Memory = math.Round(min(float64(part.Machines)*p.Machine.Memory, 1e9*float64(part.Machines)+min(cache, disk)))
+		return part
+	}
+	process := func(name string, filter float64) Part {
+		instances := float64(p.part(name, 0, 0).Machines)
+		// A filter beyond its default size is divided between the instances, by filter.users.
+		return p.part(name, instances*instanceBytes+max(filter, instances*min(filter, defaultFilterBytes)), 0)
+	}
+	counters, edges, filter := l.Edges/edgesPerItem, l.Edges, 0.0
+	if p.Tier >= 4 {
+		edges, filter = 0, l.Edges*filterBytes
+	}
+	databases := store(postgres, daily*edgeBytes, (edges+counters)*edgeBytes)
+	databases.Partitions = databases.Machines
+	p.Parts = []Part{process(api, filter), databases}
+	if p.Tier >= 2 {
+		cache := p.part(redis, counters*cachedShare*counterBytes+min(daily, l.Edges)*recentBytes, 0)
+		cache.Partitions = max(cache.Machines, ceil(cache.Cores)) // a master uses one core
+		p.Parts = append(p.Parts, cache)
+	}
+	if p.Tier >= 3 {
+		aggregators, log := process(aggregator, 0), store(kafka, 0, daily*logDays*recordBytes)
+		if p.Tier >= 4 {
+			aggregators.Partitions = max(defaultStripes, partitionsFor(l.Hot))
+		}
+		log.Partitions = max(defaultPartitions, partitionsFor(l.Likes))
+		p.Parts = append(p.Parts, log, aggregators)
+	}
+	if p.Tier >= 4 {
+		p.Parts = append(p.Parts, store(cassandra, daily*edgeBytes*copies, l.Edges*edgeBytes))
+	}
+}
+
+func (p *Plan) checkLimits() {
+	of := func(name string) Part {
+		if i := slices.IndexFunc(p.Parts, func(part Part) bool { return part.Name == name }); i >= 0 {
+			return p.Parts[i]
+		}
+		return Part{}
+	}
+	exceeds := func(what string, needs, has int) bool {
+		if needs > has {
+			p.Exceeds = append(p.Exceeds, fmt.Sprintf("it needs %d %s, and can have %d", needs, what, has))
+		}
+		return needs > has
+	}
+	divisible := func(what string, needs, has int) {
+		if exceeds(what, needs, has) {
+			p.Services = max(p.Services, ceil(float64(needs)/float64(has)))
+		}
+	}
+	stripes, regions := 1, 1
+	if p.Tier >= 4 {
+		stripes = maxStripes
+	}
+	if p.Tier == topTier {
+		regions = p.Load.Regions
+	}
+	if p.Tier < 3 {
+		divisible("Postgres machines", of(postgres).Machines, 1)
+	} else {
+		divisible("Postgres machines", of(postgres).Machines, maxDatabases)
+		divisible("Kafka partitions", of(kafka).Partitions, maxPartitions)
+		divisible("instances", of(api).Machines+of(aggregator).Machines, maxInstances)
+	}
+	// Below tier 3 an item's writes queue for its row, at a similar rate.
+	if exceeds("regions", p.Load.Regions, regions) || exceeds("shards of the busiest item", partitionsFor(p.Load.Hot), stripes) {
+		p.Services = 0
+	}
+}
+
+// partitionsFor returns the power of two of partitions that carries a rate.
+func partitionsFor(rate float64) int {
+	return 1 << ceil(math.Log2(max(1, rate/partitionRate/headroom)))
+}
+
+func ceil(f float64) int { return int(math.Ceil(f)) }
