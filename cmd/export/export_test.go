@@ -118,7 +118,7 @@ func TestInterruptedLeavesNoFile(t *testing.T) {
 	cancel()
 	for path, want := range map[string]string{filepath.Join(dir, "x.csv"): "no file was written", "-": "up to 0 lines"} {
 		o := Options{Path: path, Format: "csv"}
-		sum, err := exportTo(ctx, io.Discard, io.Discard, o, &source{types: likes.DefaultItemTypes(), walker: tier.Walker})
+		sum, err := exportTo(ctx, io.Discard, io.Discard, o, &source{types: likes.DefaultItemTypes(), walker: tier.Walker, ids: tier.IDs})
 		err = explain(ctx, o, sum, err)
 		require.ErrorContains(t, err, want)
 		require.Equal(t, cli.Interrupted, cli.CodeOf(err))

@@ -1,4 +1,7 @@
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { type Browser, expect, type Page } from "@playwright/test";
 import { likectl, type Server, test } from "./server";
 
@@ -96,10 +99,12 @@ test("one script tag on another origin, with votes that exclude each other", asy
   const settings = { embedded: true, counters: { up: vote(10), down: vote(11) }, http: { cors: { origins: ["*"] } } };
   writeFileSync(file, JSON.stringify(settings));
   const server = await serve(["-c", file]);
-  await page.goto(`${server.admin}/healthz`);
-  await page.setContent(`<script src="${server.url}/like-button.js"></script>
+  const html = `<!doctype html><script src="${server.url}/like-button.js"></script>
     <like-button item-type="post" item-id="1" counter="up" label="Like up"></like-button>
-    <like-button item-type="post" item-id="1" counter="down" label="Like down"></like-button>`);
+    <like-button item-type="post" item-id="1" counter="down" label="Like down"></like-button>`;
+  const site = createServer((_, response) => response.setHeader("Content-Type", "text/html").end(html));
+  await once(site.listen(0, "127.0.0.1").unref(), "listening");
+  await page.goto(`http://127.0.0.1:${(site.address() as AddressInfo).port}`);
   await like(page, 0).click();
   await expect(page.getByRole("status").first()).toHaveText("Sign in first.");
 
