@@ -23,7 +23,8 @@ shard_regions() { long -skip 'Flink|Datacenters' ./tiers/tier5; }
 shard_datacenters() { long -run Datacenters ./tiers/tier5; }
 shard_flink() { testcontainers/images/setup.sh likectl/flink:2.2 && long -run Flink ./tiers/tier5; }
 shard_stores() { long ./pkg/store/... ./testcontainers/...; }
-shard_commands() { long $(go list ./... | grep -E '^likectl/(cmd|pkg)(/|$)' | grep -v /pkg/store); }
+shard_ids() { long -run TestTextIDsConform ./cmd/app; }
+shard_commands() { long -skip TestTextIDsConform $(go list ./... | grep -E '^likectl/(cmd|pkg)(/|$)' | grep -v /pkg/store); }
 shard_migrate() { long ./migrate/...; }
 shard_million() {
   LIKECTL_TEST_EVENTS=1000000 long -run TestImportEqualsRecount ./benchmarks/recount &&

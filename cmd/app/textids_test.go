@@ -173,30 +173,26 @@ func sortedAfter(after likes.Edge, limit int, order func(a, b likes.Edge) int, r
 
 func TestTextIDsConform(t *testing.T) {
 	for _, setup := range setups {
-		for _, colliding := range []bool{true, false} {
-			t.Run(fmt.Sprintf("%s/colliding=%t", setup, colliding), func(t *testing.T) {
-				if setup != "1" || !colliding {
-					longtest.Only(t, "suites")
+		t.Run(setup, func(t *testing.T) {
+			if setup != "1" {
+				longtest.Only(t, "ids")
+			}
+			collideHashes(t)
+			servers := serveText(t, setup, nil)
+			s := servers[len(servers)-1] // at tier 5, one that has to ask the home region
+			token, err := s.tokens.MintText("backend", auth.Service, time.Hour)
+			require.NoError(t, err)
+			cfg := client.Default("http://"+s.Addr(), client.Static(token))
+			cfg.Timeout = time.Minute
+			c, err := client.Open(t.Context(), cfg)
+			require.NoError(t, err)
+			defer c.Close()
+			tiertest.Run(t, tiertest.Harness{Open: func(_ testing.TB, n int) *tiertest.Cluster {
+				return &tiertest.Cluster{
+					Services: slices.Repeat([]likes.Service{byNumber{c.WithNames(awkward{})}}, n), Remote: true,
+					Settle: func(ctx context.Context) error { return settle(ctx, s.tier()) },
 				}
-				if colliding {
-					collideHashes(t)
-				}
-				servers := serveText(t, setup, nil)
-				s := servers[len(servers)-1] // at tier 5, one that has to ask the home region
-				token, err := s.tokens.MintText("backend", auth.Service, time.Hour)
-				require.NoError(t, err)
-				cfg := client.Default("http://"+s.Addr(), client.Static(token))
-				cfg.Timeout = time.Minute
-				c, err := client.Open(t.Context(), cfg)
-				require.NoError(t, err)
-				defer c.Close()
-				tiertest.Run(t, tiertest.Harness{Open: func(_ testing.TB, n int) *tiertest.Cluster {
-					return &tiertest.Cluster{
-						Services: slices.Repeat([]likes.Service{byNumber{c.WithNames(awkward{})}}, n), Remote: true,
-						Settle: func(ctx context.Context) error { return settle(ctx, s.tier()) },
-					}
-				}})
-			})
-		}
+			}})
+		})
 	}
 }

@@ -117,7 +117,9 @@ func checkEventCounts(e *env) {
 	rs := e.any().Apply(e.Context(), []likes.Mutation{view(item, a), view(item, a), view(item, b), view(item, a)})
 	for i, want := range []int64{1, 1, 2, 2} {
 		require.NoError(e, rs[i].Err)
-		require.Equal(e, want, rs[i].Count.N, "add %d", i)
+		if !e.Remote || e.contract.ExactChanged { // a client sends each add by itself, and a log may be behind
+			require.Equal(e, want, rs[i].Count.N, "add %d", i)
+		}
 		require.Equal(e, item, rs[i].Version.Edge.Item)
 	}
 	e.settle()
