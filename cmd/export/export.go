@@ -91,7 +91,7 @@ While a server runs on the data folder, export through it with --admin.
 		}
 		if counter != "" {
 			if o.Counter, err = likes.ParseSetCounter(counter); err != nil {
-				return cli.Usagef("--counter: %w", err)
+				return cli.Usagef("--counter: %w; a configured counter needs the file given with -c", err)
 			}
 		}
 		if set.Changed("user") {

@@ -14,7 +14,7 @@ func omitted(ctx context.Context, s store.Transfer) string {
 	const advice = "To copy everything, use likectl backup or likectl migrate.\n"
 	c, err := s.Contents(ctx)
 	if err != nil {
-		return fmt.Sprintf("warning: an export leaves out item visibility, blocks, follows, erasures, views and shares, "+
+		return fmt.Sprintf("warning: an export leaves out item visibility, blocks, follows, erasures, views, shares and other tallies, "+
 			"and whether this store has any could not be checked: %v\n%s", err, advice)
 	}
 	var b strings.Builder
@@ -29,6 +29,7 @@ func omitted(ctx context.Context, s store.Transfer) string {
 		{c.Erasures, "erasures: likes of erased users are accepted again where it is imported"},
 		{c.Views, "views"},
 		{c.Shares, "shares"},
+		{c.Tallies, "configured tallies"},
 	} {
 		if kind.has {
 			b.WriteString("  - " + kind.text + "\n")
@@ -37,5 +38,5 @@ func omitted(ctx context.Context, s store.Transfer) string {
 	if b.Len() == 0 {
 		return ""
 	}
-	return "warning: the export has only likes and saves. It leaves out this store's\n" + b.String() + advice
+	return "warning: the export has only who liked what. It leaves out this store's\n" + b.String() + advice
 }

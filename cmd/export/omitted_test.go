@@ -23,6 +23,7 @@ func TestTheWarningNamesOnlyWhatTheStoreHas(t *testing.T) {
 	for want, c := range map[string]store.Contents{
 		"restricted items": {RestrictedItems: true}, "registered items": {Items: true}, "blocks": {Blocks: true},
 		"follows": {Follows: true}, "erasures": {Erasures: true}, "views": {Views: true}, "shares": {Shares: true},
+		"configured tallies": {Tallies: true},
 	} {
 		require.Regexp(t, `store's\n  - `+want+`.*\nTo copy everything`, omitted(t.Context(), holding{contents: c}))
 	}

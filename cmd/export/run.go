@@ -110,6 +110,9 @@ func write(ctx context.Context, out, errOut io.Writer, o Options, s *source) (ex
 
 // explain says what is left of an export that failed, and what to do.
 func explain(ctx context.Context, o Options, sum export.Summary, err error) error {
+	if cli.CodeOf(err) == cli.Usage { // it was refused before it began
+		return err
+	}
 	left := "no file was written"
 	if o.Path == "-" {
 		left = fmt.Sprintf("standard output got a part, up to %d lines", sum.Edges)

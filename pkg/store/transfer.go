@@ -30,13 +30,15 @@ type Contents struct {
 	Erasures bool `json:"erasures"`
 	Views    bool `json:"views"`
 	Shares   bool `json:"shares"`
+	// Tallies are those of the configuration.
+	Tallies bool `json:"tallies"`
 }
 
 // Or returns the contents of two stores together.
 func (c Contents) Or(o Contents) Contents {
 	return Contents{
 		c.RestrictedItems || o.RestrictedItems, c.Items || o.Items, c.Blocks || o.Blocks, c.Follows || o.Follows,
-		c.Erasures || o.Erasures, c.Views || o.Views, c.Shares || o.Shares,
+		c.Erasures || o.Erasures, c.Views || o.Views, c.Shares || o.Shares, c.Tallies || o.Tallies,
 	}
 }
 

@@ -11,11 +11,12 @@ import (
 )
 
 const (
-	// Level 1 is public, state 1 live; the counters 2 and 3 are views and shares.
+	// Level 1 is public, state 1 live; the counters 2 and 3 are views and shares, those from 192 configured tallies.
 	contentsSQL = `
 select exists(select from items where level <> 1 or state <> 1 or hide_counts), exists(select from items),
 	exists(select from blocks) or exists(select from item_blocks), exists(select from follows), exists(select from erasures),
-	exists(select from counters where counter = 2 and count > 0), exists(select from counters where counter = 3 and count > 0)`
+	exists(select from counters where counter = 2 and count > 0), exists(select from counters where counter = 3 and count > 0),
+	exists(select from counters where counter >= 192 and count > 0)`
 
 	// $6 is the time that stands for a total of 0; see [store.StartingTotal]. Counters
 	// are locked in key order, as every writer locks them.
@@ -45,7 +46,7 @@ var _ store.Transfer = (*Store)(nil)
 // Contents implements [store.Transfer].
 func (s *Store) Contents(ctx context.Context) (c store.Contents, err error) {
 	err = s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, contentsSQL).Scan(&c.RestrictedItems, &c.Items, &c.Blocks, &c.Follows, &c.Erasures, &c.Views, &c.Shares)
+		return tx.QueryRow(ctx, contentsSQL).Scan(&c.RestrictedItems, &c.Items, &c.Blocks, &c.Follows, &c.Erasures, &c.Views, &c.Shares, &c.Tallies)
 	})
 	if err != nil {
 		return c, s.readErr("look at what the store holds", err)

@@ -9,13 +9,14 @@ import (
 )
 
 const (
-	// Level 1 is public, state 1 live; the counters 2 and 3 are views and shares.
+	// Level 1 is public, state 1 live; the counters 2 and 3 are views and shares, those from 192 configured tallies.
 	selectContents statement = `SELECT
 		EXISTS (SELECT 1 FROM items WHERE level <> 1 OR state <> 1 OR hide_counts), EXISTS (SELECT 1 FROM items),
 		EXISTS (SELECT 1 FROM blocks) OR EXISTS (SELECT 1 FROM item_blocks),
 		EXISTS (SELECT 1 FROM follows), EXISTS (SELECT 1 FROM erasures),
 		EXISTS (SELECT 1 FROM counters WHERE counter = 2 AND count > 0),
-		EXISTS (SELECT 1 FROM counters WHERE counter = 3 AND count > 0)`
+		EXISTS (SELECT 1 FROM counters WHERE counter = 3 AND count > 0),
+		EXISTS (SELECT 1 FROM counters WHERE counter >= 192 AND count > 0)`
 
 	selectStartingTotal statement = `SELECT at FROM tally_events WHERE counter = ? AND item_type = ? AND item_id = ? AND event_id = ?`
 	upsertStartingTotal statement = `INSERT INTO tally_events (counter, item_type, item_id, event_id, at) VALUES (?, ?, ?, ?, ?)
@@ -30,7 +31,7 @@ var _ store.Transfer = (*Store)(nil)
 func (s *Store) Contents(ctx context.Context) (c store.Contents, err error) {
 	err = s.read(ctx, "look at what the store holds", func(r *conn) error {
 		return r.query(ctx, selectContents, 1, func(v []driver.Value) {
-			for i, has := range []*bool{&c.RestrictedItems, &c.Items, &c.Blocks, &c.Follows, &c.Erasures, &c.Views, &c.Shares} {
+			for i, has := range []*bool{&c.RestrictedItems, &c.Items, &c.Blocks, &c.Follows, &c.Erasures, &c.Views, &c.Shares, &c.Tallies} {
 				*has = number(v[i]) != 0
 			}
 		})

@@ -54,6 +54,8 @@ func RunTransfer(t *testing.T, s Transferring) {
 		imports.Go(func() error { _, err := s.SetStartingTotals(ctx, totals); return err })
 	}
 	expect(&want.Shares, imports.Wait())
+	_, err = s.SetStartingTotals(ctx, []store.StartingTotal{{Key: store.Key{Counter: likes.ConfiguredCounter(likes.MinCounterID, true), Item: item}, N: 1}})
+	expect(&want.Tallies, err)
 	count := func() int64 {
 		rows := make([]store.CountRow, 1)
 		require.NoError(t, s.Counts(ctx, likes.Views, []likes.Item{item}, rows))
