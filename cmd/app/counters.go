@@ -21,19 +21,9 @@ func (t *Tier) checkCounters(ctx context.Context, cfg config.Config, register bo
 	if err != nil {
 		return err
 	}
-	var added []tables.Row
-	for name, c := range cfg.Counters {
-		row := tables.Row{N: [9]int64{int64(c.Stored())}, Bytes: name}
-		for _, other := range stored {
-			if was := likes.Counter(other.N[0]); other != row && (other.Bytes == name || was.ID() == c.ID) { //nolint:gosec // as it was stored
-				return cli.Usagef("counters.%s contradicts the store, where %s is a %s with the id %d; nothing was changed; "+
-					"keep a counter's name, id and kind, and give a new one a name and an id that were never used",
-					name, other.Bytes, map[bool]string{true: "set", false: "tally"}[was.IsSet()], was.ID())
-			}
-		}
-		if !slices.Contains(stored, row) {
-			added = append(added, row)
-		}
+	added, err := NewCounters(cfg, stored, "the store")
+	if err != nil {
+		return err
 	}
 	for _, row := range stored {
 		likes.DeclareCounter(likes.Counter(row.N[0]), row.Bytes) //nolint:gosec // as it was stored
@@ -42,6 +32,25 @@ func (t *Tier) checkCounters(ctx context.Context, cfg config.Config, register bo
 		return nil
 	}
 	return db.Write(ctx, tables.Batch{Table: tables.CounterTypes, Put: added})
+}
+
+// NewCounters returns the configured counters that are not among the rows of a store or a backup.
+// It refuses those that contradict a row.
+func NewCounters(cfg config.Config, stored []tables.Row, where string) (added []tables.Row, err error) {
+	for name, c := range cfg.Counters {
+		row := tables.Row{N: [9]int64{int64(c.Stored())}, Bytes: name}
+		for _, other := range stored {
+			if was := likes.Counter(other.N[0]); other != row && (other.Bytes == name || was.ID() == c.ID) { //nolint:gosec // as it was stored
+				return nil, cli.Usagef("counters.%s contradicts %s, where %s is a %s with the id %d; nothing was changed; "+
+					"keep a counter's name, id and kind, and give a new one a name and an id that were never used",
+					name, where, other.Bytes, map[bool]string{true: "set", false: "tally"}[was.IsSet()], was.ID())
+			}
+		}
+		if !slices.Contains(stored, row) {
+			added = append(added, row)
+		}
+	}
+	return added, nil
 }
 
 func apiCounters(cfg config.Config) (all []httpapi.Counter) {

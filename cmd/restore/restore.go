@@ -160,6 +160,9 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	if err := backup.SameTypes(sum.Header.ItemTypes, configured, "items.types of the configuration"); err != nil {
 		return "", unchanged(ctx, err)
 	}
+	if _, err := app.NewCounters(o.config, sum.CounterTypes, "the backup"); err != nil {
+		return "", err
+	}
 	if o.dryRun && app.RequireStore(o.config) != nil {
 		return "a new data folder, " + o.config.Data, nil
 	}

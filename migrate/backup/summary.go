@@ -23,10 +23,16 @@ type Summary struct {
 	Tombstones int64 `json:"tombstones"`
 	Views      int64 `json:"views"`
 	Shares     int64 `json:"shares"`
-	Items      int64 `json:"items"`
-	Blocks     int64 `json:"blocks"`
-	Follows    int64 `json:"follows"`
-	Erasures   int64 `json:"erasures"`
+	// Reactions and Tallies are the totals of the configured counters.
+	Reactions int64 `json:"reactions"`
+	Tallies   int64 `json:"tallies"`
+	Items     int64 `json:"items"`
+	Blocks    int64 `json:"blocks"`
+	Follows   int64 `json:"follows"`
+	Erasures  int64 `json:"erasures"`
+
+	// CounterTypes are the rows of that table.
+	CounterTypes []tables.Row `json:"-"`
 }
 
 func (s *Summary) count(t *tables.Table, rows []tables.Row) {
@@ -41,6 +47,8 @@ func (s *Summary) count(t *tables.Table, rows []tables.Row) {
 		s.Follows += n
 	case tables.Erasures:
 		s.Erasures += n
+	case tables.CounterTypes:
+		s.CounterTypes = append(s.CounterTypes, rows...)
 	case tables.Edges:
 		for _, r := range rows {
 			switch e := tables.EdgeOf(r); {
@@ -50,14 +58,19 @@ func (s *Summary) count(t *tables.Table, rows []tables.Row) {
 				s.Saves++
 			case e.Counter == likes.Likes:
 				s.Likes++
+			default:
+				s.Reactions++
 			}
 		}
 	case tables.Counters:
 		for _, r := range rows {
-			if c := tables.CountOf(r); c.Counter == likes.Shares {
+			switch c := tables.CountOf(r); {
+			case c.Counter == likes.Shares:
 				s.Shares += c.N
-			} else if c.Counter == likes.Views {
+			case c.Counter == likes.Views:
 				s.Views += c.N
+			case c.Counter.IsTally():
+				s.Tallies += c.N
 			}
 		}
 	}
@@ -82,6 +95,10 @@ func Check(r io.Reader, p *Progress) (Summary, error) {
 
 // String lists the contents for people.
 func (s Summary) String() string {
-	return fmt.Sprintf("likes %d, saves %d, undone %d, views %d, shares %d, items %d, blocks %d, follows %d, erased users %d",
+	text := fmt.Sprintf("likes %d, saves %d, undone %d, views %d, shares %d, items %d, blocks %d, follows %d, erased users %d",
 		s.Likes, s.Saves, s.Tombstones, s.Views, s.Shares, s.Items, s.Blocks, s.Follows, s.Erasures)
+	if s.Reactions+s.Tallies > 0 {
+		text += fmt.Sprintf(", other reactions %d, other tallies %d", s.Reactions, s.Tallies)
+	}
+	return text
 }
