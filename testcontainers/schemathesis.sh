@@ -69,6 +69,7 @@ import collections, json, sys
 
 spec = json.load(open(sys.argv[1]))
 seen = {f"{method.upper()} {path}": collections.Counter() for path, item in spec["paths"].items() for method in item}
+del seen["GET /v1/stream"], seen["GET /v1/ws"]
 for file in sys.argv[2:]:
     for line in open(file):
         recorder = json.loads(line).get("ScenarioFinished", {}).get("recorder", {})
@@ -85,8 +86,9 @@ if never:
 END
 }
 
-generate user openapi "$user" 0.05 --exclude-path '/v1/likes:batch' --exclude-tag catalog
-generate service typed "$service" 0.9 --exclude-tag catalog
+streams=(--exclude-path /v1/stream --exclude-path /v1/ws) # they never end; pkg/httpapi tests them
+generate user openapi "$user" 0.05 --exclude-path '/v1/likes:batch' --exclude-tag catalog "${streams[@]}"
+generate service typed "$service" 0.9 --exclude-tag catalog "${streams[@]}"
 # The catalog comes last, since it deletes and hides the items that the others ask for. Few of its generated requests are
 # valid, so more are generated until each operation has had one. Whatever is found ends the run at once.
 for round in 1 2 3 4; do

@@ -42,6 +42,13 @@ func TestLike_StatusesCountsAndRepeats(t *testing.T) {
 	}
 }
 
+func TestLike_OfAnotherCounterHasTheSameMembers(t *testing.T) {
+	f := newFixture(t)
+	a := f.do(f.request("POST", "/v1/like", `{"item_id":"1","item_type":"post","counter":"saves"}`, f.token(1, auth.User)))
+	require.Equal(t, `{"status":"liked","count":1,"count_formatted":"1","user_liked":true,"changed":true}`, a.raw)
+	require.Contains(t, f.do(f.request("POST", "/v1/save", `{"item_id":"1","item_type":"post"}`, f.token(1, auth.User))).raw, "already_saved")
+}
+
 func TestLike_WithoutExactChangedSaysNothingAboutIt(t *testing.T) {
 	f := newFixture(t, func(c *Config) { c.Service = inexact{c.Service} })
 	require.NotContains(t, f.like("POST", 1, "1").body, "changed")

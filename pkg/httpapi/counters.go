@@ -39,7 +39,7 @@ func parseViewCounter(name string) (likes.Counter, error) {
 
 // all returns the built-in and the configured counters.
 func (cs counters) all() []likes.Counter {
-	all := []likes.Counter{likes.Likes, likes.Saves, likes.Views, likes.Shares}
+	all := append(make([]likes.Counter, 0, 4+len(cs)), likes.Likes, likes.Saves, likes.Views, likes.Shares)
 	for _, c := range cs {
 		all = append(all, c.Counter)
 	}

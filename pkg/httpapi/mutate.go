@@ -48,6 +48,7 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 		if r.Outcome == likes.Accepted {
 			c.status = http.StatusAccepted
 		}
+		m.Edge.Counter = counter // a route answers in its own words, whichever counter the body names
 		c.out = a.appendResult(c.out, m, r, sight.CountsShown)
 		return nil
 	}

@@ -24,7 +24,7 @@ func (a *API) stream(_ context.Context, c *call) error {
 		return err
 	}
 	h := c.w.Header()
-	return c.watch(body, func() {
+	return c.watch(body, func() { //nolint:contextcheck // a stream outlives its request
 		h["Content-Type"], h["Connection"], h["X-Accel-Buffering"] = []string{"text/event-stream"}, closing, []string{"no"}
 	}, func(ctx context.Context, f *feed, out *wire) {
 		out.WriteHeader(http.StatusOK)
@@ -81,6 +81,7 @@ func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 	request, caller := c.r.Clone(context.WithoutCancel(ctx)), c.caller
 	// The library admits pages of the API's own host; CORS has admitted any others.
 	options := &websocket.AcceptOptions{Subprotocols: []string{protocol}, InsecureSkipVerify: c.w.Header().Get("Access-Control-Allow-Origin") != ""}
+	//nolint:contextcheck // a stream outlives its request
 	return c.watch(body, func() { c.status = http.StatusSwitchingProtocols }, func(ctx context.Context, f *feed, out *wire) {
 		socket, err := websocket.Accept(out, request, options)
 		if err != nil {

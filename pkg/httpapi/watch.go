@@ -141,13 +141,14 @@ func (f *feed) look(ctx context.Context, r *round) (look []visibility.Decision, 
 	var items []likes.Item
 	var at []int
 	for i, t := range f.topics {
-		one, decided := r.items[t], false
+		one := r.items[t]
 		if one == nil {
 			continue
 		}
 		if !found && f.viewerText != "" && one.audience.Personal() {
 			failed[i] = r.viewersErr
 		}
+		var decided bool
 		if look[i], decided = one.audience.Decide(viewer); !decided {
 			items, at = append(items, one.item), append(at, i)
 		}

@@ -1,0 +1,206 @@
+package httpapi
+
+import (
+	"context"
+
+	"likectl/pkg/cursor"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	pages "likectl/pkg/listing"
+)
+
+// defaultPage is the number of likers in a page unless the client says.
+const defaultPage = 100
+
+// maxCursor is the longest cursor that is looked at.
+const maxCursor = 1024
+
+// listing is which page of which relation a call asks for.
+type listing struct {
+	counter likes.Counter
+	from    likes.Cursor
+	limit   int
+	latest  bool
+	// seen are the version tokens of the call.
+	seen []likes.Version
+}
+
+// in returns the context in which the page is asked for.
+func (l *listing) in(ctx context.Context) context.Context {
+	if len(l.seen) > 0 {
+		return pages.Exact(ctx, l.seen...)
+	}
+	return ctx
+}
+
+// listing reads what all listings ask alike.
+func (c *call) listing(q *query) (l listing, err error) {
+	if l.counter, err = q.counter(); err != nil {
+		return l, err
+	}
+	if l.from, l.limit, err = q.page(); err != nil {
+		return l, err
+	}
+	order, given := q.get("order")
+	if l.latest = order == "latest"; given && !l.latest && order != "id" {
+		return l, likes.Errorf(likes.ErrInvalid, "order: %q is unknown, want id or latest", clip([]byte(order)))
+	}
+	l.seen, err = c.seen()
+	return l, err
+}
+
+// page asks for a page, and again while it cannot show yet what the caller has seen.
+func (c *call) page(ctx context.Context, l *listing, ask func(context.Context) error) error {
+	w := c.waiter(l.seen)
+	defer w.stop()
+	ctx = pages.Noting(l.in(ctx), &c.stale)
+	whole := make([]likes.Item, 1) // it has one answer, whatever is in it
+	return reached(ctx, w, whole, func([]likes.Item) []error { return []error{ask(ctx)} }, func(err error) error { return err })[0]
+}
+
+// likers answers GET /v1/likers.
+func (a *API) likers(ctx context.Context, c *call) error {
+	q, err := c.query("item_id", "item_type", "type", "counter", "cursor", "limit", "order", "user_id")
+	if err != nil {
+		return err
+	}
+	item, err := q.item(&a.cfg.Types)
+	if err != nil {
+		return err
+	}
+	viewer, err := q.viewer(c)
+	if err != nil {
+		return err
+	}
+	l, err := c.listing(&q)
+	if err != nil {
+		return err
+	}
+	sight, err := c.findAndSee(ctx, &viewer, &item)
+	if err != nil {
+		return err
+	}
+	if !sight.CountsShown { // whoever can count the list knows the number
+		c.out = append(c.out, `{"hidden":true,"likers":[],"next_cursor":""}`...)
+		return nil
+	}
+	var page []likes.Member
+	var next likes.Cursor
+	err = c.page(ctx, &l, func(ctx context.Context) (err error) {
+		page, next, err = a.shownLikers(ctx, &l, item, viewer)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if page, err = c.spell(ctx, ids.Users, page); err != nil {
+		return err
+	}
+	c.appendPage(`{"likers":[`, page, next, func(b []byte, m likes.Member) []byte {
+		return c.appendUser(append(b, `"user_id":`...), m.Edge.User)
+	})
+	return nil
+}
+
+// shownLikers returns the next likers without those whom a block keeps from the viewer.
+// Such a page is filled up, and ends behind somebody who is in it: a cursor, or an empty
+// page between two people, would name who is not.
+func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, viewer likes.UserID) (shown []likes.Member, next likes.Cursor, err error) {
+	read := func(from likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
+		return a.cfg.Service.Likers(ctx, l.counter, item, from, limit)
+	}
+	if l.latest {
+		read = a.latestLikers(ctx, l, item)
+	}
+	for from, limit := l.from, l.limit; ; {
+		page, more, err := read(from, limit)
+		if err != nil {
+			return nil, "", err
+		}
+		all := len(page)
+		if page, err = a.unblocked(ctx, viewer, page); err != nil {
+			return nil, "", err
+		}
+		if from == l.from && len(page) == all {
+			return page, more, nil
+		}
+		if shown = append(shown, page...); len(shown) > l.limit {
+			if shown = shown[:l.limit]; l.latest {
+				return shown, cursor.Latest(likes.Edge{Counter: l.counter, Item: item}, shown[l.limit-1]), nil
+			}
+			return shown, cursor.Likers(l.counter, item, shown[l.limit-1].Edge.User), nil
+		}
+		if more == "" {
+			return shown, "", nil
+		}
+		from, limit = more, max(l.limit, defaultPage)
+	}
+}
+
+// likedBy answers GET /v1/me/likes.
+func (a *API) likedBy(ctx context.Context, c *call) error {
+	q, err := c.query("user_id", "counter", "cursor", "limit", "order")
+	if err != nil {
+		return err
+	}
+	named, err := q.id(ids.Users, "user_id", false)
+	if err != nil {
+		return err
+	}
+	user, err := c.actor(likes.UserID(named))
+	if err != nil {
+		return err
+	}
+	l, err := c.listing(&q)
+	if err != nil {
+		return err
+	}
+	if user, err = c.findUser(ctx, user); err != nil {
+		return err
+	}
+	var page []likes.Member
+	var next likes.Cursor
+	err = c.page(ctx, &l, func(ctx context.Context) (err error) {
+		if l.latest {
+			page, next, err = a.latestLikes(ctx, &l, user)(l.from, l.limit)
+		} else {
+			page, next, err = a.cfg.Service.LikedBy(ctx, l.counter, user, l.from, l.limit)
+		}
+		return err
+	})
+	if err == nil {
+		page, err = c.spell(ctx, ids.Items, page)
+	}
+	if err != nil {
+		return err
+	}
+	if page, err = a.seen(ctx, c, user, page); err != nil {
+		return err
+	}
+	c.appendPage(`{"likes":[`, page, next, func(b []byte, m likes.Member) []byte {
+		b = c.appendItem(append(b, `"item_id":`...), m.Edge.Item.ID)
+		b = append(append(b, `,"item_type":"`...), a.cfg.Types.Name(m.Edge.Item.Type)...)
+		return append(b, '"')
+	})
+	return nil
+}
+
+// appendPage appends a page of a listing: of each member what name appends, and
+// when its like began.
+func (c *call) appendPage(head string, page []likes.Member, next likes.Cursor, name func([]byte, likes.Member) []byte) {
+	b := c.out
+	b = append(b, head...)
+	for i, m := range page {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = name(append(b, '{'), m)
+		if b = append(b, `,"liked_at":`...); m.Dated() {
+			b = appendTime(b, m.LikedAt)
+		} else {
+			b = append(b, "null"...)
+		}
+		b = append(b, '}')
+	}
+	c.out = append(appendString(append(b, `],"next_cursor":`...), string(next)), '}')
+}
