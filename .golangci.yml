@@ -340,6 +340,10 @@ linters:
       - path: _test\.go$
         linters: [forbidigo]
         text: fmt\.Print
+      # It is the argument of require.EventuallyWithT.
+      - path: _test\.go$
+        linters: [forbidigo]
+        text: assert\.CollectT
       # A test's slices need no size.
       - path: (_test\.go|test/[^/]+\.go)$
         linters: [prealloc]

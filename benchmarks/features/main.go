@@ -122,7 +122,7 @@ func (s *server) like(ctx context.Context, n int, edge func(i int) (user, item s
 }
 
 func measureLikes(ctx context.Context) error {
-	fmt.Println("processor time of a like  known ids  a new user each")
+	_, _ = fmt.Fprintln(os.Stdout, "processor time of a like  known ids  a new user each")
 	for _, run := range []struct {
 		name, user, item string
 		env              []string
@@ -146,7 +146,7 @@ func measureLikes(ctx context.Context) error {
 					return err
 				}
 			}
-			fmt.Printf("%-24s  %6d µs  %12d µs\n", run.name, costs[1].Microseconds(), costs[2].Microseconds())
+			_, _ = fmt.Fprintf(os.Stdout, "%-24s  %6d µs  %12d µs\n", run.name, costs[1].Microseconds(), costs[2].Microseconds())
 			return nil
 		})
 		if err != nil {
@@ -178,7 +178,7 @@ func (s *server) measureWatchers(ctx context.Context) error {
 	}
 	_, empty := s.usage()
 	for range *watchers {
-		response, err := s.send(ctx, http.MethodGet, "/v1/stream?item_type=post&item_ids=1", "")
+		response, err := s.send(ctx, http.MethodGet, "/v1/stream?item_type=post&item_ids=1", "") //nolint:bodyclose // its reader does
 		if err != nil {
 			return err
 		}
@@ -196,7 +196,7 @@ func (s *server) measureWatchers(ctx context.Context) error {
 	share, err := hot()
 	_, resident := s.usage()
 	rate := float64(messages.Load()) / time.Since(began).Seconds()
-	fmt.Printf("no watchers: %.1f %% of a core, %d MB\n", alone, empty>>20)
-	fmt.Printf("%d watchers: %.1f %% of a core, %d MB, %.0f messages a second, %.2f for each\n", *watchers, share, resident>>20, rate, rate/float64(*watchers))
+	_, _ = fmt.Fprintf(os.Stdout, "no watchers: %.1f %% of a core, %d MB\n", alone, empty>>20)
+	_, _ = fmt.Fprintf(os.Stdout, "%d watchers: %.1f %% of a core, %d MB, %.0f messages a second, %.2f for each\n", *watchers, share, resident>>20, rate, rate/float64(*watchers))
 	return err
 }

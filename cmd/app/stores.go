@@ -133,7 +133,7 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 		return asUsage(err)
 	}
 	t.opened.Push("tier", t.Tier.Close)
-	if err := t.openIDs(cfg); err != nil { //nolint:contextcheck // its flushes outlive the callers; Close ends them
+	if err := t.openIDs(cfg); err != nil {
 		return err
 	}
 	if o.Serve && cfg.Needs().Cache && t.shared == nil {

@@ -60,8 +60,10 @@ the runs replace.`,
 		switch {
 		case load.Likes+load.Reads == 0:
 			return cli.Usagef("give the load with --likes, --reads and --edges, such as --likes 5K --reads 50K --edges 1B")
-		case load.Likes > 100e6 || load.Hot > load.Likes:
-			return cli.Usagef("want --likes up to 100M, and --hot up to --likes")
+		case load.Likes > 100e6:
+			return cli.Usagef("want --likes up to 100M")
+		case load.Hot > load.Likes:
+			return cli.Usagef("want --hot up to --likes, of which it is a part")
 		case load.Regions < 1 || load.Regions > config.MaxRegions:
 			return cli.Usagef("--regions is %d, want 1 to %d", load.Regions, config.MaxRegions)
 		case machine.Cores < 0.1 || machine.Memory < 1e9 || machine.Disk < 1e9:
@@ -184,7 +186,7 @@ func (q *quantity) Type() string   { return "NUMBER" }
 func (q *quantity) String() string { return scaled(float64(*q), "", "K", "M", "G", "T") }
 
 func (q *quantity) Set(text string) error {
-	exponents := strings.NewReplacer("K", "e3", "M", "e6", "B", "e9", "G", "e9", "T", "e12")
+	exponents := strings.NewReplacer(" ", "", "GB", "e9", "TB", "e12", "K", "e3", "M", "e6", "B", "e9", "G", "e9", "T", "e12")
 	n, err := strconv.ParseFloat(exponents.Replace(strings.ToUpper(text)), 64)
 	if err != nil || math.IsNaN(n) || n < 0 || n > 1e15 {
 		return errors.New("want a number from 0 to 1000T, such as 500, 20K or 1.5B")

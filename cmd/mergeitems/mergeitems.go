@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -123,6 +124,9 @@ func (r *report) print(w io.Writer, output cli.Output) error {
 	last := fmt.Sprintf("%s is merged into %s and deleted", r.From, r.Into)
 	if r.DryRun {
 		last = "nothing was changed: this was a dry run. Without --dry-run it is done at once and cannot be undone"
+	}
+	if !slices.ContainsFunc(r.Counters, func(m itemmerge.Moved) bool { return m.Added+m.Both > 0 }) {
+		last += fmt.Sprintf("\nnote: %s has nothing to move: check the id. PUT /v1/items restores an item that was deleted by mistake", r.From)
 	}
 	if err := cli.PrintTable(w, rows); err != nil {
 		return err

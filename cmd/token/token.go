@@ -109,6 +109,8 @@ func (f *flags) options(given func(string) bool) (Options, error) {
 	user, err := likes.ParseID(f.user)
 	if o.User = likes.UserID(user); cfg.IDs.Text().Users {
 		o.Name, err = f.user, ids.Check(f.user)
+	} else if err != nil {
+		err = fmt.Errorf("%w; for text ids, give the server's file with -c or set LIKECTL_IDS_USERS=text", err)
 	}
 	if err != nil {
 		return Options{}, cli.Usagef("--user: %w", err)

@@ -63,7 +63,7 @@ func Check(text string) error {
 	case text == "" || len(text) > MaxLength:
 		return likes.Errorf(likes.ErrInvalid, "an id has %d bytes, want 1 to %d", len(text), MaxLength)
 	case strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f || r == utf8.RuneError }):
-		return likes.Errorf(likes.ErrInvalid, "%.40q is not an id: want UTF-8 without control characters", text)
+		return likes.Errorf(likes.ErrInvalid, "%.40q is not an id: want UTF-8 without control characters or U+FFFD", text)
 	}
 	return nil
 }

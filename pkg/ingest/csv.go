@@ -60,7 +60,7 @@ func (d *delimited) next(r *record) error {
 			continue
 		case isComment(line):
 			// A row may begin with # too: a hashtag, or a spreadsheet's #N/A.
-			if cells, _ := split(nil, line, d.separator); d.list || len(cells) != len(d.fields) {
+			if cells := split(line, d.separator); d.list || len(cells) != len(d.fields) {
 				continue
 			}
 		}
@@ -133,11 +133,13 @@ const (
 	unclosed
 )
 
-// split appends the cells of a row. They are parts of the row: doubled quotes stay doubled.
-func split(cells [][]byte, row []byte, separator string) ([][]byte, quoting) {
-	return splitCells(cells, row, separator, false)
+// split returns the cells of a row.
+func split(row []byte, separator string) [][]byte {
+	cells, _ := splitCells(nil, row, separator, false)
+	return cells
 }
 
+// splitCells appends the cells of a row. They are parts of the row: doubled quotes stay doubled.
 func splitCells(cells [][]byte, row []byte, separator string, keepQuotes bool) ([][]byte, quoting) {
 	sep, state := []byte(separator), closed
 	if separator == " " {

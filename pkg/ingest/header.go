@@ -121,7 +121,7 @@ func isData(line []byte, l Layout, s *schema) bool {
 		return false
 	}
 	for _, sep := range l.separators() {
-		cells, _ := split(nil, line, sep)
+		cells := split(line, sep)
 		if sep == " " && len(cells) > 0 && !isNumber(cells[0]) {
 			continue
 		}
@@ -145,7 +145,7 @@ func isNumber(cell []byte) bool {
 
 func headerNames(line []byte, sep string) []string {
 	// Some tools write the header as a comment.
-	cells, _ := split(nil, bytes.TrimPrefix(line, []byte{'#'}), sep)
+	cells := split(bytes.TrimPrefix(line, []byte{'#'}), sep)
 	names := make([]string, len(cells))
 	for i, cell := range cells {
 		names[i] = columnName(cell)
@@ -194,7 +194,7 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 		if sep == " " && s.usersOnly && l.Separator == "" { // "1 234" may be one number
 			continue
 		}
-		cells, _ := split(nil, line, sep)
+		cells := split(line, sep)
 		names := make([]string, len(cells))
 		fields, err := s.match(names)
 		score := min(len(cells), 99)

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -46,6 +47,8 @@ func parseID(text []byte) (int64, error) {
 		return 0, fmt.Errorf("%w; it was saved as a floating-point number and may have lost digits, so export the column again as text", err)
 	case grouped.Match(text):
 		return 0, fmt.Errorf("%w; save the column without thousands separators or decimals", err)
+	case bytes.ContainsFunc(text, unicode.IsLetter):
+		return 0, fmt.Errorf("%w; if your ids are text, set ids.users or ids.items to text in the file given with -c", err)
 	default:
 		return 0, err
 	}

@@ -70,7 +70,7 @@ func CheckSet(c Counter) error {
 	case c.IsSet():
 		return nil
 	case c.IsTally():
-		return Errorf(ErrInvalid, "%v is not a set counter but a tally: a sum of events, without users or edges; want likes or saves", c)
+		return Errorf(ErrInvalid, "%v is not a set counter but a tally: a sum of events, without users or edges; want a set, such as likes", c)
 	default:
 		return Errorf(ErrInvalid, "counter %d is not a set counter: there is none of that number", int(c))
 	}

@@ -106,11 +106,12 @@ func (c Counter) String() string {
 		return "shares"
 	case Saves:
 		return "saves"
+	default:
+		if name, ok := declaredNames()[c]; ok {
+			return name
+		}
+		return "counter " + strconv.Itoa(int(c))
 	}
-	if name, ok := declaredNames()[c]; ok {
-		return name
-	}
-	return "counter " + strconv.Itoa(int(c))
 }
 
 func counterNamed(name string) Counter {
@@ -128,7 +129,7 @@ func counterNamed(name string) Counter {
 }
 
 func unknownCounter(name string, builtIn, all []Counter) error {
-	var names []string
+	names := make([]string, 0, len(all))
 	for _, c := range append(builtIn, all[len(builtIn):]...) {
 		names = append(names, c.String())
 	}
