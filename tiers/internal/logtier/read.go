@@ -135,7 +135,7 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	}
 	for n, v := range s.getCounts(ctx, ask) {
 		i := at[n]
-		if v.Err == nil && v.Present && s.current(s.cluster(keys[i].Item), v.CellValue) && !s.older(keys[i], v.CellValue) {
+		if v.Err == nil && v.Present && s.ofEpoch(s.cluster(keys[i].Item), v.CellValue) && !s.older(keys[i], v.CellValue) {
 			c := count{CellValue: v.CellValue, asOf: s.asOf(before[n], s.group(keys[i].Item), v.CellValue)}
 			out[i].Value = s.counts.Offer(keys[i], c, began)
 		} else {
@@ -225,7 +225,7 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (co
 	}
 	began, before := time.Now(), s.sightOfCell(cluster, part)
 	v := s.getCounts(ctx, []store.CellKey{cellOf(k)})[0]
-	if v.Err != nil || !v.Present || !s.current(cluster, v.CellValue) || s.older(k, v.CellValue) || !s.past(own, v.CellValue) {
+	if v.Err != nil || !v.Present || !s.ofEpoch(cluster, v.CellValue) || s.older(k, v.CellValue) || !s.past(own, v.CellValue) {
 		return count{}, false
 	}
 	c := s.counts.Offer(k, count{CellValue: v.CellValue, asOf: s.asOf(before, part, v.CellValue)}, began)

@@ -58,6 +58,23 @@ func TestCounts_NeverOlderThanTheOneBefore(t *testing.T) {
 	})
 }
 
+// After a move, the target publishes counts before every instance has the new map. One that took
+// such a count would go back to the source's frozen one as soon as it missed the cache.
+func TestCounts_AnEntryOfAnUnknownEpochIsAMiss(t *testing.T) {
+	t.Parallel()
+	onBench(t, false, func(t *testing.T, b *bench) {
+		e := edgeOf(1, 1)
+		tok := b.do(likes.Set, e).Version
+		b.apply()
+		for _, seen := range [][]likes.Version{nil, {tok}} {
+			<-time.After(longer)
+			b.cell(e.Item, store.CellValue{Epoch: 2, Version: 9, N: 74})
+			b.tell()
+			require.EqualValues(t, 1, b.count(e.Item, seen...).N)
+		}
+	})
+}
+
 // A cached count serves a token if it is past the token's offset, and is believed.
 func TestCounts_WithATokenFromTheCacheOrTheSnapshot(t *testing.T) {
 	t.Parallel()

@@ -141,4 +141,11 @@ func (s *Service) current(cluster int, v store.CellValue) bool {
 	return int64(v.Epoch) >= s.beats[cluster].epoch.Load()
 }
 
+// ofEpoch says whether a cache entry is of the epoch that this instance knows of its database. A
+// later one may come from a database that the item has moved to, and be ahead of what this instance
+// reads until it has the new map.
+func (s *Service) ofEpoch(cluster int, v store.CellValue) bool {
+	return int64(v.Epoch) == s.beats[cluster].epoch.Load()
+}
+
 func (s *Service) newEpoch(cluster int, e likes.Epoch) { raise(&s.beats[cluster].epoch, int64(e)) }
