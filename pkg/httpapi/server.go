@@ -163,8 +163,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		return fmt.Errorf("stop serving: %w", err)
 	}
 	if err := s.fast.ShutdownWithContext(ctx); err != nil {
-		s.cut()
-		conns.closeAll()
+		conns.closeAll() // before the handlers are cancelled, or one could still answer
 		return fmt.Errorf("stop serving: requests still in flight were cut off: %w", err)
 	}
 	return nil
