@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"likectl/cmd/cli"
 	"likectl/migrate"
 	"likectl/pkg/dashboard"
 	"likectl/pkg/telemetry"
@@ -40,7 +41,7 @@ func shellPath(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {
 		path = abs
 	}
-	return quoted(path)
+	return cli.Quoted(path)
 }
 
 func migrationOf(r *migrate.Record) *dashboard.Migration {

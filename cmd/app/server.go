@@ -13,12 +13,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
 
+	"likectl/cmd/cli"
 	"likectl/migrate"
 	"likectl/pkg/abuse"
 	"likectl/pkg/adminapi"
@@ -339,11 +339,8 @@ func (s *Server) exampleToken(terminal bool) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("$(%s token --user 1 --ttl %v --data %s)", quoted(program), bannerTTL, quoted(data)), nil
+	return fmt.Sprintf("$(%s token --user 1 --ttl %v --data %s)", cli.Quoted(program), bannerTTL, cli.Quoted(data)), nil
 }
-
-// quoted makes a word of a shell of a path.
-func quoted(path string) string { return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'" }
 
 // Announce logs what the banner says to people, without a token.
 func (s *Server) Announce() {

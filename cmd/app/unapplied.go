@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"likectl/cmd/cli"
 	"likectl/migrate"
 	"likectl/pkg/config"
 	"likectl/pkg/spool"
@@ -46,7 +47,7 @@ func serveAt(tier int, cfg config.Config) string {
 	if cfg.Postgres.DSN == "" {
 		name += " --embedded"
 	}
-	return name + " --data " + quoted(cfg.Data)
+	return name + " --data " + cli.Quoted(cfg.Data)
 }
 
 // leftInLog returns how many records of the data folder's log, if it has one, the embedded

@@ -12,5 +12,8 @@ func Word(id string) string {
 	if plainWord.MatchString(id) {
 		return id
 	}
-	return "'" + strings.ReplaceAll(id, "'", `'\''`) + "'"
+	return Quoted(id)
 }
+
+// Quoted returns any text in a shell's single quotes.
+func Quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
