@@ -30,13 +30,13 @@ type Cassandra struct {
 // StartCassandra starts a node for this test alone.
 func StartCassandra(tb testing.TB) *Cassandra {
 	tb.Helper()
-	return start(tb, OpenCassandra)
+	return start(tb, openCassandra)
 }
 
 // SharedCassandra returns the package's node.
 func SharedCassandra(tb testing.TB) *Cassandra {
 	tb.Helper()
-	return share(tb, kind[*Cassandra]{"cassandra", OpenCassandra, adoptCassandra})
+	return share(tb, kind[*Cassandra]{"cassandra", openCassandra, adoptCassandra})
 }
 
 func adoptCassandra(ctx context.Context, c *Container) (*Cassandra, error) {
@@ -66,8 +66,7 @@ func cassandraReady(addr string) func(context.Context) error {
 	}
 }
 
-// OpenCassandra starts a node for a program that is no test, which has to close it.
-func OpenCassandra(ctx context.Context) (*Cassandra, error) {
+func openCassandra(ctx context.Context) (*Cassandra, error) {
 	ports, err := porttest.Free(ctx, 1)
 	if err != nil {
 		return nil, err
@@ -94,6 +93,15 @@ func cassandraEnv(host, options string) map[string]string {
 		"JVM_EXTRA_OPTS": "-Dcassandra.config.allow_system_properties=true -Dcassandra.settings.commitlog_sync=batch " +
 			"-Dcassandra.settings.commitlog_sync_period=0ms -Dcassandra.settings.concurrent_writes=64" + options,
 	}
+}
+
+// cassandraOnHost configures a node on the machine's own network.
+func cassandraOnHost(host string, native, storage, jmx int) map[string]string {
+	env := cassandraEnv(host, fmt.Sprintf(
+		" -Dcassandra.settings.rpc_address=%s -Dcassandra.native_transport_port=%d -Dcassandra.storage_port=%d -Dcassandra.jmx.local.port=%d",
+		host, native, storage, jmx))
+	env["CASSANDRA_LISTEN_ADDRESS"] = host
+	return env
 }
 
 func cassandraConfig(addr string) *gocql.ClusterConfig {

@@ -24,11 +24,8 @@ func (c *Container) Confine(tb testing.TB, cpus float64, pids ...int) {
 	tb.Helper()
 	server := c.PID(tb)
 	call(tb, "confine the server", func(ctx context.Context) error {
-		_, err := c.docker.ContainerUpdate(ctx, c.tc.GetContainerID(), client.ContainerUpdateOptions{Resources: &container.Resources{
-			CPUPeriod: confinePeriod.Microseconds(), CPUQuota: int64(cpus * float64(confinePeriod.Microseconds())),
-		}})
-		if err != nil {
-			return fmt.Errorf("limit the processor: %w", err)
+		if err := c.LimitCPU(ctx, cpus); err != nil {
+			return err
 		}
 		group, err := cpuGroup(server)
 		if err != nil {
@@ -41,6 +38,17 @@ func (c *Container) Confine(tb testing.TB, cpus float64, pids ...int) {
 		}
 		return nil
 	})
+}
+
+// LimitCPU gives the server a part of a processor.
+func (c *Container) LimitCPU(ctx context.Context, cpus float64) error {
+	_, err := c.docker.ContainerUpdate(ctx, c.tc.GetContainerID(), client.ContainerUpdateOptions{Resources: &container.Resources{
+		CPUPeriod: confinePeriod.Microseconds(), CPUQuota: int64(cpus * float64(confinePeriod.Microseconds())),
+	}})
+	if err != nil {
+		return fmt.Errorf("limit the processor: %w", err)
+	}
+	return nil
 }
 
 // cpuGroup returns the folder of the control group that limits a process's processor: the one of the controller cpu in

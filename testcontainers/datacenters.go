@@ -26,18 +26,13 @@ func StartDatacenters(tb testing.TB, names ...string) []*Cassandra {
 	}
 	for i, name := range names {
 		addr := net.JoinHostPort(hosts[i], strconv.Itoa(ports[0]))
-		env := cassandraEnv(hosts[i], fmt.Sprintf(
-			" -Dcassandra.settings.rpc_address=%s -Dcassandra.native_transport_port=%d -Dcassandra.storage_port=%d -Dcassandra.jmx.local.port=%d",
-			hosts[i], ports[0], ports[1], ports[2+i]))
+		env := cassandraOnHost(hosts[i], ports[0], ports[1], ports[2+i])
 		// All are seeds, so none streams data or waits for the ring to settle.
-		env["CASSANDRA_LISTEN_ADDRESS"], env["CASSANDRA_SEEDS"] = hosts[i], strings.Join(hosts[:i+1], ",")
+		env["CASSANDRA_SEEDS"] = strings.Join(hosts[:i+1], ",")
 		env["CASSANDRA_ENDPOINT_SNITCH"], env["CASSANDRA_DC"] = "GossipingPropertyFileSnitch", name
 		env["CASSANDRA_TIER"] = "1" // several optimising compilers would leave the test no processor time
 		nodes[i] = start(tb, func(ctx context.Context) (*Cassandra, error) {
-			c, err := run(ctx, spec{
-				image: cassandraImage, hostPorts: ports[:1], onHost: true, ready: cassandraReady(addr),
-				options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(env)},
-			})
+			c, err := runOnHost(ctx, cassandraImage, ports[:1], cassandraReady(addr), testcontainers.WithEnv(env))
 			return &Cassandra{Container: c}, err
 		})
 		nodes[i].addr = addr

@@ -47,19 +47,13 @@ func (c *Container) Start(tb testing.TB) {
 func (c *Container) Pause(tb testing.TB) {
 	tb.Helper()
 	tb.Cleanup(func() { c.restore(tb) })
-	call(tb, "pause the server", func(ctx context.Context) error {
-		_, err := c.docker.ContainerPause(ctx, c.tc.GetContainerID(), client.ContainerPauseOptions{})
-		return err
-	})
+	call(tb, "pause the server", c.Freeze)
 }
 
 // Unpause lets a paused server run on.
 func (c *Container) Unpause(tb testing.TB) {
 	tb.Helper()
-	call(tb, "unpause the server", func(ctx context.Context) error {
-		_, err := c.docker.ContainerUnpause(ctx, c.tc.GetContainerID(), client.ContainerUnpauseOptions{})
-		return err
-	})
+	call(tb, "unpause the server", c.Thaw)
 }
 
 // Cut drops every packet to and from the server silently, as a dead network does: no reset, no refusal.

@@ -81,31 +81,36 @@ func openKafka(ctx context.Context, session time.Duration) (*Kafka, error) {
 	addr := "127.0.0.1:" + strconv.Itoa(ports[0])
 	c, err := run(ctx, spec{
 		image: kafkaImage, port: 9092, hostPorts: ports,
-		options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(map[string]string{
-			"KAFKA_NODE_ID":                                  "1",
-			"KAFKA_PROCESS_ROLES":                            "broker,controller",
-			"KAFKA_LISTENERS":                                "PLAINTEXT://:9092,BROKER://:9094,CONTROLLER://:9093",
-			"KAFKA_ADVERTISED_LISTENERS":                     "PLAINTEXT://" + addr + ",BROKER://localhost:9094",
-			"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP":           "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,BROKER:PLAINTEXT",
-			"KAFKA_INTER_BROKER_LISTENER_NAME":               "BROKER",
-			"KAFKA_CONTROLLER_LISTENER_NAMES":                "CONTROLLER",
-			"KAFKA_CONTROLLER_QUORUM_VOTERS":                 "1@localhost:9093",
-			"KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR":         "1",
-			"KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS":             "1",
-			"KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR": "1",
-			"KAFKA_TRANSACTION_STATE_LOG_MIN_ISR":            "1",
-			"KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS":         "0",
-			"KAFKA_AUTO_CREATE_TOPICS_ENABLE":                "false",
-			// A killed broker may register again only when its old session has ended.
-			"KAFKA_BROKER_SESSION_TIMEOUT_MS":    strconv.FormatInt(session.Milliseconds(), 10),
-			"KAFKA_BROKER_HEARTBEAT_INTERVAL_MS": "500",
-		})},
-		ready: func(ctx context.Context) error { return kafkaReady(ctx, addr) },
+		options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(kafkaEnv(addr, ":9092", "localhost:9094", "localhost:9093", session))},
+		ready:   func(ctx context.Context) error { return kafkaReady(ctx, addr) },
 	})
 	if err != nil {
 		return nil, err
 	}
 	return &Kafka{Container: c}, nil
+}
+
+// kafkaEnv configures a broker that clients reach at addr. The other addresses are those of its listeners.
+func kafkaEnv(addr, listen, broker, controller string, session time.Duration) map[string]string {
+	return map[string]string{
+		"KAFKA_NODE_ID":                                  "1",
+		"KAFKA_PROCESS_ROLES":                            "broker,controller",
+		"KAFKA_LISTENERS":                                "PLAINTEXT://" + listen + ",BROKER://" + broker + ",CONTROLLER://" + controller,
+		"KAFKA_ADVERTISED_LISTENERS":                     "PLAINTEXT://" + addr + ",BROKER://" + broker,
+		"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP":           "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,BROKER:PLAINTEXT",
+		"KAFKA_INTER_BROKER_LISTENER_NAME":               "BROKER",
+		"KAFKA_CONTROLLER_LISTENER_NAMES":                "CONTROLLER",
+		"KAFKA_CONTROLLER_QUORUM_VOTERS":                 "1@" + controller,
+		"KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR":         "1",
+		"KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS":             "1",
+		"KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR": "1",
+		"KAFKA_TRANSACTION_STATE_LOG_MIN_ISR":            "1",
+		"KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS":         "0",
+		"KAFKA_AUTO_CREATE_TOPICS_ENABLE":                "false",
+		// A killed broker may register again only when its old session has ended.
+		"KAFKA_BROKER_SESSION_TIMEOUT_MS":    strconv.FormatInt(session.Milliseconds(), 10),
+		"KAFKA_BROKER_HEARTBEAT_INTERVAL_MS": "500",
+	}
 }
 
 // kafkaReady asks for a group's offsets, which needs the broker, its controller and the group coordinator. The first

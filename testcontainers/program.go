@@ -4,21 +4,82 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
+	"time"
 
+	"github.com/moby/moby/client"
+	"github.com/testcontainers/testcontainers-go"
 	"github.com/testcontainers/testcontainers-go/exec"
+
+	"likectl/pkg/porttest"
 )
 
-// OpenPostgres is [StartPostgres] for a program that is no test: whoever opens the server closes it.
+// The servers of a program are measured, so they listen on the machine's own loopback interface: the proxy behind a
+// published port would cost as much processor time as the server. Whoever opens one closes it.
+
+// OpenPostgres is [StartPostgres] for a program.
 func OpenPostgres(ctx context.Context, settings ...string) (*Postgres, error) {
-	return openPostgres(ctx, settings)
+	ports, err := porttest.Free(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	listen := []string{"listen_addresses=127.0.0.1", "port=" + strconv.Itoa(ports[0])}
+	c, err := runOnHost(ctx, postgresImage, ports, postgresReady(ports[0]),
+		testcontainers.WithEnv(map[string]string{"POSTGRES_PASSWORD": "likectl"}), testcontainers.WithCmd(postgresCommand(append(listen, settings...))...))
+	return &Postgres{Container: c, templates: make(map[string]bool)}, err
 }
 
-// OpenRedis is [StartRedis] for a program that is no test: whoever opens the server closes it.
-func OpenRedis(ctx context.Context, args ...string) (*Redis, error) { return openRedis(ctx, args) }
+// OpenRedis is [StartRedis] for a program.
+func OpenRedis(ctx context.Context, args ...string) (*Redis, error) {
+	ports, err := porttest.Free(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	command := append([]string{"redis-server", "--bind", "127.0.0.1", "--port", strconv.Itoa(ports[0]), "--save", ""}, args...)
+	c, err := runOnHost(ctx, redisImage, ports, redisReady(ports[0]), testcontainers.WithCmd(command...))
+	return &Redis{c}, err
+}
 
-// OpenKafka is [StartKafka] for a program that is no test: whoever opens the broker closes it.
-func OpenKafka(ctx context.Context) (*Kafka, error) { return openKafka(ctx, shortSession) }
+// OpenKafka is [StartKafka] for a program. The broker keeps its partitions while it is frozen.
+func OpenKafka(ctx context.Context) (*Kafka, error) {
+	ports, err := porttest.Free(ctx, 3)
+	if err != nil {
+		return nil, err
+	}
+	addr := loopback(ports[0])
+	c, err := runOnHost(ctx, kafkaImage, ports, func(ctx context.Context) error { return kafkaReady(ctx, addr) },
+		testcontainers.WithEnv(kafkaEnv(addr, addr, loopback(ports[1]), loopback(ports[2]), time.Hour)))
+	return &Kafka{Container: c}, err
+}
+
+// OpenCassandra is [StartCassandra] for a program. The node has a heap of 2 GB and the optimising compiler.
+func OpenCassandra(ctx context.Context) (*Cassandra, error) {
+	ports, err := porttest.Free(ctx, 3)
+	if err != nil {
+		return nil, err
+	}
+	env := cassandraOnHost("127.0.0.1", ports[0], ports[1], ports[2])
+	env["MAX_HEAP_SIZE"], env["CASSANDRA_TIER"] = "2G", "4"
+	c, err := runOnHost(ctx, cassandraImage, ports, cassandraReady(loopback(ports[0])), testcontainers.WithEnv(env))
+	return &Cassandra{Container: c}, err
+}
+
+func runOnHost(ctx context.Context, image string, ports []int, ready func(context.Context) error, options ...testcontainers.ContainerCustomizer) (*Container, error) {
+	return run(ctx, spec{image: image, hostPorts: ports, onHost: true, ready: ready, options: options})
+}
+
+// Freeze is [Container.Pause] for programs.
+func (c *Container) Freeze(ctx context.Context) error {
+	_, err := c.docker.ContainerPause(ctx, c.tc.GetContainerID(), client.ContainerPauseOptions{})
+	return err
+}
+
+// Thaw is [Container.Unpause] for programs.
+func (c *Container) Thaw(ctx context.Context) error {
+	_, err := c.docker.ContainerUnpause(ctx, c.tc.GetContainerID(), client.ContainerUnpauseOptions{})
+	return err
+}
 
 // Close kills the server and removes all that it stored.
 func (c *Container) Close() error { return c.remove() }
