@@ -221,7 +221,7 @@ linters:
             - '!$test'
             - '!${config-path}/pkg/store/postgres/**'
             - '!${config-path}/testcontainers/**'
-            - '!${config-path}/benchmarks/{peers,tiers}/**'
+            - '!${config-path}/benchmarks/{baseline,peers,tiers}/**'
             - '!${config-path}/tiers/tiertest/**'
           deny:
             - {pkg: github.com/jackc/pgx, desc: only pkg/store/postgres knows this driver}
@@ -241,7 +241,7 @@ linters:
             - '!$test'
             - '!${config-path}/pkg/store/redis/**'
             - '!${config-path}/testcontainers/**'
-            - '!${config-path}/benchmarks/peers/**'
+            - '!${config-path}/benchmarks/{baseline,peers,tiers}/**'
           deny:
             - {pkg: github.com/redis/go-redis, desc: only pkg/store/redis knows this driver}
             - {pkg: github.com/alicebob/miniredis, desc: only pkg/store/redis knows this driver}
@@ -300,7 +300,7 @@ linters:
             - '!$test'
             - '!${config-path}/**/*test/**'
             - '!${config-path}/testcontainers/**'
-            - '!${config-path}/benchmarks/{peers,tiers}/**' # they measure real servers, and start them
+            - '!${config-path}/benchmarks/{baseline,peers,tiers}/**' # they measure real servers, and start them
           deny:
             - {pkg: testing, desc: test code only}
             - {pkg: github.com/stretchr/testify, desc: test code only}

@@ -75,8 +75,12 @@ bench-peers: ## tier 1 beside plain Postgres, Redis and PocketBase, 20 minutes; 
 	go run ./benchmarks/peers $(if $(SHORT),,-full)
 
 .PHONY: bench-tiers
-bench-tiers: ## tiers 1 to 4 beside each other: processor time, fastest rate, latency, migrations; 30 minutes
-	LIKECTL_TEST_LONG=1 go run ./benchmarks/tiers
+bench-tiers: ## all five tiers beside each other and their peers, judged by the targets; 14 minutes
+	go run ./benchmarks/tiers
+
+.PHONY: bench-size
+bench-size: ## tiers 1, 3 and 4 with one and with ten million likes; 10 minutes
+	go run ./benchmarks/tiers -only size -out benchmarks/results/size
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZ_INPUTS (10000) inputs at a time, for at least FUZZ_SECONDS (0)

@@ -39,6 +39,8 @@ type Config struct {
 	Burst   Burst
 	// Warmup is not recorded, Duration is.
 	Warmup, Duration time.Duration
+	// Requests ends a closed loop early, when so many have been sent. 0: no bound.
+	Requests int64
 	// Patience is for how long a request that is due waits for a connection; then it
 	// is not sent, as when a user has gone. 0: for ever.
 	Patience time.Duration
@@ -102,6 +104,7 @@ type run struct {
 	shards []*shard
 	stop   context.Context // its end ends closed loops
 	unsent atomic.Int64
+	taken  atomic.Int64 // of cfg.Requests
 	count  int64
 }
 
@@ -216,7 +219,7 @@ func (r *run) connection(ctx context.Context, i int) {
 // it; false when the run is over.
 func (r *run) take(ctx context.Context) (at time.Duration, idle, ok bool) {
 	if r.cfg.Rate == 0 {
-		return 0, false, r.stop.Err() == nil
+		return 0, false, r.stop.Err() == nil && (r.cfg.Requests == 0 || r.taken.Add(1) <= r.cfg.Requests)
 	}
 	select {
 	case at, ok = <-r.due:

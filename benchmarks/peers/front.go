@@ -13,7 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
+	"likectl/benchmarks/baseline"
 	"likectl/benchmarks/process"
+	"likectl/benchmarks/runner"
 )
 
 // likeFunc likes once and returns the count.
@@ -65,10 +67,9 @@ func front(ctx context.Context, backend, addr string) error {
 func openFront(ctx context.Context, backend string) (like likeFunc, end func(), err error) {
 	const naive, scripted = "naive=", "redis="
 	if len(backend) > len(scripted) && backend[:len(scripted)] == scripted {
-		c := redisClient(backend[len(scripted):], redisSessions)
-		script := redis.NewScript(likeScript)
+		c := baseline.RedisClient(backend[len(scripted):], redisSessions)
 		return func(ctx context.Context, item, user int64) (int64, error) {
-			return redisLike(ctx, c, script, item, user)
+			return baseline.RedisLike(ctx, c, item, user)
 		}, func() { _ = c.Close() }, nil
 	}
 	config, err := pgxpool.ParseConfig(backend[len(naive):])
@@ -121,42 +122,42 @@ func likeHandler(like likeFunc) http.Handler {
 }
 
 // frontScript likes through a front.
-func frontScript(addr string, t Traffic) func(int, *tally) *script {
-	return func(connection int, to *tally) *script {
-		p := newPicker(t, connection)
+func frontScript(addr string, t runner.Traffic) func(int) runner.Script {
+	return func(int) runner.Script {
+		p := runner.NewPicker(t)
 		var body []byte
-		return &script{to: to, good: status200, next: func(b []byte) ([]byte, int64) {
-			item, user := p.like()
+		return runner.Script{Good: runner.Status200, Next: func(b []byte) ([]byte, int64) {
+			item, user := p.Like()
 			body = strconv.AppendInt(append(body[:0], `{"item":`...), item, 10)
 			body = append(strconv.AppendInt(append(body, `,"user":`...), user, 10), '}')
-			return post(b, addr, "/like", "", body), 1
+			return runner.Post(b, addr, "/like", "", body), 1
 		}}
 	}
 }
 
-func status200(status int, _ []byte) bool { return status == http.StatusOK }
-
-// post appends a request with a JSON body.
-func post(b []byte, host, path, headers string, body []byte) []byte {
-	b = append(append(append(append(b, "POST "...), path...), " HTTP/1.1\r\nHost: "...), host...)
-	b = append(append(b, headers...), "\r\nContent-Type: application/json\r\nContent-Length: "...)
-	b = strconv.AppendInt(b, int64(len(body)), 10)
-	return append(append(b, "\r\n\r\n"...), body...)
-}
-
 // naive measures two statements a like behind a handler.
-func (l *lab) naive(ctx context.Context, t Traffic, connections int, d time.Duration) (Sample, error) {
-	s := twoStatements()
-	s.name = "naive handler"
-	return l.pg.round(ctx, s, func(name string) (out Sample, unsure int64, err error) {
-		f, err := l.front(ctx, "naive", l.pg.dsn(name))
+func (l *lab) naive(ctx context.Context, t runner.Traffic, connections int, d time.Duration) (runner.Sample, error) {
+	return l.pg.Round(ctx, baseline.TwoStatements(), func(name string) (out runner.Sample, unsure int64, err error) {
+		f, err := l.front(ctx, "naive", l.pg.DSN(name))
 		if err != nil {
 			return out, 0, err
 		}
-		out, unsure, err = drive(ctx, f.Addr, connections, 0, d, map[string]int{server: f.PID(), database: l.pg.pid}, frontScript(f.Addr, t))
+		out, unsure, err = drive(ctx, f.Addr, connections, 0, d, map[string]int{runner.Server: f.PID(), runner.Database: l.pg.PID}, frontScript(f.Addr, t))
 		if err = errors.Join(err, f.Stop()); err != nil {
 			return out, 0, fmt.Errorf("%w\n%s", err, f.Tail())
 		}
 		return out, unsure, nil
+	})
+}
+
+// behindFront measures the script behind a thin HTTP handler.
+func (l *lab) behindFront(ctx context.Context, r *baseline.Redis, t runner.Traffic, connections int, d time.Duration) (runner.Sample, error) {
+	return r.Round(ctx, func(*redis.Client) (s runner.Sample, unsure int64, err error) {
+		f, err := l.front(ctx, "redis", r.Addr())
+		if err != nil {
+			return s, 0, err
+		}
+		defer func() { err = errors.Join(err, f.Stop()) }()
+		return drive(ctx, f.Addr, connections, 0, d, map[string]int{runner.Server: f.PID(), runner.Database: r.PID}, frontScript(f.Addr, t))
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"likectl/benchmarks/runner"
 )
 
 // nothing is a server that answers every request with the same bytes, for measuring
@@ -50,21 +52,21 @@ func serveNothing(ctx context.Context, addr string) error {
 
 // generated measures the load generator against a server that does nothing, as fast
 // as it is answered or at a rate.
-func (l *lab) generated(ctx context.Context, connections int, rate float64, d time.Duration) (s Sample, err error) {
+func (l *lab) generated(ctx context.Context, connections int, rate float64, d time.Duration) (s runner.Sample, err error) {
 	p, err := l.front(ctx, "nothing", "")
 	if err != nil {
 		return s, err
 	}
 	defer func() { err = errors.Join(err, p.Stop()) }()
-	s, _, err = drive(ctx, p.Addr, connections, rate, d, map[string]int{server: p.PID()}, func(_ int, to *tally) *script {
-		return &script{to: to, good: status200, next: func(b []byte) ([]byte, int64) { return append(b, nothingRequest...), 1 }}
+	s, _, err = drive(ctx, p.Addr, connections, rate, d, map[string]int{runner.Server: p.PID()}, func(_ int) runner.Script {
+		return runner.Script{Good: runner.Status200, Next: func(b []byte) ([]byte, int64) { return append(b, nothingRequest...), 1 }}
 	})
 	return s, err
 }
 
 // raw measures the least that a client can do: write the same bytes, read as many as
 // the answer has.
-func (l *lab) raw(ctx context.Context, connections int, d time.Duration) (s Sample, err error) {
+func (l *lab) raw(ctx context.Context, connections int, d time.Duration) (s runner.Sample, err error) {
 	p, err := l.front(ctx, "nothing", "")
 	if err != nil {
 		return s, err
@@ -79,14 +81,14 @@ func (l *lab) raw(ctx context.Context, connections int, d time.Duration) (s Samp
 		defer socket[i].Close() //nolint:errcheck // nothing is sent any more
 		answer[i] = make([]byte, len(nothingAnswer))
 	}
-	m := newMeter(true, map[string]int{server: p.PID()})
-	s, err = callers(ctx, connections, d, func(_ context.Context, i int) error {
+	m := runner.NewMeter(true, map[string]int{runner.Server: p.PID()})
+	s, err = runner.Callers(ctx, connections, d, func(_ context.Context, i int) error {
 		if _, err := io.WriteString(socket[i], nothingRequest); err != nil {
 			return err
 		}
 		_, err := io.ReadFull(socket[i], answer[i])
 		return err
 	})
-	s.CPU = m.perLike(s.Done)
+	s.CPU = m.PerLike(s.Done)
 	return s, err
 }

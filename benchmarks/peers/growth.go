@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
+	"likectl/benchmarks/baseline"
 	"likectl/benchmarks/process"
+	"likectl/benchmarks/runner"
 	"likectl/benchmarks/workload"
 )
 
@@ -22,30 +22,16 @@ type grown struct {
 // each item has ten.
 func (l *lab) grow(ctx context.Context, rows int64) (g grown, err error) {
 	g.rows = rows
-	if g.name, err = l.pg.fresh(ctx, registers()); err != nil {
+	if g.name, err = l.pg.Fresh(ctx, baseline.Registers()); err != nil {
 		return g, err
 	}
-	return g, l.pg.on(ctx, g.name, func(conn *pgx.Conn) error {
-		for _, q := range []string{
-			// In the key's order, as a bulk load would do it. 4096 is one microsecond
-			// of a clock.
-			`insert into edges (item_id, user_id, clock, liked_at, counter, item_type, liked, was)
-				select item, n, n * 4096, to_timestamp(n / 1e6), 1, 1, true, false
-				from (select case when n % 10 = 0 then 1 else 2 + n / 10 end as item, n from generate_series(1, $1::bigint) n) l order by item, n`,
-			`insert into counters (item_id, count, version, counter, item_type)
-				select item_id, count(*), 1, counter, item_type from edges where $1::bigint > 0 group by counter, item_type, item_id order by 1`,
-		} {
-			if _, err := conn.Exec(ctx, q, rows); err != nil {
-				return fmt.Errorf("make %d likes: %w", rows, err)
-			}
-		}
-		for _, q := range []string{"vacuum analyze edges", "vacuum analyze counters", "checkpoint"} {
-			if _, err := conn.Exec(ctx, q); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	// In the key's order, as a bulk load would do it. 4096 is one microsecond of a clock.
+	return g, l.pg.Do(ctx, g.name, fmt.Sprintf(`insert into edges (item_id, user_id, clock, liked_at, counter, item_type, liked, was)
+		select item, n, n * 4096, to_timestamp(n / 1e6), 1, 1, true, false
+		from (select case when n %% 10 = 0 then 1 else 2 + n / 10 end as item, n from generate_series(1, %d::bigint) n) l order by item, n`, rows),
+		`insert into counters (item_id, count, version, counter, item_type)
+		select item_id, count(*), 1, counter, item_type from edges group by counter, item_type, item_id order by 1`,
+		"vacuum analyze edges", "vacuum analyze counters", "checkpoint")
 }
 
 // The load of reads while nothing else runs, for their latency.
@@ -55,10 +41,10 @@ const (
 )
 
 // onGrown lends a process on a grown database.
-func (l *lab) onGrown(ctx context.Context, g grown, do func(p *process.Process) (Sample, error)) (Sample, error) {
+func (l *lab) onGrown(ctx context.Context, g grown, do func(p *process.Process) (runner.Sample, error)) (runner.Sample, error) {
 	p, err := l.serve(ctx, g.name)
 	if err != nil {
-		return Sample{}, err
+		return runner.Sample{}, err
 	}
 	s, err := do(p)
 	if err = errors.Join(err, p.Stop()); err != nil {
@@ -69,21 +55,21 @@ func (l *lab) onGrown(ctx context.Context, g grown, do func(p *process.Process) 
 
 // growing measures the default workload's writes on a grown database, and then the
 // latency of reads. The counts are compared with the edges at the end of all rounds.
-func (l *lab) growing(ctx context.Context, g grown, connections int, d time.Duration) (s Sample, err error) {
+func (l *lab) growing(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
 	s, err = l.logged(ctx, g, connections, d)
 	if err != nil {
 		return s, err
 	}
-	_, err = l.onGrown(ctx, g, func(p *process.Process) (Sample, error) {
-		for name, source := range map[string]func(int, *tally) *script{
-			"count_p99_ms": reading(p.Addr, "/v1/count?item_type=post&item_id=1", []byte(`"counts"`)),
+	_, err = l.onGrown(ctx, g, func(p *process.Process) (runner.Sample, error) {
+		for name, source := range map[string]func(int) runner.Script{
+			"count_p99_ms": runner.Get(p.Addr, "/v1/count?item_type=post&item_id=1", `"counts"`),
 			"has_p99_ms":   l.ofWorkload(p.Addr, "has", g),
 		} {
 			read, _, err := drive(ctx, p.Addr, readConnections, readRate, d, l.pids(p), source)
 			if err != nil {
 				return s, err
 			}
-			s.Extra[name] = read.P99
+			s.Set(name, read.P99)
 		}
 		return s, nil
 	})
@@ -91,38 +77,38 @@ func (l *lab) growing(ctx context.Context, g grown, connections int, d time.Dura
 }
 
 // logged measures the default workload's writes, with what they cost in log.
-func (l *lab) logged(ctx context.Context, g grown, connections int, d time.Duration) (s Sample, err error) {
-	before, err := l.pg.readLog(ctx, g.name)
+func (l *lab) logged(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
+	before, err := l.pg.ReadLog(ctx, g.name)
 	if err != nil {
 		return s, err
 	}
-	s, err = l.onGrown(ctx, g, func(p *process.Process) (Sample, error) {
+	s, err = l.onGrown(ctx, g, func(p *process.Process) (runner.Sample, error) {
 		s, _, err := drive(ctx, p.Addr, connections, 0, d, l.pids(p), l.writes(p.Addr, g))
 		return s, err
 	})
 	if err != nil {
 		return s, err
 	}
-	after, err := l.pg.readLog(ctx, g.name)
-	s.WAL = float64(after.bytes-before.bytes) / float64(max(1, s.Done))
-	s.Syncs = float64(after.syncs-before.syncs) / float64(max(1, s.Done))
+	after, err := l.pg.ReadLog(ctx, g.name)
+	s.WAL = float64(after.Bytes-before.Bytes) / float64(max(1, s.Done))
+	s.Syncs = float64(after.Syncs-before.Syncs) / float64(max(1, s.Done))
 	return s, err
 }
 
 // writes are those of the default workload.
-func (l *lab) writes(addr string, g grown) func(int, *tally) *script {
+func (l *lab) writes(addr string, g grown) func(int) runner.Script {
 	mix, err := workload.Named("write")
 	if err != nil {
 		panic(err) // it is one of ours
 	}
 	target := workload.Target{Host: addr, Token: l.Token, ItemType: "post"}
-	of := workload.Population{Users: users - 1, Items: g.rows / 10}
+	of := workload.Population{Users: runner.Users - 1, Items: g.rows / 10}
 	seed := uint64(time.Now().UnixNano()) //nolint:gosec // any number; rounds must differ
-	return func(connection int, to *tally) *script {
+	return func(connection int) runner.Script {
 		source := workload.NewSource(target, mix, of, seed, connection)
-		return &script{
-			to: to, good: func(status int, body []byte) bool { return source.Answered(workload.Write, status, body) == "" },
-			next: func(b []byte) ([]byte, int64) {
+		return runner.Script{
+			Good: func(status int, body []byte) bool { return source.Answered(workload.Write, status, body) == "" },
+			Next: func(b []byte) ([]byte, int64) {
 				b, _ = source.Next(b)
 				return b, 1
 			},
@@ -131,15 +117,15 @@ func (l *lab) writes(addr string, g grown) func(int, *tally) *script {
 }
 
 // ofWorkload makes the reads of a workload over a grown database.
-func (l *lab) ofWorkload(addr, name string, g grown) func(int, *tally) *script {
+func (l *lab) ofWorkload(addr, name string, g grown) func(int) runner.Script {
 	mix, err := workload.Named(name)
 	if err != nil {
 		panic(err) // it is one of ours
 	}
 	target := workload.Target{Host: addr, Token: l.Token, ItemType: "post"}
-	return func(connection int, to *tally) *script {
+	return func(connection int) runner.Script {
 		source := workload.NewSource(target, mix, workload.Population{Users: g.rows, Items: g.rows / 10}, 1, connection)
-		return &script{to: to, good: everyEntry, next: func(b []byte) ([]byte, int64) {
+		return runner.Script{Good: runner.EveryEntry, Next: func(b []byte) ([]byte, int64) {
 			b, _ = source.Next(b)
 			return b, 1
 		}}
@@ -148,9 +134,9 @@ func (l *lab) ofWorkload(addr, name string, g grown) func(int, *tally) *script {
 
 // counting measures reads of counts on a grown database: of its popular item, or
 // pages of 50.
-func (l *lab) counting(ctx context.Context, g grown, pages bool, connections int, d time.Duration) (Sample, error) {
-	return l.onGrown(ctx, g, func(p *process.Process) (Sample, error) {
-		source := reading(p.Addr, "/v1/count?item_type=post&item_id=1", []byte(`"counts"`))
+func (l *lab) counting(ctx context.Context, g grown, pages bool, connections int, d time.Duration) (runner.Sample, error) {
+	return l.onGrown(ctx, g, func(p *process.Process) (runner.Sample, error) {
+		source := runner.Get(p.Addr, "/v1/count?item_type=post&item_id=1", `"counts"`)
 		if pages {
 			source = l.ofWorkload(p.Addr, "counts", g)
 		}
@@ -161,8 +147,8 @@ func (l *lab) counting(ctx context.Context, g grown, pages bool, connections int
 
 // cycle measures the log from a checkpoint on: at first every page that changes is
 // written whole, later few are. Extra has the bytes per like of the last part.
-func (l *lab) cycle(ctx context.Context, g grown, connections int, d time.Duration) (s Sample, err error) {
-	if _, err := l.pg.admin.Exec(ctx, "checkpoint"); err != nil {
+func (l *lab) cycle(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
+	if err := l.pg.Do(ctx, g.name, "checkpoint"); err != nil {
 		return s, err
 	}
 	const parts = 4
@@ -182,9 +168,9 @@ func (l *lab) cycle(ctx context.Context, g grown, connections int, d time.Durati
 
 // auditGrown compares all counts of a grown database with their edges.
 func (l *lab) auditGrown(ctx context.Context, g grown) error {
-	a, err := l.pg.audit(ctx, g.name, registers())
+	a, err := l.pg.Audit(ctx, g.name, baseline.Registers())
 	if err != nil {
 		return err
 	}
-	return a.settle(a.edges, 0)
+	return a.Settle(a.Edges, 0)
 }

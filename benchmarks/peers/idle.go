@@ -7,6 +7,8 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/runner"
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -21,29 +23,29 @@ const turn = 50
 // alone measures one caller by turns: through the batcher, and with a call of the
 // same single statement that knows of no batcher. The sample is the first; Extra has
 // the other's quantiles.
-func (l *lab) alone(ctx context.Context, d time.Duration) (Sample, error) {
-	return l.pg.round(ctx, registers(), func(name string) (s Sample, unsure int64, err error) {
+func (l *lab) alone(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	return l.pg.Round(ctx, baseline.Registers(), func(name string) (s runner.Sample, unsure int64, err error) {
 		service, db, err := l.openService(ctx, name)
 		if err != nil {
 			return s, 0, err
 		}
-		m := newMeter(true, map[string]int{database: l.pg.pid})
+		m := runner.NewMeter(true, map[string]int{runner.Database: l.pg.PID})
 		s, err = takeTurns(ctx, service, db, d)
-		s.CPU = m.perLike(s.Done)
+		s.CPU = m.PerLike(s.Done)
 		return s, 0, errors.Join(err, service.Close(context.WithoutCancel(ctx)), db.Close())
 	})
 }
 
-func takeTurns(ctx context.Context, service *tier1.Service, db *postgres.Store, d time.Duration) (s Sample, err error) {
+func takeTurns(ctx context.Context, service *tier1.Service, db *postgres.Store, d time.Duration) (s runner.Sample, err error) {
 	ctx, cancel := context.WithTimeout(ctx, d+time.Minute) // as requests have
 	defer cancel()
-	pick, clk := newPicker(Uniform, 0), clock.New(2)
+	pick, clk := runner.NewPicker(runner.Uniform), clock.New(2)
 	batched := func() error {
-		return service.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge(pick.like())}})[0].Err
+		return service.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge(pick.Like())}})[0].Err
 	}
 	single := func() error {
 		now := clk.Now()
-		w := store.Write{Edge: edge(pick.like()), Liked: true, Clock: now, LikedAt: now.Time()}
+		w := store.Write{Edge: edge(pick.Like()), Liked: true, Clock: now, LikedAt: now.Time()}
 		var out [1]store.Written
 		return db.Commit(ctx, store.Commit{Writes: []store.Write{w}}, out[:])
 	}

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"likectl/benchmarks/baseline"
 	"likectl/benchmarks/process"
 )
 
@@ -21,18 +22,11 @@ type lab struct {
 	process.Lab
 
 	base      string // PocketBase's binary
-	pg        *databases
-	always    *redisServer
-	everysec  *redisServer
-	settings  []Setting
+	pg        *baseline.Postgres
+	always    *baseline.Redis
+	everysec  *baseline.Redis
+	settings  []baseline.Setting
 	fdatasync time.Duration
-}
-
-// Setting is what a server says of itself.
-type Setting struct {
-	Server string `json:"server"`
-	Name   string `json:"name"`
-	Value  string `json:"value"`
 }
 
 // pocketToolchain is the Go that PocketBase's module asks for.
@@ -52,22 +46,22 @@ func openLab(ctx context.Context) (l *lab, err error) {
 	if err := l.buildBase(ctx); err != nil {
 		return l, err
 	}
-	if l.pg, err = openDatabases(ctx); err != nil {
+	if l.pg, err = baseline.OpenPostgres(ctx); err != nil {
 		return l, err
 	}
-	l.Opened(func() error { return l.pg.close(context.WithoutCancel(ctx)) })
-	if l.settings, err = l.pg.durability(ctx); err != nil {
+	l.Opened(l.pg.Close)
+	if l.settings, err = l.pg.Durability(ctx); err != nil {
 		return l, err
 	}
 	for _, r := range []struct {
-		server *(*redisServer)
+		server *(*baseline.Redis)
 		fsync  string
 	}{{&l.always, "always"}, {&l.everysec, "everysec"}} {
-		if *r.server, err = openRedis(ctx, r.fsync); err != nil {
+		if *r.server, err = baseline.OpenRedis(ctx, r.fsync); err != nil {
 			return l, err
 		}
-		l.Opened((*r.server).close)
-		said, err := (*r.server).durability(ctx, r.fsync)
+		l.Opened((*r.server).Close)
+		said, err := (*r.server).Durability(ctx, r.fsync)
 		if err != nil {
 			return l, err
 		}

@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
+	"likectl/benchmarks/baseline"
 	"likectl/benchmarks/process"
+	"likectl/benchmarks/runner"
 	"likectl/pkg/batch"
 	"likectl/pkg/clock"
 	"likectl/pkg/config"
@@ -23,7 +24,7 @@ import (
 func (l *lab) openService(ctx context.Context, name string) (*tier1.Service, *postgres.Store, error) {
 	c := config.Default()
 	db, err := postgres.Open(ctx, postgres.Config{
-		DSN: l.pg.dsn(name), MaxConns: c.Postgres.MaxConns, StatementTimeout: c.Postgres.StatementTimeout,
+		DSN: l.pg.DSN(name), MaxConns: c.Postgres.MaxConns, StatementTimeout: c.Postgres.StatementTimeout,
 		Writers: c.Write.Lanes + c.Replay.Lanes + c.Tally.Lanes,
 	})
 	if err != nil {
@@ -49,21 +50,21 @@ func edge(item, user int64) likes.Edge {
 
 // interfaced measures callers of the service in this process: every like is a call
 // of its own, and durable when it is answered.
-func (l *lab) interfaced(ctx context.Context, t Traffic, n int, d time.Duration) (Sample, error) {
-	return l.pg.round(ctx, registers(), func(name string) (s Sample, unsure int64, err error) {
+func (l *lab) interfaced(ctx context.Context, t runner.Traffic, n int, d time.Duration) (runner.Sample, error) {
+	return l.pg.Round(ctx, baseline.Registers(), func(name string) (s runner.Sample, unsure int64, err error) {
 		service, db, err := l.openService(ctx, name)
 		if err != nil {
 			return s, 0, err
 		}
-		pickers := make([]*picker, n)
+		pickers := make([]*runner.Picker, n)
 		for i := range pickers {
-			pickers[i] = newPicker(t, i)
+			pickers[i] = runner.NewPicker(t)
 		}
-		m := newMeter(true, map[string]int{database: l.pg.pid})
-		s, err = callers(ctx, n, d, func(ctx context.Context, i int) error {
-			return service.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge(pickers[i].like())}})[0].Err
+		m := runner.NewMeter(true, map[string]int{runner.Database: l.pg.PID})
+		s, err = runner.Callers(ctx, n, d, func(ctx context.Context, i int) error {
+			return service.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge(pickers[i].Like())}})[0].Err
 		})
-		s.CPU = m.perLike(s.Done)
+		s.CPU = m.PerLike(s.Done)
 		return s, 0, errors.Join(err, service.Close(context.WithoutCancel(ctx)), db.Close())
 	})
 }
@@ -75,7 +76,7 @@ func (l *lab) serve(ctx context.Context, name string) (*process.Process, error) 
 	if err != nil {
 		return nil, err
 	}
-	env := []string{"LIKECTL_POSTGRES_DSN=" + l.pg.dsn(name), "LIKECTL_LIMITS_ENABLED=false", "LIKECTL_LOG_LEVEL=warn"}
+	env := []string{"LIKECTL_POSTGRES_DSN=" + l.pg.DSN(name), "LIKECTL_LIMITS_ENABLED=false", "LIKECTL_LOG_LEVEL=warn"}
 	return process.Start(ctx, l.Dir, env, l.Likectl, func(addr string) []string {
 		return []string{"serve", "--listen", addr, "--admin-listen", admin, "--data", l.Data}
 	})
@@ -83,8 +84,8 @@ func (l *lab) serve(ctx context.Context, name string) (*process.Process, error) 
 
 // overHTTP measures a real likectl process with single likes or, for a batch of more
 // than one, through likes:batch.
-func (l *lab) overHTTP(ctx context.Context, t Traffic, connections, batchOf int, d time.Duration) (Sample, error) {
-	return l.pg.round(ctx, registers(), func(name string) (s Sample, unsure int64, err error) {
+func (l *lab) overHTTP(ctx context.Context, t runner.Traffic, connections, batchOf int, d time.Duration) (runner.Sample, error) {
+	return l.pg.Round(ctx, baseline.Registers(), func(name string) (s runner.Sample, unsure int64, err error) {
 		p, err := l.serve(ctx, name)
 		if err != nil {
 			return s, 0, err
@@ -98,39 +99,17 @@ func (l *lab) overHTTP(ctx context.Context, t Traffic, connections, batchOf int,
 }
 
 func (l *lab) pids(p *process.Process) map[string]int {
-	return map[string]int{server: p.PID(), database: l.pg.pid}
+	return map[string]int{runner.Server: p.PID(), runner.Database: l.pg.PID}
 }
 
 // likes makes single likes or batches of them.
-func (l *lab) likes(addr string, t Traffic, batchOf int) func(int, *tally) *script {
-	authorization := "\r\nAuthorization: Bearer " + l.Token
-	return func(connection int, to *tally) *script {
-		p := newPicker(t, connection)
-		var body []byte
-		op := func() {
-			item, user := p.like()
-			body = strconv.AppendInt(append(body, `{"item_id":"`...), item, 10)
-			body = strconv.AppendInt(append(body, `","item_type":"post","user_id":"`...), user, 10)
-		}
-		if batchOf == 1 {
-			return &script{to: to, good: status200, next: func(b []byte) ([]byte, int64) {
-				body = body[:0]
-				op()
-				body = append(body, `"}`...)
-				return post(b, addr, "/v1/like", authorization, body), 1
-			}}
-		}
-		return &script{to: to, good: everyEntry, next: func(b []byte) ([]byte, int64) {
-			body = append(body[:0], `{"ops":[`...)
-			for i := range batchOf {
-				if i > 0 {
-					body = append(body, ',')
-				}
-				op()
-				body = append(body, `","action":"like"}`...)
-			}
-			body = append(body, `]}`...)
-			return post(b, addr, "/v1/likes:batch", authorization, body), int64(batchOf)
-		}}
-	}
+func (l *lab) likes(addr string, t runner.Traffic, batchOf int) func(int) runner.Script {
+	return func(int) runner.Script { return runner.Likes(addr, l.Token, batchOf, runner.NewPicker(t).Like) }
+}
+
+// drive sends requests for a while, at a rate or, with 0, as fast as they are answered.
+func drive(ctx context.Context, addr string, connections int, rate float64, d time.Duration, pids map[string]int, script func(int) runner.Script) (runner.Sample, int64, error) {
+	return runner.Drive(ctx, runner.Load{
+		Address: addr, Connections: connections, Rate: rate, Duration: d, Warmup: time.Duration(runner.Warmup * float64(d)), PIDs: pids, Script: script,
+	})
 }

@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"likectl/benchmarks/process"
-	"likectl/benchmarks/result"
+	"likectl/benchmarks/runner"
 )
 
 // options are what the program is told.
@@ -57,7 +57,7 @@ func run(ctx context.Context, o options) (err error) {
 		p = fullPlan()
 	}
 	p.only = o.only
-	r := Report{Started: time.Now().UTC(), Machine: result.ThisMachine(), Full: o.full, Seconds: p.length.Seconds()}
+	r := Report{Report: runner.NewReport(p.rounds, p.length), Full: o.full}
 	if err := os.MkdirAll(o.out, 0o755); err != nil { //nolint:gosec // results are for everybody
 		return err // better now than at the end
 	}
@@ -70,8 +70,9 @@ func run(ctx context.Context, o options) (err error) {
 	if r.Cases, err = p.measure(ctx, l, os.Stderr); err != nil {
 		return fmt.Errorf("nothing is published: %w", err)
 	}
-	r.Rounds = p.rounds
 	r.Took = time.Since(r.Started).Seconds()
 	r.Targets = judge(r.Cases)
-	return errors.Join(r.store(filepath.Join(o.out, r.name())), r.markdown(os.Stdout))
+	text := r.markdown()
+	_, err = os.Stdout.WriteString(text)
+	return errors.Join(err, runner.Store(filepath.Join(o.out, r.name()), text, r))
 }

@@ -7,6 +7,9 @@ import (
 	"regexp"
 	"slices"
 	"time"
+
+	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/runner"
 )
 
 // Systems, as they are called in results.
@@ -37,23 +40,6 @@ const (
 	Raw           = "raw socket client"
 )
 
-// Case is one system under one load.
-type Case struct {
-	System  string  `json:"system"`
-	Traffic Traffic `json:"traffic"`
-	Clients int     `json:"clients"`
-	// Scan: it was measured once, to find the best number of clients.
-	Scan    bool     `json:"scan,omitempty"`
-	Samples []Sample `json:"samples"`
-
-	run func(ctx context.Context, l *lab, d time.Duration) (Sample, error)
-}
-
-// Name is the case in words.
-func (c *Case) Name() string {
-	return fmt.Sprintf("%s, %s, %d clients", c.System, c.Traffic, c.Clients)
-}
-
 // plan says what is measured, and for how long.
 type plan struct {
 	only *regexp.Regexp
@@ -77,22 +63,22 @@ func fullPlan() plan {
 
 // scanned are the ways to use Postgres, each with all numbers of clients that are
 // tried. The best one and the last take part in the rounds.
-func scanned() []*Case {
+func (l *lab) scanned() []*runner.Case {
 	clients := [...]int{1, 4, 16, 64}
-	var all []*Case
+	var all []*runner.Case
 	for _, s := range []struct {
 		name string
-		of   scheme
-		on   []Traffic
+		of   baseline.Scheme
+		on   []runner.Traffic
 	}{
-		{TwoStatements, twoStatements(), []Traffic{Hot, Uniform, Zipf}},
-		{OneStatement, oneStatement(), []Traffic{Hot, Uniform, Zipf}},
-		{Trigger, triggers(), []Traffic{Hot, Uniform}},
+		{TwoStatements, baseline.TwoStatements(), []runner.Traffic{runner.Hot, runner.Uniform, runner.Zipf}},
+		{OneStatement, baseline.OneStatement(), []runner.Traffic{runner.Hot, runner.Uniform, runner.Zipf}},
+		{Trigger, baseline.Triggers(), []runner.Traffic{runner.Hot, runner.Uniform}},
 	} {
 		for _, t := range s.on {
 			for _, n := range clients {
-				all = append(all, &Case{System: s.name, Traffic: t, Clients: n, Scan: true, run: func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
-					return l.pg.pgbench(ctx, s.of, t, n, d)
+				all = append(all, &runner.Case{System: s.name, Traffic: t, Clients: n, Scan: true, Run: func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+					return l.pg.Pgbench(ctx, s.of, t, n, d)
 				}})
 			}
 		}
@@ -101,104 +87,94 @@ func scanned() []*Case {
 }
 
 // fixed are the cases of every round besides the scanned ones.
-func (p *plan) fixed(few, many *grown) []*Case {
-	var all []*Case
-	add := func(system string, t Traffic, n int, run func(ctx context.Context, l *lab, d time.Duration) (Sample, error)) {
-		all = append(all, &Case{System: system, Traffic: t, Clients: n, run: run})
+func (l *lab) fixed(few, many *grown) []*runner.Case {
+	var all []*runner.Case
+	add := func(system string, t runner.Traffic, n int, run func(ctx context.Context, d time.Duration) (runner.Sample, error)) {
+		all = append(all, &runner.Case{System: system, Traffic: t, Clients: n, Run: run})
 	}
-	for _, t := range []Traffic{Hot, Uniform, Zipf} {
+	for _, t := range []runner.Traffic{runner.Hot, runner.Uniform, runner.Zipf} {
 		for _, n := range []int{256, 1024} {
-			add(Interface, t, n, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) { return l.interfaced(ctx, t, n, d) })
+			add(Interface, t, n, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.interfaced(ctx, t, n, d) })
 		}
 		for _, n := range []int{64, 256} {
-			add(HTTP, t, n, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) { return l.overHTTP(ctx, t, n, 1, d) })
+			add(HTTP, t, n, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.overHTTP(ctx, t, n, 1, d) })
 		}
 	}
-	for _, t := range []Traffic{Hot, Uniform} {
-		add(Batch, t, 16, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
+	for _, t := range []runner.Traffic{runner.Hot, runner.Uniform} {
+		add(Batch, t, 16, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 			return l.overHTTP(ctx, t, 16, 50, d)
 		})
-		add(Recount, t, 16, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
-			return l.pg.pgbench(ctx, recount(), t, 16, d)
+		add(Recount, t, 16, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+			return l.pg.Pgbench(ctx, baseline.Recount(), t, 16, d)
 		})
-		add(Naive, t, 64, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) { return l.naive(ctx, t, 64, d) })
-		add(BaseDurable, t, 64, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
+		add(Naive, t, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.naive(ctx, t, 64, d) })
+		add(BaseDurable, t, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 			return l.baseLikes(ctx, durable, t, 64, d)
 		})
-		add(BaseShipped, t, 64, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
+		add(BaseShipped, t, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 			return l.baseLikes(ctx, asShipped, t, 64, d)
 		})
 		for _, n := range []int{64, 256} {
-			add(RedisAlways, t, n, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
-				return l.always.direct(ctx, t, n, d)
+			add(RedisAlways, t, n, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+				return l.always.Direct(ctx, t, n, d)
 			})
 		}
-		add(RedisEvery, t, 256, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
-			return l.everysec.direct(ctx, t, 256, d)
+		add(RedisEvery, t, 256, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+			return l.everysec.Direct(ctx, t, 256, d)
 		})
-		add(FrontAlways, t, 64, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
-			return l.always.behindFront(ctx, l, t, 64, d)
+		add(FrontAlways, t, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+			return l.behindFront(ctx, l.always, t, 64, d)
 		})
-		add(FrontEvery, t, 64, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
-			return l.everysec.behindFront(ctx, l, t, 64, d)
+		add(FrontEvery, t, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+			return l.behindFront(ctx, l.everysec, t, 64, d)
 		})
 	}
-	add(Alone, Uniform, 1, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
+	add(Alone, runner.Uniform, 1, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.alone(ctx, 5*d) // one caller at a time: a P99 of a usual round would stand on a dozen likes
 	})
-	add(Small, "default", 256, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
+	add(Small, "default", 256, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.growing(ctx, *few, 256, d)
 	})
-	add(Large, "default", 256, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
+	add(Large, "default", 256, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.growing(ctx, *many, 256, d)
 	})
-	add(BaseCount, Hot, 64, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) { return l.baseCount(ctx, 64, d) })
-	add(Count, Hot, 64, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
+	add(BaseCount, runner.Hot, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.baseCount(ctx, 64, d) })
+	add(Count, runner.Hot, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.counting(ctx, *many, false, 64, d)
 	})
-	add(Counts, "default", 64, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
+	add(Counts, "default", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.counting(ctx, *many, true, 64, d)
 	})
-	add(Raw, "", 64, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) { return l.raw(ctx, 64, d) })
-	add(Load, "", 64, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) { return l.generated(ctx, 64, 0, d) })
-	add(LoadAtRate, "", 64, func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
+	add(Raw, "", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.raw(ctx, 64, d) })
+	add(Load, "", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.generated(ctx, 64, 0, d) })
+	add(LoadAtRate, "", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.generated(ctx, 64, 20_000, d)
 	})
 	return all
 }
 
 // wanted removes the cases that -only leaves out.
-func (p *plan) wanted(all []*Case) []*Case {
-	return slices.DeleteFunc(all, func(c *Case) bool { return !p.only.MatchString(c.Name()) })
+func (p *plan) wanted(all []*runner.Case) []*runner.Case {
+	return slices.DeleteFunc(all, func(c *runner.Case) bool { return !p.only.MatchString(c.Name()) })
 }
 
 // measure runs everything: the scan, the grown databases, the rounds, the cycle.
-func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*Case, error) {
-	say := func(format string, args ...any) { fmt.Fprintf(progress, format+"\n", args...) } //nolint:errcheck // progress is not worth failing for
-	try := func(c *Case, d time.Duration, where string) error {
-		began := time.Now()
-		s, err := c.run(ctx, l, d)
-		if err != nil {
-			return fmt.Errorf("%s: %w", c.Name(), err)
-		}
-		c.Samples = append(c.Samples, s)
-		say("%-8s %-50s %10.0f/s  %5.1f s", where, c.Name(), s.Rate, time.Since(began).Seconds())
-		return nil
+func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*runner.Case, error) {
+	run := func(cases []*runner.Case, rounds int, d time.Duration) error {
+		return runner.Rounds{N: rounds, Length: d, Timeout: 5 * time.Minute, Progress: progress}.Run(ctx, cases)
 	}
-	scan := p.wanted(scanned())
-	for _, c := range scan {
-		if err := try(c, p.scan, "scan"); err != nil {
-			return nil, err
-		}
+	scan := p.wanted(l.scanned())
+	if err := run(scan, 1, p.scan); err != nil {
+		return nil, err
 	}
 	var few, many grown
-	rounds := slices.Concat(best(scan), p.wanted(p.fixed(&few, &many)))
+	rounds := slices.Concat(best(scan), p.wanted(l.fixed(&few, &many)))
 	for _, g := range []struct {
 		into *grown
 		rows int64
 		uses []string
 	}{{&few, p.few, []string{Small}}, {&many, p.many, []string{Large, Count, Counts}}} {
-		if !slices.ContainsFunc(rounds, func(c *Case) bool { return slices.Contains(g.uses, c.System) }) {
+		if !slices.ContainsFunc(rounds, func(c *runner.Case) bool { return slices.Contains(g.uses, c.System) }) {
 			continue
 		}
 		began := time.Now()
@@ -206,29 +182,19 @@ func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*Case
 		if *g.into, err = l.grow(ctx, g.rows); err != nil {
 			return nil, err
 		}
-		say("grow     %d likes in %.1f s", g.rows, time.Since(began).Seconds())
+		_, _ = fmt.Fprintf(progress, "grow %d likes: %.1f s\n", g.rows, time.Since(began).Seconds())
 	}
-	for round := range p.rounds {
-		for i := range rounds {
-			if round%2 == 1 {
-				i = len(rounds) - 1 - i // whatever drifts on the machine meets both ends
-			}
-			if err := try(rounds[i], p.length, fmt.Sprintf("%d of %d", round+1, p.rounds)); err != nil {
-				return nil, err
-			}
-		}
+	if err := run(rounds, p.rounds, p.length); err != nil {
+		return nil, err
 	}
-	cycle := p.wanted([]*Case{{System: Cycle, Traffic: "default", Clients: 256, run: func(ctx context.Context, l *lab, d time.Duration) (Sample, error) {
+	cycle := p.wanted([]*runner.Case{{System: Cycle, Traffic: "default", Clients: 256, Run: func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.cycle(ctx, many, 256, d)
 	}}})
-	for _, c := range cycle {
-		if many.name == "" {
-			break
-		}
-		if err := try(c, p.cycle, "once"); err != nil {
+	if many.name != "" {
+		if err := run(cycle, 1, p.cycle); err != nil {
 			return nil, err
 		}
-		rounds = append(rounds, c)
+		rounds = append(rounds, cycle...)
 	}
 	for _, g := range []grown{few, many} {
 		if g.name == "" {
@@ -243,10 +209,10 @@ func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*Case
 
 // best returns, for each system and traffic that was scanned, the case with the best
 // number of clients and that with the most.
-func best(scan []*Case) []*Case {
-	var out []*Case
-	take := func(c *Case) {
-		out = append(out, &Case{System: c.System, Traffic: c.Traffic, Clients: c.Clients, run: c.run})
+func best(scan []*runner.Case) []*runner.Case {
+	var out []*runner.Case
+	take := func(c *runner.Case) {
+		out = append(out, &runner.Case{System: c.System, Traffic: c.Traffic, Clients: c.Clients, Run: c.Run})
 	}
 	for i := 0; i < len(scan); {
 		from := i
@@ -254,7 +220,7 @@ func best(scan []*Case) []*Case {
 			i++
 		}
 		group := scan[from:i]
-		top := slices.MaxFunc(group, func(a, b *Case) int { return int(a.Samples[0].Rate - b.Samples[0].Rate) })
+		top := slices.MaxFunc(group, func(a, b *runner.Case) int { return int(a.Median(runner.Rate) - b.Median(runner.Rate)) })
 		take(top)
 		if last := group[len(group)-1]; last != top {
 			take(last)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,7 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"likectl/benchmarks/baseline"
 	"likectl/benchmarks/process"
+	"likectl/benchmarks/runner"
 )
 
 // hotLikes is how many likes PocketBase's popular item has when its count is read.
@@ -44,7 +45,7 @@ func (l *lab) startBase(ctx context.Context, synchronous string, hot int) (p *pr
 }
 
 // baseSettings reads back what PocketBase says of itself.
-func (l *lab) baseSettings(ctx context.Context) (all []Setting, err error) {
+func (l *lab) baseSettings(ctx context.Context) (all []baseline.Setting, err error) {
 	for _, s := range []struct{ setting, number string }{{durable, "2"}, {asShipped, "1"}} { // pragma synchronous
 		setting, number := s.setting, s.number
 		p, end, err := l.startBase(ctx, setting, 0)
@@ -58,26 +59,26 @@ func (l *lab) baseSettings(ctx context.Context) (all []Setting, err error) {
 		if want := "synchronous=" + number + " journal_mode=wal"; !strings.Contains(said, want) {
 			return nil, fmt.Errorf("PocketBase says %q, want %s", said, want)
 		}
-		all = append(all, Setting{"PocketBase " + setting, "synchronous, journal_mode", number + ", wal"})
+		all = append(all, baseline.Setting{Server: "PocketBase " + setting, Name: "synchronous, journal_mode", Value: number + ", wal"})
 	}
 	return all, nil
 }
 
 // baseLikes measures likes: a record each.
-func (l *lab) baseLikes(ctx context.Context, synchronous string, t Traffic, connections int, d time.Duration) (s Sample, err error) {
+func (l *lab) baseLikes(ctx context.Context, synchronous string, t runner.Traffic, connections int, d time.Duration) (s runner.Sample, err error) {
 	p, end, err := l.startBase(ctx, synchronous, 0)
 	if err != nil {
 		return s, err
 	}
 	defer func() { err = errors.Join(err, end()) }()
-	s, unsure, err := drive(ctx, p.Addr, connections, 0, d, map[string]int{server: p.PID()}, func(connection int, to *tally) *script {
-		pick := newPicker(t, connection)
+	s, unsure, err := drive(ctx, p.Addr, connections, 0, d, map[string]int{runner.Server: p.PID()}, func(int) runner.Script {
+		pick := runner.NewPicker(t)
 		var body []byte
-		return &script{to: to, good: status200, next: func(b []byte) ([]byte, int64) {
-			item, user := pick.like()
+		return runner.Script{Good: runner.Status200, Next: func(b []byte) ([]byte, int64) {
+			item, user := pick.Like()
 			body = strconv.AppendInt(append(body[:0], `{"item":"`...), item, 10)
 			body = append(strconv.AppendInt(append(body, `","user":"`...), user, 10), `"}`...)
-			return post(b, p.Addr, "/api/collections/likes/records", "", body), 1
+			return runner.Post(b, p.Addr, "/api/collections/likes/records", "", body), 1
 		}}
 	})
 	if err != nil {
@@ -87,7 +88,7 @@ func (l *lab) baseLikes(ctx context.Context, synchronous string, t Traffic, conn
 	if err != nil {
 		return s, err
 	}
-	return s, account{edges: n, counted: n}.settle(s.Done, unsure)
+	return s, runner.Account{Edges: n, Counted: n}.Settle(s.Done, unsure)
 }
 
 // baseTotal asks for the number of all likes.
@@ -114,30 +115,14 @@ func baseTotal(ctx context.Context, addr string) (int64, error) {
 
 // baseCount measures reads of a popular item's count: a page of one record with the
 // total, which is how PocketBase counts.
-func (l *lab) baseCount(ctx context.Context, connections int, d time.Duration) (s Sample, err error) {
+func (l *lab) baseCount(ctx context.Context, connections int, d time.Duration) (s runner.Sample, err error) {
 	p, end, err := l.startBase(ctx, asShipped, hotLikes)
 	if err != nil {
 		return s, err
 	}
 	defer func() { err = errors.Join(err, end()) }()
 	path := "/api/collections/likes/records?perPage=1&fields=id&filter=(item%3D%271%27)"
-	total := []byte(`"totalItems":` + strconv.Itoa(hotLikes))
-	s, _, err = drive(ctx, p.Addr, connections, 0, d, map[string]int{server: p.PID()}, reading(p.Addr, path, total))
+	total := `"totalItems":` + strconv.Itoa(hotLikes)
+	s, _, err = drive(ctx, p.Addr, connections, 0, d, map[string]int{runner.Server: p.PID()}, runner.Get(p.Addr, path, total))
 	return s, err
-}
-
-// reading reads one path over and over; the answer must contain something.
-func reading(addr, path string, want []byte) func(int, *tally) *script {
-	request := []byte("GET " + path + " HTTP/1.1\r\nHost: " + addr + "\r\n\r\n")
-	return func(_ int, to *tally) *script {
-		return &script{
-			to: to, next: func(b []byte) ([]byte, int64) { return append(b, request...), 1 },
-			good: func(status int, body []byte) bool { return status == http.StatusOK && bytes.Contains(body, want) },
-		}
-	}
-}
-
-// everyEntry says whether a batch and all of its entries went well.
-func everyEntry(status int, body []byte) bool {
-	return status == http.StatusOK && !bytes.Contains(body, []byte(`"error`))
 }

@@ -1,35 +1,26 @@
 package main
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
-	"likectl/benchmarks/result"
+	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/runner"
 )
 
 // Report is what a run of this program has found.
 type Report struct {
-	Started time.Time      `json:"started"`
-	Machine result.Machine `json:"machine"`
+	runner.Report
+
 	// Full is false for a smoke run, whose numbers are worth little.
 	Full bool `json:"full"`
-	// Seconds is the length of a case in a round, Took that of everything.
-	Seconds float64 `json:"seconds"`
-	Took    float64 `json:"took_s"`
-	Rounds  int     `json:"rounds"`
 	// Fdatasync is the median time of a flush of 8 kB.
 	Fdatasync time.Duration `json:"fdatasync_ns"`
 	// Settings are what the servers say of their durability.
-	Settings []Setting `json:"settings"`
-	Targets  []Target  `json:"targets"`
-	Cases    []*Case   `json:"cases"`
+	Settings []baseline.Setting `json:"settings"`
 }
 
 // name is the report's file name without its ending.
@@ -41,32 +32,16 @@ func (r *Report) name() string {
 	return name
 }
 
-// store writes the report as Markdown and JSON.
-func (r *Report) store(path string) error {
-	text, err := json.MarshalIndent(r, "", " ")
-	if err != nil {
-		return err
-	}
-	var b strings.Builder
-	if err := r.markdown(&b); err != nil {
-		return err
-	}
-	return errors.Join(os.WriteFile(path+".json", append(text, '\n'), 0o644), os.WriteFile(path+".md", []byte(b.String()), 0o644)) //nolint:gosec // results are for everybody
-}
-
 // markdown writes the report for people.
-func (r *Report) markdown(out io.Writer) error {
+func (r *Report) markdown() string {
 	var b strings.Builder
-	m := r.Machine
-	fmt.Fprintf(&b, "# Tier 1 beside what people use instead, %s\n\n", r.Started.Format("2006-01-02 15:04 MST"))
+	b.WriteString(r.Head("Tier 1 beside what people use instead"))
 	if !r.Full {
-		b.WriteString("**A smoke run: it shows that everything works. Its numbers are worth little.**\n\n")
+		b.WriteString("**A smoke run: it shows that everything works. Its numbers are worth little.**\n")
 	}
-	fmt.Fprintf(&b, "%d cores (%s), %.0f GiB, Linux %s, %s; fdatasync of 8 kB: %.2f ms. Load, servers and databases share the cores.\n",
-		m.CPUs, m.CPU, float64(m.Memory)/(1<<30), m.Kernel, m.Go, r.Fdatasync.Seconds()*1000)
-	fmt.Fprintf(&b, "%d interleaved rounds of %.1f s a case, there and back; %.0f minutes in all. Every like is a first one. "+
-		"Counts equalled edges, and edges what was acknowledged, after every round of every case but the recount.\n\n", r.Rounds, r.Seconds, r.Took/60)
-	r.targets(&b)
+	fmt.Fprintf(&b, "fdatasync of 8 kB: %.2f ms. Every like is a first one. "+
+		"Counts equalled edges, and edges what was acknowledged, after every round of every case but the recount.\n", r.Fdatasync.Seconds()*1000)
+	b.WriteString(r.Verdicts())
 	r.table(&b)
 	r.scan(&b)
 	b.WriteString("\n## Durability, as the servers say\n\n| server | setting | value |\n|---|---|---|\n")
@@ -89,25 +64,7 @@ func (r *Report) markdown(out io.Writer) error {
   batcher and with the store's same single statement; *few* and *many rows*: the default workload's
   writes on a database that has grown.
 `)
-	_, err := io.WriteString(out, b.String())
-	return err
-}
-
-// targets writes the verdicts.
-func (r *Report) targets(b *strings.Builder) {
-	b.WriteString("## Targets\n\nMedians over rounds with 95 % confidence intervals, or the range of fewer than 6 rounds.\n\n")
-	b.WriteString("| | what | measured | interval | wanted | | of |\n|---|---|--:|---|---|---|---|\n")
-	for _, t := range r.Targets {
-		sign, verdict := "<=", "**fail**"
-		if t.AtLeast {
-			sign = ">="
-		}
-		if t.Pass {
-			verdict = "pass"
-		}
-		fmt.Fprintf(b, "| %s | %s | %s %s | %s to %s | %s %g | %s | %s |\n",
-			t.ID, t.What, digits(t.Value), t.Unit, digits(t.Low), digits(t.High), sign, t.Bound, verdict, t.Note)
-	}
+	return b.String()
 }
 
 // table writes the cases of the rounds.
@@ -119,21 +76,21 @@ func (r *Report) table(b *strings.Builder) {
 		if c.Scan || len(c.Samples) == 0 {
 			continue
 		}
-		center, low, high := summary(series(c, rate))
-		of := func(f func(Sample) float64) string { return optional(median(c, f)) }
-		syncs := median(c, func(s Sample) float64 { return s.Syncs })
+		center, low, high := runner.Summary(c.Series(runner.Rate))
+		of := func(f func(runner.Sample) float64) string { return runner.Optional(c.Median(f)) }
+		syncs := c.Median(func(s runner.Sample) float64 { return s.Syncs })
 		perSync := 0.0
 		if syncs > 0 {
 			perSync = 1 / syncs
 		}
 		fmt.Fprintf(b, "| %s | %s | %d | %s | %s to %s | %s | %s | %s | %s | %s | %s | %s |\n", c.System, c.Traffic, c.Clients,
-			digits(center), digits(low), digits(high), of(func(s Sample) float64 { return s.P50 }), of(func(s Sample) float64 { return s.P99 }),
-			processors(c), optional(syncs), optional(perSync), of(func(s Sample) float64 { return s.WAL }), of(func(s Sample) float64 { return float64(s.Drifted) }))
+			runner.Digits(center), runner.Digits(low), runner.Digits(high), of(func(s runner.Sample) float64 { return s.P50 }), of(func(s runner.Sample) float64 { return s.P99 }),
+			processors(c), runner.Optional(syncs), runner.Optional(perSync), of(func(s runner.Sample) float64 { return s.WAL }), of(func(s runner.Sample) float64 { return float64(s.Drifted) }))
 	}
 }
 
 // processors are the CPU of all processes of a case.
-func processors(c *Case) string {
+func processors(c *runner.Case) string {
 	names := map[string]bool{}
 	for _, s := range c.Samples {
 		for name := range s.CPU {
@@ -142,7 +99,7 @@ func processors(c *Case) string {
 	}
 	parts := make([]string, 0, len(names))
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		parts = append(parts, fmt.Sprintf("%s %s", name, digits(median(c, func(s Sample) float64 { return s.CPU[name] }))))
+		parts = append(parts, fmt.Sprintf("%s %s", name, runner.Digits(c.Median(func(s runner.Sample) float64 { return s.CPU[name] }))))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -151,27 +108,8 @@ func processors(c *Case) string {
 func (r *Report) scan(b *strings.Builder) {
 	b.WriteString("\n## Search for the best number of clients\n\n| system | traffic | clients | per s |\n|---|---|--:|--:|\n")
 	for _, c := range r.Cases {
-		if c.Scan {
-			fmt.Fprintf(b, "| %s | %s | %d | %s |\n", c.System, c.Traffic, c.Clients, digits(c.Samples[0].Rate))
+		if c.Scan && len(c.Samples) > 0 {
+			fmt.Fprintf(b, "| %s | %s | %d | %s |\n", c.System, c.Traffic, c.Clients, runner.Digits(c.Samples[0].Rate))
 		}
 	}
-}
-
-// digits writes a number with three significant digits, large ones with commas.
-func digits(v float64) string {
-	if v < 1000 {
-		return fmt.Sprintf("%.3g", v)
-	}
-	s := fmt.Sprintf("%.0f", v)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
-
-func optional(v float64) string {
-	if v == 0 {
-		return ""
-	}
-	return digits(v)
 }

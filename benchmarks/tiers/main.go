@@ -1,15 +1,14 @@
-// Command tiers measures tiers 1 to 4 beside each other on this machine: one
-// likectl of each tier by turns (at tier 3 with an aggregator beside it) over the same
-// Postgres, Redis, Kafka and Cassandra, at one rate, in interleaved rounds.
+// Command tiers measures all five tiers beside each other and beside plain Postgres and Redis,
+// on real servers on this machine, and judges the results by the targets L1 to L14.
 //
-//	make bench-tiers
+//	make bench-tiers                                            # everything but the optional parts
+//	go run ./benchmarks/tiers -only 'tier [12], (page|has)'     # some cases
+//	go run ./benchmarks/tiers -only 'tier 3, batch' -profile p  # with CPU profiles
+//	go run ./benchmarks/tiers -list                             # the names of the cases
 //
-// It prints the processor time that each process takes for a like, what the fastest
-// rate is, latency at 70 % of it, and for tier 3 how long after an answer the database
-// has the like and how fast an aggregator catches up. Beside them stands the API with a
-// service that does nothing. Then come tier 4's hot item and filter, and migrations under load.
-// After every run the counts are compared with their edges:
-// one difference, and nothing is published.
+// Only the servers of the case that is being measured run; all others are frozen. A case that
+// fails is reported as missing. After writes, counts are compared with edges, and edges with
+// what was acknowledged: one difference, and nothing is published.
 package main
 
 import (
@@ -17,111 +16,89 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strings"
 	"time"
 
 	"likectl/benchmarks/process"
+	"likectl/benchmarks/runner"
 )
 
-// options are what the program is told.
+// options are the flags.
 type options struct {
-	length time.Duration
-	rounds int
-	top    int
-	// bottom is the lowest tier of the migrations, and imported how many likes they begin with.
-	bottom, imported int
-	rate             float64
-	out              string
-	only             *regexp.Regexp // nil: everything
+	length  time.Duration
+	rounds  int
+	only    *regexp.Regexp
+	list    bool
+	out     string
+	profile string
+	// scale multiplies the numbers of lines, edges and logged likes.
+	scale float64
+	// quota is the part of a core that each database has in the part scale-out.
+	quota float64
 }
 
-func (o options) wants(name string) bool { return o.only == nil || o.only.MatchString(name) }
-
-// cases are those that are wanted.
-func (o options) cases() []Case {
-	return slices.DeleteFunc(cases(o.top), func(c Case) bool { return !o.wants(c.name()) })
-}
+// scaled applies -scale.
+func (o options) scaled(n int) int { return int(float64(n) * o.scale) }
 
 func main() {
-	if len(os.Args) == 4 && os.Args[1] == "nothing" {
-		process.Main("tiers", func(ctx context.Context) error { return serveNothing(ctx, os.Args[2], os.Args[3]) })
-	}
-	var o options
-	flag.DurationVar(&o.length, "length", 5*time.Second, "how long each run measures")
-	flag.IntVar(&o.rounds, "rounds", 3, "rounds of all cases")
-	flag.IntVar(&o.top, "top", 4, "the highest `tier` that is measured")
-	flag.IntVar(&o.bottom, "bottom", 1, "the lowest `tier` of the migrations")
-	flag.IntVar(&o.imported, "imported", 50_000, "`likes` that are imported before the migrations")
-	flag.Float64Var(&o.rate, "rate", 2000, "likes per second of the runs that compare processor time")
-	flag.StringVar(&o.out, "out", "benchmarks/results", "`folder` of the result")
-	flag.Func("only", "measure and print only what matches this `regexp`, such as 'hot, processor', 'spread' or 'moves'", func(text string) (err error) {
+	o := options{only: regexp.MustCompile("")}
+	flag.DurationVar(&o.length, "length", 3*time.Second, "how long each case measures in a round")
+	flag.IntVar(&o.rounds, "rounds", 3, "rounds; slow parts have fewer")
+	flag.Func("only", "run the cases whose names match this `regexp`; an optional part runs if the regexp contains its name", func(text string) (err error) {
 		o.only, err = regexp.Compile(text)
 		return err
 	})
+	flag.BoolVar(&o.list, "list", false, "print the names of all cases")
+	flag.StringVar(&o.out, "out", "", "store the result as `PATH`.md, .json and .svg; without -only the default is benchmarks/results/tiers")
+	flag.StringVar(&o.profile, "profile", "", "store a CPU profile of each likectl process for each closed-loop run in this `folder`")
+	flag.Float64Var(&o.scale, "scale", 1, "multiplies the sizes of imports, backlogs and large stores; use 0.05 to see that they work")
+	flag.Float64Var(&o.quota, "quota", 0.25, "`cores` of each database in the part scale-out, 0.1 or more")
 	flag.Parse()
-	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.rate <= 0 || o.bottom < 1 || o.top < o.bottom || o.top > 4 || o.imported < 1 {
-		fmt.Fprintln(os.Stderr, "tiers: want flags alone: a length of 1s or more, 1 round or more, a rate above 0, a top from the bottom to 4")
+	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.scale < 0.01 || o.quota < 0.1 {
+		fmt.Fprintln(os.Stderr, "tiers: want flags only, with at least -length 1s, -rounds 1, -scale 0.01 and -quota 0.1")
 		os.Exit(2)
+	}
+	if o.out == "" && o.only.String() == "" {
+		o.out = "benchmarks/results/tiers"
 	}
 	process.Main("tiers", func(ctx context.Context) error { return run(ctx, o) })
 }
 
-// run measures everything and stores the result.
+// run measures, prints and stores.
 func run(ctx context.Context, o options) (err error) {
-	if err := os.MkdirAll(o.out, 0o755); err != nil { //nolint:gosec // results are for everybody
-		return err // better now than at the end
-	}
-	l, err := openLab(ctx, o.top)
-	if err != nil {
+	l := newLab(o)
+	parts := l.parts()
+	if o.list {
+		_, err := os.Stdout.WriteString(names(parts))
 		return err
 	}
+	if parts = selected(parts, o.only); len(parts) == 0 {
+		return fmt.Errorf("no case matches %q; -list prints their names", o.only)
+	}
+	for _, folder := range []string{filepath.Dir(o.out), filepath.Clean(o.profile)} {
+		if err := os.MkdirAll(folder, 0o755); err != nil {
+			return err // better now than at the end
+		}
+	}
+	r := runner.NewReport(o.rounds, o.length)
 	defer func() { err = errors.Join(err, l.Close()) }()
-	r := newReport(o)
-	for round := range o.rounds {
-		for _, c := range o.cases() {
-			fmt.Fprintf(os.Stderr, "%d of %d   %s\n", round+1, o.rounds, c.name())
-			m, err := l.measure(ctx, c, o)
-			switch {
-			case err == nil:
-				r.add(c, m)
-			case errors.As(err, new(emptyError)):
-				r.empty = append(r.empty, fmt.Sprintf("%s, round %d: %v", c.name(), round+1, err))
-			default:
-				return fmt.Errorf("nothing is published: %s: %w", c.name(), err)
-			}
-		}
-	}
-	if err := l.publish(ctx, r); err != nil {
-		return fmt.Errorf("nothing is published: %w", err)
-	}
-	return nil
-}
-
-// publish prints the rounds, measures and prints what is measured once, and stores a whole result.
-func (l *lab) publish(ctx context.Context, r *report) error {
-	var all strings.Builder
-	out := io.MultiWriter(&all, os.Stdout)
-	_, err := io.WriteString(out, r.markdown())
-	for _, part := range []struct {
-		name    string
-		top     int
-		measure func(context.Context, options) (string, error)
-	}{{"space", 1, l.space}, {"spread", 4, l.spread}, {"moves", 2, l.moves}} {
-		if err == nil && r.o.top >= part.top && r.o.wants(part.name) {
-			var text string
-			if text, err = part.measure(ctx, r.o); err == nil {
-				_, err = io.WriteString(out, text)
-			}
-		}
-	}
-	if err != nil || r.o.only != nil {
+	if err := l.open(ctx); err != nil {
 		return err
 	}
-	name, text := filepath.Join(r.o.out, "tiers.md"), all.String()
-	return os.WriteFile(name, []byte(text), 0o644) //nolint:gosec // results are for everybody
+	for _, p := range parts {
+		fmt.Fprintf(os.Stderr, "== %s, after %.0f s\n", p.name, time.Since(r.Started).Seconds())
+		rounds := runner.Rounds{N: min(p.rounds, o.rounds), Length: o.length, Timeout: p.timeout, Progress: os.Stderr}
+		if err := rounds.Run(ctx, p.cases); err != nil {
+			return fmt.Errorf("nothing is published: %w", err)
+		}
+		r.Cases = append(r.Cases, p.cases...)
+	}
+	r.Took, r.Targets = time.Since(r.Started).Seconds(), judge(r.Cases, o)
+	text := markdown(&r, parts, o)
+	if _, err := os.Stdout.WriteString(text); err != nil || o.out == "" {
+		return err
+	}
+	return errors.Join(runner.Store(o.out, text, r), storePlot(o.out+".svg", r.Cases))
 }

@@ -1,36 +1,74 @@
 package main
 
 import (
+	"io"
+	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/benchmarks/runner"
 	"likectl/pkg/longtest"
 )
 
-// One short round of what has the most parts: that everything works, not what it says.
-func TestTier3IsMeasured(t *testing.T) {
-	longtest.Only(t, "benchmarks")
-	l, err := openLab(t.Context(), 3)
-	require.NoError(t, err)
-	defer func() { require.NoError(t, l.Close()) }()
-	l.smoke = true
-	o := options{length: 2 * time.Second, rounds: 1, rate: 500, top: 3}
-	r := newReport(o)
-	for _, c := range []Case{{3, cpu, "hot"}, {3, knee, "write"}, {3, catchUp, "batch"}} {
-		m, err := l.measure(t.Context(), c, o)
-		require.NoError(t, err, c.name())
-		r.add(c, m)
-		require.Positive(t, m.Rate, c.name())
-		switch c.kind {
-		case cpu:
-			for _, process := range []string{instance, aggregator, database, broker} {
-				require.Positive(t, m.CPU[process], process)
-			}
-		case catchUp:
-			require.Positive(t, m.CaughtUp)
-		}
+func testOptions(only string) options {
+	return options{length: time.Second, rounds: 1, scale: 1, quota: 0.25, only: regexp.MustCompile(only)}
+}
+
+func TestOptionalPartsRunOnlyByName(t *testing.T) {
+	of := func(only string) string {
+		o := testOptions(only)
+		return names(selected(newLab(o).parts(), o.only))
 	}
-	require.Contains(t, r.markdown(), "| tier 3, hot |")
+	require.NotContains(t, of(""), "optional")
+	require.NotContains(t, of("tier 4"), "optional")
+	require.Equal(t, "loads:\n  tier 1, page\n  tier 2, page\n", of("tier [12], page"))
+	require.Contains(t, of("size, tier 4"), "size, tier 4 with 10000000 edges, page")
+}
+
+// A target is left out if the name of its case is misspelt.
+func TestEveryTargetIsReported(t *testing.T) {
+	o, r := testOptions(""), runner.Report{}
+	parts := newLab(o).parts()
+	for _, p := range parts {
+		r.Cases = append(r.Cases, p.cases...)
+	}
+	r.Cases[0].Missing = []string{"round 1: no server"}
+	for _, c := range parts[0].cases {
+		c.Samples = []runner.Sample{{Rate: 1000, CPU: map[string]float64{api: 10, database: 20}}}
+	}
+	r.Targets = judge(r.Cases, o)
+	lines := map[string]int{}
+	for _, target := range r.Targets {
+		lines[target.ID]++
+	}
+	require.Equal(t, map[string]int{"L1": 1, "L2": 1, "L3": 4, "L4": 8, "L5": 2, "L6": 2, "L7": 6, "L8": 2, "L12": 5, "L13": 10, "L14": 1, "size": 6}, lines)
+	text := markdown(&r, parts, o)
+	for _, want := range []string{"| met |", "**missed**", "**missing**", "round 1: no server", "| tier 3, hot | 1,000 | 10 | 20 | 30 |"} {
+		require.Contains(t, text, want)
+	}
+	path := filepath.Join(t.TempDir(), "tiers.svg")
+	require.NoError(t, storePlot(path, r.Cases))
+	require.FileExists(t, path)
+}
+
+// One short round of the tier that has the most parts: that they work, not what they say.
+func TestTier4IsMeasuredAndChecked(t *testing.T) {
+	longtest.Only(t, "benchmarks")
+	l := newLab(testOptions("tier 4, (batch|has)"))
+	defer func() { require.NoError(t, l.Close()) }()
+	require.NoError(t, l.open(t.Context()))
+	cases := selected(l.parts(), l.only)[0].cases
+	require.NoError(t, runner.Rounds{N: 1, Length: l.length, Timeout: 5 * time.Minute, Progress: io.Discard}.Run(t.Context(), cases))
+	for _, c := range cases {
+		require.Empty(t, c.Missing)
+		require.Positive(t, c.Median(runner.CPU(api)), c.Name())
+	}
+	s, _ := cases[0].Stage.(*system)
+	require.NoError(t, s.Enter(t.Context()))
+	require.NoError(t, s.pg[0].Do(t.Context(), s.name, "update edge_counts set count = count + 15 - 2 * item_id where item_id in (7, 8)"))
+	s.unchecked = true
+	require.ErrorIs(t, s.Leave(t.Context()), runner.ErrWrong)
 }

@@ -1,4 +1,4 @@
-package main
+package baseline
 
 import (
 	"context"
@@ -7,32 +7,36 @@ import (
 	"math"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
+
+	"likectl/benchmarks/runner"
 )
 
-// pgbench measures a scheme with Postgres's own load generator, inside the server's
+// Pgbench measures a scheme with Postgres's own load generator, inside the server's
 // container and over its socket: statements are prepared, no network is between.
-func (d *databases) pgbench(ctx context.Context, s scheme, t Traffic, clients int, length time.Duration) (Sample, error) {
-	return d.round(ctx, s, func(name string) (Sample, int64, error) {
-		if err := d.server.Copy(ctx, "/tmp/like.sql", []byte(pick(t)+s.like)); err != nil {
-			return Sample{}, 0, err
+func (d *Postgres) Pgbench(ctx context.Context, s Scheme, t runner.Traffic, clients int, length time.Duration) (runner.Sample, error) {
+	return d.Round(ctx, s, func(name string) (runner.Sample, int64, error) {
+		if err := d.Copy(ctx, "/tmp/like.sql", []byte(pick(t)+s.like)); err != nil {
+			return runner.Sample{}, 0, err
 		}
 		// The time to connect is part of pgbench's duration, and not of its rate.
 		seconds := int(math.Ceil(length.Seconds())) + clients/connectsPerSecond
-		command := fmt.Sprintf("pgbench -U postgres -h /var/run/postgresql -n -M prepared -f /tmp/like.sql -c %d -j %d -T %d %s && times",
-			clients, min(clients, 2), seconds, name)
-		m := newMeter(false, map[string]int{database: d.pid})
-		text, err := d.server.Exec(ctx, "sh", "-c", command)
+		_, port, _ := strings.Cut(d.Addr(), ":")
+		command := fmt.Sprintf("pgbench -U postgres -h /var/run/postgresql -p %s -n -M prepared -f /tmp/like.sql -c %d -j %d -T %d %s && times",
+			port, clients, min(clients, 2), seconds, name)
+		m := runner.NewMeter(false, map[string]int{runner.Database: d.PID})
+		text, err := d.Exec(ctx, "sh", "-c", command)
 		if err != nil {
-			return Sample{}, 0, err
+			return runner.Sample{}, 0, err
 		}
 		out, err := parsePgbench(text)
 		if err != nil {
 			return out, 0, err
 		}
-		used := out.CPU[client]
-		out.CPU = m.perLike(out.Done)
-		out.CPU[client] = used
+		used := out.CPU[runner.Client]
+		out.CPU = m.PerLike(out.Done)
+		out.CPU[runner.Client] = used
 		return out, 0, nil
 	})
 }
@@ -43,16 +47,18 @@ const connectsPerSecond = 40
 
 // pick is the head of a script, which draws what is liked. pgbench's Zipf
 // distribution is that of [rand.Zipf] with the same exponent.
-func pick(t Traffic) string {
-	item := fmt.Sprintf("random(1, %d)", items)
+func pick(t runner.Traffic) string {
+	item := fmt.Sprintf("random(1, %d)", runner.Items)
 	switch t {
-	case Hot:
+	case runner.Hot:
 		item = "1"
-	case Zipf:
-		item = fmt.Sprintf("random_zipfian(1, %d, %g)", items, exponent)
-	case Uniform:
+	case runner.Zipf:
+		item = fmt.Sprintf("random_zipfian(1, %d, %g)", runner.Items, runner.Exponent)
+	case runner.Spread:
+		item = fmt.Sprintf("case when random(0, 1) = 0 then random(1, %d) else random(%d, %d) end", runner.Popular, runner.Popular+1, runner.SpreadItems)
+	case runner.Uniform:
 	}
-	return fmt.Sprintf("\\set item %s\n\\set user random(1, %d)\n", item, int64(users))
+	return fmt.Sprintf("\\set item %s\n\\set user random(1, %d)\n", item, int64(runner.Users))
 }
 
 var (
@@ -67,7 +73,7 @@ var (
 var errNoTime = errors.New("pgbench had no time for a single transaction: its sessions took it all to open")
 
 // parsePgbench reads what pgbench and the shell's times print.
-func parsePgbench(text string) (s Sample, err error) {
+func parsePgbench(text string) (s runner.Sample, err error) {
 	number := func(re *regexp.Regexp, group int) float64 {
 		found := re.FindStringSubmatch(text)
 		if found == nil {
@@ -89,6 +95,6 @@ func parsePgbench(text string) (s Sample, err error) {
 		err = fmt.Errorf("%.0f transactions of pgbench failed", failed)
 	}
 	s.Extra = map[string]float64{"mean_ms": number(pgbenchLatency, 1)}
-	s.CPU = map[string]float64{client: perOne(time.Duration(seconds*float64(time.Second)), s.Done)}
+	s.CPU = map[string]float64{runner.Client: runner.PerOne(time.Duration(seconds*float64(time.Second)), s.Done)}
 	return s, err
 }

@@ -1,16 +1,16 @@
-package main
+package baseline
 
-// scheme is a way to keep likes and counts in Postgres.
-type scheme struct {
+// Scheme is a way to keep likes and counts in Postgres.
+type Scheme struct {
 	name string
 	// schema makes the tables; "" for likectl's own.
 	schema string
 	// like is a pgbench script that likes :item as :user. handler are its
 	// statements with parameters: $1 is the user, $2 the item.
 	like string
-	// edges and counters select (item, n): how many likes each item has, and what
+	// Edges and Counters select (item, n): how many likes each item has, and what
 	// is counted for it.
-	edges, counters string
+	Edges, Counters string
 	// drifts: counts may be wrong, which is what the scheme is shown for.
 	drifts bool
 }
@@ -44,32 +44,32 @@ const (
 	countersByItem = `select item_id as item, like_count as n from counters`
 )
 
-// twoStatements is what a like counter usually begins with: the edge and the counter,
+// TwoStatements is what a like counter usually begins with: the edge and the counter,
 // in two statements between begin and commit.
-func twoStatements() scheme {
-	return scheme{
+func TwoStatements() Scheme {
+	return Scheme{
 		name: "two statements", schema: usualTables,
 		like:  "begin;\n" + insertLike + ";\n" + countOne + ";\ncommit;\n",
-		edges: edgesByItem, counters: countersByItem,
+		Edges: edgesByItem, Counters: countersByItem,
 	}
 }
 
-// oneStatement is the strongest that plain SQL has: one round trip, one implicit
+// OneStatement is the strongest that plain SQL has: one round trip, one implicit
 // transaction, lean tables; the count changes only if the like is new.
-func oneStatement() scheme {
-	return scheme{
+func OneStatement() Scheme {
+	return Scheme{
 		name: "one statement", schema: leanTables,
 		like: `with added as (` + insertLike + ` returning item_id)
 insert into counters (item_id, item_type, like_count) select item_id, 1, 1 from added
 on conflict (item_type, item_id) do update set like_count = counters.like_count + 1;
 `,
-		edges: edgesByItem, counters: countersByItem,
+		Edges: edgesByItem, Counters: countersByItem,
 	}
 }
 
-// triggers leaves the counting to the database.
-func triggers() scheme {
-	return scheme{
+// Triggers leaves the counting to the database.
+func Triggers() Scheme {
+	return Scheme{
 		name: "trigger", schema: leanTables + `
 create function count_like() returns trigger language plpgsql as $$
 begin
@@ -78,14 +78,14 @@ begin
 	return null;
 end $$;
 create trigger count_likes after insert on user_likes for each row execute function count_like();`,
-		like: insertLike + ";\n", edges: edgesByItem, counters: countersByItem,
+		like: insertLike + ";\n", Edges: edgesByItem, Counters: countersByItem,
 	}
 }
 
-// recount counts all likes of the item after each one. It crawls on a popular item;
+// Recount counts all likes of the item after each one. It crawls on a popular item;
 // and it drifts, since no transaction sees the likes of those that run beside it.
-func recount() scheme {
-	return scheme{
+func Recount() Scheme {
+	return Scheme{
 		name: "recount", schema: usualTables, drifts: true,
 		like: "begin;\n" + insertLike + `;
 insert into counters (item_id, item_type, like_count)
@@ -93,15 +93,15 @@ insert into counters (item_id, item_type, like_count)
 	on conflict (item_id, item_type) do update set like_count = excluded.like_count, updated_at = now();
 commit;
 `,
-		edges: edgesByItem, counters: countersByItem,
+		Edges: edgesByItem, Counters: countersByItem,
 	}
 }
 
-// registers are likectl's own tables.
-func registers() scheme {
-	return scheme{
+// Registers are likectl's own tables.
+func Registers() Scheme {
+	return Scheme{
 		name:     "likectl",
-		edges:    `select item_id as item, count(*) as n from edges where liked group by 1`,
-		counters: `select item_id as item, count as n from counters`,
+		Edges:    `select item_id as item, count(*) as n from edges where liked group by 1`,
+		Counters: `select item_id as item, count as n from counters`,
 	}
 }

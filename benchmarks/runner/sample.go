@@ -1,6 +1,7 @@
-package main
+package runner
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 
 // Sample is what one case did in one round.
 type Sample struct {
+	// Round counts from 0.
+	Round int `json:"round"`
 	// Rate is in likes, or reads, per second.
 	Rate float64 `json:"per_s"`
 	// Done is how many were answered as wanted in the whole round.
@@ -32,44 +35,52 @@ type Sample struct {
 	Extra map[string]float64 `json:"extra,omitempty"`
 }
 
+// Set stores a measure in Extra.
+func (s *Sample) Set(name string, v float64) {
+	if s.Extra == nil {
+		s.Extra = map[string]float64{}
+	}
+	s.Extra[name] = v
+}
+
 // Roles of processes in Sample.CPU.
 const (
-	own      = "load"     // this process: the load generator, or the callers
-	server   = "server"   // what answers HTTP
-	database = "database" // Postgres or Redis
-	client   = "client"   // pgbench
+	Own      = "load"     // this process: the load generator, or the callers
+	Server   = "server"   // what answers HTTP
+	Database = "database" // Postgres or Redis
+	Client   = "client"   // pgbench
 )
 
-// meter adds up the processor time of processes from one instant to another.
-type meter struct {
+// Meter adds up the processor time of processes from one instant to another.
+type Meter struct {
 	pids   map[string]int
 	self   bool // this process too, without its children: they are the servers
 	before map[string]time.Duration
 }
 
-// newMeter starts to count.
-func newMeter(self bool, pids map[string]int) *meter {
-	m := &meter{pids: pids, self: self}
+// NewMeter starts to count.
+func NewMeter(self bool, pids map[string]int) *Meter {
+	m := &Meter{pids: pids, self: self}
 	m.before = m.read()
 	return m
 }
 
-func (m *meter) read() map[string]time.Duration {
+func (m *Meter) read() map[string]time.Duration {
 	out := make(map[string]time.Duration, len(m.pids)+1)
 	for name, pid := range m.pids {
 		out[name] = bench.CPU(pid)
 	}
 	if m.self {
-		out[own] = selfCPU()
+		out[Own] = selfCPU()
 	}
 	return out
 }
 
-// perLike returns the time since the start, for each of n likes.
-func (m *meter) perLike(n int64) map[string]float64 {
+// PerLike returns the time since the start, for each of n likes.
+func (m *Meter) PerLike(n int64) map[string]float64 {
 	out := make(map[string]float64, len(m.pids)+1)
 	for name, cpu := range m.read() {
-		out[name] = perOne(cpu-m.before[name], n)
+		out[name] = PerOne(cpu-m.before[name], n)
 	}
 	return out
 }
@@ -83,24 +94,27 @@ func selfCPU() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// perOne is in microseconds.
-func perOne(cpu time.Duration, n int64) float64 {
+// PerOne divides processor time by n, in microseconds.
+func PerOne(cpu time.Duration, n int64) float64 {
 	return float64(cpu) / float64(time.Microsecond) / float64(max(n, 1))
 }
 
-// account is what a store holds after a round.
-type account struct {
-	edges, counted, drifted int64
+// ErrWrong means that a store lost or miscounted likes. It ends the benchmark.
+var ErrWrong = errors.New("wrong counts")
+
+// Account is what a store holds after a round.
+type Account struct {
+	Edges, Counted, Drifted int64
 }
 
-// settle compares what a store holds with what was acknowledged. unsure are writes
+// Settle compares what a store holds with what was acknowledged. unsure are writes
 // that failed or had no answer: they may be there or not.
-func (a account) settle(acknowledged, unsure int64) error {
+func (a Account) Settle(acknowledged, unsure int64) error {
 	switch {
-	case a.drifted > 0 || a.edges != a.counted:
-		return fmt.Errorf("%d counts differ from their edges: %d counted, %d edges", a.drifted, a.counted, a.edges)
-	case a.edges < acknowledged || a.edges > acknowledged+unsure:
-		return fmt.Errorf("%d likes were acknowledged and %d had no good answer, but there are %d edges", acknowledged, unsure, a.edges)
+	case a.Drifted > 0 || a.Edges != a.Counted:
+		return fmt.Errorf("%w: %d counts differ from their edges: %d counted, %d edges", ErrWrong, a.Drifted, a.Counted, a.Edges)
+	case a.Edges < acknowledged || a.Edges > acknowledged+unsure:
+		return fmt.Errorf("%w: %d likes were acknowledged and %d had no good answer, but there are %d edges", ErrWrong, acknowledged, unsure, a.Edges)
 	default:
 		return nil
 	}

@@ -1,0 +1,88 @@
+package runner
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"likectl/benchmarks/result"
+)
+
+// Report is what a run has found.
+type Report struct {
+	Started time.Time      `json:"started"`
+	Machine result.Machine `json:"machine"`
+	// Seconds is the length of a case in a round, Took that of everything.
+	Seconds float64  `json:"seconds"`
+	Took    float64  `json:"took_s"`
+	Rounds  int      `json:"rounds"`
+	Targets []Target `json:"targets"`
+	Cases   []*Case  `json:"cases"`
+}
+
+// NewReport begins a report.
+func NewReport(rounds int, length time.Duration) Report {
+	return Report{Started: time.Now().UTC(), Machine: result.ThisMachine(), Rounds: rounds, Seconds: length.Seconds()}
+}
+
+// Head returns the title and the machine in Markdown.
+func (r *Report) Head(title string) string {
+	m := r.Machine
+	return fmt.Sprintf("# %s, %s\n\n%d cores (%s), %.0f GiB, Linux %s, %s. The load generator and all servers share the cores.\n"+
+		"%d interleaved rounds of %.1f s a case, there and back; %.1f minutes in all.\n",
+		title, r.Started.Format("2006-01-02 15:04 MST"), m.CPUs, m.CPU, float64(m.Memory)/(1<<30), m.Kernel, m.Go, r.Rounds, r.Seconds, r.Took/60)
+}
+
+// Verdicts returns the targets and the rounds that are missing in Markdown.
+func (r *Report) Verdicts() string {
+	var b, missing strings.Builder
+	if len(r.Targets) > 0 {
+		b.WriteString("\n## Targets\n\nMedians over rounds with 95 % confidence intervals, or the range of fewer than 6 rounds.\n\n" +
+			"| | what | measured | interval | wanted | | of |\n|---|---|--:|---|---|---|---|\n")
+	}
+	for _, t := range r.Targets {
+		b.WriteString(t.verdict())
+	}
+	for _, c := range r.Cases {
+		for _, why := range c.Missing {
+			fmt.Fprintf(&missing, "- %s, %s\n", c.Name(), why)
+		}
+	}
+	if missing.Len() > 0 {
+		b.WriteString("\n## Missing\n\n" + missing.String())
+	}
+	return b.String()
+}
+
+// Store writes path.md and path.json.
+func Store(path, markdown string, report any) error {
+	stored := os.WriteFile(path+".md", []byte(markdown), 0o644)
+	text, err := json.MarshalIndent(report, "", " ")
+	if err == nil {
+		err = os.WriteFile(path+".json", append(text, '\n'), 0o644)
+	}
+	return errors.Join(stored, err)
+}
+
+// Digits writes a number with three significant digits, large ones with commas.
+func Digits(v float64) string {
+	if v < 999.5 {
+		return fmt.Sprintf("%.3g", v)
+	}
+	s := fmt.Sprintf("%.0f", v)
+	for i := len(s) - 3; i > 0; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
+
+// Optional is Digits, and nothing for 0.
+func Optional(v float64) string {
+	if v == 0 {
+		return ""
+	}
+	return Digits(v)
+}

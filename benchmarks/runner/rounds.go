@@ -1,0 +1,146 @@
+// Package runner is what the benchmarks of peers and tiers share: it runs cases in
+// interleaved rounds, sends their load, counts the CPU time of each process, and judges
+// targets by ratios within a round.
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Case is one system under one load.
+type Case struct {
+	System  string  `json:"system"`
+	Traffic Traffic `json:"traffic"`
+	Clients int     `json:"clients"`
+	// Scan: it was measured once, to find the best number of clients.
+	Scan    bool     `json:"scan,omitempty"`
+	Samples []Sample `json:"samples"`
+	// Missing says why rounds gave no sample.
+	Missing []string `json:"missing,omitempty"`
+
+	// Stage may be nil.
+	Stage Stage                                                      `json:"-"`
+	Run   func(ctx context.Context, d time.Duration) (Sample, error) `json:"-"`
+}
+
+// Name is the case in words.
+func (c *Case) Name() string {
+	name := c.System + ", " + string(c.Traffic)
+	if c.Clients > 0 {
+		name += fmt.Sprintf(", %d clients", c.Clients)
+	}
+	return name
+}
+
+// Stage is the servers that neighbouring cases share. They run only between Enter and Leave.
+type Stage interface {
+	Enter(ctx context.Context) error
+	// Leave compares counts with edges; the samples since Enter count only if it succeeds.
+	// It is also called after Enter has failed.
+	Leave(ctx context.Context) error
+}
+
+// Rounds says how cases are run.
+type Rounds struct {
+	N int
+	// Length is that of one case in one round.
+	Length time.Duration
+	// Timeout bounds one case, and each of Enter and Leave.
+	Timeout  time.Duration
+	Progress io.Writer
+}
+
+// Run runs all cases N times, there and back, so that whatever drifts on the machine meets both
+// ends. A case that fails is noted in its Missing. The error is ErrWrong or that of the context.
+func (r Rounds) Run(ctx context.Context, cases []*Case) error {
+	order := slices.Clone(cases)
+	for round := range r.N {
+		for rest := order; len(rest) > 0; {
+			n := 1
+			for n < len(rest) && rest[0].Stage != nil && rest[n].Stage == rest[0].Stage {
+				n++
+			}
+			if err := r.visit(ctx, round, rest[:n]); err != nil {
+				return err
+			}
+			rest = rest[n:]
+		}
+		slices.Reverse(order)
+	}
+	return nil
+}
+
+// visit runs the cases of one stage once.
+func (r Rounds) visit(ctx context.Context, round int, cases []*Case) error {
+	stage, samples, errs := cases[0].Stage, make([]Sample, len(cases)), make([]error, len(cases))
+	began := time.Now()
+	say := func(c *Case, text string) {
+		_, _ = fmt.Fprintf(r.Progress, "%d/%d %5.1f s  %-38s %s\n", round+1, r.N, time.Since(began).Seconds(), c.Name(), text)
+		began = time.Now()
+	}
+	var staged error
+	if stage != nil {
+		staged = r.try(ctx, stage.Enter)
+	}
+	for i, c := range cases {
+		if staged != nil || ctx.Err() != nil {
+			break
+		}
+		errs[i] = r.try(ctx, func(ctx context.Context) (err error) {
+			samples[i], err = c.Run(ctx, r.Length)
+			return err
+		})
+		if errs[i] == nil {
+			say(c, samples[i].String())
+		}
+	}
+	if stage != nil {
+		staged = errors.Join(staged, r.try(ctx, stage.Leave))
+	}
+	for i, c := range cases {
+		switch err := errors.Join(errs[i], staged); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case errors.Is(err, ErrWrong):
+			return fmt.Errorf("%s: %w", c.Name(), err)
+		case err != nil:
+			say(c, "MISSING: "+err.Error())
+			c.Missing = append(c.Missing, fmt.Sprintf("round %d: %.300s", round+1, strings.Join(strings.Fields(err.Error()), " ")))
+		default:
+			samples[i].Round = round
+			c.Samples = append(c.Samples, samples[i])
+		}
+	}
+	return nil
+}
+
+// try runs a step. Neither a hang nor a panic of it loses what the others have measured.
+func (r Rounds) try(ctx context.Context, step func(context.Context) error) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+		}
+	}()
+	return step(ctx)
+}
+
+// String is a line of progress.
+func (s Sample) String() string {
+	list := func(m map[string]float64) (text string) {
+		for _, name := range slices.Sorted(maps.Keys(m)) {
+			text += " " + name + "=" + Digits(m[name])
+		}
+		return text
+	}
+	return fmt.Sprintf("%9s/s  P99 %s ms  CPU µs:%s %s", Digits(s.Rate), Digits(s.P99), list(s.CPU), list(s.Extra))
+}

@@ -1,0 +1,153 @@
+package runner
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"golang.org/x/perf/benchmath"
+)
+
+// Target is one goal, with what was measured.
+type Target struct {
+	ID   string `json:"id"`
+	What string `json:"what"`
+	// Value is a median, Low and High the bounds of its confidence interval of 95 %
+	// (as far as the number of rounds gives one). Rounds are paired: a ratio is one of
+	// the same round.
+	Value float64 `json:"value"`
+	Low   float64 `json:"low"`
+	High  float64 `json:"high"`
+	Unit  string  `json:"unit"`
+	// AtLeast says which way Bound goes.
+	AtLeast bool    `json:"at_least"`
+	Bound   float64 `json:"bound"`
+	Pass    bool    `json:"pass"`
+	// Upper: the bound is one for High, not for the median.
+	Upper bool `json:"upper,omitempty"`
+	// Missing: its cases were run, and gave no figure.
+	Missing bool `json:"missing,omitempty"`
+	// Note says what to know about it.
+	Note string `json:"note,omitempty"`
+}
+
+// Measure takes one figure from a sample.
+type Measure func(Sample) float64
+
+// Rate is the measure Sample.Rate.
+func Rate(s Sample) float64 { return s.Rate }
+
+// P99 is the measure Sample.P99.
+func P99(s Sample) float64 { return s.P99 }
+
+// CPU returns the measure that adds up the CPU time of processes.
+func CPU(processes ...string) Measure {
+	return func(s Sample) (sum float64) {
+		for _, name := range processes {
+			sum += s.CPU[name]
+		}
+		return sum
+	}
+}
+
+// Extra returns the measure of a name in Sample.Extra.
+func Extra(name string) Measure { return func(s Sample) float64 { return s.Extra[name] } }
+
+// Series returns a measure of each sample.
+func (c *Case) Series(of Measure) []float64 {
+	out := make([]float64, len(c.Samples))
+	for i, s := range c.Samples {
+		out[i] = of(s)
+	}
+	return out
+}
+
+// Median returns the median of a measure, 0 without samples.
+func (c *Case) Median(of Measure) float64 {
+	center, _, _ := Summary(c.Series(of))
+	return center
+}
+
+// Summary returns a median with its confidence interval of 95 %.
+func Summary(values []float64) (center, low, high float64) {
+	if len(values) == 0 {
+		return 0, 0, 0
+	}
+	thresholds := benchmath.DefaultThresholds
+	s := benchmath.AssumeNothing.Summary(benchmath.NewSample(slices.Clone(values), &thresholds), 0.95)
+	// Too few values bound nothing: their range is all that is known.
+	return s.Center, max(s.Lo, slices.Min(values)), min(s.Hi, slices.Max(values))
+}
+
+// Judge collects targets over the cases of a run. A target whose case is nil is left out.
+type Judge struct {
+	Cases   []*Case
+	Targets []Target
+}
+
+// Find returns the case of a system under a traffic: with so many clients, or with
+// 0 the one with the greatest rate. nil: it was not run.
+func (j *Judge) Find(system string, t Traffic, clients int) (found *Case) {
+	for _, c := range j.Cases {
+		if c.Scan || c.System != system || c.Traffic != t || clients > 0 && c.Clients != clients {
+			continue
+		}
+		if found == nil || c.Median(Rate) > found.Median(Rate) {
+			found = c
+		}
+	}
+	return found
+}
+
+// Ratio adds a target over a measure of a divided by that of b, round by round.
+func (j *Judge) Ratio(t Target, a, b *Case, of Measure) {
+	if a == nil || b == nil {
+		return
+	}
+	var values []float64
+	for _, x := range a.Samples {
+		if i := slices.IndexFunc(b.Samples, func(y Sample) bool { return y.Round == x.Round }); i >= 0 {
+			values = append(values, of(x)/of(b.Samples[i]))
+		}
+	}
+	t.Unit = "x"
+	j.add(t, a.Name()+" over "+b.Name(), values)
+}
+
+// Absolute adds a target over a measure of one case.
+func (j *Judge) Absolute(t Target, c *Case, of Measure) {
+	if c != nil {
+		j.add(t, c.Name(), c.Series(of))
+	}
+}
+
+func (j *Judge) add(t Target, cases string, values []float64) {
+	if t.Note != "" {
+		t.Note += "; "
+	}
+	t.Note += cases
+	values = slices.DeleteFunc(values, func(v float64) bool { return math.IsInf(v, 0) || math.IsNaN(v) }) // nothing was counted
+	t.Value, t.Low, t.High = Summary(values)
+	judged := t.Value
+	if t.Upper {
+		judged = t.High
+	}
+	t.Missing = len(values) == 0
+	t.Pass = !t.Missing && (t.AtLeast && judged >= t.Bound || !t.AtLeast && judged <= t.Bound)
+	j.Targets = append(j.Targets, t)
+}
+
+// verdict is the target's row of a table.
+func (t Target) verdict() string {
+	sign, verdict := "<=", "**missed**"
+	if t.AtLeast {
+		sign = ">="
+	}
+	measured := fmt.Sprintf("%s %s | %s to %s", Digits(t.Value), t.Unit, Digits(t.Low), Digits(t.High))
+	if t.Pass {
+		verdict = "met"
+	} else if t.Missing {
+		verdict, measured = "**missing**", " | "
+	}
+	return fmt.Sprintf("| %s | %s | %s | %s %g | %s | %s |\n", t.ID, t.What, measured, sign, t.Bound, verdict, t.Note)
+}

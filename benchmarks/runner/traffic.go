@@ -1,0 +1,66 @@
+package runner
+
+import "math/rand/v2"
+
+// Traffic is which items are liked, or another name of a load.
+type Traffic string
+
+// The kinds of traffic, alike for all systems.
+const (
+	Hot     Traffic = "hot"     // one item
+	Uniform Traffic = "uniform" // Items, evenly
+	Zipf    Traffic = "zipf"    // Items, the k-th most popular one by k^-Exponent
+	Spread  Traffic = "spread"  // SpreadItems, of which the first Popular take half
+)
+
+// The populations. Items and users are numbered from 1.
+const (
+	Items       = 1_000_000
+	Exponent    = 1.1
+	SpreadItems = 100_000
+	Popular     = 100
+	// Users are so many that nobody likes an item twice by chance: then every like
+	// is a first one in all systems. They fit into a double, since some systems
+	// read numbers so.
+	Users = 1 << 53
+)
+
+// Picker draws likes. It is used by one goroutine.
+type Picker struct {
+	*rand.Rand
+
+	zipf    *rand.Zipf
+	traffic Traffic
+}
+
+// NewPicker returns a picker whose draws differ from those of all others.
+func NewPicker(t Traffic) *Picker { return SeededPicker(t, rand.Uint64()) }
+
+// SeededPicker returns a picker whose draws can be repeated.
+func SeededPicker(t Traffic, seed uint64) *Picker {
+	p := &Picker{Rand: rand.New(rand.NewPCG(seed, 0)), traffic: t}
+	if t == Zipf {
+		p.zipf = rand.NewZipf(p.Rand, Exponent, 1, Items-1)
+	}
+	return p
+}
+
+// Like draws an item and a new user.
+func (p *Picker) Like() (item, user int64) { return p.Item(), 1 + p.Int64N(Users-1) }
+
+// Item draws an item.
+func (p *Picker) Item() int64 {
+	switch p.traffic {
+	case Hot:
+		return 1
+	case Zipf:
+		return 1 + int64(p.zipf.Uint64())
+	case Spread:
+		if p.Uint64()&1 == 0 {
+			return 1 + p.Int64N(Popular)
+		}
+		return Popular + 1 + p.Int64N(SpreadItems-Popular)
+	default:
+		return 1 + p.Int64N(Items)
+	}
+}

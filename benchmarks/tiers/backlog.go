@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/segmentio/kafka-go"
+
+	"likectl/pkg/config"
+)
+
+// ends returns where each partition of the system's log ends.
+func (s *system) ends(ctx context.Context) ([]int64, error) {
+	transport := &kafka.Transport{MetadataTopics: []string{s.name}}
+	defer transport.CloseIdleConnections()
+	ends := make([]int64, config.Default().Kafka.Partitions)
+	req := &kafka.ListOffsetsRequest{Topics: map[string][]kafka.OffsetRequest{}}
+	for p := range ends {
+		req.Topics[s.name] = append(req.Topics[s.name], kafka.LastOffsetOf(p))
+	}
+	resp, err := (&kafka.Client{Addr: kafka.TCP(s.kafka.Addr()), Transport: transport}).ListOffsets(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range resp.Topics[s.name] {
+		if p.Error != nil {
+			return nil, fmt.Errorf("the end of partition %d: %w", p.Partition, p.Error)
+		}
+		ends[p.Partition] = p.LastOffset
+	}
+	return ends, nil
+}
+
+// applied returns once every database has applied the log up to its present end.
+func (s *system) applied(ctx context.Context) error {
+	ends, err := s.ends(ctx)
+	if err != nil {
+		return err
+	}
+	for _, pool := range s.pools {
+		err := eventually(ctx, "the log is applied", 20*time.Millisecond, func() (done bool, err error) {
+			return done, pool.QueryRow(ctx, `select bool_and(coalesce(next, 0) >= last) from unnest($2::bigint[]) with ordinality e(last, n)
+				left join likectl_log on topic = $1 and partition = n - 1`, s.name, ends).Scan(&done)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// drain returns once the stores have all that was acknowledged.
+func (s *system) drain(ctx context.Context) error {
+	if s.aggregator == nil {
+		return nil
+	}
+	if err := s.applied(ctx); err != nil || s.tier < 4 {
+		return err
+	}
+	// A window's edges are written to Cassandra after its offsets are committed. The metric comes after both.
+	return eventually(ctx, "Cassandra has the edges", 40*time.Millisecond, func() (bool, error) {
+		m, err := s.aggregator.metrics(ctx)
+		return int64(m.sum("likectl_window_events")) >= s.aggregator.due, err
+	})
+}

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/runner"
+	"likectl/pkg/store"
+)
+
+// mostScanned is how many edges are worth reading from Cassandra for a check. Of more, a sample is checked.
+const mostScanned = 500_000
+
+// check compares counts with edges, and edges with what was acknowledged.
+func (s *system) check(ctx context.Context) error {
+	if s.tier >= 3 && s.aggregator == nil {
+		return nil
+	}
+	if err := s.drain(ctx); err != nil {
+		return err
+	}
+	var all runner.Account
+	for _, pg := range s.pg {
+		audit := func() (runner.Account, error) { return pg.Audit(ctx, s.name, baseline.Registers()) }
+		if s.tier >= 4 {
+			audit = func() (runner.Account, error) { return s.auditCassandra(ctx) }
+		}
+		a, err := audit()
+		if err != nil {
+			return err
+		}
+		all = runner.Account{Edges: all.Edges + a.Edges, Counted: all.Counted + a.Counted, Drifted: all.Drifted + a.Drifted}
+	}
+	return all.Settle(s.edges, s.unsure)
+}
+
+func (s *system) auditCassandra(ctx context.Context) (a runner.Account, err error) {
+	var item, count int64
+	left := map[int64]int64{} // by item, its count less the edges seen
+	rows, _ := s.pools[0].Query(ctx, "select item_id, sum(count)::bigint from edge_counts group by 1")
+	if _, err := pgx.ForEachRow(rows, []any{&item, &count}, func() error {
+		left[item], a.Counted = count, a.Counted+count
+		return nil
+	}); err != nil {
+		return a, err
+	}
+	if a.Counted > mostScanned {
+		args := []string{"reconcile", "--dry-run"}
+		for item := range 2 * runner.Popular {
+			args = append(args, "--item", fmt.Sprint("post:", 1+item))
+		}
+		_, err := s.admin(ctx, args...)
+		a.Edges = a.Counted
+		return a, wrongIfDrifted(err)
+	}
+	registers, err := s.registers(ctx)
+	if err != nil {
+		return a, err
+	}
+	defer func() { err = errors.Join(err, registers.Close()) }()
+	for cursor := []byte{}; cursor != nil; {
+		var edges []store.SlotEdge
+		if edges, cursor, err = registers.Scan(ctx, cursor, 10_000); err != nil {
+			return a, err
+		}
+		for _, e := range edges { // the benchmark sends no unlikes
+			left[int64(e.Item.ID)]--
+			a.Edges++
+		}
+	}
+	for _, n := range left {
+		if n != 0 {
+			a.Drifted++
+		}
+	}
+	return a, nil
+}
+
+// wrongIfDrifted translates the error of `likectl reconcile`.
+func wrongIfDrifted(err error) error {
+	const drifted = 4
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == drifted {
+		return errors.Join(runner.ErrWrong, err)
+	}
+	return err
+}

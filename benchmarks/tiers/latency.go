@@ -1,0 +1,191 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"golang.org/x/sync/errgroup"
+
+	"likectl/benchmarks/runner"
+	"likectl/pkg/retry"
+)
+
+// The limits of P99 in milliseconds, by tier.
+var (
+	writeLimit = [...]float64{1: 50, 30, 20, 15, 10}
+	readLimit  = [...]float64{1: 20, 5, 3, 2, 1}
+)
+
+// Names in Sample.Extra.
+const (
+	knee      = "knee_per_s"
+	countedIn = "counted_p99_ms"
+)
+
+// comfortable is the part of its knee at which a system is run.
+const comfortable = 0.7
+
+// latency is the open-loop cases.
+func (l *lab) latency(systems []*system) part {
+	p := part{name: "open loop", rounds: 1, timeout: time.Minute, about: `Poisson arrivals; latency counts from when a request was due, and includes the generator's own lateness.
+For *spread* and single counts (*count*), the knee is the highest rate whose P99 meets the tier's limit, found in four short
+runs between 1/64 and all of the closed-loop rate. The row is a run at 70 % of it. Without a knee, it is a run at 1/64.
+For *batch* the knee is the closed-loop rate, and *counted* is the time from a response until Postgres has the like in its count.`}
+	for _, s := range systems {
+		name := tierName(s.tier) + openLoop
+		p.add(name, count, s, s.countLatency)
+		p.add(name, runner.Spread, s, s.likeLatency)
+		if s.tier >= 3 {
+			p.add(name, batch, s, s.countingLag)
+		}
+	}
+	return p
+}
+
+func (s *system) countLatency(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	l := runner.Load{Connections: batches, Duration: warmup, Script: func(int) runner.Script {
+		pick := runner.NewPicker(runner.Spread)
+		return runner.Script{Good: runner.Status200, Next: func(b []byte) ([]byte, int64) {
+			b = strconv.AppendInt(append(b, "GET /v1/count?item_type=post&item_id="...), pick.Item(), 10)
+			return append(append(append(b, " HTTP/1.1\r\nHost: "...), s.api.Addr...), "\r\n\r\n"...), 1
+		}}
+	}}
+	if _, err := s.readAllCounts(ctx); err != nil {
+		return runner.Sample{}, err
+	}
+	fastest, err := s.read(ctx, l)
+	if err != nil {
+		return fastest, err
+	}
+	return belowKnee(ctx, s.read, l, fastest.Rate, readLimit[s.tier], d)
+}
+
+func (s *system) likeLatency(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	fastest, err := s.fastest(ctx, runner.Spread)
+	if err != nil {
+		return runner.Sample{}, err
+	}
+	l, _ := s.writes(runner.Spread, d)
+	return belowKnee(ctx, s.write, l, fastest, writeLimit[s.tier], d)
+}
+
+// fastest returns the rate at which likes are counted in a closed loop, measuring it if no other case has.
+func (s *system) fastest(ctx context.Context, load runner.Traffic) (rate float64, err error) {
+	if s.counted[load] == 0 {
+		_, err = s.flatOut(load)(ctx, time.Second)
+	}
+	return s.counted[load], err
+}
+
+// belowKnee finds the knee by bisection on a logarithmic scale, and measures below it.
+func belowKnee(ctx context.Context, send func(context.Context, runner.Load) (runner.Sample, error), l runner.Load, fastest, limit float64, d time.Duration) (runner.Sample, error) {
+	low, high, found := fastest/64, fastest, 0.0
+	l.Warmup, l.Duration = warmup/3, warmup/3+d/4
+	for range 4 {
+		l.Rate = math.Sqrt(low * high)
+		if got, err := send(ctx, l); err == nil && got.P99 <= limit {
+			low, found = l.Rate, l.Rate
+		} else {
+			high = l.Rate
+		}
+	}
+	l.Rate, l.Duration = cmp.Or(comfortable*found, low), l.Warmup+d*2/3
+	got, err := send(ctx, l)
+	got.Set(knee, found)
+	return got, err
+}
+
+// countingLag sends batches whose first like is of a new item, and polls for the counts of those items.
+func (s *system) countingLag(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
+	fastest, err := s.fastest(ctx, batch)
+	if err != nil {
+		return got, err
+	}
+	watch := lagWatch{last: 2*runner.SpreadItems + s.edges, answered: map[int64]time.Time{}}
+	l := runner.Load{Connections: batches, Duration: d, Rate: comfortable * fastest / pageSize, Script: func(int) runner.Script { return watch.script(s) }}
+	sending, sent := context.WithCancel(ctx)
+	var both errgroup.Group
+	both.Go(func() (err error) {
+		defer sent()
+		got, err = s.write(ctx, l)
+		return err
+	})
+	both.Go(func() error {
+		for last := false; !last; {
+			last = retry.Sleep(sending, 10*time.Millisecond) != nil
+			if err := watch.poll(ctx, s); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err := both.Wait(); err != nil {
+		return got, err
+	}
+	slices.Sort(watch.lags)
+	got.Set("counted_p50_ms", watch.lags[len(watch.lags)/2])
+	got.Set(countedIn, watch.lags[len(watch.lags)*99/100])
+	return got, nil
+}
+
+// lagWatch follows marker items from the response to their like until they have a count.
+type lagWatch struct {
+	mu       sync.Mutex
+	last     int64
+	answered map[int64]time.Time
+	lags     []float64 // in milliseconds
+}
+
+func (w *lagWatch) script(s *system) runner.Script {
+	pick, marker := runner.NewPicker(runner.Spread), int64(0)
+	script := s.likes(pageSize, func() (item, user int64) {
+		if item, user = pick.Like(); marker == 0 {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.last++
+			item, marker = w.last, w.last
+		}
+		return item, user
+	})
+	return runner.Script{
+		Next: func(b []byte) ([]byte, int64) {
+			marker = 0
+			return script.Next(b)
+		},
+		Good: func(status int, body []byte) bool {
+			good := script.Good(status, body)
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			if good && len(w.answered) < 200 { // more would make polling a load of its own
+				w.answered[marker] = time.Now()
+			}
+			return good
+		},
+	}
+}
+
+func (w *lagWatch) poll(ctx context.Context, s *system) error {
+	table := "counters"
+	if s.tier >= 4 {
+		table = "edge_counts"
+	}
+	w.mu.Lock()
+	waiting := slices.Collect(maps.Keys(w.answered))
+	w.mu.Unlock()
+	rows, _ := s.pools[0].Query(ctx, "select item_id from "+table+" where counter = 1 and item_type = 1 and item_id = any($1)", waiting)
+	counted, err := pgx.CollectRows(rows, pgx.RowTo[int64])
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, item := range counted {
+		w.lags = append(w.lags, time.Since(w.answered[item]).Seconds()*1000)
+		delete(w.answered, item)
+	}
+	return err
+}

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	dto "github.com/prometheus/client_model/go"
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+	"golang.org/x/sync/errgroup"
+
+	"likectl/benchmarks/runner"
+)
+
+// metrics is one scrape of a process.
+type metrics map[string]*dto.MetricFamily
+
+func (p *instance) metrics(ctx context.Context) (metrics, error) {
+	text, err := get(ctx, p.admin+"/metrics")
+	if err != nil {
+		return nil, err
+	}
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	return parser.TextToMetricFamilies(bytes.NewReader(text))
+}
+
+// sum adds up the series of a metric that have all of the label values.
+func (m metrics) sum(name string, values ...string) (sum float64) {
+	for _, series := range m[name].GetMetric() {
+		lacks := func(value string) bool {
+			return !slices.ContainsFunc(series.GetLabel(), func(l *dto.LabelPair) bool { return l.GetValue() == value })
+		}
+		if !slices.ContainsFunc(values, lacks) {
+			sum += series.GetCounter().GetValue() + series.GetGauge().GetValue() + series.GetHistogram().GetSampleSum()
+		}
+	}
+	return sum
+}
+
+// increase runs a step, and returns by how much a figure of the API's metrics grew meanwhile.
+func (s *system) increase(ctx context.Context, figure func(metrics) float64, step func() error) (float64, error) {
+	before, err := s.api.metrics(ctx)
+	if err == nil {
+		err = step()
+	}
+	if err != nil {
+		return 0, err
+	}
+	after, err := s.api.metrics(ctx)
+	return figure(after) - figure(before), err
+}
+
+// profiled runs a step, and with -profile stores CPU profiles of its first d.
+func (s *system) profiled(ctx context.Context, load runner.Traffic, d time.Duration, step func() error) error {
+	var all errgroup.Group
+	for name, p := range map[string]*instance{"api": s.api, "aggregator": s.aggregator} {
+		if p == nil || s.profile == "" {
+			continue
+		}
+		all.Go(func() error {
+			profile, err := get(ctx, fmt.Sprintf("%s/debug/pprof/profile?seconds=%d", p.admin, d/time.Second))
+			if err != nil {
+				return err
+			}
+			if s.tier >= 3 && s.aggregator == nil {
+				name = "alone"
+			}
+			return os.WriteFile(fmt.Sprintf("%s/%s-%s-%s-%s.pprof", s.profile, s.name, load, name, time.Now().Format("150405")), profile, 0o644)
+		})
+	}
+	all.Go(step)
+	return all.Wait()
+}
+
+func get(ctx context.Context, url string) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Accept-Encoding", "identity") // compressing would cost the measured process time
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("GET %s: %s", url, resp.Status)
+	}
+	return io.ReadAll(resp.Body)
+}

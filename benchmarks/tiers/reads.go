@@ -1,0 +1,137 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"likectl/benchmarks/runner"
+)
+
+// withoutDatabase is the name in Sample.Extra of the answers that no database was asked for.
+const withoutDatabase = "without_database_%"
+
+func (s *system) read(ctx context.Context, l runner.Load) (runner.Sample, error) {
+	l.Address, l.PIDs = s.api.Addr, s.pids
+	got, _, err := runner.Drive(ctx, l)
+	return got, err
+}
+
+// steady measures reads in a closed loop after a warm-up. asked is the answers that came from a database, by the metrics.
+func (s *system) steady(ctx context.Context, load runner.Traffic, l runner.Load, asked func(metrics) float64) (got runner.Sample, err error) {
+	warm := l
+	warm.Duration = warmup
+	if _, err := s.read(ctx, warm); err != nil {
+		return got, err
+	}
+	misses, err := s.increase(ctx, asked, func() error {
+		return s.profiled(ctx, load, l.Duration, func() (err error) {
+			got, err = s.read(ctx, l)
+			return err
+		})
+	})
+	if err == nil && s.tier >= 2 {
+		got.Set(withoutDatabase, 100*(1-misses/float64(got.Done)))
+	}
+	return got, err
+}
+
+func (s *system) healthz(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	return s.steady(ctx, healthz, runner.Load{Connections: singles, Duration: d, Script: runner.Get(s.api.Addr, "/healthz", "")}, countMisses)
+}
+
+// pages measures pages of counts with warm caches.
+func (s *system) pages(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	if _, err := s.readAllCounts(ctx); err != nil {
+		return runner.Sample{}, err
+	}
+	return s.steady(ctx, page, runner.Load{Connections: batches, Duration: d, Script: func(int) runner.Script {
+		pick := runner.NewPicker(runner.Spread)
+		return runner.Script{Good: runner.EveryEntry, Next: func(b []byte) ([]byte, int64) {
+			return s.pageRequest(b, "/v1/counts", "", distinct(pick)), pageSize
+		}}
+	}}, countMisses)
+}
+
+// has measures has_liked for the active users.
+func (s *system) has(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	err := s.sweep(ctx, activeUsers, func(b []byte, i int64) []byte { return s.pageRequest(b, "/v1/has_liked", s.tokens[i], consecutive(1)) },
+		func(body []byte) bool { return bytes.Contains(body, []byte("true")) })
+	if err != nil {
+		return runner.Sample{}, err
+	}
+	return s.steady(ctx, has, runner.Load{Connections: batches, Duration: d, Script: func(int) runner.Script {
+		pick := runner.NewPicker(runner.Spread)
+		return runner.Script{Good: runner.EveryEntry, Next: func(b []byte) ([]byte, int64) {
+			return s.pageRequest(b, "/v1/has_liked", s.tokens[pick.IntN(activeUsers)], distinct(pick)), pageSize
+		}}
+	}}, func(m metrics) float64 {
+		if s.tier >= 4 { // of the cache's misses, the filter answers most
+			return m.sum("likectl_edge_lookups_total", "has_liked", "cassandra")
+		}
+		return m.sum("likectl_cache_reads_total", "edges", "miss")
+	})
+}
+
+func countMisses(m metrics) float64 { return m.sum("likectl_cache_reads_total", "counters", "miss") }
+
+// readAllCounts reads the count of every item, and returns how many of them were not cached.
+func (s *system) readAllCounts(ctx context.Context) (misses float64, err error) {
+	return s.increase(ctx, countMisses, func() error {
+		return s.sweep(ctx, runner.SpreadItems/pageSize,
+			func(b []byte, i int64) []byte { return s.pageRequest(b, "/v1/counts", "", consecutive(1+i*pageSize)) },
+			func(body []byte) bool { return !bytes.Contains(body, []byte(`"likes":0`)) })
+	})
+}
+
+// sweep sends requests 0 to n-1 once each, and checks that the responses show the preloaded likes.
+func (s *system) sweep(ctx context.Context, n int64, request func(b []byte, i int64) []byte, right func(body []byte) bool) error {
+	var next atomic.Int64
+	got, err := s.read(ctx, runner.Load{Connections: 8, Duration: 20 * time.Second, Requests: n, Script: func(int) runner.Script {
+		return runner.Script{
+			Next: func(b []byte) ([]byte, int64) { return request(b, next.Add(1)-1), 1 },
+			Good: func(status int, body []byte) bool { return runner.EveryEntry(status, body) && right(body) },
+		}
+	}})
+	if err == nil && next.Load() < n {
+		return errors.New("too slow to warm the caches: " + got.String())
+	}
+	return err
+}
+
+// pageRequest appends a GET for a page of items.
+func (s *system) pageRequest(b []byte, path, token string, items [pageSize]int64) []byte {
+	b = append(append(append(b, "GET "...), path...), "?item_type=post&item_ids="...)
+	for _, item := range items {
+		b = append(strconv.AppendInt(b, item, 10), ',')
+	}
+	b = append(append(b[:len(b)-1], " HTTP/1.1\r\nHost: "...), s.api.Addr...)
+	if token != "" {
+		b = append(append(b, "\r\nAuthorization: Bearer "...), token...)
+	}
+	return append(b, "\r\n\r\n"...)
+}
+
+func consecutive(first int64) (items [pageSize]int64) {
+	for i := range items {
+		items[i] = first + int64(i)
+	}
+	return items
+}
+
+// distinct draws a page on which no popular item stands twice.
+func distinct(pick *runner.Picker) (items [pageSize]int64) {
+	var taken [runner.Popular + 1]bool
+	for i := range items {
+		if items[i] = pick.Item(); items[i] <= runner.Popular {
+			for taken[items[i]] {
+				items[i] = 1 + pick.Int64N(runner.Popular)
+			}
+			taken[items[i]] = true
+		}
+	}
+	return items
+}

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"time"
+
+	"likectl/benchmarks/process"
+	"likectl/benchmarks/runner"
+	"likectl/pkg/likes"
+)
+
+// fewEdges and manyEdges are the sizes that are compared.
+const fewEdges, manyEdges = 1_000_000, 10_000_000
+
+var sizedTiers = []int{1, 3, 4}
+
+func sized(tier, edges int) string { return fmt.Sprintf("size, tier %d with %d edges", tier, edges) }
+
+// size is whether cost, latency and memory stay flat as the stores grow. It has a part for each tier.
+func (l *lab) size() (parts []part) {
+	shared := map[int]*contents{}
+	for _, tier := range sizedTiers {
+		p := part{name: "size", optional: true, rounds: l.rounds, timeout: 15 * time.Minute, about: map[int]string{
+			1: "Tier 1 under *batch* and *page*, on databases that were filled directly, with equally many likes for each item.\nMemory is the peak of likectl's processes.",
+			3: "Tier 3 on the same databases.",
+			4: "Tier 4 has one round that is as long as all rounds above, because each start scans all edges for the filter.\nThe sum of all counts is checked, and 200 counts one by one.",
+		}[tier]}
+		length := l.length
+		if tier == 4 {
+			p.rounds, length = 1, length*time.Duration(l.rounds)
+		}
+		for _, n := range []int{l.scaled(fewEdges), l.scaled(manyEdges)} {
+			s := l.system(fmt.Sprintf("size%d_%d", tier, n), tier, evenLikes(n))
+			if tier == 3 {
+				s.contents = shared[n]
+			}
+			shared[n] = s.contents
+			p.add(sized(tier, n), batch, s, s.withMemory(s.flatOut(batch), length))
+			p.add(sized(tier, n), page, s, s.withMemory(s.pages, length))
+		}
+		parts = append(parts, p)
+	}
+	return parts
+}
+
+// evenLikes are about n likes, in blocks of items that have the same likers.
+func evenLikes(n int) iter.Seq[likes.Edge] {
+	const block = 64 // a user's likes fill one batch for Cassandra
+	return func(yield func(likes.Edge) bool) {
+		pick, users := runner.SeededPicker(runner.Spread, 1), make([]int64, max(1, n/runner.SpreadItems))
+		for item := range int64(runner.SpreadItems) {
+			for i := range users {
+				if item%block == 0 {
+					_, users[i] = pick.Like()
+				}
+				if !yield(edge(1+item, users[i])) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (s *system) withMemory(run measure, d time.Duration) measure {
+	return func(ctx context.Context, _ time.Duration) (runner.Sample, error) {
+		got, err := run(ctx, d)
+		if err != nil {
+			return got, err
+		}
+		m, err := s.api.metrics(ctx)
+		got.Set("filter_MB", m.sum("likectl_filter_bytes")/1e6)
+		got.Set(peakMemory, float64(process.PeakMemory(s.pids[api])+process.PeakMemory(s.pids[aggregator]))/1e6)
+		return got, err
+	}
+}

@@ -1,0 +1,253 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/process"
+	"likectl/benchmarks/runner"
+	"likectl/pkg/datadir"
+	"likectl/pkg/likes"
+	"likectl/pkg/porttest"
+	containers "likectl/testcontainers"
+)
+
+// system is one installation of a tier, and the stage of its cases. It has its own Postgres and
+// Redis, and a topic and a keyspace on the shared Kafka and Cassandra.
+type system struct {
+	*lab
+	*contents
+
+	tier int
+	// config is the path of its configuration, "" until its schema is made.
+	config string
+	// more is further configuration.
+	more string
+
+	// Between Enter and Leave:
+	pg         []*baseline.Postgres
+	pools      []*pgxpool.Pool // for polling pg
+	redis      *containers.Redis
+	kafka      *containers.Kafka
+	cassandra  *containers.Cassandra
+	pids       map[string]int
+	api        *instance
+	aggregator *instance // nil below tier 3
+
+	// counted is the last rate at which the likes of a load were counted.
+	counted map[runner.Traffic]float64
+}
+
+// contents is what the stores of a system hold.
+type contents struct {
+	// name is that of the database, the topic and the keyspace.
+	name      string
+	databases int
+	// preload is nil once it is stored.
+	preload iter.Seq[likes.Edge]
+	// edges are preloaded or acknowledged; unsure likes had no good response.
+	edges, unsure int64
+	// created: the databases exist. unchecked: there are writes since the last check.
+	created, unchecked bool
+}
+
+// instance is a process of likectl.
+type instance struct {
+	*process.Process
+
+	admin string // a base URL
+	due   int64  // likes acknowledged since it started
+}
+
+func (l *lab) system(name string, tier int, preload iter.Seq[likes.Edge]) *system {
+	return &system{lab: l, tier: tier, contents: &contents{name: name, databases: 1, preload: preload}, counted: map[runner.Traffic]float64{}}
+}
+
+// Enter starts the backends, the API and, from tier 3 on, an aggregator beside it.
+func (s *system) Enter(ctx context.Context) (err error) {
+	if err := s.prepare(ctx, s.tier); err != nil {
+		return err
+	}
+	if s.tier >= 3 {
+		if s.aggregator, err = s.serve(ctx, aggregator, "aggregator"); err != nil {
+			return err
+		}
+	}
+	return s.startAPI(ctx, "api")
+}
+
+// Leave stops likectl, checks the counts and freezes the backends.
+func (s *system) Leave(ctx context.Context) (err error) {
+	if s.unchecked && s.api != nil {
+		err = s.check(ctx)
+	}
+	err = errors.Join(err, s.stop(&s.api), s.stop(&s.aggregator))
+	for i, pool := range s.pools {
+		pool.Close()
+		if s.unchecked { // else autovacuum would do it during the next measurement
+			err = errors.Join(err, s.pg[i].Do(ctx, s.name, "vacuum analyze"))
+		}
+	}
+	s.pg, s.pools, s.unchecked = nil, nil, s.unchecked && err != nil
+	return errors.Join(err, s.lab.Leave(ctx))
+}
+
+// apiAlone is a system without its aggregator.
+type apiAlone struct{ *system }
+
+// Enter implements [runner.Stage].
+func (s apiAlone) Enter(ctx context.Context) error {
+	if err := s.prepare(ctx, s.tier); err != nil {
+		return err
+	}
+	return s.startAPI(ctx, "api")
+}
+
+// prepare starts the backends of a tier. The first time, it also makes the schema and preloads.
+func (s *system) prepare(ctx context.Context, tier int) (err error) {
+	if err := s.startBackends(ctx, tier); err != nil {
+		return err
+	}
+	if s.config == "" {
+		if s.config, err = s.configure(ctx, s.tier, s.name); err != nil {
+			return err
+		}
+	}
+	if s.preload == nil {
+		return nil
+	}
+	return s.fill(ctx)
+}
+
+func (s *system) startBackends(ctx context.Context, tier int) (err error) {
+	s.pids = map[string]int{}
+	watch := func(name string, of server) {
+		if err == nil {
+			s.pids[name], err = of.ProcessID(ctx)
+		}
+	}
+	for i := range s.databases {
+		pg, err := use(ctx, s.lab, fmt.Sprint(s.name, database, i), baseline.OpenPostgres)
+		if err == nil && !s.created {
+			err = pg.Do(ctx, "postgres", "create database "+s.name)
+		}
+		if err != nil {
+			return err
+		}
+		pool, err := pgxpool.New(ctx, pg.DSN(s.name))
+		if err != nil {
+			return err
+		}
+		s.pg, s.pools = append(s.pg, pg), append(s.pools, pool)
+	}
+	s.created, s.pids[database] = true, s.pg[0].PID
+	if tier >= 2 {
+		s.redis, err = use(ctx, s.lab, s.name+cache, func(ctx context.Context) (*containers.Redis, error) { return containers.OpenRedis(ctx) })
+		watch(cache, s.redis)
+	}
+	if tier >= 3 && err == nil {
+		s.kafka, err = use(ctx, s.lab, broker, containers.OpenKafka)
+		watch(broker, s.kafka)
+	}
+	if tier >= 4 && err == nil {
+		s.cassandra, err = use(ctx, s.lab, edgeStore, containers.OpenCassandra)
+		watch(edgeStore, s.cassandra)
+	}
+	return err
+}
+
+// configure writes the configuration of a tier on the system's backends, and makes its schema.
+func (s *system) configure(ctx context.Context, tier int, topic string) (path string, err error) {
+	text := fmt.Sprintf("tier: %d\nlimits: {enabled: false}\nlog: {level: warn}\n%s\n", tier, s.more)
+	clusters := make([]string, len(s.pg))
+	for i, pg := range s.pg {
+		clusters[i] = fmt.Sprintf("{dsn: %q, slots: %d-%d}", pg.DSN(s.name), 256*i/len(s.pg), 256*(i+1)/len(s.pg)-1)
+	}
+	kafka := fmt.Sprintf("topic: %s, dead_letter_topic: dead, replication: 1, min_isr: 1", topic)
+	switch {
+	case tier == 5:
+		text += fmt.Sprintf("regions: [{name: home, postgres: [%q], redis: [%q], kafka: [%q], cassandra: [%q], keyspace: %s}]\nkafka: {%s}\ncassandra: {replication: 1}\n",
+			s.pg[0].DSN(s.name), s.redis.Addr(), s.kafka.Addr(), s.cassandra.Addr(), s.name, kafka)
+	case len(s.pg) > 1:
+		text += fmt.Sprintf("postgres: {clusters: [%s]}\n", strings.Join(clusters, ", "))
+	default:
+		text += fmt.Sprintf("postgres: {dsn: %q}\n", s.pg[0].DSN(s.name))
+	}
+	if tier >= 2 && tier < 5 {
+		text += fmt.Sprintf("redis: {addrs: [%q]}\n", s.redis.Addr())
+	}
+	if tier == 3 || tier == 4 {
+		text += fmt.Sprintf("kafka: {addrs: [%q], %s}\n", s.kafka.Addr(), kafka)
+	}
+	if tier == 4 {
+		text += fmt.Sprintf("cassandra: {addrs: [%q], keyspace: %s, replication: 1}\n", s.cassandra.Addr(), s.name)
+	}
+	path = filepath.Join(s.Dir, fmt.Sprint(topic, "-", tier, ".yaml"))
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		return "", err
+	}
+	if _, err := s.Command(ctx, nil, "schema", "up", "-c", path, "--data", s.Data); err != nil {
+		return "", err
+	}
+	return path, nil
+}
+
+// serve starts `likectl serve` on a data folder of its own.
+func (s *system) serve(ctx context.Context, name, roles string) (*instance, error) {
+	dir := filepath.Join(s.Dir, s.name, name)
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(datadir.SecretIn(dir), s.secret, 0o600)); err != nil {
+		return nil, err
+	}
+	admin, err := porttest.Addr(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p, err := process.Start(ctx, dir, []string{"LIKECTL_STOP_DELAY=0s"}, s.Likectl, func(listen string) []string {
+		if name == aggregator { // it listens on its admin address alone
+			listen, admin = admin, listen
+		}
+		return []string{"serve", "-c", s.config, "--listen", listen, "--admin-listen", admin, "--data", dir, "--roles", roles}
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.pids[name] = p.PID()
+	return &instance{Process: p, admin: "http://" + admin}, nil
+}
+
+// startAPI returns once the API has all its backends and, from tier 4 on, its filter.
+func (s *system) startAPI(ctx context.Context, roles string) (err error) {
+	if s.api, err = s.serve(ctx, api, roles); err != nil {
+		return err
+	}
+	return eventually(ctx, "the API is ready", 100*time.Millisecond, func() (bool, error) {
+		if ready, err := get(ctx, "http://"+s.api.Addr+"/readyz"); err != nil || !strings.Contains(string(ready), `"mode":1`) {
+			return false, nil //nolint:nilerr // it answers 503 until it is ready
+		}
+		m, err := s.api.metrics(ctx)
+		return s.tier < 4 || m.sum("likectl_filter_bytes") > 0, err
+	})
+}
+
+// stop ends a process, if it runs.
+func (s *system) stop(p **instance) error {
+	if *p == nil {
+		return nil
+	}
+	defer func() { *p = nil }()
+	return (*p).Stop()
+}
+
+// admin runs a command through the API's admin listener.
+func (s *system) admin(ctx context.Context, args ...string) (string, error) {
+	return s.Command(ctx, nil, append(args, "--admin", s.api.admin, "--data", s.Data)...)
+}

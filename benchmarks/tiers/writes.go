@@ -1,0 +1,102 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"likectl/benchmarks/runner"
+)
+
+// The loads besides runner.Hot and runner.Spread.
+const (
+	batch   runner.Traffic = "batch"
+	page    runner.Traffic = "page"
+	has     runner.Traffic = "has"
+	count   runner.Traffic = "count"
+	healthz runner.Traffic = "healthz"
+)
+
+const (
+	// pageSize is how many likes a batch has, and how many items a page.
+	pageSize = 50
+	// singles and batches are the connections for requests of one like, and of 50 likes or items.
+	singles, batches = 256, 64
+	// hotItem is not on any page, so that its shards at tier 4 do not slow the reads.
+	hotItem = runner.SpreadItems + 1
+	// warmup precedes every measurement.
+	warmup = 500 * time.Millisecond
+)
+
+// writes returns a load of likes, and how many a request has.
+func (s *system) writes(load runner.Traffic, d time.Duration) (l runner.Load, size int) {
+	l, size = runner.Load{Connections: singles, Duration: d}, 1
+	if load == batch {
+		l.Connections, size = batches, pageSize
+	}
+	l.Script = func(int) runner.Script {
+		pick := runner.NewPicker(runner.Spread)
+		return s.likes(size, func() (item, user int64) {
+			if item, user = pick.Like(); load == runner.Hot {
+				item = hotItem
+			}
+			return item, user
+		})
+	}
+	return l, size
+}
+
+// likes is runner.Likes, except that a like which was only spooled has failed.
+func (s *system) likes(size int, draw func() (item, user int64)) runner.Script {
+	script := runner.Likes(s.api.Addr, s.Token, size, draw)
+	script.Good = func(status int, body []byte) bool {
+		return runner.EveryEntry(status, body) && !bytes.Contains(body, []byte("pted")) // "accepted", from a rare letter
+	}
+	return script
+}
+
+// write sends likes and waits until they are counted.
+func (s *system) write(ctx context.Context, l runner.Load) (runner.Sample, error) {
+	l.Address, l.PIDs = s.api.Addr, s.pids
+	if s.aggregator != nil {
+		l.Drain = func(ctx context.Context, acknowledged int64) error {
+			s.aggregator.due += acknowledged
+			return s.drain(ctx)
+		}
+	}
+	got, unsure, err := runner.Drive(ctx, l)
+	s.edges, s.unsure, s.unchecked = s.edges+got.Done, s.unsure+unsure, true
+	return got, err
+}
+
+// bounded sends likes in a closed loop. Where a log accepts them faster than they are counted,
+// it sends only as many as are expected to be counted in d.
+func (s *system) bounded(ctx context.Context, load runner.Traffic, d time.Duration) (runner.Sample, error) {
+	l, size := s.writes(load, d)
+	if s.aggregator != nil {
+		const least = 500 // likes
+		l.Requests = int64(max(least, 1.1*s.counted[load]*d.Seconds())) / int64(size)
+	}
+	got, err := s.write(ctx, l)
+	s.counted[load] = max(s.counted[load], got.Rate)
+	return got, err
+}
+
+// flatOut measures a load of likes in a closed loop.
+func (s *system) flatOut(load runner.Traffic) measure {
+	return func(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
+		// The warm-up grows until it is long enough to tell the rate.
+		for took := time.Duration(0); took < warmup*4/5; {
+			began := time.Now()
+			if _, err := s.bounded(ctx, load, warmup); err != nil {
+				return got, err
+			}
+			took = time.Since(began)
+		}
+		err = s.profiled(ctx, load, d, func() (err error) {
+			got, err = s.bounded(ctx, load, d)
+			return err
+		})
+		return got, err
+	}
+}
