@@ -11,6 +11,11 @@ import (
 )
 
 const (
+	// Unlike an upsert, this statement is never undone alone, so SQLite does not
+	// copy the pages that it changes. An error rolls the transaction back.
+	insertEdges statement = `INSERT OR FAIL INTO edges (counter, item_type, item_id, user_id, clock, liked_at, liked)
+		VALUES {(?,?,?,?,?,?,?)}`
+
 	upsertEdges statement = `INSERT INTO edges (counter, item_type, item_id, user_id, clock, liked_at, liked)
 		VALUES {(?,?,?,?,?,?,?)}
 		ON CONFLICT DO UPDATE SET clock = excluded.clock, liked_at = excluded.liked_at, liked = excluded.liked`
@@ -38,6 +43,7 @@ type batch struct {
 type edgeRow struct {
 	edge likes.Edge
 	likes.Register
+	absent bool // the edge is known to have no row yet
 }
 
 // itemRow is one item of the batch: its writes are out[first:end].
@@ -98,7 +104,7 @@ func (b *batch) decide(c store.Commit, out []store.Written) {
 		}
 		out[i] = store.Written{Applied: true, Was: old.Liked, Clock: next.Clock}
 		item.delta += number01(next.Liked) - number01(old.Liked)
-		b.rows = append(b.rows, edgeRow{write.Edge, next})
+		b.rows = append(b.rows, edgeRow{write.Edge, next, old == likes.Register{}})
 	}
 }
 
@@ -158,12 +164,15 @@ func (b *batch) move(epoch likes.Epoch, tell func(itemRow, store.CountRow)) (cha
 // storeEdges writes the registers, many rows per statement.
 func (c *conn) storeEdges(ctx context.Context, rows []edgeRow) error {
 	for len(rows) > 0 {
-		n := chunk(len(rows))
+		n, write := chunk(len(rows)), insertEdges
 		for _, r := range rows[:n] {
+			if !r.absent {
+				write = upsertEdges
+			}
 			c.bindKey(store.Key{Counter: r.edge.Counter, Item: r.edge.Item})
 			c.bind(int64(r.edge.User), int64(r.Clock), r.LikedAt.UnixMicro(), number01(r.Liked))
 		}
-		if err := c.exec(ctx, upsertEdges, n); err != nil {
+		if err := c.exec(ctx, write, n); err != nil {
 			return err
 		}
 		rows = rows[n:]

@@ -132,7 +132,7 @@ func (b *batch) erase(ctx context.Context, w *conn, d *dirtyLog, user, into like
 	w.bind(int64(user), int64(limit))
 	err = w.query(ctx, selectEdgesOf, 1, func(v []driver.Value) {
 		k := keyOf(v)
-		r := edgeRow{likes.Edge{Counter: k.Counter, Item: k.Item, User: user}, register(v[3], v[4], v[5])}
+		r := edgeRow{edge: likes.Edge{Counter: k.Counter, Item: k.Item, User: user}, Register: register(v[3], v[4], v[5])}
 		b.rows = append(b.rows, r)
 		done.Edges += number01(r.Liked)
 		done.Tombstones += number01(!r.Liked)
