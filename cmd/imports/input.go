@@ -99,9 +99,9 @@ type readAtFunc func([]byte, int64) (int, error)
 func (f readAtFunc) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }
 
 // sample tells how far the import is. How many lines the file has is estimated
-// from the part that was read.
-func (in *input) sample(lines int64) progress.Sample {
-	s := progress.Sample{Done: lines}
+// from the lines in the part that was read.
+func (in *input) sample(done, lines int64) progress.Sample {
+	s := progress.Sample{Done: done}
 	if read := min(in.read.Load(), in.size); read > 0 {
 		s.Total = int64(float64(lines) * float64(in.size) / float64(read))
 	}

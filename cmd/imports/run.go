@@ -10,6 +10,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
@@ -26,6 +27,22 @@ type target struct {
 	close  func(context.Context) error
 	// connect opens the stores; nil if there are none to open.
 	connect func(context.Context) error
+	// lanes is the number of calls in flight; 0 is the default.
+	lanes int
+}
+
+// widen raises the default replay settings, which suit a server, for a process that only
+// imports. It returns the calls in flight that keep the next transactions ready, or 0.
+func widen(c *config.Config) (lanes int) {
+	switch {
+	case c.Tier != 1 || c.Replay != config.Default().Replay:
+		return 0
+	case c.Postgres.DSN == "": // the data folder is locked, so long transactions delay nobody
+		c.Replay.MaxBatch *= 8
+	case c.Postgres.MaxConns > c.Write.Lanes+c.Tally.Lanes+2*c.Replay.Lanes:
+		c.Replay.Lanes *= 2 // transactions stay short: live writes may wait for their counters
+	}
+	return max(8, 2*c.Replay.MaxBatch/likes.MaxApply)
 }
 
 // open finds the target's item types. Stores are opened only once the input has
@@ -44,6 +61,7 @@ func open(ctx context.Context, o Options) (t *target, err error) {
 		}
 		return t, nil
 	}
+	t.lanes = widen(&o.Config)
 	t.connect = func(ctx context.Context) error {
 		tier, err := app.OpenForImport(ctx, o.Config, o.Create)
 		if err != nil {
@@ -97,9 +115,12 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 			return err
 		}
 	}
-	config := ingest.DefaultConfig()
-	config.Batch, config.Skip = o.Batch, o.Skip
-	work, err := ingest.NewImport(reader, t.apply, config)
+	c := ingest.DefaultConfig()
+	c.Batch, c.Skip, c.Lanes = o.Batch, o.Skip, cmp.Or(t.lanes, c.Lanes)
+	if in.file != nil || in.rows != nil { // a pipe may pause, and its lines must not wait for a run to fill
+		c.Run = ingest.MaxRun
+	}
+	work, err := ingest.NewImport(reader, t.apply, c)
 	if err != nil {
 		return err
 	}
@@ -107,7 +128,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	work.SetKeysWith(t.ids.Resolver)
 	began := time.Now()
 	bar := progress.Start(s.err, "lines", func() progress.Sample {
-		sample := in.sample(work.Done())
+		sample := in.sample(work.Done(), work.Lines())
 		sample.Stalled = work.Stalled()
 		return sample
 	})

@@ -16,5 +16,6 @@
 // Stores break ties in favour of the unlike, whatever the order. To let the later
 // row win all the same, the lower 12 bits of its clock, which in issued clocks name
 // an instance, hold a rank (see ranks). The ranks follow from the file alone, so
-// rows may be applied in any order and any number of times.
+// rows may be applied in any order and any number of times. An import uses that to
+// sort them for the store's indexes (see [Config.Run]).
 package ingest

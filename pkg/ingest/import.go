@@ -21,9 +21,13 @@ type ApplyFunc func(context.Context, []likes.Mutation) []likes.Result
 type Config struct {
 	// Batch is the number of replays in a call, 1 to likes.MaxApply.
 	Batch int
-	// Lanes is the number of calls in flight, 1 to 64. All lines of an item take
-	// the same lane, so that lanes never wait for each other's rows.
+	// Lanes is the number of calls in flight, 1 to 64. Unless they are sorted,
+	// all lines of an item take the same lane.
 	Lanes int
+	// Run is the number of lines that are read and sorted before they are applied,
+	// up to MaxRun. With 0, lines are applied as they are read. So are lines with
+	// text ids, whose keys are not known yet.
+	Run int
 	// Skip goes on behind bad lines instead of stopping at the first.
 	Skip bool
 	// CallTimeout bounds one call.
@@ -47,6 +51,8 @@ func (c Config) validate() error {
 		return likes.Errorf(likes.ErrInvalid, "batch of %d lines, want 1 to %d", c.Batch, likes.MaxApply)
 	case c.Lanes < 1 || c.Lanes > maxLanes:
 		return likes.Errorf(likes.ErrInvalid, "%d batches in flight, want 1 to %d", c.Lanes, maxLanes)
+	case c.Run < 0 || c.Run > MaxRun:
+		return likes.Errorf(likes.ErrInvalid, "run of %d lines, want 0 to %d", c.Run, MaxRun)
 	case c.CallTimeout <= 0 || c.RetryFor <= 0:
 		return likes.Errorf(likes.ErrInvalid, "the timeout of a call and the time of retries must be positive")
 	default:
@@ -65,7 +71,7 @@ type Summary struct {
 	Skipped int64
 	Bad     []*LineError
 	// Through is the last line with which all lines so far have been applied. It
-	// is below the last line read only if applying failed.
+	// is below the last line read only if applying failed or a run was interrupted.
 	Through int64
 	// Uncertain: the answers to some lines said that they may have been applied.
 	Uncertain bool
@@ -84,8 +90,9 @@ type Import struct {
 	resolver          ids.Resolver
 	config            Config
 	lanes             []lane
+	run               run
 	totals            totals
-	done              atomic.Int64
+	lines, done       atomic.Int64
 	undatedSuperseded atomic.Int64
 	// stalled is why lines are repeated, nil while some get through.
 	stalled atomic.Pointer[string]
@@ -106,7 +113,7 @@ type lane struct {
 type batch struct {
 	replays []likes.Mutation
 	names   []ids.Name
-	line    int64 // of the first replay
+	line    int64 // of the first replay, or of its run
 }
 
 // NewImport returns an import that is ready to run, or ErrInvalid. Without an
@@ -117,6 +124,9 @@ func NewImport(r *Reader, apply ApplyFunc, c Config) (*Import, error) {
 	}
 	return &Import{reader: r, apply: apply, config: c, lanes: make([]lane, c.Lanes)}, nil
 }
+
+// Lines returns how many lines have been read. It may be called while the import runs.
+func (i *Import) Lines() int64 { return i.lines.Load() }
 
 // Done returns how many lines have been applied, or read in a dry run. It may be
 // called while the import runs.
@@ -139,7 +149,8 @@ func (i *Import) Stalled() string {
 //
 //   - a [*LineError] is a bad line; all lines before it have been applied;
 //   - the context's error says that it was interrupted; what had been read by
-//     then has been applied as far as the store answered at once;
+//     then has been applied as far as the store answered at once, except for
+//     the rest of a run (see [Config.Run]);
 //   - everything else says that reading or applying failed; the lines up to
 //     Summary.Through have been applied, and some after it may have been.
 //
@@ -156,6 +167,7 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 	}
 	err := i.read(stop)
 	_ = i.flushTotals(stop) // a failure is kept in i.failed
+	i.flushRun(stop)
 	for n := range i.lanes {
 		if l := &i.lanes[n]; l.next != nil {
 			l.queue <- l.next
@@ -163,7 +175,7 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 		close(i.lanes[n].queue)
 	}
 	workers.Wait()
-	i.sum.Through = i.reader.Line()
+	i.sum.Lines, i.sum.Through = i.Lines(), i.reader.Line()
 	var bad *LineError
 	if errors.As(err, &bad) {
 		i.sum.Through = bad.Line - 1
@@ -200,7 +212,7 @@ func (i *Import) read(ctx context.Context) error {
 		case err != nil:
 			return err
 		}
-		i.sum.Lines++
+		i.lines.Add(1)
 		if i.apply == nil {
 			i.done.Add(1)
 			continue
@@ -209,6 +221,10 @@ func (i *Import) read(ctx context.Context) error {
 			if err := i.addTotal(ctx, &m); err != nil {
 				return err
 			}
+			continue
+		}
+		if i.config.Run > 0 && !i.reader.config.Text.Any() {
+			i.collect(ctx, &m)
 			continue
 		}
 		l := &i.lanes[shard.Lane(m.Edge.Item, len(i.lanes))]

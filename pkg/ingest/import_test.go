@@ -350,6 +350,8 @@ func TestLimitsAreChecked(t *testing.T) {
 		func(c *Config) { c.Batch = likes.MaxApply + 1 },
 		func(c *Config) { c.Lanes = -1 },
 		func(c *Config) { c.Lanes = maxLanes + 1 },
+		func(c *Config) { c.Run = -1 },
+		func(c *Config) { c.Run = MaxRun + 1 },
 		func(c *Config) { c.RetryFor = 0 },
 		func(c *Config) { c.CallTimeout = 0 },
 	} {
