@@ -21,9 +21,10 @@
 // (golang.org/x/sync/singleflight knows single keys only: a batch of 50 would be
 // 50 fetches.)
 //
-// # Library
+// # Layout
 //
-// Entries live in shards of hashicorp/golang-lru, each under a mutex, because "the
-// newer value stays" is a comparison and a write in one step. See bench_test.go for
-// what an entry and a look cost.
+// Entries live in shards, each under a mutex, because "the newer value stays" is a
+// comparison and a write in one step. They hold no pointers: with a library's linked
+// list, every garbage collection visited each entry. See bench_test.go for what an
+// entry and a lookup cost.
 package near

@@ -6,8 +6,6 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
-
 	"likectl/pkg/likes"
 )
 
@@ -53,8 +51,7 @@ type Cache[K comparable, V any] struct {
 
 type shard[K comparable, V any] struct {
 	mu  sync.Mutex
-	lru *simplelru.LRU[K, entry[V]]
-	_   [48]byte // shards are locked by different cores: one cache line each
+	lru lru[K, entry[V]]
 }
 
 type entry[V any] struct {
@@ -72,11 +69,7 @@ func New[K comparable, V any](cfg Config, older func(a, b V) bool) (*Cache[K, V]
 	}
 	c := &Cache[K, V]{fresh: cfg.Fresh, older: older, origin: time.Now(), seed: maphash.MakeSeed()}
 	for i := range c.shards {
-		lru, err := simplelru.NewLRU[K, entry[V]]((cfg.Entries+shards-1)/shards, nil)
-		if err != nil {
-			return nil, err // not after the validation above
-		}
-		c.shards[i].lru = lru
+		c.shards[i].lru = newLRU[K, entry[V]]((cfg.Entries + shards - 1) / shards)
 	}
 	return c, nil
 }
@@ -111,18 +104,25 @@ func (c *Cache[K, V]) shard(key K) *shard[K, V] {
 
 // Fresh returns the key's value if it may be an answer at an instant.
 func (c *Cache[K, V]) Fresh(key K, now time.Time) (V, bool) {
-	v, at, ok := c.Last(key)
-	return v, ok && now.Sub(at) < c.fresh
+	e, ok := c.get(key)
+	return e.value, ok && now.Sub(c.origin) < e.at+c.fresh
 }
 
 // Last returns the last known value of the key, however old, and the instant as of
 // which it was known.
 func (c *Cache[K, V]) Last(key K) (V, time.Time, bool) {
+	e, ok := c.get(key)
+	return e.value, c.origin.Add(e.at), ok
+}
+
+func (c *Cache[K, V]) get(key K) (e entry[V], ok bool) {
 	s := c.shard(key)
 	s.mu.Lock()
-	e, ok := s.lru.Get(key)
+	if known := s.lru.get(key); known != nil {
+		e, ok = *known, true
+	}
 	s.mu.Unlock()
-	return e.value, c.origin.Add(e.at), ok
+	return e, ok
 }
 
 // Offer gives the cache a value that was, at an instant, what a cache further away
@@ -154,9 +154,11 @@ func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
 	s := c.shard(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	known, ok := s.lru.Peek(key)
+	known := s.lru.get(key)
 	switch {
-	case !ok:
+	case known == nil:
+		s.lru.add(key, e)
+		return value
 	case c.older(value, known.value):
 		if !truth || e.at < known.came {
 			return known.value
@@ -164,7 +166,7 @@ func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
 	case !c.older(known.value, value): // equal: known for as long as the later of both
 		e.at, e.came = max(e.at, known.at), known.came
 	}
-	s.lru.Add(key, e)
+	*known = e
 	return value
 }
 
@@ -172,7 +174,7 @@ func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
 func (c *Cache[K, V]) Drop(key K) {
 	s := c.shard(key)
 	s.mu.Lock()
-	s.lru.Remove(key)
+	s.lru.remove(key)
 	s.mu.Unlock()
 }
 
@@ -182,7 +184,7 @@ func (c *Cache[K, V]) Len() int {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
-		n += s.lru.Len()
+		n += len(s.lru.index)
 		s.mu.Unlock()
 	}
 	return n
