@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"likectl/pkg/killpoint"
@@ -28,6 +29,7 @@ func (l *lane) window(ctx context.Context) bool {
 	if len(w.Advances) == 0 {
 		return false
 	}
+	full := stats.Events >= l.most || slices.ContainsFunc(l.shares, func(s *share) bool { return s.events >= maxHeld })
 	began, asked := time.Now(), l.now()
 	killpoint.Here("before window")
 	var done store.Committed
@@ -50,9 +52,20 @@ func (l *lane) window(ctx context.Context) bool {
 		s.next, s.asked = a.To, asked
 		s.intake.commit(a.To)
 	}
+	if !full {
+		l.due = began.Add(linger(stats.Events))
+	}
 	killpoint.Here("after window")
 	l.publish(ctx, done)
 	return true
+}
+
+// linger returns how long after the start of a window that left nothing waiting the next one may
+// start. Much of a transaction's cost is the same for any size, so windows grow with the load. A
+// lone like is applied at once.
+func linger(events int) time.Duration {
+	const perEvent, most = 4 * time.Millisecond, 100 * time.Millisecond
+	return min(time.Duration(events-1)*perEvent, most)
 }
 
 // grown returns the size limit after a window that succeeded. Doubling after a slow one would have
