@@ -204,29 +204,6 @@ func checkTopic(ctx context.Context, conn querier, topic string) error {
 		"nothing was changed; set kafka.topic to %[1]q, or see docs/tier-3.md#changing-the-topic", other, topic)
 }
 
-// EdgesAt implements [store.Ledger] with one statement.
-func (s *Store) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error {
-	if len(edges) == 0 {
-		return nil
-	}
-	return s.at(ctx, fmt.Sprintf("read %d edges and counts", len(edges)), edgesAtStatement, func(p *params) {
-		n := len(edges)
-		p.text(topic)
-		p.int2s(n, func(i int) int16 { return int16(edges[i].Counter) })
-		p.int2s(n, func(i int) int16 { return int16(edges[i].Item.Type) })
-		p.int8s(n, func(i int) int64 { return int64(edges[i].Item.ID) })
-		p.int8s(n, func(i int) int64 { return int64(edges[i].User) })
-		p.int2s(n, func(i int) int16 { return int16(partitions[i]) }) //nolint:gosec // of 256
-		p.uuids(n, func(i int) [16]byte { return s.hash(edges[i].User) })
-	}, func(on session, v [][]byte) {
-		e := &out[bigint(v[0])-1]
-		*e = store.EdgeAt{Count: countRow(on, v[4], v[5], v[6]), Erased: v[7] != nil}
-		if v[1] != nil && !e.Erased {
-			e.Register = likes.Register{Liked: boolean(v[1]), Clock: likes.Clock(bigint(v[2])), LikedAt: timestamp(v[3])}
-		}
-	})
-}
-
 // CountsAt implements [store.Ledger] with one statement.
 func (s *Store) CountsAt(ctx context.Context, topic string, keys []store.Key, partitions []int, out []store.CountRow) error {
 	if len(keys) == 0 {

@@ -56,21 +56,31 @@ select p, e, n, u from likectl_lease($1::text, $2::bigint::int, $3::text, $4::bi
 	progressSQL = `
 select partition, epoch, next, unpublished, coalesce(member, ''), coalesce(until, 'epoch') from likectl_log where topic = $1::text order by partition`
 
-	// The epoch is read in the snapshot, and not taken from the connection: a rewind has
-	// raised it since. Rows that are missing are nulls. Here who is announced to be merged is
-	// gone as well, and the condition on begun_at is always true: see insertSQL.
+	// Every like waits for this, so each counter and offset is read once, and only rows that exist
+	// are returned. The first column says what a row is, and the second its position, from 1, or its
+	// partition. The epoch is read in the snapshot, and not taken from the connection: a rewind may have
+	// raised it since. A user who is announced to be merged counts as erased, and the condition on begun_at
+	// is always true: see insertSQL.
 	edgesAtSQL = `
-select n, e.liked, e.clock, e.liked_at, k.count, l.next, (select epoch from likectl_meta where id), g.gone
-from unnest($2::smallint[], $3::smallint[], $4::bigint[], $5::bigint[], $6::smallint[], $7::uuid[]) with ordinality as i(c, t, id, u, p, h, n)
-left join lateral (
-	select liked, clock, liked_at from edges
-	where i.u > 0 and counter = i.c and item_type = i.t and item_id = i.id and user_id = i.u offset 0) e on true
-left join lateral (
-	select count from counters where counter = i.c and item_type = i.t and item_id = i.id offset 0) k on true
-left join lateral (
-	select next from likectl_log where topic = $1::text and partition = i.p offset 0) l on true
-left join lateral (
-	select true as gone from erasures where i.u > 0 and user_hash = i.h and begun_at >= '-infinity' offset 0) g on true`
+select 0::smallint, 0::bigint, epoch, false, null::timestamptz from likectl_meta where id
+union all
+select 1::smallint, n, e.clock, e.liked, e.liked_at
+from (select unnest($2::smallint[]) as c, unnest($3::smallint[]) as t, unnest($4::bigint[]) as id, unnest($5::bigint[]) as u,
+	generate_series(1::bigint, cardinality($5::bigint[])) as n) i
+cross join lateral (
+	select liked, clock, liked_at from edges where counter = i.c and item_type = i.t and item_id = i.id and user_id = i.u offset 0) e
+union all
+select 2::smallint, n, k.count, false, null
+from (select unnest($6::smallint[]) as c, unnest($7::smallint[]) as t, unnest($8::bigint[]) as id,
+	generate_series(1::bigint, cardinality($8::bigint[])) as n) i
+cross join lateral (select count from counters where counter = i.c and item_type = i.t and item_id = i.id offset 0) k
+union all
+select 3::smallint, partition, next, false, null from likectl_log where topic = $1::text and partition = any($9::smallint[])
+union all
+select 4::smallint, n, 0, false, null
+from (select unnest($10::uuid[]) as h, generate_series(1::bigint, cardinality($10::uuid[])) as n) i
+cross join lateral (select from erasures where user_hash = i.h and begun_at >= '-infinity' offset 0) g
+where exists (select from erasures)`
 
 	countsAtSQL = `
 select n, k.count, l.next, (select epoch from likectl_meta where id)
