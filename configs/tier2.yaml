@@ -47,8 +47,8 @@ redis:
 
 # The in-process cache in front of Redis.
 near:
-  # Counts kept; the rest of max_bytes holds memberships.
-  entries: 10000
+  # Counts kept, in at most half of max_bytes; the rest holds memberships.
+  entries: 200000
   max_bytes: 104857600
   # How long an entry is served without asking Redis; at most 1s.
   fresh: 1s

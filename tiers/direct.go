@@ -59,6 +59,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 		Primary: told{roleStore{s.All, &t.role}, done}, Cells: roleCells{s.Cache, &t.role}, Clock: clk, Spool: roleSpool{s.Spool, &t.role},
 		PrimaryGuard: primary, CacheGuard: cache,
 	}
+	deps.Sets, _ = s.Databases[0].(store.UserSets)
 	if s.Replica != nil {
 		if err := t.guardReplica(s.Replica); err != nil {
 			return err
@@ -66,7 +67,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 		deps.Replica, deps.ReplicaAsOf = standby{s.Replica, t.StandbyGuarded}, t.followReplica(ctx, s.Replica, primary)
 	}
 	service, err := tier2.Start(deps, Tier2(), //nolint:contextcheck // its flushes outlive the callers; Close ends them
-		tier2.Config{Writes: t.writes(), NearCounters: cfg.Near.Entries, NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh}, hooks)
+		tier2.Config{Writes: t.writes(), NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh}, hooks)
 	if err != nil {
 		return err
 	}
@@ -74,6 +75,9 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	t.Service, t.Queued, t.Spool, t.Guarded, t.Cache = outwaiting{service, clk, &t.role}, service.Queued, s.Spool, primary.Do, service
 	return nil
 }
+
+// nearCounters is near.entries, within about half of near.max_bytes.
+func (t *Tier) nearCounters() int { return max(min(t.cfg.Near.Entries, t.cfg.Near.MaxBytes/512), 1) }
 
 func (t *Tier) writes() writepath.Config {
 	w := writepath.Config{Issue: batching(t.cfg.Write), Replay: batching(t.cfg.Replay), Tally: batching(t.cfg.Tally), Retention: t.cfg.Events.Retention}

@@ -186,7 +186,7 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 	appends := batching(cfg.Write)
 	appends.Lanes = appendLanes
 	service, err := logtier.Start(b, own, contract, logtier.Config{
-		Read: batching(cfg.Write), Append: appends, NearCounters: cfg.Near.Entries, NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh,
+		Read: batching(cfg.Write), Append: appends, NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh,
 	}, hooks)
 	if err != nil {
 		return err

@@ -243,7 +243,7 @@ func Default() Config {
 		Filter:      defaultFilter(),
 		Redis:       defaultRedis(),
 		Aggregate:   defaultAggregate(),
-		Near:        Near{Entries: 10_000, MaxBytes: 100 << 20, Fresh: MaxNearFresh},
+		Near:        Near{Entries: 200_000, MaxBytes: 100 << 20, Fresh: MaxNearFresh},
 		Spool:       Spool{MaxEntries: 1_000_000, MaxBytes: 1 << 30},
 		// Two lanes: while one waits for its flush the other one's statement
 		// runs, and the database joins both flushes into one. More lanes only

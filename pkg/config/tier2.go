@@ -32,7 +32,7 @@ type Sentinel struct {
 
 // Near is the cache in each process in front of Redis.
 type Near struct {
-	Entries  int `mapstructure:"entries" doc:"counts kept; the rest of max_bytes holds memberships"`
+	Entries  int `mapstructure:"entries" doc:"counts kept, in at most half of max_bytes; the rest holds memberships"`
 	MaxBytes int `mapstructure:"max_bytes" doc:"memory for both"`
 	// Fresh is at most MaxNearFresh, on which the staleness of the contract stands.
 	Fresh time.Duration `mapstructure:"fresh" doc:"how long an entry is served without asking Redis"`

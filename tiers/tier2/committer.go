@@ -42,7 +42,8 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	b := s.batches.Get().(*cells.Batch) //nolint:forcetypeassert // the pool holds nothing else
 	defer s.batches.Put(b)
 	b.Reset()
-	for i := range tx.Writes {
+	bulk := len(tx.Writes) >= s.timing.bulk
+	for i := 0; !bulk && i < len(tx.Writes); i++ {
 		e := tx.Writes[i].Edge
 		if i == 0 || counterOf(tx.Writes[i-1].Edge) != counterOf(e) {
 			b.Keys = append(b.Keys, counterCell(counterOf(e)))
@@ -60,10 +61,27 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	}
 	killpoint.Here("before puts")
 	s.keepWritten(b, tx.Writes, out, began)
-	if s.cache.Put(ctx, marked, b) {
+	if bulk && s.correct(ctx, b) || !bulk && s.cache.Put(ctx, marked, b) {
 		s.cleaner.add(row)
 	}
 	return nil
+}
+
+// correct updates the counts of a batch that are cached and drops its edges, and says whether the
+// cache holds nothing older now. That costs Redis a fraction of filling entries, most of which
+// nobody would read.
+func (s *Service) correct(ctx context.Context, b *cells.Batch) bool {
+	edges := cells.Batch{Keys: make([]store.CellKey, 0, len(b.Keys))}
+	keys, values := b.Keys, b.Values
+	b.Reset()
+	for i, k := range keys {
+		if k.User == 0 {
+			b.Add(k, values[i])
+		} else {
+			edges.Keys = append(edges.Keys, k)
+		}
+	}
+	return s.cache.Offer(ctx, b) && (len(edges.Keys) == 0 || s.cache.Drop(ctx, &edges) == 0)
 }
 
 // keepWritten puts what was written near, and into the batch as what the cells are to
@@ -77,6 +95,7 @@ func (s *Service) keepWritten(b *cells.Batch, writes []store.Write, out []store.
 	b.Reset()
 	for i := range writes {
 		e := writes[i].Edge
+		s.sets.Expire(e)
 		if out[i].Erased {
 			s.edges.Drop(e)
 			continue
@@ -134,6 +153,7 @@ func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store
 	for i := range tx.Writes {
 		dirty.Keys[i] = tx.Writes[i].Edge
 		s.edges.Drop(tx.Writes[i].Edge)
+		s.sets.Expire(tx.Writes[i].Edge)
 		s.counts.Drop(counterOf(tx.Writes[i].Edge))
 	}
 	if dirty.ID == 0 || !s.cache.Up() {

@@ -17,13 +17,14 @@
 //
 //	Apply   batch ─ marks ─ commit with a dirty row ─ puts ─ answer ─ row removed
 //	Counts  near ─ cells ─ lease, State, put
-//	Has     near ─ cells without a mark ─ primary; the spool lies over it
+//	Has     the user's set, or near ─ cells without a mark ─ primary; the spool lies over it
 //	pass    every 0.5 s, each instance: rows older than 0.3 s ─ State ─ puts ─ rows removed
 //
 // A cell is the cached value of a counter or of an edge, with the marks of the
 // operations that are changing it in the same key, under one expiry
 // ([store.Cells]). A commit costs two more round trips per batch, to Redis; with the
-// cache away it costs none. A read that misses costs four, and 2,000 of them at once
+// cache away it costs none. A large batch places no marks: it offers its counts and drops
+// its edges, which also removes others' marks, so R2 holds. A read that misses costs four, and 2,000 of them at once
 // cost what one does (pkg/near). Concurrent reads of different counts share theirs
 // ([cells.Shared]).
 //

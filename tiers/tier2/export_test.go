@@ -18,12 +18,17 @@ type Timing struct {
 	ReadTimeout time.Duration
 	// NoMargin: spooled operations do not step over the clocks' errors.
 	NoMargin bool
+	// Busy: a user's set is read for a single item, and two writes are a bulk.
+	Busy bool
 }
 
 // StartTimed is Start with another timing.
 func StartTimed(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t Timing) (*Service, error) {
 	std := standard()
 	std.board = t.Board
+	if t.Busy {
+		std.setDemand, std.bulk = 1, 2
+	}
 	if t.Blind != 0 {
 		std.blind = t.Blind
 	}

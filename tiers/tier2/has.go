@@ -2,14 +2,16 @@ package tier2
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/usersets"
 )
 
-// Has implements [likes.Service]: from this process, from the cells of edges written
+// Has implements [likes.Service]: from this process or the user's set, from the cells of edges written
 // lately, from the primary. What this instance has spooled lies over all of them.
 func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
 	out := make([]likes.Membership, len(items))
@@ -22,15 +24,20 @@ func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, i
 	var from Reads
 	var keys []likes.Edge
 	var at []int
+	kind := &from.Near
+	set, read := s.sets.Get(ctx, c, user, len(items), likes.Epoch(s.epoch.Load()))
+	if read {
+		kind = &from.Miss
+	}
 	now := time.Now()
 	for i, item := range items {
 		e := likes.Edge{Counter: c, Item: item, User: user}
 		after, lost := s.clockOfToken(seen, e)
-		v, ok := s.edges.Fresh(e, now)
+		v, ok := s.inMemory(e, set, now)
 		switch {
 		case ok && s.current(v.CellValue) && clockOf(v.CellValue) >= after:
 			out[i] = s.overlay(e, v).answer()
-			from.Near++
+			*kind++
 		case after != 0:
 			out[i] = s.edgeAfter(ctx, e, after, lost, &from)
 		default:
@@ -48,6 +55,29 @@ func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, i
 	}
 	s.hooks.read(Edges, from)
 	return out
+}
+
+// inMemory returns an edge from its user's set, which every write of this instance expires, or
+// else from the in-process cache.
+func (s *Service) inMemory(e likes.Edge, set *usersets.Set, now time.Time) (edge, bool) {
+	if set != nil {
+		return edgeFrom(set.Register(e.Item), set.Epoch), true
+	}
+	return s.edges.Fresh(e, now)
+}
+
+// setsOf reads users' sets from the primary.
+func (s *Service) setsOf(db store.UserSets, life time.Duration) usersets.Read {
+	return func(ctx context.Context, c likes.Counter, user likes.UserID, limit int) (all []store.SlotEdge, _ time.Duration, err error) {
+		if db == nil {
+			return nil, 0, errors.ErrUnsupported
+		}
+		err = s.ofPrimary.Do(ctx, func(ctx context.Context) (err error) {
+			all, err = db.UserSet(ctx, c, user, limit)
+			return err
+		})
+		return all, life, err
+	}
 }
 
 // edgeOf answers with what was fetched, or with something newer that has been
@@ -172,12 +202,17 @@ func (s *Service) registers(ctx context.Context, keys []likes.Edge, of []int) ([
 func edgesOf(rows []likes.Register, epoch likes.Epoch) []edge {
 	values := make([]edge, len(rows))
 	for i, r := range rows {
-		values[i].CellValue = store.CellValue{Epoch: epoch, Version: int64(r.Clock), N: liked(r.Liked)}
-		if r.Liked {
-			values[i].since = r.LikedAt.UnixMicro()
-		}
+		values[i] = edgeFrom(r, epoch)
 	}
 	return values
+}
+
+func edgeFrom(r likes.Register, epoch likes.Epoch) edge {
+	v := edge{CellValue: store.CellValue{Epoch: epoch, Version: int64(r.Clock), N: liked(r.Liked)}}
+	if r.Liked {
+		v.since = r.LikedAt.UnixMicro()
+	}
+	return v
 }
 
 // edgeAfter reads an edge for a token that nothing near satisfies.
@@ -219,6 +254,7 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []in
 		ask[n] = keys[i]
 	}
 	cached, replicated := s.cache.Get(ctx, ask), s.replicaRegisters(ctx, keys, missing)
+	set := s.sets.Last(keys[0].Counter, keys[0].User)
 	for n, i := range missing {
 		best, at, ok := s.edges.Last(keys[i])
 		offer := func(v edge) {
@@ -231,6 +267,9 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []in
 		}
 		if replicated != nil {
 			offer(replicated[n])
+		}
+		if set != nil {
+			offer(edgeFrom(set.Register(keys[i].Item), set.Epoch))
 		}
 		if !ok {
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while the database is down: %w", keys[i].Item, cause)

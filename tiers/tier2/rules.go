@@ -1,6 +1,10 @@
 package tier2
 
-import "time"
+import (
+	"time"
+
+	"likectl/tiers/internal/usersets"
+)
 
 // timing is when the protocol does what. Tests change it to see that each number
 // is needed; everybody else has the standard.
@@ -42,6 +46,10 @@ type timing struct {
 	// to be read from it: below the contract's EdgeStaleness, beside which it is the
 	// one part.
 	closeBehind time.Duration
+	// setDemand is [usersets.Config.MinDemand].
+	setDemand int
+	// bulk is the number of writes from which a commit fills no cache entries.
+	bulk int
 }
 
 func standard() timing {
@@ -51,7 +59,7 @@ func standard() timing {
 		cleanEvery: 100 * time.Millisecond, recoverEvery: 200 * time.Millisecond,
 		readTimeout: 2 * time.Second, spoolReserve: time.Second,
 		nearFresh: time.Second, clockError: clockError, spoolMargin: 2*clockError + maxBatch*time.Microsecond, spoolWait: 2 * time.Second,
-		closeBehind: 2 * time.Second,
+		closeBehind: 2 * time.Second, setDemand: usersets.MinDemand, bulk: 32,
 	}
 }
 

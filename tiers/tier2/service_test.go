@@ -206,7 +206,7 @@ func startRig(t *testing.T, w *world, number uint16, change func(*tier2.Deps, *b
 	r.replica = &standby{primary: c.primary, down: true}
 	b := batch.Config{Lanes: 2, MaxBatch: 64, MaxQueue: 4096, FlushTimeout: 4 * time.Second}
 	d := tier2.Deps{
-		Primary: countedPrimary{c}, Cells: countedCells{c}, Clock: r.clock, PrimaryGuard: r.primary, CacheGuard: r.cache,
+		Primary: countedPrimary{c}, Sets: countedPrimary{c}, Cells: countedCells{c}, Clock: r.clock, PrimaryGuard: r.primary, CacheGuard: r.cache,
 		Spool: r.kept, Replica: r.replica, ReplicaAsOf: func() time.Time { return r.asOf },
 	}
 	if change != nil {
@@ -270,6 +270,27 @@ func TestApply_AsksEachBackendOncePerBatch(t *testing.T) {
 		require.True(t, r.has(t, likeOf(1, 1)).Liked)
 		require.Equal(t, map[string][]int{"get": {1, 1}}, r.took())
 		require.Empty(t, r.world.dirty.Rows, "the writer has removed its row")
+	})
+}
+
+func TestApply_OfALargeBatchFillsNothingAndLeavesNothingOld(t *testing.T) {
+	t.Parallel()
+	onRig(t, false, func(t *testing.T, r *rig) {
+		r.like(t, likeOf(1, 1))
+		r.took()
+		ms := []likes.Mutation{{Op: likes.Clear, Edge: likeOf(1, 1)}}
+		for user := range 100 {
+			ms = append(ms, likes.Mutation{Op: likes.Set, Edge: likeOf(2+user, 1)})
+		}
+		r.Apply(t.Context(), ms)
+		require.Empty(t, r.took()["mark"])
+		require.Len(t, r.world.Redis.Cells, 1, "the count that was cached before")
+		fresh()
+		count := r.count(t, 1)
+		require.EqualValues(t, 100, count.N)
+		require.Equal(t, likes.FromCache, count.Source)
+		require.False(t, r.has(t, likeOf(1, 1)).Liked)
+		require.Empty(t, r.world.dirty.Rows)
 	})
 }
 

@@ -42,6 +42,7 @@ type run struct {
 	// follows are the clocks of processes.
 	follows sync.WaitGroup
 	near    time.Duration // for how long what is near is fresh
+	busy    bool          // as in tier2.Timing
 	saved   *world        // of the primary, to which a promotion goes back
 	oldest  time.Duration // how long ago a count that was answered had ceased to be the truth
 }
@@ -61,7 +62,7 @@ func (k *instance) close(t *testing.T) {
 }
 
 func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
-	r := &run{rng: rand.New(rand.NewPCG(seed, 99)), near: time.Second}
+	r := &run{rng: rand.New(rand.NewPCG(seed, 99)), near: time.Second, busy: broken == intact && seed%4 >= 2}
 	if seed%2 == 0 {
 		r.near = 1 // or it would hide for a second what the cache is wrong about
 	}
@@ -95,7 +96,7 @@ func (r *run) boot(t *testing.T, n int) {
 	r.lives[n]++
 	k := r.node(n, r.lives[n])
 	d := tier2.Deps{
-		Primary: primary{k}, Cells: simtest.Cells{Node: k.Node}, Clock: clock.New(uint16(n)),
+		Primary: primary{k}, Sets: primary{k}, Cells: simtest.Cells{Node: k.Node}, Clock: clock.New(uint16(n)),
 		PrimaryGuard: &simtest.Guard{Limit: 2 * time.Second}, CacheGuard: &simtest.Guard{Limit: time.Minute},
 	}
 	if r.On("away") {
@@ -107,7 +108,9 @@ func (r *run) boot(t *testing.T, n int) {
 		Writes:       writepath.Config{Issue: b, Replay: b, Tally: b, Retention: 24 * time.Hour},
 		NearCounters: 1000, NearBytes: 1 << 20,
 	}
-	s, err := tier2.StartTimed(d, tiers.Tier2(), cfg, tier2.Hooks{}, r.broken.timing(r.near))
+	timing := r.broken.timing(r.near)
+	timing.Busy = r.busy
+	s, err := tier2.StartTimed(d, tiers.Tier2(), cfg, tier2.Hooks{}, timing)
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	r.nodes[n] = &instance{node: k, service: s, stop: stop}

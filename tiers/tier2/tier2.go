@@ -21,6 +21,7 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"
+	"likectl/tiers/internal/usersets"
 )
 
 // Deps is what an instance stands on. Everything stays the caller's to close.
@@ -28,6 +29,8 @@ type Deps struct {
 	Primary Primary
 	Cells   store.Cells
 	Clock   *clock.Clock
+	// Sets, unless it is nil, reads all edges of a user from the primary.
+	Sets store.UserSets
 	// Spool, if there is one, takes writes while the primary is away.
 	Spool spool.Queue
 	// Replica, if there is one, answers reads while the primary is away.
@@ -71,6 +74,7 @@ type Service struct {
 	edges        *near.Cache[likes.Edge, edge]
 	countFlights *near.Flights[store.Key, count]
 	edgeFlights  *near.Flights[likes.Edge, edge]
+	sets         *usersets.Cache
 	fills        *coalesce.Reader[store.Key, count]
 
 	epoch   atomic.Int64 // the newest that a primary has answered in
@@ -108,7 +112,9 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	s.seen.Store(int64(-t.blind) - 1) // no pass yet: blind
 	s.cleaner.wake = make(chan struct{}, 1)
 	s.batches.New = func() any { return new(cells.Batch) }
-	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, olderCount, olderEdge)
+	sets := usersets.Share[count](cfg.NearCounters, cfg.NearBytes, fresh, t.setDemand)
+	s.sets = usersets.New(sets, s.setsOf(d.Sets, sets.Life))
+	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes-sets.Bytes, fresh, olderCount, olderEdge)
 	if err != nil {
 		return nil, err
 	}

@@ -26,6 +26,7 @@ func ledgerStatements() []statement {
 		{edgesAtStatement, edgesAtSQL},
 		{countsAtStatement, countsAtSQL},
 		{eventsAtStatement, eventsAtSQL},
+		{userSetStatement, userSetSQL},
 	}...)
 }
 

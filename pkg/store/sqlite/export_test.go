@@ -14,7 +14,7 @@ func (s *Store) Writing() bool { return len(s.writer) == 0 }
 func Statements(n int) []string {
 	var all []string
 	for _, s := range []statement{
-		selectRegisters, selectCounts, selectLikers, selectLikedSameType, selectLikedNextTypes,
+		selectRegisters, selectCounts, selectLikers, selectLikedSameType, selectLikedNextTypes, selectUserSet,
 		selectCounterPage, selectEdgePage, selectDrift, upsertEdges, upsertCounters, selectWalk,
 		selectItem, upsertItem, insertBlock, deleteBlock, insertItemBlock, deleteItemBlock, insertFollow, deleteFollow,
 		selectFacts, selectBlocked, selectGiven, selectReceived,

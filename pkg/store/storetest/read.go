@@ -48,9 +48,31 @@ func testReads(t *testing.T, s Store) {
 			require.Equal(t, likes.Register{Liked: true, Clock: clockAt(id), LikedAt: at(id)}, registers[i])
 		}
 	}
+	if sets, ok := s.(store.UserSets); ok {
+		testUserSet(t, s, sets)
+	}
 	other := make([]store.CountRow, 1)
 	require.NoError(t, s.Counts(t.Context(), likes.Saves, []likes.Item{item(1)}, other))
 	require.Equal(t, store.CountRow{}, other[0], "counters do not mix")
+}
+
+// testUserSet wants, of what testReads has written, the registers that are read one by one.
+func testUserSet(t *testing.T, s Store, sets store.UserSets) {
+	all, err := sets.UserSet(t.Context(), likes.Likes, 1, 1000)
+	require.NoError(t, err)
+	require.Len(t, all, 30, "the unlike included")
+	for _, e := range all {
+		var one [1]likes.Register
+		require.NoError(t, s.Registers(t.Context(), e.Counter, e.User, []likes.Item{e.Item}, one[:]))
+		require.NotZero(t, one[0])
+		require.Equal(t, one[0], e.Register)
+	}
+	all, err = sets.UserSet(t.Context(), likes.Likes, 1, 7)
+	require.NoError(t, err)
+	require.Len(t, all, 7)
+	all, err = sets.UserSet(t.Context(), likes.Saves, 1, 7)
+	require.NoError(t, err)
+	require.Empty(t, all)
 }
 
 func testLikers(t *testing.T, s Store) {

@@ -14,6 +14,7 @@ import (
 type Omit struct {
 	Redo, Unite, Lease, Applied bool // of an aggregator
 	Latest, Wait, After         bool // of an instance
+	Demand                      bool // a user's set is read for a single item
 }
 
 // omitted has the Omit of each Service that lacks a rule.
@@ -21,7 +22,11 @@ var omitted sync.Map
 
 // StartWithout is Start with rules taken away.
 func StartWithout(b Backends, own Own, contract likes.Contract, cfg Config, o Omit) (*Service, error) {
-	s, err := Start(b, own, contract, cfg, Hooks{})
+	std := standard()
+	if o.Demand {
+		std.setDemand = 1
+	}
+	s, err := start(b, own, contract, cfg, Hooks{}, std)
 	if o != (Omit{}) {
 		omitted.Store(s, o)
 	}

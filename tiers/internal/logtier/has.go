@@ -24,13 +24,18 @@ func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, i
 	var from Reads
 	var keys []likes.Edge
 	var at []int
+	kind := &from.Near
+	set, read := s.userSet(ctx, c, user, len(items))
+	if read {
+		kind = &from.Miss
+	}
 	now := time.Now()
 	for i, item := range items {
 		e := likes.Edge{Counter: c, Item: item, User: user}
-		if v, ok := s.edges.Fresh(e, now); ok {
+		if v, ok := s.inMemory(e, set, now); ok {
 			if m := s.checked(ctx, e, v, seen); m.Err == nil {
 				out[i] = m
-				from.Near++
+				*kind++
 				continue
 			}
 		}
@@ -211,6 +216,11 @@ func (s *Service) registers(ctx context.Context, cluster int, keys []likes.Edge,
 // lastEdge answers while a database is away with what is recent, or was last known here.
 // What nobody knows is an error, not "no".
 func (s *Service) lastEdge(e likes.Edge, recent edge, cause error) near.Answer[edge] {
+	if set := s.sets.Last(e.Counter, e.User); set != nil && !recent.erased {
+		if stored := edgeOf(set.Register(e.Item)); stored.Version > recent.Version {
+			recent = stored
+		}
+	}
 	if recent.Version == 0 {
 		return near.Answer[edge]{Err: likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while its database is down: %w", e.Item, cause)}
 	}

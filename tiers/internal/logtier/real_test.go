@@ -29,7 +29,9 @@ func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *logtie
 	}
 	small := batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second}
 	cfg := logtier.Config{Read: small, Append: small, NearCounters: 1000, NearBytes: 1 << 20}
-	s, err := logtier.StartWithout(b, logtier.Own{Spool: sp}, tier3Contract, cfg, k.broken.omit())
+	omit := k.broken.omit()
+	omit.Demand = k.sets
+	s, err := logtier.StartWithout(b, logtier.Own{Spool: sp}, tier3Contract, cfg, omit)
 	require.NoError(t, err)
 	return s
 }

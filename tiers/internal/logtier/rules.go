@@ -1,6 +1,10 @@
 package logtier
 
-import "time"
+import (
+	"time"
+
+	"likectl/tiers/internal/usersets"
+)
 
 // timing is when the protocol does what. Tests change it to see that each number is
 // needed; everybody else has the standard.
@@ -38,6 +42,9 @@ type timing struct {
 	// question why: longer than the log is behind without a fault, shorter than the
 	// staleness of an edge less nearFresh, so that an erasure is seen in time.
 	doubt time.Duration
+	// setDemand is [usersets.Config.MinDemand]. A set is not read for a life below minSetLife.
+	setDemand  int
+	minSetLife time.Duration
 }
 
 func standard() timing {
@@ -46,6 +53,7 @@ func standard() timing {
 		readTimeout: 2 * time.Second, learn: time.Second, waitMost: 2 * time.Second, askEvery: 20 * time.Millisecond,
 		tries: 2, lastTries: 6, retryFrom: 100 * time.Millisecond,
 		spoolReserve: time.Second, recoverEvery: 200 * time.Millisecond, doubt: 1500 * time.Millisecond,
+		setDemand: usersets.MinDemand, minSetLife: time.Second,
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"likectl/pkg/slots"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/usersets"
 )
 
 // Own is what an instance has besides what all share.
@@ -80,6 +81,7 @@ type Service struct {
 	edges        *near.Cache[likes.Edge, edge]
 	countFlights *near.Flights[store.Key, count]
 	edgeFlights  *near.Flights[likes.Edge, edge]
+	sets         *usersets.Cache
 
 	cache *cells.Cache
 	fills []*coalesce.Reader[store.Key, count] // from each database
@@ -129,7 +131,9 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	if s.steps, err = newSteps(); err != nil {
 		return nil, err
 	}
-	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, olderCount, olderEdge)
+	sets := usersets.Share[count](cfg.NearCounters, cfg.NearBytes, fresh, t.setDemand)
+	s.sets = usersets.New(sets, s.readUserSet)
+	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes-sets.Bytes, fresh, olderCount, olderEdge)
 	if err != nil {
 		return nil, err
 	}

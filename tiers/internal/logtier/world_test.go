@@ -40,6 +40,7 @@ type world struct {
 	*simtest.World
 	broken variant
 	split  *split // nil: tier 3
+	sets   bool   // has_liked reads users' sets
 
 	slots     shard.Map
 	maps      []store.SlotMaps // of the databases; nil: slots never move

@@ -1,0 +1,74 @@
+package logtier_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/tiers/simtest"
+)
+
+func (l ledger) UserSet(ctx context.Context, c likes.Counter, u likes.UserID, _ int) ([]store.SlotEdge, error) {
+	return l.userSet(ctx, l.database, c, u)
+}
+
+func (r registers) ByUser(ctx context.Context, c likes.Counter, u likes.UserID, _ likes.Item, _ int) ([]store.SlotEdge, error) {
+	return r.userSet(ctx, r.split.cassandra, c, u)
+}
+
+func (k *node) userSet(ctx context.Context, db *database, c likes.Counter, u likes.UserID) ([]store.SlotEdge, error) {
+	var found []store.SlotEdge
+	if err := k.step(ctx, db, "read", func() error { found = simtest.UserSet(db.edges, c, u); return nil }); err != nil {
+		return nil, err
+	}
+	return found, nil
+}
+
+// likedOf100 returns which of 100 items from one on user 7 likes.
+func (b *bench) likedOf100(from likes.ItemID) (liked []likes.ItemID) {
+	b.t.Helper()
+	items := make([]likes.Item, 100)
+	for i := range items {
+		items[i] = edgeOf(from+likes.ItemID(i), 7).Item
+	}
+	for i, m := range b.Has(b.t.Context(), likes.Likes, 7, items, nil) {
+		require.NoError(b.t, m.Err)
+		if m.Liked {
+			liked = append(liked, items[i].ID)
+		}
+	}
+	return liked
+}
+
+func TestHas_AnswersNewPagesFromTheUsersSet(t *testing.T) {
+	t.Parallel()
+	onBench(t, false, func(t *testing.T, b *bench) {
+		b.store(edgeOf(250, 7), likes.Register{Liked: true, Clock: b.clock.Now()})
+		b.tell()
+		require.Empty(t, b.likedOf100(1))
+		b.do(likes.Set, edgeOf(350, 7))
+		b.databaseAway(time.Minute)
+		require.Equal(t, []likes.ItemID{250}, b.likedOf100(200), "without the database")
+		require.Equal(t, []likes.ItemID{350}, b.likedOf100(300), "the own like, which is only in the log")
+	})
+}
+
+func TestHas_UsesNoSetBeyondTheContract(t *testing.T) {
+	t.Parallel()
+	for name, lag := range map[string]time.Duration{"a little behind": 1500 * time.Millisecond, "far behind": 5 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			onBench(t, false, func(t *testing.T, b *bench) {
+				applied := time.Now().Add(-lag)
+				b.recent(edgeOf(150, 7), likes.ClockAt(applied.Add(time.Millisecond), 9), 1) // of another instance
+				b.tellApplied(applied)
+				require.Empty(t, b.likedOf100(1))
+				<-time.After(time.Until(applied.Add(tier3Contract.EdgeStaleness)))
+				require.Equal(t, []likes.ItemID{150}, b.likedOf100(100))
+			})
+		})
+	}
+}

@@ -1,0 +1,86 @@
+package tier2_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/tiers/simtest"
+)
+
+func (p primary) UserSet(ctx context.Context, c likes.Counter, u likes.UserID, _ int) ([]store.SlotEdge, error) {
+	var found []store.SlotEdge
+	if err := p.step(ctx, "read", func() error { found = simtest.UserSet(p.edges, c, u); return nil }); err != nil {
+		return nil, err
+	}
+	return found, nil
+}
+
+func (c countedPrimary) UserSet(ctx context.Context, n likes.Counter, u likes.UserID, limit int) ([]store.SlotEdge, error) {
+	c.note("set", 1)
+	return c.primary.UserSet(ctx, n, u, limit)
+}
+
+// page returns which of 50 items from one on user 7 likes.
+func (r *rig) page(t *testing.T, from int) (liked []int, stale bool) {
+	t.Helper()
+	items := make([]likes.Item, 50)
+	for i := range items {
+		items[i] = item(from + i)
+	}
+	for i, m := range r.Has(t.Context(), likes.Likes, 7, items, nil) {
+		require.NoError(t, m.Err)
+		if stale = stale || m.Stale; m.Liked {
+			liked = append(liked, from+i)
+		}
+	}
+	return liked, stale
+}
+
+func TestHas_AnswersNewPagesFromTheUsersSet(t *testing.T) {
+	t.Parallel()
+	onRig(t, true, func(t *testing.T, r *rig) {
+		likesIn := func(from int, want ...int) {
+			t.Helper()
+			got, stale := r.page(t, from)
+			require.Equal(t, want, got)
+			require.False(t, stale)
+		}
+		r.like(t, likeOf(7, 210))
+		fresh()
+		r.took()
+		for from := 0; from < 200; from += 50 {
+			likesIn(from)
+		}
+		likesIn(200, 210)
+		require.Equal(t, map[string][]int{"registers": {50}, "set": {1}}, r.took())
+
+		r.like(t, likeOf(7, 220))
+		likesIn(200, 210, 220)
+		replay := likes.Mutation{Op: likes.Set, Edge: likeOf(7, 230), Fixed: r.clock.Now()}
+		require.NoError(t, r.Apply(t.Context(), []likes.Mutation{replay})[0].Err)
+		likesIn(200, 210, 220, 230)
+		likesIn(200, 210, 220, 230)
+
+		other := startRig(t, r.world, 1, nil)
+		defer other.close(t)
+		likesIn(0)
+		likesIn(0)
+		token := other.like(t, likeOf(7, 310)).Version
+		require.True(t, r.has(t, likeOf(7, 310), token).Liked, "a token is not answered from an older set")
+		other.like(t, likeOf(7, 320))
+		<-time.After(r.Contract().EdgeStaleness)
+		likesIn(300, 310, 320)
+		likesIn(300, 310, 320)
+
+		r.primary.set(true)
+		<-time.After(r.Contract().EdgeStaleness)
+		got, stale := r.page(t, 1000)
+		require.Empty(t, got, "the last set is the last known state")
+		require.True(t, stale)
+	})
+}
