@@ -38,7 +38,12 @@ if old and #old > 44 and string.sub(old, 1, 12) == label then
   end
 end
 
-local mine, fields = ARGV[5] == 'note', redis.call('HGETALL', cell)
+local mine = ARGV[5] == 'note'
+if mark == '' and not mine then
+  redis.call('DEL', cell)
+  return 1
+end
+local fields = redis.call('HGETALL', cell)
 for i = 1, #fields, 2 do
   if fields[i] == mark and fields[i + 1] == label then mine = true end
 end

@@ -32,7 +32,7 @@ type Store struct {
 	nodes map[string]*node
 	mu    sync.Mutex
 
-	gets, marks, puts sync.Pool
+	gets, marks, puts, drops sync.Pool
 }
 
 var _ store.Cells = (*Store)(nil)
@@ -69,6 +69,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	s.gets.New = func() any { return &batch[getCell]{fresh: s.newGet} }
 	s.marks.New = func() any { return &batch[markCell]{fresh: s.newMark} }
 	s.puts.New = func() any { return &batch[putCell]{fresh: s.newPut} }
+	s.drops.New = func() any { return &batch[dropCell]{fresh: s.newDrop} }
 	switch err := s.start(ctx); {
 	case err == nil:
 	case mendable(err):

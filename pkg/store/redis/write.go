@@ -232,7 +232,8 @@ func (s *Store) dropCells(ctx context.Context, prefix string, keys []store.CellK
 	clear(out)
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	b := &batch[dropCell]{fresh: s.newDrop} // rare: nothing is kept for the next
+	b := s.drops.Get().(*batch[dropCell]) //nolint:forcetypeassert // nothing else is in there
+	defer s.drops.Put(b)
 	b.split(ctx, s, prefix, keys,
 		func(c *dropCell, _ int, key string) { c.key = key },
 		func(i int, err error) { out[i] = writeErr("drop", "cluster", err) })
