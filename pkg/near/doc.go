@@ -7,7 +7,7 @@
 //
 // Per key a value and the instant as of which it was the newest to be had. It is
 // fresh, and may be an answer, for as long as [Config.Fresh]; after that it stays,
-// as the last known value, until the least recently used keys make room. Values
+// as the last known value, until keys that were not used lately make room. Values
 // have an order: an older one never takes a newer one's place, so a slow read
 // cannot undo what a write has put here meanwhile.
 //
@@ -20,6 +20,12 @@
 // the key was ever cached or not, for the flight is there before the value is.
 // (golang.org/x/sync/singleflight knows single keys only: a batch of 50 would be
 // 50 fetches.)
+//
+// # Renewal
+//
+// A miss costs a request several times what a key costs in a large batch, and with many
+// keys nearly every page has one. So keys that are read again and again are fetched anew in the
+// background, shortly before they stop being fresh ([Cache.Renew]).
 //
 // # Layout
 //

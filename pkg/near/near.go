@@ -1,7 +1,6 @@
 package near
 
 import (
-	"hash/maphash"
 	"sync"
 	"time"
 	"unsafe"
@@ -9,15 +8,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-const (
-	// shards spread the locks; a power of two. With 64, eight cores that do nothing
-	// but look wait for each other once in some ten looks.
-	shards = 64
-	// entryOverhead is what an entry costs besides its key and value: the list's
-	// element and the map's slot with the key once more. Measured; the test of it
-	// is TestBytes.
-	entryOverhead = 144
-)
+// shards spread the locks. With 64, eight cores that do nothing but look up keys wait for each
+// other about once in ten lookups.
+const shards = 64
 
 // Config bounds a Cache.
 type Config struct {
@@ -45,13 +38,14 @@ type Cache[K comparable, V any] struct {
 	fresh  time.Duration
 	older  func(a, b V) bool
 	origin time.Time // has a monotonic reading: instants are 8 bytes, and do not jump with the wall clock
-	seed   maphash.Seed
+	hash   func(K) uint64
 	shards [shards]shard[K, V]
 }
 
 type shard[K comparable, V any] struct {
-	mu  sync.Mutex
-	lru lru[K, entry[V]]
+	mu sync.Mutex
+	table[K, entry[V]]
+	renewals []renewal[K]
 }
 
 type entry[V any] struct {
@@ -67,9 +61,9 @@ func New[K comparable, V any](cfg Config, older func(a, b V) bool) (*Cache[K, V]
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	c := &Cache[K, V]{fresh: cfg.Fresh, older: older, origin: time.Now(), seed: maphash.MakeSeed()}
+	c := &Cache[K, V]{fresh: cfg.Fresh, older: older, origin: time.Now(), hash: hasher[K]()}
 	for i := range c.shards {
-		c.shards[i].lru = newLRU[K, entry[V]]((cfg.Entries + shards - 1) / shards)
+		c.shards[i].most, c.shards[i].slots = (cfg.Entries+shards-1)/shards, make([]slot[K, entry[V]], 1)
 	}
 	return c, nil
 }
@@ -93,13 +87,12 @@ func Pair[K1, K2 comparable, V1, V2 any](entries int, bytes int64, fresh time.Du
 
 // EntryBytes returns about how many bytes an entry takes.
 func EntryBytes[K comparable, V any]() int {
-	var k K
-	var v entry[V]
-	return entryOverhead + 2*int(unsafe.Sizeof(k)) + int(unsafe.Sizeof(v))
+	return int(unsafe.Sizeof(slot[K, entry[V]]{}))*3/2 + int(unsafe.Sizeof(renewal[K]{}))/2
 }
 
-func (c *Cache[K, V]) shard(key K) *shard[K, V] {
-	return &c.shards[maphash.Comparable(c.seed, key)%shards]
+func (c *Cache[K, V]) shard(key K) (*shard[K, V], uint32) {
+	hash := c.hash(key)
+	return &c.shards[hash%shards], uint32(hash>>32) | 1
 }
 
 // Fresh returns the key's value if it may be an answer at an instant.
@@ -116,10 +109,10 @@ func (c *Cache[K, V]) Last(key K) (V, time.Time, bool) {
 }
 
 func (c *Cache[K, V]) get(key K) (e entry[V], ok bool) {
-	s := c.shard(key)
+	s, hash := c.shard(key)
 	s.mu.Lock()
-	if known := s.lru.get(key); known != nil {
-		e, ok = *known, true
+	if known := s.get(hash, key); known != nil {
+		e, ok = known.value, true
 	}
 	s.mu.Unlock()
 	return e, ok
@@ -151,14 +144,16 @@ func (c *Cache[K, V]) Truth(key K, value V, at time.Time) V {
 
 func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
 	e := entry[V]{value: value, at: at.Sub(c.origin), came: time.Since(c.origin)}
-	s := c.shard(key)
+	s, hash := c.shard(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	known := s.lru.get(key)
-	switch {
-	case known == nil:
-		s.lru.add(key, e)
+	found := s.get(hash, key)
+	if found == nil {
+		s.add(hash, key, e)
 		return value
+	}
+	known := &found.value
+	switch {
 	case c.older(value, known.value):
 		if !truth || e.at < known.came {
 			return known.value
@@ -172,9 +167,9 @@ func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
 
 // Drop forgets the key.
 func (c *Cache[K, V]) Drop(key K) {
-	s := c.shard(key)
+	s, hash := c.shard(key)
 	s.mu.Lock()
-	s.lru.remove(key)
+	s.remove(s.find(hash, key))
 	s.mu.Unlock()
 }
 
@@ -184,7 +179,7 @@ func (c *Cache[K, V]) Len() int {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
-		n += len(s.lru.index)
+		n += s.len
 		s.mu.Unlock()
 	}
 	return n

@@ -28,7 +28,7 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 	for i, item := range items {
 		k := store.Key{Counter: c, Item: item}
 		f := floorOf(seen, k)
-		v, ok := s.counts.Fresh(k, now)
+		v, ok := s.counts.Use(k, now)
 		switch {
 		case ok && s.current(v.CellValue) && f.under(v.CellValue):
 			out[i] = v.answer(likes.FromCache)
@@ -36,8 +36,8 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 		case f.asked:
 			out[i] = s.countAbove(ctx, k, f, &from)
 		default:
-			if keys == nil {
-				keys, at = make([]store.Key, 0, len(items)-i), make([]int, 0, len(items)-i)
+			if keys == nil { // most of a page is near
+				keys, at = make([]store.Key, 0, 8), make([]int, 0, 8)
 			}
 			keys, at = append(keys, k), append(at, i)
 		}
@@ -82,6 +82,17 @@ func (s *Service) countOf(k store.Key, a near.Answer[count], now time.Time, from
 func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.Answer[count]) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
+	missing := s.cached(ctx, keys, out)
+	if len(missing) == 0 {
+		return
+	}
+	if err := near.Fetch(ctx, s.fills.Read, keys, missing, out); err != nil {
+		s.lastCounts(ctx, keys, missing, err, out)
+	}
+}
+
+// cached answers what the cache knows, and returns the positions of the others.
+func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) []int {
 	began, asOf := time.Now(), s.clock.Time()
 	missing := make([]int, 0, len(keys))
 	ask := make([]store.CellKey, len(keys))
@@ -103,13 +114,11 @@ func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.
 			missing = append(missing, i)
 		}
 	}
-	if len(missing) == 0 {
-		return
-	}
-	if err := near.Fetch(ctx, s.fills.Read, keys, missing, out); err != nil {
-		s.lastCounts(ctx, keys, missing, err, out)
-	}
+	return missing
 }
+
+// renew keeps popular counts fresh from the cache until the context ends.
+func (s *Service) renew(ctx context.Context) { s.counts.Renew(ctx, s.timing.minRenewal, s.cached) }
 
 // fill reads counts from the primary, leaving a lease in their cells so that the values may be
 // put there. Callers share all three steps or none: a lease comes before its read (R2).

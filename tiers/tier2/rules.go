@@ -3,6 +3,7 @@ package tier2
 import (
 	"time"
 
+	"likectl/pkg/near"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -46,6 +47,8 @@ type timing struct {
 	// to be read from it: below the contract's EdgeStaleness, beside which it is the
 	// one part.
 	closeBehind time.Duration
+	// minRenewal is the fewest counts that are renewed together.
+	minRenewal int
 	// setDemand is [usersets.Config.MinDemand].
 	setDemand int
 	// bulk is the number of writes from which a commit fills no cache entries.
@@ -59,7 +62,7 @@ func standard() timing {
 		cleanEvery: 100 * time.Millisecond, recoverEvery: 200 * time.Millisecond,
 		readTimeout: 2 * time.Second, spoolReserve: time.Second,
 		nearFresh: time.Second, clockError: clockError, spoolMargin: 2*clockError + maxBatch*time.Microsecond, spoolWait: 2 * time.Second,
-		closeBehind: 2 * time.Second, setDemand: usersets.MinDemand, bulk: 32,
+		closeBehind: 2 * time.Second, minRenewal: near.MinRenewal, setDemand: usersets.MinDemand, bulk: 32,
 	}
 }
 

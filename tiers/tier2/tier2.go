@@ -123,7 +123,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	}
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers are nobody's call; Close ends them
 	s.stop = stop
-	for _, work := range []func(context.Context){s.drain, s.clean, s.replaySpool} {
+	for _, work := range []func(context.Context){s.drain, s.clean, s.replaySpool, s.renew} {
 		s.workers.Go(func() { work(ctx) })
 	}
 	return s, nil

@@ -32,7 +32,7 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 	for i, item := range items {
 		k := store.Key{Counter: c, Item: item}
 		own := s.tokensOf(seen, k)
-		v, ok := s.counts.Fresh(k, now)
+		v, ok := s.counts.Use(k, now)
 		switch {
 		case ok && s.current(s.cluster(item), v.CellValue) && s.past(own, v.CellValue):
 			out[i] = v.answer(likes.FromCache, bound)
@@ -40,8 +40,8 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 		case len(own) > 0:
 			out[i] = s.countAbove(ctx, k, own, &from)
 		default:
-			if keys == nil {
-				keys, at = make([]store.Key, 0, len(items)-i), make([]int, 0, len(items)-i)
+			if keys == nil { // most of a page is near
+				keys, at = make([]store.Key, 0, 8), make([]int, 0, 8)
 			}
 			keys, at = append(keys, k), append(at, i)
 		}
@@ -144,6 +144,9 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	}
 	return missing
 }
+
+// renew keeps popular counts fresh from the cache until the context ends.
+func (s *Service) renew(ctx context.Context) { s.counts.Renew(ctx, s.timing.minRenewal, s.cached) }
 
 // older says whether a value is older than one that this instance has given.
 func (s *Service) older(k store.Key, v store.CellValue) bool {

@@ -3,6 +3,7 @@ package logtier
 import (
 	"time"
 
+	"likectl/pkg/near"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -42,6 +43,8 @@ type timing struct {
 	// question why: longer than the log is behind without a fault, shorter than the
 	// staleness of an edge less nearFresh, so that an erasure is seen in time.
 	doubt time.Duration
+	// minRenewal is the fewest counts that are renewed together.
+	minRenewal int
 	// setDemand is [usersets.Config.MinDemand]. A set is not read for a life below minSetLife.
 	setDemand  int
 	minSetLife time.Duration
@@ -53,7 +56,7 @@ func standard() timing {
 		readTimeout: 2 * time.Second, learn: time.Second, waitMost: 2 * time.Second, askEvery: 20 * time.Millisecond,
 		tries: 2, lastTries: 6, retryFrom: 100 * time.Millisecond,
 		spoolReserve: time.Second, recoverEvery: 200 * time.Millisecond, doubt: 1500 * time.Millisecond,
-		setDemand: usersets.MinDemand, minSetLife: time.Second,
+		minRenewal: near.MinRenewal, setDemand: usersets.MinDemand, minSetLife: time.Second,
 	}
 }
 

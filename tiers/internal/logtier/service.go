@@ -142,7 +142,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	}
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers are nobody's call; Close ends them
 	s.stop = stop
-	for _, work := range []func(context.Context){s.watch, s.watchLog, s.replaySpool} {
+	for _, work := range []func(context.Context){s.watch, s.watchLog, s.replaySpool, s.renew} {
 		s.workers.Go(func() { work(ctx) })
 	}
 	return s, nil

@@ -1,0 +1,82 @@
+package near
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+const (
+	// MinRenewal is the usual number of keys from which a renewal saves work.
+	MinRenewal = 64
+	// renewalBatch keeps a round trip at about a millisecond.
+	renewalBatch = 512
+	// minRenewalPause bounds the work for a cache whose entries are hardly ever fresh.
+	minRenewalPause = 20 * time.Millisecond
+)
+
+// renewal is a key that was used, and the time of the value that it had then.
+type renewal[K comparable] struct {
+	key K
+	at  time.Duration
+}
+
+// Use is Fresh, and has [Cache.Renew], which must be running, renew a value that it returns.
+func (c *Cache[K, V]) Use(key K, now time.Time) (value V, fresh bool) {
+	s, hash := c.shard(key)
+	s.mu.Lock()
+	if known := s.get(hash, key); known != nil {
+		value, fresh = known.value.value, now.Sub(c.origin) < known.value.at+c.fresh
+		if fresh && !known.renewing && len(s.renewals) < s.most {
+			known.renewing, s.renewals = true, append(s.renewals, renewal[K]{key, known.value.at})
+		}
+	}
+	s.mu.Unlock()
+	return value, fresh
+}
+
+// Renew calls fetch, until the context ends, for the used keys that are about to expire, if there
+// are at least so many. It is to offer the cache what it finds cheaply; its result is ignored.
+func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func(context.Context, []K, []Answer[V]) []int) {
+	tick := time.NewTicker(max(c.fresh/20, minRenewalPause))
+	defer tick.Stop()
+	var due []K
+	answers := make([]Answer[V], renewalBatch)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if due = c.due(due[:0], time.Since(c.origin)-c.fresh*85/100); len(due) < least {
+			continue
+		}
+		for keys := range slices.Chunk(due, renewalBatch) {
+			if ctx.Err() == nil {
+				fetch(ctx, keys, answers[:len(keys)])
+			}
+		}
+	}
+}
+
+// due takes the used keys whose values are from before an instant.
+func (c *Cache[K, V]) due(keys []K, before time.Duration) []K {
+	for i := range c.shards {
+		s := &c.shards[i]
+		s.mu.Lock()
+		s.renewals = slices.DeleteFunc(s.renewals, func(r renewal[K]) bool {
+			if r.at > before {
+				return false
+			}
+			_, hash := c.shard(r.key)
+			if known := s.get(hash, r.key); known != nil {
+				if known.renewing = false; known.value.at <= before { // else a write has renewed it
+					keys = append(keys, r.key)
+				}
+			}
+			return true
+		})
+		s.mu.Unlock()
+	}
+	return keys
+}
