@@ -9,6 +9,9 @@ import (
 const (
 	// MinRenewal is the usual number of keys from which a renewal saves work.
 	MinRenewal = 64
+	// credit is how many renewals a use earns. With one, a key that is read four times a second
+	// would still expire in one period of 30.
+	credit = 2
 	// renewalBatch keeps a round trip at about a millisecond.
 	renewalBatch = 512
 	// minRenewalPause bounds the work for a cache whose entries are hardly ever fresh.
@@ -27,8 +30,12 @@ func (c *Cache[K, V]) Use(key K, now time.Time) (value V, fresh bool) {
 	s.mu.Lock()
 	if known := s.get(hash, key); known != nil {
 		value, fresh = known.value.value, now.Sub(c.origin) < known.value.at+c.fresh
-		if fresh && !known.renewing && len(s.renewals) < s.most {
-			known.renewing, s.renewals = true, append(s.renewals, renewal[K]{key, known.value.at})
+		switch {
+		case !fresh || known.credit == credit:
+		case known.credit > 0:
+			known.credit = credit
+		case len(s.renewals) < s.most:
+			known.credit, s.renewals = credit, append(s.renewals, renewal[K]{key, known.value.at})
 		}
 	}
 	s.mu.Unlock()
@@ -48,7 +55,7 @@ func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func(context.C
 			return
 		case <-tick.C:
 		}
-		if due = c.due(due[:0], time.Since(c.origin)-c.fresh*85/100); len(due) < least {
+		if due = c.due(due[:0]); len(due) < least {
 			continue
 		}
 		for keys := range slices.Chunk(due, renewalBatch) {
@@ -59,23 +66,31 @@ func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func(context.C
 	}
 }
 
-// due takes the used keys whose values are from before an instant.
-func (c *Cache[K, V]) due(keys []K, before time.Duration) []K {
+// due appends the keys that are to be renewed now.
+func (c *Cache[K, V]) due(keys []K) []K {
+	now := time.Since(c.origin)
+	before := now - c.fresh*85/100
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
-		s.renewals = slices.DeleteFunc(s.renewals, func(r renewal[K]) bool {
-			if r.at > before {
-				return false
-			}
-			_, hash := c.shard(r.key)
-			if known := s.get(hash, r.key); known != nil {
-				if known.renewing = false; known.value.at <= before { // else a write has renewed it
-					keys = append(keys, r.key)
+		kept := s.renewals[:0]
+		for _, r := range s.renewals {
+			if r.at <= before {
+				_, hash := c.shard(r.key)
+				known := s.get(hash, r.key)
+				if known == nil || known.credit == 0 {
+					continue
+				}
+				if r.at = known.value.at; r.at <= before { // else a write has renewed it
+					r.at, keys = now, append(keys, r.key)
+				}
+				if known.credit--; known.credit == 0 {
+					continue
 				}
 			}
-			return true
-		})
+			kept = append(kept, r)
+		}
+		s.renewals = kept
 		s.mu.Unlock()
 	}
 	return keys

@@ -21,10 +21,10 @@ type table[K comparable, V any] struct {
 type slot[K comparable, V any] struct {
 	hash uint32 // 0: empty
 	used bool
-	// renewing: the key is in its shard's list of keys to renew.
-	renewing bool
-	key      K
-	value    V
+	// credit is how often the key will be renewed without another use.
+	credit uint8
+	key    K
+	value  V
 }
 
 // home returns where the search for a hash begins.
