@@ -53,14 +53,18 @@ func OpenKafka(ctx context.Context) (*Kafka, error) {
 	return &Kafka{Container: c}, err
 }
 
-// OpenCassandra is [StartCassandra] for a program. The node has a heap of 2 GB and the optimising compiler.
-func OpenCassandra(ctx context.Context) (*Cassandra, error) {
+// OpenCassandra is [StartCassandra] for a program. The node has a heap of 2 GB. Unless the run is long, the substitute
+// image leaves out the optimising compiler, whose own work would take a core for minutes.
+func OpenCassandra(ctx context.Context, long bool) (*Cassandra, error) {
 	ports, err := porttest.Free(ctx, 3)
 	if err != nil {
 		return nil, err
 	}
 	env := cassandraOnHost("127.0.0.1", ports[0], ports[1], ports[2])
-	env["MAX_HEAP_SIZE"], env["CASSANDRA_TIER"] = "2G", "4"
+	env["MAX_HEAP_SIZE"], env["CASSANDRA_TIER"] = "2G", "1"
+	if long {
+		env["CASSANDRA_TIER"] = "4"
+	}
 	c, err := runOnHost(ctx, cassandraImage, ports, cassandraReady(loopback(ports[0])), testcontainers.WithEnv(env))
 	return &Cassandra{Container: c}, err
 }

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,8 @@ type Config struct {
 	Warmup, Duration time.Duration
 	// Requests ends a closed loop early, when so many have been sent. 0: no bound.
 	Requests int64
+	// Threads is GOMAXPROCS during the run; 0: one more than the cores. With 1, a closed loop costs least.
+	Threads int
 	// Patience is for how long a request that is due waits for a connection; then it
 	// is not sent, as when a user has gone. 0: for ever.
 	Patience time.Duration
@@ -114,7 +117,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 		return Result{}, err
 	}
 	// The scheduling thread keeps a processor of its own while it sleeps.
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.NumCPU() + 1))
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(cmp.Or(cfg.Threads, runtime.NumCPU()+1)))
 	r := &run{cfg: cfg, start: time.Now(), shards: make([]*shard, min(cfg.Connections, 4))}
 	for i := range r.shards {
 		r.shards[i] = newShard(cfg.Kinds)

@@ -46,10 +46,14 @@ const (
 // are valid with an error too.
 func Drive(ctx context.Context, l Load) (s Sample, unsure int64, err error) {
 	var to tally
+	threads := 0
+	if l.Rate == 0 {
+		threads = 1 // more would spend the servers' CPU time on waking each other
+	}
 	m := NewMeter(true, l.PIDs)
 	got, err := load.Run(ctx, load.Config{
 		Network: "tcp", Address: l.Address, Connections: l.Connections, Rate: l.Rate, Poisson: l.Rate > 0, Requests: l.Requests,
-		Warmup: l.Warmup, Duration: l.Duration - l.Warmup, Timeout: 30 * time.Second, Seed: 1, Kinds: 1,
+		Warmup: l.Warmup, Duration: l.Duration - l.Warmup, Timeout: 30 * time.Second, Seed: 1, Kinds: 1, Threads: threads,
 		Source: func(i int) load.Source { return &source{Script: l.Script(i), to: &to} },
 	})
 	s.Done, unsure = to.good.Load(), to.bad.Load()
@@ -66,8 +70,8 @@ func Drive(ctx context.Context, l Load) (s Sample, unsure int64, err error) {
 	}
 	s.Rate, s.CPU = measured/took.Seconds(), m.PerLike(s.Done)
 	s.P50, s.P99 = float64(k.Latency.ValueAtQuantile(50))/1000, float64(k.Latency.ValueAtQuantile(99))/1000
-	s.Set(Slowest, float64(k.Latency.Max())/1000)
 	if l.Rate > 0 {
+		s.Set(Slowest, float64(k.Latency.Max())/1000)
 		s.Set(Late, float64(got.Late.ValueAtQuantile(99))/1000)
 	}
 	if err == nil && (s.Done == 0 || unsure*1000 > s.Done) {

@@ -39,9 +39,10 @@ func (s *system) applied(ctx context.Context) error {
 		return err
 	}
 	for _, pool := range s.pools {
-		err := eventually(ctx, "the log is applied", 20*time.Millisecond, func() (done bool, err error) {
-			return done, pool.QueryRow(ctx, `select bool_and(coalesce(next, 0) >= last) from unnest($2::bigint[]) with ordinality e(last, n)
+		err := eventually(ctx, "the log is applied", 25*time.Millisecond, func() (done bool, err error) {
+			err = pool.QueryRow(ctx, `select bool_and(coalesce(next, 0) >= last) from unnest($2::bigint[]) with ordinality e(last, n)
 				left join likectl_log on topic = $1 and partition = n - 1`, s.name, ends).Scan(&done)
+			return done, err
 		})
 		if err != nil {
 			return err

@@ -10,7 +10,6 @@ import (
 
 	"likectl/benchmarks/baseline"
 	"likectl/benchmarks/runner"
-	"likectl/pkg/store"
 )
 
 // mostScanned is how many edges are worth reading from Cassandra for a check. Of more, a sample is checked.
@@ -58,20 +57,12 @@ func (s *system) auditCassandra(ctx context.Context) (a runner.Account, err erro
 		a.Edges = a.Counted
 		return a, wrongIfDrifted(err)
 	}
-	registers, err := s.registers(ctx)
+	edges, err := s.scanEdges(ctx)
 	if err != nil {
 		return a, err
 	}
-	defer func() { err = errors.Join(err, registers.Close()) }()
-	for cursor := []byte{}; cursor != nil; {
-		var edges []store.SlotEdge
-		if edges, cursor, err = registers.Scan(ctx, cursor, 10_000); err != nil {
-			return a, err
-		}
-		for _, e := range edges { // the benchmark sends no unlikes
-			left[int64(e.Item.ID)]--
-			a.Edges++
-		}
+	for item, n := range edges {
+		left[item], a.Edges = left[item]-n, a.Edges+n
 	}
 	for _, n := range left {
 		if n != 0 {

@@ -36,7 +36,7 @@ const comfortable = 0.7
 func (l *lab) latency(systems []*system) part {
 	p := part{name: "open loop", rounds: 1, timeout: time.Minute, about: `Poisson arrivals; latency counts from when a request was due, and includes the generator's own lateness.
 For *spread* and single counts (*count*), the knee is the highest rate whose P99 meets the tier's limit, found in four short
-runs between 1/64 and all of the closed-loop rate. The row is a run at 70 % of it. Without a knee, it is a run at 1/64.
+runs by bisection below the closed-loop rate. The row is a run at 70 % of it, or at the lowest rate if there is no knee.
 For *batch* the knee is the closed-loop rate, and *counted* is the time from a response until Postgres has the like in its count.`}
 	for _, s := range systems {
 		name := tierName(s.tier) + openLoop
@@ -57,7 +57,7 @@ func (s *system) countLatency(ctx context.Context, d time.Duration) (runner.Samp
 			return append(append(append(b, " HTTP/1.1\r\nHost: "...), s.api.Addr...), "\r\n\r\n"...), 1
 		}}
 	}}
-	if _, err := s.readAllCounts(ctx); err != nil {
+	if err := s.warmCounts(ctx); err != nil {
 		return runner.Sample{}, err
 	}
 	fastest, err := s.read(ctx, l)
@@ -86,7 +86,8 @@ func (s *system) fastest(ctx context.Context, load runner.Traffic) (rate float64
 
 // belowKnee finds the knee by bisection on a logarithmic scale, and measures below it.
 func belowKnee(ctx context.Context, send func(context.Context, runner.Load) (runner.Sample, error), l runner.Load, fastest, limit float64, d time.Duration) (runner.Sample, error) {
-	low, high, found := fastest/64, fastest, 0.0
+	const least = 200 // a second: a short run must have a 99th percentile
+	low, high, found := min(max(fastest/64, least), fastest/3), fastest, 0.0
 	l.Warmup, l.Duration = warmup/3, warmup/3+d/4
 	for range 4 {
 		l.Rate = math.Sqrt(low * high)

@@ -51,10 +51,10 @@ func main() {
 		return err
 	})
 	flag.BoolVar(&o.list, "list", false, "print the names of all cases")
-	flag.StringVar(&o.out, "out", "", "store the result as `PATH`.md, .json and .svg; without -only the default is benchmarks/results/tiers")
+	flag.StringVar(&o.out, "out", "", "store the result as `PATH`.md, .json and .png; without -only the default is benchmarks/results/tiers")
 	flag.StringVar(&o.profile, "profile", "", "store a CPU profile of each likectl process for each closed-loop run in this `folder`")
 	flag.Float64Var(&o.scale, "scale", 1, "multiplies the sizes of imports, backlogs and large stores; use 0.05 to see that they work")
-	flag.Float64Var(&o.quota, "quota", 0.25, "`cores` of each database in the part scale-out, 0.1 or more")
+	flag.Float64Var(&o.quota, "quota", 0.1, "`cores` of each database in the part scale-out, 0.1 or more")
 	flag.Parse()
 	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.scale < 0.01 || o.quota < 0.1 {
 		fmt.Fprintln(os.Stderr, "tiers: want flags only, with at least -length 1s, -rounds 1, -scale 0.01 and -quota 0.1")
@@ -100,5 +100,5 @@ func run(ctx context.Context, o options) (err error) {
 	if _, err := os.Stdout.WriteString(text); err != nil || o.out == "" {
 		return err
 	}
-	return errors.Join(runner.Store(o.out, text, r), storePlot(o.out+".svg", r.Cases))
+	return errors.Join(runner.Store(o.out, text, r), storePlot(o.out+".png", r.Cases))
 }

@@ -66,6 +66,7 @@ with the tokens of %s users who have 20 to 200 likes each. *healthz* is the rout
 
 From tier 3 on, the rate and the CPU time include working off the backlog; *accepted_per_s* does not. A run sends only as many
 likes as the tier counts in the length of a run. Tier 5 is one region, without a mirror. Scheduled reconciliation is off.
+The substitute images run Kafka and Cassandra without Java's optimising compiler.
 *pgbench* inserts the like and updates the counter in one transaction. *Redis always* is a Lua script with appendfsync always.`,
 		singles, runner.Digits(runner.SpreadItems), runner.Popular, batches, runner.Digits(activeUsers))}
 	for _, peer := range []struct {

@@ -12,7 +12,7 @@ import (
 	"gonum.org/v1/plot/text"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
-	"gonum.org/v1/plot/vg/vgsvg"
+	"gonum.org/v1/plot/vg/vgimg"
 
 	"likectl/benchmarks/runner"
 )
@@ -41,7 +41,7 @@ func storePlot(path string, cases []*runner.Case) error {
 		if load == page || load == has {
 			unit = "item"
 		}
-		rates, err := bars(fmt.Sprintf("%s: 1,000 %ss per second", load, unit), byTier, []color.RGBA{{110, 110, 110, 255}},
+		rates, err := bars(fmt.Sprintf("%s: thousand %ss per second", load, unit), byTier, []color.RGBA{{110, 110, 110, 255}},
 			func(s runner.Sample) float64 { return s.Rate / 1000 })
 		if err != nil {
 			return err
@@ -60,17 +60,16 @@ func storePlot(path string, cases []*runner.Case) error {
 		return nil
 	}
 	const cell, legendWidth = 6.5 * vg.Centimeter, 3 * vg.Centimeter
-	svg := vgsvg.New(cell*vg.Length(len(rows[0]))+legendWidth, 2*cell)
-	whole := draw.New(svg)
-	whole.SetColor(color.White)
-	whole.Fill(whole.Path())
-	tiles := draw.Tiles{Rows: 2, Cols: len(rows[0]), PadX: 14, PadY: 14, PadTop: 6, PadBottom: 6, PadLeft: 6, PadRight: legendWidth}
+	png := vgimg.PngCanvas{Canvas: vgimg.NewWith(vgimg.UseWH(cell*vg.Length(len(rows[0]))+legendWidth, 2*cell), vgimg.UseDPI(120))}
+	whole := draw.New(png)
+	tiles := draw.Tiles{Rows: 2, Cols: len(rows[0]), PadX: 24, PadY: 14, PadTop: 6, PadBottom: 6, PadLeft: 6, PadRight: legendWidth}
 	for y, row := range plot.Align(rows, tiles, whole) {
 		for x, canvas := range row {
 			rows[y][x].Draw(canvas)
 		}
 	}
 	legend := plot.NewLegend()
+	legend.Padding = 3
 	legend.XOffs, legend.YOffs, legend.TextStyle.Font.Size = -6, cell/4, 10
 	for i := range processes {
 		i = len(processes) - 1 - i // in the order of the stack
@@ -78,7 +77,7 @@ func storePlot(path string, cases []*runner.Case) error {
 	}
 	legend.Draw(whole)
 	var out bytes.Buffer
-	if _, err := svg.WriteTo(&out); err != nil {
+	if _, err := png.WriteTo(&out); err != nil {
 		return err
 	}
 	return os.WriteFile(path, out.Bytes(), 0o644)
@@ -120,6 +119,6 @@ func bars(title string, byTier []*runner.Case, colors []color.RGBA, measures ...
 	p.Add(labels)
 	p.NominalX(names...)
 	p.HideY()
-	p.Y.Min, p.Y.Max = 0, 1.05*p.Y.Max
+	p.Y.Min, p.Y.Max = 0, 1.15*p.Y.Max
 	return p, nil
 }

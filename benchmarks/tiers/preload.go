@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"maps"
 	"slices"
@@ -11,10 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"likectl/benchmarks/runner"
-	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/store"
-	"likectl/pkg/store/cassandra"
 )
 
 // activeUsers are users 1 and up, who ask has_liked.
@@ -98,39 +94,4 @@ func copyCounts(ctx context.Context, to copier, table string, counts map[int64]i
 	_, err := to.CopyFrom(ctx, pgx.Identifier{table}, append([]string{"item_id", "count"}, columns...),
 		pgx.CopyFromSlice(len(items), func(i int) ([]any, error) { return append([]any{items[i], counts[items[i]]}, values...), nil }))
 	return err
-}
-
-// putEdges fills the stores of tiers 4 and 5.
-func (s *system) putEdges(ctx context.Context) (n int64, err error) {
-	registers, err := s.registers(ctx)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, registers.Close()) }()
-	const chunk = 200_000 // large, so that many rows share a partition and a batch
-	counts, rows := map[int64]int64{}, make([]store.SlotEdge, 0, chunk)
-	for e := range s.preload {
-		counts[int64(e.Item.ID)]++
-		n++
-		if rows = append(rows, store.SlotEdge{Edge: e, Register: preloaded}); len(rows) == chunk {
-			if err := registers.Put(ctx, rows); err != nil {
-				return 0, err
-			}
-			rows = rows[:0]
-		}
-	}
-	if err := registers.Put(ctx, rows); err != nil {
-		return 0, err
-	}
-	return n, copyCounts(ctx, s.pools[0], "edge_counts", counts, []string{"counter", "item_type", "shard", "changes"}, 1, 1, 0, 1)
-}
-
-// registers connects to the system's keyspace.
-func (s *system) registers(ctx context.Context) (*cassandra.Store, error) {
-	c, err := config.Default().CassandraStore()
-	if err != nil {
-		return nil, err
-	}
-	c.Addrs, c.Keyspace, c.Timeout = []string{s.cassandra.Addr()}, s.name, time.Minute
-	return cassandra.Open(ctx, c)
 }

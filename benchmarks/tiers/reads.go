@@ -45,7 +45,7 @@ func (s *system) healthz(ctx context.Context, d time.Duration) (runner.Sample, e
 
 // pages measures pages of counts with warm caches.
 func (s *system) pages(ctx context.Context, d time.Duration) (runner.Sample, error) {
-	if _, err := s.readAllCounts(ctx); err != nil {
+	if err := s.warmCounts(ctx); err != nil {
 		return runner.Sample{}, err
 	}
 	return s.steady(ctx, page, runner.Load{Connections: batches, Duration: d, Script: func(int) runner.Script {
@@ -77,6 +77,16 @@ func (s *system) has(ctx context.Context, d time.Duration) (runner.Sample, error
 }
 
 func countMisses(m metrics) float64 { return m.sum("likectl_cache_reads_total", "counters", "miss") }
+
+// warmCounts reads all counts until nearly all come from a cache. Just after a start, reads may not fill it yet.
+func (s *system) warmCounts(ctx context.Context) error {
+	for range 6 { // then the measurement shows the misses
+		if misses, err := s.readAllCounts(ctx); err != nil || misses < runner.SpreadItems/100 {
+			return err
+		}
+	}
+	return nil
+}
 
 // readAllCounts reads the count of every item, and returns how many of them were not cached.
 func (s *system) readAllCounts(ctx context.Context) (misses float64, err error) {

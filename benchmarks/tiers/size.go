@@ -8,7 +8,9 @@ import (
 
 	"likectl/benchmarks/process"
 	"likectl/benchmarks/runner"
+	"likectl/pkg/config"
 	"likectl/pkg/likes"
+	"likectl/pkg/shard"
 )
 
 // fewEdges and manyEdges are the sizes that are compared.
@@ -25,15 +27,16 @@ func (l *lab) size() (parts []part) {
 		p := part{name: "size", optional: true, rounds: l.rounds, timeout: 15 * time.Minute, about: map[int]string{
 			1: "Tier 1 under *batch* and *page*, on databases that were filled directly, with equally many likes for each item.\nMemory is the peak of likectl's processes.",
 			3: "Tier 3 on the same databases.",
-			4: "Tier 4 has one round that is as long as all rounds above, because each start scans all edges for the filter.\nThe sum of all counts is checked, and 200 counts one by one.",
+			4: "Tier 4 has one round that is as long as all rounds above, because each start scans all edges for the filter.\nThe sum of all counts is checked, and 200 counts one by one. All preloaded likers of an item are in one stripe.",
 		}[tier]}
 		length := l.length
 		if tier == 4 {
 			p.rounds, length = 1, length*time.Duration(l.rounds)
 		}
-		for _, n := range []int{l.scaled(fewEdges), l.scaled(manyEdges)} {
+		// The large store comes first, so that it is not the one that finds the JVMs warm.
+		for _, n := range []int{l.scaled(manyEdges), l.scaled(fewEdges)} {
 			s := l.system(fmt.Sprintf("size%d_%d", tier, n), tier, evenLikes(n))
-			if tier == 3 {
+			if s.large = true; tier == 3 {
 				s.contents = shared[n]
 			}
 			shared[n] = s.contents
@@ -45,15 +48,18 @@ func (l *lab) size() (parts []part) {
 	return parts
 }
 
-// evenLikes are about n likes, in blocks of items that have the same likers.
+// evenLikes are about n likes, in blocks of items that have the same likers. These are of one stripe,
+// so that Cassandra's partitions are few and quick to fill.
 func evenLikes(n int) iter.Seq[likes.Edge] {
-	const block = 64 // a user's likes fill one batch for Cassandra
+	const block = 64
+	stripes := config.Default().Kafka.Stripes
 	return func(yield func(likes.Edge) bool) {
 		pick, users := runner.SeededPicker(runner.Spread, 1), make([]int64, max(1, n/runner.SpreadItems))
 		for item := range int64(runner.SpreadItems) {
 			for i := range users {
-				if item%block == 0 {
+				for drawn := item%block != 0; !drawn; {
 					_, users[i] = pick.Like()
+					drawn = shard.Stripe(likes.UserID(users[i]), stripes) == int(item/block)%stripes
 				}
 				if !yield(edge(1+item, users[i])) {
 					return
@@ -70,7 +76,9 @@ func (s *system) withMemory(run measure, d time.Duration) measure {
 			return got, err
 		}
 		m, err := s.api.metrics(ctx)
-		got.Set("filter_MB", m.sum("likectl_filter_bytes")/1e6)
+		if s.tier >= 4 {
+			got.Set("filter_MB", m.sum("likectl_filter_bytes")/1e6)
+		}
 		got.Set(peakMemory, float64(process.PeakMemory(s.pids[api])+process.PeakMemory(s.pids[aggregator]))/1e6)
 		return got, err
 	}

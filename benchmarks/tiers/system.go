@@ -32,6 +32,8 @@ type system struct {
 	config string
 	// more is further configuration.
 	more string
+	// large systems have a Cassandra for long runs.
+	large bool
 
 	// Between Enter and Leave:
 	pg         []*baseline.Postgres
@@ -82,7 +84,14 @@ func (s *system) Enter(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return s.startAPI(ctx, "api")
+	if err := s.startAPI(ctx, "api"); err != nil || s.tier < 3 {
+		return err
+	}
+	return eventually(ctx, "the API has heartbeats of the aggregator", 100*time.Millisecond, func() (bool, error) {
+		m, err := s.api.metrics(ctx)
+		age := m.sum("likectl_cache_told_age_seconds")
+		return age > 0 && age < 2, err
+	})
 }
 
 // Leave stops likectl, checks the counts and freezes the backends.
@@ -114,6 +123,7 @@ func (s apiAlone) Enter(ctx context.Context) error {
 
 // prepare starts the backends of a tier. The first time, it also makes the schema and preloads.
 func (s *system) prepare(ctx context.Context, tier int) (err error) {
+	began := time.Now()
 	if err := s.startBackends(ctx, tier); err != nil {
 		return err
 	}
@@ -125,7 +135,10 @@ func (s *system) prepare(ctx context.Context, tier int) (err error) {
 	if s.preload == nil {
 		return nil
 	}
-	return s.fill(ctx)
+	started := time.Since(began)
+	err = s.fill(ctx)
+	fmt.Fprintf(os.Stderr, "%s: started in %.1f s, preloaded %d edges in %.1f s\n", s.name, started.Seconds(), s.edges, (time.Since(began) - started).Seconds())
+	return err
 }
 
 func (s *system) startBackends(ctx context.Context, tier int) (err error) {
@@ -159,7 +172,9 @@ func (s *system) startBackends(ctx context.Context, tier int) (err error) {
 		watch(broker, s.kafka)
 	}
 	if tier >= 4 && err == nil {
-		s.cassandra, err = use(ctx, s.lab, edgeStore, containers.OpenCassandra)
+		s.cassandra, err = use(ctx, s.lab, fmt.Sprint(edgeStore, s.large), func(ctx context.Context) (*containers.Cassandra, error) {
+			return containers.OpenCassandra(ctx, s.large)
+		})
 		watch(edgeStore, s.cassandra)
 	}
 	return err

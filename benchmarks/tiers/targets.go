@@ -37,8 +37,8 @@ func judge(cases []*runner.Case, o options) []runner.Target {
 	v.imports(o)
 	for _, tier := range tiers {
 		name := tierName(tier) + openLoop
-		v.Absolute(in("ms", atMost("L13", "P99 of a like at 70 % of the knee", writeLimit[tier])), v.of(name, runner.Spread), runner.P99)
-		v.Absolute(in("ms", atMost("L13", "P99 of a count at 70 % of the knee", readLimit[tier])), v.of(name, count), runner.P99)
+		v.latency("a like", writeLimit[tier], v.of(name, runner.Spread))
+		v.latency("a count", readLimit[tier], v.of(name, count))
 	}
 	v.Absolute(in("MB", atMost("L14", "Redis memory for a million cached counts", 100)), v.of(tierName(2)+spaceSuffix, cacheBytes), runner.Extra(perMillion))
 	for _, tier := range sizedTiers {
@@ -90,4 +90,18 @@ func (v *verdicts) imports(o options) {
 		v.Absolute(in("MB", atMost("L12", "peak memory; bounded is taken as 256 MB", 256)), v.of(into, many), runner.Extra(peakMemory))
 	}
 	v.Ratio(atLeast("L12", "rate over COPY", 0.4), v.of(intoPostgres, many), v.of(byCopy, many), runner.Rate)
+}
+
+// latency is a line of L13. Without a knee it is missed, whatever the P99 at the lowest rate.
+func (v *verdicts) latency(of string, limit float64, c *runner.Case) {
+	if c == nil {
+		return
+	}
+	t, found := in("ms", atMost("L13", "P99 of "+of+" at 70 % of the knee", limit)), c.Median(runner.Extra(knee))
+	if t.Note = "knee at " + runner.Digits(found) + "/s"; found == 0 {
+		t.Note = "no knee, at " + runner.Digits(c.Median(runner.Rate)) + "/s"
+	}
+	v.Absolute(t, c, runner.P99)
+	last := &v.Targets[len(v.Targets)-1]
+	last.Pass = last.Pass && found > 0
 }

@@ -49,7 +49,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 	for _, want := range []string{"| met |", "**missed**", "**missing**", "round 1: no server", "| tier 3, hot | 1,000 | 10 | 20 | 30 |"} {
 		require.Contains(t, text, want)
 	}
-	path := filepath.Join(t.TempDir(), "tiers.svg")
+	path := filepath.Join(t.TempDir(), "tiers.png")
 	require.NoError(t, storePlot(path, r.Cases))
 	require.FileExists(t, path)
 }

@@ -75,7 +75,7 @@ func (s *system) bounded(ctx context.Context, load runner.Traffic, d time.Durati
 	l, size := s.writes(load, d)
 	if s.aggregator != nil {
 		const least = 500 // likes
-		l.Requests = int64(max(least, 1.1*s.counted[load]*d.Seconds())) / int64(size)
+		l.Requests = int64(max(least, 1.2*s.counted[load]*d.Seconds())) / int64(size)
 	}
 	got, err := s.write(ctx, l)
 	s.counted[load] = max(s.counted[load], got.Rate)
@@ -85,18 +85,31 @@ func (s *system) bounded(ctx context.Context, load runner.Traffic, d time.Durati
 // flatOut measures a load of likes in a closed loop.
 func (s *system) flatOut(load runner.Traffic) measure {
 	return func(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
-		// The warm-up grows until it is long enough to tell the rate.
-		for took := time.Duration(0); took < warmup*4/5; {
-			began := time.Now()
-			if _, err := s.bounded(ctx, load, warmup); err != nil {
-				return got, err
+		run := func(d time.Duration) func() error {
+			return func() (err error) {
+				got, err = s.bounded(ctx, load, d)
+				return err
 			}
-			took = time.Since(began)
 		}
-		err = s.profiled(ctx, load, d, func() (err error) {
-			got, err = s.bounded(ctx, load, d)
-			return err
-		})
+		if s.counted[load] == 0 { // a cold start says nothing about the rate
+			err = run(warmup / 5)()
+		}
+		if err == nil {
+			err = longEnough(warmup, run(warmup))
+		}
+		if err == nil {
+			err = s.profiled(ctx, load, d, func() error { return longEnough(d, run(d)) })
+		}
 		return got, err
+	}
+}
+
+// longEnough repeats a bounded run until it takes most of d. Each run raises the bound of the next.
+func longEnough(d time.Duration, run func() error) error {
+	for {
+		began := time.Now()
+		if err := run(); err != nil || time.Since(began) >= d*2/3 {
+			return err
+		}
 	}
 }
