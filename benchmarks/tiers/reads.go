@@ -68,12 +68,7 @@ func (s *system) has(ctx context.Context, d time.Duration) (runner.Sample, error
 		return runner.Script{Good: runner.EveryEntry, Next: func(b []byte) ([]byte, int64) {
 			return s.pageRequest(b, "/v1/has_liked", s.tokens[pick.IntN(activeUsers)], distinct(pick)), pageSize
 		}}
-	}}, func(m metrics) float64 {
-		if s.tier >= 4 { // of the cache's misses, the filter answers most
-			return m.sum("likectl_edge_lookups_total", "has_liked", "cassandra")
-		}
-		return m.sum("likectl_cache_reads_total", "edges", "miss")
-	})
+	}}, func(m metrics) float64 { return m.sum("likectl_cache_reads_total", "edges", "miss") })
 }
 
 func countMisses(m metrics) float64 { return m.sum("likectl_cache_reads_total", "counters", "miss") }
