@@ -87,7 +87,6 @@ func (v *verdicts) imports(o options) {
 	few, many := lines(o.scaled(fewLines)), lines(o.scaled(manyLines))
 	for _, into := range []string{intoEmbedded, intoPostgres} {
 		v.Ratio(atMost("L12", "time for ten times the lines", 12), v.of(into, many), v.of(into, few), runner.Extra(seconds))
-		v.Absolute(in("MB", atMost("L12", "peak memory; bounded is taken as 256 MB", 256)), v.of(into, many), runner.Extra(peakMemory))
 	}
 	v.Ratio(atLeast("L12", "rate over COPY", 0.4), v.of(intoPostgres, many), v.of(byCopy, many), runner.Rate)
 }

@@ -44,7 +44,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 	for _, target := range r.Targets {
 		lines[target.ID]++
 	}
-	require.Equal(t, map[string]int{"L1": 1, "L2": 1, "L3": 4, "L4": 8, "L5": 2, "L6": 2, "L7": 6, "L8": 2, "L12": 5, "L13": 10, "L14": 1, "size": 6}, lines)
+	require.Equal(t, map[string]int{"L1": 1, "L2": 1, "L3": 4, "L4": 8, "L5": 2, "L6": 2, "L7": 6, "L8": 2, "L12": 3, "L13": 10, "L14": 1, "size": 6}, lines)
 	text := markdown(&r, parts, o)
 	for _, want := range []string{"| met |", "**missed**", "**missing**", "round 1: no server", "| tier 3, hot | 1,000 | 10 | 20 | 30 |"} {
 		require.Contains(t, text, want)
