@@ -19,7 +19,7 @@ func TestLowestTier(t *testing.T) {
 		because        string
 	}{
 		"small":                {Load{Likes: 1000, Reads: 1000, Edges: 1e8, Regions: 1}, 1, 1, ""},
-		"reads":                {Load{Likes: 1000, Reads: 5e4, Edges: 1e8, Regions: 1}, 2, 1, "Postgres machines"},
+		"reads":                {Load{Likes: 1000, Reads: 1e5, Edges: 1e8, Regions: 1}, 2, 1, "Postgres machines"},
 		"writes":               {Load{Likes: 1e6, Edges: 1e9, Regions: 1}, 3, 1, "Postgres machines"},
 		"disk":                 {Load{Likes: 1000, Edges: 1e11, Regions: 1}, 3, 1, "Postgres machines"},
 		"more than 256 disks":  {Load{Likes: 1000, Edges: 1e13, Regions: 1}, 4, 1, "can have 256"},
@@ -65,7 +65,7 @@ func TestAPlanFromOwnRuns(t *testing.T) {
 	require.InDelta(t, 4000*writeKnee, p.Knee, 1, "2 cores at 500 µs")
 	require.InDelta(t, 2/writeKnee, p.Parts[0].Cores, 0.1, "1.4 cores, 70 % used")
 	require.InDelta(t, 5/writeKnee, p.Parts[1].Cores, 0.1)
-	require.InDelta(t, 51e6*178/0.7, p.Parts[1].Disk, 1)
+	require.InDelta(t, 51e6*edgeBytes/0.7, p.Parts[1].Disk, 1)
 	require.Equal(t, "your run", p.Costs[0].Basis)
 	require.Equal(t, "your run; postgres as shipped", p.Costs[2].Basis)
 	require.InDelta(t, 700, p.Costs[2].CPU[api], 0)

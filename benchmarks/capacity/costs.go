@@ -39,44 +39,41 @@ type Costs [4]Cost
 
 var kinds = [4]string{"write", "count", "counts", "has"}
 
-// The share of a saturated machine's rate at which P99 passes its goal. knees.sh measures them.
+// The share of a saturated machine's rate at which P99 passes its goal. See benchmarks/results/knees.md.
 const (
-	writeKnee = 0.79
-	readKnee  = 0.46
+	writeKnee = 0.85
+	readKnee  = 0.73
 )
 
 // shipped returns a tier's costs on the machine of docs/performance.md. Those of tiers 1 and 2 are
-// from benchmarks/results/knees.md.
+// from benchmarks/results/knees.md, and likes at tiers 3 and 4 from the load "spread" of tiers.md beside it.
 func shipped(tier int) Costs {
 	const measured = "measured"
 	type cpu = map[string]float64
 	cpus := [4]cpu{
-		{api: 56, postgres: 47, generator: 23},
-		{api: 46, postgres: 12, generator: 18},
-		{api: 91, postgres: 92, generator: 27},
-		{api: 157, postgres: 194, generator: 54},
+		{api: 57, postgres: 52, generator: 22},
+		{api: 56, postgres: 16, generator: 22},
+		{api: 134, postgres: 143, generator: 38},
+		{api: 155, postgres: 216, generator: 50},
 	}
 	if tier >= 2 {
 		cpus = [4]cpu{
-			{api: 70, postgres: 46, redis: 37, generator: 23},
-			{api: 40, redis: 3, generator: 15},
-			{api: 252, postgres: 8, redis: 58, generator: 35},
-			{api: 353, postgres: 125, generator: 45},
+			{api: 72, postgres: 56, redis: 15, generator: 23},
+			{api: 50, redis: 7, generator: 20},
+			{api: 150, postgres: 1, redis: 25, generator: 34},
+			{api: 348, postgres: 229, redis: 2, generator: 59},
 		}
 	}
-	like, read := measured, measured
+	read := measured
 	if tier >= 3 {
-		// benchmarks/results/tiers.md has 377 in all near saturation, and the shares at a lower rate.
-		cpus[0] = cpu{api: 129, aggregator: 23, postgres: 71, redis: 35, kafka: 119, generator: cpus[0][generator]}
-		like, read = "measured in total, split as at a lower rate", "extrapolated from tier 2"
+		cpus[0] = cpu{api: 92, aggregator: 14, postgres: 55, redis: 22, kafka: 55, generator: cpus[0][generator]}
+		read = "extrapolated from tier 2"
 	}
 	if tier >= 4 {
-		// Tier 3's, times each part's ratio between the two tiers at 500 likes per second.
-		cpus[0] = cpu{api: 128, aggregator: 23, postgres: 29, redis: 16, kafka: 80, cassandra: 321, generator: cpus[0][generator]}
+		cpus[0] = cpu{api: 105, aggregator: 143, postgres: 57, redis: 21, kafka: 102, cassandra: 729, generator: cpus[0][generator]}
 		cpus[3][cassandra], cpus[3][postgres] = cpus[3][postgres], 0
-		like = "extrapolated from tier 3 and a run of tier 4 at a low rate"
 	}
-	costs := Costs{{kinds[0], cpus[0], like}}
+	costs := Costs{{kinds[0], cpus[0], measured}}
 	for i := 1; i < len(costs); i++ {
 		costs[i] = Cost{kinds[i], cpus[i], read}
 	}

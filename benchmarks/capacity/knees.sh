@@ -35,19 +35,29 @@ start() { # TIER CORES: a server on an empty database
 }
 saturate() { likectl bench run "${flags[@]}" "${watch[@]}" --workload "$1" --duration "$2" --rate 0 --seed "$SRANDOM" --out "$work/$1.json" >/dev/null 2>&1; }
 predict() { likectl bench plan "$@" -o json | jq .one_machine_knee; }
-knee() { # WORKLOAD FIRST-RATE: 0 if there is none
-  likectl bench capacity "${flags[@]}" --workload "$1" --duration 1500ms --from "$2" --precision 0.1 --seed "$SRANDOM" -o json |
-    jq -e '.knee | round' || echo 0
+knee() { # WORKLOAD FIRST-RATE: the median of three searches, each 0 if it finds none
+  for _ in 1 2 3; do
+    likectl bench capacity "${flags[@]}" --workload "$1" --duration 1500ms --from "$2" --precision 0.1 --seed "$SRANDOM" -o json |
+      jq -e '.knee | round' || echo 0
+  done | sort -n | sed -n 2p
+}
+likes() { curl -s 127.0.0.1:29090/metrics | sed -n 's/^likectl_commit_operations_sum{kind="write"} //p'; }
+space() { # from few connections, because large transactions add nothing to Redis
+  local before; before=$(likes)
+  redis_cli flushall >/dev/null
+  likectl bench run "${flags[@]}" --connections 16 --workload write --duration 5s --rate 0 >/dev/null 2>&1
+  echo "Redis: $(redis_cli info memory | sed -n 's/^used_memory:\([0-9]*\).*/\1/p') bytes after $(($(likes) - before)) likes"
 }
 
 fit() {
   for tier in 1 2; do
     start $tier 2
-    local memory; memory=$(redis_cli info memory | sed -n 's/^used_memory:\([0-9]*\).*/\1/p')
-    [ $tier = 1 ] || echo "Redis: $memory bytes after $(curl -s 127.0.0.1:29090/metrics | sed -n 's/^likectl_commit_operations_sum{kind="write"} //p') likes"
-    [ $tier = 1 ] || saturate counts 3s # fills the cache
+    [ $tier = 1 ] || { space; saturate counts 8s; } # fills the cache
+    for round in 1 2 3; do
+      for workload in write counts count has; do saturate $workload 2s; mv "$work/$workload".{json,$tier$round}; done
+    done
     for workload in write counts count has; do
-      saturate $workload 2s
+      jq -s 'sort_by(.achieved)[1]' "$work/$workload.$tier"? >"$work/$workload.json"
       jq -r '"tier '$tier', \(.workload.name): \(.achieved | round)/s; µs: \([.processes[] | "\(.name) \(.cpu_us_per_request | round)"] | join(", "))"' "$work/$workload.json"
     done
     for workload in $([ $tier = 2 ] || echo write) counts; do
@@ -64,7 +74,7 @@ check() {
   while read -r tier cores workload likes reads; do
     [[ "$tier $cores $workload" = ${1:-*} ]] || continue
     start "$tier" "$cores" </dev/null
-    [ "$tier $workload" != '2 default' ] || saturate counts 3s
+    [ "$tier $workload" != '2 default' ] || saturate counts 8s
     predicted=$(predict --tier "$tier" --cores "$cores" --likes "$likes" --reads "$reads" --edges 100K)
     found=$(knee "$workload" $((predicted * 6 / 10)))
     echo "| $tier | $cores | $workload | $predicted | $found | $((found ? 100 * (predicted - found) / found : 100)) % |"

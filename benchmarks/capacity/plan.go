@@ -58,9 +58,9 @@ type Plan struct {
 
 // Measured sizes and rates; docs/performance.md and benchmarks/results/knees.md have their sources.
 const (
-	edgeBytes     = 178
-	counterBytes  = 177 // in Redis
-	recentBytes   = 269 // in Redis, of a like in the last day
+	edgeBytes     = 180
+	counterBytes  = 181 // in Redis
+	recentBytes   = 315 // in Redis, of a like in the last day
 	recordBytes   = 240 // in Kafka
 	filterBytes   = 10.0 / 8
 	instanceBytes = 256e6
