@@ -290,7 +290,7 @@ func stack() string {
 
 // log tells the operator what the client is not told: of defects every one, of
 // each other kind one a second and how many there were besides.
-func (c *call) log(ctx context.Context, row *row, err error) {
+func (c *call) log(ctx context.Context, what string, status int, row *row, err error) {
 	level := slog.LevelWarn
 	switch {
 	case row.status < 500:
@@ -308,7 +308,7 @@ func (c *call) log(ctx context.Context, row *row, err error) {
 		}
 	}
 	attrs := make([]slog.Attr, 0, 9)
-	attrs = append(attrs, slog.String("request_id", c.id), slog.String("route", c.route), slog.Int("status", row.status),
+	attrs = append(attrs, slog.String("request_id", c.id), slog.String("route", c.route), slog.Int("status", status),
 		slog.String("code", row.code), slog.Any("error", err), slog.Int64("not_logged_before", skipped))
 	if hash := c.api.cfg.UserHash; hash != nil && c.user != 0 {
 		attrs = append(attrs, slog.String("user", hash(c.user)))
@@ -316,5 +316,5 @@ func (c *call) log(ctx context.Context, row *row, err error) {
 	if span := trace.SpanContextFromContext(ctx); span.IsSampled() {
 		attrs = append(attrs, slog.String("trace_id", span.TraceID().String()))
 	}
-	c.api.cfg.Logger.LogAttrs(context.WithoutCancel(ctx), level, "request failed", attrs...)
+	c.api.cfg.Logger.LogAttrs(context.WithoutCancel(ctx), level, what, attrs...)
 }

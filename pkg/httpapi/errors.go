@@ -126,7 +126,7 @@ func (r *row) detailOf(err error) string {
 // with it.
 func (c *call) problem(ctx context.Context, h http.Header, err error) {
 	row := find(err)
-	c.log(ctx, row, err)
+	c.log(ctx, "request failed", row.status, row, err)
 	// That there is no such item may be kept for as long as its count.
 	if row.code != "not_found" || !c.isShared() {
 		c.cache, c.vary = noStore, nil
@@ -211,7 +211,7 @@ func (f *failures) of(ctx context.Context, c *call, n int) error {
 	case f.n == n && f.fault:
 		return f.first
 	case f.ours != nil:
-		c.log(ctx, find(f.ours), f.ours)
+		c.log(ctx, "some entries of a request failed", http.StatusOK, find(f.ours), f.ours)
 	}
 	return nil
 }

@@ -164,3 +164,11 @@ func TestLog_WithoutAHashThereIsNoUser(t *testing.T) {
 	require.Contains(t, f.log.String(), "request failed")
 	require.NotContains(t, f.log.String(), "user=")
 }
+
+func TestLog_HasTheStatusOfAPageThatFailedInPart(t *testing.T) {
+	f := newFixture(t)
+	f.service.fault = func(i int) error { return []error{nil, likes.ErrUnavailable}[i] }
+	a := f.do(f.request("GET", "/v1/counts?item_ids=1,2&item_type=post", "", ""))
+	require.Equal(t, 200, a.status)
+	require.Regexp(t, "some entries of a request failed.* status=200 code=unavailable", f.log.String())
+}
