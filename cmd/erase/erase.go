@@ -52,7 +52,7 @@ func newCmd(run, verify, status, resume runFunc) *cobra.Command {
 		Long: `Permanently erase a user's likes, saves, unlikes, blocks and follows. Counts fall
 accordingly, and the user's items lose their owner. This cannot be undone.
 
-likectl first records the erasure. From then on, requests for the user get 403
+likectl first records the erasure. From then on, writes for the user get 403
 erased, and imports skip the user's lines. It then deletes the rows in small steps
 while the service runs. If it is interrupted, run it again or run likectl erase
 resume; a server also resumes it at startup. Erasing a user again changes nothing

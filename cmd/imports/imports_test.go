@@ -180,13 +180,13 @@ func TestBadLines(t *testing.T) {
 	out, _, code, err := execute(t.Context(), nil, path, "--data", data, "--dry-run")
 	require.Equal(t, cli.Usage, code)
 	require.ErrorContains(t, err, `likes.csv: line 3: user_id "01" is not an id`)
-	require.ErrorContains(t, err, "1 like before it can be imported")
+	require.ErrorContains(t, err, "1 row before it can be imported")
 	require.Contains(t, out, "dry run")
 	require.NoFileExists(t, filepath.Join(data, "likes.db"), "a dry run opens no store")
 
 	out, _, code, err = execute(t.Context(), nil, path, "--data", data, "--create", "--output", "json")
 	require.Equal(t, cli.Usage, code)
-	require.ErrorContains(t, err, "1 like before it had been imported, nothing from it on")
+	require.ErrorContains(t, err, "1 row before it had been imported, nothing from it on")
 	require.EqualValues(t, 1, decode(t, out).Changed)
 
 	out, _, code, err = execute(t.Context(), nil, path, "--data", data, "--on-error", "skip")

@@ -166,13 +166,13 @@ func explain(o Options, sum ingest.Summary, through string, err error) error {
 func afterBadLine(o Options, sum ingest.Summary) string {
 	fix := "correct the line, or leave out such lines with --on-error skip"
 	if o.DryRun {
-		return fmt.Sprintf("%s before it can be imported; %s", cli.Count(sum.Lines, "like"), fix)
+		return fmt.Sprintf("%s before it can be imported; %s", cli.Count(sum.Lines, "row"), fix)
 	}
 	if sum.Applied() == 0 {
 		return "nothing was imported; " + fix
 	}
 	return fmt.Sprintf("%s before it had been imported, nothing from it on; %s, and run the import again: "+
-		"that is safe, what has been imported does not change", cli.Count(sum.Applied(), "like"), fix)
+		"that is safe, what has been imported does not change", cli.Count(sum.Applied(), "row"), fix)
 }
 
 func applied(o Options, sum ingest.Summary, through string) string {
