@@ -98,7 +98,11 @@ func (c *Cache[K, V]) shard(key K) (*shard[K, V], uint32) {
 // Fresh returns the key's value if it may be an answer at an instant.
 func (c *Cache[K, V]) Fresh(key K, now time.Time) (V, bool) {
 	e, ok := c.get(key)
-	return e.value, ok && now.Sub(c.origin) < e.at+c.fresh
+	return e.value, ok && c.freshAt(e.at, now)
+}
+
+func (c *Cache[K, V]) freshAt(known time.Duration, now time.Time) bool {
+	return now.Sub(c.origin) < known+c.fresh
 }
 
 // Last returns the last known value of the key, however old, and the instant as of

@@ -29,7 +29,7 @@ func (c *Cache[K, V]) Use(key K, now time.Time) (value V, fresh bool) {
 	s, hash := c.shard(key)
 	s.mu.Lock()
 	if known := s.get(hash, key); known != nil {
-		value, fresh = known.value.value, now.Sub(c.origin) < known.value.at+c.fresh
+		value, fresh = known.value.value, c.freshAt(known.value.at, now)
 		switch {
 		case !fresh || known.credit == credit:
 		case known.credit > 0:
@@ -43,12 +43,11 @@ func (c *Cache[K, V]) Use(key K, now time.Time) (value V, fresh bool) {
 }
 
 // Renew calls fetch, until the context ends, for the used keys that are about to expire, if there
-// are at least so many. It is to offer the cache what it finds cheaply; its result is ignored.
-func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func(context.Context, []K, []Answer[V]) []int) {
+// are at least so many. It is to offer the cache what it finds cheaply.
+func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func([]K)) {
 	tick := time.NewTicker(max(c.fresh/20, minRenewalPause))
 	defer tick.Stop()
 	var due []K
-	answers := make([]Answer[V], renewalBatch)
 	for {
 		select {
 		case <-ctx.Done():
@@ -60,7 +59,7 @@ func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func(context.C
 		}
 		for keys := range slices.Chunk(due, renewalBatch) {
 			if ctx.Err() == nil {
-				fetch(ctx, keys, answers[:len(keys)])
+				fetch(keys)
 			}
 		}
 	}

@@ -11,7 +11,6 @@ import (
 
 	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
 )
 
 func TestRenew_KeepsFreshOnlyWhatIsUsed(t *testing.T) {
@@ -25,12 +24,11 @@ func TestRenew_KeepsFreshOnlyWhatIsUsed(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		var renewing sync.WaitGroup
 		renewing.Go(func() {
-			c.Renew(ctx, used, func(_ context.Context, keys []likes.Edge, _ []near.Answer[value]) []int {
+			c.Renew(ctx, used, func(keys []likes.Edge) {
 				for _, k := range keys {
 					fetched[k]++
 					c.Offer(k, value{2, 2}, time.Now())
 				}
-				return nil
 			})
 		})
 		defer stop()

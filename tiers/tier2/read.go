@@ -118,7 +118,9 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 }
 
 // renew keeps popular counts fresh from the cache until the context ends.
-func (s *Service) renew(ctx context.Context) { s.counts.Renew(ctx, s.timing.minRenewal, s.cached) }
+func (s *Service) renew(ctx context.Context) {
+	s.counts.Renew(ctx, s.timing.minRenewal, func(keys []store.Key) { s.cached(ctx, keys, make([]near.Answer[count], len(keys))) })
+}
 
 // fill reads counts from the primary, leaving a lease in their cells so that the values may be
 // put there. Callers share all three steps or none: a lease comes before its read (R2).

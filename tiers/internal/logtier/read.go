@@ -146,7 +146,9 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 }
 
 // renew keeps popular counts fresh from the cache until the context ends.
-func (s *Service) renew(ctx context.Context) { s.counts.Renew(ctx, s.timing.minRenewal, s.cached) }
+func (s *Service) renew(ctx context.Context) {
+	s.counts.Renew(ctx, s.timing.minRenewal, func(keys []store.Key) { s.cached(ctx, keys, make([]near.Answer[count], len(keys))) })
+}
 
 // older says whether a value is older than one that this instance has given.
 func (s *Service) older(k store.Key, v store.CellValue) bool {
