@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/batch"
 	"likectl/pkg/clock"
 	"likectl/pkg/config"
 	"likectl/pkg/ladder"
@@ -24,8 +25,13 @@ import (
 
 // From tier 3 on an operation is acknowledged when the log has it.
 
-// appendLanes is how many requests to the log are under way at once.
-const appendLanes = 4
+// appending bounds the requests to the log: one at a time, with room for four batches. Kafka's cost is
+// mostly per request, so a single like costs it 35 µs this way, and 57 with four requests at once.
+func appending(b config.Batch) batch.Config {
+	const batches = 4
+	b.Lanes, b.MaxBatch, b.MaxQueue = 1, batches*b.MaxBatch, batches*b.MaxQueue
+	return batching(b)
+}
 
 // startTier3 starts what the roles ask for. It needs no backend to be up.
 func (t *Tier) startTier3(ctx context.Context, hooks Hooks) error {
@@ -183,10 +189,8 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 	if waiting := t.stores.Spool; waiting != nil {
 		own.Spool, t.Spool = roleSpool{waiting, &t.role}, waiting
 	}
-	appends := batching(cfg.Write)
-	appends.Lanes = appendLanes
 	service, err := logtier.Start(b, own, contract, logtier.Config{
-		Read: batching(cfg.Write), Append: appends, NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh,
+		Read: batching(cfg.Write), Append: appending(cfg.Write), NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh,
 	}, hooks)
 	if err != nil {
 		return err

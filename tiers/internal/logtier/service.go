@@ -40,7 +40,7 @@ type Own struct {
 // Config bounds an instance.
 type Config struct {
 	// Read bounds the questions to databases that operations cause: Lanes for each
-	// database.
+	// database. Its other limits also bound the writes of recents.
 	Read batch.Config
 	// Append bounds requests to the log, among whose Lanes the partitions are divided.
 	Append batch.Config
@@ -160,7 +160,7 @@ func (s *Service) openBatchers(cfg Config) (err error) {
 		}
 		return func(ctx context.Context, queued time.Time, f batch.Flight) { s.hooks.Waited(ctx, kind, queued, f) }
 	}
-	noting := cfg.Append
+	noting := cfg.Read
 	noting.Lanes = noteLanes
 	s.readLanes, s.appendLanes = cfg.Read.Lanes, cfg.Append.Lanes
 	cfg.Read.Observe, cfg.Append.Observe = observe(Snapshots), observe(Appends)
