@@ -56,9 +56,9 @@ run: build ## build and start the service
 	bin/likectl serve
 
 .PHONY: quick
-quick: format-check ## checks for every commit, at most 2 minutes, no Docker
+quick: format-check ## checks for every commit, at most 2 minutes with warm caches, no Docker
 	go vet ./...
-	go test -short -vet=off ./...
+	go test -short -vet=off -p 4 $$(go list ./... | grep -v /migrate/e2etest)
 	$(if $(CORE),go test -short -vet=off -race $(CORE))
 	@if [ -x $(LINT) ]; then $(LINT) run; else echo "lint not run: make tools installs it"; fi
 

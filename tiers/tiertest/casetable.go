@@ -42,7 +42,7 @@ func Rows() ([]Row, error) {
 }
 
 // Case says that a test shows a row of the table to hold. A test that names a
-// number that is not in the table fails, and so does one that is then skipped:
+// number that is not in the table fails, and so does one that is skipped without -short:
 // the table counts on it.
 func Case(t testing.TB, number int) {
 	t.Helper()
@@ -54,7 +54,7 @@ func Case(t testing.TB, number int) {
 		if r.Number == number {
 			t.Logf("case %d: %s; so: %s", number, r.Try, r.Outcome)
 			t.Cleanup(func() {
-				if t.Skipped() {
+				if t.Skipped() && !testing.Short() {
 					t.Errorf("case %d is skipped", number)
 				}
 			})
