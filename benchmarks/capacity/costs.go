@@ -46,7 +46,7 @@ const (
 )
 
 // shipped returns a tier's costs on the machine of docs/performance.md. Those of tiers 1 and 2 are
-// from benchmarks/results/knees.md, and likes at tiers 3 and 4 from the load "spread" of tiers.md beside it.
+// from benchmarks/results/knees.md, and likes at tiers 3 and 4 from the load "spread" of `make bench-tiers`.
 func shipped(tier int) Costs {
 	const measured = "measured"
 	type cpu = map[string]float64

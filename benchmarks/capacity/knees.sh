@@ -27,7 +27,7 @@ start() { # TIER CORES: a server on an empty database
   watch=(--watch "postgres=$postgres")
   if [ "$1" = 2 ]; then settings+=(LIKECTL_REDIS_ADDRS=127.0.0.1:26379) watch+=(--watch "redis=$redis"); fi
   env "${settings[@]}" likectl schema up --data "$work/data" >/dev/null
-  env "${settings[@]}" likectl serve --data "$work/data" --listen 127.0.0.1:28080 --admin-listen 127.0.0.1:29090 &
+  env "${settings[@]}" likectl serve --data "$work/data" --listen 127.0.0.1:28080 --admin-listen 127.0.0.1:29090 >&2 &
   server=$!
   watch+=(--watch "likectl=$server")
   likectl ready --admin http://127.0.0.1:29090 --wait 1m >/dev/null
@@ -35,12 +35,11 @@ start() { # TIER CORES: a server on an empty database
 }
 saturate() { likectl bench run "${flags[@]}" "${watch[@]}" --workload "$1" --duration "$2" --rate 0 --seed "$SRANDOM" --out "$work/$1.json" >/dev/null 2>&1; }
 predict() { likectl bench plan "$@" -o json | jq .one_machine_knee; }
-knee() { # WORKLOAD FIRST-RATE: the median of three searches, each 0 if it finds none
-  for _ in 1 2 3; do
-    likectl bench capacity "${flags[@]}" --workload "$1" --duration 1500ms --from "$2" --precision 0.1 --seed "$SRANDOM" -o json |
-      jq -e '.knee | round' || echo 0
-  done | sort -n | sed -n 2p
+search() { # WORKLOAD FIRST-RATE: the knee, 0 if there is none
+  likectl bench capacity "${flags[@]}" --workload "$1" --duration 1500ms --from "$2" --precision 0.1 --seed "$SRANDOM" -o json |
+    jq -e '.knee | round' || echo 0
 }
+knee() { for _ in 1 2 3; do search "$@"; done | sort -n | sed -n 2p; }
 likes() { curl -s 127.0.0.1:29090/metrics | sed -n 's/^likectl_commit_operations_sum{kind="write"} //p'; }
 space() { # from few connections, because large transactions add nothing to Redis
   local before; before=$(likes)
@@ -68,16 +67,32 @@ fit() {
   done
 }
 
+# The machine's speed drifts by more than the plan may err, so each search gets costs that were measured just before it:
+# on two cores, at saturation, one kind of request at a time.
+round() { # TIER CORES WORKLOAD LIKES READS: the error in percent, and the rest of its row
+  local from=() load=(--tier "$1" --cores "$2" --likes "$4" --reads "$5" --edges 100K)
+  start "$1" 2
+  [ "$1 $3" != '2 default' ] || saturate counts 6s # fills the cache
+  for kind in write $([ "$5" = 0 ] || echo count counts has); do
+    saturate "$kind" 2s
+    from+=(--from "$work/$kind.json")
+  done
+  [ "$2" = 2 ] || start "$1" "$2"
+  local shipped predicted found
+  shipped=$(predict "${load[@]}") predicted=$(predict "${load[@]}" "${from[@]}")
+  found=$(search "$3" $((predicted * 6 / 10)))
+  echo "$((found ? 100 * (predicted - found) / found : 100)) $predicted $found $((found ? 100 * (shipped - found) / found : 100))"
+}
+
 check() {
-  echo '| Tier | Cores | Workload | Predicted | Measured | Error |'
-  echo '|--:|--:|---|--:|--:|--:|'
+  echo '| Tier | Cores | Workload | Predicted | Measured | Error | Errors of all rounds | Error with the shipped costs |'
+  echo '|--:|--:|---|--:|--:|--:|---|--:|'
   while read -r tier cores workload likes reads; do
     [[ "$tier $cores $workload" = ${1:-*} ]] || continue
-    start "$tier" "$cores" </dev/null
-    [ "$tier $workload" != '2 default' ] || saturate counts 8s
-    predicted=$(predict --tier "$tier" --cores "$cores" --likes "$likes" --reads "$reads" --edges 100K)
-    found=$(knee "$workload" $((predicted * 6 / 10)))
-    echo "| $tier | $cores | $workload | $predicted | $found | $((found ? 100 * (predicted - found) / found : 100)) % |"
+    for _ in 1 2 3; do round "$tier" "$cores" "$workload" "$likes" "$reads"; done </dev/null >"$work/rounds"
+    read -r error predicted found _ < <(sort -n "$work/rounds" | sed -n 2p)
+    echo "| $tier | $cores | $workload | $predicted | $found | $error % | $(cut -d' ' -f1 "$work/rounds" | xargs) |" \
+      "$(cut -d' ' -f4 "$work/rounds" | sort -n | sed -n 2p) % |"
   done <<END
 1 2 default 1 100
 2 2 default 1 100
