@@ -60,7 +60,15 @@ func (s *system) putEdges(ctx context.Context) (n int64, err error) {
 	if err := copyCounts(ctx, s.pools[0], "edge_counts", counts, []string{"counter", "item_type", "shard", "changes"}, 1, 1, 0, 1); err != nil {
 		return 0, err
 	}
-	return n, eventually(ctx, "Cassandra has finished compacting", 0, func() (bool, error) {
+	return n, s.compacted(ctx)
+}
+
+// compacted waits until Cassandra, if there is one, leaves the cores to a measurement.
+func (s *system) compacted(ctx context.Context) error {
+	if s.tier < 4 {
+		return nil
+	}
+	return eventually(ctx, "Cassandra has finished compacting", 0, func() (bool, error) {
 		const watched = 500 * time.Millisecond
 		before := bench.CPU(s.pids[edgeStore])
 		err := retry.Sleep(ctx, watched)

@@ -45,6 +45,9 @@ func (s *system) healthz(ctx context.Context, d time.Duration) (runner.Sample, e
 
 // pages measures pages of counts with warm caches.
 func (s *system) pages(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	if err := s.compacted(ctx); err != nil {
+		return runner.Sample{}, err
+	}
 	if err := s.warmCounts(ctx); err != nil {
 		return runner.Sample{}, err
 	}
