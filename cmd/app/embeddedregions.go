@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"os"
 	"strconv"
+	"syscall"
 	"time"
 
 	"likectl/migrate/regionsync"
@@ -46,12 +48,16 @@ func (e *EmbeddedRegions) open(ctx context.Context, cfg config.Config) error {
 	for i, r := range cfg.Regions {
 		in, log := cfg.In(r), e.log.With("region", r.Name)
 		if i > 0 {
-			in.Listen, in.AdminListen, in.StopDelay = nearby(ctx, cfg.Listen, i), nearby(ctx, cfg.AdminListen, i), 0
+			in.Listen, in.AdminListen, in.StopDelay = portAfter(cfg.Listen, i), portAfter(cfg.AdminListen, i), 0
 			if err := joinEmbedded(ctx, in, e.servers[0], log); err != nil {
 				return err
 			}
 		}
 		s, err := Open(ctx, in, log, false)
+		if i > 0 && errors.Is(err, syscall.EADDRINUSE) { // checking first would race with outgoing connections
+			in.Listen, in.AdminListen = anyPort(in.Listen), anyPort(in.AdminListen)
+			s, err = Open(ctx, in, log, false)
+		}
 		if err != nil {
 			return err
 		}
@@ -74,15 +80,17 @@ func (e *EmbeddedRegions) open(ctx context.Context, cfg config.Config) error {
 	return nil
 }
 
-// nearby returns the address n ports after another, or with any port if that one is taken.
-func nearby(ctx context.Context, address string, n int) string {
+// portAfter returns the address n ports after another. Port 0 stays 0.
+func portAfter(address string, n int) string {
 	host, text, _ := net.SplitHostPort(address) // the configuration is checked
-	if port, _ := strconv.Atoi(text); port != 0 {
-		next := net.JoinHostPort(host, strconv.Itoa(port+n))
-		if l, err := new(net.ListenConfig).Listen(ctx, "tcp", next); err == nil && l.Close() == nil {
-			return next
-		}
+	if port, _ := strconv.Atoi(text); port != 0 && port+n <= math.MaxUint16 {
+		return net.JoinHostPort(host, strconv.Itoa(port+n))
 	}
+	return anyPort(address)
+}
+
+func anyPort(address string) string {
+	host, _, _ := net.SplitHostPort(address)
 	return net.JoinHostPort(host, "0")
 }
 
