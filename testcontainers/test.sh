@@ -16,6 +16,9 @@ finish() {
   local job; for job in $(jobs -p); do kill -- "-$job"; done 2>/dev/null
   wait
   if compgen -G "$logs/*.json" >/dev/null; then "$work/report" "$logs"/*.json; fi
+  local name; for name in $(awk '/FAILED/ { print $1 }' "$work/parts"); do # the report knows only Go's tests
+    [ -e "$logs/$name.json" ] || { printf '\n--- FAILED: %s\n' "$name"; tail -n 60 "$logs/$name.log"; }
+  done
   printf '\n%-14s %8s  %s\n' part seconds result
   cat "$work/parts"
   printf '%-14s %8d  %s\n' total $SECONDS "$([ $code = 0 ] && echo ok || echo FAILED)"

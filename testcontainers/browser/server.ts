@@ -34,6 +34,7 @@ export const test = base.extend<{ serve: Serve }>({
   // biome-ignore lint/correctness/noEmptyPattern: Playwright reads a fixture's dependencies from this pattern
   serve: async ({}, use, info) => {
     const started: ChildProcess[] = [];
+    let log = "";
     await use(async (args = [], env = {}) => {
       const [api, admin] = [await freeAddress(), await freeAddress()];
       const data = info.outputPath(`data-${started.length}`);
@@ -42,10 +43,13 @@ export const test = base.extend<{ serve: Serve }>({
         stdio: ["ignore", "ignore", "pipe"],
       });
       started.push(child);
-      child.stderr.on("data", (text: Buffer) => info.annotations.push({ type: "log", description: String(text) }));
+      child.stderr.on("data", (text: Buffer) => {
+        log += text;
+      });
       await likectl("ready", "--admin", `http://${admin}`, "--wait", "2m");
       return { url: `http://${api}`, admin: `http://${admin}`, data, process: child };
     });
     for (const child of started) child.kill("SIGKILL");
+    if (info.status !== info.expectedStatus) console.error(log);
   },
 });
