@@ -42,7 +42,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	}
 	filter := t.newFilter()
 	if filter != nil {
-		c.Filter = filter
+		c.Filter, b.Feed = filter, filter
 	}
 	s := t.split(&b, c, o.Hooks)
 	if filter != nil {

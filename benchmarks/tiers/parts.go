@@ -62,7 +62,8 @@ func (l *lab) loads(systems []*system) part {
 		`Closed loop. *hot*: single likes of one item, from %d connections. *spread*: the same over %s items, of which %d take half.
 *batch*: 50 such likes a request, from %d connections. Every like is a new user's first, sent with a service token.
 *page*: 50 counts by GET without a token, after every count has been read; all items have likes. *has*: has_liked for 50 items,
-with the tokens of %s users who have 20 to 200 likes each. *healthz* is the route that does nothing.
+with the tokens of %s users who have 20 to 200 likes each; from tier 4 on for 10 s, in which each user's likes are
+read once. *healthz* is the route that does nothing.
 
 From tier 3 on, the rate and the CPU time include working off the backlog; *accepted_per_s* does not. A run sends only as many
 likes as the tier counts in the length of a run. Tier 5 is one region, without a mirror. Scheduled reconciliation is off.

@@ -66,12 +66,22 @@ func (s *system) has(ctx context.Context, d time.Duration) (runner.Sample, error
 	if err != nil {
 		return runner.Sample{}, err
 	}
-	return s.steady(ctx, has, runner.Load{Connections: batches, Duration: d, Script: func(int) runner.Script {
+	l := runner.Load{Connections: batches, Duration: d, Script: func(int) runner.Script {
 		pick := runner.NewPicker(runner.Spread)
 		return runner.Script{Good: runner.EveryEntry, Next: func(b []byte) ([]byte, int64) {
 			return s.pageRequest(b, "/v1/has_liked", s.tokens[pick.IntN(activeUsers)], distinct(pick)), pageSize
 		}}
-	}}, func(m metrics) float64 { return m.sum("likectl_cache_reads_total", "edges", "miss") })
+	}}
+	if s.tier >= 4 {
+		// A user's first set is short-lived. The later ones end together, so a shorter run could miss their reads.
+		const firstLife, laterLife = 3 * time.Second, 10 * time.Second
+		l.Duration = firstLife
+		if _, err := s.read(ctx, l); err != nil {
+			return runner.Sample{}, err
+		}
+		l.Duration = max(d, laterLife)
+	}
+	return s.steady(ctx, has, l, func(m metrics) float64 { return m.sum("likectl_cache_reads_total", "edges", "miss") })
 }
 
 func countMisses(m metrics) float64 { return m.sum("likectl_cache_reads_total", "counters", "miss") }

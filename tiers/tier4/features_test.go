@@ -20,6 +20,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/tiers"
+	"likectl/tiers/internal/logtier"
 	"likectl/tiers/tiertest"
 )
 
@@ -246,4 +247,30 @@ func TestPromotingAndFoldingUnderLoad(t *testing.T) {
 	}
 	require.Equal(t, []int64{want}, reader.counts(t, 1))
 	require.Empty(t, reader.reconcile(t))
+}
+
+func TestPagesOfHasLikedAreKeptWhileTheUserDoesNotWrite(t *testing.T) {
+	t.Parallel()
+	cfg, ctx := newConfig(t), t.Context()
+	var read atomic.Int64
+	o := tiers.Options{Serve: true}
+	writer := start(t, cfg, o)
+	cfg.Data, o.Hooks.Instance.Read = t.TempDir(), func(_ string, from logtier.Reads) { read.Add(int64(from.Miss)) }
+	reader := start(t, cfg, o)
+	page := make([]likes.Item, 100)
+	for i := range page {
+		page[i] = post(i + 1)
+	}
+	liked := func() bool { return reader.Service.Has(ctx, likes.Likes, 7, page, nil)[0].Liked }
+
+	require.NoError(t, until(ctx, func() error {
+		liked()
+		read.Store(0)
+		if err := retry.Sleep(ctx, 10*cfg.Near.Fresh); err != nil || liked() || read.Load() > 0 {
+			return errors.Join(err, errors.New("the page is still read from the database"))
+		}
+		return nil
+	}))
+	require.NoError(t, writer.apply(ctx, op(likes.Set, 7, 1)))
+	require.Eventually(t, liked, patience, 10*time.Millisecond)
 }

@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/usersets"
 )
 
 // Database is one of the databases that the slots are divided among.
@@ -48,6 +49,9 @@ type Backends struct {
 	Recents store.Recents
 	Beats   store.Beats
 	Clock   *clock.Clock
+	// Feed shows an instance every record of the log. It is only for tiers whose edges change in no
+	// other way, and may be nil.
+	Feed usersets.Feed
 	// LogGuard and CacheGuard watch the two; nil: they are always asked.
 	LogGuard, CacheGuard ladder.Guard
 }

@@ -27,6 +27,9 @@ func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *logtie
 	for _, db := range k.dbs {
 		b.Clusters = append(b.Clusters, k.cluster(db, &filter{node: k}))
 	}
+	if k.split != nil {
+		b.Feed = &feed{node: k, since: time.Now()}
+	}
 	small := batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second}
 	cfg := logtier.Config{Read: small, Append: small, NearCounters: 1000, NearBytes: 1 << 20}
 	omit := k.broken.omit()

@@ -81,7 +81,7 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *ru
 	}
 	simtest.Bubble(t, func(t *testing.T) {
 		r.world = newWorld(seed, f, broken, 1+r.rng.IntN(2))
-		r.sets = broken == intact && seed%4 == 3
+		r.sets = broken == silentFeed || broken == intact && seed%4 == 3
 		if tier == 4 {
 			r.splitUp()
 		}

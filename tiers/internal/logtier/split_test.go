@@ -33,6 +33,7 @@ func TestSplitRulesAreNeeded(t *testing.T) {
 		{Rule: writeFirst, With: "lost+crash", Seed: 7},
 		{Rule: skipRedo, With: "lost+crash"},
 		{Rule: filterBehind, With: "none", Seed: 394},
+		{Rule: silentFeed, With: "stall", Seed: 116},
 	})
 }
 
@@ -47,6 +48,7 @@ const (
 	writeFirst   variant = "Cassandra is written before the commit"
 	skipRedo     variant = "nobody reads the redo record"
 	filterBehind variant = "the filter's no is trusted beyond what it has read"
+	silentFeed   variant = "a user's set is kept although the log has a write of the user"
 )
 
 // split is what a world has besides at tier 4.
@@ -111,6 +113,29 @@ func (f *filter) Absent(e likes.Edge, below int64) bool {
 }
 
 func (f *filter) AbsentLately(e likes.Edge) bool { return f.Absent(e, 0) }
+
+// feed has read the log as far as filter has. It catches up when it is asked.
+type feed struct {
+	*node
+	since time.Time
+	wrote func(likes.Edge)
+	next  [partitions]int
+}
+
+func (f *feed) Tell(wrote func(likes.Edge)) { f.wrote = wrote }
+
+func (f *feed) Following() (time.Time, bool) {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	for p := range f.next {
+		for ; f.next[p] < len(f.logs[p]) && time.Since(f.logs[p][f.next[p]].Time) >= 300*time.Millisecond; f.next[p]++ {
+			if f.broken != silentFeed {
+				f.wrote(parse(f.logs[p][f.next[p]]).Edge)
+			}
+		}
+	}
+	return f.since, true
+}
 
 // registers is Cassandra: each register is written by itself, and may land late.
 type registers struct {

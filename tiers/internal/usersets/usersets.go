@@ -3,6 +3,8 @@
 //
 // A set is read only for a user who has lately asked about more items than it has edges. So
 // occasional readers, and users with very many likes, cost the database what they did without it.
+//
+// With a [Feed], a set outlives the staleness that reads are allowed while its user does not write.
 package usersets
 
 import (
@@ -25,8 +27,11 @@ const (
 	maxEdges = 2000
 	// readTimeout leaves a request time to look its items up one by one.
 	readTimeout = time.Second
+	// followedLife ends a set that the feed vouches for. It bounds the effect of changes that no feed
+	// shows, such as a restore.
+	followedLife = 10 * time.Second
 	// entryBytes is about what a user costs without edges, edgeBytes what each edge adds.
-	entryBytes, edgeBytes = 300, 32
+	entryBytes, edgeBytes = 370, 32
 )
 
 // Config bounds a Cache.
@@ -36,6 +41,18 @@ type Config struct {
 	Life time.Duration
 	// MinDemand is how many items a user must have asked about before the set is read.
 	MinDemand int
+	// Feed is optional. With it, a [Read] that may be used for a time t has every write that is
+	// older than Staleness less t.
+	Feed      Feed
+	Staleness time.Duration
+}
+
+// Feed shows every write, also those of other instances.
+type Feed interface {
+	// Tell has a function called with the edge of each write from now on.
+	Tell(wrote func(likes.Edge))
+	// Following returns since when no write was missed, and whether all were told up to a moment ago.
+	Following() (since time.Time, current bool)
 }
 
 // Share returns the Config for half of the memory that so many counts of type V leave. A set
@@ -67,6 +84,8 @@ type key struct {
 type entry struct {
 	set   *Set // the last one, also after it has expired
 	until time.Time
+	// The set was read at read, and has every write before complete. The feed has shown none since quiet.
+	read, complete, quiet time.Time
 	// demand is how many items were asked about since an instant, size how many edges the user
 	// has at least.
 	demand, size int
@@ -85,7 +104,11 @@ func (e *entry) bytes() int64 {
 // New returns an empty cache.
 func New(cfg Config, read Read) *Cache {
 	users, _ := simplelru.NewLRU[key, *entry](math.MaxInt, nil) // fails only for a size below 1
-	return &Cache{cfg: cfg, read: read, users: users}
+	c := &Cache{cfg: cfg, read: read, users: users}
+	if cfg.Feed != nil {
+		cfg.Feed.Tell(c.wrote)
+	}
+	return c
 }
 
 // Get returns the set of a user who asks about n items, and whether it was read for this call.
@@ -98,7 +121,7 @@ func (c *Cache) Get(ctx context.Context, counter likes.Counter, user likes.UserI
 	}
 	size := 0
 	var life time.Duration
-	defer func() { c.keep(k, e, set, size, began, min(life, c.cfg.Life)) }()
+	defer func() { c.keep(k, e, set, size, began, life) }()
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	edges, life, err := c.read(ctx, counter, user, limit)
@@ -114,20 +137,28 @@ func (c *Cache) Get(ctx context.Context, counter likes.Counter, user likes.UserI
 // want notes a demand. It returns the set if that may be used, or else how many edges the caller
 // is to read, 0 for none.
 func (c *Cache) want(k key, n int, epoch likes.Epoch, now time.Time) (e *entry, set *Set, limit int) {
+	longest, since, current := c.cfg.Life, now, false
+	if c.cfg.Feed != nil {
+		since, current = c.cfg.Feed.Following()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e, ok := c.users.Get(k)
 	if !ok {
-		e = new(entry)
+		e = &entry{quiet: time.Now()} // under the lock: earlier writes found no entry
 		c.users.Add(k, e)
 		c.grow(entryBytes)
 	}
-	if now.Sub(e.since) > 2*c.cfg.Life {
+	followed := current && e.complete.After(since) && e.complete.After(e.quiet)
+	if followed {
+		longest = followedLife
+	}
+	if now.Sub(e.since) > longest+c.cfg.Life {
 		e.demand, e.since = 0, now
 	}
 	e.demand += n
 	switch {
-	case e.set != nil && now.Before(e.until) && e.set.Epoch >= epoch:
+	case e.set != nil && e.set.Epoch >= epoch && (now.Before(e.until) || followed && now.Sub(e.read) < followedLife):
 		return e, e.set, 0
 	case e.reading || e.size >= maxEdges || e.demand < max(e.size, c.cfg.MinDemand):
 		return e, nil, 0
@@ -148,7 +179,8 @@ func (c *Cache) keep(k key, e *entry, set *Set, size int, began time.Time, life 
 		return
 	}
 	before := e.bytes()
-	e.set, e.until = set, began.Add(life)
+	e.set, e.until = set, began.Add(min(life, c.cfg.Life))
+	e.read, e.complete = began, began.Add(life-c.cfg.Staleness)
 	c.grow(e.bytes() - before)
 }
 
@@ -165,7 +197,17 @@ func (c *Cache) Expire(of likes.Edge) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e, ok := c.users.Peek(key{of.User, of.Counter}); ok {
-		e.until, e.outdated = time.Time{}, true
+		e.until, e.complete, e.outdated = time.Time{}, time.Time{}, true
+	}
+}
+
+// wrote keeps a set from outliving its life. Ending it at once would have the set of a user who
+// likes while reading read again and again.
+func (c *Cache) wrote(of likes.Edge) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e, ok := c.users.Peek(key{of.User, of.Counter}); ok {
+		e.quiet = time.Now()
 	}
 }
 

@@ -129,3 +129,54 @@ func TestASetEnds(t *testing.T) {
 		})
 	}
 }
+
+// feed is a [usersets.Feed] that is set by hand.
+type feed struct {
+	wrote  func(likes.Edge)
+	since  time.Time
+	behind bool
+}
+
+func (f *feed) Tell(wrote func(likes.Edge))  { f.wrote = wrote }
+func (f *feed) Following() (time.Time, bool) { return f.since, !f.behind }
+
+func TestAFeedKeepsTheSetOfAUserWhoDoesNotWrite(t *testing.T) {
+	const lag = time.Second // of the database
+	own, other := likes.Edge{Counter: likes.Likes, User: 1}, likes.Edge{Counter: likes.Likes, User: 2}
+	for name, c := range map[string]struct {
+		known         time.Duration // for how long the user is known before the read
+		before, after func(*feed)
+		lives         time.Duration
+	}{
+		"no write":                          {known: 2 * lag, lives: 10 * time.Second},
+		"another user's write":              {known: 2 * lag, after: func(f *feed) { f.wrote(other) }, lives: 10 * time.Second},
+		"a write after the read":            {known: 2 * lag, after: func(f *feed) { f.wrote(own) }, lives: life},
+		"a write that the database lacked":  {known: 2 * lag, before: func(f *feed) { f.wrote(own) }, lives: life},
+		"a user who may have just written":  {known: lag / 2, lives: life},
+		"a feed that is behind":             {known: 2 * lag, after: func(f *feed) { f.behind = true }, lives: life},
+		"a feed that may have missed a bit": {known: 2 * lag, before: func(f *feed) { f.since = time.Now() }, lives: life},
+	} {
+		t.Run(name, func(t *testing.T) {
+			on(t, 30, func(t *testing.T, d *database) {
+				f := &feed{since: time.Now()}
+				d.life = life
+				d.Cache = usersets.New(usersets.Config{Bytes: 100_000, Life: life, MinDemand: usersets.MinDemand, Feed: f, Staleness: life + lag}, d.read)
+				d.ask(t, 1, page)
+				time.Sleep(c.known)
+				if c.before != nil {
+					c.before(f)
+				}
+				began := time.Now()
+				require.NotNil(t, d.ask(t, 1, page))
+				if c.after != nil {
+					c.after(f)
+				}
+				for d.reads == 1 && time.Since(began) < time.Minute {
+					time.Sleep(life / 4)
+					require.NotNil(t, d.ask(t, 1, page), "the pages have paid for the next read")
+				}
+				require.Equal(t, c.lives, time.Since(began))
+			})
+		})
+	}
+}
