@@ -33,6 +33,15 @@ func appending(b config.Batch) batch.Config {
 	return batching(b)
 }
 
+// reading bounds the reads before an append. At tier 3 they are one statement, much of whose cost is the
+// same for any size: half as many at once save Postgres a third.
+func reading(b config.Batch, stripes int) batch.Config {
+	if stripes == 0 {
+		b.Lanes, b.MaxBatch, b.MaxQueue = (b.Lanes+1)/2, 2*b.MaxBatch, 2*b.MaxQueue
+	}
+	return batching(b)
+}
+
 // startTier3 starts what the roles ask for. It needs no backend to be up.
 func (t *Tier) startTier3(ctx context.Context, hooks Hooks) error {
 	b, done, err := t.logBackends(ctx)
@@ -190,7 +199,8 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 		own.Spool, t.Spool = roleSpool{waiting, &t.role}, waiting
 	}
 	service, err := logtier.Start(b, own, contract, logtier.Config{
-		Read: batching(cfg.Write), Append: appending(cfg.Write), NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh,
+		Read: reading(cfg.Write, b.Stripes), Append: appending(cfg.Write),
+		NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh,
 	}, hooks)
 	if err != nil {
 		return err

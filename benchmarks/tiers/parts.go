@@ -63,7 +63,7 @@ func (l *lab) loads(systems []*system) part {
 *batch*: 50 such likes a request, from %d connections. Every like is a new user's first, sent with a service token.
 *page*: 50 counts by GET without a token, after every count has been read; all items have likes. *has*: has_liked for 50 items,
 with the tokens of %s users who have 20 to 200 likes each; from tier 4 on for 10 s, in which each user's likes are
-read once. *healthz* is the route that does nothing.
+read once. *healthz* is the route that does nothing. The reads come first, so in every round the liked items have their counts in Redis.
 
 From tier 3 on, the rate and the CPU time include working off the backlog; *accepted_per_s* does not. A run sends only as many
 likes as the tier counts in the length of a run. Tier 5 is one region, without a mirror. Scheduled reconciliation is off.
@@ -98,11 +98,11 @@ The substitute images run Kafka and Cassandra without Java's optimising compiler
 		if s.tier == 1 {
 			p.add(name, healthz, s, s.healthz)
 		}
+		p.add(name, page, s, s.pages)
+		p.add(name, has, s, s.has)
 		for _, load := range []runner.Traffic{runner.Hot, runner.Spread, batch} {
 			p.add(name, load, s, s.flatOut(load))
 		}
-		p.add(name, page, s, s.pages)
-		p.add(name, has, s, s.has)
 	}
 	return p
 }

@@ -6,7 +6,8 @@
 //
 // Ids and clocks are strings, since many readers of JSON have no 64-bit integers.
 // type is the item type's stored number, and what is applied: item_type is its name, for
-// people, and may be missing.
+// people, and may be missing. "first":true says that the writer knew of no earlier operation on the
+// edge. It only makes applying cheaper, and may be wrong or missing.
 //
 // What v says decides whether an event can be read at all. A later version is no damage:
 // it is set aside (pkg/deadletter) until a likectl that knows it comes.
@@ -40,6 +41,8 @@ type Event struct {
 	TypeName string
 	// Region is where it was issued.
 	Region uint8
+	// First is a hint that this is the edge's first operation.
+	First bool
 }
 
 // The actions.
@@ -103,6 +106,9 @@ func Append(b []byte, e Event) []byte {
 	}
 	b = append(b, `","region":`...)
 	b = strconv.AppendUint(b, uint64(e.Region), 10)
+	if e.First {
+		b = append(b, `,"first":true`...)
+	}
 	return append(b, '}')
 }
 
@@ -153,16 +159,22 @@ func ParseRecord(item likes.Item, value []byte, partition, partitions int) (like
 
 // ParseIn is [ParseRecord] for a log that may have stripes.
 func ParseIn(l shard.Layout, item likes.Item, value []byte, partition int) (likes.Mutation, error) {
+	e, err := EventIn(l, item, value, partition)
+	return e.Mutation, err
+}
+
+// EventIn is [ParseIn], and returns the whole event.
+func EventIn(l shard.Layout, item likes.Item, value []byte, partition int) (Event, error) {
 	e, err := Parse(value)
 	switch {
 	case err != nil:
-		return likes.Mutation{}, err
+		return Event{}, err
 	case e.Edge.Item != item:
-		return likes.Mutation{}, likes.Errorf(likes.ErrInvalid, "the key names item %d:%d and the event item %d:%d", item.Type, item.ID, e.Edge.Item.Type, e.Edge.Item.ID)
+		return Event{}, likes.Errorf(likes.ErrInvalid, "the key names item %d:%d and the event item %d:%d", item.Type, item.ID, e.Edge.Item.Type, e.Edge.Item.ID)
 	case l.Partition(e.Edge) != partition:
-		return likes.Mutation{}, likes.Errorf(likes.ErrInvalid, "item %d:%d belongs to partition %d", item.Type, item.ID, l.Partition(e.Edge))
+		return Event{}, likes.Errorf(likes.ErrInvalid, "item %d:%d belongs to partition %d", item.Type, item.ID, l.Partition(e.Edge))
 	}
-	return e.Mutation, nil
+	return e, nil
 }
 
 func parseType(digits []byte) (likes.ItemType, error) {

@@ -54,7 +54,7 @@ func TestOtherToolsMayWriteThem(t *testing.T) {
 	for _, text := range []string{
 		`{ "action":"like", "clock":"` + clockText(want) + `","counter":"likes","event_id":"01937f3a-1234-7abc-8def-010203040506","item_id":"456",
 		  "item_type":"post","region":0,"timestamp":"2026-11-30T13:00:00.000001+01:00","type":1,"user_id":"123","v":1}`,
-		`{"v":1,"extra":{"a":[1,-2.5e3,null,true,{"}":"]"}],"b":"\"}"},"event_id":"01937F3A-1234-7ABC-8DEF-010203040506","user_id":"123","item_id":"456","item_type":"p\u006fst","type":1,"action":"like","timestamp":"2026-11-30T12:00:00.000001Z","clock":"` + clockText(want) + `"}`,
+		`{"v":1,"first":[1],"first":"true","extra":{"a":[1,-2.5e3,null,true,{"}":"]"}],"b":"\"}"},"event_id":"01937F3A-1234-7ABC-8DEF-010203040506","user_id":"123","item_id":"456","item_type":"p\u006fst","type":1,"action":"like","timestamp":"2026-11-30T12:00:00.000001Z","clock":"` + clockText(want) + `"}`,
 		`{"v":1,"event_id":"01937f3a-1234-7abc-8def-010203040506","user_id":123,"item_id" : 456 ,"item_type":"post","type":1,"action":"like","timestamp":"2026-11-30T12:00:00.0000019Z","clock":` + clockText(want) + `}`,
 	} {
 		got, err := event.Parse([]byte(text))
@@ -188,6 +188,7 @@ func TestRoundTrip(t *testing.T) {
 			m.Fixed, m.Edge.Counter, m.Event = 0, likes.Shares, id
 		}
 		e := event.Of(m, id, "post", uint8(rapid.IntRange(0, 7).Draw(t, "region")))
+		e.First = rapid.Bool().Draw(t, "first")
 		text := event.Append(nil, e)
 		require.True(t, json.Valid(text), "%s", text)
 		got, err := event.Parse(text)

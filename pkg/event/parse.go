@@ -166,8 +166,12 @@ func (e *Event) member(s *scanner, name []byte, at *time.Time) (bit int, err err
 		}
 		return hasName, nil
 	default:
+		from := s.i
 		if !s.skip(0) {
 			return 0, s.bad()
+		}
+		if string(name) == "first" { // only a hint, so no value is wrong
+			e.First = string(s.b[from:s.i]) == "true"
 		}
 		return 0, nil
 	}

@@ -132,6 +132,23 @@ type EdgeAt struct {
 	// Count is the item's counter. Its version's N is the offset up to which the
 	// item's partition is applied in the snapshot.
 	Count CountRow
+	// NoCount: of Count only the epoch was read. See [EdgeQuerier].
+	NoCount bool
+}
+
+// EdgeQuery names an edge.
+type EdgeQuery struct {
+	likes.Edge
+	// Cached: the caller has a count of the item from before this query. It lacks any edge that
+	// has no register now.
+	Cached bool
+}
+
+// EdgeQuerier is a [Ledger] that can leave out counts which its caller has cached.
+type EdgeQuerier interface {
+	// QueryEdges is [Ledger.EdgesAt], except for an item whose queries are all Cached and find no
+	// register: they get NoCount.
+	QueryEdges(ctx context.Context, topic string, queries []EdgeQuery, partitions []int, out []EdgeAt) error
 }
 
 // EventAt is an event of a tally, of one snapshot.

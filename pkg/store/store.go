@@ -22,6 +22,8 @@ type Write struct {
 	// Restarted: the batch also took the like back, so that LikedAt counts even
 	// if the edge was liked before the batch and is after it.
 	Restarted bool
+	// First is a hint for a [Ledger] that the edge has no register yet. It changes no result.
+	First bool
 }
 
 // Over returns the register that this write leaves over an old one, and whether

@@ -1,14 +1,12 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -18,67 +16,6 @@ var (
 	_ store.Ledger      = (*Store)(nil)
 	_ store.EventLedger = (*Store)(nil)
 )
-
-// fencedCode is the SQLSTATE of likectl_advance.
-const fencedCode = "LK001"
-
-// CommitWindow implements [store.Ledger] in one round trip: the statements go out
-// together and are one transaction, since nothing between them says otherwise
-// (PostgreSQL's documentation, "Pipelining" in the chapter on the protocol).
-func (s *Store) CommitWindow(ctx context.Context, w store.Window) (done store.Committed, err error) {
-	if err := cmp.Or(w.Check(), check(w.Writes)); err != nil {
-		return done, err
-	}
-	writes, adds := s.params.Get().(*params), s.params.Get().(*params) //nolint:forcetypeassert // the pool makes nothing else
-	defer func() { s.params.Put(writes); s.params.Put(adds) }()
-	writes.reset()
-	adds.reset()
-	if len(w.Writes) > 0 {
-		s.encode(writes, store.Commit{Replay: true, Writes: w.Writes})
-	}
-	if len(w.Adds) > 0 {
-		encodeAdds(adds, w.Adds)
-	}
-	err = s.write(ctx, fmt.Sprintf("apply %d edges and %d events of the log", len(w.Writes), len(w.Adds)),
-		func(p *params) { encodeAdvances(p, w) },
-		func(ctx context.Context, p *params) error {
-			return s.withServer(ctx, func(on session) error {
-				done = store.Committed{Changed: done.Changed[:0]}
-				batch := on.pipeline()
-				batch.add(advanceStatement, p)
-				if len(w.Writes) > 0 {
-					batch.add(windowStatement, writes)
-				}
-				if len(w.Adds) > 0 {
-					batch.add(windowAddStatement, adds)
-				}
-				return on.window(ctx, batch, &done)
-			})
-		})
-	var refused *pgconn.PgError
-	if errors.As(err, &refused) && refused.Code == fencedCode {
-		return store.Committed{}, likes.Errorf(likes.ErrFenced, "apply a window of topic %s to %s: not held as it says, nothing was applied: %w", w.Topic, s.place, refused)
-	}
-	if err != nil {
-		return store.Committed{}, err
-	}
-	return done, nil
-}
-
-// window runs the statements of a window. Only the end of the whole says that it is
-// committed.
-func (c session) window(ctx context.Context, batch *pipeline, done *store.Committed) error {
-	return batch.run(ctx, func(statement int, v [][]byte) {
-		switch {
-		case statement == 0:
-			done.Epoch = c.epochOf(bigint(v[0]))
-		case smallint(v[0]) == 0:
-			done.Applied += int(bigint(v[3]))
-		default:
-			done.Changed = append(done.Changed, store.Counted{Key: keyOf(v), N: bigint(v[3])})
-		}
-	})
-}
 
 // epochOf returns the epoch of what was read beside the one in likectl_meta.
 func (c session) epochOf(meta int64) likes.Epoch {

@@ -4,6 +4,7 @@ package postgres
 const (
 	advanceStatement   = "likectl_advance"
 	windowStatement    = "likectl_window"
+	firstStatement     = "likectl_first"
 	windowAddStatement = "likectl_window_add"
 	leaseStatement     = "likectl_lease"
 	leaveStatement     = "likectl_leave"
@@ -17,7 +18,8 @@ const (
 func ledgerStatements() []statement {
 	return append(countStatements(), []statement{
 		{advanceStatement, advanceSQL},
-		{windowStatement, replayBatchSQL + windowRowsSQL},
+		{windowStatement, windowSQL},
+		{firstStatement, firstSQL},
 		{windowAddStatement, addBatchSQL + windowAddRowsSQL},
 		{leaseStatement, leaseSQL},
 		{leaveStatement, leaveSQL},
@@ -40,8 +42,22 @@ const (
 	advanceSQL = `
 select likectl_advance($1::text, $2::smallint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[], $7::bigint * interval '1 microsecond')`
 
-	// A row per counter that changed, and one that tells how much was applied.
-	windowRowsSQL = `
+	// firstSQL inserts likes that are believed to be new, at half the cost of an upsert. It fails
+	// if one has a row or its user is erased; see wrongHint.
+	firstSQL = `
+insert into edges (counter, item_type, item_id, user_id, clock, liked_at, liked, was)
+select unnest($1::smallint[]), unnest($2::smallint[]), unnest($3::bigint[]), unnest($4::bigint[]), unnest($5::bigint[]),
+	unnest($6::timestamptz[]), unnest($7::bool[]), false
+where 1 / (not exists (select from (select unnest($8::uuid[])) as w(h)` + onlyErasedSQL + `))::int = 1`
+
+	// windowSQL replays the other writes, and also counts those of firstSQL, which $9 to $12 sum up
+	// by counter. It returns a row per counter that changed, and one that tells how much was replayed.
+	windowSQL = insertSQL + conflictSQL + replayRule + returningSQL + `
+d as materialized (
+	select counter, item_type, item_id, sum(n) as n from (
+		select counter, item_type, item_id, liked::int - was::int as n from up
+		union all select unnest($9::smallint[]), unnest($10::smallint[]), unnest($11::bigint[]), unnest($12::bigint[])::int) w
+	group by 1, 2, 3 order by 1, 2, 3),` + addDeltasSQL + `
 select counter, item_type, item_id, count from c
 union all select 0::smallint, 0::smallint, 0::bigint, count(*) from up`
 	windowAddRowsSQL = `
@@ -61,24 +77,29 @@ select partition, epoch, next, unpublished, coalesce(member, ''), coalesce(until
 	// are returned. The first column says what a row is, and the second its position, from 1, or its
 	// partition. The epoch is read in the snapshot, and not taken from the connection: a rewind may have
 	// raised it since. A user who is announced to be merged counts as erased, and the condition on begun_at
-	// is always true: see insertSQL.
+	// is always true: see insertSQL. $11 has the partition of each edge whose counter is not among $6 to $8, else
+	// -1: if that edge exists, its count and offset come with it.
 	edgesAtSQL = `
-select 0::smallint, 0::bigint, epoch, false, null::timestamptz from likectl_meta where id
+select 0::smallint, 0::bigint, epoch, false, null::timestamptz, null::bigint, null::bigint from likectl_meta where id
 union all
-select 1::smallint, n, e.clock, e.liked, e.liked_at
+select 1::smallint, n, e.clock, e.liked, e.liked_at,
+	case when i.p >= 0 then (select count from counters where counter = i.c and item_type = i.t and item_id = i.id) end,
+	case when i.p >= 0 then (select next from likectl_log where topic = $1::text and partition = i.p) end
 from (select unnest($2::smallint[]) as c, unnest($3::smallint[]) as t, unnest($4::bigint[]) as id, unnest($5::bigint[]) as u,
-	generate_series(1::bigint, cardinality($5::bigint[])) as n) i
+	unnest($11::smallint[]) as p, generate_series(1::bigint, cardinality($5::bigint[])) as n) i
 cross join lateral (
 	select liked, clock, liked_at from edges where counter = i.c and item_type = i.t and item_id = i.id and user_id = i.u offset 0) e
 union all
-select 2::smallint, n, k.count, false, null
+select 2::smallint, n, k.count, false, null, null, null
 from (select unnest($6::smallint[]) as c, unnest($7::smallint[]) as t, unnest($8::bigint[]) as id,
 	generate_series(1::bigint, cardinality($8::bigint[])) as n) i
 cross join lateral (select count from counters where counter = i.c and item_type = i.t and item_id = i.id offset 0) k
 union all
-select 3::smallint, partition, next, false, null from likectl_log where topic = $1::text and partition = any($9::smallint[])
+select 3::smallint, p, l.next, false, null, null, null
+from (select unnest($9::smallint[]) as p) i
+cross join lateral (select next from likectl_log where topic = $1::text and partition = i.p offset 0) l
 union all
-select 4::smallint, n, 0, false, null
+select 4::smallint, n, 0, false, null, null, null
 from (select unnest($10::uuid[]) as h, generate_series(1::bigint, cardinality($10::uuid[])) as n) i
 cross join lateral (select from erasures where user_hash = i.h and begun_at >= '-infinity' offset 0) g
 where exists (select from erasures)`

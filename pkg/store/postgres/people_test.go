@@ -163,7 +163,7 @@ func TestErasuresAreLookedUpByHash(t *testing.T) {
 		lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		require.NoError(t, err)
 		plan := strings.Join(lines, "\n")
-		require.Contains(t, plan, "Index Scan using erasures_by_hash on erasures (actual rows=1", plan)
+		require.Regexp(t, `Index Scan using erasures_by_hash on erasures \w+ \(actual rows=1`, plan)
 		require.NotContains(t, plan, "Seq Scan on erasures", plan)
 		require.Contains(t, plan, "Insert on edges e (actual rows=0", plan)
 	}

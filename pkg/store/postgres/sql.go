@@ -48,17 +48,19 @@ const (
 	// write, however many erasures there are. The condition on begun_at passes merges by
 	// that are only announced. It also keeps the planner from the primary key, which it
 	// would prefer since that spares it the table. A batch whose snapshot is older than an
-	// erasure does not see it: see settle.
+	// erasure does not see it: see settle. In a from clause, unnest would store each array first.
 	insertSQL = `
 with gone as materialized (
-	select distinct w.u as user_id from unnest($4::bigint[], $8::uuid[]) as w(u, h)
-	cross join lateral (select from erasures where user_hash = w.h and begun_at > '-infinity' offset 0) e),
+	select distinct w.u as user_id from (select unnest($4::bigint[]), unnest($8::uuid[])) as w(u, h)` + onlyErasedSQL + `),
 up as (
 	insert into edges as e (counter, item_type, item_id, user_id, clock, liked_at, liked, was)
 	select c, t, i, u, k, a, l, false
-	from unnest($1::smallint[], $2::smallint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::timestamptz[], $7::bool[])
-		as w(c, t, i, u, k, a, l)
+	from (select unnest($1::smallint[]), unnest($2::smallint[]), unnest($3::bigint[]), unnest($4::bigint[]), unnest($5::bigint[]),
+		unnest($6::timestamptz[]), unnest($7::bool[])) as w(c, t, i, u, k, a, l)
 	where w.u not in (select user_id from gone)`
+	onlyErasedSQL = `
+	cross join lateral (select from erasures where user_hash = w.h and begun_at > '-infinity' offset 0) e
+	where exists (select from erasures)`
 
 	// See inTime. The sub-select is evaluated once.
 	inTimeSQL = `
@@ -81,11 +83,13 @@ up as (
 	where excluded.clock > e.clock or (excluded.clock = e.clock and e.liked and not excluded.liked)`
 
 	// d is complete only when every edge is locked; c locks in its order.
-	countersSQL = `
-	returning counter, item_type, item_id, user_id, liked, was, clock),
+	countersSQL = returningSQL + `
 d as materialized (
 	select counter, item_type, item_id, sum(liked::int - was::int) as n
-	from up group by 1, 2, 3 order by 1, 2, 3),
+	from up group by 1, 2, 3 order by 1, 2, 3),` + addDeltasSQL
+	returningSQL = `
+	returning counter, item_type, item_id, user_id, liked, was, clock),`
+	addDeltasSQL = `
 c as (
 	insert into counters as c (counter, item_type, item_id, count, version)
 	select counter, item_type, item_id, n, 1 from d where n <> 0

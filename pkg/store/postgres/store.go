@@ -39,7 +39,8 @@ type Store struct {
 	params  sync.Pool     // of *params
 	log     *slog.Logger
 
-	probeRow atomic.Bool // see probeRowSQL
+	probeRow  atomic.Bool  // see probeRowSQL
+	hintsFrom atomic.Int64 // see hinted
 
 	look    func(context.Context) error // at the database
 	looking chan struct{}               // taken by the look under way

@@ -21,6 +21,8 @@ type operation struct {
 	// edge, as far as anybody knows: obsolete, that it is not newer.
 	count             int64
 	changed, obsolete bool
+	// first: nothing was known of its edge, although the database had answered.
+	first bool
 
 	record record
 	// offset is where the log has it, -1 if the log may not have it, for the reason err:
@@ -247,7 +249,7 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 				stored = r
 			}
 		}
-		if o.count = count; several {
+		if o.count = max(count, 0); several { // a large call's operations may have different snapshots
 			c.counts[key] = count
 			if o.Op != likes.Add {
 				c.registers[o.Edge] = stored
@@ -276,7 +278,7 @@ func (s *Service) orderOne(o *operation, clock likes.Clock, stored likes.Registe
 		o.LikedAt = o.Fixed.Time()
 	}
 	_, newer := now.Replay(liked, o.Fixed, o.LikedAt)
-	o.changed, o.obsolete = now.Liked != liked, !newer
+	o.changed, o.obsolete, o.first = now.Liked != liked, !newer, now.Clock == 0 && o.known.err == nil
 	return nil
 }
 

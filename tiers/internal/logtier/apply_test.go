@@ -3,6 +3,7 @@ package logtier_test
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/simtest"
 )
@@ -359,5 +361,64 @@ func TestApply_NoClockTwiceOnOneEdge(t *testing.T) {
 			seen[r.Version.Clock] = true
 		}
 		require.Len(t, seen, calls)
+	})
+}
+
+func TestApply_TakesCountsFromTheCacheUnderLoad(t *testing.T) {
+	t.Parallel()
+	onBench(t, false, func(t *testing.T, b *bench) {
+		ms := make([]likes.Mutation, 20)
+		for i := range ms {
+			ms[i] = likes.Mutation{Op: likes.Set, Edge: edgeOf(likes.ItemID(i+1), 7)}
+			b.store(edgeOf(ms[i].Edge.Item.ID, 1), likes.Register{Liked: true, Clock: 1})
+		}
+		ms[1] = likes.Mutation{Op: likes.Clear, Edge: edgeOf(2, 1)}
+		b.cell(ms[0].Edge.Item, store.CellValue{Epoch: b.dbs[0].epoch}) // both are behind the database
+		b.cell(ms[1].Edge.Item, store.CellValue{Epoch: b.dbs[0].epoch})
+		b.tell()
+		counts := func(ms []likes.Mutation) (all []int64) {
+			for _, r := range b.Apply(t.Context(), ms) {
+				require.NoError(t, r.Err)
+				all = append(all, r.Count.N)
+			}
+			return all[:3]
+		}
+		require.Equal(t, []int64{2, 0, 2}, counts(ms[:3]), "few operations")
+		require.Equal(t, []int64{1, 0, 2}, counts(ms), "cached; with a stored edge, which the cache lacks; not cached")
+		b.Mu.Lock()
+		b.dbs[0].epoch++
+		b.Mu.Unlock()
+		require.Equal(t, []int64{2, 0, 2}, counts(ms), "the cache is of an epoch that is over")
+	})
+}
+
+func TestOnlyTheFirstLikeOfAnEdgeReachesTheDatabaseWithAHint(t *testing.T) {
+	t.Parallel()
+	onBench(t, false, func(t *testing.T, b *bench) {
+		b.store(edgeOf(1, 2), likes.Register{Clock: 1})
+		b.do(likes.Set, edgeOf(1, 1))
+		b.do(likes.Set, edgeOf(1, 2))
+		b.do(likes.Clear, edgeOf(1, 3))
+		b.do(likes.Set, edgeOf(1, 4))
+		b.do(likes.Set, edgeOf(1, 4))
+		b.databaseAway(time.Minute)
+		b.do(likes.Set, edgeOf(1, 5))
+		b.databaseAway(0)
+
+		first := map[likes.UserID]bool{}
+		b.dbs[0].refuse = func(w store.Window) error {
+			for _, write := range w.Writes {
+				first[write.Edge.User] = write.First
+			}
+			return nil
+		}
+		var ends sync.WaitGroup
+		k := b.world.node("aggregator", 0, 0)
+		a := start(t, k, logtier.AggregatorConfig{Member: k.Name, Life: life, Lanes: 1, MaxEvents: 100, Remembered: time.Hour}, logtier.AggregatorHooks{}, &ends)
+		<-time.After(5 * time.Second)
+		a.stop()
+		require.NoError(t, a.Close(t.Context()))
+		ends.Wait()
+		require.Equal(t, map[likes.UserID]bool{1: true, 2: false, 3: false, 4: false, 5: false}, first)
 	})
 }

@@ -21,6 +21,7 @@ type held struct {
 	at     int64 // when it was appended, in milliseconds since 1970
 	// mirrored: at is from another log, and says nothing about what was acknowledged here.
 	mirrored bool
+	first    bool // see [event.Event.First]
 }
 
 // intake reads a partition and holds what no window has committed. One goroutine
@@ -114,7 +115,7 @@ func (in *intake) take(ctx context.Context, rs []store.Record) error {
 	events := buf[:0]
 	for i := range rs {
 		r := &rs[i]
-		m, mine, reason := in.p.decode(&in.owned.home, in.partition, r)
+		e, mine, reason := in.p.decode(&in.owned.home, in.partition, r)
 		if reason != nil {
 			if err := in.push(ctx, events, r.Offset); err != nil {
 				return err
@@ -125,8 +126,8 @@ func (in *intake) take(ctx context.Context, rs []store.Record) error {
 				return err
 			}
 		}
-		if mine && !in.p.forgotten(m, r) {
-			events = append(events, held{m, r.Offset, r.Time.UnixMilli(), mirrored(r)})
+		if mine && !in.p.forgotten(e.Mutation, r) {
+			events = append(events, held{e.Mutation, r.Offset, r.Time.UnixMilli(), mirrored(r), e.First})
 		}
 	}
 	return in.push(ctx, events, rs[len(rs)-1].Offset+1)
@@ -134,15 +135,15 @@ func (in *intake) take(ctx context.Context, rs []store.Record) error {
 
 // decode returns what a record asks for, whether it is of these slots and so this database's
 // to do, or why it can never be done. Of what is another's it reads the key alone.
-func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (m likes.Mutation, mine bool, reason error) {
+func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (e event.Event, mine bool, reason error) {
 	item, err := parseKey(r.Key)
 	if err == nil && !of.Has(item) {
-		return m, false, nil
+		return e, false, nil
 	}
 	if err == nil {
-		m, err = event.ParseIn(p.layout, item, r.Value, partition)
+		e, err = event.EventIn(p.layout, item, r.Value, partition)
 	}
-	return m, err == nil, err
+	return e, err == nil, err
 }
 
 // setAside appends a record to the dead letters, however often it takes. Until then
@@ -245,9 +246,9 @@ func (in *intake) push(ctx context.Context, events []held, upTo int64) error {
 	}
 }
 
-// peek appends up to most of the events that wait to the operations and adds of a window,
-// and returns how many, and where the window ends.
-func (in *intake) peek(ops, adds *[]likes.Mutation, most int) (n int, to int64) {
+// peek appends up to most of the events that wait to a window's, and returns how many, and where
+// the window ends.
+func (in *intake) peek(w *spare, most int) (n int, to int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	n, to = len(in.events), in.upTo
@@ -255,10 +256,13 @@ func (in *intake) peek(ops, adds *[]likes.Mutation, most int) (n int, to int64) 
 		n, to = most, in.events[most].offset
 	}
 	for i := range in.events[:n] {
-		if m := &in.events[i].Mutation; m.Op == likes.Add {
-			*adds = append(*adds, *m)
-		} else {
-			*ops = append(*ops, *m)
+		e := &in.events[i]
+		if e.Op == likes.Add {
+			w.adds = append(w.adds, e.Mutation)
+			continue
+		}
+		if w.ops = append(w.ops, e.Mutation); !e.first {
+			w.notFirst[e.Edge] = true
 		}
 	}
 	return n, to

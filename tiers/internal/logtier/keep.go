@@ -26,7 +26,7 @@ type place struct {
 }
 
 // recordOf writes an operation as an event.
-func (s *Service) recordOf(m *likes.Mutation) record {
+func (s *Service) recordOf(m *likes.Mutation, first bool) record {
 	const most = 320
 	b := event.AppendKey(make([]byte, 0, most), m.Edge.Item)
 	n := len(b)
@@ -38,7 +38,9 @@ func (s *Service) recordOf(m *likes.Mutation) record {
 	if m.Op != likes.Add {
 		id = likes.NewEventID(s.Clock.Time())
 	}
-	b = event.Append(b, event.Of(*m, id, name, s.own.Region))
+	e := event.Of(*m, id, name, s.own.Region)
+	e.First = first && m.Op == likes.Set && s.Stripes == 0 // with stripes, nobody uses it
+	b = event.Append(b, e)
 	return record{partition: s.partition(m.Edge), key: b[:n:n], value: b[n:]}
 }
 
@@ -46,7 +48,7 @@ func (s *Service) recordOf(m *likes.Mutation) record {
 // taken, and the spool too, is the same operation with the same clock.
 func (s *Service) keep(ctx context.Context, c *call, out []likes.Result) {
 	for i := range c.ops {
-		c.ops[i].record = s.recordOf(&c.ops[i].Mutation)
+		c.ops[i].record = s.recordOf(&c.ops[i].Mutation, c.ops[i].first)
 	}
 	tries := s.timing.tries
 	if s.own.Spool == nil {

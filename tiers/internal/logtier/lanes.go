@@ -64,6 +64,7 @@ type share struct {
 // spare is memory that windows use again.
 type spare struct {
 	ops, adds []likes.Mutation
+	notFirst  map[likes.Edge]bool // of ops
 	folder    fold.Folder
 	tally     fold.Tally
 	advances  []store.Advance
@@ -75,7 +76,7 @@ type spare struct {
 }
 
 func newLane(p *applier) *lane {
-	return &lane{applier: p, ready: make(chan struct{}, 1), most: p.cfg.MaxEvents, of: make([]*share, p.parts)}
+	return &lane{applier: p, ready: make(chan struct{}, 1), most: p.cfg.MaxEvents, of: make([]*share, p.parts), spare: spare{notFirst: map[likes.Edge]bool{}}}
 }
 
 // grant gives the lane the ledger's last answer.

@@ -101,7 +101,8 @@ func (p *applier) missing(ctx context.Context, of *shard.Set, partition int, fro
 	// not applied again.
 	old := p.backs.Clock.Time().Add(-p.cfg.Remembered / 10 * 9)
 	err = p.each(ctx, partition, from, to, func(r *store.Record) {
-		m, mine, _ := p.decode(of, partition, r)
+		e, mine, _ := p.decode(of, partition, r)
+		m := e.Mutation
 		own = own || mine || r.Time.Before(old)
 		switch {
 		case !mine, r.Time.Before(old):

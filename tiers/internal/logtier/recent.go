@@ -7,6 +7,7 @@ import (
 
 	"likectl/pkg/cells"
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/store"
 )
 
@@ -49,18 +50,66 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 			m.seen[i] = s.sightOf(cluster, s.group(edges[i].Item))
 		}
 	}
-	err := s.edgesAt(ctx, cluster, edges, m.parts, m.at)
+	cached, err := s.snapshot(ctx, cluster, edges, m.parts, m.at)
 	recents.Wait()
 	for i := range out {
 		if out[i] = (known{err: err}); err == nil {
 			out[i].EdgeAt = m.at[i]
-			out[i].asOf = s.asOf(m.seen[i], s.group(edges[i].Item), valueOf(m.at[i].Count))
+			if m.at[i].NoCount {
+				c := cached[keyOf(edges[i])]
+				out[i].Count.N, out[i].Count.Version.N, out[i].asOf = c.N, c.Version, c.asOf
+			} else {
+				out[i].asOf = s.asOf(m.seen[i], s.group(edges[i].Item), valueOf(m.at[i].Count))
+			}
 		}
 		if c := &m.cells[i]; edges[i].User != 0 && c.Err == nil && c.Present {
 			out[i].recent, out[i].liked = likes.Clock(c.Version), c.N != 0
 		}
 	}
 	return nil
+}
+
+// snapshot is edgesAt, except that under load rows may have NoCount, and a count from the cache
+// stands in. That is read first: an edge that the database lacks afterwards is not in it.
+func (s *Service) snapshot(ctx context.Context, cluster int, edges []likes.Edge, parts []int, out []store.EdgeAt) (map[store.Key]count, error) {
+	if _, ok := s.Clusters[cluster].Database.(store.EdgeQuerier); !ok || len(edges) < s.timing.minCached {
+		return nil, s.edgesAt(ctx, cluster, edges, parts, out)
+	}
+	cached, queries := s.cachedCounts(ctx, edges), make([]store.EdgeQuery, len(edges))
+	for i, e := range edges {
+		_, ok := cached[keyOf(e)]
+		queries[i] = store.EdgeQuery{Edge: e, Cached: ok}
+	}
+	query := func(db Database, ctx context.Context, topic string, qs []store.EdgeQuery, parts []int, out []store.EdgeAt) error {
+		return db.(store.EdgeQuerier).QueryEdges(ctx, topic, qs, parts, out) //nolint:forcetypeassert // all databases are of one kind
+	}
+	err := readAt(ctx, s, cluster, queries, parts, out, query,
+		func(q store.EdgeQuery) likes.Item { return q.Item }, func(r store.EdgeAt) likes.Epoch { return r.Count.Version.Epoch })
+	for i := range out {
+		if err == nil && out[i].NoCount && out[i].Count.Version.Epoch != cached[keyOf(edges[i])].Epoch { // the database may have lost commits
+			return nil, s.edgesAt(ctx, cluster, edges, parts, out)
+		}
+	}
+	return cached, err
+}
+
+// cachedCounts returns what the cache has of the edges' counters.
+func (s *Service) cachedCounts(ctx context.Context, edges []likes.Edge) map[store.Key]count {
+	counts, keys := make(map[store.Key]count, len(edges)), make([]store.Key, 0, len(edges))
+	for _, e := range edges {
+		if _, again := counts[keyOf(e)]; !again {
+			counts[keyOf(e)], keys = count{}, append(keys, keyOf(e))
+		}
+	}
+	answers := make([]near.Answer[count], len(keys))
+	missing := s.cached(ctx, keys, answers)
+	for i, k := range keys {
+		counts[k] = answers[i].Value
+	}
+	for _, i := range missing {
+		delete(counts, keys[i])
+	}
+	return counts
 }
 
 // recent asks what instances have told of edges. Nobody knows, if the cache does not

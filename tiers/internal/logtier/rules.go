@@ -45,6 +45,9 @@ type timing struct {
 	doubt time.Duration
 	// minRenewal is the fewest counts that are renewed together.
 	minRenewal int
+	// minCached is the fewest operations whose snapshot takes counts from the cache. For fewer, the
+	// round trip costs more than it saves.
+	minCached int
 	// setDemand is [usersets.Config.MinDemand]. A set is not read for a life below minSetLife.
 	setDemand  int
 	minSetLife time.Duration
@@ -56,7 +59,7 @@ func standard() timing {
 		readTimeout: 2 * time.Second, learn: time.Second, waitMost: 2 * time.Second, askEvery: 20 * time.Millisecond,
 		tries: 2, lastTries: 6, retryFrom: 100 * time.Millisecond,
 		spoolReserve: time.Second, recoverEvery: 200 * time.Millisecond, doubt: 1500 * time.Millisecond,
-		minRenewal: near.MinRenewal, setDemand: usersets.MinDemand, minSetLife: time.Second,
+		minRenewal: near.MinRenewal, minCached: 16, setDemand: usersets.MinDemand, minSetLife: time.Second,
 	}
 }
 

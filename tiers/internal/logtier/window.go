@@ -53,7 +53,7 @@ func (l *lane) window(ctx context.Context) bool {
 		s.intake.commit(a.To)
 	}
 	if !full {
-		l.due = began.Add(linger(stats.Events))
+		l.due = began.Add(l.linger(stats.Events))
 	}
 	killpoint.Here("after window")
 	l.publish(ctx, done)
@@ -63,8 +63,12 @@ func (l *lane) window(ctx context.Context) bool {
 // linger returns how long after the start of a window that left nothing waiting the next one may
 // start. Much of a transaction's cost is the same for any size, so windows grow with the load. A
 // lone like is applied at once.
-func linger(events int) time.Duration {
-	const perEvent, most = 4 * time.Millisecond, 100 * time.Millisecond
+func (l *lane) linger(events int) time.Duration {
+	const perEvent = 4 * time.Millisecond
+	most := 200 * time.Millisecond
+	if l.layout.Stripes > 0 { // Cassandra's cost is by the edge
+		most /= 2
+	}
 	return min(time.Duration(events-1)*perEvent, most)
 }
 
@@ -90,17 +94,19 @@ func (l *lane) commit(ctx context.Context, step func(context.Context) error) err
 // makes a window when leases are renewed.
 func (l *lane) gather() (w store.Window, stats WindowStats) {
 	l.ops, l.adds = l.ops[:0], l.adds[:0]
+	clear(l.notFirst)
 	left := l.most
 	l.from++
 	for i := range l.shares {
 		s := l.shares[(l.from+i)%len(l.shares)]
 		l.of[s.partition], s.keys = s, s.keys[:0]
-		s.events, s.to = s.intake.peek(&l.ops, &l.adds, left)
+		s.events, s.to = s.intake.peek(&l.spare, left)
 		left -= s.events
 		stats.Events += s.events
 	}
 	w = store.Window{Topic: l.topic, Life: l.cfg.Life, Writes: l.folder.Replay(l.ops), Adds: l.tally.Fold(l.adds, l.backs.Clock.Time())}
 	for i := range w.Writes {
+		w.Writes[i].First = !l.notFirst[w.Writes[i].Edge]
 		l.touches(keyOf(w.Writes[i].Edge), l.layout.Partition(w.Writes[i].Edge))
 	}
 	for i := range w.Adds {

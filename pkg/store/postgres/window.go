@@ -1,0 +1,137 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+const (
+	// fencedCode is the SQLSTATE of likectl_advance.
+	fencedCode = "LK001"
+	// minFirst is the number of first likes from which a statement of their own is cheaper.
+	minFirst = 16
+	// hintPause follows a wrong hint. All hints are wrong while the log is applied again, and each
+	// costs a transaction and an error in the server's log.
+	hintPause = 2 * time.Second
+)
+
+// CommitWindow implements [store.Ledger] in one round trip: the statements go out
+// together and are one transaction, since nothing between them says otherwise
+// (PostgreSQL's documentation, "Pipelining" in the chapter on the protocol).
+func (s *Store) CommitWindow(ctx context.Context, w store.Window) (store.Committed, error) {
+	if err := cmp.Or(w.Check(), check(w.Writes)); err != nil {
+		return store.Committed{}, err
+	}
+	first, rest := s.hinted(w.Writes)
+	done, err := s.commitWindow(ctx, w, first, rest)
+	if len(first) > 0 && wrongHint(err) {
+		s.hintsFrom.Store(time.Now().Add(hintPause).UnixNano())
+		done, err = s.commitWindow(ctx, w, nil, w.Writes)
+	}
+	var refused *pgconn.PgError
+	if errors.As(err, &refused) && refused.Code == fencedCode {
+		return store.Committed{}, likes.Errorf(likes.ErrFenced, "apply a window of topic %s to %s: not held as it says, nothing was applied: %w", w.Topic, s.place, refused)
+	}
+	if err != nil {
+		return store.Committed{}, err
+	}
+	return done, nil
+}
+
+// hinted divides writes into first likes and the rest.
+func (s *Store) hinted(ws []store.Write) (first, rest []store.Write) {
+	if len(ws) < minFirst || time.Now().UnixNano() < s.hintsFrom.Load() {
+		return nil, ws
+	}
+	first = make([]store.Write, 0, len(ws))
+	for _, w := range ws {
+		if w.First && w.Liked {
+			first = append(first, w)
+		} else {
+			rest = append(rest, w)
+		}
+	}
+	if len(first) < minFirst {
+		return nil, ws
+	}
+	return first, rest
+}
+
+// wrongHint says whether firstSQL has rolled its transaction back.
+func wrongHint(err error) bool {
+	pgErr, ok := rolledBack(err)
+	return ok && (pgErr.Code == "23505" || pgErr.Code == "22012") // unique_violation, division_by_zero
+}
+
+func (s *Store) commitWindow(ctx context.Context, w store.Window, first, rest []store.Write) (done store.Committed, err error) {
+	var all [3]*params
+	for i := range all {
+		all[i] = s.params.Get().(*params) //nolint:forcetypeassert // the pool makes nothing else
+		all[i].reset()
+	}
+	inserts, writes, adds := all[0], all[1], all[2]
+	defer func() { s.params.Put(inserts); s.params.Put(writes); s.params.Put(adds) }()
+	s.encode(inserts, store.Commit{Replay: true, Writes: first})
+	s.encode(writes, store.Commit{Replay: true, Writes: rest})
+	encodeSums(writes, first)
+	encodeAdds(adds, w.Adds)
+	err = s.write(ctx, fmt.Sprintf("apply %d edges and %d events of the log", len(w.Writes), len(w.Adds)),
+		func(p *params) { encodeAdvances(p, w) },
+		func(ctx context.Context, p *params) error {
+			return s.withServer(ctx, func(on session) error {
+				done = store.Committed{Changed: done.Changed[:0], Applied: len(first)}
+				batch := on.pipeline()
+				batch.add(advanceStatement, p)
+				if len(first) > 0 {
+					batch.add(firstStatement, inserts)
+				}
+				if len(w.Writes) > 0 {
+					batch.add(windowStatement, writes)
+				}
+				if len(w.Adds) > 0 {
+					batch.add(windowAddStatement, adds)
+				}
+				return on.window(ctx, batch, &done)
+			})
+		})
+	return done, err
+}
+
+// encodeSums adds the counters of writes, and how many writes each has.
+func encodeSums(p *params, ws []store.Write) {
+	var sums []store.Counted
+	for i := range ws {
+		if k := (store.Key{Counter: ws[i].Edge.Counter, Item: ws[i].Edge.Item}); i == 0 || sums[len(sums)-1].Key != k {
+			sums = append(sums, store.Counted{Key: k})
+		}
+		sums[len(sums)-1].N++
+	}
+	n := len(sums)
+	p.int2s(n, func(i int) int16 { return int16(sums[i].Counter) })
+	p.int2s(n, func(i int) int16 { return int16(sums[i].Item.Type) })
+	p.int8s(n, func(i int) int64 { return int64(sums[i].Item.ID) })
+	p.int8s(n, func(i int) int64 { return sums[i].N })
+}
+
+// window runs the statements of a window. Only the end of the whole says that it is
+// committed.
+func (c session) window(ctx context.Context, batch *pipeline, done *store.Committed) error {
+	return batch.run(ctx, func(statement int, v [][]byte) {
+		switch {
+		case statement == 0:
+			done.Epoch = c.epochOf(bigint(v[0]))
+		case smallint(v[0]) == 0:
+			done.Applied += int(bigint(v[3]))
+		default:
+			done.Changed = append(done.Changed, store.Counted{Key: keyOf(v), N: bigint(v[3])})
+		}
+	})
+}
