@@ -869,3 +869,32 @@ func TestALogThatLosesBothEnds(t *testing.T) {
 		s.until("the new one is applied", func() bool { return s.count(1) == 4 })
 	})
 }
+
+func TestWindowsGrowWithTheLoadAndKeepUp(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ perTick, mostWindows int64 }{{5, 20}, {150, 100}} {
+		onStage(t, 1, func(s *stage) {
+			var windows atomic.Int64
+			s.fetchMore = 1000
+			k := s.node("worker", 1, 0)
+			hooks := logtier.AggregatorHooks{Window: func(int, logtier.WindowStats, time.Duration, error) { windows.Add(1) }}
+			cfg := logtier.AggregatorConfig{Member: k.Name, Life: life, Lanes: 1, MaxEvents: 4096, Remembered: time.Hour}
+			s.all = append(s.all, start(s.t, k, cfg, hooks, &s.ends))
+			<-time.After(time.Second)
+			var sent, backlog int64
+			for range 200 {
+				rs := make([]store.Record, c.perTick)
+				for i := range rs {
+					sent++
+					rs[i] = like(1, sent, 1)
+				}
+				s.log(partitionOf(1), rs...)
+				<-time.After(10 * time.Millisecond)
+				s.do(func() { backlog = max(backlog, sent-s.count(1)) })
+			}
+			s.until("all are counted", func() bool { return s.count(1) == sent })
+			require.Less(s.t, backlog, int64(2500), "a window does not wait once the partition is full")
+			require.LessOrEqual(s.t, windows.Load(), c.mostWindows)
+		})
+	}
+}

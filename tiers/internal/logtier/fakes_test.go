@@ -441,7 +441,7 @@ func (r *queueReader) Next(ctx context.Context) (rs []store.Record, end int64, e
 			return nil, 0, errors.Join(err, ctx.Err())
 		}
 		if len(rs) > 0 {
-			rs = slices.Clone(rs[:min(len(rs), 1+int(r.Between("fetch", 0, 4)))])
+			rs = slices.Clone(rs[:min(len(rs), 1+r.fetchMore+int(r.Between("fetch", 0, 4)))])
 			r.next += int64(len(rs))
 			return rs, end, nil
 		}

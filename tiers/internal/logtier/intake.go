@@ -268,6 +268,13 @@ func (in *intake) peek(w *spare, most int) (n int, to int64) {
 	return n, to
 }
 
+// full says whether the reader has to wait for a window.
+func (in *intake) full() bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return len(in.events) >= maxHeld
+}
+
 // first returns the first event that waits.
 func (in *intake) first() (held, bool) {
 	in.mu.Lock()

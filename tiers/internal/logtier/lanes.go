@@ -33,6 +33,7 @@ type lane struct {
 	over    bool        // another one was before it, and the ledger is to say what is left
 	wait    pause       // after a window that failed
 	due     time.Time   // when it is tried again
+	lingers time.Time   // until when the next window may grow
 
 	leftWait pause     // after a publication that failed
 	leftDue  time.Time // when what is left is tried again
@@ -122,9 +123,9 @@ func (l *lane) run(ctx context.Context) {
 
 // nextDue is when the lane has something to do that nobody wakes it for.
 func (l *lane) nextDue() time.Time {
-	due := l.leftDue
-	if !l.due.IsZero() && (due.IsZero() || l.due.Before(due)) {
-		due = l.due
+	due, window := l.leftDue, later(l.due, l.lingers)
+	if !window.IsZero() && (due.IsZero() || window.Before(due)) {
+		due = window
 	}
 	return due
 }

@@ -25,6 +25,10 @@ func (l *lane) window(ctx context.Context) bool {
 		return false
 	}
 	l.due = time.Time{}
+	if time.Now().Before(l.lingers) && !slices.ContainsFunc(l.shares, func(s *share) bool { return s.intake.full() }) {
+		return false
+	}
+	l.lingers = time.Time{}
 	w, stats := l.gather()
 	if len(w.Advances) == 0 {
 		return false
@@ -53,7 +57,7 @@ func (l *lane) window(ctx context.Context) bool {
 		s.intake.commit(a.To)
 	}
 	if !full {
-		l.due = began.Add(l.linger(stats.Events))
+		l.lingers = began.Add(l.linger(stats.Events))
 	}
 	killpoint.Here("after window")
 	l.publish(ctx, done)
@@ -62,7 +66,7 @@ func (l *lane) window(ctx context.Context) bool {
 
 // linger returns how long after the start of a window that left nothing waiting the next one may
 // start. Much of a transaction's cost is the same for any size, so windows grow with the load. A
-// lone like is applied at once.
+// lone like is applied at once, and so is a partition that can hold no more.
 func (l *lane) linger(events int) time.Duration {
 	const perEvent = 4 * time.Millisecond
 	most := 200 * time.Millisecond

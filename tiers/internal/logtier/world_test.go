@@ -40,7 +40,9 @@ type world struct {
 	*simtest.World
 	broken variant
 	split  *split // nil: tier 3
-	sets   bool   // has_liked reads users' sets
+	sets   bool   // has_liked reads users' sets, and likes take counts from the cache
+	// fetchMore is how many more records a fetch may return.
+	fetchMore int
 
 	slots     shard.Map
 	maps      []store.SlotMaps // of the databases; nil: slots never move
