@@ -73,9 +73,9 @@ func (s *system) has(ctx context.Context, d time.Duration) (runner.Sample, error
 		}}
 	}}
 	if s.tier >= 4 {
-		// A user's first set is short-lived. The later ones end together, so a shorter run could miss their reads.
-		const firstLife, laterLife = 3 * time.Second, 10 * time.Second
-		l.Duration = firstLife
+		// A user's sets are short-lived at first. The later ones end together, so a shorter run could miss their reads.
+		const atFirst, laterLife = 9 * time.Second, 10 * time.Second
+		l.Duration = atFirst
 		if _, err := s.read(ctx, l); err != nil {
 			return runner.Sample{}, err
 		}

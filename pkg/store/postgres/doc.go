@@ -22,7 +22,7 @@
 //
 // # Why writers do not deadlock
 //
-// Every transaction locks edges (or events) in key order, then counters in key
+// Every statement locks edges (or events) in key order, then counters in key
 // order: the
 // arrays come sorted, unnest keeps their order, and the counters are upserted
 // from a sorted list that is complete only once every edge is locked. A repair
@@ -64,7 +64,8 @@
 // nothing between them that ends the transaction: the first one locks the rows of its
 // partitions and fails all unless they are held, and applied so far, as the window says.
 // It is a function, so that what it compares is read after it has the locks. Then come
-// the statements of replays and of events. A rewind and the windows exclude each other by
+// the statements of first likes, of other replays and of events. The first two each lock in key
+// order, so a window and an import of the same edges may deadlock; one is repeated. A rewind and the windows exclude each other by
 // an advisory lock, since the epoch that a rewind raises belongs to the counts of all
 // partitions.
 //

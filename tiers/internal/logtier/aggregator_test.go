@@ -872,7 +872,7 @@ func TestALogThatLosesBothEnds(t *testing.T) {
 
 func TestWindowsGrowWithTheLoadAndKeepUp(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ perTick, mostWindows int64 }{{5, 20}, {150, 100}} {
+	for _, c := range []struct{ perTick, mostWindows int64 }{{5, 30}, {300, 150}} {
 		onStage(t, 1, func(s *stage) {
 			var windows atomic.Int64
 			s.fetchMore = 1000

@@ -3,6 +3,7 @@ package logtier
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"likectl/pkg/batch"
@@ -219,6 +220,7 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 	clear(c.registers)
 	clear(c.counts)
 	clear(c.events)
+	cached := slices.ContainsFunc(c.ops, func(o operation) bool { return o.known.NoCount })
 	c.refuse(func(o *operation) error {
 		key, count, stored := keyOf(o.Edge), o.known.Count.N, o.known.Register
 		if several {
@@ -249,7 +251,10 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 				stored = r
 			}
 		}
-		if o.count = max(count, 0); several { // a large call's operations may have different snapshots
+		if o.count = count; cached { // the call may take back a like that the cache lacks
+			o.count = max(count, 0)
+		}
+		if several {
 			c.counts[key] = count
 			if o.Op != likes.Add {
 				c.registers[o.Edge] = stored

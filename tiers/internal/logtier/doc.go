@@ -31,7 +31,8 @@
 //	         had to step over a clock far ahead of the time is answered when its database
 //	         has it: every later one's steps over it
 //	snap     the edge, the count and the offset behind an answer are of one snapshot; the
-//	         own change is added while the edge's clock there is below the operation's
+//	         own change is added while the edge's clock there is below the operation's.
+//	         For an edge that the snapshot lacks, an older count from the cache will do
 //	newest   a membership is the newest by clock of recents, database, token and spool
 //	after    recents are written when the log has the operation, not before
 //	one      offsets, edges and counts change in one transaction, under the lease's epoch

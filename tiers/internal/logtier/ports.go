@@ -49,8 +49,8 @@ type Backends struct {
 	Recents store.Recents
 	Beats   store.Beats
 	Clock   *clock.Clock
-	// Feed shows an instance every record of the log. It is only for tiers whose edges change in no
-	// other way, and may be nil.
+	// Feed shows an instance every record of the log. It is only for tiers where each change of
+	// an edge begins with a record, and may be nil.
 	Feed usersets.Feed
 	// LogGuard and CacheGuard watch the two; nil: they are always asked.
 	LogGuard, CacheGuard ladder.Guard

@@ -30,8 +30,8 @@ type snapshots struct {
 	seen  []sight
 }
 
-// readSnapshots reads edges and the counts of their items, of one snapshot of their
-// database, and asks beside it what is recent. A database that is away is an answer: the
+// readSnapshots reads edges and the counts of their items, as [Service.snapshot] does,
+// and asks beside it what is recent. A database that is away is an answer: the
 // operation goes into the log all the same.
 func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edge, out []known) error {
 	m, n := &s.snapshots[lane], len(edges)

@@ -132,7 +132,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 		return nil, err
 	}
 	sets := usersets.Share[count](cfg.NearCounters, cfg.NearBytes, fresh, t.setDemand)
-	sets.Feed, sets.Staleness = b.Feed, contract.EdgeStaleness
+	sets.Feed, sets.Staleness = b.Feed, contract.EdgeStaleness+t.setSettle
 	s.sets = usersets.New(sets, s.readUserSet)
 	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes-sets.Bytes, fresh, olderCount, olderEdge)
 	if err != nil {

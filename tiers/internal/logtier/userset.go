@@ -11,7 +11,7 @@ import (
 )
 
 // A user's set comes from the databases alone, without what is recent. So it is used only while
-// the heartbeats show that it has everything that the contract's staleness asks for.
+// the heartbeats, or they and the feed, show that it has everything that the contract's staleness asks for.
 
 // userSet returns the set of a user who asks about n items, and whether it was read for this
 // call; nil if there is none.

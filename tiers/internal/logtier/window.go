@@ -57,7 +57,7 @@ func (l *lane) window(ctx context.Context) bool {
 		s.intake.commit(a.To)
 	}
 	if !full {
-		l.lingers = began.Add(l.linger(stats.Events))
+		l.lingers = began.Add(linger(stats.Events))
 	}
 	killpoint.Here("after window")
 	l.publish(ctx, done)
@@ -67,12 +67,10 @@ func (l *lane) window(ctx context.Context) bool {
 // linger returns how long after the start of a window that left nothing waiting the next one may
 // start. Much of a transaction's cost is the same for any size, so windows grow with the load. A
 // lone like is applied at once, and so is a partition that can hold no more.
-func (l *lane) linger(events int) time.Duration {
-	const perEvent = 4 * time.Millisecond
-	most := 200 * time.Millisecond
-	if l.layout.Stripes > 0 { // Cassandra's cost is by the edge
-		most /= 2
-	}
+// Longer windows would be cheaper still, but a list that is read with a version token waits only
+// 200 ms for one.
+func linger(events int) time.Duration {
+	const perEvent, most = 4 * time.Millisecond, 100 * time.Millisecond
 	return min(time.Duration(events-1)*perEvent, most)
 }
 

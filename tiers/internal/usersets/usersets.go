@@ -37,7 +37,7 @@ const (
 // Config bounds a Cache.
 type Config struct {
 	Bytes int64
-	// Life is how long a set is used after its read began.
+	// Life is how long a set is used after its read began, unless the feed vouches for it.
 	Life time.Duration
 	// MinDemand is how many items a user must have asked about before the set is read.
 	MinDemand int
