@@ -133,7 +133,7 @@ func TestSlotsMove(t *testing.T) {
 	for _, n := range []*driver.Client{target, source} {
 		require.NoError(t, n.Do(t.Context(), "cluster", "setslot", slot, "node", id(target)).Err())
 	}
-	require.LessOrEqual(t, s.failures(keys), 1, "MOVED, for the one slot")
+	require.LessOrEqual(t, s.failures(keys), len(names), "MOVED, for the one slot, which keys may share")
 	eventually(t, 30*time.Second, func() bool { return s.failures(keys) == 0 }, "the state was read again")
 	require.Equal(t, to, s.masterOf(keys[0]))
 	s.misses(keys[0]) // its label is of the node where it was
