@@ -39,16 +39,7 @@ func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (done sto
 				if len(w.Removed) > 0 {
 					batch.add(removedStatement, &removed)
 				}
-				return batch.run(ctx, func(statement int, v [][]byte) {
-					switch {
-					case statement == 0:
-						done.Epoch = on.epochOf(bigint(v[0]))
-					case smallint(v[0]) == 0:
-						done.Applied += int(bigint(v[3]))
-					default:
-						done.Changed = append(done.Changed, countedOf(v))
-					}
-				})
+				return on.window(ctx, batch, &done, countedOf)
 			})
 		})
 	if refused := (*pgconn.PgError)(nil); errors.As(err, &refused) && refused.Code == fencedCode {

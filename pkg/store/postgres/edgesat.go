@@ -58,9 +58,7 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 		p.int2s(n, func(i int) int16 { return int16(qs[order[i]].Item.Type) })
 		p.int8s(n, func(i int) int64 { return int64(qs[order[i]].Item.ID) })
 		p.int8s(n, func(i int) int64 { return int64(qs[order[i]].User) })
-		p.int2s(len(wanted), func(i int) int16 { return int16(wanted[i].Counter) })
-		p.int2s(len(wanted), func(i int) int16 { return int16(wanted[i].Item.Type) })
-		p.int8s(len(wanted), func(i int) int64 { return int64(wanted[i].Item.ID) })
+		encodeKeys(p, len(wanted), func(i int) store.Key { return wanted[i].Key })
 		p.int2s(len(parts), func(i int) int16 { return int16(parts[i]) }) //nolint:gosec // of 256
 		p.uuids(n, func(i int) [16]byte { return s.hash(qs[i].User) })
 		p.int2s(n, func(i int) int16 {
@@ -119,11 +117,4 @@ func planQueries(qs []store.EdgeQuery, partitions []int) (order []int, counterOf
 		}
 	}
 	return order, counterOf, wanted
-}
-
-func bigintOrZero(b []byte) int64 {
-	if b == nil {
-		return 0
-	}
-	return bigint(b)
 }

@@ -170,25 +170,14 @@ func (s *Store) EventsAt(ctx context.Context, topic string, adds []store.Add, pa
 		p.uuids(n, func(i int) [16]byte { return adds[i].Event })
 		p.int2s(n, func(i int) int16 { return int16(partitions[i]) }) //nolint:gosec // of 256
 	}, func(_ session, v [][]byte) {
-		e := store.EventAt{Known: v[1] != nil}
-		if v[2] != nil {
-			e.Next = bigint(v[2])
-		}
-		out[bigint(v[0])-1] = e
+		out[bigint(v[0])-1] = store.EventAt{Known: v[1] != nil, Next: bigintOrZero(v[2])}
 	})
 }
 
 // countRow reads a counter and the offset of its partition, either of which may be
 // missing.
-func countRow(on session, count, next, meta []byte) (c store.CountRow) {
-	c.Version.Epoch = on.epochOf(bigint(meta))
-	if next != nil {
-		c.Version.N = bigint(next)
-	}
-	if count != nil {
-		c.N = bigint(count)
-	}
-	return c
+func countRow(on session, count, next, meta []byte) store.CountRow {
+	return store.CountRow{N: bigintOrZero(count), Version: likes.CountVersion{Epoch: on.epochOf(bigint(meta)), N: bigintOrZero(next)}}
 }
 
 // at runs a statement that changes nothing and whose answers tell the connection's

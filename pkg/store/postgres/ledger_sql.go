@@ -42,7 +42,7 @@ const (
 	advanceSQL = `
 select likectl_advance($1::text, $2::smallint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[], $7::bigint * interval '1 microsecond')`
 
-	// firstSQL inserts likes that are believed to be new, at half the cost of an upsert. It fails
+	// firstSQL inserts likes that are believed to be new, which is cheaper than an upsert. It fails
 	// if one has a row or its user is erased; see wrongHint.
 	firstSQL = `
 insert into edges (counter, item_type, item_id, user_id, clock, liked_at, liked, was)

@@ -99,7 +99,7 @@ func (s *Store) commitWindow(ctx context.Context, w store.Window, first, rest []
 				if len(w.Adds) > 0 {
 					batch.add(windowAddStatement, adds)
 				}
-				return on.window(ctx, batch, &done)
+				return on.window(ctx, batch, &done, func(v [][]byte) store.Counted { return store.Counted{Key: keyOf(v), N: bigint(v[3])} })
 			})
 		})
 	return done, err
@@ -115,15 +115,13 @@ func encodeSums(p *params, ws []store.Write) {
 		sums[len(sums)-1].N++
 	}
 	n := len(sums)
-	p.int2s(n, func(i int) int16 { return int16(sums[i].Counter) })
-	p.int2s(n, func(i int) int16 { return int16(sums[i].Item.Type) })
-	p.int8s(n, func(i int) int64 { return int64(sums[i].Item.ID) })
+	encodeKeys(p, n, func(i int) store.Key { return sums[i].Key })
 	p.int8s(n, func(i int) int64 { return sums[i].N })
 }
 
 // window runs the statements of a window. Only the end of the whole says that it is
 // committed.
-func (c session) window(ctx context.Context, batch *pipeline, done *store.Committed) error {
+func (c session) window(ctx context.Context, batch *pipeline, done *store.Committed, changed func([][]byte) store.Counted) error {
 	return batch.run(ctx, func(statement int, v [][]byte) {
 		switch {
 		case statement == 0:
@@ -131,7 +129,7 @@ func (c session) window(ctx context.Context, batch *pipeline, done *store.Commit
 		case smallint(v[0]) == 0:
 			done.Applied += int(bigint(v[3]))
 		default:
-			done.Changed = append(done.Changed, store.Counted{Key: keyOf(v), N: bigint(v[3])})
+			done.Changed = append(done.Changed, changed(v))
 		}
 	})
 }

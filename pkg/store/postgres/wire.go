@@ -143,6 +143,14 @@ func smallint(b []byte) int16 { return int16(binary.BigEndian.Uint16(b)) } //nol
 func bigint(b []byte) int64   { return int64(binary.BigEndian.Uint64(b)) } //nolint:gosec // the bits are the number
 func boolean(b []byte) bool   { return b[0] != 0 }
 
+// bigintOrZero reads null as 0.
+func bigintOrZero(b []byte) int64 {
+	if b == nil {
+		return 0
+	}
+	return bigint(b)
+}
+
 // arrayHeader is how long the header of an array is that has elements.
 const arrayHeader = 20
 
