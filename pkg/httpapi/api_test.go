@@ -126,6 +126,13 @@ func TestLike_FiftyEqualOnesAtOnceChangeOnce(t *testing.T) {
 	require.Zero(t, f.counted())
 }
 
+func TestCounts_ListEachItemOnce(t *testing.T) {
+	f := newFixture(t)
+	got := f.do(f.request("GET", "/v1/counts?item_ids=1,257,1,2,257&item_type=post", "", "")) // 1 and 257 share their last byte
+	require.Len(t, got.body["counts"], 3)
+	require.Equal(t, 3, strings.Count(got.raw, `"likes"`), got.raw)
+}
+
 // requests that are refused before the service is asked anything.
 func TestAPI_RefusesBadRequestsBeforeAnyStoreIsAsked(t *testing.T) {
 	f := newFixture(t)

@@ -351,9 +351,10 @@ func unique(items []likes.Item) []likes.Item {
 	const few = 100 // up to here, looking at all is cheaper than a map
 	out := items[:0]
 	if len(items) <= few {
+		var seen [256]bool // by the id's last byte, which spares most searches
 		for _, item := range items {
-			if !slices.Contains(out, item) {
-				out = append(out, item)
+			if last := &seen[item.ID&0xff]; !*last || !slices.Contains(out, item) {
+				*last, out = true, append(out, item)
 			}
 		}
 		return out

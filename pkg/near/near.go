@@ -63,7 +63,8 @@ func New[K comparable, V any](cfg Config, older func(a, b V) bool) (*Cache[K, V]
 	}
 	c := &Cache[K, V]{fresh: cfg.Fresh, older: older, origin: time.Now(), hash: hasher[K]()}
 	for i := range c.shards {
-		c.shards[i].most, c.shards[i].slots = (cfg.Entries+shards-1)/shards, make([]slot[K, entry[V]], 1)
+		c.shards[i].most = (cfg.Entries + shards - 1) / shards
+		c.shards[i].allocate(1)
 	}
 	return c, nil
 }

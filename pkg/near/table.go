@@ -4,6 +4,7 @@ import (
 	"hash/maphash"
 	"math/bits"
 	"math/rand/v2"
+	"sync/atomic"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -16,6 +17,8 @@ type table[K comparable, V any] struct {
 	most, len int
 	slots     []slot[K, V]
 	hand      uint32
+	// shared is slots, for [Cache.Prefetch], which holds no lock.
+	shared atomic.Pointer[[]slot[K, V]]
 }
 
 type slot[K comparable, V any] struct {
@@ -28,7 +31,17 @@ type slot[K comparable, V any] struct {
 }
 
 // home returns where the search for a hash begins.
-func (t *table[K, V]) home(hash uint32) int { return int(uint64(hash) * uint64(len(t.slots)) >> 32) } //nolint:gosec // below the length
+func (t *table[K, V]) home(hash uint32) int { return scale(hash, len(t.slots)) }
+
+// scale maps a hash to 0 to n-1.
+func scale(hash uint32, n int) int { return int(uint64(hash) * uint64(n) >> 32) } //nolint:gosec // below n
+
+// allocate replaces the slots by n empty ones.
+func (t *table[K, V]) allocate(n int) {
+	slots := make([]slot[K, V], n)
+	t.slots = slots
+	t.shared.Store(&slots)
+}
 
 func (t *table[K, V]) next(i int) int {
 	if i++; i == len(t.slots) {
@@ -70,7 +83,7 @@ func (t *table[K, V]) add(hash uint32, key K, value V) {
 	}
 	if full := t.most + t.most/2 + 1; 2*(t.len+1) >= len(t.slots) && len(t.slots) < full {
 		old := t.slots
-		t.slots = make([]slot[K, V], min(2*len(old)+2, full))
+		t.allocate(min(2*len(old)+2, full))
 		for _, s := range old {
 			if s.hash != 0 {
 				t.slots[t.find(s.hash, s.key)] = s

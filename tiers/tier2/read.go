@@ -25,6 +25,7 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 	var keys []store.Key
 	var at []int
 	now := time.Now()
+	s.counts.Prefetch(len(items), func(i int) store.Key { return store.Key{Counter: c, Item: items[i]} })
 	for i, item := range items {
 		k := store.Key{Counter: c, Item: item}
 		f := floorOf(seen, k)
@@ -102,7 +103,9 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	if s.watching() && s.cache.Up() {
 		// Whatever was committed before the last pass took its rows is in the cache.
 		then := asOf.Add(-s.sincePass() - s.timing.drainAge).UnixMicro()
-		for i, v := range s.cache.Get(ctx, ask) {
+		got := s.cache.Get(ctx, ask)
+		s.counts.Prefetch(len(keys), func(i int) store.Key { return keys[i] })
+		for i, v := range got {
 			if s.believesCount(keys[i], v, began) {
 				out[i].Value = s.counts.Offer(keys[i], count{CellValue: v.CellValue, asOf: then}, began)
 			} else {

@@ -29,6 +29,7 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 	var keys []store.Key
 	var at []int
 	now, bound := time.Now(), s.bound()
+	s.counts.Prefetch(len(items), func(i int) store.Key { return store.Key{Counter: c, Item: items[i]} })
 	for i, item := range items {
 		k := store.Key{Counter: c, Item: item}
 		own := s.tokensOf(seen, k)
@@ -133,7 +134,9 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	for n, i := range at {
 		before[n] = s.sightOfCell(s.cluster(keys[i].Item), s.group(keys[i].Item))
 	}
-	for n, v := range s.getCounts(ctx, ask) {
+	got := s.getCounts(ctx, ask)
+	s.counts.Prefetch(len(at), func(n int) store.Key { return keys[at[n]] })
+	for n, v := range got {
 		i := at[n]
 		if v.Err == nil && v.Present && s.ofEpoch(s.cluster(keys[i].Item), v.CellValue) && !s.older(keys[i], v.CellValue) {
 			c := count{CellValue: v.CellValue, asOf: s.asOf(before[n], s.group(keys[i].Item), v.CellValue)}
