@@ -34,12 +34,15 @@ func appending(b config.Batch) batch.Config {
 }
 
 // reading bounds the reads before an append. At tier 3 they are one statement, much of whose cost is the
-// same for any size: half as many at once save Postgres a third.
+// same for any size, so there are fewer and larger ones. They linger for about the time of an append.
 func reading(b config.Batch, stripes int) batch.Config {
-	if stripes == 0 {
-		b.Lanes, b.MaxBatch, b.MaxQueue = (b.Lanes+1)/2, 2*b.MaxBatch, 2*b.MaxQueue
+	if stripes > 0 {
+		return batching(b)
 	}
-	return batching(b)
+	b.Lanes, b.MaxBatch, b.MaxQueue = (b.Lanes+1)/2, 2*b.MaxBatch, 2*b.MaxQueue
+	c := batching(b)
+	c.Linger = 5 * time.Millisecond
+	return c
 }
 
 // startTier3 starts what the roles ask for. It needs no backend to be up.

@@ -1,5 +1,5 @@
 // Package batch turns concurrent operations into one commit: a batch is whatever
-// arrived while the previous one was in flight. It is self-clocked and knows no
+// arrived while the previous one was in flight. It needs no
 // timer: a lone operation is flushed at once, and the busier the store is, the
 // larger the batches get, so that the cost of a durable commit is shared by as
 // many operations as wait for it anyway. (The alternative, a flush every few
@@ -50,6 +50,10 @@ type Config struct {
 	// commit. The caller cannot leave before, so it is for flush functions that return when
 	// their context ends.
 	Lead bool
+	// Linger, if set, is the least time between the starts of two flushes of a busy lane: one that
+	// has flushed many operations while more, but not a full batch, have arrived. It is for
+	// flushes that are much quicker than what their callers do next, and so would stay small.
+	Linger time.Duration
 	// Observe, if set, is called by Do before it returns, once for every flush
 	// that answered operations of it: with its context, when they were queued,
 	// and the flush. Flushes that the caller did not wait for are left out.
@@ -188,9 +192,7 @@ func (b *Batcher[Op, Res]) observe(ctx context.Context, queued time.Time, c *cal
 func (b *Batcher[Op, Res]) Queued() int {
 	n := 0
 	for _, l := range b.lanes {
-		l.mu.Lock()
-		n += len(l.queue)
-		l.mu.Unlock()
+		n += l.queued()
 	}
 	return n
 }

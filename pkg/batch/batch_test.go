@@ -86,6 +86,42 @@ func TestABatchIsWhatArrivedWhileTheLastWasInFlight(t *testing.T) {
 	})
 }
 
+func TestOnlyABusyLaneLingers(t *testing.T) {
+	const linger, flush = 5 * time.Millisecond, time.Millisecond
+	for name, c := range map[string]struct {
+		first, meanwhile int
+		want             time.Duration // until those that arrived meanwhile are flushed
+	}{
+		"busy":             {50, 1, linger},
+		"a small flush":    {5, 1, flush},
+		"a full batch":     {50, roomy.MaxBatch, flush},
+		"a caller in turn": {50, 0, flush},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubbletest.Run(t, func(t *testing.T) {
+				cfg, began := roomy, time.Now()
+				cfg.Linger = linger
+				var starts []time.Duration
+				b, err := batch.Start(cfg, func(context.Context, int, []int, []int) error {
+					starts = append(starts, time.Since(began))
+					time.Sleep(flush)
+					return nil
+				})
+				require.NoError(t, err)
+				do := func(n int) { b.Do(t.Context(), make([]int, n), make([]int, n), make([]batch.Answer[int], n)) }
+				go do(c.first)
+				if synctest.Wait(); c.meanwhile == 0 {
+					time.Sleep(flush)
+					synctest.Wait()
+				}
+				do(max(c.meanwhile, 1))
+				require.Equal(t, []time.Duration{0, c.want}, starts)
+				require.NoError(t, b.Close(t.Context()))
+			})
+		})
+	}
+}
+
 func TestMaxBatchSplitsAndKeepsTheOrder(t *testing.T) {
 	s := &store{}
 	cfg := roomy

@@ -97,30 +97,54 @@ func (l *lane[Op, Res]) refusal(n int) error {
 // run flushes until the batcher is closed and the queue is empty.
 func (l *lane[Op, Res]) run() {
 	for {
-		if l.next() {
+		began := time.Now()
+		if n := l.next(); n > 0 {
+			l.linger(began, n)
 			continue
 		}
 		select {
 		case <-l.wake:
 		case <-l.batcher.stop:
 			// Nothing is queued after closed was set, which was before stop.
-			if !l.next() {
+			if l.next() == 0 {
 				return
 			}
 		}
 	}
 }
 
-// next flushes what is queued, up to MaxBatch entries, and says whether there was anything.
-func (l *lane[Op, Res]) next() bool {
+// minBusy is the size of a flush from which a lane may linger.
+const minBusy = 16
+
+// linger lets the next batch grow after a flush of n entries; see [Config.Linger].
+func (l *lane[Op, Res]) linger(began time.Time, n int) {
+	cfg := &l.batcher.cfg
+	if cfg.Linger <= 0 || n < minBusy {
+		return
+	}
+	if waiting := l.queued(); waiting > 0 && waiting < cfg.MaxBatch {
+		select {
+		case <-time.After(cfg.Linger - time.Since(began)):
+		case <-l.batcher.stop:
+		}
+	}
+}
+
+func (l *lane[Op, Res]) queued() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.queue)
+}
+
+// next flushes what is queued, up to MaxBatch entries, and returns their number.
+func (l *lane[Op, Res]) next() int {
 	l.turn <- struct{}{}
 	defer func() { <-l.turn }()
 	l.take()
-	if len(l.taken) == 0 {
-		return false
+	if len(l.taken) > 0 {
+		l.flush(l.deadline())
 	}
-	l.flush(l.deadline())
-	return true
+	return len(l.taken)
 }
 
 // deadline is when a flush that begins now ends.

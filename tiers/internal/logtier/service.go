@@ -162,7 +162,7 @@ func (s *Service) openBatchers(cfg Config) (err error) {
 		return func(ctx context.Context, queued time.Time, f batch.Flight) { s.hooks.Waited(ctx, kind, queued, f) }
 	}
 	noting := cfg.Read
-	noting.Lanes = noteLanes
+	noting.Lanes, noting.Linger = noteLanes, 0
 	s.readLanes, s.appendLanes = cfg.Read.Lanes, cfg.Append.Lanes
 	cfg.Read.Observe, cfg.Append.Observe = observe(Snapshots), observe(Appends)
 	cfg.Read.Lanes *= len(s.Clusters)
