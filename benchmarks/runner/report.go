@@ -32,7 +32,7 @@ func NewReport(rounds int, length time.Duration) Report {
 func (r *Report) Head(title string) string {
 	m := r.Machine
 	return fmt.Sprintf("# %s, %s\n\n%d cores (%s), %.0f GiB, Linux %s, %s. The load generator and all servers share the cores.\n"+
-		"%d interleaved rounds of %.1f s a case, there and back; %.1f minutes in all.\n",
+		"Up to %d interleaved rounds of %.1f s a case, there and back; %.1f minutes in all.\n",
 		title, r.Started.Format("2006-01-02 15:04 MST"), m.CPUs, m.CPU, float64(m.Memory)/(1<<30), m.Kernel, m.Go, r.Rounds, r.Seconds, r.Took/60)
 }
 

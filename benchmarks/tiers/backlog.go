@@ -59,9 +59,13 @@ func (s *system) drain(ctx context.Context) error {
 	if err := s.applied(ctx); err != nil || s.tier < 4 {
 		return err
 	}
-	// A window's edges are written to Cassandra after its offsets are committed. The metric comes after both.
-	return eventually(ctx, "Cassandra has the edges", 40*time.Millisecond, func() (bool, error) {
+	// A window's edges are written to Cassandra after its offsets are committed. The metric comes after both,
+	// but leaves out a window whose edges had to be written again. Redo records are cleared a few seconds later.
+	return eventually(ctx, "Cassandra has the edges", 40*time.Millisecond, func() (done bool, err error) {
 		m, err := s.aggregator.metrics(ctx)
-		return int64(m.sum("likectl_window_events")) >= s.aggregator.due, err
+		if done = int64(m.sum("likectl_window_events")) >= s.aggregator.due; !done && err == nil && m.sum("likectl_window_failures_total") > 0 {
+			err = s.pools[0].QueryRow(ctx, "select not exists(select from likectl_redo where length(redo) > 0)").Scan(&done)
+		}
+		return done, err
 	})
 }

@@ -45,7 +45,7 @@ func (o options) scaled(n int) int { return int(float64(n) * o.scale) }
 func main() {
 	o := options{only: regexp.MustCompile("")}
 	flag.DurationVar(&o.length, "length", 3*time.Second, "how long each case measures in a round")
-	flag.IntVar(&o.rounds, "rounds", 3, "rounds; slow parts have fewer")
+	flag.IntVar(&o.rounds, "rounds", manyRounds, "the most rounds; slow parts have fewer")
 	flag.Func("only", "run the cases whose names match this `regexp`; an optional part runs if the regexp contains its name", func(text string) (err error) {
 		o.only, err = regexp.Compile(text)
 		return err

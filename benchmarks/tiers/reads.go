@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"likectl/benchmarks/runner"
+	"likectl/pkg/config"
 )
 
 // withoutDatabase is the name in Sample.Extra of the answers that no database was asked for.
@@ -20,10 +21,15 @@ func (s *system) read(ctx context.Context, l runner.Load) (runner.Sample, error)
 	return got, err
 }
 
+// pageWarmup is two lives of an entry in the in-process cache: by then it renews what is used.
+const pageWarmup = 2 * config.MaxNearFresh
+
 // steady measures reads in a closed loop after a warm-up. asked is the answers that came from a database, by the metrics.
 func (s *system) steady(ctx context.Context, load runner.Traffic, l runner.Load, asked func(metrics) float64) (got runner.Sample, err error) {
 	warm := l
-	warm.Duration = warmup
+	if warm.Duration = warmup; load == page {
+		warm.Duration = pageWarmup
+	}
 	if _, err := s.read(ctx, warm); err != nil {
 		return got, err
 	}

@@ -22,10 +22,12 @@ func markdown(r *runner.Report, parts []part, o options) string {
 	text := r.Head("The tiers beside each other") + "Counts equalled edges, and edges what was acknowledged, after every round.\n\n    " + command + "\n" + r.Verdicts()
 	for _, p := range parts {
 		text += fmt.Sprintf("\n## %s\n\n%s\n\nRounds: %d. Medians; rates in likes or items, CPU in microseconds for each.\n\n%s",
-			strings.ToUpper(p.name[:1])+p.name[1:], p.about, min(p.rounds, o.rounds), table(p.cases))
+			strings.ToUpper(p.name[:1])+p.name[1:], p.about, min(p.rounds, o.rounds), table(slices.SortedStableFunc(slices.Values(p.cases), bySystem)))
 	}
 	return text
 }
+
+func bySystem(a, b *runner.Case) int { return strings.Compare(a.System, b.System) }
 
 // column is one measure of a table.
 type column struct {

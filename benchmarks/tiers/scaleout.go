@@ -7,24 +7,23 @@ import (
 	"runtime"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"likectl/benchmarks/bench"
 	"likectl/benchmarks/runner"
 )
 
 // backlogEach is how many likes wait in the log for each database.
-const backlogEach = 25_000
+const backlogEach = 75_000
+
+// startQuota is the part of a core with which a database opens the aggregator's connections in time.
+const startQuota = 0.3
 
 func scaledOut(databases int) string { return fmt.Sprint("scale-out to ", databases) }
 
 // scaleOut is tier 3 over 1, 2 and 4 Postgres servers, each too slow to be held up by the machine.
-// It has one round: an aggregator that starts again first rereads the end of the log.
 func (l *lab) scaleOut() part {
-	p := part{name: "scale-out", rounds: 1, timeout: 90 * time.Second, about: fmt.Sprintf(
+	p := part{name: "scale-out", rounds: fewRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Tier 3 over 1, 2 and 4 Postgres servers, each confined to %g of a core. One aggregator applies a backlog of %s likes
-for each server. The rate counts from its first lease until all are applied. The default quota is below a quarter, because
-with four quarters the aggregator, Kafka and Redis would need more than the rest of two cores.`, l.quota, runner.Digits(float64(l.scaled(backlogEach))))}
+for each server. The rate is that between 20 and 90 %% of the backlog, which leaves out the start of the aggregator.
+The default quota is below a quarter, because with four quarters the aggregator, Kafka and Redis would need more than the rest of two cores.`, l.quota, runner.Digits(float64(l.scaled(backlogEach))))}
 	for _, n := range []int{1, 2, 4} {
 		s := l.system(fmt.Sprint("scale", n), 3, nil)
 		s.databases = n
@@ -49,20 +48,21 @@ func (s *system) applyConfined(ctx context.Context, _ time.Duration) (got runner
 	defer func() { err = errors.Join(err, limit(float64(runtime.NumCPU()))) }()
 	for i, pg := range s.pg {
 		s.pids[fmt.Sprint(database, i)] = pg.PID
-		err = errors.Join(err, s.pools[i].Ping(ctx)) // connecting is not part of the work
 	}
+	if err := limit(max(s.quota, startQuota)); err != nil {
+		return got, err
+	}
+	s.aggregator, err = s.serve(ctx, aggregator, "aggregator")
 	if err := errors.Join(err, limit(s.quota)); err != nil {
 		return got, err
 	}
-	meter := runner.NewMeter(false, s.pids)
-	began, err := s.startAggregator(ctx)
-	if err == nil {
-		err = s.applied(ctx)
+	first, err := s.appliedAtLeast(ctx, logged.Done/5)
+	if err != nil {
+		return got, err
 	}
-	got = runner.Sample{Done: logged.Done, Rate: float64(logged.Done) / time.Since(began).Seconds(), CPU: meter.PerLike(logged.Done)}
-	if s.aggregator != nil {
-		got.CPU[aggregator] = runner.PerOne(bench.CPU(s.aggregator.PID()), got.Done)
-	}
+	meter, began := runner.NewMeter(false, s.pids), time.Now()
+	last, err := s.appliedAtLeast(ctx, logged.Done*9/10)
+	got = runner.Sample{Done: last - first, Rate: float64(last-first) / time.Since(began).Seconds(), CPU: meter.PerLike(last - first)}
 	got.CPU[database] = 0
 	for i := range s.pg {
 		got.CPU[database] += got.CPU[fmt.Sprint(database, i)]
@@ -72,20 +72,13 @@ func (s *system) applyConfined(ctx context.Context, _ time.Duration) (got runner
 	return got, err
 }
 
-// startAggregator returns when the aggregator took its first lease, which may be before it listens.
-func (s *system) startAggregator(ctx context.Context) (leased time.Time, err error) {
-	both, ctx := errgroup.WithContext(ctx)
-	both.Go(func() (err error) {
-		s.aggregator, err = s.serve(ctx, aggregator, "aggregator")
-		return err
+// appliedAtLeast returns how many likes the aggregator has applied, once that is at least n. Asking
+// the databases would use their quota.
+func (s *system) appliedAtLeast(ctx context.Context, n int64) (applied int64, err error) {
+	err = eventually(ctx, "the backlog is applied", 50*time.Millisecond, func() (bool, error) {
+		m, err := s.aggregator.metrics(ctx)
+		applied = int64(m.sum("likectl_window_applied_total"))
+		return applied >= n, err
 	})
-	both.Go(func() error {
-		return eventually(ctx, "the aggregator has a lease", 10*time.Millisecond, func() (held bool, err error) {
-			leased = time.Now()
-			err = s.pools[0].QueryRow(ctx, "select exists(select from likectl_log where member is not null)").Scan(&held)
-			return held, err
-		})
-	})
-	err = both.Wait()
-	return leased, err
+	return applied, err
 }

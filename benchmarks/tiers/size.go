@@ -24,14 +24,14 @@ func sized(tier, edges int) string { return fmt.Sprintf("size, tier %d with %d e
 func (l *lab) size() (parts []part) {
 	shared := map[int]*contents{}
 	for _, tier := range sizedTiers {
-		p := part{name: "size", optional: true, rounds: l.rounds, timeout: 15 * time.Minute, about: map[int]string{
+		p := part{name: "size", optional: true, rounds: fewRounds, timeout: 15 * time.Minute, about: map[int]string{
 			1: "Tier 1 under *batch* and *page*, on databases that were filled directly, with equally many likes for each item.\nMemory is the peak of likectl's processes.",
 			3: "Tier 3 on the same databases.",
 			4: "Tier 4 has one round that is as long as all rounds above, because each start scans all edges for the filter.\nThe sum of all counts is checked, and 200 counts one by one. All preloaded likers of an item are in one stripe.",
 		}[tier]}
 		length := l.length
 		if tier == 4 {
-			p.rounds, length = 1, length*time.Duration(l.rounds)
+			p.rounds, length = 1, length*fewRounds
 		}
 		// The large store comes first, so that it is not the one that finds the JVMs warm.
 		for _, n := range []int{l.scaled(manyEdges), l.scaled(fewEdges)} {

@@ -45,7 +45,7 @@ type system struct {
 	api        *instance
 	aggregator *instance // nil below tier 3
 
-	// counted is the last rate at which the likes of a load were counted.
+	// counted is the highest rate at which the likes of a load were counted.
 	counted map[runner.Traffic]float64
 }
 

@@ -24,7 +24,7 @@ func TestOptionalPartsRunOnlyByName(t *testing.T) {
 	}
 	require.NotContains(t, of(""), "optional")
 	require.NotContains(t, of("tier 4"), "optional")
-	require.Equal(t, "loads:\n  tier 1, page\n  tier 2, page\n", of("tier [12], page"))
+	require.Equal(t, "pages:\n  tier 2, page\n  tier 1, page\n", of("tier [12], page"))
 	require.Contains(t, of("size, tier 4"), "size, tier 4 with 10000000 edges, page")
 }
 
@@ -36,8 +36,10 @@ func TestEveryTargetIsReported(t *testing.T) {
 		r.Cases = append(r.Cases, p.cases...)
 	}
 	r.Cases[0].Missing = []string{"round 1: no server"}
-	for _, c := range parts[0].cases {
-		c.Samples = []runner.Sample{{Rate: 1000, CPU: map[string]float64{api: 10, database: 20}}}
+	for _, p := range parts[:3] {
+		for _, c := range p.cases {
+			c.Samples = []runner.Sample{{Rate: 1000, CPU: map[string]float64{api: 10, database: 20}}}
+		}
 	}
 	r.Targets = judge(r.Cases, o)
 	lines := map[string]int{}

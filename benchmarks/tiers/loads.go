@@ -1,0 +1,104 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/runner"
+)
+
+// aroundTier1 orders systems so that each is measured soon before or after tier 1, its reference.
+func aroundTier1(systems []*system) (ordered []*system) {
+	for _, tier := range []int{4, 2, 1, 3, 5} {
+		if tier <= len(systems) {
+			ordered = append(ordered, systems[tier-1])
+		}
+	}
+	return ordered
+}
+
+// pages is warm pages of counts at each tier.
+func (l *lab) pages(systems []*system) part {
+	p := part{name: "pages", rounds: manyRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
+		`Closed loop: 50 counts by GET without a token, from %d connections, after every count has been read and %v of this load.
+There are %s items, of which %d take half of the traffic; all have likes. Tier 5 is one region, without a mirror.
+Scheduled reconciliation is off. The substitute images run Kafka and Cassandra without Java's optimising compiler.`,
+		batches, pageWarmup, runner.Digits(runner.SpreadItems), runner.Popular)}
+	for _, s := range aroundTier1(systems) {
+		p.add(tierName(s.tier), page, s, s.pages)
+	}
+	return p
+}
+
+// likes is likes of many items at the tiers that store them in Postgres, and in durable Redis.
+func (l *lab) likes(systems []*system) part {
+	p := part{name: "likes", rounds: manyRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
+		`Closed loop, on the same items, whose counts are in Redis. *spread*: single likes, from %d connections. *batch*: 50 likes
+a request, from %d connections. Every like is a new user's first, sent with a service token. *Redis always* is a Lua script
+with appendfsync always.
+
+From tier 3 on, the rate and the CPU time include working off the backlog; *accepted_per_s* does not. A run sends only as many
+likes as the tier counts in the length of a run.`, singles, batches)}
+	p.add(redisAlways, runner.Spread, l, l.durableRedis)
+	for _, s := range aroundTier1(systems[:3]) {
+		for _, load := range []runner.Traffic{runner.Spread, batch} {
+			p.add(tierName(s.tier), load, s, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+				if s.counted[load] == 0 { // with -only, no page may have been read
+					if err := s.warmCounts(ctx); err != nil {
+						return runner.Sample{}, err
+					}
+				}
+				return s.flatOut(load)(ctx, d)
+			})
+		}
+	}
+	return p
+}
+
+// otherLoads is the rest of the five loads at each tier, and plain Postgres.
+func (l *lab) otherLoads(systems []*system) part {
+	p := part{name: "other loads", rounds: fewRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
+		`Closed loop. *hot*: single likes of one item. *has*: has_liked for 50 items, with the tokens of %s users who have 20 to 200
+likes each; from tier 4 on for 10 s, in which each user's likes are read once. *healthz* is the route that does nothing.
+*pgbench* inserts the like and updates the counter in one transaction.`, runner.Digits(activeUsers))}
+	// These numbers of clients are the best that benchmarks/peers finds.
+	p.add(pgbench, runner.Hot, l, l.pgbench(runner.Hot, 4))
+	p.add(pgbench, runner.Spread, l, l.pgbench(runner.Spread, 16))
+	for _, s := range systems {
+		name := tierName(s.tier)
+		p.add(name, has, s, s.has)
+		p.add(name, runner.Hot, s, s.flatOut(runner.Hot))
+		if s.tier == 1 {
+			p.add(name, healthz, s, s.healthz)
+		}
+		if s.tier >= 4 {
+			p.add(name, runner.Spread, s, s.flatOut(runner.Spread))
+			p.add(name, batch, s, s.flatOut(batch))
+		}
+	}
+	return p
+}
+
+func (l *lab) pgbench(load runner.Traffic, clients int) measure {
+	return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+		pg, err := use(ctx, l, "peer", baseline.OpenPostgres)
+		if err != nil {
+			return runner.Sample{}, err
+		}
+		s, err := pg.Pgbench(ctx, baseline.TwoStatements(), load, clients, d)
+		s.CPU, s.Extra = map[string]float64{database: s.CPU[runner.Database], runner.Own: s.CPU[runner.Client]}, nil
+		return s, err
+	}
+}
+
+func (l *lab) durableRedis(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	r, err := use(ctx, l, redisAlways, func(ctx context.Context) (*baseline.Redis, error) { return baseline.OpenRedis(ctx, "always") })
+	if err != nil {
+		return runner.Sample{}, err
+	}
+	s, err := r.Direct(ctx, runner.Spread, singles, d)
+	s.CPU = map[string]float64{cache: s.CPU[runner.Database], runner.Own: s.CPU[runner.Own]}
+	return s, err
+}
