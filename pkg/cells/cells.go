@@ -75,7 +75,9 @@ func (c *Cache) Up() bool { return c.guard.Up() }
 // all of them carry an error if the cache is away.
 func (c *Cache) Get(ctx context.Context, keys []store.CellKey) []store.Cell {
 	out := make([]store.Cell, len(keys))
-	if err := c.gets.Read(ctx, keys, out); err != nil {
+	if store.IsRepeated(ctx) { // in a shared round trip, the hint would be lost or apply to others
+		Read(ctx, c.guard, out, func(ctx context.Context) { c.cells.Get(ctx, keys, out) })
+	} else if err := c.gets.Read(ctx, keys, out); err != nil {
 		for i := range out {
 			out[i].Err = err
 		}

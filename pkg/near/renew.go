@@ -9,11 +9,12 @@ import (
 const (
 	// MinRenewal is the usual number of keys from which a renewal saves work.
 	MinRenewal = 64
-	// credit is how many renewals a use earns. With one, a key that is read four times a second
-	// would still expire in one period of 30.
-	credit = 2
-	// renewalBatch keeps a round trip at about a millisecond.
-	renewalBatch = 512
+	// credit is how many renewals a use earns. A miss costs more than that many, and with 50 keys
+	// on a page even rare ones delay many pages.
+	credit = 4
+	// renewalBatch keeps a round trip at a few milliseconds. In a busy process each one waits for
+	// its turn, so with many small ones keys would expire first.
+	renewalBatch = 2048
 	// minRenewalPause bounds the work for a cache whose entries are hardly ever fresh.
 	minRenewalPause = 20 * time.Millisecond
 )

@@ -43,7 +43,7 @@ func TestRenew_KeepsFreshOnlyWhatIsUsed(t *testing.T) {
 		stop()
 		renewing.Wait()
 		require.Len(t, fetched, used)
-		require.Equal(t, 5, fetched[key(0)], "once in 0.85 s, and twice after its last use")
+		require.Equal(t, 7, fetched[key(0)], "once in 0.85 s, and four times after its last use")
 		v, fresh := c.Use(key(0), time.Now())
 		require.Equal(t, value{2, 2}, v)
 		require.False(t, fresh)

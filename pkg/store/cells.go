@@ -48,6 +48,15 @@ type Cell struct {
 // process.
 type MarkID [16]byte
 
+type repeated struct{}
+
+// Repeated returns a context for reads of counters that will be read again soon. [Cells.Get] gives
+// the same answers with it, but may arrange to hear of changes instead of fetching each value.
+func Repeated(ctx context.Context) context.Context { return context.WithValue(ctx, repeated{}, true) }
+
+// IsRepeated says whether the context is from [Repeated].
+func IsRepeated(ctx context.Context) bool { return ctx.Value(repeated{}) != nil }
+
 // Cells is a cache that instances share. A cell holds a value and, beside it under
 // the same expiry, the marks of operations that are going to change it: whoever
 // offers a value for an empty cell must still have the mark there that it placed

@@ -122,6 +122,7 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 
 // renew keeps popular counts fresh from the cache until the context ends.
 func (s *Service) renew(ctx context.Context) {
+	ctx = store.Repeated(ctx)
 	s.counts.Renew(ctx, s.timing.minRenewal, func(keys []store.Key) { s.cached(ctx, keys, make([]near.Answer[count], len(keys))) })
 }
 

@@ -398,6 +398,8 @@ func TestLeastPrivileges(t *testing.T) {
 	require.NoError(t, admin.Client().Do(t.Context(), "hset", s.Key(counter(1)), "v", "spoilt").Err())
 	s.misses(counter(1))
 	s.fill(value(2, 1), counter(1))
+	require.True(t, s.again(counter(1))[0].Present)
+	require.Regexp(t, ` flags=t .* user=least `, direct(t, c.Addrs[0]).ClientList(t.Context()).Val(), "no connection tracks keys")
 	require.NoError(t, s.Ping(t.Context()))
 	_, err = s.Now(t.Context())
 	require.NoError(t, err)

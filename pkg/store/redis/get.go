@@ -46,7 +46,13 @@ func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKe
 	b.split(ctx, s, prefix, keys,
 		func(c *getCell, i int, key string) { c.key, c.edge = key, keys[i].User != 0 },
 		func(i int, err error) { out[i].Err = readErr("cluster", err) })
-	b.run(func(g *group[getCell]) { s.get(ctx, g, out) })
+	b.run(func(g *group[getCell]) {
+		if store.IsRepeated(ctx) {
+			s.getTracked(ctx, g, keys, out)
+		} else {
+			s.get(ctx, g, out)
+		}
+	})
 }
 
 // get reads the cells of one node.

@@ -53,7 +53,8 @@ type node struct {
 	seen       atomic.Pointer[history]
 	// doubt is set by a failed connection: the server may be another one when it
 	// answers again.
-	doubt atomic.Bool
+	doubt   atomic.Bool
+	tracker tracker
 }
 
 // known returns the history to write in, or nil if the node has to be asked.

@@ -125,7 +125,9 @@ func (s *Store) each(ctx context.Context, f func(context.Context, *driver.Client
 }
 
 // Close closes the connections.
-func (s *Store) Close() error { return errors.Join(s.client.Close(), s.sentinels.close()) }
+func (s *Store) Close() error {
+	return errors.Join(s.client.Close(), s.closeTrackers(), s.sentinels.close())
+}
 
 // String names the server, without user and password.
 func (s *Store) String() string { return "redis " + strings.Join(s.cfg.Addrs, ",") }

@@ -113,26 +113,34 @@ func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.
 	})
 }
 
+// view is what the heartbeats say about the cache entries of a group.
+type view struct {
+	believed bool
+	sight
+}
+
 // cached answers what the cache knows, and returns the positions of the others: it is not
 // asked about partitions of which nobody tells it, and does not know what is older than an
 // answer before.
 func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) (missing []int) {
 	ask, at := make([]store.CellKey, 0, len(keys)), make([]int, 0, len(keys))
-	up := s.cache.Up()
+	up, began := s.cache.Up(), time.Now()
+	before, views := make([]sight, 0, len(keys)), map[[2]int]view{}
 	for i, k := range keys {
-		if up && s.believed(s.cluster(k.Item), s.group(k.Item)) {
-			ask, at = append(ask, cellOf(k)), append(at, i)
+		cluster, group := s.cluster(k.Item), s.group(k.Item)
+		v, ok := views[[2]int{cluster, group}]
+		if !ok {
+			v = view{s.believed(cluster, group), s.sightOfCell(cluster, group)}
+			views[[2]int{cluster, group}] = v
+		}
+		if up && v.believed {
+			ask, at, before = append(ask, cellOf(k)), append(at, i), append(before, v.sight)
 		} else {
 			missing = append(missing, i)
 		}
 	}
 	if len(ask) == 0 {
 		return missing
-	}
-	began := time.Now()
-	before := make([]sight, len(ask))
-	for n, i := range at {
-		before[n] = s.sightOfCell(s.cluster(keys[i].Item), s.group(keys[i].Item))
 	}
 	got := s.getCounts(ctx, ask)
 	s.counts.Prefetch(len(at), func(n int) store.Key { return keys[at[n]] })
@@ -150,6 +158,7 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 
 // renew keeps popular counts fresh from the cache until the context ends.
 func (s *Service) renew(ctx context.Context) {
+	ctx = store.Repeated(ctx)
 	s.counts.Renew(ctx, s.timing.minRenewal, func(keys []store.Key) { s.cached(ctx, keys, make([]near.Answer[count], len(keys))) })
 }
 

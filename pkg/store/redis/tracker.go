@@ -1,0 +1,169 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"maps"
+	"sync"
+	"time"
+
+	driver "github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
+	"github.com/redis/go-redis/v9/push"
+
+	"likectl/pkg/store"
+)
+
+const (
+	// maxTracked bounds the counts that are remembered of a node, at about 100 bytes each.
+	maxTracked = 1 << 18
+	// trackedFor is how long they are remembered. Reading them again keeps them from eviction, and
+	// finds those that have expired unnoticed. It is also the pause after a failure.
+	trackedFor = time.Minute
+)
+
+// tracker spares a node the reads of counts that have not changed. It reads them on one connection
+// with CLIENT TRACKING, on which Redis reports the next change of every key that was read. Reports
+// and replies arrive in order, so after any reply, what is still remembered is what Redis holds.
+//
+// The driver's own client-side cache serves neither clusters nor pipelines, and does not wait for reports.
+type tracker struct {
+	mu     sync.Mutex     // the driver calls the handlers within a command, and so under it
+	client *driver.Client // nil before the first read and after a failure
+	until  time.Time      // when to forget everything, or to try again
+	label  string         // of the history that the counts are of
+	seed   maphash.Seed
+	// counts are by the hash of their names. One with no key is being read.
+	counts map[uint64]trackedCount
+}
+
+type trackedCount struct {
+	key store.Key
+	store.CellValue
+}
+
+// getTracked is get for counts that are read again and again.
+func (s *Store) getTracked(ctx context.Context, g *group[getCell], keys []store.CellKey, out []store.Cell) {
+	t := &g.node.tracker
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !s.catchUp(ctx, t, g) {
+		s.get(ctx, g, out)
+		return
+	}
+	counter := func(i int) store.Key { return store.Key{Counter: keys[i].Counter, Item: keys[i].Item} }
+	unknown := 0
+	for n, i := range g.at {
+		if name := t.hash(g.cells[n].key); keys[i].User == 0 {
+			if c := t.counts[name]; c.key == counter(i) {
+				out[i] = store.Cell{CellValue: c.CellValue, Present: true}
+				continue
+			}
+			if len(t.counts) < maxTracked {
+				t.counts[name] = trackedCount{}
+			}
+		}
+		g.at[unknown], g.cells[unknown], g.cells[n] = i, g.cells[n], g.cells[unknown]
+		unknown++
+	}
+	if g.at = g.at[:unknown]; unknown == 0 {
+		return
+	}
+	g.client = t.client
+	s.get(ctx, g, out)
+	for n, i := range g.at {
+		// A change may have been reported after this reply, among the later ones.
+		name := t.hash(g.cells[n].key)
+		if _, unchanged := t.counts[name]; unchanged && out[i].Present {
+			t.counts[name] = trackedCount{counter(i), out[i].CellValue}
+		}
+	}
+}
+
+// catchUp takes in all changes that the node has made, and says whether the tracker can be used.
+func (s *Store) catchUp(ctx context.Context, t *tracker, g *group[getCell]) bool {
+	now := time.Now()
+	if now.After(t.until) {
+		if t.until = now.Add(trackedFor); t.client == nil {
+			t.open(g.client.Options(), s.cfg)
+		}
+		clear(t.counts)
+	}
+	if t.client == nil {
+		return false
+	}
+	p := t.client.Pipeline()
+	info := p.Info(ctx, "replication")
+	probe := p.HGet(ctx, g.cells[0].key, valueField) // a master that is cut off from its cluster refuses only keys
+	_, err := p.Exec(ctx)
+	label, master := parseReplication(info.Val())
+	if !master {
+		s.cfg.Logger.DebugContext(ctx, "redis does not track keys for now, so all counts in use are read every second", "redis", g.node.name, "error", err)
+		_ = t.close() // the connection is of no use
+		return false
+	}
+	if label != t.label {
+		clear(t.counts)
+		t.label = label
+	}
+	return probe.Err() == nil || unlessMissing(probe.Err()) == nil
+}
+
+// open makes the client, which has a single connection.
+func (t *tracker) open(of *driver.Options, c Config) {
+	t.seed, t.counts = maphash.MakeSeed(), map[uint64]trackedCount{}
+	reports := push.NewProcessor()
+	_ = reports.RegisterHandler("invalidate", t, true) // it is the first
+	t.client = driver.NewClient(&driver.Options{
+		Addr: of.Addr, Username: c.Username, Password: c.Password, Dialer: of.Dialer,
+		Protocol: 3, PushNotificationProcessor: reports,
+		OnConnect: func(ctx context.Context, conn *driver.Conn) error {
+			clear(t.counts) // reports were lost with the last connection
+			// The driver falls back to RESP 2, in which tracking is accepted and nothing is reported.
+			if err := conn.Hello(ctx, 3, "", "", "").Err(); err != nil {
+				return err
+			}
+			return conn.Do(ctx, "client", "tracking", "on").Err()
+		},
+		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}, DisableIdentity: true,
+		DialTimeout: of.DialTimeout, DialerRetries: 1, ReadTimeout: c.Timeout, WriteTimeout: c.Timeout, ContextTimeoutEnabled: true,
+		MaxRetries: -1, PoolSize: 1, MaxActiveConns: 1, PipelinePoolSize: -1,
+	})
+}
+
+// HandlePushNotification forgets the keys that a report names. One without keys follows a flush.
+func (t *tracker) HandlePushNotification(_ context.Context, _ push.NotificationHandlerContext, report []any) error {
+	keys, _ := report[len(report)-1].([]any)
+	if len(keys) == 0 {
+		clear(t.counts)
+	}
+	for _, key := range keys {
+		name, _ := key.(string)
+		delete(t.counts, t.hash(name))
+	}
+	return nil
+}
+
+func (t *tracker) hash(name string) uint64 { return maphash.String(t.seed, name) }
+
+func (t *tracker) close() error {
+	client := t.client
+	if t.client, t.counts = nil, nil; client == nil {
+		return nil
+	}
+	return client.Close()
+}
+
+// closeTrackers closes the trackers' connections.
+func (s *Store) closeTrackers() (err error) {
+	s.mu.Lock()
+	nodes := maps.Clone(s.nodes)
+	s.mu.Unlock()
+	for _, n := range nodes {
+		n.tracker.mu.Lock()
+		err = errors.Join(err, n.tracker.close())
+		n.tracker.mu.Unlock()
+	}
+	return err
+}
