@@ -74,6 +74,9 @@ func shipped(tier int) Costs {
 		cpus[3][cassandra], cpus[3][postgres] = cpus[3][postgres], 0
 	}
 	costs := Costs{{kinds[0], cpus[0], measured}}
+	if tier == 5 {
+		costs[0].Basis = "extrapolated from tier 4"
+	}
 	for i := 1; i < len(costs); i++ {
 		costs[i] = Cost{kinds[i], cpus[i], read}
 	}
