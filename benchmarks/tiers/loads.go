@@ -11,7 +11,7 @@ import (
 
 // aroundTier1 orders systems so that each is measured soon before or after tier 1, its reference.
 func aroundTier1(systems []*system) (ordered []*system) {
-	for _, tier := range []int{4, 2, 1, 3, 5} {
+	for _, tier := range []int{2, 4, 1, 5, 3} {
 		if tier <= len(systems) {
 			ordered = append(ordered, systems[tier-1])
 		}
@@ -34,17 +34,18 @@ Scheduled reconciliation is off. The substitute images run Kafka and Cassandra w
 
 // likes is likes of many items at the tiers that store them in Postgres, and in durable Redis.
 func (l *lab) likes(systems []*system) part {
-	p := part{name: "likes", rounds: manyRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
+	p := part{name: "likes", rounds: mostRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop, on the same items, whose counts are in Redis. *spread*: single likes, from %d connections. *batch*: 50 likes
 a request, from %d connections. Every like is a new user's first, sent with a service token. *Redis always* is a Lua script
-with appendfsync always.
+with appendfsync always. The three tiers stay up together, so that runs which are compared follow each other directly.
 
 From tier 3 on, the rate and the CPU time include working off the backlog; *accepted_per_s* does not. A run sends only as many
 likes as the tier counts in the length of a run.`, singles, batches)}
 	p.add(redisAlways, runner.Spread, l, l.durableRedis)
-	for _, s := range aroundTier1(systems[:3]) {
-		for _, load := range []runner.Traffic{runner.Spread, batch} {
-			p.add(tierName(s.tier), load, s, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	all := &together{l, aroundTier1(systems[:3])}
+	for _, load := range []runner.Traffic{runner.Spread, batch} {
+		for _, s := range all.systems {
+			p.add(tierName(s.tier), load, all, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 				if s.counted[load] == 0 { // with -only, no page may have been read
 					if err := s.warmCounts(ctx); err != nil {
 						return runner.Sample{}, err

@@ -6,7 +6,7 @@
 //	go run ./benchmarks/tiers -only 'tier 3, batch' -profile p  # with CPU profiles
 //	go run ./benchmarks/tiers -list                             # the names of the cases
 //
-// Only the servers of the case that is being measured run; all others are frozen. A case that
+// Servers that a case does not need are frozen, except in the part "likes". A case that
 // fails is reported as missing. After writes, counts are compared with edges, and edges with
 // what was acknowledged: one difference, and nothing is published.
 package main
@@ -45,7 +45,7 @@ func (o options) scaled(n int) int { return int(float64(n) * o.scale) }
 func main() {
 	o := options{only: regexp.MustCompile("")}
 	flag.DurationVar(&o.length, "length", 3*time.Second, "how long each case measures in a round")
-	flag.IntVar(&o.rounds, "rounds", manyRounds, "the most rounds; slow parts have fewer")
+	flag.IntVar(&o.rounds, "rounds", mostRounds, "the most rounds; slow parts have fewer")
 	flag.Func("only", "run the cases whose names match this `regexp`; an optional part runs if the regexp contains its name", func(text string) (err error) {
 		o.only, err = regexp.Compile(text)
 		return err

@@ -22,8 +22,8 @@ type part struct {
 	cases   []*runner.Case
 }
 
-// The machine's speed drifts, so quick parts have many rounds.
-const fewRounds, manyRounds = 3, 7
+// The machine's speed drifts, so quick parts have more rounds.
+const fewRounds, manyRounds, mostRounds = 3, 9, 13
 
 // measure is the body of a case.
 type measure = func(ctx context.Context, d time.Duration) (runner.Sample, error)

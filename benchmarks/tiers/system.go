@@ -95,7 +95,11 @@ func (s *system) Enter(ctx context.Context) (err error) {
 }
 
 // Leave stops likectl, checks the counts and freezes the backends.
-func (s *system) Leave(ctx context.Context) (err error) {
+func (s *system) Leave(ctx context.Context) error {
+	return errors.Join(s.end(ctx), s.lab.Leave(ctx))
+}
+
+func (s *system) end(ctx context.Context) (err error) {
 	if s.unchecked && s.api != nil {
 		err = s.check(ctx)
 	}
@@ -107,7 +111,32 @@ func (s *system) Leave(ctx context.Context) (err error) {
 		}
 	}
 	s.pg, s.pools, s.unchecked = nil, nil, s.unchecked && err != nil
-	return errors.Join(err, s.lab.Leave(ctx))
+	return err
+}
+
+// together is the stage of several systems that are up at once.
+type together struct {
+	*lab
+
+	systems []*system
+}
+
+// Enter implements [runner.Stage].
+func (t *together) Enter(ctx context.Context) error {
+	for _, s := range t.systems {
+		if err := s.Enter(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Leave implements [runner.Stage].
+func (t *together) Leave(ctx context.Context) (err error) {
+	for _, s := range t.systems {
+		err = errors.Join(err, s.end(ctx))
+	}
+	return errors.Join(err, t.lab.Leave(ctx))
 }
 
 // apiAlone is a system without its aggregator.
