@@ -16,7 +16,7 @@ type Redis struct {
 	CAFile     string        `mapstructure:"ca_file" doc:"PEM file of the certificate authorities to trust; empty: the system's"`
 	CertFile   string        `mapstructure:"cert_file" doc:"PEM file of a client certificate; empty: none"`
 	KeyFile    string        `mapstructure:"key_file" doc:"PEM file of that certificate's private key"`
-	MaxConns   int           `mapstructure:"max_conns" doc:"connections of this instance to each node"`
+	MaxConns   int           `mapstructure:"max_conns" doc:"connections of this instance to each node, besides one for renewing counts"`
 	Timeout    time.Duration `mapstructure:"timeout" doc:"limit of one round trip; then the read goes to the database"`
 	CounterTTL time.Duration `mapstructure:"counter_ttl" doc:"how long a count is kept without being written, give or take a tenth"`
 	RecentTTL  time.Duration `mapstructure:"recent_ttl" doc:"how long the state of an edge that was written is kept"`

@@ -14,7 +14,7 @@ const (
 	credit = 4
 	// renewalBatch keeps a round trip at a few milliseconds. In a busy process each one waits for
 	// its turn, so with many small ones keys would expire first.
-	renewalBatch = 2048
+	renewalBatch = 1024
 	// minRenewalPause bounds the work for a cache whose entries are hardly ever fresh.
 	minRenewalPause = 20 * time.Millisecond
 )

@@ -34,7 +34,7 @@ type Config struct {
 	// Prefix begins every key. Installations that share a Redis differ in it. It
 	// has no braces, which would put all cells into one slot.
 	Prefix string
-	// MaxConns bounds the connections to each node, 1 or more.
+	// MaxConns bounds the connections to each node, 1 or more. One more may track keys.
 	MaxConns int
 	// Timeout bounds a call, 1 ms or more, whatever it has to wait for.
 	Timeout time.Duration
@@ -107,13 +107,7 @@ func (c Config) dialer() (d *dialer, err error) {
 func (c Config) options(d *dialer) *driver.ClusterOptions {
 	return &driver.ClusterOptions{
 		Addrs: c.Addrs, Username: c.Username, Password: c.Password, Dialer: d.dial,
-		// Not ClientName, which fails the connection where a service has disabled CLIENT.
-		OnConnect: func(ctx context.Context, conn *driver.Conn) error {
-			if err := conn.ClientSetName(ctx, "likectl").Err(); !refused(err) {
-				return err
-			}
-			return nil
-		},
+		OnConnect: setName,
 		// RESP 2: nothing arrives that was not asked for.
 		Protocol:                 2,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
@@ -126,4 +120,12 @@ func (c Config) options(d *dialer) *driver.ClusterOptions {
 		PoolSize: c.MaxConns, MaxActiveConns: c.MaxConns, PipelinePoolSize: -1,
 		ClusterStateReloadInterval: reloadInterval,
 	}
+}
+
+// setName names a connection. The driver's ClientName would fail it where a service has disabled CLIENT.
+func setName(ctx context.Context, conn *driver.Conn) error {
+	if err := conn.ClientSetName(ctx, "likectl").Err(); !refused(err) {
+		return err
+	}
+	return nil
 }

@@ -19,7 +19,7 @@ func (s *Store) Settle() {
 	defer s.mu.Unlock()
 	for _, n := range s.nodes {
 		if h := n.seen.Load(); h != nil {
-			n.seen.Store(&history{label: h.label, since: h.since.Add(-youngFor)})
+			n.seen.Store(&history{label: h.label, since: h.since.Add(-trackedFrom)})
 		}
 	}
 }

@@ -38,19 +38,19 @@ func (s *Store) Get(ctx context.Context, keys []store.CellKey, out []store.Cell)
 }
 
 func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKey, out []store.Cell) {
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	limited, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	clear(out)
 	b := s.gets.Get().(*batch[getCell]) //nolint:forcetypeassert // nothing else is in there
 	defer s.gets.Put(b)
-	b.split(ctx, s, prefix, keys,
+	b.split(limited, s, prefix, keys,
 		func(c *getCell, i int, key string) { c.key, c.edge = key, keys[i].User != 0 },
 		func(i int, err error) { out[i].Err = readErr("cluster", err) })
 	b.run(func(g *group[getCell]) {
 		if store.IsRepeated(ctx) {
 			s.getTracked(ctx, g, keys, out)
 		} else {
-			s.get(ctx, g, out)
+			s.get(limited, g, out)
 		}
 	})
 }

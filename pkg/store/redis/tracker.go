@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"hash/maphash"
@@ -19,8 +20,13 @@ const (
 	// maxTracked bounds the counts that are remembered of a node, at about 100 bytes each.
 	maxTracked = 1 << 18
 	// trackedFor is how long they are remembered. Reading them again keeps them from eviction, and
-	// finds those that have expired unnoticed. It is also the pause after a failure.
+	// finds those that have expired unnoticed. After a failure, tracking resumes within this time.
 	trackedFor = time.Minute
+	// trackedFrom is the age from which a history is tracked. Before, a value may be wrong until it
+	// expires, and Redis reports an expiry only when it happens to notice it.
+	trackedFrom = youngFor + youngTTL + time.Second
+	// maxIdle ends the tracker of a node that is no longer read, such as a former master.
+	maxIdle = 10 * time.Minute
 )
 
 // tracker spares a node the reads of counts that have not changed. It reads them on one connection
@@ -32,7 +38,8 @@ type tracker struct {
 	mu     sync.Mutex     // the driver calls the handlers within a command, and so under it
 	client *driver.Client // nil before the first read and after a failure
 	until  time.Time      // when to forget everything, or to try again
-	label  string         // of the history that the counts are of
+	idle   *time.Timer
+	label  string // of the history that the counts are of
 	seed   maphash.Seed
 	// counts are by the hash of their names. One with no key is being read.
 	counts map[uint64]trackedCount
@@ -48,7 +55,10 @@ func (s *Store) getTracked(ctx context.Context, g *group[getCell], keys []store.
 	t := &g.node.tracker
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !s.catchUp(ctx, t, g) {
+	usable := s.catchUp(ctx, t, g)
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer cancel()
+	if !usable {
 		s.get(ctx, g, out)
 		return
 	}
@@ -93,26 +103,33 @@ func (s *Store) catchUp(ctx context.Context, t *tracker, g *group[getCell]) bool
 	if t.client == nil {
 		return false
 	}
+	t.idle.Reset(maxIdle)
+	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout) // the connection may have to be opened
+	defer cancel()
 	p := t.client.Pipeline()
 	info := p.Info(ctx, "replication")
 	probe := p.HGet(ctx, g.cells[0].key, valueField) // a master that is cut off from its cluster refuses only keys
 	_, err := p.Exec(ctx)
-	label, master := parseReplication(info.Val())
-	if !master {
+	var h *history
+	if info.Val() != "" {
+		h = g.node.observe(info.Val(), now)
+	}
+	if h == nil {
 		s.cfg.Logger.DebugContext(ctx, "redis does not track keys for now, so all counts in use are read every second", "redis", g.node.name, "error", err)
 		_ = t.close() // the connection is of no use
 		return false
 	}
-	if label != t.label {
+	if h.label != t.label {
 		clear(t.counts)
-		t.label = label
+		t.label = h.label
 	}
-	return probe.Err() == nil || unlessMissing(probe.Err()) == nil
+	return now.Sub(h.since) >= trackedFrom && (probe.Err() == nil || unlessMissing(probe.Err()) == nil)
 }
 
 // open makes the client, which has a single connection.
 func (t *tracker) open(of *driver.Options, c Config) {
 	t.seed, t.counts = maphash.MakeSeed(), map[uint64]trackedCount{}
+	t.idle = time.AfterFunc(maxIdle, func() { _ = t.end() }) // nobody could act on the error
 	reports := push.NewProcessor()
 	_ = reports.RegisterHandler("invalidate", t, true) // it is the first
 	t.client = driver.NewClient(&driver.Options{
@@ -124,10 +141,10 @@ func (t *tracker) open(of *driver.Options, c Config) {
 			if err := conn.Hello(ctx, 3, "", "", "").Err(); err != nil {
 				return err
 			}
-			return conn.Do(ctx, "client", "tracking", "on").Err()
+			return cmp.Or(conn.Do(ctx, "client", "tracking", "on").Err(), setName(ctx, conn))
 		},
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}, DisableIdentity: true,
-		DialTimeout: of.DialTimeout, DialerRetries: 1, ReadTimeout: c.Timeout, WriteTimeout: c.Timeout, ContextTimeoutEnabled: true,
+		DialTimeout: of.DialTimeout, DialerRetries: 1, ReadTimeout: of.DialTimeout, WriteTimeout: of.DialTimeout, ContextTimeoutEnabled: true,
 		MaxRetries: -1, PoolSize: 1, MaxActiveConns: 1, PipelinePoolSize: -1,
 	})
 }
@@ -152,7 +169,15 @@ func (t *tracker) close() error {
 	if t.client, t.counts = nil, nil; client == nil {
 		return nil
 	}
+	t.idle.Stop()
 	return client.Close()
+}
+
+// end is close for callers without the lock.
+func (t *tracker) end() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.close()
 }
 
 // closeTrackers closes the trackers' connections.
@@ -161,9 +186,7 @@ func (s *Store) closeTrackers() (err error) {
 	nodes := maps.Clone(s.nodes)
 	s.mu.Unlock()
 	for _, n := range nodes {
-		n.tracker.mu.Lock()
-		err = errors.Join(err, n.tracker.close())
-		n.tracker.mu.Unlock()
+		err = errors.Join(err, n.tracker.end())
 	}
 	return err
 }

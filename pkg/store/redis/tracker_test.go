@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -43,7 +44,7 @@ func TestRepeatedReadsFetchOnlyWhatHasChanged(t *testing.T) {
 		"a removal":  {func() { server.Del(ctx, s.Key(keys[5])) }, 1},
 		"a flush":    {func() { server.FlushAll(ctx) }, 100},
 		"no reports": {func() { server.ClientKillByFilter(ctx, "type", "normal"); server.Del(ctx, s.Key(keys[5])) }, 100},
-		"a history":  {func() { server.Do(ctx, "debug", "change-repl-id") }, 100},
+		"a history":  {func() { server.Do(ctx, "debug", "change-repl-id"); s.get(keys...); s.Settle() }, 100},
 	} {
 		require.NoError(t, server.FlushAll(ctx).Err())
 		s.get(keys...) // learns the history
@@ -57,9 +58,14 @@ func TestRepeatedReadsFetchOnlyWhatHasChanged(t *testing.T) {
 		require.Equal(t, s.get(keys...), got, name)
 	}
 
+	require.NoError(t, server.Do(ctx, "debug", "set-active-expire", "0").Err())
+	require.NoError(t, server.Do(ctx, "debug", "change-repl-id").Err())
 	s.get(keys...)
-	s.Settle()
 	s.fill(value(3, 7), keys...)
+	eventually(t, 20*time.Second, func() bool { return !s.again(keys...)[99].Present }, "a value of a young history outlives its short time")
+
+	s.Settle()
+	s.fill(value(4, 7), keys...)
 	require.True(t, s.again(keys...)[99].Present)
 	require.NoError(t, server.Do(ctx, "acl", "setuser", "default", "-hget").Err())
 	require.Error(t, s.again(keys...)[99].Err, "a node that refuses keys, as when its cluster is down")
