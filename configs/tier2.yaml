@@ -36,7 +36,7 @@ redis:
     master: ""
     username: ""
     password: ""
-  # Connections of this instance to each node.
+  # Connections of this instance to each node, besides one for renewing counts.
   max_conns: 32
   # Limit of one round trip; then the read goes to the database.
   timeout: 50ms

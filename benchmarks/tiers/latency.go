@@ -34,7 +34,7 @@ const comfortable = 0.7
 
 // latency is the open-loop cases.
 func (l *lab) latency(systems []*system) part {
-	p := part{name: "open loop", rounds: fewRounds, timeout: time.Minute, about: `Poisson arrivals; latency counts from when a request was due, and includes the generator's own lateness.
+	p := part{name: "open loop", rounds: 1, timeout: time.Minute, about: `Poisson arrivals; latency counts from when a request was due, and includes the generator's own lateness.
 For *spread* and single counts (*count*), the knee is the highest rate whose P99 meets the tier's limit, found in four short
 runs by bisection below the closed-loop rate. The row is a run at 70 % of it, or at the lowest rate if there is no knee.
 For *batch* the knee is the closed-loop rate, and *counted* is the time from a response until Postgres has the like in its count.`}
