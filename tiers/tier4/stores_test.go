@@ -33,6 +33,32 @@ func TestStores(t *testing.T) {
 	t.Run("Postgres", func(t *testing.T) { storetest.RunCounts(t, p.stores.Databases[0]) })
 }
 
+// Items share statements, which also find rows that were not asked for.
+func TestEdgesOfManyItemsAreKeptApart(t *testing.T) {
+	t.Parallel()
+	p := &process{}
+	p.openStores(t, newConfig(t))
+	defer func() { require.NoError(t, p.close(t.Context())) }()
+	var stored []store.SlotEdge
+	var asked []likes.Edge
+	var want []likes.Register
+	for n := range int64(2 * 2 * 25 * 20) {
+		item := likes.Item{Type: []likes.ItemType{1, 2}[n/2%2], ID: likes.ItemID(1 + n/4%25)}
+		r := store.SlotEdge{Edge: likes.Edge{Counter: []likes.Counter{likes.Likes, likes.Saves}[n%2], Item: item, User: likes.UserID(1 + n/100)}}
+		if n%3 > 0 {
+			r.Register = likes.Register{Liked: n%5 > 0, Clock: likes.Clock(n), LikedAt: time.Unix(n, 0).UTC()}
+			stored = append(stored, r)
+		}
+		if n%7 > 2 {
+			asked, want = append(asked, r.Edge), append(want, r.Register)
+		}
+	}
+	require.NoError(t, p.stores.Registers.Put(t.Context(), stored))
+	got := make([]likes.Register, len(asked))
+	require.NoError(t, p.stores.Registers.Get(t.Context(), asked, got))
+	require.Equal(t, want, got)
+}
+
 func TestLikersByTime(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

@@ -132,6 +132,10 @@ func (c Config) connect(keyspace string) (*gocql.Session, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.open(cluster)
+}
+
+func (c Config) open(cluster *gocql.ClusterConfig) (*gocql.Session, error) {
 	s, err := cluster.CreateSession()
 	if err == nil {
 		return s, nil

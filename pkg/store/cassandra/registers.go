@@ -37,10 +37,9 @@ func itemArgs(k store.Key, more ...any) []any {
 }
 
 // get reads edges with one statement for each group.
-func (s *Store) get(ctx context.Context, edges []likes.Edge, groups [][]int, out []likes.Register, statement func([]int) (string, []any)) error {
+func (s *Store) get(ctx context.Context, edges []likes.Edge, groups [][]int, out []likes.Register, statement func(*gocql.Session, []int) *gocql.Query) error {
 	return s.do(ctx, "read edges", likes.ErrUnavailable, len(groups), func(ctx context.Context, on *gocql.Session, g int) error {
-		cql, args := statement(groups[g])
-		rs, err := collect(on.Query(cql, args...).WithContext(ctx).Iter())
+		rs, err := collect(statement(on, groups[g]).WithContext(ctx).Iter())
 		for _, i := range groups[g] {
 			out[i] = likes.Register{}
 			if at := slices.IndexFunc(rs, func(r store.SlotEdge) bool { return r.Edge == edges[i] }); at >= 0 {
@@ -51,16 +50,28 @@ func (s *Store) get(ctx context.Context, edges []likes.Edge, groups [][]int, out
 	})
 }
 
-// Get implements [store.Registers].
+// Get implements [store.Registers]. A statement for several items asks each for all of their users,
+// and the rows that nobody wanted are ignored.
 func (s *Store) Get(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
-	groups := byPartition(len(edges), perStatement, func(i int) stripe { return s.stripeOf(edges[i]) })
-	return s.get(ctx, edges, groups, out, func(group []int) (string, []any) {
-		users := make([]int64, len(group))
+	type common struct {
+		stripe
+		node *gocql.HostInfo
+	}
+	groups := share(byPartition(len(edges), perStatement, func(i int) stripe { return s.stripeOf(edges[i]) }), func(i int) common {
+		of := s.stripeOf(edges[i])
+		node := s.nodeOf(of.routingKey())
+		of.Item.ID = 0
+		return common{of, node}
+	})
+	return s.get(ctx, edges, groups, out, func(on *gocql.Session, group []int) *gocql.Query {
+		items, users := make([]int64, len(group)), make([]int64, len(group))
 		for n, i := range group {
-			users[n] = int64(edges[i].User)
+			items[n], users[n] = int64(edges[i].Item.ID), int64(edges[i].User)
 		}
 		of := s.stripeOf(edges[group[0]])
-		return registerColumns + "item_likes" + ofItem + " AND stripe = ? AND user_id IN ?", itemArgs(of.Key, of.n, users)
+		// Without paging, Cassandra reads the partitions at the same time.
+		return on.Query(registerColumns+"item_likes WHERE counter = ? AND item_type = ? AND item_id IN ? AND stripe = ? AND user_id IN ?",
+			int16(of.Counter), int16(of.Item.Type), slices.Compact(items), of.n, users).RoutingKey(of.routingKey()).PageSize(0)
 	})
 }
 
@@ -71,17 +82,17 @@ func (s *Store) GetOfUser(ctx context.Context, c likes.Counter, user likes.UserI
 		edges[i] = likes.Edge{Counter: c, Item: item, User: user}
 	}
 	groups := byPartition(len(items), perStatement, func(i int) likes.ItemType { return items[i].Type })
-	return s.get(ctx, edges, groups, out, func(group []int) (string, []any) {
+	return s.get(ctx, edges, groups, out, func(on *gocql.Session, group []int) *gocql.Query {
 		ids := make([]int64, len(group))
 		for n, i := range group {
 			ids[n] = int64(items[i].ID)
 		}
-		return registerColumns + "user_likes" + ofUser + " AND item_type = ? AND item_id IN ?", []any{int64(user), int16(c), int16(items[group[0]].Type), ids}
+		return on.Query(registerColumns+"user_likes"+ofUser+" AND item_type = ? AND item_id IN ?", int64(user), int16(c), int16(items[group[0]].Type), ids)
 	})
 }
 
-// Put implements [store.Registers]. Rows of one partition go in one unlogged batch, which is a
-// single write to its replicas.
+// Put implements [store.Registers]. It sends unlogged batches, in which the rows of one partition are
+// a single write to its replicas.
 func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 	old, err := s.previous(ctx, rs)
 	if err != nil {
@@ -90,6 +101,8 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 	live := slices.DeleteFunc(slices.Clone(rs), func(r store.SlotEdge) bool { return r.Clock == store.Gone })
 	items := byPartition(len(rs), perStatement, func(i int) stripe { return s.stripeOf(rs[i].Edge) })
 	users := byPartition(len(live), perStatement, func(i int) likes.UserID { return live[i].User })
+	items = share(items, func(i int) *gocql.HostInfo { return s.nodeOf(s.stripeOf(rs[i].Edge).routingKey()) })
+	users = share(users, func(i int) *gocql.HostInfo { return s.nodeOf(userRoutingKey(live[i].User)) })
 	return s.do(ctx, "write edges", likes.ErrUncertain, len(items)+len(users), func(ctx context.Context, on *gocql.Session, g int) error {
 		batch := on.NewBatch(gocql.UnloggedBatch).WithContext(ctx)
 		if g < len(items) {

@@ -15,14 +15,15 @@ import (
 	"likectl/pkg/store"
 )
 
-// inFlight is how many statements one call has under way.
-const inFlight = 64
+// inFlight is how many statements one call has under way, each of up to sharedPartitions.
+const inFlight = 32
 
 // Store is the edges in one keyspace.
 type Store struct {
 	cfg     Config
-	session atomic.Pointer[gocql.Session] // nil: not connected
-	byTime  atomic.Bool                   // the keyspace has latestTable
+	session atomic.Pointer[gocql.Session]             // nil: not connected
+	policy  atomic.Pointer[gocql.HostSelectionPolicy] // of the session
+	byTime  atomic.Bool                               // the keyspace has latestTable
 	dialing sync.Mutex
 	closed  bool // under dialing
 }
@@ -94,10 +95,15 @@ func (s *Store) dial(ctx context.Context, old *gocql.Session) error {
 		}
 		s.byTime.Store(found.byTime)
 	}
-	session, err := s.cfg.connect(s.cfg.Keyspace)
+	cluster, err := s.cfg.cluster(s.cfg.Keyspace)
 	if err != nil {
 		return err
 	}
+	session, err := s.cfg.open(cluster)
+	if err != nil {
+		return err
+	}
+	s.policy.Store(&cluster.PoolConfig.HostSelectionPolicy)
 	if s.session.Store(session); old != nil {
 		old.Close()
 	}

@@ -1,0 +1,63 @@
+package cassandra
+
+import (
+	"encoding/binary"
+
+	"github.com/gocql/gocql"
+
+	"likectl/pkg/likes"
+)
+
+// A request costs Cassandra more than a row does, and most likes are alone in their partitions. So
+// small partitions share a request, if one node has them all: it then forwards no more than it would
+// for separate requests.
+
+// The limits of a shared request. Cassandra warns of a batch with over 10 partitions or 5 KiB.
+const sharedPartitions, sharedRows = 10, 24
+
+// routingKey is the partition key in Cassandra's encoding: each column is its length, its value and a zero.
+//
+//nolint:gosec // the bits are the numbers
+func (p stripe) routingKey() []byte {
+	b := binary.BigEndian.AppendUint16(append(make([]byte, 0, 26), 0, 2), uint16(p.Counter))
+	b = binary.BigEndian.AppendUint16(append(b, 0, 0, 2), uint16(p.Item.Type))
+	b = binary.BigEndian.AppendUint64(append(b, 0, 0, 8), uint64(p.Item.ID))
+	return append(binary.BigEndian.AppendUint16(append(b, 0, 0, 2), uint16(p.n)), 0)
+}
+
+func userRoutingKey(user likes.UserID) []byte {
+	return binary.BigEndian.AppendUint64(nil, uint64(user)) //nolint:gosec // the bits are the number
+}
+
+// nodeOf returns the node that the driver would ask for a partition, or nil. Any node gives the
+// right answer, so it does not matter if that has changed by then.
+func (s *Store) nodeOf(routingKey []byte) *gocql.HostInfo {
+	on, policy := s.session.Load(), s.policy.Load()
+	if on == nil || policy == nil {
+		return nil
+	}
+	q := on.Query("").RoutingKey(routingKey)
+	defer q.Release()
+	if picked := (*policy).Pick(q)(); picked != nil {
+		return picked.Info()
+	}
+	return nil
+}
+
+// share joins groups of [byPartition] whose first positions have the same key, within the limits.
+func share[K comparable](groups [][]int, key func(int) K) (requests [][]int) {
+	if len(groups) < 2 {
+		return groups
+	}
+	type request struct{ at, partitions int }
+	open := map[K]request{}
+	for _, g := range groups {
+		k := key(g[0])
+		r, ok := open[k]
+		if !ok || r.partitions == sharedPartitions || len(requests[r.at])+len(g) > sharedRows {
+			r, requests = request{at: len(requests)}, append(requests, nil)
+		}
+		requests[r.at], open[k] = append(requests[r.at], g...), request{r.at, r.partitions + 1}
+	}
+	return requests
+}
