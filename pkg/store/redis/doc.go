@@ -5,8 +5,8 @@
 // # One key per cell
 //
 // A cell is one hash: field v is its value, and each mark is a field beside it.
-// So value and marks expire together and are evicted together, every script
-// touches one key, and no call can span the slots of a cluster. See [store.Cells]
+// So value and marks expire together and are evicted together, and no call
+// has to span the slots of a cluster. See [store.Cells]
 // for what the marks are for and codec.go for the text of a value.
 //
 //	Get   INFO replication, then HGET (counters) or HGETALL (edges)
@@ -18,8 +18,8 @@
 // The driver's cluster client knows which node has which slot. Keys are grouped
 // by that here and sent as one pipeline to each node, because the driver's own
 // pipelines send what was refused again and again, which is for the caller to
-// decide: there is a database to ask instead. The one repetition is that of a
-// script that a node does not know (it was promoted, restarted or flushed); put.lua
+// decide: there is a database to ask instead. Only a script is repeated, if a node
+// does not know it or refuses it for several keys; put.lua
 // does no harm twice. What is answered MOVED, or not at all, fails for the caller
 // and has the state of the cluster read again at once, so that the next call is
 // right.

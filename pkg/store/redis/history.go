@@ -53,8 +53,10 @@ type node struct {
 	seen       atomic.Pointer[history]
 	// doubt is set by a failed connection: the server may be another one when it
 	// answers again.
-	doubt   atomic.Bool
-	tracker tracker
+	doubt atomic.Bool
+	// oneKeyUntil is the Unix time before which it gets no script with several keys.
+	oneKeyUntil atomic.Int64
+	tracker     tracker
 }
 
 // known returns the history to write in, or nil if the node has to be asked.

@@ -1,64 +1,67 @@
--- Offers a value to the cell KEYS[1] and takes a mark away.
--- ARGV: 1 field of the mark, empty without one; 2 label of the history; 3 text of
--- the value; 4 milliseconds to keep a cell that was empty; 5 'note' to fill an empty
--- cell without a mark, and to keep a cell that is written for as long again; 6 '1' if it
--- is an unlike.
--- Values and marks with another label do not exist. Doing all of it twice is the
--- same as once.
-local cell, mark, label, new = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
+-- Offers a value to each of the cache entries KEYS, and removes a lease from them.
+-- ARGV: 1 field of the lease, empty without one; 2 label of the history; 3 'note' to fill an
+-- empty entry without a lease, and to renew the expiry of one that is written. Then for each
+-- key: the text of the value, milliseconds to keep an entry that was empty, '1' for an unlike.
+-- Values and leases with another label do not exist. Doing all of it twice is the same as once.
+local mark, label, note = ARGV[1], ARGV[2], ARGV[3] == 'note'
+local call, try, sub = redis.call, redis.pcall, string.sub
 
-local old = redis.pcall('HGET', cell, 'v')
-if type(old) == 'table' then -- the key is no hash
-  redis.call('DEL', cell)
-  return 1
+-- A full Redis that evicts nothing refuses new values but not removals.
+local function set(cell, new)
+  local r = try('HSET', cell, 'v', new)
+  return not (type(r) == 'table' and r.err)
 end
 
-if old and #old > 44 and string.sub(old, 1, 12) == label then
-  -- Of two values with one version the one that is there stays: the other may have been
-  -- read before something put the count right, which tier 3's versions do not show.
-  -- But of an edge's operations with one clock the unlike wins.
-  local is, was = string.sub(new, 13, 44), string.sub(old, 13, 44)
-  local newer = is > was or (is == was and ARGV[6] == '1' and new ~= old)
-  if newer or not string.find(old, '[^0-9a-f]') then -- text that is no value does not win
-    -- The cell ends when it would have: a value that is written all the time is
-    -- read from the database once in its time, and marks that nobody takes away,
-    -- because a put was lost, go with it.
-    if newer then
-      local r = redis.pcall('HSET', cell, 'v', new)
-      if type(r) == 'table' and r.err then
-        -- A full Redis that evicts nothing refuses new values but not removals,
-        -- and a missing cell is never wrong.
-        redis.call('DEL', cell)
-        return 1
+-- put returns false if the entry has to be removed: a missing one is never wrong.
+local function put(cell, new, ttl, unlike)
+  local old = try('HGET', cell, 'v')
+  if type(old) == 'table' then return false end -- the key is no hash
+
+  if old and #old > 44 and sub(old, 1, 12) == label then
+    -- Of two values with one version the one that is there stays: the other may have been
+    -- read before something put the count right, which tier 3's versions do not show.
+    -- But of an edge's operations with one clock the unlike wins.
+    local is, was = sub(new, 13, 44), sub(old, 13, 44)
+    local newer = is > was or (is == was and unlike and new ~= old)
+    if newer or not string.find(old, '[^0-9a-f]') then -- text that is no value does not win
+      -- The entry keeps its expiry: a value that is written all the time is read from the
+      -- database once in that time, and leases whose put was lost go with it.
+      if newer then
+        if not set(cell, new) then return false end
+        if note then call('PEXPIRE', cell, ttl) end
       end
-      if ARGV[5] == 'note' then redis.call('PEXPIRE', cell, ARGV[4]) end
+      return true
     end
-    if mark ~= '' then redis.call('HDEL', cell, mark) end
-    return 1
   end
+
+  if note then -- such entries never have leases
+    return set(cell, new) and call('PEXPIRE', cell, ttl)
+  end
+  if mark == '' then return false end
+  local fields, mine = call('HGETALL', cell), false
+  for i = 1, #fields, 2 do
+    if fields[i] == mark and fields[i + 1] == label then mine = true end
+  end
+  if not (mine and set(cell, new)) then return false end
+  call('PEXPIRE', cell, ttl)
+  for i = 1, #fields, 2 do
+    if fields[i] ~= 'v' and fields[i + 1] ~= label then
+      call('HDEL', cell, fields[i])
+    end
+  end
+  return true
 end
 
-local mine = ARGV[5] == 'note'
-if mark == '' and not mine then
-  redis.call('DEL', cell)
-  return 1
+-- Removals come last: after its first write, a script is no longer held to maxmemory.
+local kept = {}
+for i, cell in ipairs(KEYS) do
+  kept[i] = put(cell, ARGV[3 * i + 1], ARGV[3 * i + 2], ARGV[3 * i + 3] == '1')
 end
-local fields = redis.call('HGETALL', cell)
-for i = 1, #fields, 2 do
-  if fields[i] == mark and fields[i + 1] == label then mine = true end
-end
-if mine then
-  local r = redis.pcall('HSET', cell, 'v', new)
-  mine = not (type(r) == 'table' and r.err)
-end
-if not mine then
-  redis.call('DEL', cell)
-  return 1
-end
-redis.call('PEXPIRE', cell, ARGV[4])
-for i = 1, #fields, 2 do
-  if fields[i] == mark or (fields[i] ~= 'v' and fields[i + 1] ~= label) then
-    redis.call('HDEL', cell, fields[i])
+for i, cell in ipairs(KEYS) do
+  if not kept[i] then
+    call('DEL', cell)
+  elseif mark ~= '' then
+    call('HDEL', cell, mark)
   end
 end
 return 1

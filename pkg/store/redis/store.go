@@ -68,7 +68,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	s.client.OnNewNode(func(n *driver.Client) { n.AddHook(singleHook{client: n, alone: len(c.Addrs) == 1}) })
 	s.gets.New = func() any { return &batch[getCell]{fresh: s.newGet} }
 	s.marks.New = func() any { return &batch[markCell]{fresh: s.newMark} }
-	s.puts.New = func() any { return &batch[putCell]{fresh: s.newPut} }
+	s.puts.New = func() any { return &batch[putCell]{fresh: func() *putCell { return new(putCell) }} }
 	s.drops.New = func() any { return &batch[dropCell]{fresh: s.newDrop} }
 	switch err := s.start(ctx); {
 	case err == nil:

@@ -21,12 +21,12 @@ func (s cells) again(keys ...store.CellKey) []store.Cell {
 	return out
 }
 
-// hgets returns how many HGETs a server has run during f.
-func hgets(t *testing.T, server *driver.Client, f func()) (n int) {
+// runs returns how often a server has run a command during f.
+func runs(t *testing.T, server *driver.Client, command string, f func()) (n int) {
 	t.Helper()
 	require.NoError(t, server.ConfigResetStat(t.Context()).Err())
 	f()
-	_, calls, _ := strings.Cut(server.Info(t.Context(), "commandstats").Val(), "cmdstat_hget:calls=")
+	_, calls, _ := strings.Cut(server.Info(t.Context(), "commandstats").Val(), "cmdstat_"+command+":calls=")
 	_, err := fmt.Sscanf(calls, "%d", &n)
 	require.NoError(t, err)
 	return n
@@ -54,7 +54,7 @@ func TestRepeatedReadsFetchOnlyWhatHasChanged(t *testing.T) {
 		c.change()
 		var got []store.Cell
 		const probe = 1
-		require.Equal(t, c.fetched+probe, hgets(t, server, func() { got = s.again(keys...) }), name)
+		require.Equal(t, c.fetched+probe, runs(t, server, "hget", func() { got = s.again(keys...) }), name)
 		require.Equal(t, s.get(keys...), got, name)
 	}
 

@@ -2,7 +2,6 @@ package redis
 
 import (
 	"context"
-	"math/rand/v2"
 	"time"
 
 	driver "github.com/redis/go-redis/v9"
@@ -73,109 +72,6 @@ func (s *Store) mark(ctx context.Context, g *group[markCell], out []error) {
 		}
 	}
 	s.remove(ctx, g.client, spoilt)
-}
-
-// putCell offers one value.
-type putCell struct {
-	key, field, label, text string
-	how                     string // "note", or empty for an offer
-	ttl                     int64  // milliseconds
-	unlike                  bool
-	long                    time.Duration
-	run                     *driver.IntCmd
-}
-
-func (s *Store) newPut() *putCell {
-	c := new(putCell)
-	c.run = driver.NewIntCmd(s.base, "evalsha", s.sha, 1, &c.key, &c.field, &c.label, &c.text, &c.ttl, &c.how, &c.unlike)
-	return c
-}
-
-// Put implements [store.Cells].
-func (s *Store) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, values []store.CellValue, out []error) {
-	field := ""
-	if id != (store.MarkID{}) {
-		field = markField(id)
-	}
-	s.putCells(ctx, s.cfg.Prefix, "", field, keys, values, out)
-}
-
-func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []store.CellKey, values []store.CellValue, out []error) {
-	clear(out)
-	for _, v := range values {
-		if v.Epoch < 0 || v.Version < 0 {
-			fill(out, likes.Errorf(likes.ErrInvalid, "put cache entries in %s: epoch %d and version %d do not order, want 0 or more", s, v.Epoch, v.Version))
-			return
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
-	defer cancel()
-	b := s.puts.Get().(*batch[putCell]) //nolint:forcetypeassert // nothing else is in there
-	defer s.puts.Put(b)
-	b.split(ctx, s, prefix, keys,
-		func(c *putCell, i int, key string) {
-			c.key, c.field, c.how, c.long = key, field, how, s.cfg.RecentTTL
-			c.unlike = keys[i].User != 0 && values[i].N == 0
-			if keys[i].User == 0 {
-				c.long = s.cfg.CounterTTL
-			}
-		},
-		func(i int, err error) { out[i] = writeErr("put", "cluster", err) })
-	b.run(func(g *group[putCell]) { s.put(ctx, g, values, out) })
-}
-
-// put writes the cells of one node.
-func (s *Store) put(ctx context.Context, g *group[putCell], values []store.CellValue, out []error) {
-	h, err := s.history(ctx, g.client, g.node)
-	if err != nil {
-		s.failAll(ctx, "put", g.node, g.at, out, err)
-		return
-	}
-	for _, i := range g.at {
-		g.text = appendValue(g.text, h.label, values[i])
-		g.ends = append(g.ends, len(g.text))
-	}
-	all, from, young := string(g.text), 0, h.young(time.Now())
-	for n, end := range g.ends {
-		c := g.cells[n]
-		c.label, c.text, from = h.label, all[from:end], end
-		c.ttl = ttl(c.long, young).Milliseconds()
-		g.cmds = append(g.cmds, c.run)
-	}
-	g.exec(ctx)
-	s.again(ctx, g)
-	var errs shared
-	for n, i := range g.at {
-		if err := g.cells[n].run.Err(); err != nil {
-			out[i] = s.writeFailed(ctx, "put", g.node, err, &errs)
-		}
-	}
-}
-
-// again gives the node the script if it did not know it, and repeats what failed
-// for that.
-func (s *Store) again(ctx context.Context, g *group[putCell]) {
-	g.cmds = g.cmds[:0]
-	for _, c := range g.cells[:len(g.at)] {
-		if err := c.run.Err(); err != nil && noScript(err) {
-			if len(g.cmds) == 0 {
-				g.cmds = append(g.cmds, driver.NewStringCmd(ctx, "script", "load", putScript))
-			}
-			g.cmds = append(g.cmds, c.run)
-		}
-	}
-	if len(g.cmds) > 0 {
-		g.exec(ctx)
-	}
-}
-
-// ttl returns how long to keep a value, give or take a tenth, so that what was
-// filled together does not end together.
-func ttl(long time.Duration, young bool) time.Duration {
-	if young {
-		return youngTTL
-	}
-	return long - long/10 + rand.N(long/5) //nolint:gosec // jitter needs no secrecy
 }
 
 // history returns what to label writes to a node with.

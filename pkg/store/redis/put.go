@@ -1,0 +1,140 @@
+package redis
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	driver "github.com/redis/go-redis/v9"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// keysPerScript is how many entries one call of put.lua writes, where the server allows several.
+// Starting a script costs Redis nearly as much as writing an entry does.
+const keysPerScript = 64
+
+// putCell offers one value.
+type putCell struct {
+	key, field, label, text string
+	how                     string // "note", or empty for an offer
+	ttl                     int64  // milliseconds
+	unlike                  bool
+	long                    time.Duration
+	err                     error
+}
+
+// Put implements [store.Cells].
+func (s *Store) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, values []store.CellValue, out []error) {
+	field := ""
+	if id != (store.MarkID{}) {
+		field = markField(id)
+	}
+	s.putCells(ctx, s.cfg.Prefix, "", field, keys, values, out)
+}
+
+func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []store.CellKey, values []store.CellValue, out []error) {
+	clear(out)
+	for _, v := range values {
+		if v.Epoch < 0 || v.Version < 0 {
+			fill(out, likes.Errorf(likes.ErrInvalid, "put cache entries in %s: epoch %d and version %d do not order, want 0 or more", s, v.Epoch, v.Version))
+			return
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer cancel()
+	b := s.puts.Get().(*batch[putCell]) //nolint:forcetypeassert // nothing else is in there
+	defer s.puts.Put(b)
+	b.split(ctx, s, prefix, keys,
+		func(c *putCell, i int, key string) {
+			c.key, c.field, c.how, c.long = key, field, how, s.cfg.RecentTTL
+			c.unlike = keys[i].User != 0 && values[i].N == 0
+			if keys[i].User == 0 {
+				c.long = s.cfg.CounterTTL
+			}
+		},
+		func(i int, err error) { out[i] = writeErr("put", "cluster", err) })
+	b.run(func(g *group[putCell]) { s.put(ctx, g, values, out) })
+}
+
+// put writes the cells of one node.
+func (s *Store) put(ctx context.Context, g *group[putCell], values []store.CellValue, out []error) {
+	h, err := s.history(ctx, g.client, g.node)
+	if err != nil {
+		s.failAll(ctx, "put", g.node, g.at, out, err)
+		return
+	}
+	for _, i := range g.at {
+		g.text = appendValue(g.text, h.label, values[i])
+		g.ends = append(g.ends, len(g.text))
+	}
+	all, from, young := string(g.text), 0, h.young(time.Now())
+	for n, end := range g.ends {
+		c := g.cells[n]
+		c.label, c.text, from = h.label, all[from:end], end
+		c.ttl = ttl(c.long, young).Milliseconds()
+	}
+	s.runPuts(ctx, g)
+	var errs shared
+	for n, i := range g.at {
+		if err := g.cells[n].err; err != nil {
+			out[i] = s.writeFailed(ctx, "put", g.node, err, &errs)
+		}
+	}
+}
+
+// runPuts runs the script for a group's entries. A cluster refuses keys of several slots in one script,
+// and so do proxies that do not call themselves a cluster. Such a node gets one key at a time for a minute:
+// the refusal may also have been a passing one.
+func (s *Store) runPuts(ctx context.Context, g *group[putCell]) {
+	if len(g.at) == 1 || time.Now().Unix() < g.node.oneKeyUntil.Load() {
+		s.runScripts(ctx, g, 1)
+	} else if s.runScripts(ctx, g, keysPerScript) {
+		g.node.oneKeyUntil.Store(time.Now().Add(time.Minute).Unix())
+		s.runScripts(ctx, g, 1)
+	}
+}
+
+// runScripts sets each entry's err, and says whether the node refused any. It sends the script to a node that lacks it.
+func (s *Store) runScripts(ctx context.Context, g *group[putCell], keys int) (anyRefused bool) {
+	cells := g.cells[:len(g.at)]
+	g.cmds = g.cmds[:0]
+	for some := range slices.Chunk(cells, keys) {
+		g.cmds = append(g.cmds, s.putCommand(ctx, some))
+	}
+	g.exec(ctx)
+	scripts := g.cmds
+	if slices.ContainsFunc(scripts, func(c driver.Cmder) bool { return c.Err() != nil && noScript(c.Err()) }) {
+		g.cmds = append([]driver.Cmder{driver.NewStringCmd(ctx, "script", "load", putScript)}, scripts...)
+		g.exec(ctx)
+	}
+	for i, c := range cells {
+		c.err = scripts[i/keys].Err()
+		anyRefused = anyRefused || c.err != nil && refused(c.err)
+	}
+	return anyRefused
+}
+
+// putCommand passes pointers, which become arguments without an allocation.
+func (s *Store) putCommand(ctx context.Context, cells []*putCell) driver.Cmder {
+	args := append(make([]any, 0, 6+4*len(cells)), "evalsha", &s.sha, len(cells))
+	for _, c := range cells {
+		args = append(args, &c.key)
+	}
+	args = append(args, &cells[0].field, &cells[0].label, &cells[0].how)
+	for _, c := range cells {
+		args = append(args, &c.text, &c.ttl, &c.unlike)
+	}
+	return driver.NewIntCmd(ctx, args...)
+}
+
+// ttl returns how long to keep a value, give or take a tenth, so that what was
+// filled together does not end together.
+func ttl(long time.Duration, young bool) time.Duration {
+	if young {
+		return youngTTL
+	}
+	return long - long/10 + rand.N(long/5) //nolint:gosec // jitter needs no secrecy
+}

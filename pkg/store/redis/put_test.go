@@ -1,0 +1,30 @@
+package redis_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/store"
+	containers "likectl/testcontainers"
+)
+
+func TestOneScriptWritesManyEntries(t *testing.T) {
+	addr := containers.StartRedis(t).Addr()
+	s, server, keys := settled(t, config(addr)), direct(t, addr), counters(100)
+	s.fill(value(1, 7), keys[1:]...)
+	require.NoError(t, server.ScriptFlush(t.Context()).Err())
+	s.put(store.MarkID{}, value(500, 9), keys[50:52]...) // a lost script is no reason to send keys one by one
+
+	values, errs := make([]store.CellValue, len(keys)), make([]error, len(keys))
+	for i := range values {
+		values[i] = value(int64(2+i), int64(i))
+	}
+	require.Equal(t, 2, runs(t, server, "evalsha", func() { s.Put(t.Context(), store.MarkID{}, keys, values, errs) }))
+	require.Equal(t, make([]error, len(keys)), errs)
+	s.misses(keys[0])
+	values[50], values[51] = value(500, 9), value(500, 9)
+	for i := 1; i < len(keys); i++ {
+		s.holds(values[i], keys[i])
+	}
+}
