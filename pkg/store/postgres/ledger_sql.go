@@ -73,36 +73,23 @@ select p, e, n, u from likectl_lease($1::text, $2::bigint::int, $3::text, $4::bi
 	progressSQL = `
 select partition, epoch, next, unpublished, coalesce(member, ''), coalesce(until, 'epoch') from likectl_log where topic = $1::text order by partition`
 
-	// Every like waits for this, so each counter and offset is read once, and only rows that exist
-	// are returned. The first column says what a row is, and the second its position, from 1, or its
-	// partition. The epoch is read in the snapshot, and not taken from the connection: a rewind may have
-	// raised it since. A user who is announced to be merged counts as erased, and the condition on begun_at
-	// is always true: see insertSQL. $11 has the partition of each edge whose counter is not among $6 to $8, else
-	// -1: if that edge exists, its count and offset come with it.
+	// Every like waits for this, and much of its cost is starting the plan, so it is one pass over the
+	// edges. It returns the first, and those that exist, are erased or want something: $7 is 1 for the count,
+	// and 2 for the offset too. An edge that exists gets both. The epoch is read in the snapshot, and not taken
+	// from the connection: a rewind may have raised it since. A user who is announced to be merged counts as
+	// erased, and the condition on begun_at is always true: see insertSQL.
 	edgesAtSQL = `
-select 0::smallint, 0::bigint, epoch, false, null::timestamptz, null::bigint, null::bigint from likectl_meta where id
-union all
-select 1::smallint, n, e.clock, e.liked, e.liked_at,
-	case when i.p >= 0 then (select count from counters where counter = i.c and item_type = i.t and item_id = i.id) end,
-	case when i.p >= 0 then (select next from likectl_log where topic = $1::text and partition = i.p) end
+select n, (select epoch from likectl_meta where id), e.clock, e.liked, e.liked_at, g.erased,
+	case when wants > 0 or e.clock is not null then coalesce((select count from counters where counter = i.c and item_type = i.t and item_id = i.id), 0) end,
+	case when wants > 1 or e.clock is not null then (select next from likectl_log where topic = $1::text and partition = i.p) end
 from (select unnest($2::smallint[]) as c, unnest($3::smallint[]) as t, unnest($4::bigint[]) as id, unnest($5::bigint[]) as u,
-	unnest($11::smallint[]) as p, generate_series(1::bigint, cardinality($5::bigint[])) as n) i
+	unnest($6::smallint[]) as p, unnest($7::smallint[]) as wants, generate_series(1::bigint, cardinality($5::bigint[])) as n) i
+left join lateral (
+	select liked, clock, liked_at from edges where counter = i.c and item_type = i.t and item_id = i.id and user_id = i.u offset 0) e on true
 cross join lateral (
-	select liked, clock, liked_at from edges where counter = i.c and item_type = i.t and item_id = i.id and user_id = i.u offset 0) e
-union all
-select 2::smallint, n, k.count, false, null, null, null
-from (select unnest($6::smallint[]) as c, unnest($7::smallint[]) as t, unnest($8::bigint[]) as id,
-	generate_series(1::bigint, cardinality($8::bigint[])) as n) i
-cross join lateral (select count from counters where counter = i.c and item_type = i.t and item_id = i.id offset 0) k
-union all
-select 3::smallint, p, l.next, false, null, null, null
-from (select unnest($9::smallint[]) as p) i
-cross join lateral (select next from likectl_log where topic = $1::text and partition = i.p offset 0) l
-union all
-select 4::smallint, n, 0, false, null, null, null
-from (select unnest($10::uuid[]) as h, generate_series(1::bigint, cardinality($10::uuid[])) as n) i
-cross join lateral (select from erasures where user_hash = i.h and begun_at >= '-infinity' offset 0) g
-where exists (select from erasures)`
+	select case when exists (select from erasures) then (
+		select true from erasures where user_hash = ($8::uuid[])[i.n] and begun_at >= '-infinity') end as erased offset 0) g
+where n = 1 or wants > 0 or e.clock is not null or g.erased`
 
 	countsAtSQL = `
 select n, k.count, l.next, (select epoch from likectl_meta where id)
