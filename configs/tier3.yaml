@@ -64,5 +64,6 @@ aggregate:
   # Lease TTL: how long a dead aggregator's partitions wait for another one.
   life: 2s
   # Concurrent transactions per database and instance, and operations in each.
-  lanes: 2
+  # Add lanes if the lag grows while the database has idle cores.
+  lanes: 1
   max_events: 4096

@@ -34,15 +34,12 @@ func appending(b config.Batch) batch.Config {
 }
 
 // reading bounds the reads before an append. At tier 3 they are one statement, much of whose cost is the
-// same for any size, so there are fewer and larger ones. They linger for about the time of an append.
+// same for any size, so there are fewer and larger ones.
 func reading(b config.Batch, stripes int) batch.Config {
-	if stripes > 0 {
-		return batching(b)
+	if stripes == 0 {
+		b.Lanes, b.MaxBatch, b.MaxQueue = (b.Lanes+1)/2, 2*b.MaxBatch, 2*b.MaxQueue
 	}
-	b.Lanes, b.MaxBatch, b.MaxQueue = (b.Lanes+1)/2, 2*b.MaxBatch, 2*b.MaxQueue
-	c := batching(b)
-	c.Linger = 5 * time.Millisecond
-	return c
+	return batching(b)
 }
 
 // startTier3 starts what the roles ask for. It needs no backend to be up.

@@ -50,10 +50,10 @@ type Config struct {
 	// commit. The caller cannot leave before, so it is for flush functions that return when
 	// their context ends.
 	Lead bool
-	// Linger, if set, is the least time between the starts of two flushes of a busy lane: one that
-	// has flushed many operations while more, but not a full batch, have arrived. It is for
+	// Linger, if set, returns the least time between the starts of two flushes of a busy lane: one that
+	// has flushed the operations of many calls, and has no full batch waiting. It is for
 	// flushes that are much quicker than what their callers do next, and so would stay small.
-	Linger time.Duration
+	Linger func(calls int) time.Duration
 	// Observe, if set, is called by Do before it returns, once for every flush
 	// that answered operations of it: with its context, when they were queued,
 	// and the flush. Flushes that the caller did not wait for are left out.

@@ -87,20 +87,20 @@ func TestABatchIsWhatArrivedWhileTheLastWasInFlight(t *testing.T) {
 }
 
 func TestOnlyABusyLaneLingers(t *testing.T) {
-	const linger, flush = 5 * time.Millisecond, time.Millisecond
+	const flush = time.Millisecond
 	for name, c := range map[string]struct {
-		first, meanwhile int
-		want             time.Duration // until those that arrived meanwhile are flushed
+		calls, size, meanwhile int
+		want                   time.Duration // until those that arrived meanwhile are flushed
 	}{
-		"busy":             {50, 1, linger},
-		"a small flush":    {5, 1, flush},
-		"a full batch":     {50, roomy.MaxBatch, flush},
-		"a caller in turn": {50, 0, flush},
+		"busy":           {20, 1, 1, 5 * time.Millisecond},
+		"few calls":      {10, 1, 1, flush},
+		"one large call": {1, 50, 1, flush},
+		"a full batch":   {20, 1, roomy.MaxBatch, flush},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubbletest.Run(t, func(t *testing.T) {
 				cfg, began := roomy, time.Now()
-				cfg.Linger = linger
+				cfg.Linger = func(calls int) time.Duration { return time.Duration(calls) * time.Millisecond / 4 }
 				var starts []time.Duration
 				b, err := batch.Start(cfg, func(context.Context, int, []int, []int) error {
 					starts = append(starts, time.Since(began))
@@ -109,13 +109,15 @@ func TestOnlyABusyLaneLingers(t *testing.T) {
 				})
 				require.NoError(t, err)
 				do := func(n int) { b.Do(t.Context(), make([]int, n), make([]int, n), make([]batch.Answer[int], n)) }
-				go do(c.first)
-				if synctest.Wait(); c.meanwhile == 0 {
-					time.Sleep(flush)
-					synctest.Wait()
+				go do(1) // the calls gather behind it
+				synctest.Wait()
+				for range c.calls {
+					go do(c.size)
 				}
-				do(max(c.meanwhile, 1))
-				require.Equal(t, []time.Duration{0, c.want}, starts)
+				time.Sleep(flush)
+				synctest.Wait()
+				do(c.meanwhile)
+				require.Equal(t, []time.Duration{0, flush, flush + c.want}, starts)
 				require.NoError(t, b.Close(t.Context()))
 			})
 		})

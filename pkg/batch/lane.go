@@ -98,8 +98,8 @@ func (l *lane[Op, Res]) refusal(n int) error {
 func (l *lane[Op, Res]) run() {
 	for {
 		began := time.Now()
-		if n := l.next(); n > 0 {
-			l.linger(began, n)
+		if calls := l.next(); calls > 0 {
+			l.linger(began, calls)
 			continue
 		}
 		select {
@@ -113,20 +113,18 @@ func (l *lane[Op, Res]) run() {
 	}
 }
 
-// minBusy is the size of a flush from which a lane may linger.
+// minBusy is the number of calls in a flush from which a lane may linger.
 const minBusy = 16
 
-// linger lets the next batch grow after a flush of n entries; see [Config.Linger].
-func (l *lane[Op, Res]) linger(began time.Time, n int) {
+// linger lets the next batch grow after a flush; see [Config.Linger].
+func (l *lane[Op, Res]) linger(began time.Time, calls int) {
 	cfg := &l.batcher.cfg
-	if cfg.Linger <= 0 || n < minBusy {
+	if cfg.Linger == nil || calls < minBusy || l.queued() >= cfg.MaxBatch {
 		return
 	}
-	if waiting := l.queued(); waiting > 0 && waiting < cfg.MaxBatch {
-		select {
-		case <-time.After(cfg.Linger - time.Since(began)):
-		case <-l.batcher.stop:
-		}
+	select {
+	case <-time.After(cfg.Linger(calls) - time.Since(began)):
+	case <-l.batcher.stop:
 	}
 }
 
@@ -136,15 +134,20 @@ func (l *lane[Op, Res]) queued() int {
 	return len(l.queue)
 }
 
-// next flushes what is queued, up to MaxBatch entries, and returns their number.
-func (l *lane[Op, Res]) next() int {
+// next flushes what is queued, up to MaxBatch entries, and returns of how many calls they were.
+func (l *lane[Op, Res]) next() (calls int) {
 	l.turn <- struct{}{}
 	defer func() { <-l.turn }()
 	l.take()
-	if len(l.taken) > 0 {
+	for i, e := range l.taken {
+		if i == 0 || e.call != l.taken[i-1].call {
+			calls++
+		}
+	}
+	if calls > 0 {
 		l.flush(l.deadline())
 	}
-	return len(l.taken)
+	return calls
 }
 
 // deadline is when a flush that begins now ends.

@@ -75,6 +75,7 @@ type Service struct {
 	snapshots   []snapshots // of each lane
 	appends     *batch.Batcher[record, place]
 	appendLanes int
+	appendTook  atomic.Int64 // the last request to the log, as a time.Duration
 	notes       *batch.Batcher[note, struct{}]
 
 	counts       *near.Cache[store.Key, count]
@@ -162,7 +163,10 @@ func (s *Service) openBatchers(cfg Config) (err error) {
 		return func(ctx context.Context, queued time.Time, f batch.Flight) { s.hooks.Waited(ctx, kind, queued, f) }
 	}
 	noting := cfg.Read
-	noting.Lanes, noting.Linger = noteLanes, 0
+	noting.Lanes = noteLanes
+	if s.Stripes == 0 { // else the reads may wait for Cassandra, and grow by themselves
+		cfg.Read.Linger = s.readLinger
+	}
 	s.readLanes, s.appendLanes = cfg.Read.Lanes, cfg.Append.Lanes
 	cfg.Read.Observe, cfg.Append.Observe = observe(Snapshots), observe(Appends)
 	cfg.Read.Lanes *= len(s.Clusters)
