@@ -56,34 +56,47 @@ type Rounds struct {
 	// Timeout bounds one case, and each of Enter and Leave.
 	Timeout  time.Duration
 	Progress io.Writer
+	// Stay keeps a stage up from one round to the next, so it is checked only when another one follows.
+	Stay bool
+}
+
+// turn is a case in a round.
+type turn struct {
+	*Case
+
+	round int
 }
 
 // Run runs all cases N times, there and back, so that whatever drifts on the machine meets both
 // ends. A case that fails is noted in its Missing. The error is ErrWrong or that of the context.
 func (r Rounds) Run(ctx context.Context, cases []*Case) error {
 	order := slices.Clone(cases)
+	rest := make([]turn, 0, r.N*len(cases))
 	for round := range r.N {
-		for rest := order; len(rest) > 0; {
-			n := 1
-			for n < len(rest) && rest[0].Stage != nil && rest[n].Stage == rest[0].Stage {
-				n++
-			}
-			if err := r.visit(ctx, round, rest[:n]); err != nil {
-				return err
-			}
-			rest = rest[n:]
+		for _, c := range order {
+			rest = append(rest, turn{c, round})
 		}
 		slices.Reverse(order)
+	}
+	for len(rest) > 0 {
+		n := 1
+		for n < len(rest) && rest[0].Stage != nil && rest[n].Stage == rest[0].Stage && (r.Stay || rest[n].round == rest[0].round) {
+			n++
+		}
+		if err := r.visit(ctx, rest[:n]); err != nil {
+			return err
+		}
+		rest = rest[n:]
 	}
 	return nil
 }
 
-// visit runs the cases of one stage once.
-func (r Rounds) visit(ctx context.Context, round int, cases []*Case) error {
+// visit enters a stage, runs its cases and leaves it.
+func (r Rounds) visit(ctx context.Context, cases []turn) error {
 	stage, samples, errs := cases[0].Stage, make([]Sample, len(cases)), make([]error, len(cases))
 	began := time.Now()
-	say := func(c *Case, text string) {
-		_, _ = fmt.Fprintf(r.Progress, "%d/%d %5.1f s  %-38s %s\n", round+1, r.N, time.Since(began).Seconds(), c.Name(), text)
+	say := func(c turn, text string) {
+		_, _ = fmt.Fprintf(r.Progress, "%d/%d %5.1f s  %-38s %s\n", c.round+1, r.N, time.Since(began).Seconds(), c.Name(), text)
 		began = time.Now()
 	}
 	var staged error
@@ -113,9 +126,9 @@ func (r Rounds) visit(ctx context.Context, round int, cases []*Case) error {
 			return fmt.Errorf("%s: %w", c.Name(), err)
 		case err != nil:
 			say(c, "MISSING: "+err.Error())
-			c.Missing = append(c.Missing, fmt.Sprintf("round %d: %.300s", round+1, strings.Join(strings.Fields(err.Error()), " ")))
+			c.Missing = append(c.Missing, fmt.Sprintf("round %d: %.300s", c.round+1, strings.Join(strings.Fields(err.Error()), " ")))
 		default:
-			samples[i].Round = round
+			samples[i].Round = c.round
 			c.Samples = append(c.Samples, samples[i])
 		}
 	}

@@ -48,6 +48,16 @@ func TestACaseThatFailsIsMissingAndTheRestRun(t *testing.T) {
 	}
 }
 
+func TestAStageThatStaysIsEnteredOnce(t *testing.T) {
+	var steps string
+	s, works, rounds := &stage{steps: &steps}, func() error { return nil }, twoRounds
+	rounds.Stay = true
+	cases := []*Case{s.with("a", works), s.with("b", works)}
+	require.NoError(t, rounds.Run(t.Context(), cases))
+	require.Equal(t, "(abba)", steps)
+	require.Equal(t, []Sample{{Round: 0, Rate: 1}, {Round: 1, Rate: 1}}, cases[1].Samples)
+}
+
 func TestWrongCountsEndTheRun(t *testing.T) {
 	var steps string
 	s := &stage{steps: &steps, leave: Account{Edges: 3, Counted: 4}.Settle(3, 0)}

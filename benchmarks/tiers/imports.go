@@ -36,7 +36,7 @@ func lines(n int) runner.Traffic { return runner.Traffic(fmt.Sprint(n, " lines")
 
 // imports is `likectl import` into empty stores.
 func (l *lab) imports() part {
-	p := part{name: "import", rounds: fewRounds, timeout: 150 * time.Second, about: "`likectl import` of a CSV file into an empty store, from start to exit. " +
+	p := part{name: "import", rounds: someRounds, timeout: 150 * time.Second, about: "`likectl import` of a CSV file into an empty store, from start to exit. " +
 		"The likes are those of *spread*, in random order.\nCOPY gets the same likes in the same order, in binary, and their counts; the tables and indexes are likectl's."}
 	few, many := l.scaled(fewLines), l.scaled(manyLines)
 	for _, n := range []int{few, many} {

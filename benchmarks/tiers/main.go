@@ -6,7 +6,7 @@
 //	go run ./benchmarks/tiers -only 'tier 3, batch' -profile p  # with CPU profiles
 //	go run ./benchmarks/tiers -list                             # the names of the cases
 //
-// Servers that a case does not need are frozen, except in the part "likes". A case that
+// Servers that a case does not need are frozen, except in the parts "likes" and "size". A case that
 // fails is reported as missing. After writes, counts are compared with edges, and edges with
 // what was acknowledged: one difference, and nothing is published.
 package main
@@ -89,7 +89,7 @@ func run(ctx context.Context, o options) (err error) {
 	}
 	for _, p := range parts {
 		fmt.Fprintf(os.Stderr, "== %s, after %.0f s\n", p.name, time.Since(r.Started).Seconds())
-		rounds := runner.Rounds{N: min(p.rounds, o.rounds), Length: o.length, Timeout: p.timeout, Progress: os.Stderr}
+		rounds := runner.Rounds{N: min(p.rounds, o.rounds), Length: o.length, Timeout: p.timeout, Progress: os.Stderr, Stay: p.stay}
 		if err := rounds.Run(ctx, p.cases); err != nil {
 			return fmt.Errorf("nothing is published: %w", err)
 		}

@@ -16,6 +16,8 @@ type part struct {
 	name, about string
 	// optional parts are too slow for the default run.
 	optional bool
+	// stay is [runner.Rounds.Stay].
+	stay bool
 	// rounds is the most that it has.
 	rounds  int
 	timeout time.Duration
@@ -23,7 +25,7 @@ type part struct {
 }
 
 // The machine's speed drifts, so quick parts have more rounds.
-const fewRounds, manyRounds, mostRounds = 3, 9, 13
+const fewRounds, someRounds, manyRounds, mostRounds = 3, 5, 9, 13
 
 // measure is the body of a case.
 type measure = func(ctx context.Context, d time.Duration) (runner.Sample, error)

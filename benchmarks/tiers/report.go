@@ -19,7 +19,7 @@ func markdown(r *runner.Report, parts []part, o options) string {
 		}
 		command += " " + arg
 	}
-	text := r.Head("The tiers beside each other") + "Counts equalled edges, and edges what was acknowledged, after every round.\n\n    " + command + "\n" + r.Verdicts()
+	text := r.Head("The tiers beside each other") + "Counts equalled edges, and edges what was acknowledged, whenever a system was stopped.\n\n    " + command + "\n" + r.Verdicts()
 	for _, p := range parts {
 		text += fmt.Sprintf("\n## %s\n\n%s\n\nRounds: %d. Medians; rates in likes or items, CPU in microseconds for each.\n\n%s",
 			strings.ToUpper(p.name[:1])+p.name[1:], p.about, min(p.rounds, o.rounds), table(slices.SortedStableFunc(slices.Values(p.cases), bySystem)))

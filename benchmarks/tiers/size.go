@@ -22,26 +22,34 @@ func sized(tier, edges int) string { return fmt.Sprintf("size, tier %d with %d e
 
 // size is whether cost, latency and memory stay flat as the stores grow. It has a part for each tier.
 func (l *lab) size() (parts []part) {
-	shared := map[int]*contents{}
+	var shared *contents
 	for _, tier := range sizedTiers {
-		p := part{name: "size", optional: true, rounds: fewRounds, timeout: 15 * time.Minute, about: map[int]string{
-			1: "Tier 1 under *batch* and *page*, on databases that were filled directly, with equally many likes for each item.\nMemory is the peak of likectl's processes.",
-			3: "Tier 3 on the same databases.",
-			4: "Tier 4 has one round that is as long as all rounds above, because each start scans all edges for the filter.\nThe sum of all counts is checked, and 200 counts one by one. All preloaded likers of an item are in one stripe.",
+		p := part{name: "size", optional: true, stay: true, rounds: manyRounds, timeout: 15 * time.Minute, about: map[int]string{
+			1: "Tier 1 under *batch* and *page*, on databases that were filled directly, with equally many likes for each item.\n" +
+				"Both sizes stay up for all rounds, and keep the likes that they are sent. Batches run for half a round, so that the small store stays small.\n" +
+				"Memory is the peak of likectl's processes.",
+			3: "Tier 3, on the same large database and a new small one.",
+			4: "Tier 4, with two keyspaces on one Cassandra, and batches of a whole round.\n" +
+				"The sum of all counts is checked, and 200 counts one by one. All preloaded likers of an item are in one stripe.",
 		}[tier]}
-		length := l.length
-		if tier == 4 {
-			p.rounds, length = 1, length*fewRounds
-		}
-		// The large store comes first, so that it is not the one that finds the JVMs warm.
-		for _, n := range []int{l.scaled(manyEdges), l.scaled(fewEdges)} {
+		both, sizes := &together{lab: l}, []int{l.scaled(manyEdges), l.scaled(fewEdges)}
+		for _, n := range sizes {
 			s := l.system(fmt.Sprintf("size%d_%d", tier, n), tier, evenLikes(n))
-			if s.large = true; tier == 3 {
-				s.contents = shared[n]
-			}
-			shared[n] = s.contents
-			p.add(sized(tier, n), batch, s, s.withMemory(s.flatOut(batch), length))
-			p.add(sized(tier, n), page, s, s.withMemory(s.pages, length))
+			s.large, both.systems = true, append(both.systems, s)
+		}
+		if tier == 3 {
+			both.systems[0].contents = shared
+		}
+		shared = both.systems[0].contents
+		length := l.length
+		if tier < 4 {
+			length = max(time.Second, length/2)
+		}
+		for i, s := range both.systems {
+			p.add(sized(tier, sizes[i]), page, both, s.withMemory(s.pages, l.length))
+		}
+		for i, s := range both.systems {
+			p.add(sized(tier, sizes[i]), batch, both, s.withMemory(s.flatOut(batch), length))
 		}
 		parts = append(parts, p)
 	}
