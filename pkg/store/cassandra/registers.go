@@ -57,7 +57,7 @@ func (s *Store) Get(ctx context.Context, edges []likes.Edge, out []likes.Registe
 		stripe
 		node *gocql.HostInfo
 	}
-	groups := share(byPartition(len(edges), perStatement, func(i int) stripe { return s.stripeOf(edges[i]) }), func(i int) common {
+	groups := share(byPartition(len(edges), perStatement, func(i int) stripe { return s.stripeOf(edges[i]) }), sharedPartitions, func(i int) common {
 		of := s.stripeOf(edges[i])
 		node := s.nodeOf(of.routingKey())
 		of.Item.ID = 0
@@ -101,8 +101,10 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 	live := slices.DeleteFunc(slices.Clone(rs), func(r store.SlotEdge) bool { return r.Clock == store.Gone })
 	items := byPartition(len(rs), perStatement, func(i int) stripe { return s.stripeOf(rs[i].Edge) })
 	users := byPartition(len(live), perStatement, func(i int) likes.UserID { return live[i].User })
-	items = share(items, func(i int) *gocql.HostInfo { return s.nodeOf(s.stripeOf(rs[i].Edge).routingKey()) })
-	users = share(users, func(i int) *gocql.HostInfo { return s.nodeOf(userRoutingKey(live[i].User)) })
+	// Only writes that would otherwise queue here are joined: those under way together share a sync of the commit log.
+	each := min((len(items)+len(users)+inFlight-1)/inFlight, sharedPartitions)
+	items = share(items, each, func(i int) *gocql.HostInfo { return s.nodeOf(s.stripeOf(rs[i].Edge).routingKey()) })
+	users = share(users, each, func(i int) *gocql.HostInfo { return s.nodeOf(userRoutingKey(live[i].User)) })
 	return s.do(ctx, "write edges", likes.ErrUncertain, len(items)+len(users), func(ctx context.Context, on *gocql.Session, g int) error {
 		batch := on.NewBatch(gocql.UnloggedBatch).WithContext(ctx)
 		if g < len(items) {

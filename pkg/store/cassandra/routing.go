@@ -44,9 +44,9 @@ func (s *Store) nodeOf(routingKey []byte) *gocql.HostInfo {
 	return nil
 }
 
-// share joins groups of [byPartition] whose first positions have the same key, within the limits.
-func share[K comparable](groups [][]int, key func(int) K) (requests [][]int) {
-	if len(groups) < 2 {
+// share joins groups of [byPartition] whose first positions have the same key, up to so many partitions.
+func share[K comparable](groups [][]int, partitions int, key func(int) K) (requests [][]int) {
+	if len(groups) < 2 || partitions < 2 {
 		return groups
 	}
 	type request struct{ at, partitions int }
@@ -54,7 +54,7 @@ func share[K comparable](groups [][]int, key func(int) K) (requests [][]int) {
 	for _, g := range groups {
 		k := key(g[0])
 		r, ok := open[k]
-		if !ok || r.partitions == sharedPartitions || len(requests[r.at])+len(g) > sharedRows {
+		if !ok || r.partitions == partitions || len(requests[r.at])+len(g) > sharedRows {
 			r, requests = request{at: len(requests)}, append(requests, nil)
 		}
 		requests[r.at], open[k] = append(requests[r.at], g...), request{r.at, r.partitions + 1}

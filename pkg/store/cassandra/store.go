@@ -16,7 +16,7 @@ import (
 )
 
 // inFlight is how many statements one call has under way, each of up to sharedPartitions.
-const inFlight = 32
+const inFlight = 128
 
 // Store is the edges in one keyspace.
 type Store struct {
