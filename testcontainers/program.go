@@ -62,6 +62,9 @@ func OpenCassandra(ctx context.Context, long bool) (*Cassandra, error) {
 	}
 	env := cassandraOnHost("127.0.0.1", ports[0], ports[1], ports[2])
 	env["MAX_HEAP_SIZE"], env["CASSANDRA_TIER"] = "2G", "1"
+	// Cassandra's defaults for this heap. With the small ones of the substitute image it would compact all the time.
+	env["JVM_EXTRA_OPTS"] += " -Dcassandra.settings.memtable_heap_space=512MiB -Dcassandra.settings.memtable_offheap_space=512MiB" +
+		" -Dcassandra.settings.key_cache_size=100MiB"
 	if long {
 		env["CASSANDRA_TIER"] = "4"
 	}
