@@ -47,3 +47,6 @@ func ParseValue(text string) (string, store.CellValue, bool) { return parseValue
 
 // BeatsKey is the name of the signs of life in Redis.
 func (s *Store) BeatsKey() string { return s.beatsKey() }
+
+// AssumeStandalone treats a cluster as if a proxy hid it.
+func (s *Store) AssumeStandalone() { s.standalone.Store(true) }

@@ -85,11 +85,10 @@ func (s *Store) put(ctx context.Context, g *group[putCell], values []store.CellV
 	}
 }
 
-// runPuts runs the script for a group's entries. A cluster refuses keys of several slots in one script,
-// and so do proxies that do not call themselves a cluster. Such a node gets one key at a time for a minute:
-// the refusal may also have been a passing one.
+// runPuts runs the script for a group's entries. A cluster gets one key at a time. So does a server that has
+// refused several, as a proxy for a cluster does, but only for a minute: the cause may have been a passing one.
 func (s *Store) runPuts(ctx context.Context, g *group[putCell]) {
-	if len(g.at) == 1 || time.Now().Unix() < g.node.oneKeyUntil.Load() {
+	if len(g.at) == 1 || !s.standalone.Load() || time.Now().Unix() < g.node.oneKeyUntil.Load() {
 		s.runScripts(ctx, g, 1)
 	} else if s.runScripts(ctx, g, keysPerScript) {
 		g.node.oneKeyUntil.Store(time.Now().Add(time.Minute).Unix())

@@ -28,3 +28,10 @@ func TestOneScriptWritesManyEntries(t *testing.T) {
 		s.holds(values[i], keys[i])
 	}
 }
+
+func TestAServerThatRefusesSeveralKeysGetsThemOneByOne(t *testing.T) {
+	s, keys := settled(t, config(containers.StartRedisCluster(t).Addrs()...)), counters(100)
+	s.AssumeStandalone()
+	s.fill(value(1, 7), keys...)
+	s.holds(value(1, 7), keys...)
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 
 	driver "github.com/redis/go-redis/v9"
 )
@@ -19,6 +20,8 @@ type singleHook struct {
 	// alone: only one address is configured. Two servers that know nothing of each
 	// other would each be the cache of some instances.
 	alone bool
+	// standalone is set when the server turns out to be no cluster.
+	standalone *atomic.Bool
 }
 
 const slots = 16384
@@ -45,6 +48,7 @@ func (h singleHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 			c.SetErr(errNoCluster)
 			return errNoCluster
 		}
+		h.standalone.Store(true)
 		c.SetVal(allSlots(h.client.Options().Addr))
 		c.SetErr(nil)
 		return nil

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	driver "github.com/redis/go-redis/v9"
@@ -31,6 +32,9 @@ type Store struct {
 	// nodes are by address those that were ever a master.
 	nodes map[string]*node
 	mu    sync.Mutex
+
+	// standalone: the server is known to be no cluster.
+	standalone atomic.Bool
 
 	gets, marks, puts, drops sync.Pool
 }
@@ -61,11 +65,14 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	}
 	options := c.options(d)
 	if c.SentinelMaster != "" {
+		s.standalone.Store(true)
 		s.sentinels = newSentinels(c, options)
 		options.Addrs, options.ClusterSlots = nil, s.sentinels.slots
 	}
 	s.client = driver.NewClusterClient(options)
-	s.client.OnNewNode(func(n *driver.Client) { n.AddHook(singleHook{client: n, alone: len(c.Addrs) == 1}) })
+	s.client.OnNewNode(func(n *driver.Client) {
+		n.AddHook(singleHook{client: n, alone: len(c.Addrs) == 1, standalone: &s.standalone})
+	})
 	s.gets.New = func() any { return &batch[getCell]{fresh: s.newGet} }
 	s.marks.New = func() any { return &batch[markCell]{fresh: s.newMark} }
 	s.puts.New = func() any { return &batch[putCell]{fresh: func() *putCell { return new(putCell) }} }
