@@ -75,11 +75,11 @@ bench-peers: ## tier 1 beside plain Postgres, Redis and PocketBase, 20 minutes; 
 	go run ./benchmarks/peers $(if $(SHORT),,-full)
 
 .PHONY: bench-tiers
-bench-tiers: ## all five tiers beside each other and their peers, judged by the targets; 30 minutes
+bench-tiers: ## all five tiers beside each other and their peers, judged by the targets; 35 minutes
 	go run ./benchmarks/tiers
 
 .PHONY: bench-size
-bench-size: ## tiers 1, 3 and 4 with one and with ten million likes; 10 minutes
+bench-size: ## tiers 1, 3 and 4 with one and with ten million likes
 	go run ./benchmarks/tiers -only size -out benchmarks/results/size
 
 .PHONY: fuzz
