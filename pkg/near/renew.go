@@ -81,11 +81,11 @@ func (c *Cache[K, V]) due(keys []K) []K {
 				if known == nil || known.credit == 0 {
 					continue
 				}
-				if r.at = known.value.at; r.at <= before { // else a write has renewed it
+				if r.at = known.value.at; r.at <= before { // else it was written, or its renewal came later than planned
 					r.at, keys = now, append(keys, r.key)
-				}
-				if known.credit--; known.credit == 0 {
-					continue
+					if known.credit--; known.credit == 0 {
+						continue
+					}
 				}
 			}
 			kept = append(kept, r)

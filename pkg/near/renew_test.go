@@ -50,6 +50,23 @@ func TestRenew_KeepsFreshOnlyWhatIsUsed(t *testing.T) {
 	})
 }
 
+func TestRenew_ASlowFetchCostsNoRenewals(t *testing.T) {
+	t.Parallel()
+	bubbletest.Run(t, func(t *testing.T) {
+		c, renewals := open(t, 10_000), 0
+		c.Offer(key(0), value{1, 1}, time.Now())
+		c.Use(key(0), time.Now())
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		c.Renew(ctx, 1, func(keys []likes.Edge) {
+			time.Sleep(10 * time.Millisecond)
+			c.Offer(keys[0], value{1, 1}, time.Now())
+			renewals++
+		})
+		require.Equal(t, 4, renewals)
+	})
+}
+
 // Under the race detector this also shows that only the discarded reads are without a lock.
 func TestPrefetch_BesideGrowthChangesNothing(t *testing.T) {
 	t.Parallel()
