@@ -1,8 +1,10 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -33,16 +35,22 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 	}
 	var epoch likes.Epoch
 	wants, counts, next := wanted(qs, partitions), map[store.Key]int64{}, map[int]int64{}
+	// In the order of edges_by_user, successive lookups share the upper pages of that index.
+	order := make([]int, n)
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(qs[a].User, qs[b].User) })
 	err := s.at(ctx, fmt.Sprintf("read %d edges and counts", n), edgesAtStatement, func(p *params) {
 		p.text(topic)
-		encodeKeys(p, n, func(i int) store.Key { return counterOf(qs[i].Edge) })
-		p.int8s(n, func(i int) int64 { return int64(qs[i].User) })
-		p.int2s(n, func(i int) int16 { return int16(partitions[i]) }) //nolint:gosec // of 256
-		p.int2s(n, func(i int) int16 { return wants[i] })
-		p.uuids(n, func(i int) [16]byte { return s.hash(qs[i].User) })
+		encodeKeys(p, n, func(i int) store.Key { return counterOf(qs[order[i]].Edge) })
+		p.int8s(n, func(i int) int64 { return int64(qs[order[i]].User) })
+		p.int2s(n, func(i int) int16 { return int16(partitions[order[i]]) }) //nolint:gosec // of 256
+		p.int2s(n, func(i int) int16 { return wants[order[i]] })
+		p.uuids(n, func(i int) [16]byte { return s.hash(qs[order[i]].User) })
 	}, func(on session, v [][]byte) {
-		i, clock, erased, count, offset := bigint(v[0])-1, v[2], v[5], v[6], v[7]
-		if i == 0 { // the first row, also of a second attempt
+		i, clock, erased, count, offset := order[bigint(v[0])-1], v[2], v[5], v[6], v[7]
+		if i == order[0] { // the first row, also of a second attempt
 			epoch = on.epochOf(bigint(v[1]))
 			clear(out[:n])
 			clear(counts)
