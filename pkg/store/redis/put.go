@@ -18,12 +18,17 @@ const keysPerScript = 64
 
 // putCell offers one value.
 type putCell struct {
-	key, field, label, text string
-	how                     string // "note", or empty for an offer
-	ttl                     int64  // milliseconds
-	unlike                  bool
-	long                    time.Duration
-	err                     error
+	key, text string
+	ttl       int64 // milliseconds
+	unlike    bool
+	long      time.Duration
+	err       error
+}
+
+// putMode is what all entries of a script share.
+type putMode struct {
+	field, label string
+	how          string // "note", or empty for an offer
 }
 
 // Put implements [store.Cells].
@@ -49,18 +54,18 @@ func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []
 	defer s.puts.Put(b)
 	b.split(ctx, s, prefix, keys,
 		func(c *putCell, i int, key string) {
-			c.key, c.field, c.how, c.long = key, field, how, s.cfg.RecentTTL
+			c.key, c.long = key, s.cfg.RecentTTL
 			c.unlike = keys[i].User != 0 && values[i].N == 0
 			if keys[i].User == 0 {
 				c.long = s.cfg.CounterTTL
 			}
 		},
 		func(i int, err error) { out[i] = writeErr("put", "cluster", err) })
-	b.run(func(g *group[putCell]) { s.put(ctx, g, values, out) })
+	b.run(func(g *group[putCell]) { s.put(ctx, g, &putMode{field: field, how: how}, values, out) })
 }
 
 // put writes the cells of one node.
-func (s *Store) put(ctx context.Context, g *group[putCell], values []store.CellValue, out []error) {
+func (s *Store) put(ctx context.Context, g *group[putCell], mode *putMode, values []store.CellValue, out []error) {
 	h, err := s.history(ctx, g.client, g.node)
 	if err != nil {
 		s.failAll(ctx, "put", g.node, g.at, out, err)
@@ -73,10 +78,11 @@ func (s *Store) put(ctx context.Context, g *group[putCell], values []store.CellV
 	all, from, young := string(g.text), 0, h.young(time.Now())
 	for n, end := range g.ends {
 		c := g.cells[n]
-		c.label, c.text, from = h.label, all[from:end], end
+		c.text, from = all[from:end], end
 		c.ttl = ttl(c.long, young).Milliseconds()
 	}
-	s.runPuts(ctx, g)
+	mode.label = h.label
+	s.runPuts(ctx, g, mode)
 	var errs shared
 	for n, i := range g.at {
 		if err := g.cells[n].err; err != nil {
@@ -87,21 +93,21 @@ func (s *Store) put(ctx context.Context, g *group[putCell], values []store.CellV
 
 // runPuts runs the script for a group's entries. A cluster gets one key at a time. So does a server that has
 // refused several, as a proxy for a cluster does, but only for a minute: the cause may have been a passing one.
-func (s *Store) runPuts(ctx context.Context, g *group[putCell]) {
+func (s *Store) runPuts(ctx context.Context, g *group[putCell], mode *putMode) {
 	if len(g.at) == 1 || !s.standalone.Load() || time.Now().Unix() < g.node.oneKeyUntil.Load() {
-		s.runScripts(ctx, g, 1)
-	} else if s.runScripts(ctx, g, keysPerScript) {
+		s.runScripts(ctx, g, mode, 1)
+	} else if s.runScripts(ctx, g, mode, keysPerScript) {
 		g.node.oneKeyUntil.Store(time.Now().Add(time.Minute).Unix())
-		s.runScripts(ctx, g, 1)
+		s.runScripts(ctx, g, mode, 1)
 	}
 }
 
 // runScripts sets each entry's err, and says whether the node refused any. It sends the script to a node that lacks it.
-func (s *Store) runScripts(ctx context.Context, g *group[putCell], keys int) (anyRefused bool) {
+func (s *Store) runScripts(ctx context.Context, g *group[putCell], mode *putMode, keys int) (anyRefused bool) {
 	cells := g.cells[:len(g.at)]
 	g.cmds = g.cmds[:0]
 	for some := range slices.Chunk(cells, keys) {
-		g.cmds = append(g.cmds, s.putCommand(ctx, some))
+		g.cmds = append(g.cmds, s.putCommand(ctx, mode, some))
 	}
 	g.exec(ctx)
 	scripts := g.cmds
@@ -117,12 +123,12 @@ func (s *Store) runScripts(ctx context.Context, g *group[putCell], keys int) (an
 }
 
 // putCommand passes pointers, which become arguments without an allocation.
-func (s *Store) putCommand(ctx context.Context, cells []*putCell) driver.Cmder {
+func (s *Store) putCommand(ctx context.Context, mode *putMode, cells []*putCell) driver.Cmder {
 	args := append(make([]any, 0, 6+4*len(cells)), "evalsha", &s.sha, len(cells))
 	for _, c := range cells {
 		args = append(args, &c.key)
 	}
-	args = append(args, &cells[0].field, &cells[0].label, &cells[0].how)
+	args = append(args, &mode.field, &mode.label, &mode.how)
 	for _, c := range cells {
 		args = append(args, &c.text, &c.ttl, &c.unlike)
 	}
