@@ -119,9 +119,9 @@ func (t *Tracker) Wrote(lane int, writes []store.Write, written []store.Written)
 		s.sketch.reset()
 	}
 	for from := 0; from < len(writes); {
-		key := keyOf(writes[from].Edge)
+		key := store.KeyOf(writes[from].Edge)
 		var n int64
-		for ; from < len(writes) && keyOf(writes[from].Edge) == key; from++ {
+		for ; from < len(writes) && store.KeyOf(writes[from].Edge) == key; from++ {
 			if written[from].Applied {
 				n++
 			}
@@ -131,8 +131,6 @@ func (t *Tracker) Wrote(lane int, writes []store.Write, written []store.Written)
 		}
 	}
 }
-
-func keyOf(e likes.Edge) store.Key { return store.Key{Counter: e.Counter, Item: e.Item} }
 
 // Top implements [Rates].
 func (t *Tracker) Top(n int, window time.Duration) []Rate {

@@ -181,6 +181,9 @@ type Key struct {
 	Item    likes.Item
 }
 
+// KeyOf returns the counter that an edge counts in.
+func KeyOf(e likes.Edge) Key { return Key{Counter: e.Counter, Item: e.Item} }
+
 // Compare orders keys by counter, item type and item.
 func (k Key) Compare(o Key) int {
 	return likes.Edge{Counter: k.Counter, Item: k.Item}.Compare(likes.Edge{Counter: o.Counter, Item: o.Item})

@@ -1,7 +1,6 @@
 package tier2
 
 import (
-	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
@@ -9,5 +8,3 @@ import (
 func counterCell(k store.Key) store.CellKey {
 	return store.CellKey{Counter: k.Counter, Item: k.Item}
 }
-
-func counterOf(e likes.Edge) store.Key { return store.Key{Counter: e.Counter, Item: e.Item} }

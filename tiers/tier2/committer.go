@@ -45,8 +45,8 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	bulk := len(tx.Writes) >= s.timing.bulk
 	for i := 0; !bulk && i < len(tx.Writes); i++ {
 		e := tx.Writes[i].Edge
-		if i == 0 || counterOf(tx.Writes[i-1].Edge) != counterOf(e) {
-			b.Keys = append(b.Keys, counterCell(counterOf(e)))
+		if i == 0 || store.KeyOf(tx.Writes[i-1].Edge) != store.KeyOf(e) {
+			b.Keys = append(b.Keys, counterCell(store.KeyOf(e)))
 		}
 		b.Keys = append(b.Keys, e)
 	}
@@ -101,9 +101,9 @@ func (s *Service) keepWritten(b *cells.Batch, writes []store.Write, out []store.
 			continue
 		}
 		n := store.CellValue{Epoch: epoch, Version: out[i].Version.N, N: out[i].Count}
-		if last := len(b.Keys) - 1; last < 0 || counterOf(b.Keys[last]) != counterOf(e) {
-			b.Add(counterCell(counterOf(e)), n)
-			s.counts.Truth(counterOf(e), count{CellValue: n, asOf: began.UnixMicro()}, began)
+		if last := len(b.Keys) - 1; last < 0 || store.KeyOf(b.Keys[last]) != store.KeyOf(e) {
+			b.Add(counterCell(store.KeyOf(e)), n)
+			s.counts.Truth(store.KeyOf(e), count{CellValue: n, asOf: began.UnixMicro()}, began)
 		}
 		state := edge{CellValue: store.CellValue{Epoch: epoch, Version: int64(out[i].Clock), N: liked(writes[i].Liked)}}
 		if writes[i].Liked && (!out[i].Was || writes[i].Restarted) {
@@ -154,7 +154,7 @@ func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store
 		dirty.Keys[i] = tx.Writes[i].Edge
 		s.edges.Drop(tx.Writes[i].Edge)
 		s.sets.Expire(tx.Writes[i].Edge)
-		s.counts.Drop(counterOf(tx.Writes[i].Edge))
+		s.counts.Drop(store.KeyOf(tx.Writes[i].Edge))
 	}
 	if dirty.ID == 0 || !s.cache.Up() {
 		return nil

@@ -14,5 +14,5 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (r
 	if !s.cache.Up() {
 		return reconcile.Cached{Skipped: len(keys)}, nil
 	}
-	return reconcile.Cells{Cache: s.cache, Truth: s.state, Forget: func(k store.CellKey) { s.counts.Drop(counterOf(k)) }}.Compare(ctx, keys, dryRun)
+	return reconcile.Cells{Cache: s.cache, Truth: s.state, Forget: func(k store.CellKey) { s.counts.Drop(store.KeyOf(k)) }}.Compare(ctx, keys, dryRun)
 }

@@ -71,7 +71,7 @@ type floor struct {
 // floorOf returns what the tokens ask of an item's count.
 func floorOf(seen []likes.Version, k store.Key) (f floor) {
 	for _, v := range seen {
-		if counterOf(v.Edge) != k {
+		if store.KeyOf(v.Edge) != k {
 			continue
 		}
 		f.asked = true

@@ -43,7 +43,7 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(qs[a].User, qs[b].User) })
 	err := s.at(ctx, fmt.Sprintf("read %d edges and counts", n), edgesAtStatement, func(p *params) {
 		p.text(topic)
-		encodeKeys(p, n, func(i int) store.Key { return counterOf(qs[order[i]].Edge) })
+		encodeKeys(p, n, func(i int) store.Key { return store.KeyOf(qs[order[i]].Edge) })
 		p.int8s(n, func(i int) int64 { return int64(qs[order[i]].User) })
 		p.int2s(n, func(i int) int16 { return int16(partitions[order[i]]) }) //nolint:gosec // of 256
 		p.int2s(n, func(i int) int16 { return wants[order[i]] })
@@ -62,14 +62,14 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 			out[i].Register = likes.Register{Liked: boolean(v[3]), Clock: likes.Clock(bigint(clock)), LikedAt: timestamp(v[4])}
 		}
 		if count != nil {
-			counts[counterOf(qs[i].Edge)] = bigint(count)
+			counts[store.KeyOf(qs[i].Edge)] = bigint(count)
 		}
 		if offset != nil {
 			next[partitions[i]] = bigint(offset)
 		}
 	})
 	for i := range qs {
-		count, read := counts[counterOf(qs[i].Edge)]
+		count, read := counts[store.KeyOf(qs[i].Edge)]
 		out[i].Count, out[i].NoCount = store.CountRow{N: count, Version: likes.CountVersion{Epoch: epoch}}, !read
 		if read {
 			out[i].Count.Version.N = next[partitions[i]]
@@ -78,13 +78,11 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 	return err
 }
 
-func counterOf(e likes.Edge) store.Key { return store.Key{Counter: e.Counter, Item: e.Item} }
-
 // wanted has each counter that is not cached read once, and the offset of each such counter's partition.
 func wanted(qs []store.EdgeQuery, partitions []int) []int16 {
 	wants, counts, offsets := make([]int16, len(qs)), map[store.Key]bool{}, map[int]bool{}
 	for i, q := range qs {
-		switch k := counterOf(q.Edge); {
+		switch k := store.KeyOf(q.Edge); {
 		case q.Cached:
 		case !offsets[partitions[i]]:
 			wants[i], counts[k], offsets[partitions[i]] = wantsOffsetToo, true, true

@@ -109,7 +109,7 @@ func (s *Store) commitWindow(ctx context.Context, w store.Window, first, rest []
 func encodeSums(p *params, ws []store.Write) {
 	var sums []store.Counted
 	for i := range ws {
-		if k := counterOf(ws[i].Edge); i == 0 || sums[len(sums)-1].Key != k {
+		if k := store.KeyOf(ws[i].Edge); i == 0 || sums[len(sums)-1].Key != k {
 			sums = append(sums, store.Counted{Key: k})
 		}
 		sums[len(sums)-1].N++

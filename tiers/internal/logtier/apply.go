@@ -222,7 +222,7 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 	clear(c.events)
 	cached := slices.ContainsFunc(c.ops, func(o operation) bool { return o.known.NoCount })
 	c.refuse(func(o *operation) error {
-		key, count, stored := keyOf(o.Edge), o.known.Count.N, o.known.Register
+		key, count, stored := store.KeyOf(o.Edge), o.known.Count.N, o.known.Register
 		if several {
 			if n, ok := c.counts[key]; ok {
 				count = n
@@ -391,5 +391,3 @@ func (s *Service) result(o *operation, bound int64) likes.Result {
 	}
 	return r
 }
-
-func keyOf(e likes.Edge) store.Key { return store.Key{Counter: e.Counter, Item: e.Item} }

@@ -31,7 +31,7 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (r
 			continue
 		}
 		compared := reconcile.Cells{
-			Cache: s.cache, Forget: func(k store.CellKey) { s.counts.Drop(keyOf(k)) },
+			Cache: s.cache, Forget: func(k store.CellKey) { s.counts.Drop(store.KeyOf(k)) },
 			Truth: func(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
 				return s.truth(ctx, c, keys, out)
 			},
@@ -49,7 +49,7 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (r
 func (s *Service) truth(ctx context.Context, cluster int, of []store.CellKey, out []store.CellValue) error {
 	keys, parts, rows := make([]store.Key, len(of)), make([]int, len(of)), make([]store.CountRow, len(of))
 	for i, k := range of {
-		keys[i], parts[i] = keyOf(k), s.group(k.Item)
+		keys[i], parts[i] = store.KeyOf(k), s.group(k.Item)
 	}
 	if err := s.countsAt(ctx, cluster, keys, parts, rows); err != nil {
 		return err

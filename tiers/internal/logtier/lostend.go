@@ -125,7 +125,7 @@ func (p *applier) missing(ctx context.Context, of *shard.Set, partition int, fro
 	}
 	adds, known := make([]store.Add, len(events)), make([]store.EventAt, len(events))
 	for i := range events {
-		adds[i] = store.Add{Key: keyOf(events[i].Edge), Event: events[i].Event}
+		adds[i] = store.Add{Key: store.KeyOf(events[i].Edge), Event: events[i].Event}
 	}
 	err = p.guard.Do(ctx, func(ctx context.Context) error {
 		if err := p.db.EdgesAt(ctx, p.topic, keys, parts[:len(keys)], at); err != nil {

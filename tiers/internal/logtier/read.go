@@ -62,7 +62,7 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 // tokensOf returns the tokens that name an item's counter.
 func (s *Service) tokensOf(seen []likes.Version, k store.Key) (own []token) {
 	for _, v := range seen {
-		if keyOf(v.Edge) == k {
+		if store.KeyOf(v.Edge) == k {
 			own = append(own, s.tokenOf(v))
 		}
 	}

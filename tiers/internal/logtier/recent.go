@@ -64,7 +64,7 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 		if out[i] = (known{err: err}); err == nil {
 			out[i].EdgeAt = m.at[i]
 			if m.at[i].NoCount {
-				c := cached[keyOf(edges[i])]
+				c := cached[store.KeyOf(edges[i])]
 				out[i].Count.N, out[i].Count.Version.N, out[i].asOf = c.N, c.Version, c.asOf
 			} else {
 				out[i].asOf = s.asOf(m.seen[i], s.group(edges[i].Item), valueOf(m.at[i].Count))
@@ -85,7 +85,7 @@ func (s *Service) snapshot(ctx context.Context, cluster int, edges []likes.Edge,
 	}
 	cached, queries := s.cachedCounts(ctx, edges), make([]store.EdgeQuery, len(edges))
 	for i, e := range edges {
-		_, ok := cached[keyOf(e)]
+		_, ok := cached[store.KeyOf(e)]
 		queries[i] = store.EdgeQuery{Edge: e, Cached: ok}
 	}
 	query := func(db Database, ctx context.Context, topic string, qs []store.EdgeQuery, parts []int, out []store.EdgeAt) error {
@@ -94,7 +94,7 @@ func (s *Service) snapshot(ctx context.Context, cluster int, edges []likes.Edge,
 	err := readAt(ctx, s, cluster, queries, parts, out, query,
 		func(q store.EdgeQuery) likes.Item { return q.Item }, func(r store.EdgeAt) likes.Epoch { return r.Count.Version.Epoch })
 	for i := range out {
-		if err == nil && out[i].NoCount && out[i].Count.Version.Epoch != cached[keyOf(edges[i])].Epoch { // the database may have lost commits
+		if err == nil && out[i].NoCount && out[i].Count.Version.Epoch != cached[store.KeyOf(edges[i])].Epoch { // the database may have lost commits
 			return nil, s.edgesAt(ctx, cluster, edges, parts, out)
 		}
 	}
@@ -105,8 +105,8 @@ func (s *Service) snapshot(ctx context.Context, cluster int, edges []likes.Edge,
 func (s *Service) cachedCounts(ctx context.Context, edges []likes.Edge) map[store.Key]count {
 	counts, keys := make(map[store.Key]count, len(edges)), make([]store.Key, 0, len(edges))
 	for _, e := range edges {
-		if _, again := counts[keyOf(e)]; !again {
-			counts[keyOf(e)], keys = count{}, append(keys, keyOf(e))
+		if _, again := counts[store.KeyOf(e)]; !again {
+			counts[store.KeyOf(e)], keys = count{}, append(keys, store.KeyOf(e))
 		}
 	}
 	answers := make([]near.Answer[count], len(keys))

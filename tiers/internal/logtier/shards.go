@@ -23,7 +23,7 @@ func baseOf(v store.CellValue, stripes int) store.CellValue {
 // shardKeys appends the keys of all shards of a counter.
 func (s *Service) shardKeys(to []store.CellKey, k store.CellKey) []store.CellKey {
 	for stripe := range s.Stripes {
-		to = append(to, cellOf(keyOf(k).Shard(stripe)))
+		to = append(to, cellOf(store.KeyOf(k).Shard(stripe)))
 	}
 	return to
 }
@@ -69,7 +69,7 @@ func (s *Service) fillShards(ctx context.Context, cluster int, filled *cells.Bat
 	}
 	keys, parts, rows := make([]store.Key, len(b.Keys)), make([]int, len(b.Keys)), make([]store.CountRow, len(b.Keys))
 	for i, k := range b.Keys {
-		keys[i], parts[i] = keyOf(k), s.group(k.Item)
+		keys[i], parts[i] = store.KeyOf(k), s.group(k.Item)
 	}
 	if s.countsAt(ctx, cluster, keys, parts, rows) != nil {
 		return

@@ -109,7 +109,7 @@ func (l *lane) gather() (w store.Window, stats WindowStats) {
 	w = store.Window{Topic: l.topic, Life: l.cfg.Life, Writes: l.folder.Replay(l.ops), Adds: l.tally.Fold(l.adds, l.backs.Clock.Time())}
 	for i := range w.Writes {
 		w.Writes[i].First = !l.notFirst[w.Writes[i].Edge]
-		l.touches(keyOf(w.Writes[i].Edge), l.layout.Partition(w.Writes[i].Edge))
+		l.touches(store.KeyOf(w.Writes[i].Edge), l.layout.Partition(w.Writes[i].Edge))
 	}
 	for i := range w.Adds {
 		l.touches(w.Adds[i].Key, l.layout.Group(w.Adds[i].Item))

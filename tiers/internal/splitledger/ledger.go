@@ -153,5 +153,3 @@ func (s *set[T]) add(v T) int {
 	}
 	return i
 }
-
-func keyOf(e likes.Edge) store.Key { return store.Key{Counter: e.Counter, Item: e.Item} }

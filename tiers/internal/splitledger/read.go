@@ -61,7 +61,7 @@ func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, 
 		if err != nil {
 			return err
 		}
-		todo = slices.DeleteFunc(todo, func(e *lookup) bool { return !moved[keyOf(e.Edge)] })
+		todo = slices.DeleteFunc(todo, func(e *lookup) bool { return !moved[store.KeyOf(e.Edge)] })
 	}
 	var users, read int64
 	for i := range all {
@@ -82,7 +82,7 @@ func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (un
 	var parts set[int]
 	q := store.CountQuery{Topic: topic, Users: make([]likes.UserID, len(todo))}
 	for i, e := range todo {
-		keys.add(keyOf(e.Edge))
+		keys.add(store.KeyOf(e.Edge))
 		parts.add(e.partition)
 		q.Users[i], q.Redo = e.User, q.Redo || e.read
 	}
@@ -93,7 +93,7 @@ func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (un
 	}
 	for i, e := range todo {
 		p := parts.at[e.partition]
-		*e.out = store.EdgeAt{Count: rowOf(&snap, keys.at[keyOf(e.Edge)], p), Erased: snap.Floors[i] != store.NotErased}
+		*e.out = store.EdgeAt{Count: rowOf(&snap, keys.at[store.KeyOf(e.Edge)], p), Erased: snap.Floors[i] != store.NotErased}
 		if e.User == 0 || e.out.Erased || !e.read && l.absent(e.Edge, snap.Next[p]) {
 			continue
 		}
@@ -118,7 +118,7 @@ func (l *Ledger) reread(ctx context.Context, some []*lookup) (moved map[store.Ke
 	for i, e := range some {
 		var changed bool
 		if e.seen, changed = newer(e.seen, now[i]); changed || !e.read {
-			e.read, moved[keyOf(e.Edge)] = true, true
+			e.read, moved[store.KeyOf(e.Edge)] = true, true
 		}
 	}
 	return moved, nil

@@ -66,7 +66,7 @@ func (l *Ledger) countLiked(ctx context.Context, k store.Key, records [][]byte) 
 	pending := map[likes.UserID]likes.Register{}
 	for _, b := range records {
 		r := redo(b)
-		for i := r.search(likes.Edge{Counter: k.Counter, Item: k.Item}); i < r.len() && keyOf(r.at(i).Edge) == k; i++ {
+		for i := r.search(likes.Edge{Counter: k.Counter, Item: k.Item}); i < r.len() && store.KeyOf(r.at(i).Edge) == k; i++ {
 			pending[r.at(i).User] = r.at(i).Register
 		}
 	}

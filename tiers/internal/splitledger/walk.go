@@ -23,19 +23,19 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (pag
 		}
 	}
 	const most = 16 * parallel // items in a step; each costs a query
-	keys, err := s.keysAfter(ctx, keyOf(after), most)
+	keys, err := s.keysAfter(ctx, store.KeyOf(after), most)
 	if err != nil {
 		return page, err
 	}
 	ended := len(keys) < most
 	if after.Item != (likes.Item{}) {
-		keys = slices.Insert(keys, 0, keyOf(after))
+		keys = slices.Insert(keys, 0, store.KeyOf(after))
 	}
 	for some := range slices.Chunk(keys, parallel) {
 		rs, more := make([][]store.SlotEdge, len(some)), make([]bool, len(some))
 		group, ctx := errgroup.WithContext(ctx)
 		for i, k := range some {
-			from := after.User * likes.UserID(one(k == keyOf(after)))
+			from := after.User * likes.UserID(one(k == store.KeyOf(after)))
 			group.Go(func() (err error) {
 				rs[i], more[i], err = s.ledgers[0].byItem(ctx, k, from, limit)
 				return err

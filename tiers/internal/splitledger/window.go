@@ -86,7 +86,7 @@ func (l *Ledger) decide(w store.Window, floors []store.Floor, old []likes.Regist
 		at, _ := slices.BinarySearchFunc(w.Advances, partition, func(a store.Advance, p int) int { return a.Partition - p })
 		c.Redo[at], changed = redo(c.Redo[at]).add(e), append(changed, e)
 		if now.Liked != old[i].Liked {
-			c.Deltas = append(c.Deltas, store.Delta{Key: keyOf(e.Edge), Stripe: l.cfg.Layout.StripeOf(partition), N: one(now.Liked) - one(old[i].Liked)})
+			c.Deltas = append(c.Deltas, store.Delta{Key: store.KeyOf(e.Edge), Stripe: l.cfg.Layout.StripeOf(partition), N: one(now.Liked) - one(old[i].Liked)})
 		}
 	}
 	c.Deltas = sum(c.Deltas)
