@@ -61,6 +61,9 @@ func (s *system) countLatency(ctx context.Context, d time.Duration) (runner.Samp
 		return runner.Sample{}, err
 	}
 	fastest, err := s.read(ctx, l)
+	if err == nil {
+		err = retry.Sleep(ctx, 4*time.Second) // until the counts of the closed loop are no longer renewed
+	}
 	if err != nil {
 		return fastest, err
 	}

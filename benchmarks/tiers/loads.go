@@ -34,15 +34,15 @@ Scheduled reconciliation is off. The substitute images run Kafka and Cassandra w
 
 // likes is likes of many items at the tiers that store them in Postgres, and in durable Redis.
 func (l *lab) likes(systems []*system) part {
-	p := part{name: "likes", rounds: mostRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
+	p := part{name: "likes", stay: true, rounds: mostRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop, on the same items, whose counts are in Redis. *spread*: single likes, from %d connections. *batch*: 50 likes
 a request, from %d connections. Every like is a new user's first, sent with a service token. *Redis always* is a Lua script
-with appendfsync always. The three tiers stay up together, so that runs which are compared follow each other directly.
+with appendfsync always. All four stay up for all rounds, so that runs which are compared follow each other directly.
 
 From tier 3 on, the rate and the CPU time include working off the backlog; *accepted_per_s* does not. A run sends only as many
 likes as the tier counts in the length of a run.`, singles, batches)}
-	p.add(redisAlways, runner.Spread, l, l.durableRedis)
 	all := &together{l, aroundTier1(systems[:3])}
+	p.add(redisAlways, runner.Spread, all, l.durableRedis)
 	for _, load := range []runner.Traffic{runner.Spread, batch} {
 		for _, s := range all.systems {
 			p.add(tierName(s.tier), load, all, func(ctx context.Context, d time.Duration) (runner.Sample, error) {

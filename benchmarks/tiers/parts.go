@@ -25,7 +25,7 @@ type part struct {
 }
 
 // The machine's speed drifts, so quick parts have more rounds.
-const fewRounds, someRounds, manyRounds, mostRounds = 3, 5, 9, 13
+const fewRounds, someRounds, manyRounds, mostRounds = 3, 5, 7, 15
 
 // measure is the body of a case.
 type measure = func(ctx context.Context, d time.Duration) (runner.Sample, error)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"likectl/benchmarks/runner"
-	"likectl/pkg/config"
 )
 
 // withoutDatabase is the name in Sample.Extra of the answers that no database was asked for.
@@ -21,8 +20,9 @@ func (s *system) read(ctx context.Context, l runner.Load) (runner.Sample, error)
 	return got, err
 }
 
-// pageWarmup is two lives of an entry in the in-process cache: by then it renews what is used.
-const pageWarmup = 2 * config.MaxNearFresh
+// pageWarmup brings a new process to its steady state. For its first 6 s it allows for a failover
+// of Redis, and renews every count in use, not only those that have changed.
+const pageWarmup = 8 * time.Second
 
 // steady measures reads in a closed loop after a warm-up. asked is the answers that came from a database, by the metrics.
 func (s *system) steady(ctx context.Context, load runner.Traffic, l runner.Load, asked func(metrics) float64) (got runner.Sample, err error) {

@@ -14,7 +14,7 @@ import (
 const backlogEach = 75_000
 
 // startQuota is the part of a core with which a database opens the aggregator's connections in time.
-const startQuota = 0.3
+const startQuota = 0.5
 
 func scaledOut(databases int) string { return fmt.Sprint("scale-out to ", databases) }
 
