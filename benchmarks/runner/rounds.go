@@ -48,16 +48,21 @@ type Stage interface {
 	Leave(ctx context.Context) error
 }
 
+// Checker is a Stage that stays up from one round to the next, unless another comes between.
+type Checker interface {
+	Stage
+	// Check compares counts with edges as Leave does, but stops nothing.
+	Check(ctx context.Context) error
+}
+
 // Rounds says how cases are run.
 type Rounds struct {
 	N int
 	// Length is that of one case in one round.
 	Length time.Duration
-	// Timeout bounds one case, and each of Enter and Leave.
+	// Timeout bounds one case, and each step of a stage.
 	Timeout  time.Duration
 	Progress io.Writer
-	// Stay keeps a stage up from one round to the next, so it is checked only when another one follows.
-	Stay bool
 }
 
 // turn is a case in a round.
@@ -78,12 +83,13 @@ func (r Rounds) Run(ctx context.Context, cases []*Case) error {
 		}
 		slices.Reverse(order)
 	}
-	for len(rest) > 0 {
-		n := 1
-		for n < len(rest) && rest[0].Stage != nil && rest[n].Stage == rest[0].Stage && (r.Stay || rest[n].round == rest[0].round) {
+	for up := false; len(rest) > 0; {
+		stage, n := rest[0].Stage, 1
+		for n < len(rest) && stage != nil && rest[n].Stage == stage && rest[n].round == rest[0].round {
 			n++
 		}
-		if err := r.visit(ctx, rest[:n]); err != nil {
+		var err error
+		if up, err = r.visit(ctx, rest[:n], up, n < len(rest) && rest[n].Stage == stage); err != nil {
 			return err
 		}
 		rest = rest[n:]
@@ -91,8 +97,9 @@ func (r Rounds) Run(ctx context.Context, cases []*Case) error {
 	return nil
 }
 
-// visit enters a stage, runs its cases and leaves it.
-func (r Rounds) visit(ctx context.Context, cases []turn) error {
+// visit runs cases on their stage, which it enters unless it is up. It leaves the stage
+// unless that is a Checker, is needed again, and nothing has failed.
+func (r Rounds) visit(ctx context.Context, cases []turn, up, again bool) (stays bool, err error) {
 	stage, samples, errs := cases[0].Stage, make([]Sample, len(cases)), make([]error, len(cases))
 	began := time.Now()
 	say := func(c turn, text string) {
@@ -100,7 +107,7 @@ func (r Rounds) visit(ctx context.Context, cases []turn) error {
 		began = time.Now()
 	}
 	var staged error
-	if stage != nil {
+	if stage != nil && !up {
 		staged = r.try(ctx, stage.Enter)
 	}
 	for i, c := range cases {
@@ -115,15 +122,19 @@ func (r Rounds) visit(ctx context.Context, cases []turn) error {
 			say(c, samples[i].String())
 		}
 	}
-	if stage != nil {
+	if checker, ok := stage.(Checker); ok && again && staged == nil && errors.Join(errs...) == nil {
+		staged = r.try(ctx, checker.Check)
+		stays = staged == nil && ctx.Err() == nil
+	}
+	if stage != nil && !stays {
 		staged = errors.Join(staged, r.try(ctx, stage.Leave))
 	}
 	for i, c := range cases {
 		switch err := errors.Join(errs[i], staged); {
-		case ctx.Err() != nil:
-			return ctx.Err()
+		case ctx.Err() != nil && !stays:
+			return false, ctx.Err()
 		case errors.Is(err, ErrWrong):
-			return fmt.Errorf("%s: %w", c.Name(), err)
+			return false, fmt.Errorf("%s: %w", c.Name(), err)
 		case err != nil:
 			say(c, "MISSING: "+err.Error())
 			c.Missing = append(c.Missing, fmt.Sprintf("round %d: %.300s", c.round+1, strings.Join(strings.Fields(err.Error()), " ")))
@@ -132,7 +143,7 @@ func (r Rounds) visit(ctx context.Context, cases []turn) error {
 			c.Samples = append(c.Samples, samples[i])
 		}
 	}
-	return nil
+	return stays, nil
 }
 
 // try runs a step. Neither a hang nor a panic of it loses what the others have measured.

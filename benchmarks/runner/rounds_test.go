@@ -48,14 +48,36 @@ func TestACaseThatFailsIsMissingAndTheRestRun(t *testing.T) {
 	}
 }
 
-func TestAStageThatStaysIsEnteredOnce(t *testing.T) {
-	var steps string
-	s, works, rounds := &stage{steps: &steps}, func() error { return nil }, twoRounds
-	rounds.Stay = true
-	cases := []*Case{s.with("a", works), s.with("b", works)}
-	require.NoError(t, rounds.Run(t.Context(), cases))
-	require.Equal(t, "(abba)", steps)
-	require.Equal(t, []Sample{{Round: 0, Rate: 1}, {Round: 1, Rate: 1}}, cases[1].Samples)
+type checker struct {
+	*stage
+
+	check error
+}
+
+func (c checker) Check(context.Context) error { *c.steps += "?"; return c.check }
+
+func TestACheckerStaysUpAndIsCheckedAfterEachRound(t *testing.T) {
+	broken := errors.New("broken")
+	for name, c := range map[string]struct {
+		run, check, want error
+		steps            string
+		samples          int
+	}{
+		"all is well":      {steps: "(ab?ba)", samples: 2},
+		"a case fails":     {run: broken, steps: "(ab)(ba)", samples: 2},
+		"the check fails":  {check: broken, steps: "(ab?)(ba)", samples: 1},
+		"counts are wrong": {check: ErrWrong, want: ErrWrong, steps: "(ab?)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var steps string
+			s := checker{&stage{steps: &steps}, c.check}
+			a, b := s.with("a", func() error { return c.run }), s.with("b", func() error { return nil })
+			a.Stage, b.Stage = s, s
+			require.ErrorIs(t, twoRounds.Run(t.Context(), []*Case{a, b}), c.want)
+			require.Equal(t, c.steps, steps)
+			require.Len(t, b.Samples, c.samples)
+		})
+	}
 }
 
 func TestWrongCountsEndTheRun(t *testing.T) {

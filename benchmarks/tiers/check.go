@@ -15,6 +15,22 @@ import (
 // mostScanned is how many edges are worth reading from Cassandra for a check. Of more, a sample is checked.
 const mostScanned = 500_000
 
+// endRound checks what was written since the last check, and vacuums, which autovacuum would
+// otherwise do during the next measurement.
+func (s *system) endRound(ctx context.Context) (err error) {
+	if !s.unchecked {
+		return nil
+	}
+	if s.api != nil {
+		err = s.check(ctx)
+	}
+	for _, pg := range s.pg {
+		err = errors.Join(err, pg.Do(ctx, s.name, "vacuum analyze"))
+	}
+	s.unchecked = err != nil
+	return err
+}
+
 // check compares counts with edges, and edges with what was acknowledged.
 func (s *system) check(ctx context.Context) error {
 	if s.tier >= 3 && s.aggregator == nil {

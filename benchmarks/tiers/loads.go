@@ -34,7 +34,7 @@ Scheduled reconciliation is off. The substitute images run Kafka and Cassandra w
 
 // likes is likes of many items at the tiers that store them in Postgres, and in durable Redis.
 func (l *lab) likes(systems []*system) part {
-	p := part{name: "likes", stay: true, rounds: mostRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
+	p := part{name: "likes", rounds: mostRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop, on the same items, whose counts are in Redis. *spread*: single likes, from %d connections. *batch*: 50 likes
 a request, from %d connections. Every like is a new user's first, sent with a service token. *Redis always* is a Lua script
 with appendfsync always. All four stay up for all rounds, so that runs which are compared follow each other directly.

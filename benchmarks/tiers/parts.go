@@ -16,8 +16,6 @@ type part struct {
 	name, about string
 	// optional parts are too slow for the default run.
 	optional bool
-	// stay is [runner.Rounds.Stay].
-	stay bool
 	// rounds is the most that it has.
 	rounds  int
 	timeout time.Duration

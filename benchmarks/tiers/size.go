@@ -24,7 +24,7 @@ func sized(tier, edges int) string { return fmt.Sprintf("size, tier %d with %d e
 func (l *lab) size() (parts []part) {
 	var shared *contents
 	for _, tier := range sizedTiers {
-		p := part{name: "size", optional: true, stay: true, rounds: manyRounds, timeout: 15 * time.Minute, about: map[int]string{
+		p := part{name: "size", optional: true, rounds: manyRounds, timeout: 15 * time.Minute, about: map[int]string{
 			1: "Tier 1 under *batch* and *page*, on databases that were filled directly, with equally many likes for each item.\n" +
 				"Both sizes stay up for all rounds, and keep the likes that they are sent. Batches run for half a round, so that the small store stays small.\n" +
 				"Memory is the peak of likectl's processes.",

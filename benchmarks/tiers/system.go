@@ -99,18 +99,12 @@ func (s *system) Leave(ctx context.Context) error {
 	return errors.Join(s.end(ctx), s.lab.Leave(ctx))
 }
 
-func (s *system) end(ctx context.Context) (err error) {
-	if s.unchecked && s.api != nil {
-		err = s.check(ctx)
-	}
-	err = errors.Join(err, s.stop(&s.api), s.stop(&s.aggregator))
-	for i, pool := range s.pools {
+func (s *system) end(ctx context.Context) error {
+	err := errors.Join(s.endRound(ctx), s.stop(&s.api), s.stop(&s.aggregator))
+	for _, pool := range s.pools {
 		pool.Close()
-		if s.unchecked { // else autovacuum would do it during the next measurement
-			err = errors.Join(err, s.pg[i].Do(ctx, s.name, "vacuum analyze"))
-		}
 	}
-	s.pg, s.pools, s.unchecked = nil, nil, s.unchecked && err != nil
+	s.pg, s.pools = nil, nil
 	return err
 }
 
@@ -129,6 +123,14 @@ func (t *together) Enter(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// Check implements [runner.Checker].
+func (t *together) Check(ctx context.Context) (err error) {
+	for _, s := range t.systems {
+		err = errors.Join(err, s.endRound(ctx))
+	}
+	return err
 }
 
 // Leave implements [runner.Stage].
