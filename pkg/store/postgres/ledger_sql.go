@@ -2,17 +2,18 @@ package postgres
 
 // The names of the prepared statements of the ledger.
 const (
-	advanceStatement   = "likectl_advance"
-	windowStatement    = "likectl_window"
-	firstStatement     = "likectl_first"
-	windowAddStatement = "likectl_window_add"
-	leaseStatement     = "likectl_lease"
-	leaveStatement     = "likectl_leave"
-	rewindStatement    = "likectl_rewind"
-	progressStatement  = "likectl_progress"
-	edgesAtStatement   = "likectl_edges_at"
-	countsAtStatement  = "likectl_counts_at"
-	eventsAtStatement  = "likectl_events_at"
+	advanceStatement     = "likectl_advance"
+	windowStatement      = "likectl_window"
+	firstStatement       = "likectl_first"
+	firstCountsStatement = "likectl_first_counts"
+	windowAddStatement   = "likectl_window_add"
+	leaseStatement       = "likectl_lease"
+	leaveStatement       = "likectl_leave"
+	rewindStatement      = "likectl_rewind"
+	progressStatement    = "likectl_progress"
+	edgesAtStatement     = "likectl_edges_at"
+	countsAtStatement    = "likectl_counts_at"
+	eventsAtStatement    = "likectl_events_at"
 )
 
 func ledgerStatements() []statement {
@@ -20,6 +21,7 @@ func ledgerStatements() []statement {
 		{advanceStatement, advanceSQL},
 		{windowStatement, windowSQL},
 		{firstStatement, firstSQL},
+		{firstCountsStatement, firstCountsSQL},
 		{windowAddStatement, addBatchSQL + windowAddRowsSQL},
 		{leaseStatement, leaseSQL},
 		{leaveStatement, leaveSQL},
@@ -49,6 +51,12 @@ insert into edges (counter, item_type, item_id, user_id, clock, liked_at, liked,
 select unnest($1::smallint[]), unnest($2::smallint[]), unnest($3::bigint[]), unnest($4::bigint[]), unnest($5::bigint[]),
 	unnest($6::timestamptz[]), unnest($7::bool[]), false
 where 1 / (not exists (select from (select unnest($8::uuid[])) as w(h)` + onlyErasedSQL + `))::int = 1`
+
+	// firstCountsSQL is windowSQL for a window without other writes. Its sums are already in the order of locking.
+	firstCountsSQL = `
+insert into counters as c (counter, item_type, item_id, count, version)
+select unnest($1::smallint[]), unnest($2::smallint[]), unnest($3::bigint[]), unnest($4::bigint[]), 1` + addToCounterSQL + `
+returning counter, item_type, item_id, count`
 
 	// windowSQL replays the other writes, and also counts those of firstSQL, which $9 to $12 sum up
 	// by counter. It returns a row per counter that changed, and one that tells how much was replayed.

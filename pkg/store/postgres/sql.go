@@ -92,9 +92,10 @@ d as materialized (
 	addDeltasSQL = `
 c as (
 	insert into counters as c (counter, item_type, item_id, count, version)
-	select counter, item_type, item_id, n, 1 from d where n <> 0
-	on conflict (counter, item_type, item_id) do update set count = c.count + excluded.count, version = c.version + 1
+	select counter, item_type, item_id, n, 1 from d where n <> 0` + addToCounterSQL + `
 	returning counter, item_type, item_id, count, version)`
+	addToCounterSQL = `
+	on conflict (counter, item_type, item_id) do update set count = c.count + excluded.count, version = c.version + 1`
 
 	// The answer has a row per edge (with its old state and clock), a row per
 	// counter (user 0, with count and version) and a row per erased user (counter
@@ -149,8 +150,7 @@ d as materialized (
 	from new group by 1, 2, 3 order by 1, 2, 3),
 c as (
 	insert into counters as c (counter, item_type, item_id, count, version)
-	select counter, item_type, item_id, n, 1 from d
-	on conflict (counter, item_type, item_id) do update set count = c.count + excluded.count, version = c.version + 1
+	select counter, item_type, item_id, n, 1 from d` + addToCounterSQL + `
 	returning counter, item_type, item_id, count, version)`
 	addRowsSQL = `,
 k as (

@@ -80,7 +80,11 @@ func (s *Store) commitWindow(ctx context.Context, w store.Window, first, rest []
 	inserts, writes, adds := all[0], all[1], all[2]
 	defer func() { s.params.Put(inserts); s.params.Put(writes); s.params.Put(adds) }()
 	s.encode(inserts, store.Commit{Replay: true, Writes: first})
-	s.encode(writes, store.Commit{Replay: true, Writes: rest})
+	counting := firstCountsStatement
+	if len(rest) > 0 {
+		counting = windowStatement
+		s.encode(writes, store.Commit{Replay: true, Writes: rest})
+	}
 	encodeSums(writes, first)
 	encodeAdds(adds, w.Adds)
 	err = s.write(ctx, fmt.Sprintf("apply %d edges and %d events of the log", len(w.Writes), len(w.Adds)),
@@ -94,7 +98,7 @@ func (s *Store) commitWindow(ctx context.Context, w store.Window, first, rest []
 					batch.add(firstStatement, inserts)
 				}
 				if len(w.Writes) > 0 {
-					batch.add(windowStatement, writes)
+					batch.add(counting, writes)
 				}
 				if len(w.Adds) > 0 {
 					batch.add(windowAddStatement, adds)

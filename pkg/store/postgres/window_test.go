@@ -64,6 +64,25 @@ func TestHintsChangeNoResult(t *testing.T) {
 	}
 }
 
+// Users 1 to 20 like post 1, which has a like, and post 2, which has no counter yet.
+func TestAWindowOfFirstLikesAddsToTheCounters(t *testing.T) {
+	t.Parallel()
+	r := newCached(t, containers.SharedPostgres(t))
+	require.NoError(t, commit(t.Context(), r, like(30, 1)))
+	ws := make([]store.Write, 40)
+	for n := range int64(len(ws)) {
+		ws[n] = like(1+n%20, 1+n/20)
+		ws[n].First = true
+	}
+	done, err := r.CommitWindow(t.Context(), window(lease(t, r, 1)[0], 40, ws...))
+	require.NoError(t, err)
+	require.Equal(t, 40, done.Applied)
+	require.Equal(t, []store.Counted{{Key: store.KeyOf(ws[0].Edge), N: 21}, {Key: store.KeyOf(ws[20].Edge), N: 20}}, done.Changed)
+	right, err := r.Int(t.Context(), "select count(*) from counters where (item_id, count, version) in ((1, 21, 2), (2, 20, 1))")
+	require.NoError(t, err)
+	require.EqualValues(t, 2, right)
+}
+
 func TestACachedCountIsReadOnlyWithAnEdge(t *testing.T) {
 	t.Parallel()
 	r := newCached(t, containers.SharedPostgres(t))
