@@ -16,7 +16,7 @@ type edge struct {
 }
 
 func newEdge(e likes.Edge) edge {
-	return edge{newKey(store.Key{Counter: e.Counter, Item: e.Item}), int64(e.User)}
+	return edge{newKey(store.KeyOf(e)), int64(e.User)}
 }
 
 func (e edge) edge() likes.Edge {

@@ -55,7 +55,7 @@ func (f *Tally) Fold(ms []likes.Mutation, at time.Time) []store.Add {
 }
 
 func addOf(m *likes.Mutation, at time.Time) store.Add {
-	return store.Add{Key: store.Key{Counter: m.Edge.Counter, Item: m.Edge.Item}, Event: m.Event, At: at}
+	return store.Add{Key: store.KeyOf(m.Edge), Event: m.Event, At: at}
 }
 
 // Added returns the slice for the store's answers to the last fold's adds.

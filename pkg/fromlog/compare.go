@@ -178,7 +178,7 @@ func (p *pass) lostEvents(ctx context.Context, c int, ops []op, adds []store.Add
 	firsts := make(map[store.Add]first, len(adds))
 	for i := range ops {
 		if o := &ops[i]; o.Op == likes.Add {
-			a := store.Add{Key: store.Key{Counter: o.Edge.Counter, Item: o.Edge.Item}, Event: o.Event}
+			a := store.Add{Key: store.KeyOf(o.Edge), Event: o.Event}
 			if _, known := firsts[a]; !known {
 				firsts[a] = first{o.offset, o.at}
 			}
@@ -214,7 +214,7 @@ func (p *pass) counters(ctx context.Context, c int, writes []store.Write) error 
 	var keys []store.Key
 	p.mu.Lock()
 	for i := range writes {
-		k := store.Key{Counter: writes[i].Edge.Counter, Item: writes[i].Edge.Item}
+		k := store.KeyOf(writes[i].Edge)
 		if i > 0 && len(keys) > 0 && keys[len(keys)-1] == k {
 			continue
 		}

@@ -164,7 +164,7 @@ func (r *Reader) readTotal(e likes.Edge) error {
 		return fmt.Errorf("count %q is not a whole number from 0 to %d in plain digits, without thousands separators", clip(text), store.MaxStartingTotal)
 	}
 	r.total = int64(n)
-	key := store.Key{Counter: e.Counter, Item: e.Item}
+	key := store.KeyOf(e)
 	if before, ok := r.totals[key]; ok {
 		return undecidedError{fmt.Errorf("an earlier row gives this item %d %v, this one %d; keep one row per item, with the sum if both count", before, e.Counter, n)}
 	}

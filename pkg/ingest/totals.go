@@ -32,7 +32,7 @@ func (i *Import) addTotal(ctx context.Context, m *likes.Mutation) error {
 	if len(t.batch) == 0 {
 		t.line = i.reader.Line()
 	}
-	t.batch = append(t.batch, store.StartingTotal{Key: store.Key{Counter: e.Counter, Item: e.Item}, N: i.reader.Total()})
+	t.batch = append(t.batch, store.StartingTotal{Key: store.KeyOf(e), N: i.reader.Total()})
 	if len(t.batch) < i.config.Batch {
 		return nil
 	}

@@ -121,7 +121,7 @@ func hasher[K comparable]() func(K) uint64 {
 		return mix(mix(uint64(k.Item.ID)^a, (uint64(k.Counter)<<16|uint64(k.Item.Type))^b), c) //nolint:gosec // bits
 	}
 	ofEdge := func(e likes.Edge) uint64 {
-		return mix(mix(ofKey(store.Key{Counter: e.Counter, Item: e.Item})^a, uint64(e.User)^b), c) //nolint:gosec // bits
+		return mix(mix(ofKey(store.KeyOf(e))^a, uint64(e.User)^b), c) //nolint:gosec // bits
 	}
 	for _, f := range []any{ofKey, ofEdge} {
 		if f, ok := f.(func(K) uint64); ok {

@@ -66,7 +66,7 @@ type Cells struct {
 func (c Cells) Compare(ctx context.Context, keys []store.Key, dryRun bool) (sum Cached, err error) {
 	ask := make([]store.CellKey, len(keys))
 	for i, k := range keys {
-		ask[i] = store.CellKey{Counter: k.Counter, Item: k.Item}
+		ask[i] = store.CellOf(k)
 	}
 	found, truth := c.Cache.Get(ctx, ask), make([]store.CellValue, len(ask))
 	if err := c.Truth(ctx, ask, truth); err != nil {

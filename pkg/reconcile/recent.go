@@ -48,7 +48,7 @@ func (r *Recent) Wrote(lane int, writes []store.Write, written []store.Written) 
 	defer l.mu.Unlock()
 	var last store.Key
 	for i := range writes {
-		k := store.Key{Counter: writes[i].Edge.Counter, Item: writes[i].Edge.Item}
+		k := store.KeyOf(writes[i].Edge)
 		if k == last || !written[i].Applied {
 			continue
 		}

@@ -184,6 +184,9 @@ type Key struct {
 // KeyOf returns the counter that an edge counts in.
 func KeyOf(e likes.Edge) Key { return Key{Counter: e.Counter, Item: e.Item} }
 
+// CellOf returns the key of a counter's cache entry.
+func CellOf(k Key) CellKey { return CellKey{Counter: k.Counter, Item: k.Item} }
+
 // Compare orders keys by counter, item type and item.
 func (k Key) Compare(o Key) int {
 	return likes.Edge{Counter: k.Counter, Item: k.Item}.Compare(likes.Edge{Counter: o.Counter, Item: o.Item})

@@ -46,7 +46,7 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	for i := 0; !bulk && i < len(tx.Writes); i++ {
 		e := tx.Writes[i].Edge
 		if i == 0 || store.KeyOf(tx.Writes[i-1].Edge) != store.KeyOf(e) {
-			b.Keys = append(b.Keys, counterCell(store.KeyOf(e)))
+			b.Keys = append(b.Keys, store.CellOf(store.KeyOf(e)))
 		}
 		b.Keys = append(b.Keys, e)
 	}
@@ -102,7 +102,7 @@ func (s *Service) keepWritten(b *cells.Batch, writes []store.Write, out []store.
 		}
 		n := store.CellValue{Epoch: epoch, Version: out[i].Version.N, N: out[i].Count}
 		if last := len(b.Keys) - 1; last < 0 || store.KeyOf(b.Keys[last]) != store.KeyOf(e) {
-			b.Add(counterCell(store.KeyOf(e)), n)
+			b.Add(store.CellOf(store.KeyOf(e)), n)
 			s.counts.Truth(store.KeyOf(e), count{CellValue: n, asOf: began.UnixMicro()}, began)
 		}
 		state := edge{CellValue: store.CellValue{Epoch: epoch, Version: int64(out[i].Clock), N: liked(writes[i].Liked)}}
@@ -186,7 +186,7 @@ func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) 
 	b.Reset()
 	for i := range adds {
 		if i == 0 || adds[i-1].Key != adds[i].Key {
-			b.Keys = append(b.Keys, counterCell(adds[i].Key))
+			b.Keys = append(b.Keys, store.CellOf(adds[i].Key))
 		}
 	}
 	marked := s.cache.Mark(ctx, b)
@@ -203,7 +203,7 @@ func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) 
 		s.newEpoch(out[i].Version.Epoch)
 		n := store.CellValue{Epoch: out[i].Version.Epoch, Version: out[i].Version.N, N: out[i].Count}
 		s.counts.Truth(adds[i].Key, count{CellValue: n, asOf: began.UnixMicro()}, began)
-		b.Add(counterCell(adds[i].Key), n)
+		b.Add(store.CellOf(adds[i].Key), n)
 	}
 	if s.cache.Put(ctx, marked, b) {
 		s.cleaner.add(row)

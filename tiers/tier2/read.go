@@ -98,7 +98,7 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	missing := make([]int, 0, len(keys))
 	ask := make([]store.CellKey, len(keys))
 	for i, k := range keys {
-		ask[i] = counterCell(k)
+		ask[i] = store.CellOf(k)
 	}
 	if s.watching() && s.cache.Up() {
 		// Whatever was committed before the last pass took its rows is in the cache.
@@ -131,7 +131,7 @@ func (s *Service) renew(ctx context.Context) {
 func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error {
 	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
 	for i, k := range keys {
-		b.Keys[i] = counterCell(k)
+		b.Keys[i] = store.CellOf(k)
 	}
 	var lease cells.Marked
 	if s.watching() {
@@ -163,7 +163,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 		from.Hit++
 		return v.answer(likes.FromCache)
 	}
-	keys := []store.CellKey{counterCell(k)}
+	keys := []store.CellKey{store.CellOf(k)}
 	for _, v := range f.edges {
 		if v.Clock != 0 { // events have no clock
 			keys = append(keys, v.Edge)
@@ -198,7 +198,7 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, f floor) (count,
 		return count{}, false
 	}
 	began, asOf := time.Now(), s.clock.Time().Add(-s.sincePass()-s.timing.drainAge)
-	v := s.cache.Get(ctx, []store.CellKey{counterCell(k)})[0]
+	v := s.cache.Get(ctx, []store.CellKey{store.CellOf(k)})[0]
 	if !s.believesCount(k, v, began) || !f.under(v.CellValue) {
 		return count{}, false
 	}
@@ -217,7 +217,7 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []in
 	defer cancel()
 	ask := make([]store.CellKey, len(missing))
 	for n, i := range missing {
-		ask[n] = counterCell(keys[i])
+		ask[n] = store.CellOf(keys[i])
 	}
 	cached, replicated := s.cache.Get(ctx, ask), s.replicaCounts(ctx, keys, missing)
 	for n, i := range missing {

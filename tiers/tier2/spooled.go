@@ -183,7 +183,7 @@ func (s *Service) spoolAdds(ctx context.Context, adds []store.Add, out []store.A
 	defer func() { s.spooled(len(adds), err) }()
 	ms := make([]likes.Mutation, len(adds))
 	for i, a := range adds {
-		ms[i] = likes.Mutation{Op: likes.Add, Edge: counterCell(a.Key), Event: a.Event}
+		ms[i] = likes.Mutation{Op: likes.Add, Edge: store.CellOf(a.Key), Event: a.Event}
 	}
 	if err := s.spool.Append(ctx, ms); err != nil {
 		return err

@@ -34,7 +34,7 @@ type origin struct {
 }
 
 func originOf(e likes.Edge, c likes.Clock) origin {
-	return origin{store.Key{Counter: e.Counter, Item: e.Item}, int(c.Instance()) / store.InstanceIDs}
+	return origin{store.KeyOf(e), int(c.Instance()) / store.InstanceIDs}
 }
 
 // Changes collects what an aggregator commits, for its [Publisher]. The zero value is ready.

@@ -29,7 +29,7 @@ type stripe struct {
 }
 
 func (s *Store) stripeOf(e likes.Edge) stripe {
-	return stripe{store.Key{Counter: e.Counter, Item: e.Item}, shard.Stripe(e.User, s.cfg.Stripes)}
+	return stripe{store.KeyOf(e), shard.Stripe(e.User, s.cfg.Stripes)}
 }
 
 func itemArgs(k store.Key, more ...any) []any {

@@ -227,7 +227,7 @@ func (s *Store) DropSlots(ctx context.Context, of *shard.Set, after store.SlotCu
 			err = tx.QueryRow(ctx, dropEdgesSQL, append([]any{setBytes(of), limit}, edgeArgs(after.Edge)...)...).
 				Scan(&next.Edge.Counter, &next.Edge.Item.Type, &next.Edge.Item.ID, &next.Edge.User, &total, &dropped)
 		case store.SlotCounters:
-			key := store.Key{Counter: after.Edge.Counter, Item: after.Edge.Item}
+			key := store.KeyOf(after.Edge)
 			err = tx.QueryRow(ctx, dropCountersSQL, append([]any{setBytes(of), limit}, keyArgs(key)...)...).
 				Scan(&next.Edge.Counter, &next.Edge.Item.Type, &next.Edge.Item.ID, &total, &dropped)
 		case store.SlotEvents:

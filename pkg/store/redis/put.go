@@ -61,11 +61,11 @@ func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []
 			}
 		},
 		func(i int, err error) { out[i] = writeErr("put", "cluster", err) })
-	b.run(func(g *group[putCell]) { s.put(ctx, g, &putMode{field: field, how: how}, values, out) })
+	b.run(func(g *group[putCell]) { s.put(ctx, g, field, how, values, out) })
 }
 
 // put writes the cells of one node.
-func (s *Store) put(ctx context.Context, g *group[putCell], mode *putMode, values []store.CellValue, out []error) {
+func (s *Store) put(ctx context.Context, g *group[putCell], field, how string, values []store.CellValue, out []error) {
 	h, err := s.history(ctx, g.client, g.node)
 	if err != nil {
 		s.failAll(ctx, "put", g.node, g.at, out, err)
@@ -81,8 +81,7 @@ func (s *Store) put(ctx context.Context, g *group[putCell], mode *putMode, value
 		c.text, from = all[from:end], end
 		c.ttl = ttl(c.long, young).Milliseconds()
 	}
-	mode.label = h.label
-	s.runPuts(ctx, g, mode)
+	s.runPuts(ctx, g, &putMode{field: field, label: h.label, how: how})
 	var errs shared
 	for n, i := range g.at {
 		if err := g.cells[n].err; err != nil {

@@ -62,7 +62,7 @@ func (s *Store) getTracked(ctx context.Context, g *group[getCell], keys []store.
 		s.get(ctx, g, out)
 		return
 	}
-	counter := func(i int) store.Key { return store.Key{Counter: keys[i].Counter, Item: keys[i].Item} }
+	counter := func(i int) store.Key { return store.KeyOf(keys[i]) }
 	unknown := 0
 	for n, i := range g.at {
 		if name := t.hash(g.cells[n].key); keys[i].User == 0 {

@@ -167,7 +167,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	}
 	var d store.Drift
 	err := s.logged(ctx, "repair counter", nil, func(ctx context.Context, w *conn) error {
-		s.dirty.name(store.CellKey{Counter: k.Counter, Item: k.Item}) // also where nothing is to be added: see [store.DirtyLog]
+		s.dirty.name(store.CellOf(k)) // also where nothing is to be added: see [store.DirtyLog]
 		var row store.CountRow
 		var err error
 		if d, row, err = w.drift(ctx, k); err != nil || d.Stored == d.Edges {

@@ -92,7 +92,7 @@ func (b *batch) decide(c store.Commit, out []store.Written) {
 	for i, write := range c.Writes {
 		old := b.old[i]
 		next, applied := write.Over(old, c.Replay)
-		key := store.Key{Counter: write.Edge.Counter, Item: write.Edge.Item}
+		key := store.KeyOf(write.Edge)
 		if len(b.items) == 0 || b.items[len(b.items)-1].Key != key {
 			b.items = append(b.items, itemRow{Key: key, first: i})
 		}
@@ -169,7 +169,7 @@ func (c *conn) storeEdges(ctx context.Context, rows []edgeRow) error {
 			if !r.absent {
 				write = upsertEdges
 			}
-			c.bindKey(store.Key{Counter: r.edge.Counter, Item: r.edge.Item})
+			c.bindKey(store.KeyOf(r.edge))
 			c.bind(int64(r.edge.User), int64(r.Clock), r.LikedAt.UnixMicro(), number01(r.Liked))
 		}
 		if err := c.exec(ctx, write, n); err != nil {

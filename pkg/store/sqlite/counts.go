@@ -170,7 +170,7 @@ func (s *Store) Reshape(ctx context.Context, k store.Key, change func(*store.Sha
 		if ok, refused = change(&shape); !ok || refused != nil {
 			return nil //nolint:nilerr // nothing was written, and the caller gets it as it is
 		}
-		s.dirty.name(store.CellKey{Counter: k.Counter, Item: k.Item})
+		s.dirty.name(store.CellOf(k))
 		w.bindKey(k)
 		err := w.exec(ctx, deleteCount, 1)
 		for shard := 0; err == nil && shard <= shape.Shards; shard++ {

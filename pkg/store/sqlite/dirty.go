@@ -112,7 +112,7 @@ func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.Cel
 	counters, edges := make([]store.Key, 0, len(keys)), make([]likes.Edge, 0, len(keys))
 	for _, k := range keys {
 		if k.User == 0 {
-			counters = append(counters, store.Key{Counter: k.Counter, Item: k.Item})
+			counters = append(counters, store.KeyOf(k))
 		} else {
 			edges = append(edges, k)
 		}

@@ -162,7 +162,7 @@ func (b *batch) erase(ctx context.Context, w *conn, d *dirtyLog, user, into like
 func (b *batch) give(ctx context.Context, w *conn, into likes.UserID) error {
 	b.items = b.items[:0]
 	for _, r := range b.rows {
-		key := store.Key{Counter: r.edge.Counter, Item: r.edge.Item}
+		key := store.KeyOf(r.edge)
 		b.items = append(b.items, itemRow{Key: key, delta: -number01(r.Liked)})
 	}
 	if into == 0 || len(b.rows) == 0 {
@@ -187,7 +187,7 @@ func (c *conn) deleteEdges(ctx context.Context, rows []edgeRow) error {
 	for len(rows) > 0 {
 		n := chunk(len(rows))
 		for _, r := range rows[:n] {
-			c.bindKey(store.Key{Counter: r.edge.Counter, Item: r.edge.Item})
+			c.bindKey(store.KeyOf(r.edge))
 			c.bind(int64(r.edge.User))
 		}
 		if err := c.exec(ctx, deleteEdges, n); err != nil {

@@ -134,7 +134,7 @@ func (s *Store) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, p
 	keys, counts := make([]store.Key, len(edges)), make([]store.CountRow, len(edges))
 	registers, hashes, erased := make([]likes.Register, len(edges)), make([]store.UserHash, len(edges)), make([]bool, len(edges))
 	for i, e := range edges {
-		keys[i], hashes[i] = store.Key{Counter: e.Counter, Item: e.Item}, s.HashUser(e.User)
+		keys[i], hashes[i] = store.KeyOf(e), s.HashUser(e.User)
 	}
 	err := s.snapshot(ctx, "read edges and counts", func(r *conn) error {
 		if err := r.registers(ctx, edges, registers); err != nil {

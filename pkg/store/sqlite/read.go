@@ -70,7 +70,7 @@ func (c *conn) registers(ctx context.Context, edges []likes.Edge, out []likes.Re
 	for len(edges) > 0 {
 		n := min(len(edges), maxRows)
 		for _, e := range edges[:n] {
-			c.bindKey(store.Key{Counter: e.Counter, Item: e.Item})
+			c.bindKey(store.KeyOf(e))
 			c.bind(int64(e.User))
 		}
 		clear(out[:n])

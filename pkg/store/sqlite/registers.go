@@ -39,7 +39,7 @@ func slotEdgeOf(v []driver.Value) store.SlotEdge {
 }
 
 func edgeArgs(e likes.Edge, more ...int64) []int64 {
-	return append(keyArgs(store.Key{Counter: e.Counter, Item: e.Item}, int64(e.User)), more...)
+	return append(keyArgs(store.KeyOf(e), int64(e.User)), more...)
 }
 
 func (r registers) get(ctx context.Context, edge func(int) likes.Edge, withGone bool, out []likes.Register) error {

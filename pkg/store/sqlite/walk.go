@@ -26,7 +26,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (sto
 	var last likes.Edge
 	seen := 0
 	err := s.read(ctx, "walk over the edges", func(r *conn) error {
-		r.bindKey(store.Key{Counter: after.Counter, Item: after.Item})
+		r.bindKey(store.KeyOf(after))
 		r.bind(int64(after.User), int64(limit))
 		return r.query(ctx, selectWalk, 1, func(v []driver.Value) {
 			seen++

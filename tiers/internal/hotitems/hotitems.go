@@ -86,7 +86,7 @@ func (d *Detector) Committed(writes []store.Write) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for i := range writes {
-		d.writes[store.Key{Counter: writes[i].Edge.Counter, Item: writes[i].Edge.Item}]++
+		d.writes[store.KeyOf(writes[i].Edge)]++
 	}
 }
 

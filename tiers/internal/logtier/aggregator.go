@@ -423,6 +423,3 @@ func (d *pause) next() time.Duration {
 }
 
 func (d *pause) reset() { *d = 0 }
-
-// cellOf is the cell of a counter.
-func cellOf(k store.Key) store.CellKey { return store.CellKey{Counter: k.Counter, Item: k.Item} }

@@ -37,7 +37,7 @@ func (l *lane) publish(ctx context.Context, done store.Committed) {
 
 // add adds a cache entry to the next offer. Those of one counter and share follow each other.
 func (l *lane) add(of unpublished, k store.Key, v store.CellValue) {
-	l.cells, l.values, l.owners = append(l.cells, cellOf(k)), append(l.values, v), append(l.owners, of)
+	l.cells, l.values, l.owners = append(l.cells, store.CellOf(k)), append(l.values, v), append(l.owners, of)
 }
 
 // publishLeft publishes, as the database has them now, the counters that were left: by this lane

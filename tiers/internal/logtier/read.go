@@ -134,7 +134,7 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 			views[[2]int{cluster, group}] = v
 		}
 		if up && v.believed {
-			ask, at, before = append(ask, cellOf(k)), append(at, i), append(before, v.sight)
+			ask, at, before = append(ask, store.CellOf(k)), append(at, i), append(before, v.sight)
 		} else {
 			missing = append(missing, i)
 		}
@@ -174,7 +174,7 @@ func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out [
 	parts, before := make([]int, len(keys)), make([]sight, len(keys))
 	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
 	for i, k := range keys {
-		b.Keys[i], parts[i] = cellOf(k), s.group(k.Item)
+		b.Keys[i], parts[i] = store.CellOf(k), s.group(k.Item)
 	}
 	lease := s.cache.Mark(ctx, &b)
 	for i := range keys {
@@ -223,7 +223,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 		return from.count(&from.Miss, known.answer(likes.FromCache, s.bound()))
 	}
 	if s.cache.Up() {
-		s.cache.Offer(ctx, &cells.Batch{Keys: []store.CellKey{cellOf(k)}, Values: []store.CellValue{baseOf(c.CellValue, s.Stripes)}})
+		s.cache.Offer(ctx, &cells.Batch{Keys: []store.CellKey{store.CellOf(k)}, Values: []store.CellValue{baseOf(c.CellValue, s.Stripes)}})
 	}
 	n, err := overlay(rows, own)
 	if err != nil {
@@ -241,7 +241,7 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (co
 		return count{}, false
 	}
 	began, before := time.Now(), s.sightOfCell(cluster, part)
-	v := s.getCounts(ctx, []store.CellKey{cellOf(k)})[0]
+	v := s.getCounts(ctx, []store.CellKey{store.CellOf(k)})[0]
 	if v.Err != nil || !v.Present || !s.ofEpoch(cluster, v.CellValue) || s.older(k, v.CellValue) || !s.past(own, v.CellValue) {
 		return count{}, false
 	}
@@ -279,7 +279,7 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, of []int, ca
 	defer cancel()
 	ask, before := make([]store.CellKey, len(of)), make([]sight, len(of))
 	for n, i := range of {
-		ask[n], before[n] = cellOf(keys[i]), s.sightOfCell(s.cluster(keys[i].Item), s.group(keys[i].Item))
+		ask[n], before[n] = store.CellOf(keys[i]), s.sightOfCell(s.cluster(keys[i].Item), s.group(keys[i].Item))
 	}
 	for n, v := range s.getCounts(ctx, ask) {
 		i := of[n]

@@ -23,7 +23,7 @@ func baseOf(v store.CellValue, stripes int) store.CellValue {
 // shardKeys appends the keys of all shards of a counter.
 func (s *Service) shardKeys(to []store.CellKey, k store.CellKey) []store.CellKey {
 	for stripe := range s.Stripes {
-		to = append(to, cellOf(store.KeyOf(k).Shard(stripe)))
+		to = append(to, store.CellOf(store.KeyOf(k).Shard(stripe)))
 	}
 	return to
 }

@@ -37,7 +37,7 @@ func TellWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrote f
 		}
 	}
 	slices.SortStableFunc(order, func(a, b int) int {
-		return store.Key{Counter: ms[a].Edge.Counter, Item: ms[a].Edge.Item}.Compare(store.Key{Counter: ms[b].Edge.Counter, Item: ms[b].Edge.Item})
+		return store.KeyOf(ms[a].Edge).Compare(store.KeyOf(ms[b].Edge))
 	})
 	for lane := range lanes {
 		for _, i := range order {
