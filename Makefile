@@ -79,7 +79,7 @@ bench-tiers: ## all five tiers beside each other and their peers, judged by the 
 	go run ./benchmarks/tiers
 
 .PHONY: bench-size
-bench-size: ## tiers 1, 3 and 4 with one and with ten million likes; 21 minutes
+bench-size: ## tiers 1, 3 and 4 with one and with ten million likes; 16 to 21 minutes
 	go run ./benchmarks/tiers -only size -out benchmarks/results/size
 
 .PHONY: fuzz
