@@ -68,6 +68,7 @@ func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (
 	}
 	v.Source, v.Do = t.Catalog, t.Guarded
 	v.Relations, _ = t.stores.Databases[0].(visibility.Relations)
+	v.Pairs, _ = t.stores.Databases[0].(visibility.Pairs)
 	if lister, ok := t.stores.All.(visibility.Lister); ok { // from tier 4 on the catalog hides it
 		v.Source = struct {
 			visibility.Source

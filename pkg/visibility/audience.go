@@ -73,12 +73,8 @@ func (c Config) readAudiences(ctx context.Context, items []likes.Item, out []Aud
 	if err := c.behind().Facts(ctx, Anonymous, items, facts); err != nil {
 		return err
 	}
-	do := c.Do
-	if do == nil {
-		do = straight
-	}
 	var relations []Relation
-	err := do(ctx, func(ctx context.Context) (err error) {
+	err := c.Do(ctx, func(ctx context.Context) (err error) {
 		relations, err = c.Relations.Relations(ctx, items, maxRelations)
 		return err
 	})

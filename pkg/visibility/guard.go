@@ -3,13 +3,13 @@ package visibility
 import (
 	"context"
 	"hash/maphash"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/singleflight"
 
 	"likectl/pkg/likes"
@@ -30,6 +30,9 @@ type Config struct {
 	Authorizer *Authorizer
 	// Relations belong to Source, and let [Guard.Audiences] decide. They may be nil.
 	Relations Relations
+	// Pairs belongs to Source, and spares [Guard.LookEach] a read for each viewer. It may be nil,
+	// and is not used beside a Standby that does not implement it too.
+	Pairs Pairs
 	// Registered: items that the source does not know are for nobody.
 	Registered bool
 	// Cache is for how long a decision is remembered, and so how long a change
@@ -65,6 +68,8 @@ type Config struct {
 type Guard struct {
 	// ask decides afresh.
 	ask func(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error
+	// askEach is nil if ask must be called for each viewer.
+	askEach decider
 	// restricts is nil if ask must always be asked.
 	restricts func(context.Context) (bool, error)
 	// audiences is nil if there are no relations to read.
@@ -124,6 +129,12 @@ func New(cfg Config) (*Guard, error) {
 	if err != nil {
 		return nil, err
 	}
+	if cfg.Do == nil {
+		cfg.Do = straight
+	}
+	if cfg.StandbyDo == nil {
+		cfg.StandbyDo = straight
+	}
 	g := &Guard{keep: cfg.Cache, start: time.Now(), cache: cache, seed: maphash.MakeSeed()}
 	switch {
 	case cfg.Authorizer != nil:
@@ -131,7 +142,7 @@ func New(cfg Config) (*Guard, error) {
 	default:
 		g.stale = cfg.Stale - cfg.Cache
 		source := cfg.behind()
-		g.ask = asking(source, cfg.Registered)
+		g.ask, g.askEach = asking(source, cfg.Registered), cfg.pairDecider()
 		if cfg.Relations != nil {
 			g.audiences = cfg.readAudiences
 		}
@@ -147,19 +158,9 @@ func New(cfg Config) (*Guard, error) {
 
 // behind returns the source behind what is to be around it.
 func (c Config) behind() Source {
-	if c.Do == nil && c.Standby == nil {
-		return c.Source
-	}
 	g := guarded{source: c.Source, do: c.Do}
-	if g.do == nil {
-		g.do = straight
-	}
 	if c.Standby != nil {
-		next := guarded{source: c.Standby, do: c.StandbyDo}
-		if next.do == nil {
-			next.do = straight
-		}
-		g.next = next
+		g.next = guarded{source: c.Standby, do: c.StandbyDo}
 	}
 	return g
 }
@@ -215,6 +216,20 @@ func (ds Decisions) At(i int) Decision {
 
 // Look decides about items for one viewer. Its error is ErrUnavailable.
 func (g *Guard) Look(ctx context.Context, viewer likes.UserID, items []likes.Item) (Decisions, error) {
+	if g.Open() {
+		return nil, nil
+	}
+	ask := func(ctx context.Context, _ []likes.UserID, items []likes.Item, out []Decision) error {
+		return g.ask(ctx, viewer, items, out)
+	}
+	return g.look(ctx, ask, slices.Repeat([]likes.UserID{viewer}, len(items)), items)
+}
+
+// decider decides about items[i] for viewers[i], without the cache.
+type decider func(ctx context.Context, viewers []likes.UserID, items []likes.Item, out []Decision) error
+
+// look decides about items[i] for viewers[i], and asks for the decisions that are not cached.
+func (g *Guard) look(ctx context.Context, ask decider, viewers []likes.UserID, items []likes.Item) (Decisions, error) {
 	is, err := g.restricted(ctx)
 	if is != restricted {
 		return is.all(len(items)), nil
@@ -222,22 +237,22 @@ func (g *Guard) Look(ctx context.Context, viewer likes.UserID, items []likes.Ite
 	out := make(Decisions, len(items))
 	var missing []int
 	for i, item := range items {
-		e, ok := g.cache.Get(key{viewer, item})
-		if ok && g.holds(e, viewer, item, 0) {
+		e, ok := g.cache.Get(key{viewers[i], item})
+		if ok && g.holds(e, viewers[i], item, 0) {
 			out[i] = e.Decision
 		} else {
 			missing = append(missing, i)
 		}
 	}
 	switch {
-	case (err != nil || g.resting()) && g.lastKnown(viewer, items, missing, out):
+	case (err != nil || g.resting()) && g.lastKnown(viewers, items, missing, out):
 		return out, nil
 	case err != nil:
 		return nil, err
 	}
 	for len(missing) > 0 {
 		n := min(len(missing), likes.MaxRead)
-		if err := g.read(ctx, viewer, items, missing[:n], out); err != nil {
+		if err := g.read(ctx, ask, viewers, items, missing[:n], out); err != nil {
 			return nil, err
 		}
 		missing = missing[n:]
@@ -246,18 +261,18 @@ func (g *Guard) Look(ctx context.Context, viewer likes.UserID, items []likes.Ite
 }
 
 // read asks about the items at some positions and remembers the answers.
-func (g *Guard) read(ctx context.Context, viewer likes.UserID, items []likes.Item, at []int, out Decisions) error {
+func (g *Guard) read(ctx context.Context, ask decider, viewers []likes.UserID, items []likes.Item, at []int, out Decisions) error {
 	asked, found, entries := make([]likes.Item, len(at)), make([]Decision, len(at)), make([]entry, len(at))
-	until := g.now() + int64(g.keep)
+	users, until := make([]likes.UserID, len(at)), g.now()+int64(g.keep)
 	for j, i := range at {
-		asked[j] = items[i]
-		entries[j] = entry{until: until, items: g.itemStripe(items[i]).Load(), viewer: g.viewerStripe(viewer).Load()}
+		users[j], asked[j] = viewers[i], items[i]
+		entries[j] = entry{until: until, items: g.itemStripe(items[i]).Load(), viewer: g.viewerStripe(viewers[i]).Load()}
 	}
-	if err := g.ask(ctx, viewer, asked, found); err != nil {
+	if err := ask(ctx, users, asked, found); err != nil {
 		if ctx.Err() == nil { // else the caller left, which says nothing
 			g.failed()
 		}
-		if g.lastKnown(viewer, items, at, out) {
+		if g.lastKnown(viewers, items, at, out) {
 			return nil
 		}
 		return unavailable(err)
@@ -265,7 +280,7 @@ func (g *Guard) read(ctx context.Context, viewer likes.UserID, items []likes.Ite
 	for j, i := range at {
 		out[i] = found[j]
 		entries[j].Decision = found[j]
-		g.cache.Add(key{viewer, items[i]}, entries[j])
+		g.cache.Add(key{viewers[i], items[i]}, entries[j])
 	}
 	return nil
 }
@@ -281,43 +296,6 @@ func (g *Guard) itemStripe(item likes.Item) *atomic.Uint32 {
 
 func (g *Guard) viewerStripe(viewer likes.UserID) *atomic.Uint32 {
 	return &g.viewers[maphash.Comparable(g.seed, viewer)%stripes]
-}
-
-// asking for many viewers has this many calls in flight at once.
-const parallel = 4
-
-// LookEach decides about items, each for a viewer of its own. Its error is
-// ErrUnavailable.
-func (g *Guard) LookEach(ctx context.Context, viewers []likes.UserID, items []likes.Item) (Decisions, error) {
-	if is, _ := g.restricted(ctx); is != restricted { // an error is that of Look, which asks again
-		return is.all(len(items)), nil
-	}
-	at := make(map[likes.UserID][]int)
-	for i, viewer := range viewers {
-		at[viewer] = append(at[viewer], i)
-	}
-	out := make(Decisions, len(items))
-	calls, ctx := errgroup.WithContext(ctx)
-	calls.SetLimit(parallel)
-	for viewer, positions := range at {
-		calls.Go(func() error {
-			asked := make([]likes.Item, len(positions))
-			for j, i := range positions {
-				asked[j] = items[i]
-			}
-			found, err := g.Look(ctx, viewer, asked)
-			for j, i := range positions {
-				if err == nil {
-					out[i] = found.At(j)
-				}
-			}
-			return err
-		})
-	}
-	if err := calls.Wait(); err != nil {
-		return nil, err
-	}
-	return out, nil
 }
 
 // restricted says whether anything restricts anybody, from memory while that is

@@ -145,8 +145,9 @@ func (g *Guard) Listed() bool {
 // positions of those of which nothing is; their decisions show nothing.
 func (g *Guard) LastKnown(viewer likes.UserID, items []likes.Item) (known Decisions, unknown []int) {
 	known = make(Decisions, len(items))
+	viewers := slices.Repeat([]likes.UserID{viewer}, len(items))
 	for i := range items {
-		if g.listing == nil || !g.lastKnown(viewer, items, []int{i}, known) {
+		if g.listing == nil || !g.lastKnown(viewers, items, []int{i}, known) {
 			unknown = append(unknown, i)
 		}
 	}

@@ -81,9 +81,10 @@ func (g *Guard) Watch(ctx context.Context) {
 }
 
 // lastKnown fills in the last known decisions at these positions, all of them or none.
-func (g *Guard) lastKnown(viewer likes.UserID, items []likes.Item, at []int, out Decisions) bool {
+func (g *Guard) lastKnown(viewers []likes.UserID, items []likes.Item, at []int, out Decisions) bool {
 	found := make([]Decision, len(at))
 	for j, i := range at {
+		viewer := viewers[i]
 		switch e, ok := g.cache.Get(key{viewer, items[i]}); {
 		case ok && g.holds(e, viewer, items[i], g.stale):
 			found[j] = e.Decision

@@ -106,11 +106,11 @@ const (
 	factsSQL = `
 select n, i.owner_id is not null, coalesce(i.owner_id, 0), coalesce(i.level, 0::smallint), coalesce(i.state, 0::smallint),
 	coalesce(i.hide_counts, false),
-	(select count(*) from follows where follower_id = $1::bigint and followee_id = coalesce(i.owner_id, 0)) > 0,
-	(select count(*) from item_blocks where item_type = k.t and item_id = k.id and blocked_id = $1::bigint)
-	+ (select count(*) from blocks where blocker_id = coalesce(i.owner_id, 0) and blocked_id = $1::bigint)
-	+ (select count(*) from blocks where blocker_id = $1::bigint and blocked_id = coalesce(i.owner_id, 0)) > 0
-from unnest($2::smallint[], $3::bigint[]) with ordinality as k(t, id, n)
+	(select count(*) from follows where follower_id = k.viewer and followee_id = coalesce(i.owner_id, 0)) > 0,
+	(select count(*) from item_blocks where item_type = k.t and item_id = k.id and blocked_id = k.viewer)
+	+ (select count(*) from blocks where blocker_id = coalesce(i.owner_id, 0) and blocked_id = k.viewer)
+	+ (select count(*) from blocks where blocker_id = k.viewer and blocked_id = coalesce(i.owner_id, 0)) > 0
+from unnest($1::bigint[], $2::smallint[], $3::bigint[]) with ordinality as k(viewer, t, id, n)
 left join lateral (
 	select owner_id, level, state, hide_counts from items where item_type = k.t and item_id = k.id offset 0) i on true`
 

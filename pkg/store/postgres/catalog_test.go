@@ -25,6 +25,25 @@ func putItem(t *testing.T, s store.Catalog, id likes.ItemID, owner likes.UserID,
 	require.NoError(t, err)
 }
 
+func TestFactsEachUsesTheViewerOfEachItem(t *testing.T) {
+	r := newRaw(t, containers.SharedPostgres(t))
+	item := likes.Item{Type: 1, ID: 1}
+	putItem(t, r, item.ID, 7, visibility.Followers)
+	for _, b := range []store.Block{{Item: item, Blocked: 1}, {Blocker: 7, Blocked: 2}, {Blocker: 3, Blocked: 7}} {
+		_, err := r.PutBlock(t.Context(), b, true)
+		require.NoError(t, err)
+	}
+	_, err := r.PutFollow(t.Context(), store.Follow{Follower: 4, Followee: 7}, true)
+	require.NoError(t, err)
+
+	stranger := visibility.Facts{Known: true, Owner: 7, Level: visibility.Followers, State: visibility.Live}
+	blocked, follower := stranger, stranger
+	blocked.Blocked, follower.Follows = true, true
+	got := make([]visibility.Facts, 6)
+	require.NoError(t, r.FactsEach(t.Context(), []likes.UserID{5, 1, 2, 3, 4, 1}, []likes.Item{item, item, item, item, item, {Type: 1, ID: 2}}, got))
+	require.Equal(t, []visibility.Facts{stranger, blocked, blocked, blocked, follower, {}}, got)
+}
+
 // planNode is a node of EXPLAIN's answer.
 type planNode struct {
 	Type  string     `json:"Node Type"`
@@ -52,8 +71,8 @@ func (n planNode) searches(into map[string]float64) map[string]float64 {
 func explainFacts(t *testing.T, conn *pgx.Conn, viewer int64, items string) map[string]float64 {
 	t.Helper()
 	var plan []byte
-	execute := fmt.Sprintf("explain (analyze, format json) execute facts(%d, array_fill(1::smallint, array[cardinality('{%s}'::bigint[])]), '{%s}')",
-		viewer, items, items)
+	execute := fmt.Sprintf("explain (analyze, format json) execute facts(array_fill(%d::bigint, array[%d]), array_fill(1::smallint, array[%[2]d]), '{%s}')",
+		viewer, strings.Count(items, ",")+1, items)
 	require.NoError(t, conn.QueryRow(t.Context(), execute, pgx.QueryExecModeSimpleProtocol).Scan(&plan))
 	var answer []struct{ Plan planNode }
 	require.NoError(t, json.Unmarshal(plan, &answer))
@@ -77,7 +96,7 @@ func TestFactsDoTheSameWorkForEveryItem(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, r.Exec(t.Context(), postgres.SessionSQL(10*time.Second)))
 	require.NoError(t, r.Exec(t.Context(), "vacuum analyze items, blocks, item_blocks, follows"))
-	require.NoError(t, r.Exec(t.Context(), "prepare facts(bigint, smallint[], bigint[]) as "+postgres.FactsSQL))
+	require.NoError(t, r.Exec(t.Context(), "prepare facts(bigint[], smallint[], bigint[]) as "+postgres.FactsSQL))
 	unknown := explainFacts(t, r.conn, viewer, "999")
 	t.Log(unknown)
 	searches := 0.0

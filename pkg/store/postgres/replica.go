@@ -58,6 +58,11 @@ func (r *Replica) Facts(ctx context.Context, viewer likes.UserID, items []likes.
 	return r.s.Facts(ctx, viewer, items, out)
 }
 
+// FactsEach implements [visibility.Pairs].
+func (r *Replica) FactsEach(ctx context.Context, viewers []likes.UserID, items []likes.Item, out []visibility.Facts) error {
+	return r.s.FactsEach(ctx, viewers, items, out)
+}
+
 // Blocked is that of [store.Catalog].
 func (r *Replica) Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error {
 	return r.s.Blocked(ctx, viewer, users, out)
