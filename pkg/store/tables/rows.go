@@ -51,6 +51,8 @@ func IsMerge(erasure Row) bool { return erasure.N[merged] != 0 }
 // IsFinished says whether an erasure has removed everything.
 func IsFinished(erasure Row) bool { return erasure.N[finishedAt] != 0 }
 
+func userMerge(erasure Row) (isMerge, finished bool) { return IsMerge(erasure), IsFinished(erasure) }
+
 // JoinErasures combines two databases' records of one erasure. It is finished only if both are.
 func JoinErasures(a, b Row) Row {
 	if !IsFinished(b) {

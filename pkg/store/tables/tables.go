@@ -1,6 +1,6 @@
-// Package tables describes the data of a SQL store as plain rows that are the same in
-// SQLite and Postgres, for backups and for copies between the two. What belongs to one
-// deployment (leases, log offsets, the slot map, pending cache updates) is not included.
+// Package tables declares every table of the SQL stores once, and reads, copies and compares them as
+// plain rows that are the same in SQLite and Postgres. Backups, migrations, regions, slot moves and
+// erasures derive their work from the declarations.
 package tables
 
 import (
@@ -33,19 +33,45 @@ func (k Kind) IsBytes() bool { return k == UUID || k == Text }
 type Column struct {
 	Name string
 	Kind Kind
+	// User marks a column of user ids: see [Relation].
+	User bool
 }
 
 // IsUser says whether the column holds user ids.
-func (c Column) IsUser() bool {
-	return strings.HasSuffix(c.Name, "_id") && c.Name != "item_id" && c.Name != "event_id"
-}
+func (c Column) IsUser() bool { return c.User }
+
+// Home says which of a service's databases has a table's rows.
+type Home uint8
+
+// The homes.
+const (
+	First      Home = iota // the first database
+	Everywhere             // each database has every row
+	BySlot                 // the database of the item in the columns item_type and item_id
+)
+
+// Regions says how a table's rows reach a region other than the home region.
+type Regions uint8
+
+// The ways to another region.
+const (
+	Followed   Regions = iota // kept equal to the home region's; only for tables in the First database
+	Seeded                    // copied when the region joins, which then maintains them
+	Replayed                  // appended to the region's log
+	Configured                // not at all: servers write them from their configuration
+)
 
 // Table is one table of a store.
 type Table struct {
 	Name    string
 	Columns []Column
 	// Keys is how many of the first columns form the key.
-	Keys int
+	Keys    int
+	Home    Home
+	Regions Regions
+	// Merge is set if the table records operations that move likes between edges. A backup that is
+	// not a single snapshot could miss such a like in both places, and must not overlap one.
+	Merge func(Row) (isMerge, finished bool)
 }
 
 // Row is a row, or a key with the other columns zero. Rows can be compared with ==.
@@ -53,54 +79,6 @@ type Row struct {
 	// N has the numeric columns, by position.
 	N     [9]int64
 	Bytes string
-}
-
-// The tables.
-var (
-	ItemTypes = &Table{"item_types", []Column{{"type", Small}, {"name", Text}}, 1}
-	Items     = &Table{"items", []Column{
-		{"item_type", Small}, {"item_id", Int}, {"owner_id", Int}, {"level", Small}, {"state", Small}, {"hide_counts", Bool},
-	}, 2}
-	TextIDs      = &Table{"text_ids", []Column{{"key_number", Int}, {"digest", Int}, {"name", Text}}, 1}
-	CounterTypes = &Table{"counter_types", []Column{{"counter", Small}, {"name", Text}}, 1}
-
-	Blocks     = &Table{"blocks", []Column{{"blocker_id", Int}, {"blocked_id", Int}}, 2}
-	ItemBlocks = &Table{"item_blocks", []Column{{"item_type", Small}, {"item_id", Int}, {"blocked_id", Int}}, 3}
-	Follows    = &Table{"follows", []Column{{"follower_id", Int}, {"followee_id", Int}}, 2}
-	Erasures   = &Table{"erasures", []Column{
-		{"user_hash", UUID},
-		{"begun_at", TimeOrNever},
-		{"finished_at", OptionalTime},
-		{"user_id", OptionalInt},
-		{"into_id", OptionalInt},
-		{"merged", Bool},
-		{"edges", Int},
-		{"tombstones", Int},
-		{"relations", Int},
-	}, 1}
-	Edges = &Table{"edges", []Column{
-		{"counter", Small}, {"item_type", Small}, {"item_id", Int}, {"user_id", Int}, {"liked", Bool}, {"clock", Int}, {"liked_at", Time},
-	}, 4}
-	Counters = &Table{"counters", []Column{{"counter", Small}, {"item_type", Small}, {"item_id", Int}, {"count", Int}, {"version", Int}}, 3}
-	Events   = &Table{"tally_events", []Column{{"event_id", UUID}, {"counter", Small}, {"item_type", Small}, {"item_id", Int}, {"at", Time}}, 4}
-)
-
-// Catalog returns the tables that say what ids mean, and who may see and like what.
-func Catalog() []*Table {
-	return []*Table{ItemTypes, CounterTypes, TextIDs, Items, Blocks, ItemBlocks, Follows, Erasures}
-}
-
-// All returns every table.
-func All() []*Table { return append(Catalog(), Edges, Counters, Events) }
-
-// Named returns the table with a name, or nil.
-func Named(name string) *Table {
-	for _, t := range All() {
-		if t.Name == name {
-			return t
-		}
-	}
-	return nil
 }
 
 // Index returns the position of a column, or -1.
@@ -152,4 +130,13 @@ func Join(columns []Column, separator string, text func(int, Column) string) str
 // Names lists the columns for SQL, each with a prefix such as "new.".
 func Names(prefix string, columns []Column) string {
 	return Join(columns, ", ", func(_ int, c Column) string { return prefix + c.Name })
+}
+
+// Map converts each element of a slice.
+func Map[A, B any](all []A, convert func(A) B) []B {
+	out := make([]B, len(all))
+	for i, a := range all {
+		out[i] = convert(a)
+	}
+	return out
 }

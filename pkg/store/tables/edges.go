@@ -1,0 +1,56 @@
+package tables
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// EdgeScanner is an edge store that is read by cursor, as [store.Registers] is.
+type EdgeScanner interface {
+	Scan(ctx context.Context, cursor []byte, limit int) (rs []store.SlotEdge, next []byte, err error)
+}
+
+// WalkEdges calls f with every page of edges from a cursor on, and the cursor of the next page, which
+// is nil at the end. It leaves out erased users' deleted edges, and retries a page that fails.
+func WalkEdges(ctx context.Context, s EdgeScanner, cursor []byte, limit int, f func(rs []store.SlotEdge, next []byte) error) error {
+	for {
+		var rs []store.SlotEdge
+		var next []byte
+		if err := retry.Do(ctx, func() (err error) { rs, next, err = s.Scan(ctx, cursor, limit); return err }); err != nil {
+			return err
+		}
+		if err := f(slices.DeleteFunc(rs, func(r store.SlotEdge) bool { return r.Clock == store.Gone }), next); err != nil || next == nil {
+			return err
+		}
+		cursor = next
+	}
+}
+
+// Replay returns the mutation that copies an edge to another store, which derives its own counts.
+func Replay(e store.SlotEdge) likes.Mutation {
+	m := likes.Mutation{Op: likes.Clear, Edge: e.Edge, Fixed: min(e.Clock, likes.MaxClock)}
+	if e.Liked {
+		m.Op, m.LikedAt = likes.Set, e.LikedAt
+	}
+	return m
+}
+
+// Newer returns the edges whose replay would change another store. get reads that store's state.
+func Newer(ctx context.Context, rs []store.SlotEdge, get func([]likes.Edge, []store.EdgeAt) error) (newer []store.SlotEdge, err error) {
+	for some := range slices.Chunk(rs, likes.MaxRead) {
+		edges, has := Map(some, func(r store.SlotEdge) likes.Edge { return r.Edge }), make([]store.EdgeAt, len(some))
+		if err := retry.Do(ctx, func() error { return get(edges, has) }); err != nil {
+			return nil, err
+		}
+		for i, r := range some {
+			if _, changes := has[i].Replay(r.Liked, min(r.Clock, likes.MaxClock), r.LikedAt); changes && !has[i].Erased {
+				newer = append(newer, r)
+			}
+		}
+	}
+	return newer, nil
+}

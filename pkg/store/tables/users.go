@@ -1,0 +1,62 @@
+package tables
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Relation is a column that names a user. An erasure deletes the row if the column is part of the
+// key, and otherwise sets it to 0. A merge puts the other user there.
+type Relation struct {
+	Table *Table
+	// Name and Index identify the column.
+	Name  string
+	Index int
+}
+
+// Relations returns all columns that name a user, except in [Edges], whose erasure also changes
+// counts, and in [Erasures].
+func Relations() (all []Relation) {
+	for _, t := range declared {
+		for i, c := range t.Columns {
+			if c.User && t != Edges && t != Erasures {
+				all = append(all, Relation{t, c.Name, i})
+			}
+		}
+	}
+	return all
+}
+
+// Match returns the SQL condition for a user's rows. It lets an index leave out the rows without a user.
+func (r Relation) Match(user string) string {
+	return fmt.Sprintf("%[1]s = %[2]s and %[1]s > 0", r.Name, user)
+}
+
+// Give returns a user's rows as they belong to another user, or none if that is 0. It drops the
+// rows that would relate a user to itself.
+func (r Relation) Give(rows []Row, into int64) []Row {
+	rows = slices.DeleteFunc(rows, func(row Row) bool {
+		for i, c := range r.Table.KeyColumns() {
+			if c.User && i != r.Index && (row.N[i] == into || row.N[i] == row.N[r.Index]) {
+				return true
+			}
+		}
+		return into == 0
+	})
+	for i := range rows {
+		rows[i].N[r.Index] = into
+	}
+	return rows
+}
+
+// CountRelations returns the SQL expression for the number of rows in [Relations] that name a user.
+func CountRelations(user string) string {
+	var counts []string
+	counted := map[*Table]string{} // a row that names the user twice counts once
+	for _, r := range Relations() {
+		counts = append(counts, fmt.Sprintf("(select count(*) from %s where %s%s)", r.Table.Name, r.Match(user), counted[r.Table]))
+		counted[r.Table] += fmt.Sprintf(" and %s <> %s", r.Name, user)
+	}
+	return strings.Join(counts, " + ")
+}
