@@ -69,7 +69,7 @@ import collections, json, sys
 
 spec = json.load(open(sys.argv[1]))
 seen = {f"{method.upper()} {path}": collections.Counter() for path, item in spec["paths"].items() for method in item}
-del seen["GET /v1/stream"], seen["GET /v1/ws"]
+del seen["GET /v1/stream"], seen["POST /v1/stream"], seen["GET /v1/ws"]
 for file in sys.argv[2:]:
     for line in open(file):
         recorder = json.loads(line).get("ScenarioFinished", {}).get("recorder", {})

@@ -108,6 +108,7 @@ func TestAccess(t *testing.T) {
 		{"GET", "/v1/reactions", queryS, "", all(200), nil, map[string]string{"A": `"mine":{"post:1":["likes"]}`, "blocked": `"mine":{}`}},
 		{"POST", "/v1/reactions", "", `{"items":[{` + item + `}]` + as7 + "}", who{"A": 400, "service": 200, "none": 400}, nil, nil},
 		{"GET", "/v1/stream", queryS + "&user_id=7", "", who{"A": 400, "none": 400}, nil, nil},
+		{"POST", "/v1/stream", "", `{"items":[{` + item + `}]` + as7 + "}", who{"A": 400, "none": 400}, nil, nil},
 		{"GET", "/v1/ws", queryS, "", all(400), nil, nil},
 		{"GET", "/healthz", "", "", all(200), nil, nil},
 		{"GET", "/readyz", "", "", all(200), nil, nil},

@@ -193,6 +193,7 @@ func New(cfg Config) (*API, error) {
 		{"GET", "/v1/reactions", anyone, noBody, a.counts(true)},
 		{"POST", "/v1/reactions", anyone, jsonBody, a.counts(true)},
 		{"GET", "/v1/stream", anyone, noBody, a.stream},
+		{"POST", "/v1/stream", anyone, jsonBody, a.stream},
 		{"GET", "/v1/ws", anyone, noBody, a.webSocket},
 		{"GET", "/v1/has_liked", caller, noBody, a.hasLiked},
 		{"POST", "/v1/has_liked", caller, jsonBody, a.hasLiked},

@@ -83,3 +83,20 @@ func corsHandler(c CORS, methods []string, next http.Handler) http.Handler {
 		MaxAge: int(c.MaxAge / time.Second),
 	}).Handler(next)
 }
+
+// checkOrigin admits a WebSocket from the API's own host and from the origins that CORS allows.
+// Browsers do not apply CORS to WebSockets, so the server has to refuse the others.
+func (c *call) checkOrigin() error {
+	origin := c.r.Header.Get("Origin")
+	if origin == "" || c.w.Header().Get("Access-Control-Allow-Origin") != "" {
+		return nil
+	}
+	_, host, _ := strings.Cut(origin, "://")
+	public, _, _ := strings.Cut(c.r.Header.Get("X-Forwarded-Host"), ",")
+	proxied := public != "" && within(c.api.cfg.Rates.Proxies, parseAddr(c.r.RemoteAddr))
+	if strings.EqualFold(host, c.r.Host) || proxied && strings.EqualFold(host, public) {
+		return nil
+	}
+	return &problemError{kind: errScope, detail: "the page's origin is not this API's host: add it to http.cors.origins, " +
+		"or have a proxy of limits.trusted_proxies pass Host or X-Forwarded-Host"}
+}

@@ -151,7 +151,7 @@ func TestOpenAPI_IsValidAndServed(t *testing.T) {
 		doc, err := openapi3.NewLoader().LoadFromData(rec.Body.Bytes())
 		require.NoError(t, err)
 		require.NoError(t, doc.Validate(t.Context(), openapi3.EnableExamplesValidation()))
-		require.Len(t, operations(doc), 29)
+		require.Len(t, operations(doc), len(operations(spec())))
 		var listed []string
 		for _, name := range doc.Components.Schemas["ItemType"].Value.Enum {
 			listed = append(listed, as[string](t, name))
@@ -226,7 +226,7 @@ func TestOpenAPI_HasTheAccessOfTheAPI(t *testing.T) {
 		require.JSONEq(t, want[m[3]], string(got), m[0])
 		require.Equal(t, m[4] != "noBody", op.RequestBody != nil, m[0])
 		edge := m[2] == "/v1/like" || m[2] == "/v1/save" // what an erased user is refused
-		statuses := map[string]bool{"401": m[3] != "public", "403": m[3] == "service" || edge, "413": m[4] != "noBody", "415": m[4] != "noBody"}
+		statuses := map[string]bool{"401": m[3] != "public", "403": m[3] == "service" || edge || m[2] == "/v1/ws", "413": m[4] != "noBody", "415": m[4] != "noBody"}
 		for status, has := range statuses {
 			require.Equal(t, has, op.Responses.Value(status) != nil, "%s: %s", m[0], status)
 		}
@@ -276,9 +276,8 @@ func TestOpenAPI_HasTheErrorsOfTheTable(t *testing.T) {
 	got := map[answer]bool{}
 	var codes []string
 	for name, ref := range spec().Components.Responses {
-		parts := ref.Value.Content["application/problem+json"].Schema.Value.AllOf
-		require.Len(t, parts, 2, name)
-		own := parts[1].Value
+		own := ref.Value.Content["application/problem+json"].Schema.Value
+		require.Len(t, own.AllOf, 1, "%s: generated clients parse it as a Problem only in this form", name)
 		status, err := strconv.Atoi(fmt.Sprint(own.Properties["status"].Value.Const))
 		require.NoError(t, err)
 		for _, code := range own.Properties["error"].Value.Enum {
@@ -300,7 +299,7 @@ func TestOpenAPI_HasTheErrorsOfTheTable(t *testing.T) {
 			if media == nil {
 				continue
 			}
-			own := media.Schema.Value.AllOf[1].Value.Properties["status"].Value.Const
+			own := media.Schema.Value.Properties["status"].Value.Const
 			require.Equal(t, status, fmt.Sprint(own), name)
 		}
 	}
@@ -348,11 +347,7 @@ func exampleRequests(t *testing.T, f *fixture, name string, op *openapi3.Operati
 		if p.Value.Example == nil || p.Value.In != "query" {
 			continue
 		}
-		value := fmt.Sprint(p.Value.Example)
-		if list, ok := p.Value.Example.([]any); ok {
-			value = strings.Trim(strings.ReplaceAll(fmt.Sprint(list), " ", ","), "[]")
-		}
-		query.Set(p.Value.Name, value)
+		query[p.Value.Name] = strings.Fields(strings.Trim(fmt.Sprint(p.Value.Example), "[]"))
 	}
 	if len(query) > 0 {
 		path += "?" + query.Encode()
@@ -393,7 +388,7 @@ func encoded(t *testing.T, v any) string {
 func TestOpenAPI_EveryExampleWorks(t *testing.T) {
 	n := 0
 	for name, op := range operations(spec()) {
-		if op.OperationID == "stream" || op.OperationID == "webSocket" {
+		if strings.HasPrefix(op.OperationID, "stream") || op.OperationID == "webSocket" {
 			continue // they need a connection: see live_test.go
 		}
 		f := newFixture(t)
@@ -448,8 +443,8 @@ func TestOpenAPI_BodiesHaveTheMembersOfTheDecoder(t *testing.T) {
 			without := maps.Clone(as[map[string]any](t, example))
 			delete(without, member)
 			a := f.do(f.request(method, path, encoded(t, without), token))
-			needed := slices.Contains(schema.Required, member) || slices.ContainsFunc(schema.OneOf, func(s *openapi3.SchemaRef) bool {
-				return slices.Contains(s.Value.Required, member)
+			needed := slices.Contains(schema.Required, member) || slices.ContainsFunc(openapi3.SchemaRefs{schema.If, schema.Else}, func(s *openapi3.SchemaRef) bool {
+				return s != nil && slices.Contains(s.Value.Required, member)
 			})
 			require.Equal(t, needed, a.status == 400, "%s without %s: %s", name, member, a.raw)
 		}

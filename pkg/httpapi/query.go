@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// query is a query string with the parameters that a route has, each at most
-// once. Unknown ones are refused: a misspelt counter would be a wrong answer.
+// query is a query string with the parameters of a route. Only lists may be repeated.
+// Unknown parameters are refused: ignoring a misspelt counter would give a wrong answer.
 type query struct {
 	names  []string
 	values [maxParams]string
@@ -33,6 +33,7 @@ func (c *call) query(names ...string) (query, error) {
 // parseQuery reads the query string for a route's parameters.
 func parseQuery(raw string, names ...string) (query, error) {
 	q := query{names: names}
+	var repeated [maxParams][]byte // the further values of a list, each after a comma
 	for pair := range strings.SplitSeq(raw, "&") {
 		if pair == "" {
 			continue
@@ -46,16 +47,24 @@ func parseQuery(raw string, names ...string) (query, error) {
 		if i < 0 {
 			return q, likes.Errorf(likes.ErrInvalid, "query: parameter %q is unknown, want %s", clip([]byte(name)), strings.Join(names, ", "))
 		}
-		if q.given[i] {
+		switch {
+		case !q.given[i]:
+			q.values[i], q.given[i] = value, true
+		case name == "item_ids" || name == "counter_types":
+			repeated[i] = append(append(repeated[i], ','), value...)
+		default:
 			return q, likes.Errorf(likes.ErrInvalid, "%s: given twice", name)
 		}
+	}
+	for i, name := range names {
+		value := q.values[i] + string(repeated[i])
 		if name == "item_ids" {
 			q.rawIDs = value
 		}
-		if value, err = unescape(value); err != nil {
+		var err error
+		if q.values[i], err = unescape(value); err != nil {
 			return q, likes.Errorf(likes.ErrInvalid, "%s: %w", name, err)
 		}
-		q.values[i], q.given[i] = value, true
 	}
 	return q, nil
 }

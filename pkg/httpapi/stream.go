@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// stream answers GET /v1/stream with server-sent events.
+// stream answers /v1/stream with server-sent events.
 func (a *API) stream(_ context.Context, c *call) error {
 	body, err := a.countsInput(c)
 	if err != nil || c.r.Method == http.MethodHead {
@@ -78,9 +78,11 @@ func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 	if !strings.EqualFold(c.r.Header.Get("Upgrade"), "websocket") {
 		return likes.Errorf(likes.ErrInvalid, "header Upgrade: want websocket; GET /v1/stream works without one")
 	}
+	if err := c.checkOrigin(); err != nil {
+		return err
+	}
 	request, caller := c.r.Clone(context.WithoutCancel(ctx)), c.caller
-	// The library admits pages of the API's own host; CORS has admitted any others.
-	options := &websocket.AcceptOptions{Subprotocols: []string{protocol}, InsecureSkipVerify: c.w.Header().Get("Access-Control-Allow-Origin") != ""}
+	options := &websocket.AcceptOptions{Subprotocols: []string{protocol}, InsecureSkipVerify: true} // checkOrigin has verified it
 	//nolint:contextcheck // a stream outlives its request
 	return c.watch(body, func() { c.status = http.StatusSwitchingProtocols }, func(ctx context.Context, f *feed, out *wire) {
 		socket, err := websocket.Accept(out, request, options)
