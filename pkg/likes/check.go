@@ -1,7 +1,7 @@
 package likes
 
-// The checks that every service makes before it asks a store. They live here so
-// that all tiers and the oracle refuse the same calls with the same words.
+// Every service runs these checks before it calls a store, so that all tiers
+// and the in-memory reference reject the same calls with the same messages.
 
 // CheckApply returns ErrInvalid if the number of mutations is not 1 to MaxApply.
 func CheckApply(n int) error {

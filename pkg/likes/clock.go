@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Clock orders the operations on one edge. 63 bits: microseconds since [Epoch0]
-// in the upper 51, the id of the instance that issued the operation in the
-// lower 12. 0 means "none". A greater clock is the later operation.
+// Clock orders the operations on one edge: the greater clock is the later
+// operation. Of its 63 bits, the upper 51 are microseconds since [ClockEpoch]
+// and the lower 12 identify the issuing instance. Zero means no clock.
 type Clock int64
 
 const (
@@ -44,7 +44,7 @@ func ClockAt(t time.Time, instance uint16) Clock {
 	return Clock(us)<<instanceBits | Clock(instance&MaxInstance)
 }
 
-// Next returns the least clock of a later microsecond with the same instance.
+// Next returns the clock one microsecond later on the same instance.
 func (c Clock) Next() Clock { return c + tick }
 
 // Micros returns the microseconds since 2020-01-01 UTC.

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Ack says what has happened when a mutation is answered without an error.
+// Ack describes how durable a mutation is when it succeeds.
 type Ack uint8
 
 // The meanings of an acknowledgement.
@@ -35,8 +35,8 @@ func (a Ack) String() string {
 // MarshalText implements [encoding.TextMarshaler].
 func (a Ack) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
 
-// UnmarshalText implements [encoding.TextUnmarshaler]. A word that [Ack.String]
-// does not have is ErrInvalid.
+// UnmarshalText implements [encoding.TextUnmarshaler]. It returns ErrInvalid
+// for an unknown name.
 func (a *Ack) UnmarshalText(text []byte) error {
 	for _, known := range []Ack{AckCommitted, AckLogged, AckMemory} {
 		if known.String() == string(text) {
@@ -47,19 +47,19 @@ func (a *Ack) UnmarshalText(text []byte) error {
 	return Errorf(ErrInvalid, "%q is not a meaning of an acknowledgement", clip(text))
 }
 
-// Contract is what a tier promises, as data: it is printed for operators, drives
-// the suites that hold the tier to it, and is part of the API's description,
-// where clients read it. Durations are nanoseconds there.
+// Contract describes the guarantees of a tier. It is printed for operators,
+// drives the conformance tests, and is published in the API description.
+// Durations are encoded as nanoseconds.
 type Contract struct {
-	// Tier is 1 to 5; 0 is the oracle in memory.
+	// Tier is 1 to 5, or 0 for the in-memory reference implementation.
 	Tier int `json:"tier"`
 	// Name is the architecture in a few words.
 	Name string `json:"name"`
 	// Ack is the meaning of an acknowledgement.
 	Ack Ack `json:"ack"`
-	// CountStaleness bounds how old the truth may be that a count shows, by its AsOf,
-	// unless it says that it is stale; 0: a count is the truth at some instant between
-	// the read's start and its end.
+	// CountStaleness bounds the age of a count, measured by its AsOf, unless the
+	// count is flagged as stale. Zero means that the count was exact at some
+	// instant during the read.
 	CountStaleness time.Duration `json:"count_staleness_ns"`
 	// EdgeStaleness is the same bound for Has, Likers and LikedBy.
 	EdgeStaleness time.Duration `json:"edge_staleness_ns"`
@@ -72,15 +72,15 @@ type Contract struct {
 	// number of liked edges, not only once traffic has stopped. (Tallies have
 	// no edges; their counts are never derived again.)
 	CountEqualsEdges bool `json:"count_equals_edges"`
-	// Losses says for each backend what its loss costs.
+	// Losses describes the effect of each backend's failure.
 	Losses []Loss `json:"losses"`
 }
 
-// Loss is what the loss of one backend costs the data and the service.
+// Loss describes how the failure of one backend affects data and service.
 type Loss struct {
 	Backend string `json:"backend"`
-	// Away: the backend does not answer for a while.
+	// Away is the effect of a temporary outage.
 	Away string `json:"away"`
-	// Lost: its data is gone for good.
+	// Lost is the effect of permanently losing the backend's data.
 	Lost string `json:"lost"`
 }

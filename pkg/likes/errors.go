@@ -5,18 +5,17 @@ import (
 	"fmt"
 )
 
-// The kinds of errors. Programs test for them with errors.Is; what happened to
-// which thing is in the message of the error that wraps them.
+// Error kinds, for use with errors.Is. The wrapping error has the details.
 var (
 	// ErrInvalid: the request is malformed; nothing was applied.
 	ErrInvalid = errors.New("invalid")
 	// ErrNotFound: the item does not exist or must look as if it did not.
 	ErrNotFound = errors.New("not found")
-	// ErrErased: the user has been erased; nothing of the user is applied any more.
+	// ErrErased: the user has been erased, and all their writes are rejected.
 	ErrErased = errors.New("erased")
-	// ErrOverloaded: refused to protect what is in flight; nothing was applied.
+	// ErrOverloaded: the request was shed under load; nothing was applied.
 	ErrOverloaded = errors.New("overloaded")
-	// ErrUnavailable: a store is away; nothing was applied.
+	// ErrUnavailable: a store is down; nothing was applied.
 	ErrUnavailable = errors.New("unavailable")
 	// ErrUncertain: the operation may have been applied; repeating it is safe.
 	ErrUncertain = errors.New("uncertain")

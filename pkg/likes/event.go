@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// EventID names one event of a tally, so that it counts once however often it is
-// sent. It is a UUID (RFC 9562) of any version; the zero EventID is none.
+// EventID identifies an event of a tally, so that retries count only once. It
+// is a UUID (RFC 9562) of any version. The zero value means no id.
 type EventID [16]byte
 
-// NewEventID returns an id for an event that came without one: a UUID of version
-// 7, the milliseconds since 1970 and 74 random bits. Ids of one moment lie
-// together in an index, where random ones would touch a page each.
+// NewEventID returns a version 7 UUID for an event that came without an id.
+// Time-ordered ids are adjacent in an index, whereas random ones would each
+// touch a different page.
 func NewEventID(now time.Time) EventID {
 	var e EventID
 	_, _ = rand.Read(e[6:]) // never fails (crypto/rand)
@@ -25,12 +25,12 @@ func NewEventID(now time.Time) EventID {
 	return e
 }
 
-// dashes are the places of the dashes in a UUID's text.
+// The length of a UUID's text form, and the positions of its dashes.
 const uuidLen, dash1, dash2, dash3, dash4 = 36, 8, 13, 18, 23
 
-// ParseEventID reads a UUID as it stands on the wire: 32 hexadecimal digits of
-// either case in groups of 8-4-4-4-12. Everything else (braces, "urn:uuid:", no
-// dashes, the nil UUID) is ErrInvalid.
+// ParseEventID parses a UUID in the 8-4-4-4-12 hexadecimal form, in either
+// case. It returns ErrInvalid for any other form (braces, "urn:uuid:", no
+// dashes) and for the nil UUID.
 func ParseEventID[T ~string | ~[]byte](s T) (EventID, error) {
 	var e EventID
 	if len(s) != uuidLen || s[dash1] != '-' || s[dash2] != '-' || s[dash3] != '-' || s[dash4] != '-' {

@@ -2,10 +2,9 @@ package likes
 
 import "strconv"
 
-// AppendShort appends the number as people read it: 999, 1K, 1.5K, 999.9K, 1M.
-// Four or more digits are truncated to one decimal, never rounded, so that the
-// text is monotone and never claims a like that is not there; a decimal of 0 is
-// left out. Negative numbers keep their sign.
+// AppendShort appends n in abbreviated form: 999, 1K, 1.5K, 999.9K, 1M. It
+// truncates to one decimal instead of rounding, so the result is monotonic and
+// never overstates a count. Negative numbers keep their sign.
 func AppendShort(b []byte, n int64) []byte {
 	u := uint64(n)
 	if n < 0 {
@@ -28,5 +27,5 @@ func AppendShort(b []byte, n int64) []byte {
 	return append(b, units[unit])
 }
 
-// Short returns what [AppendShort] appends.
+// Short returns n in the abbreviated form of [AppendShort].
 func Short(n int64) string { return string(AppendShort(nil, n)) }

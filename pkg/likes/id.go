@@ -13,8 +13,8 @@ type UserID int64
 // ItemID names an item within its [ItemType]. Valid ids are 1 to 2^63-1.
 type ItemID int64
 
-// ItemType is the kind of an item as it is stored, 1 to 32767. What a number
-// means is configuration; see [DefaultItemTypes].
+// ItemType is the stored number of a kind of item, 1 to 32767. The
+// configuration maps names to numbers; see [DefaultItemTypes].
 type ItemType int16
 
 // Item names one thing that can be liked.
@@ -23,7 +23,7 @@ type Item struct {
 	ID   ItemID
 }
 
-// String returns the item as operators read it, by the number of its type.
+// String formats the item for logs, with its type as a number.
 func (i Item) String() string { return fmt.Sprintf("item %d:%d", i.Type, i.ID) }
 
 // Edge is one user's relation to one item: the key of a [Register].
@@ -33,14 +33,14 @@ type Edge struct {
 	User    UserID
 }
 
-// String returns the edge as operators read it in reports. A request's error names the item
-// alone: it is logged beside the hash of the user, which nothing is to connect with the id.
+// String formats the edge for reports. Do not use it in request errors: they
+// are logged next to the user's hash, which must not be linkable to the id.
 func (e Edge) String() string {
 	return fmt.Sprintf("%s user %d %v", e.Counter, e.User, e.Item)
 }
 
-// Compare orders edges by counter, item type, item and user: the order of the
-// stores' primary key. Whoever locks several edges locks them in this order.
+// Compare orders edges by counter, item type, item and user, like the stores'
+// primary key. Edges must be locked in this order to avoid deadlocks.
 func (e Edge) Compare(o Edge) int {
 	switch {
 	case e.Counter != o.Counter:
@@ -89,11 +89,10 @@ func (i Item) Validate() error {
 // maxIDDigits is the length of 9223372036854775807.
 const maxIDDigits = 19
 
-// ParseID reads an id as it stands on the wire: decimal ASCII digits of a
-// number from 1 to 2^63-1 in its one shortest form. Everything else that other
-// parsers forgive ("01", "+1", " 1", "1.0", "1e3", digits of other scripts) is
-// ErrInvalid, since two spellings of one id would be two users to a cache or a
-// rate limiter in front.
+// ParseID parses a canonical decimal id from 1 to 2^63-1. It returns ErrInvalid
+// for other spellings ("01", "+1", " 1", "1.0", "1e3", non-ASCII digits),
+// because an upstream cache or rate limiter would treat two spellings of one id
+// as two users.
 func ParseID[T ~string | ~[]byte](s T) (int64, error) {
 	if len(s) == 0 || len(s) > maxIDDigits || s[0] == '0' {
 		return 0, errID(s)
@@ -116,7 +115,7 @@ func errID[T ~string | ~[]byte](s T) error {
 	return Errorf(ErrInvalid, "%q is not an id: want 1 to 9223372036854775807 in plain digits", clip(s))
 }
 
-// clip bounds what an error quotes of the input.
+// clip truncates input that is quoted in an error.
 func clip[T ~string | ~[]byte](s T) string {
 	const shown = 40
 	if len(s) > shown {
@@ -159,8 +158,8 @@ func NewItemTypes(byName map[string]ItemType) (ItemTypes, error) {
 	return m, nil
 }
 
-// validTypeName keeps names free of what would need escaping in JSON, URLs and
-// the "type:id" keys of batch answers.
+// validTypeName rejects names that would need escaping in JSON, in URLs, or in
+// the "type:id" keys of batch responses.
 func validTypeName(name string) bool {
 	const longest = 32
 	if name == "" || len(name) > longest {

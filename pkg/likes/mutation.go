@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Op is what a mutation does to its edge.
+// Op is the kind of a mutation.
 type Op uint8
 
 // The operations.
 const (
 	// Set makes the user like the item. Set counters only.
 	Set Op = iota + 1
-	// Clear takes the like back. Set counters only.
+	// Clear removes the like. Set counters only.
 	Clear
 	// Add counts one event of a tally. Tallies only.
 	Add
@@ -35,28 +35,27 @@ func (o Op) String() string {
 // Mutation is one operation on one edge, or one event of a tally.
 type Mutation struct {
 	Op Op
-	// Edge is what the operation is on. For Add it names the tally and the item;
-	// the user is who caused the event, 0 if nobody knows, and is not stored.
+	// Edge is the target. For Add it identifies the tally and the item; its user
+	// is the event's author, or 0 if unknown, and is not stored.
 	Edge Edge
 
-	// Fixed is 0 for an issued operation, whose clock the service gives it.
-	// Otherwise the mutation is a replay with this clock.
+	// Fixed is the original clock of a replay. It is 0 for an issued operation,
+	// that is, a new one from a client, which the service timestamps.
 	Fixed Clock
 
-	// After is a clock that an issued operation must be later than, from a
-	// version token of the same client; 0 if it has none.
+	// After is a lower bound for an issued operation's clock. It comes from the
+	// client's version token, and is 0 without one.
 	After Clock
 
-	// LikedAt is when the like began, for Set. Zero means: at the clock.
+	// LikedAt is when the like began, for Set. It defaults to the clock's time.
 	LikedAt time.Time
 
-	// Event is what an Add is counted by: of all Adds to one tally of one item
-	// those with the same Event count once. Other operations have none.
+	// Event deduplicates an Add: within one tally of one item, Adds with the same
+	// Event count once. Other operations leave it zero.
 	Event EventID
 }
 
-// Validate returns ErrInvalid that names what is wrong, before any store is
-// asked.
+// Validate returns ErrInvalid if the mutation is malformed.
 func (m Mutation) Validate() error {
 	switch {
 	case m.Op != Set && m.Op != Clear && m.Op != Add:
@@ -94,17 +93,15 @@ type Outcome uint8
 
 // The outcomes of a mutation.
 const (
-	// Changed: the edge is now in the asked state and was not before. Of an Add:
-	// it was counted.
+	// Changed: the edge changed to the requested state, or the Add was counted.
 	Changed Outcome = iota + 1
-	// Unchanged: the edge already was in the asked state. The operation is
-	// recorded all the same (see [Register.Issue]). Of an Add: its event had
-	// been counted already.
+	// Unchanged: the edge was already in the requested state, or the Add was a
+	// duplicate. The edge's clock still advances; see [Register.Issue].
 	Unchanged
 	// Accepted: durable, applied later; whether it changes anything is unknown.
 	Accepted
-	// Superseded: a replay that was not newer than what is stored, or one of a
-	// user who is erased.
+	// Superseded: a replay was ignored, because it is not newer than the stored
+	// register or because its user is erased.
 	Superseded
 )
 
@@ -124,19 +121,18 @@ func (o Outcome) String() string {
 	}
 }
 
-// Epoch counts the histories of a store: it grows when a migration or a
-// fail-over that may have lost commits starts a new one. Versions of different
-// epochs do not compare.
+// Epoch numbers the histories of a store. It increases after a migration, and
+// after a failover that may have lost commits. Versions from different epochs
+// are not comparable.
 type Epoch int64
 
-// Mark is where an operation stands in a tier's log: opaque bytes, empty at
-// tiers without a log.
+// Mark is the opaque position of an operation in the log. It is empty at tiers
+// without a log.
 type Mark string
 
-// Version names the state an operation left behind: one edge, the clock it was
-// stored with, where it is in the log, and the epoch. A client that carries it
-// reads its own write on every instance. The version of an Add has no clock:
-// events have no order.
+// Version identifies the state of an edge after an operation. A client that
+// sends it with later reads sees its own write on every instance. The version
+// of an Add has no clock, because events are unordered.
 type Version struct {
 	Edge  Edge
 	Epoch Epoch
@@ -144,7 +140,8 @@ type Version struct {
 	Mark  Mark
 }
 
-// Result answers one mutation. If Err is set nothing else is.
+// Result is the result of one mutation. If Err is set, the other fields are
+// zero.
 type Result struct {
 	Outcome Outcome
 	Version Version

@@ -7,19 +7,17 @@ import "time"
 type Register struct {
 	Liked bool
 	Clock Clock
-	// LikedAt is when the present like began; of no meaning while not liked.
+	// LikedAt is when the current like began. It is meaningless unless Liked.
 	LikedAt time.Time
 }
 
-// The two kinds of writes are never mixed up, because each would be wrong as
-// the other: an issued operation comes from a client that waits for the answer,
-// so it must take effect even where a clock runs behind; a replayed one has
-// happened already somewhere, so it must not undo what came after it.
+// There are two kinds of write. An issued operation comes from a waiting
+// client, so it must take effect even if this instance's clock is behind. A
+// replay has already happened elsewhere, so it must not undo later operations.
 
-// Issue returns the register after a client's operation, and whether it changed
-// the edge. The operation always wins: its clock becomes at least the next after
-// the stored one, also when it changes nothing, since a later replay of an older
-// operation must lose against the repeat too.
+// Issue returns the register after a client's operation, and whether the edge
+// changed. The operation always wins. The clock advances even if the state
+// stays the same, so that a replay older than this operation loses to it.
 func (r Register) Issue(liked bool, clock Clock, likedAt time.Time) (Register, bool) {
 	if clock < r.Clock.Next() && r.Clock != 0 {
 		clock = r.Clock.Next()
@@ -30,10 +28,10 @@ func (r Register) Issue(liked bool, clock Clock, likedAt time.Time) (Register, b
 	return Register{Liked: liked, Clock: clock, LikedAt: likedAt}, r.Liked != liked
 }
 
-// Replay returns the register after an operation with a fixed clock, and whether
-// the operation was newer than what is stored. Of equal clocks the unlike wins,
-// as it does in Cassandra: any tie rule would do that does not depend on the
-// order of arrival, and one that every tier's store can keep is the one to take.
+// Replay returns the register after an operation with a fixed clock, and
+// whether the operation was newer than the register. On equal clocks the unlike
+// wins. That rule is independent of arrival order, and every store can
+// implement it, including Cassandra.
 func (r Register) Replay(liked bool, clock Clock, likedAt time.Time) (Register, bool) {
 	if clock < r.Clock || clock == r.Clock && (liked || !r.Liked) {
 		return r, false
@@ -41,11 +39,10 @@ func (r Register) Replay(liked bool, clock Clock, likedAt time.Time) (Register, 
 	return Register{Liked: liked, Clock: clock, LikedAt: likedAt}, true
 }
 
-// Union returns the register of an edge that takes over another one, when its
-// user takes over what another user has: liked if either was, since the earlier
-// of the two. The clock is the greater one, and a microsecond later if the union
-// differs from the register that had it: what a replay finds under one clock is
-// always the same. Of equal clocks the unlike counts as the newer.
+// Union combines two registers in a merge. The result is liked if either is,
+// and keeps the earlier LikedAt. It takes the clock of the newer register (the
+// unlike, on a tie). If the result differs from that register, the clock
+// advances by a microsecond, so that one clock never stands for two states.
 func (r Register) Union(o Register) Register {
 	newer, older := r, o
 	if o.Clock > r.Clock || o.Clock == r.Clock && !o.Liked {

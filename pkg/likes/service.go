@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// CountVersion orders the values of one item's count within an epoch: N grows
-// by at least one with every change of the count. {0, 0} is a count that was
-// never written; where N is an offset of a log ([AckLogged]), such a count has one too.
+// CountVersion orders the values of one item's count within an epoch: N
+// increases whenever the count changes. A count that was never written has the
+// zero version, except at tiers where N is a log offset ([AckLogged]).
 type CountVersion struct {
 	Epoch Epoch
 	N     int64
@@ -23,9 +23,8 @@ const (
 	FromStore Source = iota + 1
 	// FromCache: read from a cache, within the contract's staleness.
 	FromCache
-	// FromStale: the last known value while the store is away, or one that is further
-	// behind than the contract allows, since what was acknowledged is not applied yet
-	// ([AckLogged]); no bound, and AsOf says how far.
+	// FromStale: older than the contract allows, because the store is down or the
+	// log has a backlog ([AckLogged]). AsOf gives the age, which is unbounded.
 	FromStale
 )
 
@@ -43,23 +42,22 @@ func (s Source) String() string {
 	}
 }
 
-// Count is the number of liked edges of one item, or the number of events of a
-// tally. If Err is set nothing else is: an item whose store failed has no count,
-// it does not have 0 likes.
+// Count is the number of an item's liked edges, or of a tally's events. If Err
+// is set, the count is unknown and must not be shown as 0.
 type Count struct {
 	N       int64
 	Version CountVersion
-	// AsOf is an instant, by the service's clock, such that the count includes every
-	// operation that was acknowledged before it, but for those that wait in a spool,
-	// whose outcome was Accepted. 1970: none is known. Where the store is a single one
-	// that counts as it acknowledges, the count had this value then.
+	// AsOf is a time, by the service's clock, up to which the count includes
+	// every acknowledged operation, except Accepted ones still in a spool. It is
+	// the Unix epoch if unknown. With a single store that counts synchronously,
+	// the count had exactly this value at AsOf.
 	AsOf   time.Time
 	Source Source
 	Err    error
 }
 
-// Membership answers whether a user likes an item. If Err is set nothing else
-// is: an edge whose store failed is unknown, not "no".
+// Membership reports whether a user likes an item. If Err is set, the state is
+// unknown and must not be shown as "not liked".
 type Membership struct {
 	Liked bool
 	// Clock is the register's clock, 0 if no operation ever touched the edge.
@@ -67,7 +65,7 @@ type Membership struct {
 	// LikedAt is when the like began; zero while not liked, and where the state
 	// comes from a cache that does not know it.
 	LikedAt time.Time
-	// Stale: the last known state while the store is away, as [FromStale] of counts.
+	// Stale means that the store is down and this is the last known state.
 	Stale bool
 	Err   error
 }
@@ -78,12 +76,11 @@ type Member struct {
 	LikedAt time.Time
 }
 
-// Cursor continues a listing where a page ended: opaque to everyone but the
-// service that made it. "" starts at the beginning and, returned, means that
-// the listing has ended.
+// Cursor is an opaque position in a listing. Pass "" to start at the beginning.
+// A returned "" means that there are no more pages.
 type Cursor string
 
-// Sizes that every tier accepts and none exceeds.
+// Size limits, which are the same at every tier.
 const (
 	// MaxApply is the largest number of mutations in one Apply.
 	MaxApply = 1000
@@ -93,33 +90,29 @@ const (
 	MaxPage = 1000
 )
 
-// Service keeps edges and counts. All methods are safe for concurrent use and
-// answer by position: result i belongs to argument i. Arguments over the
-// maximum sizes or malformed give ErrInvalid for the whole call or for the
-// entry, before any store is asked. A context that ends while a mutation may
-// have been sent gives ErrUncertain for it; the work is not taken back.
+// Service stores edges and counts. All methods are safe for concurrent use, and
+// result i belongs to argument i. Malformed or oversized arguments fail with
+// ErrInvalid, for the entry or the whole call, before they reach a store. If
+// the context ends after a mutation may have been sent, the mutation fails with
+// ErrUncertain and is not rolled back.
 type Service interface {
-	// Apply performs the mutations. Each one is atomic and durable when its
-	// result has no error; together they are not a transaction. Mutations of
-	// one call on the same edge take effect in their order. Issued operations
-	// always take effect, and repeating one is safe: a second Set by the same
-	// user changes nothing. Replays take effect if newer. Outcome Changed is
-	// given to exactly one of any number of concurrent equal operations on an
-	// edge where the contract says that it is exact.
+	// Apply performs the mutations. Each is atomic, and durable if its result has
+	// no error, but together they are not a transaction. Mutations of the same
+	// edge take effect in order. Issued operations always take effect and are
+	// idempotent. Replays take effect only if they are newer. Under
+	// [Contract.ExactChanged], exactly one of several concurrent identical
+	// operations is reported as Changed.
 	//
-	// Adds to tallies are kept apart from edges by what they are counted by:
-	// an event counts once for its tally and item, however often, from whom and
-	// as whatever kind (issued or replayed) it is added. Of any number of equal
-	// ones, concurrent ones included, exactly one is Changed. An event is
-	// remembered for as long as the service is configured to, and forgetting it
-	// never changes a count; whoever repeats one later counts it again.
+	// An event counts once per tally and item, no matter how often it is added,
+	// by which user, or whether as a replay. Exactly one of its Adds is Changed,
+	// even if they are concurrent. Event ids expire after a configured time.
+	// Expiry never changes a count, but an event repeated after it counts again.
 	Apply(ctx context.Context, ms []Mutation) []Result
 
-	// Counts returns the count of each item; an item that nobody ever liked
-	// has 0. Duplicates are fine. A count is at least as new as every version
-	// in seen that names an edge of its item, or it carries ErrNotYet; versions
-	// of other items are ignored. Tallies have counts too; the methods below ask
-	// for edges, and for a tally they are ErrInvalid.
+	// Counts returns the count of each item, 0 if it was never liked. Items may
+	// repeat. A count includes every version in seen that belongs to its item, or
+	// else carries ErrNotYet. Counts accepts tallies. The methods below read
+	// edges, so they return ErrInvalid for a tally.
 	Counts(ctx context.Context, c Counter, items []Item, seen []Version) []Count
 
 	// Has returns whether the user likes each item, with the same rules as
@@ -127,9 +120,9 @@ type Service interface {
 	Has(ctx context.Context, c Counter, user UserID, items []Item, seen []Version) []Membership
 
 	// Likers pages through the users who like the item, by ascending user id.
-	// limit is 1 to MaxPage. Under concurrent writes every user who likes the
-	// item during the whole walk appears exactly once, and nobody twice. A
-	// cursor of another listing is ErrInvalid.
+	// limit is 1 to MaxPage. Under concurrent writes no user appears twice, and
+	// every user who likes the item throughout the listing appears. A cursor from
+	// another listing is ErrInvalid.
 	Likers(ctx context.Context, c Counter, item Item, cur Cursor, limit int) ([]Member, Cursor, error)
 
 	// LikedBy pages through the items the user likes, by ascending item type,
@@ -137,6 +130,6 @@ type Service interface {
 	// same rules as Likers.
 	LikedBy(ctx context.Context, c Counter, user UserID, cur Cursor, limit int) ([]Member, Cursor, error)
 
-	// Contract returns what the answers above are worth.
+	// Contract returns the guarantees of this service.
 	Contract() Contract
 }

@@ -2,7 +2,7 @@ package likes
 
 import "time"
 
-// Undated returns what is stored as the time of a like that was imported without one.
+// Undated returns the placeholder time for a like imported without a timestamp.
 func Undated() time.Time { return clockEpoch.Add(time.Microsecond) }
 
 // Dated reports whether the time of the like is known. Times strictly inside the

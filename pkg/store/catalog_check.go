@@ -7,11 +7,10 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// The rules of a [Catalog] that do not depend on the technology. They live here so
-// that all stores and the oracle refuse the same calls with the same words.
+// All [Catalog] implementations share these rules, so that they reject the same
+// calls with the same messages.
 
-// Over returns the row that the change leaves over an old one; the zero Item stands
-// for one without a row.
+// Over returns old with the change applied. Pass the zero Item for a new item.
 func (c ItemChange) Over(old visibility.Item) visibility.Item {
 	now := visibility.Item{
 		Item:       c.Item,
@@ -94,8 +93,8 @@ func CheckFacts(viewer likes.UserID, items []likes.Item) error {
 	return nil
 }
 
-// CheckBlocked returns ErrInvalid if the viewer is neither a user nor 0, there are
-// more than [likes.MaxPage] users, or one is none.
+// CheckBlocked returns ErrInvalid if the viewer is negative, a user id is not
+// positive, or there are more than [likes.MaxPage] users.
 func CheckBlocked(viewer likes.UserID, users []likes.UserID) error {
 	if err := checkViewer(viewer); err != nil {
 		return err
@@ -118,9 +117,8 @@ func checkViewer(viewer likes.UserID) error {
 	return nil
 }
 
-// Names returns whom a change would write into a row. A store refuses it with
-// ErrErased if one of them is erased ([People]): nothing may come to be that names
-// an erased user.
+// Names returns the users that the changed row would refer to. A store rejects
+// the change with ErrErased if any of them is erased ([People]).
 func (c ItemChange) Names() []likes.UserID {
 	if c.Owner == nil || *c.Owner == 0 {
 		return nil
@@ -128,7 +126,7 @@ func (c ItemChange) Names() []likes.UserID {
 	return []likes.UserID{*c.Owner}
 }
 
-// Names returns whom the block would write into a row; see [ItemChange.Names].
+// Names returns the users that the block refers to; see [ItemChange.Names].
 func (b Block) Names() []likes.UserID {
 	if b.Blocker == 0 {
 		return []likes.UserID{b.Blocked}
@@ -136,11 +134,11 @@ func (b Block) Names() []likes.UserID {
 	return []likes.UserID{b.Blocker, b.Blocked}
 }
 
-// Names returns whom the follow would write into a row; see [ItemChange.Names].
+// Names returns the users that the follow refers to; see [ItemChange.Names].
 func (f Follow) Names() []likes.UserID { return []likes.UserID{f.Follower, f.Followee} }
 
-// Named returns the users of a relation that is to be there, and nobody of one that
-// is to go.
+// Named returns names if a relation is being added, and nil if it is being
+// removed.
 func Named(on bool, names []likes.UserID) []likes.UserID {
 	if on {
 		return names

@@ -6,17 +6,17 @@ import (
 	"likectl/pkg/likes"
 )
 
-// CellKey names one cell of a shared cache: the counter of an item (User 0) or
-// one edge.
+// CellKey identifies a cell, which is an entry of the shared cache. It holds an
+// item's count if User is 0, and otherwise an edge.
 type CellKey = likes.Edge
 
-// CellValue is what a cell holds: of a counter its count, of an edge its state.
+// CellValue is a cached count or edge state.
 type CellValue struct {
 	// Epoch and Version order the values of one cell, Epoch first. The version of
 	// a count is [likes.CountVersion].N, that of an edge its clock.
 	Epoch   likes.Epoch
 	Version int64
-	// N is the count, of an edge 1 if it is liked and else 0.
+	// N is the count. For an edge it is 1 if liked, else 0.
 	N int64
 }
 
@@ -25,27 +25,27 @@ func (v CellValue) Before(o CellValue) bool {
 	return v.Epoch < o.Epoch || v.Epoch == o.Epoch && v.Version < o.Version
 }
 
-// YieldsTo says whether o takes v's place in a cell: if it is newer, or of an edge if it is
-// the unlike of the same clock, which wins as in every register.
+// YieldsTo reports whether o replaces v. A newer value does. For an edge, so
+// does an unlike with the same clock, as in [likes.Register.Replay].
 func (v CellValue) YieldsTo(o CellValue, edge bool) bool {
 	return v.Before(o) || edge && !o.Before(v) && v.N != 0 && o.N == 0
 }
 
-// Cell is what a read found in a cell.
+// Cell is the result of reading a cache entry.
 type Cell struct {
 	CellValue
-	// Present: there is a value, written in the history that the cache's node is
-	// in now. Nothing else is set without it but Err.
+	// Present means that the entry has a value from the cache node's current
+	// history. If it is false, only Err may be set.
 	Present bool
-	// Marked: operations have marked the cell, so that what an edge is may be
-	// changing. Counters are not asked for marks.
+	// Marked means that an operation holds a lease on the entry, so the edge may
+	// be changing. It is not reported for counters.
 	Marked bool
-	// Err: the cell's node could not be asked.
+	// Err is set if the entry's node was unreachable.
 	Err error
 }
 
-// MarkID names one operation that marks cells. Ids are never used twice, by any
-// process.
+// MarkID identifies an operation's lease on cache entries. It is unique across
+// all processes.
 type MarkID [16]byte
 
 type repeated struct{}
@@ -58,29 +58,29 @@ func Repeated(ctx context.Context) context.Context { return context.WithValue(ct
 // IsRepeated says whether the context is from [Repeated].
 func IsRepeated(ctx context.Context) bool { return ctx.Value(repeated{}) != nil }
 
-// Cells is a cache that instances share. A cell holds a value and, beside it under
-// the same expiry, the marks of operations that are going to change it: whoever
-// offers a value for an empty cell must still have the mark there that it placed
-// before it read or wrote the truth. So a value never appears after something that
-// made it old was forgotten with the cell. tiers/tier2 says what the protocol is
-// and why each rule is needed.
+// Cells is the cache that instances share. Each entry holds a value and the
+// leases (marks) of operations about to change it, and they expire together. A
+// caller takes a lease before it reads or writes the database, and may fill an
+// empty entry only while that lease is still there. A stale value therefore
+// cannot appear after a newer one was evicted. Package tiers/tier2 explains the
+// protocol.
 //
-// All methods are safe for concurrent use, ask each node once per call, and answer
-// by position; a node that is away fails its own cells only.
+// All methods are safe for concurrent use and make one round trip per node.
+// out[i] belongs to keys[i]. If a node is down, only its own entries fail.
 type Cells interface {
-	// Get reads cells. A value of another history (a replica was promoted, an old
-	// copy was restored) is as good as none.
+	// Get reads entries. A value written before a failover or a restore of the
+	// cache counts as missing.
 	Get(ctx context.Context, keys []CellKey, out []Cell)
-	// Mark puts a mark into each cell, also into empty ones. An error says that the
-	// mark may or may not be there, which is safe.
+	// Mark takes a lease on each entry, including empty ones. After an error the
+	// lease may or may not exist; both are safe.
 	Mark(ctx context.Context, id MarkID, keys []CellKey, out []error)
-	// Put offers a value to each cell and takes the mark away. A present value gives way
-	// as [CellValue.YieldsTo] says; an empty cell takes the value only
-	// if the mark was still in it, and else loses all its marks. The zero MarkID is
-	// an offer without a mark. Nil says that the cell does not hold anything older
-	// than the offered value.
+	// Put offers a value to each entry and releases the lease. An existing value
+	// is replaced according to [CellValue.YieldsTo]. An empty entry is filled
+	// only if it still has the lease; otherwise all its leases are revoked. The
+	// zero MarkID offers a value without a lease. A nil error guarantees that the
+	// entry holds nothing older than the offered value.
 	Put(ctx context.Context, id MarkID, keys []CellKey, values []CellValue, out []error)
-	// Drop empties cells, of values and of marks: for values that cannot be right. An
-	// error says that a cell may not be empty.
+	// Drop deletes entries that are known to be wrong, with their leases. After
+	// an error the entry may still exist.
 	Drop(ctx context.Context, keys []CellKey, out []error)
 }

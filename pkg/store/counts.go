@@ -8,18 +8,19 @@ import (
 	"likectl/pkg/shard"
 )
 
-// A set counter whose edges are in [Registers] is one row, or while it is hot a row for each
-// stripe. Its version is a generation and, below that, the number of changes in the generation
-// over all of its rows. An odd generation is sharded.
+// A set counter whose edges are in [Registers] has one row, or one row per
+// stripe while it is hot. The high bits of its version are a generation. The
+// low bits count the changes to all its rows in that generation. Odd
+// generations are sharded.
 const generationShift = 40
 
-// Generation returns the generation of such a version.
+// Generation extracts the generation from a counter's version.
 func Generation(version int64) int64 { return version >> generationShift }
 
 // FirstVersion returns the version that a generation begins with.
 func FirstVersion(generation int64) int64 { return generation << generationShift }
 
-// Sharded says whether such a version is of a counter with a row for each stripe.
+// Sharded reports whether version belongs to a counter with one row per stripe.
 func Sharded(version int64) bool { return Generation(version)&1 == 1 }
 
 // Shard returns the key of a stripe's row of a sharded counter. The stripe is in the upper byte
@@ -29,13 +30,13 @@ func (k Key) Shard(stripe int) Key {
 	return k
 }
 
-// Whole returns the counter that a key is a shard of, and the stripe; -1 if it is no shard.
+// Whole is the inverse of [Key.Shard]. The stripe is -1 if k is not a shard.
 func (k Key) Whole() (whole Key, stripe int) {
 	return Key{Counter: k.Counter & 0xff, Item: k.Item}, int(k.Counter>>8) - 1
 }
 
-// Delta is what a window adds to one stripe of a counter. It is there whenever a register
-// flipped, also if N is 0: the counter's version has to move.
+// Delta is a window's net change to one stripe of a counter. It exists whenever
+// a register flipped, even if N is 0, because the version must advance.
 type Delta struct {
 	Key
 	Stripe int
@@ -50,12 +51,13 @@ type CountWindow struct {
 	Redo [][]byte
 	// Deltas are sorted by key and stripe.
 	Deltas []Delta
-	// Removed are the registers of erased users that the window deletes, as they were. They are
-	// added to the erasures' records and named in a dirty row.
+	// Removed holds the previous state of the erased users' registers that this
+	// window deletes. They are counted in the erasure records and listed in a
+	// dirty row.
 	Removed []SlotEdge
 }
 
-// Floor is what a database knows of a user's erasure.
+// Floor is a user's erasure state in one database.
 type Floor uint8
 
 // The states of a user.
@@ -65,18 +67,18 @@ const (
 	Erased
 )
 
-// CountQuery asks for parts of one snapshot.
+// CountQuery selects data to read from one snapshot.
 type CountQuery struct {
 	Topic string
 	// Keys are counters of any kind, or shards.
 	Keys  []Key
 	Users []likes.UserID
-	// Partitions are those whose offsets are wanted, and with Redo their redo records too.
+	// Partitions selects the offsets to read. Redo adds their redo records.
 	Partitions []int
 	Redo       bool
 }
 
-// CountSnapshot answers a [CountQuery] by position.
+// CountSnapshot holds the results of a [CountQuery], in the query's order.
 type CountSnapshot struct {
 	Epoch likes.Epoch
 	// Counts have the sum over all shards for the key of a whole counter. Version 0 says that
@@ -87,7 +89,7 @@ type CountSnapshot struct {
 	Redo   [][]byte
 }
 
-// NewSnapshot returns the answer of a database that has nothing.
+// NewSnapshot returns the result of q on an empty database.
 func (q CountQuery) NewSnapshot() CountSnapshot {
 	s := CountSnapshot{
 		Counts: make([]Counted, len(q.Keys)), Floors: make([]Floor, len(q.Users)),
@@ -99,14 +101,15 @@ func (q CountQuery) NewSnapshot() CountSnapshot {
 	return s
 }
 
-// Shape is a set counter with the way it is stored.
+// Shape describes a set counter and how it is sharded.
 type Shape struct {
 	Key
 	N, Version int64
-	// Shards is 0 for a counter in one row. The rest says why it has some.
+	// Shards is 0 for an unsharded counter. Cause records why it was sharded.
 	Shards int
 	Cause  string
-	// Rate is the writes a second when it was last seen busy, at BusyAt.
+	// Rate is the writes per second at BusyAt, when the counter was last seen
+	// busy.
 	Rate   int64
 	BusyAt time.Time
 }
@@ -120,7 +123,7 @@ func (s Shape) NextGeneration() int64 {
 	return g
 }
 
-// Placement says where the edges are that a topic's counts are derived from.
+// Placement records where the edges behind a topic's counts are stored.
 type Placement struct {
 	Topic string
 	shard.Layout
@@ -139,9 +142,9 @@ type CountLedger interface {
 	// those of the share.
 	ClearRedo(ctx context.Context, topic string, s Share) error
 
-	// Reshape calls change with a counter while no window of the database can commit. If that
-	// says so, the counter is written anew as change has left it, in its next generation and with
-	// a dirty row. Stripe 0 gets the whole count.
+	// Reshape calls change while window commits are blocked. If change returns
+	// true, the counter is rewritten with the modified Shape, in its next
+	// generation and with a dirty row. Stripe 0 receives the whole count.
 	Reshape(ctx context.Context, k Key, change func(*Shape) (bool, error)) error
 	// ShardedCounts returns the counters that have shards, in key order.
 	ShardedCounts(ctx context.Context) ([]Shape, error)

@@ -7,63 +7,62 @@ import (
 	"likectl/pkg/likes"
 )
 
-// MaxLogPartitions is the most partitions of a log.
+// MaxLogPartitions is the maximum number of partitions in a log.
 const MaxLogPartitions = 1<<15 - 1
 
-// Share is a partition of the log whose records one member applies to one database.
+// Share is an aggregator's lease on one log partition for one database.
 type Share struct {
 	Partition int
-	// Epoch is that of the lease: it grows whenever the partition gets another
-	// holder, and fences the one before.
+	// Epoch increases whenever the lease changes hands, fencing the previous
+	// holder.
 	Epoch int64
 	// Next is the offset of the first record that is not applied.
 	Next int64
-	// Unpublished are the counters that a cache may not know, as the last window
-	// left them.
+	// Unpublished lists the counters that may be out of date in the cache, as of
+	// the last window.
 	Unpublished []Key
 }
 
-// LeaseAsk is how a member says that it is alive and wants its part of the work.
+// LeaseAsk is a member's heartbeat and its request for partitions.
 type LeaseAsk struct {
-	// Topic names the log. Another log's offsets are kept apart.
+	// Topic identifies the log. Offsets are stored per topic.
 	Topic string
-	// Partitions are numbered from 0 up to this; all of them are to be held by
-	// somebody.
+	// Partitions is the number of partitions to distribute among the members.
 	Partitions int
-	// Member is the caller, by a name that no other process has or had, and Life how
-	// long it counts as alive, and holds what it holds, without another call, by the
-	// database's clock.
+	// Member is the calling process's name, which must never be reused. Life is
+	// the TTL of its membership and leases, by the database's clock.
 	Member string
 	Life   time.Duration
-	// Blind: the caller does not reach the log. It leaves what it holds to members that
-	// do, if there are any. A store of one process need not heed it.
+	// Blind means that the caller cannot reach the log. Its partitions go to
+	// members that can, if any. A single-process store may ignore it.
 	Blind bool
 }
 
-// Advance moves a share over the records of a window.
+// Advance moves a partition's offset past the records of a window.
 type Advance struct {
 	Partition int
 	Epoch     int64
-	// From is the Share's Next, To what it is after the window.
+	// From and To are the values of [Share.Next] before and after the window.
 	From, To int64
-	// Unpublished replaces what the share had.
+	// Unpublished replaces [Share.Unpublished].
 	Unpublished []Key
 }
 
-// Window is what an aggregator applies in one durable transaction. Every write is a
-// replay: a record may come twice, and after one that is newer.
+// Window is a batch of log records that an aggregator applies in one durable
+// transaction. All writes are replays, because records may be duplicated or out
+// of order.
 type Window struct {
 	Topic string
-	// Advances are sorted by partition and name none twice.
+	// Advances are sorted by partition, without duplicates.
 	Advances []Advance
 	// Writes are as in [Commit], Adds as in [Tallies.Add]; either may be empty.
 	Writes []Write
 	Adds   []Add
-	// Life is as in [LeaseAsk]: a commit shows that its member is alive.
+	// Life is the lease TTL. A commit also counts as a heartbeat.
 	Life time.Duration
 }
 
-// Check returns ErrInvalid unless a member is named, and partitions, and a life.
+// Check returns ErrInvalid if a field is missing or out of range.
 func (ask LeaseAsk) Check() error {
 	if ask.Partitions < 1 || ask.Partitions > MaxLogPartitions || ask.Member == "" || ask.Topic == "" || ask.Life <= 0 {
 		return likes.Errorf(likes.ErrInvalid, "lease of %d partitions of topic %q for member %q for %v; nothing was changed",
@@ -72,7 +71,7 @@ func (ask LeaseAsk) Check() error {
 	return nil
 }
 
-// Check returns ErrInvalid unless all is there and in order.
+// Check returns ErrInvalid if the window is incomplete or unsorted.
 func (w Window) Check() error {
 	if len(w.Advances) == 0 || w.Life <= 0 {
 		return likes.Errorf(likes.ErrInvalid, "a window of %d partitions, with a lease of %v; nothing was applied", len(w.Advances), w.Life)
@@ -95,7 +94,7 @@ func (w Window) Check() error {
 	return nil
 }
 
-// CheckRewind returns ErrInvalid unless there can be such an offset.
+// CheckRewind returns ErrInvalid if the partition or offset is out of range.
 func CheckRewind(topic string, partition int, to int64) error {
 	if partition < 0 || partition >= MaxLogPartitions || to < 0 {
 		return likes.Errorf(likes.ErrInvalid, "rewind partition %d of topic %s to offset %d; nothing was changed", partition, topic, to)
@@ -103,8 +102,8 @@ func CheckRewind(topic string, partition int, to int64) error {
 	return nil
 }
 
-// Counted is a counter as a window left it; its version is the epoch of the answer
-// and the window's To of its item's partition.
+// Counted is a counter's value after a window. Its version consists of
+// [Committed.Epoch] and the [Advance.To] of the item's partition.
 type Counted struct {
 	Key
 	N int64
@@ -114,9 +113,9 @@ type Counted struct {
 	Stripe  int
 }
 
-// Committed is what became of a window.
+// Committed is the result of committing a window.
 type Committed struct {
-	// Epoch is that of all counts' versions.
+	// Epoch applies to the versions of all counts in Changed.
 	Epoch likes.Epoch
 	// Changed are the counters that the window changed.
 	Changed []Counted
@@ -124,7 +123,7 @@ type Committed struct {
 	Applied int
 }
 
-// EdgeAt is an edge and its item's counter, of one snapshot.
+// EdgeAt is an edge and its item's counter, read from one snapshot.
 type EdgeAt struct {
 	likes.Register
 	// Erased: the edge's user is erased or merged into another.
@@ -132,15 +131,15 @@ type EdgeAt struct {
 	// Count is the item's counter. Its version's N is the offset up to which the
 	// item's partition is applied in the snapshot.
 	Count CountRow
-	// NoCount: of Count only the epoch was read. See [EdgeQuerier].
+	// NoCount means that only the epoch of Count is set. See [EdgeQuerier].
 	NoCount bool
 }
 
 // EdgeQuery names an edge.
 type EdgeQuery struct {
 	likes.Edge
-	// Cached: the caller has a count of the item from before this query. It lacks any edge that
-	// has no register now.
+	// Cached means that the caller read the item's count before this query. That
+	// count cannot include an edge that has no register yet.
 	Cached bool
 }
 
@@ -151,19 +150,20 @@ type EdgeQuerier interface {
 	QueryEdges(ctx context.Context, topic string, queries []EdgeQuery, partitions []int, out []EdgeAt) error
 }
 
-// EventAt is an event of a tally, of one snapshot.
+// EventAt is the state of a tally event in one snapshot.
 type EventAt struct {
-	// Known: it was counted, and is remembered ([Tallies.Forget]).
+	// Known means that the event was counted and has not expired
+	// ([Tallies.Forget]).
 	Known bool
 	// Next is the offset up to which the item's partition is applied in the snapshot.
 	Next int64
 }
 
-// EventLedger is a [Ledger] that can be asked which events it remembers: what looks for
-// losses has to know before it changes anything.
+// EventLedger is a [Ledger] that can look up events, so that a search for lost
+// records need not write anything.
 type EventLedger interface {
-	// EventsAt looks for events, which may be in any order; partitions[i] is that of
-	// adds[i]'s item, out[i] answers it, and all are of one snapshot.
+	// EventsAt looks up events, in any order, in one snapshot. partitions[i] and
+	// out[i] belong to adds[i].
 	EventsAt(ctx context.Context, topic string, adds []Add, partitions []int, out []EventAt) error
 }
 
@@ -175,37 +175,40 @@ type Progress struct {
 	Until  time.Time
 }
 
-// Ledger is a database that keeps, beside edges and counters, how far each partition
-// of a log has been applied to them. Offset, edges and counters change in one
-// transaction, so a record counts exactly once, whatever crashes.
+// Ledger is a database that stores each log partition's applied offset along
+// with edges and counters. All three change in one transaction, so a record
+// counts exactly once despite crashes.
 //
-// A count's version here is {epoch, offset}: the count includes all records of its
-// item's partition below the offset. The epoch grows when offsets go back
-// ([Ledger.Rewind]) or the database has lost commits.
+// A count's version is {epoch, offset}: the count includes all records below
+// that offset in its item's partition. The epoch increases after
+// [Ledger.Rewind] and when the database has lost commits.
 type Ledger interface {
-	// Lease keeps the member alive, renews what it holds, gives it free partitions up
-	// to a fair part among the living members, and takes away what is over that. It
-	// returns all that it holds now. A partition never seen before begins at 0.
+	// Lease records a heartbeat, renews the member's leases, and adds free
+	// partitions or removes excess ones to reach an even split among live
+	// members. It returns all of the member's leases. New partitions start at
+	// offset 0.
 	Lease(ctx context.Context, ask LeaseAsk) ([]Share, error)
-	// Leave gives everything back at once: a successor need not wait for the leases
-	// to end.
+	// Leave releases all of the member's leases, so that a successor need not
+	// wait for them to expire.
 	Leave(ctx context.Context, topic, member string) error
-	// CommitWindow applies a window or nothing of it. ErrFenced if the member no longer
-	// holds a share as the window says: then ask Lease which it holds. Otherwise the
-	// errors are those of [Edges.Commit]. After ErrUncertain Lease tells by Next what
-	// became of it, as of then: the window may still arrive, unless the member has left
-	// before it asked, and then makes the next one ErrFenced.
+	// CommitWindow applies a window atomically. It returns ErrFenced if the
+	// window does not match the member's current leases; call Lease to refresh
+	// them. Other errors are as for [Edges.Commit].
+	//
+	// After ErrUncertain, the offsets from Lease show whether the window has
+	// committed so far. Unless the member called Leave first, the window may
+	// still commit later, and the next one then fails with ErrFenced.
 	CommitWindow(ctx context.Context, w Window) (Committed, error)
-	// Rewind has a partition applied again from an offset on, by whoever holds it
-	// next: harmless, since all of it is replays. One that is not below Next changes
-	// nothing.
+	// Rewind moves a partition's offset back, so that its next holder applies the
+	// records again. This is safe because replays are idempotent. An offset at or
+	// above Next changes nothing.
 	Rewind(ctx context.Context, topic string, partition int, to int64) error
 	// Progress returns all partitions of the log that were ever leased.
 	Progress(ctx context.Context, topic string) ([]Progress, error)
 
-	// EdgesAt reads edges and the counters of their items, of one snapshot; partitions[i]
-	// is that of edges[i]'s item, and out[i] answers it.
+	// EdgesAt reads edges and their items' counters from one snapshot.
+	// partitions[i] and out[i] belong to edges[i].
 	EdgesAt(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []EdgeAt) error
-	// CountsAt reads counters, of one snapshot, as EdgesAt does.
+	// CountsAt is like EdgesAt, but reads only counters.
 	CountsAt(ctx context.Context, topic string, keys []Key, partitions []int, out []CountRow) error
 }

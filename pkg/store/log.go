@@ -10,10 +10,10 @@ import (
 type Record struct {
 	// Offset is its place in its partition; [Log.Append] ignores it.
 	Offset int64
-	// Time is when it was appended, by the appender's clock, to the millisecond. An
-	// instance gives it an instant that has surely passed, by the reference clock.
+	// Time is the append time in milliseconds, set by the producer. Instances use
+	// a time that has certainly passed on the reference clock.
 	Time time.Time
-	// Key and Value are not changed by whoever is given them.
+	// Key and Value must not be modified by the receiver.
 	Key, Value []byte
 	// Headers are for dead letters and [Mirrored] records; nil on all others.
 	Headers map[string]string
@@ -23,55 +23,53 @@ type Record struct {
 // Such a record is never forwarded, and its time says nothing about the records around it.
 const Mirrored = "mirrored"
 
-// Part is what one Append adds to one partition.
+// Part holds the records that one Append adds to one partition.
 type Part struct {
 	Partition int
 	// Records are appended in their order, all or none.
 	Records []Record
 	// First is set to the offset of the first record; the others follow it.
 	First int64
-	// Err is set instead: ErrUnavailable if surely nothing was appended,
-	// ErrUncertain if it may be there, now or later.
+	// Err is ErrUnavailable if nothing was appended, or ErrUncertain if the
+	// records may have been or may yet be appended.
 	Err error
 }
 
-// Log is a durable queue in partitions that keeps what has been read. Within a
-// partition records have one order for everybody. A record may be there twice,
-// since an append whose answer was lost is repeated.
+// Log is a durable, partitioned, append-only log. All readers see a partition's
+// records in the same order. Records may be duplicated, because an append is
+// retried if its response is lost.
 //
 // All methods are safe for concurrent use.
 type Log interface {
-	// Partitions returns how many there are. It never changes while the log is open.
+	// Partitions returns the number of partitions, which is fixed while the log
+	// is open.
 	Partitions() int
-	// Append adds to several partitions at once, in one round trip per server, and
-	// returns when every replica that is in step has them. Parts name no partition
-	// twice. The memory of records that may be appended later ([Part.Err]) is not to be
-	// used again.
+	// Append writes to several distinct partitions, in one round trip per server,
+	// and waits for all in-sync replicas. After ErrUncertain ([Part.Err]) the
+	// records may still be in use, so the caller must not reuse their memory.
 	Append(ctx context.Context, parts []Part)
-	// Read opens a partition at an offset. The error is [*OutOfLogError] if the log
-	// does not reach there.
+	// Read opens a partition at an offset. It returns [*OutOfLogError] if the
+	// offset is out of range.
 	Read(ctx context.Context, partition int, from int64) (LogReader, error)
-	// Bounds returns, for each partition, the offset of the first record that is kept
-	// and that of the next one that will be appended.
+	// Bounds returns the range of retained offsets for each partition.
 	Bounds(ctx context.Context) ([]LogBounds, error)
 }
 
-// LogBounds says which offsets of a partition there are: First to before End.
+// LogBounds is the half-open range [First, End) of a partition's offsets.
 type LogBounds struct{ First, End int64 }
 
-// LogReader reads one partition in order. It is for one goroutine.
+// LogReader reads one partition in order. It is not safe for concurrent use.
 type LogReader interface {
-	// Next returns the records that follow those of the call before, as many as
-	// there are and a few megabytes at most, and End as of then. It waits for a record
-	// for half a second at most and then returns none: whoever reads wants to know that
-	// there was nothing. The records are the caller's until the next call. After an error that
-	// is not [*OutOfLogError] it may be called again.
+	// Next returns up to a few megabytes of records, and the partition's current
+	// end offset. If no record arrives within half a second it returns none, so
+	// that the caller learns that it has caught up. The records are valid until
+	// the next call. Any error except [*OutOfLogError] may be retried.
 	Next(ctx context.Context) (rs []Record, end int64, err error)
 	Close() error
 }
 
-// OutOfLogError says that a partition has nothing at an offset: what was there has
-// expired, or the log has lost its end.
+// OutOfLogError reports an offset outside a partition: either the records have
+// expired or the log was truncated.
 type OutOfLogError struct {
 	Partition int
 	From      int64

@@ -8,69 +8,71 @@ import (
 	"likectl/pkg/likes"
 )
 
-// UserHash is what remains of an erased user: a keyed hash (SipHash-2-4, 128 bits)
-// of the id under a key that the store made once and keeps. Receipts and logs
-// carry it; without the store's key it cannot be matched with an id.
+// UserHash identifies an erased user in receipts and logs. It is the 128-bit
+// SipHash-2-4 of the id, under a permanent key that the store generated.
+// Without that key it cannot be linked to an id.
 type UserHash [16]byte
 
 // String returns the hash in hexadecimal.
 func (h UserHash) String() string { return hex.EncodeToString(h[:]) }
 
-// Erasure is the record of one user's erasure; it is never removed. From the moment
-// it exists, the user's floor is the end of time: whatever comes for the user, from
-// whichever path and with whatever clock, is not applied.
+// Erasure is the permanent record of a user's erasure. Once it exists, no write
+// for that user is applied, regardless of its source or clock.
 type Erasure struct {
 	User UserHash
 	// Begun is zero while a merge is only announced: see [Merges].
 	Begun time.Time
 	// Finished is zero while rows of the user may remain.
 	Finished time.Time
-	// Merged: the user's likes went to another user instead of away, to Into, which
-	// is forgotten (0) once that has finished.
+	// Merged means that the likes were moved to the user Into instead of being
+	// deleted. Into is reset to 0 when the merge finishes.
 	Merged bool
 	Into   likes.UserID
-	// Edges is how many liked edges were erased or moved, Tombstones how many
-	// registers of edges that had been taken back, Relations how many blocks,
-	// follows and ownerships.
+	// The numbers of rows erased or moved: liked edges, unliked edges, and
+	// relations (blocks, follows and ownerships).
 	Edges, Tombstones, Relations int64
-	// Waits is how many operations, of anybody, an announced merge waits for, as well as
-	// it is known; 0 in what stores return.
+	// Waits estimates the log backlog, over all users, that an announced merge is
+	// waiting for. Stores leave it 0.
 	Waits int64
 }
 
-// Remains are rows that name a user.
+// Remains counts the rows that refer to a user.
 type Remains struct{ Edges, Tombstones, Relations int64 }
 
-// Any says whether there are any.
+// Any reports whether any rows remain.
 func (r Remains) Any() bool { return r.Edges+r.Tombstones+r.Relations > 0 }
 
 // MaxErase is the largest step of an erasure.
 const MaxErase = 5000
 
-// People erases and merges users. An erasure is begun, then stepped until it is
-// done; each step is one transaction, so it may be interrupted anywhere and gone
-// on with by anybody. Steps of one user may run at the same time as writers and as
-// each other; counters always equal edges.
+// People erases and merges users. Call BeginErase, then StepErase until the
+// erasure is finished. Each step is one transaction, so any process can resume
+// after an interruption. Steps may run concurrently with writers and with each
+// other, and counters always match edges.
 type People interface {
-	// HashUser returns the user's hash; zero while the store has not answered yet, and so
-	// its key is not known.
+	// HashUser returns the user's hash, or zero if the key has not been loaded
+	// from the store yet.
 	HashUser(likes.UserID) UserHash
 
-	// BeginErase records the erasures of users who have none, up to MaxErase of
-	// them, all or none, durably. When it returns, no write of any of them that was
-	// under way can still be committed, in any process. into, unless 0, receives
-	// what the one user named has; it must not be erased or the same user, and who
-	// receives cannot be erased until that has finished (ErrInvalid). Repeating it
-	// changes nothing; repeating it with another into is ErrInvalid (once it has
-	// finished, only whether there was one is known). ErrUnavailable may come after
-	// it was recorded, when writes under way did not end: repeat it.
+	// BeginErase atomically and durably records the erasure of up to MaxErase
+	// users. After it returns, no in-flight write of theirs can commit in any
+	// process.
+	//
+	// A nonzero into merges a single user into that user, who must be different
+	// and not erased, and who cannot be erased until the merge finishes.
+	// Violations are ErrInvalid.
+	//
+	// The call is idempotent. Repeating it with a different into is ErrInvalid,
+	// although a finished merge no longer knows its target. ErrUnavailable can
+	// mean that the erasure was recorded but in-flight writes did not end; retry
+	// it.
 	BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error
 
-	// StepErase removes up to limit rows of a user whose erasure has begun, or moves
-	// them to the user that BeginErase named, with their counters, and says whether
-	// the erasure is finished. Edges go first, then relations. It returns
-	// ErrInvalid if none has begun. An edge that both users have is kept once,
-	// liked if either liked it, since the earlier of the two.
+	// StepErase deletes up to limit of the user's rows, or moves them to the
+	// merge target, and updates the counters. It handles edges first, then
+	// relations, and returns the updated record. It returns ErrInvalid before
+	// BeginErase. Edges that both users have are combined by
+	// [likes.Register.Union].
 	StepErase(ctx context.Context, user likes.UserID, limit int) (Erasure, error)
 
 	// Erasure returns the record of the user's erasure, and whether there is one.
@@ -84,22 +86,21 @@ type People interface {
 	Remains(ctx context.Context, user likes.UserID) (Remains, error)
 }
 
-// Merges is what a [People] can do that is a [Ledger] too. There an operation is
-// answered before it is applied, and what is not applied when an erasure begins never is:
-// of a user who is merged it would be lost to the other one.
+// Merges is implemented by stores that are both [People] and [Ledger]. There,
+// operations are acknowledged before they are applied, and BeginErase discards
+// those still in the log. A merge must drain them first, or the target user
+// would lose them.
 type Merges interface {
-	// AnnounceMerge records that the user is going to be merged. From then on
-	// [Ledger.EdgesAt] says that the user is erased, so that nobody takes anything more,
-	// and the user's relations stand; but what comes from the log is applied, until
-	// [People.BeginErase] with the same into begins the merge. Until then its record has
-	// no Begun, and it cannot be stepped. Otherwise it is as BeginErase; of a merge that has
-	// begun it changes nothing.
+	// AnnounceMerge records a pending merge. From then on [Ledger.EdgesAt]
+	// reports the user as erased, so instances accept no new writes, and the
+	// user's relations are frozen. Records already in the log are still applied
+	// until [People.BeginErase] is called with the same into. Until then, Begun
+	// is zero and StepErase fails. AnnounceMerge validates like BeginErase, and
+	// does nothing if the merge has begun.
 	AnnounceMerge(ctx context.Context, user, into likes.UserID) error
 }
 
-// CheckErase returns ErrInvalid unless an erasure of these users may be begun: as
-// many as one call takes, and to receive what they have one valid other user if
-// any.
+// CheckErase validates the arguments of [People.BeginErase].
 func CheckErase(users []likes.UserID, into likes.UserID) error {
 	if len(users) > MaxErase {
 		return likes.Errorf(likes.ErrInvalid, "%d users to erase at once, want %d at most; none was erased", len(users), MaxErase)
@@ -128,9 +129,9 @@ func CheckStep(limit int) error {
 	return nil
 }
 
-// CheckBegun returns ErrInvalid if the record of an erasure that is there already
-// contradicts one that is to be begun: into is whom the user is merged into, 0 if
-// into nobody or if that has been forgotten since it has finished.
+// CheckBegun returns ErrInvalid if an existing erasure conflicts with a
+// requested one. into is the existing merge target, or 0 for a plain erasure or
+// a finished merge. want is the requested target.
 func CheckBegun(user likes.UserID, there Erasure, into, want likes.UserID) error {
 	switch {
 	case there.Merged && want == 0:
@@ -143,7 +144,6 @@ func CheckBegun(user likes.UserID, there Erasure, into, want likes.UserID) error
 	return nil
 }
 
-// The other reasons why an erasure cannot be begun.
 
 // ErrReceives is ErrInvalid for a user whom others are being merged into.
 func ErrReceives(user likes.UserID) error {

@@ -2,10 +2,10 @@ package store
 
 import "context"
 
-// WriteProber finds out whether a store takes writes, which a store that answers
-// reads may not: a full disk, a file system or a server that is read-only.
+// WriteProber checks that a store accepts writes. Reads may still work when the
+// disk is full or the server is read-only.
 type WriteProber interface {
-	// ProbeWrite commits something durably that changes nothing anybody reads.
-	// Its error is ErrUnavailable.
+	// ProbeWrite durably commits a write with no visible effect. It fails with
+	// ErrUnavailable.
 	ProbeWrite(ctx context.Context) error
 }

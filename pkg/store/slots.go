@@ -10,38 +10,40 @@ import (
 	"likectl/pkg/shard"
 )
 
-// SlotState says what may be done with the items of a slot.
+// SlotState determines which writes a slot's items accept.
 type SlotState uint8
 
 const (
-	// SlotSettled is for everything.
+	// SlotSettled allows all writes.
 	SlotSettled SlotState = iota
-	// SlotMoving is for slots that are being copied to another database. What does not come
-	// through the log, and may not reach the copy, is refused.
+	// SlotMoving marks a slot that is being copied to another database. Writes
+	// that bypass the log are rejected, because they might miss the copy.
 	SlotMoving
-	// SlotFrozen is for slots to which the log is not applied, nor to any of their partitions,
-	// for as long as it takes to copy the rest: of all slots of a partition that a database has, either all are frozen or
-	// none, since a count is labelled with the partition's offset.
+	// SlotFrozen pauses the slot's log partition while the final rows are copied.
+	// A database freezes all of a partition's slots or none, because counts are
+	// versioned by the partition's offset.
 	SlotFrozen
 )
 
-// FreezeLife is how long slots are frozen after the placing that says so: if whoever moves
-// them has died, the log is applied to them again.
+// FreezeLife is how long a freeze lasts, so that aggregation resumes if the
+// process that moves the slots dies.
 const FreezeLife = time.Minute
 
-// SlotMap says which database has each slot. There is a copy in every one of them; of two
-// the one with the greater version is valid.
+// SlotMap assigns slots to databases. Every database has a copy, and the
+// highest version wins.
 type SlotMap struct {
 	// Version is 1 for the first map, and 0 for none.
 	Version int64
-	// Home is the database that the log is applied to, and whose answers are given.
+	// Home gives the database that applies the log and serves reads for each
+	// slot.
 	Home   shard.Map
 	States [shard.Slots]SlotState
-	// Epochs are, by database, from which epoch on what caches hold of its slots may be
-	// its own: before, it may be of the database that had them. 0, or missing: any.
+	// Epochs holds, per database, the lowest epoch whose cache entries are valid
+	// for its slots. Older entries may come from a slot's previous owner. Zero or
+	// missing accepts any epoch.
 	Epochs []likes.Epoch
-	// Cluster is the number of the database whose copy this is, and Age how long ago it was
-	// placed there, as of the reading.
+	// Cluster is the database that this copy was read from. Age is how long the
+	// copy had been stored there.
 	Cluster int
 	Age     time.Duration
 }
@@ -62,8 +64,8 @@ func (m *SlotMap) In(state SlotState) (set shard.Set) {
 	return set
 }
 
-// Placing gives a database a newer map, and has the holders of some partitions of the log
-// ask again what is theirs to apply.
+// Placing installs a newer map in a database, and forces the aggregators of the
+// affected partitions to reload it.
 type Placing struct {
 	// Map is the map. Its Cluster is the number of the database, which never changes.
 	Map SlotMap
@@ -72,42 +74,45 @@ type Placing struct {
 	Partitions int
 	// Fence are the partitions whose holders are fenced.
 	Fence []SlotOffset
-	// LeastEpoch is what the database's epoch is raised to be above, as a count's is
-	// ([likes.CountVersion]); 0: it is not, but for a partition that goes back.
+	// LeastEpoch, if nonzero, raises the database's count epoch
+	// ([likes.CountVersion]) above this value. Rewinding a partition also raises
+	// it.
 	LeastEpoch likes.Epoch
-	// NewEpoch raises it in any case: whoever reads sees that there is a newer map.
+	// NewEpoch raises the epoch unconditionally, so that readers notice the new
+	// map.
 	NewEpoch bool
 }
 
-// SlotOffset is where a partition goes on.
+// SlotOffset is the offset at which a partition resumes.
 type SlotOffset struct {
 	Partition int
-	// To is the offset, -1 to leave it. A partition goes back to it, and forward only if
-	// Ahead says that nothing else is applied there.
+	// To is the new offset, or -1 to keep the current one. It moves the partition
+	// forward only with Ahead, which asserts that the database applies no other
+	// slots from it.
 	To    int64
 	Ahead bool
 }
 
-// Placed is what a placing has found.
+// Placed is the result of a [Placing].
 type Placed struct {
 	// Next is, by partition, the first record that was not applied at that instant.
 	Next []int64
-	// Epoch is that of counts from then on.
+	// Epoch is the epoch of counts after the placing.
 	Epoch likes.Epoch
 }
 
-// SlotMaps keeps a database's copy of the map of slots.
+// SlotMaps stores a database's copy of the slot map.
 //
-// Whoever applies the log to a database asks for the map after it has got its lease, and
-// every placing takes the leases of the partitions that it concerns away in its own
-// transaction. So a window that was gathered by an old map is fenced.
+// An aggregator loads the map after it acquires a lease, and a placing revokes
+// the affected leases in the transaction that stores the map. A window built
+// from an old map is therefore fenced.
 type SlotMaps interface {
 	// SlotMap returns the copy, with version 0 if there is none, and the database's epoch.
 	SlotMap(ctx context.Context) (m SlotMap, epoch likes.Epoch, err error)
-	// PlaceSlots stores a newer map with all that a [Placing] asks for, in one
-	// transaction. The version that is there already changes nothing and returns what it
-	// found then. ErrFenced if a newer one is there, ErrInvalid if the database has
-	// another number.
+	// PlaceSlots applies a [Placing] in one transaction. Repeating the stored
+	// version changes nothing and returns the original result. It returns
+	// ErrFenced if a newer map is stored, and ErrInvalid if Cluster is not this
+	// database.
 	PlaceSlots(ctx context.Context, p Placing) (Placed, error)
 }
 
@@ -117,30 +122,29 @@ type SlotEdge struct {
 	likes.Register
 }
 
-// Write returns the replay that makes another database's register what this one is.
+// Write returns a replay that copies this register to another database.
 func (e SlotEdge) Write() Write {
 	return Write{Edge: e.Edge, Liked: e.Liked, Clock: e.Clock, LikedAt: e.LikedAt}
 }
 
-// SlotPage is one step of a walk over some slots' rows, sorted by key; there may be none
-// although the walk goes on.
+// SlotPage is one page of a scan over the rows of some slots, sorted by key. It
+// may be empty even though the scan continues.
 type SlotPage[Row, Key any] struct {
 	Rows []Row
-	// Next continues the walk; More says whether it does.
+	// Next is the position of the next page, if More is set.
 	Next Key
 	More bool
 }
 
-// CompareEvents orders events as walks do: by the event, then by what it counts for.
+// CompareEvents is the scan order of events: by event id, then by counter.
 func CompareEvents(a, b Add) int {
 	return cmp.Or(bytes.Compare(a.Event[:], b.Event[:]), a.Key.Compare(b.Key))
 }
 
-// SlotTable is one of the tables that rows of slots are in.
+// SlotTable identifies a table that is partitioned by slot.
 type SlotTable uint8
 
-// The tables in the order in which rows are dropped: edges before the counters that they
-// are counted in.
+// The tables, in deletion order: edges go before their counters.
 const (
 	SlotEdges SlotTable = iota
 	SlotCounters
@@ -148,49 +152,51 @@ const (
 	SlotEnd // nothing is left
 )
 
-// SlotCursor is how far [SlotRows.DropSlots] has come; the zero value is the beginning.
+// SlotCursor is the progress of [SlotRows.DropSlots]. The zero value is the
+// start.
 type SlotCursor struct {
 	Table SlotTable
 	Edge  likes.Edge
 	Event Add
 }
 
-// SlotSize is how much there is of a slot.
+// SlotSize is the size of a slot.
 type SlotSize struct {
-	// Counters is how many counters, Edges how many edges that are liked.
+	// Counters and Edges are the numbers of counters and of liked edges.
 	Counters, Edges int64
 }
 
-// SlotRows reads and writes all that a slot owns, whoever its home is. Steps are bounded
-// by the rows that are looked at, not by those that are of the slots. All methods are safe
-// for concurrent use; each call is one snapshot, or one transaction.
+// SlotRows reads and writes the rows of slots, whether or not this database
+// owns them. Limits bound the rows examined, not the rows returned. All methods
+// are safe for concurrent use, and each call is one snapshot or transaction.
 type SlotRows interface {
-	// SlotEdges walks over the registers of some slots, also those of edges that were
-	// taken back, in the order of [likes.Edge.Compare].
+	// SlotEdges scans the slots' registers, including tombstones, in the order of
+	// [likes.Edge.Compare].
 	SlotEdges(ctx context.Context, of *shard.Set, after likes.Edge, limit int) (SlotPage[SlotEdge, likes.Edge], error)
 	// SlotEvents walks over the events that are remembered, in the order of
 	// [CompareEvents].
 	SlotEvents(ctx context.Context, of *shard.Set, after Add, limit int) (SlotPage[Add, Add], error)
 	// SlotCounters walks over the counters, in key order.
 	SlotCounters(ctx context.Context, of *shard.Set, after Key, limit int) (SlotPage[Counted, Key], error)
-	// PutEvents remembers events without counting them; those that are there stay.
+	// PutEvents records events without counting them, and skips existing ones.
 	PutEvents(ctx context.Context, adds []Add) error
-	// PutTallies sets counters to what they are elsewhere. They are sorted, and tallies:
-	// those of edges follow their edges.
+	// PutTallies overwrites tallies with copied values, which must be sorted. Set
+	// counters are not copied, because they are derived from their edges.
 	PutTallies(ctx context.Context, counts []Counted) error
-	// DropSlots removes rows of slots that are not the database's own, and returns how
-	// many. ErrInvalid, and nothing is removed, if its copy of the map has it as the home
-	// of one of them.
+	// DropSlots deletes rows of slots that have moved to another database, and
+	// returns how many. If this database's map says that it still owns one of the
+	// slots, it deletes nothing and returns ErrInvalid.
 	DropSlots(ctx context.Context, of *shard.Set, after SlotCursor, limit int) (SlotCursor, int, error)
-	// SlotSizes counts what there is, in one pass over all counters, and returns how many
-	// bytes the tables and indexes of edges, counters and events have in all.
+	// SlotSizes measures every slot in one scan of the counters. It also returns
+	// the total bytes of the edge, counter and event tables with their indexes.
 	SlotSizes(ctx context.Context) ([shard.Slots]SlotSize, int64, error)
 }
 
 // SlotMover keeps the record of the one move that is under way, in the first database.
 type SlotMover interface {
-	// LockMove returns when nobody else moves slots, until release is called or the
-	// process has died. ErrOverloaded if somebody does.
+	// LockMove takes the exclusive lock for moving slots, and holds it until
+	// release is called or the process dies. It returns ErrOverloaded if the lock
+	// is taken.
 	LockMove(ctx context.Context) (release func(), err error)
 	// Move returns the record; nil if there is none.
 	Move(ctx context.Context) ([]byte, error)

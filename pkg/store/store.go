@@ -1,6 +1,6 @@
-// Package store holds the ports that tiers ask of a technology. Each technology
-// is a package below this one, translates its driver's errors to the kinds of
-// pkg/likes at its own edge, and never imports another.
+// Package store defines the storage interfaces that tiers use. Each backend is
+// a subpackage, which translates its driver's errors into the kinds in
+// pkg/likes and never imports another backend.
 package store
 
 import (
@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Write is what one batch does to one edge.
+// Write is the net effect of one batch on one edge.
 type Write struct {
 	Edge  likes.Edge
 	Liked bool
@@ -19,16 +19,16 @@ type Write struct {
 	// LikedAt is when the like began, to the microsecond. An issued write of an
 	// edge that is liked already keeps the stored one, unless Restarted.
 	LikedAt time.Time
-	// Restarted: the batch also took the like back, so that LikedAt counts even
-	// if the edge was liked before the batch and is after it.
+	// Restarted means that the batch also contained an unlike, so LikedAt
+	// replaces the stored time even if the edge was already liked.
 	Restarted bool
 	// First is a hint for a [Ledger] that the edge has no register yet. It changes no result.
 	First bool
 }
 
-// Over returns the register that this write leaves over an old one, and whether
-// it is applied: a replay may not be newer. It is the rule of every store; those
-// that decide in Go call it, the others say it in their own language.
+// Over returns old with the write applied, and false for a replay that is not
+// newer. Every store follows this rule, by calling Over or in its query
+// language.
 func (w Write) Over(old likes.Register, replay bool) (likes.Register, bool) {
 	if replay {
 		return old.Replay(w.Liked, w.Clock, w.LikedAt)
@@ -38,20 +38,19 @@ func (w Write) Over(old likes.Register, replay bool) (likes.Register, bool) {
 	return now, true
 }
 
-// Written is what became of a Write.
+// Written is the result of a Write.
 type Written struct {
-	// Applied is false only for a replay that was not newer than the stored
-	// register, and for a user who is erased; then nothing else is set but
-	// Erased.
+	// Applied is false for a replay that is not newer than the stored register,
+	// and for an erased user. In those cases only Erased may be set.
 	Applied bool
 	// Erased: the edge's user is erased or merged into another ([People]).
 	Erased bool
-	// Accepted: nothing is applied yet, but the write is durable elsewhere and
-	// will be. Stores never set it; a tier that keeps operations while its store is
-	// away does. Then nothing else is set but Clock and Hold.
+	// Accepted means that the write is durable elsewhere and will be applied
+	// later. It is set by a tier that spools during an outage, never by a store.
+	// Only Clock and Hold are set with it.
 	Accepted bool
-	// Hold is for how long an accepted write must not be acknowledged: until then its
-	// place in the order is not sure.
+	// Hold is how long to delay acknowledging an accepted write, so that later
+	// operations are sure to be ordered after it.
 	Hold time.Duration
 	// Err: this write alone was refused and not applied; nothing else is set. Stores
 	// never set it, since they apply all writes or none.
@@ -66,14 +65,12 @@ type Written struct {
 	Version likes.CountVersion
 }
 
-// Commit is one durable transaction over edges and their counters. What a
-// higher tier adds to the same transaction (the expected epoch, offsets, an
-// outbox) becomes a field here.
+// Commit is one durable transaction over edges and their counters.
 type Commit struct {
 	// Replay selects the rule of [likes.Register.Replay] for every write;
 	// otherwise the rule is [likes.Register.Issue].
 	Replay bool
-	// Writes are sorted by [likes.Edge.Compare] and name no edge twice.
+	// Writes are sorted by [likes.Edge.Compare], without duplicate edges.
 	Writes []Write
 	// Dirty, if it is not nil, is set to the id of the transaction's row in the
 	// [DirtyLog], 0 if the store keeps none.
@@ -84,13 +81,13 @@ type Commit struct {
 type CountRow struct {
 	N       int64
 	Version likes.CountVersion
-	// OwnVersion is set by a [Ledger] whose versions count a row's changes and are no offsets.
-	// Next then has the offset.
+	// OwnVersion is set by a [Ledger] whose versions count row changes instead of
+	// log offsets. Next then holds the offset.
 	OwnVersion bool
 	Next       int64
 }
 
-// Offset returns how far the partition that a [Ledger] was asked about is applied in the row's
+// Offset returns the applied offset of the item's partition in the row's
 // snapshot.
 func (r CountRow) Offset() int64 {
 	if r.OwnVersion {
@@ -102,14 +99,14 @@ func (r CountRow) Offset() int64 {
 // Edges keeps registers and counters in one place, where a transaction covers
 // both. All methods are safe for concurrent use.
 type Edges interface {
-	// Commit applies all writes or none and returns only once they are flushed
-	// to disk; out[i] answers Writes[i] and is valid only without an error.
-	// An error is ErrUnavailable or ErrOverloaded if surely nothing was
-	// applied, ErrUncertain if the transaction may have committed, and ErrInvalid if
-	// nothing was applied because of what a write says: without it the others may
-	// be. Conflicts
-	// that the store resolves by rolling back (serialisation failures,
-	// deadlocks with other writers) are retried inside.
+	// Commit applies all writes atomically and returns once they are flushed to
+	// disk. On success, out[i] is the result of Writes[i]. Serialization failures
+	// and deadlocks are retried internally. The errors are:
+	//
+	//   - ErrUnavailable or ErrOverloaded: nothing was applied.
+	//   - ErrUncertain: the transaction may have committed.
+	//   - ErrInvalid: nothing was applied because one write is invalid. The
+	//     others may succeed without it.
 	Commit(ctx context.Context, c Commit, out []Written) error
 
 	// Counts reads the counters of the items in one query.
@@ -123,8 +120,9 @@ type Edges interface {
 	// ascending user.
 	Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error)
 
-	// LikedBy returns up to limit liked edges of the user that follow after in
-	// the order (type ascending, id descending); the zero Item is before all.
+	// LikedBy returns up to limit liked edges of the user, by ascending type and
+	// descending id, starting after the given item. Pass the zero Item for the
+	// first page.
 	LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error)
 
 	// Now reads the store's own clock, the reference of the cluster.
@@ -139,31 +137,30 @@ func CompareLiked(a, b likes.Member) int {
 // MaxWalk is the largest step of a [Walker]: some 300 KB of edges.
 const MaxWalk = 5000
 
-// EdgePage is one step of a walk over all edges.
+// EdgePage is one page of a scan over all edges.
 type EdgePage struct {
-	// Members are the liked edges of the step, in key order. There may be none
-	// although the walk goes on, where all that it met had been taken back.
+	// Members are the page's liked edges, in key order. A page that held only
+	// tombstones is empty, even though the scan continues.
 	Members []likes.Member
-	// Next continues the walk; the zero Edge says that it has ended.
+	// Next is the position of the next page, or the zero Edge at the end.
 	Next likes.Edge
 }
 
-// Walker reads all liked edges, or all of one user.
+// Walker scans all liked edges, or those of one user.
 //
-// Each step is one snapshot and continues behind a key, so under live writes an
-// edge that is liked during the whole walk appears exactly once and none twice;
-// one that changes meanwhile appears or not, as it was when its step came by.
+// It uses keyset pagination, with one snapshot per page. Under concurrent
+// writes no edge appears twice, and an edge that stays liked throughout always
+// appears. An edge that changes during the scan may or may not appear.
 type Walker interface {
-	// WalkEdges looks at up to limit edges behind after, in the order of
-	// [likes.Edge.Compare], and returns those that are liked; limit, 1 to
-	// MaxWalk, bounds the work too, since edges that were taken back count. The
-	// zero Edge is before all, one with nothing but a Counter before that
-	// counter's.
+	// WalkEdges examines up to limit edges after the given one, in the order of
+	// [likes.Edge.Compare], and returns the liked ones. limit is 1 to MaxWalk and
+	// includes tombstones, so it bounds the work. The zero Edge starts at the
+	// beginning; an Edge with only Counter set starts at that counter.
 	WalkEdges(ctx context.Context, after likes.Edge, limit int) (EdgePage, error)
-	// LikedBy is that of [Edges].
+	// LikedBy is the same as [Edges.LikedBy].
 	LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error)
-	// EstimateEdges returns about how many liked edges a counter has, 0 for all
-	// counters, for progress; 0 if unknown.
+	// EstimateEdges estimates the liked edges of counter c, or of all counters if
+	// c is 0, for progress reports. It returns 0 if unknown.
 	EstimateEdges(ctx context.Context, c likes.Counter) (int64, error)
 }
 
@@ -202,17 +199,17 @@ type Drift struct {
 	Missing bool
 }
 
-// Audit is one step of a walk over all counters and all items with edges.
+// Audit is one page of a scan over all counters and all items with edges.
 type Audit struct {
-	// Checked is the number of counters compared, and Keys are those, in key order:
-	// who joins the steps of several stores has to know how far each has come.
+	// Checked is the number of counters compared. Keys lists them in order, so
+	// that pages from several stores can be merged.
 	Checked int
 	Keys    []Key
 	Drifts  []Drift
-	// Busy are counters that could not be compared because they changed all the while. Only stores
-	// without a snapshot over edges and counters have any.
+	// Busy lists counters that kept changing and could not be compared. This only
+	// happens in stores with no snapshot across edges and counters.
 	Busy []Key
-	// Next continues the walk; the zero Key says that it has ended.
+	// Next is the position of the next page, or the zero Key at the end.
 	Next Key
 }
 
@@ -226,25 +223,23 @@ func CheckAudit(keys ...Key) error {
 	return nil
 }
 
-// Auditor compares counters with the edges they are derived from and repairs
-// them under live writes.
+// Auditor compares counters with their edges and repairs them under live
+// writes.
 //
-// A batch changes edges and counter in one transaction, so in every snapshot
-// the drift (edges minus stored) is the same no matter how many writers run.
-// Hence a repair measures the drift in one snapshot and adds it: it needs
-// neither a lock on the counter nor a quiet moment, and never undoes a like.
+// Edges and counter change in one transaction, so concurrent writes never
+// change the drift (edges minus stored count). A repair measures the drift in
+// one snapshot and adds it to the counter. It need not block writers, and never
+// undoes a like.
 //
-// Tallies have no edges to be compared with. Walks pass them by, and a key that
-// names one is ErrInvalid.
+// Tallies have no edges. Scans skip them, and a tally's key is ErrInvalid.
 type Auditor interface {
 	// Audit compares up to limit counters after a key, in key order.
 	Audit(ctx context.Context, after Key, limit int) (Audit, error)
 	// AuditItem compares the given counters only. Those that have neither a row
 	// nor a like are not compared, and not in Checked.
 	AuditItem(ctx context.Context, keys []Key) (Audit, error)
-	// Repair measures the key's drift again and adds it to the counter; the
-	// returned Drift is what it measured. Concurrent repairs of one key take
-	// turns, so that a drift is never added twice.
+	// Repair measures the key's drift again, adds it to the counter and returns
+	// it. Repairs of one key are serialized, so a drift is never added twice.
 	Repair(ctx context.Context, k Key) (Drift, error)
 	// Estimate returns about how many counters a full walk will check, for
 	// progress; 0 if unknown.

@@ -13,18 +13,18 @@ import (
 type Add struct {
 	Key
 	Event likes.EventID
-	// At is when the event was given to the store, to the microsecond: its age
-	// is counted from here.
+	// At is when the event reached the store, in microseconds. Retention starts
+	// then.
 	At time.Time
 }
 
-// Compare orders events by counter, item type, item and event: the order in
-// which whoever adds several of them locks them.
+// Compare orders events by counter, item type, item and event id. Events must
+// be locked in this order to avoid deadlocks.
 func (a Add) Compare(b Add) int {
 	return cmp.Or(a.Key.Compare(b.Key), bytes.Compare(a.Event[:], b.Event[:]))
 }
 
-// Added is what became of an Add.
+// Added is the result of an Add.
 type Added struct {
 	// New: the event was not there before and is counted now.
 	New bool
@@ -37,14 +37,14 @@ type Added struct {
 	Version likes.CountVersion
 }
 
-// Tallies keeps the counters that are sums of events, each event remembered
-// beside the counter that it was added to. All methods are safe for concurrent
-// use, and beside those of [Edges].
+// Tallies stores counters that sum events, with the event ids for
+// deduplication. Its methods may run concurrently with each other and with
+// those of [Edges].
 type Tallies interface {
-	// Add counts all events that are not there yet and remembers them, in one
-	// durable transaction; out[i] answers adds[i] and is valid only without an
-	// error. The adds are sorted by [Add.Compare] and name no event twice.
-	// Errors are those of [Edges.Commit], and so is dirty ([Commit.Dirty]).
+	// Add counts and records all new events in one durable transaction. adds must
+	// be sorted by [Add.Compare], without duplicates. On success, out[i] is the
+	// result of adds[i]. For errors see [Edges.Commit], and for dirty see
+	// [Commit.Dirty].
 	Add(ctx context.Context, adds []Add, dirty *int64, out []Added) error
 
 	// Forget removes up to limit events from before an instant, oldest first,

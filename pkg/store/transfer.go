@@ -8,18 +8,18 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Transfer is what import and export need of a store besides edges.
+// Transfer gives import and export access to data other than edges.
 type Transfer interface {
 	// Contents says what the store holds besides likes and saves.
 	Contents(ctx context.Context) (Contents, error)
-	// SetStartingTotals records what tallies stood at before this store counted them.
-	// Each counter moves by the difference from the starting total that it had, so
-	// repeating the call changes nothing. changed[i] answers totals[i]. After an
-	// error some may have been set.
+	// SetStartingTotals records the values that tallies had in a previous system.
+	// Each counter moves by the difference from its previous starting total, so
+	// the call is idempotent. changed[i] belongs to totals[i]. After an error,
+	// some totals may have been set.
 	SetStartingTotals(ctx context.Context, totals []StartingTotal) (changed []bool, err error)
 }
 
-// Contents says of each kind of data whether a store has any.
+// Contents reports which kinds of data a store holds.
 type Contents struct {
 	// RestrictedItems are not public, not live, or hide their counts.
 	RestrictedItems bool `json:"restricted_items"`
@@ -30,7 +30,7 @@ type Contents struct {
 	Erasures bool `json:"erasures"`
 	Views    bool `json:"views"`
 	Shares   bool `json:"shares"`
-	// Tallies are those of the configuration.
+	// Tallies refers to configured tallies, other than views and shares.
 	Tallies bool `json:"tallies"`
 }
 
@@ -79,8 +79,8 @@ func StartingEvent() likes.EventID {
 // At returns the time of the event that stores the total.
 func (t StartingTotal) At() time.Time { return time.UnixMicro(startingEpoch + t.N).UTC() }
 
-// StartingTotalAt returns the total that an event's time stands for: 0 for the time
-// of a real event, should a client have used the id.
+// StartingTotalAt decodes a total from an event's time. It returns 0 for a real
+// event, in case a client has used the reserved id.
 func StartingTotalAt(at time.Time) int64 { return max(at.UnixMicro()-startingEpoch, 0) }
 
 // CheckStartingTotals returns ErrInvalid unless there are 1 to [likes.MaxApply]

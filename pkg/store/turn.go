@@ -5,18 +5,17 @@ import (
 	"time"
 )
 
-// Turns lets one instance of many do what has to be done from time to time.
+// Turns elects one instance to run each round of a periodic job.
 type Turns interface {
-	// Turn says whether the caller is to do the named thing now: nobody has taken
-	// this turn for every, by the store's clock, and of any number of callers at
-	// the same time one is told so. A turn that was taken and not used is lost.
+	// Turn reports whether the caller should run the named job now. It returns
+	// true to one caller per interval, by the store's clock. If that caller does
+	// not run the job, the round is skipped.
 	Turn(ctx context.Context, name string, every time.Duration) (bool, error)
 }
 
 // Sampler picks counters at random.
 type Sampler interface {
-	// Sample returns up to n counters that have edges, roughly at random: those
-	// that lie on the same pages of the store come together. There may be fewer
-	// than n, and none twice.
+	// Sample returns up to n distinct set counters. The sample is only roughly
+	// random: counters on the same storage page are picked together.
 	Sample(ctx context.Context, n int) ([]Key, error)
 }
