@@ -144,7 +144,6 @@ func CheckBegun(user likes.UserID, there Erasure, into, want likes.UserID) error
 	return nil
 }
 
-
 // ErrReceives is ErrInvalid for a user whom others are being merged into.
 func ErrReceives(user likes.UserID) error {
 	return likes.Errorf(likes.ErrInvalid, "user %d receives the likes of another user who is being merged into it: "+
