@@ -28,6 +28,8 @@ type stack struct {
 	erasures *erase.Local
 	api      *httpapi.API // nil: the instance does not have that role
 	admin    http.Handler
+	// visibility is nil if api is.
+	visibility *visibility.Guard
 
 	calls   calls
 	opened  lifecycle.Stack
@@ -64,9 +66,9 @@ func (s *Server) newStack(ctx context.Context, t *Tier) (_ *stack, err error) {
 	if t.cfg.Needs().Regions {
 		st.warmUp(ctx)
 	}
-	guard, err := st.openSight(ctx, s.outside)
+	st.visibility, err = st.openSight(ctx, s.outside)
 	if err == nil {
-		st.api, err = st.apiHandler(ctx, guard)
+		st.api, err = st.apiHandler(ctx, st.visibility)
 	}
 	if err == nil {
 		st.opened.Push("streams", func(context.Context) error { st.api.EndStreams(); return nil })
@@ -178,6 +180,6 @@ func (s *stack) adminHandler() http.Handler {
 	if waiting := s.tier.stores.Spool; waiting != nil {
 		config.Spool, config.Erasures = waiting, spool.Erasures{Registry: s.erasures, Spool: waiting}
 	}
-	mux.Handle("/admin/v1/", adminapi.New(config).WithBackup(s.tier.Backups(s.tier.cfg)))
+	mux.Handle("/admin/v1/", adminapi.New(config).WithCatalog(s).WithBackup(s.tier.Backups(s.tier.cfg)))
 	return mux
 }

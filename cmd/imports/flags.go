@@ -11,12 +11,34 @@ import (
 	"likectl/pkg/likes"
 )
 
+// parseRules returns nil if there are no rules.
+func parseRules(where, mappings []string) (rules *ingest.Rules, err error) {
+	if len(where)+len(mappings) > 0 {
+		rules = new(ingest.Rules)
+	}
+	for _, text := range where {
+		if err := rules.Where(text); err != nil {
+			return nil, cli.Usagef("--where: %w", err)
+		}
+	}
+	for _, text := range mappings {
+		if err := rules.Map(text); err != nil {
+			return nil, cli.Usagef("--map: %w", err)
+		}
+	}
+	return rules, nil
+}
+
 // addReadingFlags adds the flags that say how the input is read, and returns a
 // function that parses them.
 func addReadingFlags(cmd *cobra.Command) func() (ingest.ReaderConfig, error) {
-	var itemType, counter, zone, timeFormat, defaultTime string
+	var where, mappings []string
+	var kind, itemType, counter, zone, timeFormat, defaultTime string
 	layout := cli.LayoutFlags(cmd, "user_id=UserId,item_id=PostId,liked_at=Created")
 	set := cmd.Flags()
+	set.StringVar(&kind, "kind", "likes", "what the rows are {likes|items|blocks|follows}")
+	set.StringArrayVar(&where, "where", nil, "import only rows with `COLUMN=VALUE,…` or COLUMN!=VALUE,…; an empty value is null; may be repeated")
+	set.StringArrayVar(&mappings, "map", nil, "translate values: `FIELD:OLD=NEW,…`, such as counter:1=upvote,-1=downvote; may be repeated")
 	set.StringVar(&itemType, "item-type", "", "`TYPE` of the items in rows without an item_type")
 	set.StringVar(&counter, "counter", "", "counter of rows without one {likes|saves|views|shares}, or a configured one; default: likes")
 	set.StringVar(&zone, "timezone", "", "`ZONE` of times without a UTC offset, such as Europe/Berlin or +05:30; default: UTC")
@@ -25,6 +47,15 @@ func addReadingFlags(cmd *cobra.Command) func() (ingest.ReaderConfig, error) {
 	return func() (c ingest.ReaderConfig, err error) {
 		c.ItemType = itemType
 		if c.Layout, err = layout(); err != nil {
+			return c, err
+		}
+		if c.Table, err = ingest.ParseTable(kind); err != nil {
+			return c, cli.Usagef("--kind: %w", err)
+		}
+		if c.Table != "" && counter+zone+timeFormat+defaultTime != "" {
+			return c, cli.Usagef("%s have no counter and no time; leave out --counter, --timezone, --time-format and --default-time", kind)
+		}
+		if c.Rules, err = parseRules(where, mappings); err != nil {
 			return c, err
 		}
 		if counter != "" {

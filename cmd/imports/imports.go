@@ -55,7 +55,7 @@ func newCmd(run func(context.Context, streams, Options) error) *cobra.Command {
 	var format, onError string
 	cmd := &cobra.Command{
 		Use:   "import FILE|-",
-		Short: "Import likes from a file or a Postgres table",
+		Short: "Import likes, items, blocks or follows from a file or a Postgres table",
 		Long: `Import likes and unlikes from CSV, TSV, JSON Lines, a JSON array or Parquet, plain
 or compressed; - reads standard input. With --from and --query it reads a Postgres
 database instead, read-only. The fields, in any order:
@@ -75,12 +75,21 @@ A row never undoes a later like or unlike that the service already has.
 Importing the same rows again changes nothing. If the import is interrupted, or the
 source has new rows, run it again.
 
+--kind imports the rows that decide who sees what. They have no time: a later row
+wins, and overwrites what the service has.
+
+  items     item_type, item_id, and any of owner_id, visibility, state, counts
+  blocks    blocker_id or an item, blocked_id, action (block or unblock)
+  follows   follower_id, followee_id, action (follow or unfollow)
+
 While a server runs on the data folder, import through it with --admin.`,
 		Example: `  likectl import likes.csv --data likectl-data --create
   likectl import likes.jsonl.gz --dry-run
   likectl import votes.csv --columns user_id=UserId,item_id=PostId,liked_at=Created --item-type post
   likectl import likes.tsv --no-header --columns user_id=1,item_id=2,liked_at=4 --item-type post
   likectl import --from postgres://app@db/shop --query "$QUERY" --item-type post
+  likectl import votes.csv --columns counter=vote --map counter:1=upvote,-1=downvote --where deleted_at=
+  likectl import posts.csv --kind items --columns item_id=id,owner_id=author --item-type post
   zcat old.csv.gz | likectl import - --on-error skip --output json
   likectl import likes.csv --admin http://127.0.0.1:9090
   likectl import likes.csv -c configs/tier1.yaml`,
@@ -105,6 +114,7 @@ While a server runs on the data folder, import through it with --admin.`,
 	cli.OutputFlag(cmd, &o.Output)
 	for flag, values := range map[string][]string{
 		"format": {"csv", "tsv", "jsonl", "json", "parquet"}, "on-error": {"stop", "skip"},
+		"kind":        {"likes", "items", "blocks", "follows"},
 		"time-format": {"dmy", "mdy", "unix", "excel"}, "counter": {"likes", "saves", "views", "shares"},
 	} {
 		cobra.CheckErr(cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)))

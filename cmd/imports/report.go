@@ -11,6 +11,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/pkg/ingest"
+	"likectl/pkg/store/bulk"
 )
 
 // report is what the command prints. Lines are the likes and unlikes applied,
@@ -36,6 +37,10 @@ type report struct {
 	Zoneless          int64     `json:"without_zone"`
 	Future            int64     `json:"future"`
 	Latest            time.Time `json:"latest_liked_at,omitzero"`
+
+	Kind     bulk.Table `json:"kind,omitzero"`
+	Filtered int64      `json:"filtered,omitzero"`
+	Erased   int64      `json:"of_erased_users,omitzero"`
 }
 
 type badLine struct {
@@ -57,6 +62,7 @@ func newReport(o Options, target string, sum ingest.Summary, found ingest.Findin
 		Seconds: math.Round(took.Seconds()*1000) / 1000, PerSecond: math.Round(float64(lines) / max(took.Seconds(), 1e-6)),
 		Ignored: append([]string{}, found.Ignored...), Undated: found.Undated,
 		Zoneless: found.Zoneless, Future: found.Future, Latest: found.Latest,
+		Kind: o.Reading.Table, Filtered: found.Filtered, Erased: sum.Erased,
 	}
 	for _, b := range sum.Bad {
 		r.Bad = append(r.Bad, badLine{b.Line, b.Err.Error(), b.Place()})
@@ -105,13 +111,18 @@ func (r report) table() string {
 		text += "into\t" + r.Target + "\n"
 	}
 	text += fmt.Sprintf("lines\t%d\n", r.Lines)
-	if !r.DryRun {
+	if !r.DryRun && r.Kind != "" {
+		text += fmt.Sprintf("changed\t%d\t%s\nunchanged\t%d\n", r.Changed, r.Kind, r.Unchanged)
+	} else if !r.DryRun {
 		text += fmt.Sprintf("changed\t%d\n", r.Changed)
 		text += fmt.Sprintf("unchanged\t%d\tnewer than what was stored, but the same state\n", r.Unchanged)
 		text += fmt.Sprintf("superseded\t%d\tnot newer than what was stored or than another line, or of an erased user\n", r.Superseded)
 		if r.Accepted > 0 {
 			text += fmt.Sprintf("accepted\t%d\tdurable, applied soon\n", r.Accepted)
 		}
+	}
+	if r.Filtered > 0 {
+		text += fmt.Sprintf("filtered\t%d\tleft out by --where\n", r.Filtered)
 	}
 	if r.Undated > 0 {
 		text += fmt.Sprintf("undated\t%d\twithout a liked_at: older than all others\n", r.Undated)
@@ -123,15 +134,33 @@ func (r report) table() string {
 	return text + fmt.Sprintf("seconds\t%.3f\t%.0f lines/s\n", r.Seconds, r.PerSecond)
 }
 
+func ignoredAdvice(table bulk.Table) string {
+	switch table {
+	case "":
+		return "if one of them holds the time or tells likes from unlikes, add --columns liked_at=COLUMN or action=COLUMN"
+	case bulk.Items:
+		return "a new item is public, live and without an owner unless --columns names its visibility, state and owner_id"
+	default:
+		return "if one of them marks removed rows, add --columns action=COLUMN"
+	}
+}
+
 // notices returns what the import assumed or passed over, a line each.
-func notices(o Options, found ingest.Findings) string {
+func notices(o Options, sum ingest.Summary, found ingest.Findings) string {
 	var b strings.Builder
 	if found.AboveHeader > 0 {
 		fmt.Fprintf(&b, "note: skipped %s above the header\n", cli.Count(int64(found.AboveHeader), "line"))
 	}
 	if len(found.Ignored) > 0 {
-		fmt.Fprintf(&b, "note: ignored the columns %q; if one of them holds the time or tells likes from unlikes, "+
-			"add --columns liked_at=COLUMN or action=COLUMN\n", found.Ignored)
+		fmt.Fprintf(&b, "note: ignored the columns %q; %s; --where COLUMN=VALUE imports only some rows\n", found.Ignored, ignoredAdvice(o.Reading.Table))
+	}
+	if found.Filtered > 0 && sum.Lines+sum.Skipped == 0 {
+		b.WriteString("warning: --where left out every row\n")
+	}
+	if sum.Erased > 0 && o.Reading.Table == bulk.Items {
+		fmt.Fprintf(&b, "note: stored %s without an owner, because the owner is erased\n", cli.Count(sum.Erased, "item"))
+	} else if sum.Erased > 0 {
+		fmt.Fprintf(&b, "note: left out %s of erased users\n", cli.Count(sum.Erased, "row"))
 	}
 	if found.Zoneless > 0 && o.Reading.Zone == nil {
 		fmt.Fprintf(&b, "note: read %s without a zone as UTC; --timezone ZONE says otherwise\n", cli.Count(found.Zoneless, "time"))

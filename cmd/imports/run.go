@@ -15,16 +15,18 @@ import (
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
+	"likectl/pkg/store/bulk"
 )
 
 // target is where the likes go. A dry run has only its item types.
 type target struct {
-	name   string
-	types  likes.ItemTypes
-	ids    ids.Codec
-	apply  ingest.ApplyFunc
-	totals ingest.TotalsFunc
-	close  func(context.Context) error
+	name    string
+	types   likes.ItemTypes
+	ids     ids.Codec
+	apply   ingest.ApplyFunc
+	totals  ingest.TotalsFunc
+	catalog bulk.Writer
+	close   func(context.Context) error
 	// connect opens the stores; nil if there are none to open.
 	connect func(context.Context) error
 	// lanes is the number of calls in flight; 0 is the default.
@@ -55,6 +57,7 @@ func open(ctx context.Context, o Options) (t *target, err error) {
 			return nil, fmt.Errorf("nothing was imported: %w", err)
 		}
 		t.name, t.types, t.apply, t.totals = "the server at "+o.Admin, types, client.Apply, client.SetStartingTotals
+		t.catalog = client
 		t.close = func(context.Context) error { client.Close(); return nil }
 		if t.ids, err = client.IDs(ctx); err != nil {
 			return nil, errors.Join(fmt.Errorf("nothing was imported: %w", err), t.close(ctx))
@@ -68,6 +71,7 @@ func open(ctx context.Context, o Options) (t *target, err error) {
 			return fmt.Errorf("nothing was imported: %w", err)
 		}
 		t.name, t.apply, t.totals, t.close = tier.Backend, tier.Service.Apply, tier.Transfer().SetStartingTotals, tier.Close
+		t.catalog = tier
 		t.ids, err = tier.IDs(ctx)
 		return err
 	}
@@ -125,6 +129,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 		return err
 	}
 	work.SetTotalsWith(t.totals)
+	work.SetCatalogWith(t.catalog)
 	work.SetKeysWith(t.ids.Resolver)
 	began := time.Now()
 	bar := progress.Start(s.err, "lines", func() progress.Sample {
@@ -136,7 +141,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	bar.Stop()
 	if err == nil || o.Output == cli.JSON || o.DryRun || sum.Applied()+sum.Skipped > 0 { // else there is nothing to list
 		found := reader.Findings()
-		_, nerr := io.WriteString(s.err, notices(o, found))
+		_, nerr := io.WriteString(s.err, notices(o, sum, found))
 		r := newReport(o, t.name, sum, found, time.Since(began))
 		r.UndatedSuperseded = work.UndatedSuperseded()
 		err = cmp.Or(err, r.print(s.out, o.Output), nerr)
@@ -156,6 +161,8 @@ func explain(o Options, sum ingest.Summary, through string, err error) error {
 		return cli.Usagef("%s: %w; %s", o.name(), err, applied(o, sum, through))
 	case errors.As(err, &bad):
 		return cli.Usagef("%s: %w; %s", o.name(), err, afterBadLine(o, sum))
+	case errors.Is(err, likes.ErrInvalid) && o.Reading.Table != "": // not the home region
+		return cli.Usagef("%s: %w", o.name(), err)
 	case errors.Is(err, context.Canceled):
 		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; %s", o.name(), applied(o, sum, through)))
 	default:

@@ -7,6 +7,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
 	"likectl/pkg/visibility"
 )
 
@@ -16,11 +17,11 @@ import (
 // putItem answers PUT /v1/items.
 func (a *API) putItem(ctx context.Context, c *call) error {
 	d := c.decoder()
-	change, err := d.itemChange()
+	row, err := d.catalogRow(bulk.Items)
 	if err != nil {
 		return err
 	}
-	return a.changeItem(ctx, c, change)
+	return a.changeItem(ctx, c, row.ItemChange())
 }
 
 // deleteItem answers DELETE /v1/items.
@@ -97,7 +98,8 @@ func countsName(hide bool) string {
 func (a *API) block(on bool) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
 		d := c.decoder()
-		b, err := d.block()
+		row, err := d.catalogRow(bulk.Blocks)
+		b := row.Block()
 		if err == nil {
 			err = c.resolveRelation(ctx, on, &b.Item, &b.Blocker, &b.Blocked)
 		}
@@ -118,7 +120,8 @@ func (a *API) block(on bool) func(context.Context, *call) error {
 func (a *API) follow(on bool) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
 		d := c.decoder()
-		f, err := d.follow()
+		row, err := d.catalogRow(bulk.Follows)
+		f := row.Follow()
 		if err == nil {
 			err = c.resolveRelation(ctx, on, new(likes.Item), &f.Follower, &f.Followee)
 		}

@@ -3,11 +3,11 @@ package httpapi
 import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
 	"likectl/pkg/visibility"
 )
 
-// members reads the members of an object that is the whole body.
+// members reads the members of an object. Outside a list, it must be the whole body.
 func (d *decoder) members(allowed, required fields, read func(fields) error) error {
 	if err := d.open(); err != nil {
 		return err
@@ -19,7 +19,7 @@ func (d *decoder) members(allowed, required fields, read func(fields) error) err
 		case err != nil:
 			return err
 		case f == 0:
-			if err := d.require(seen, required); err != nil {
+			if err := d.require(seen, required); err != nil || d.list != 0 {
 				return err
 			}
 			return d.end()
@@ -37,30 +37,70 @@ func (d *decoder) user(to *likes.UserID) error {
 	return err
 }
 
-// itemChange reads the body of PUT /v1/items. What is absent stays as it is stored.
-func (d *decoder) itemChange() (c store.ItemChange, err error) {
-	const item = fItemID | fItemType
-	err = d.members(item|fOwnerID|fVisibility|fState|fCounts, item, func(f fields) (err error) {
+// catalogFields are the members of an item, a block and a follow.
+var catalogFields = map[bulk.Table]struct{ required, optional fields }{
+	bulk.Items:   {fItemID | fItemType, fOwnerID | fVisibility | fState | fCounts},
+	bulk.Blocks:  {fBlockedID, fBlockerID | fItemID | fItemType},
+	bulk.Follows: {fFollowerID | fFolloweeID, 0},
+}
+
+// catalogRow reads an item, a block or a follow. In a batch, the last two may have an action.
+func (d *decoder) catalogRow(table bulk.Table) (r bulk.Row, err error) {
+	want := catalogFields[table]
+	if d.list != 0 && table != bulk.Items {
+		want.optional |= fAction
+	}
+	err = d.members(want.required|want.optional, want.required, func(f fields) (err error) {
 		var id int64
 		switch f {
 		case fItemID:
 			id, err = d.id(ids.Items)
-			c.Item.ID = likes.ItemID(id)
+			r.Item.ID = likes.ItemID(id)
 		case fItemType:
-			c.Item.Type, err = d.itemType()
-		case fOwnerID:
-			c.Owner = new(likes.UserID)
-			err = d.user(c.Owner)
+			r.Item.Type, err = d.itemType()
+		case fOwnerID, fBlockerID, fFollowerID:
+			err = d.user(&r.User)
+		case fBlockedID, fFolloweeID:
+			err = d.user(&r.Target)
 		case fVisibility:
-			err = word(d, "public, followers or private", &c.Level, visibility.Public, visibility.Followers, visibility.Private)
+			err = word(d, "public, followers or private", &r.Level, visibility.Public, visibility.Followers, visibility.Private)
 		case fState:
-			err = word(d, "live, hidden or deleted", &c.State, visibility.Live, visibility.Hidden, visibility.Deleted)
-		default:
-			c.HideCounts, err = d.hideCounts()
+			err = word(d, "live, hidden or deleted", &r.State, visibility.Live, visibility.Hidden, visibility.Deleted)
+		case fCounts:
+			r.HideCounts = new(bool)
+			*r.HideCounts, err = d.either(countsName(false), countsName(true))
+		case fAction:
+			r.Remove, err = d.either(table.Actions())
 		}
 		return err
 	})
-	return c, err
+	if err == nil && table == bulk.Blocks {
+		err = d.checkBlock(r)
+	}
+	if err != nil {
+		return r, err
+	}
+	if err := table.Check(r); err != nil {
+		return r, d.fail("%w", err)
+	}
+	return r, nil
+}
+
+// checkBlock requires either a blocker or a whole item.
+func (d *decoder) checkBlock(r bulk.Row) error {
+	switch hasItem := r.Item != (likes.Item{}); {
+	case r.User != 0 && hasItem:
+		d.field = fBlockerID
+		return d.fail("not allowed beside an item: want either")
+	case r.User == 0 && !hasItem:
+		d.field = fBlockerID
+		return d.fail("missing, and so is an item: want either")
+	case hasItem && r.Item.ID == 0:
+		return d.require(0, fItemID)
+	case hasItem && r.Item.Type == 0:
+		return d.require(0, fItemType)
+	}
+	return nil
 }
 
 // word reads one of some words.
@@ -78,59 +118,11 @@ func word[T interface{ String() string }](d *decoder, want string, to *T, words 
 	return d.fail("%q is unknown, want %s", clip(text), want)
 }
 
-func (d *decoder) hideCounts() (*bool, error) {
-	text, err := d.text("shown or hidden in quotes")
-	if err != nil {
-		return nil, err
+// either reads one of two words, and reports whether it is the second.
+func (d *decoder) either(first, second string) (bool, error) {
+	text, err := d.text(first + " or " + second + " in quotes")
+	if err == nil && string(text) != first && string(text) != second {
+		err = d.fail("%q is unknown, want %s or %s", clip(text), first, second)
 	}
-	for _, hide := range []bool{false, true} {
-		if countsName(hide) == string(text) {
-			return &hide, nil
-		}
-	}
-	return nil, d.fail("%q is unknown, want shown or hidden", clip(text))
-}
-
-// block reads the body of PUT and DELETE /v1/blocks: who is blocked, and by whom or
-// from what.
-func (d *decoder) block() (b store.Block, err error) {
-	err = d.members(fBlockerID|fItemID|fItemType|fBlockedID, fBlockedID, func(f fields) (err error) {
-		var id int64
-		switch f {
-		case fBlockerID:
-			err = d.user(&b.Blocker)
-		case fBlockedID:
-			err = d.user(&b.Blocked)
-		case fItemID:
-			id, err = d.id(ids.Items)
-			b.Item.ID = likes.ItemID(id)
-		default:
-			b.Item.Type, err = d.itemType()
-		}
-		return err
-	})
-	switch {
-	case err != nil:
-		return b, err
-	case b.Blocker != 0 && b.Item != likes.Item{}:
-		return b, likes.Errorf(likes.ErrInvalid, "blocker_id: not allowed beside an item: want either")
-	case b.Blocker == 0 && b.Item == likes.Item{}:
-		return b, likes.Errorf(likes.ErrInvalid, "blocker_id: missing, and so is an item: want either")
-	case b.Blocker == 0 && b.Item.ID == 0:
-		return b, likes.Errorf(likes.ErrInvalid, "item_id: missing")
-	case b.Blocker == 0 && b.Item.Type == 0:
-		return b, likes.Errorf(likes.ErrInvalid, "item_type: missing")
-	}
-	return b, nil
-}
-
-// follow reads the body of PUT and DELETE /v1/follows.
-func (d *decoder) follow() (f store.Follow, err error) {
-	err = d.members(fFollowerID|fFolloweeID, fFollowerID|fFolloweeID, func(m fields) error {
-		if m == fFollowerID {
-			return d.user(&f.Follower)
-		}
-		return d.user(&f.Followee)
-	})
-	return f, err
+	return string(text) == second, err
 }

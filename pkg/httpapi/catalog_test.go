@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
 	"likectl/pkg/visibility"
 )
 
@@ -116,11 +117,9 @@ func FuzzDecodeCatalog(f *testing.F) {
 		f.Add([]byte(body))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		item := func() (any, error) { d := decoder{b: body, types: &types}; return d.itemChange() }
-		block := func() (any, error) { d := decoder{b: body, types: &types}; return d.block() }
-		follow := func() (any, error) { d := decoder{b: body, types: &types}; return d.follow() }
-		for _, read := range []func() (any, error){item, block, follow} {
-			got, err := read()
+		for table := range catalogFields {
+			row, err := (&decoder{b: body, types: &types}).catalogRow(table)
+			got := map[bulk.Table]any{bulk.Items: row.ItemChange(), bulk.Blocks: row.Block(), bulk.Follows: row.Follow()}[table]
 			if err != nil {
 				require.ErrorIs(t, err, likes.ErrInvalid)
 				continue

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,29 +15,8 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/bulk"
 )
-
-// field is what a column means.
-type field int
-
-const (
-	userID field = iota
-	itemType
-	itemID
-	action
-	likedAt
-	counter
-	count
-	numFields
-	noField field = -1
-)
-
-func (f field) String() string {
-	return [numFields]string{"user_id", "item_type", "item_id", "action", "liked_at", "counter", "count"}[f]
-}
-
-// record is one row's fields as text: nil without such a column, empty without a value.
-type record [numFields][]byte
 
 // Columns says which column of a table holds which field. The zero value finds
 // every field under its own name.
@@ -54,16 +34,13 @@ func ParseColumns(text string) (Columns, error) {
 	}
 	for pair := range strings.SplitSeq(text, ",") {
 		name, source, ok := strings.Cut(pair, "=")
-		f := userID
-		for f < numFields && fold(f.String()) != fold(name) {
-			f++
-		}
+		f := fieldNamed(name)
 		switch {
 		case !ok:
 			return c, likes.Errorf(likes.ErrInvalid, "%q is not FIELD=COLUMN, as in user_id=UserId or user_id=1", pair)
-		case f == numFields:
+		case f == noField:
 			return c, likes.Errorf(likes.ErrInvalid, "%q is not a field; want FIELD=COLUMN, where FIELD is "+
-				"user_id, item_type, item_id, action, liked_at, counter or count", name)
+				"user_id, item_type, item_id, action, liked_at, counter or count; for items, blocks and follows also %s", name, strings.Join(fieldNames[count+1:], ", "))
 		case c.given[f]:
 			return c, likes.Errorf(likes.ErrInvalid, "%v is given twice", f)
 		case fold(source) != "" && slices.ContainsFunc(c.source[:], func(s string) bool { return fold(s) == fold(source) }):
@@ -98,8 +75,10 @@ const maxNamed = 30
 // schema matches the columns of one table with the fields that a reader wants.
 type schema struct {
 	Columns
-	// usersOnly: the table is a list of users. Otherwise it has likes or totals.
+	// usersOnly: the table is a list of users. Otherwise table says what it has.
 	usersOnly bool
+	table     bulk.Table
+	rules     Rules
 	// hasType: rows need no item_type.
 	hasType bool
 	text    ids.Text
@@ -111,17 +90,35 @@ type schema struct {
 // columns have no order).
 func (s *schema) fieldOf(name string, position int) field {
 	name = fold(name)
-	for f, source := range s.source {
-		if source != "" && (name != "" && fold(source) == name || position > 0 && source == strconv.Itoa(position)) {
-			return field(f)
+	isColumn := func(source string) bool {
+		return source != "" && (name != "" && fold(source) == name || position > 0 && source == strconv.Itoa(position))
+	}
+	found := field(slices.IndexFunc(s.source[:], isColumn))
+	for _, f := range tableFields[s.table].all {
+		if found == noField && !s.given[f] && fold(f.String()) == name && (f == userID || !s.usersOnly) {
+			found = f
 		}
 	}
-	for f := range numFields {
-		if !s.given[f] && fold(f.String()) == name && (f == userID || !s.usersOnly) {
-			return f
+	for i := range s.rules.conditions {
+		if c := &s.rules.conditions[i]; isColumn(c.column) {
+			if found == noField {
+				found = firstFilter + field(i)
+			}
+			c.field = found
 		}
 	}
-	return noField
+	return found
+}
+
+// checkOptions refuses options that name a field of another kind of input.
+func (s *schema) checkOptions() error {
+	all := tableFields[s.table].all
+	for f := range firstFilter {
+		if (s.given[f] || s.rules.mappings[f] != nil) && !slices.Contains(all, f) {
+			return fmt.Errorf("%s have no field %v, only %s; --kind says what the rows are", cmp.Or(s.table, "likes"), f, listFields(all))
+		}
+	}
+	return nil
 }
 
 func (s *schema) ignore(name string) {
@@ -170,14 +167,37 @@ func (s *schema) checkGiven(have [numFields]bool, names []string) error {
 		if source != "" && !have[f] {
 			return fmt.Errorf("there is no column %q, which --columns gives for %v; the columns are %s", source, field(f), listNames(names))
 		}
+		if s.rules.mappings[field(f)] != nil && !have[f] {
+			return fmt.Errorf("there is no column %v for --map to translate; the columns are %s; add --columns %[1]v=COLUMN", field(f), listNames(names))
+		}
+	}
+	for _, c := range s.rules.conditions {
+		if c.field == noField || !have[c.field] {
+			return fmt.Errorf("there is no column %q, which --where names; the columns are %s", c.column, listNames(names))
+		}
 	}
 	return nil
 }
 
+// required returns the id fields that a table with these columns needs.
+func (s *schema) required(have [numFields]bool) []field {
+	switch {
+	case s.usersOnly:
+		return []field{userID}
+	case have[count]:
+		return []field{itemID}
+	case s.table == bulk.Blocks && !have[itemID]:
+		return []field{blockerID, blockedID}
+	default:
+		return tableFields[s.table].required
+	}
+}
+
 func (s *schema) checkRequired(have [numFields]bool, names []string) error {
 	var missing, flags []string
-	for _, f := range []field{userID, itemID} {
-		if !have[f] && (f == userID && !have[count] || f == itemID && !s.usersOnly) {
+	required := s.required(have)
+	for _, f := range required {
+		if !have[f] {
 			missing, flags = append(missing, f.String()), append(flags, f.String()+"=COLUMN")
 		}
 	}
@@ -185,7 +205,7 @@ func (s *schema) checkRequired(have [numFields]bool, names []string) error {
 	if len(flags) > 0 {
 		advice = " --columns " + strings.Join(flags, ",")
 	}
-	if !have[itemType] && !s.hasType && !s.usersOnly {
+	if !have[itemType] && !s.hasType && slices.Contains(required, itemID) {
 		missing = append(missing, itemType.String())
 		advice += " --item-type " + strings.Join(s.types.Names(), "|")
 	}
@@ -194,9 +214,20 @@ func (s *schema) checkRequired(have [numFields]bool, names []string) error {
 		return nil
 	case !have[userID] && slices.Contains(names, "pseudonym"):
 		return errors.New("it has pseudonyms in place of user ids, because it was exported with --pseudonymise; use an export with ids")
+	case s.table == "" && !s.usersOnly && !have[userID] && tableOf(names) != "":
+		return fmt.Errorf("there is no column user_id; the columns are %s; add --kind %s, or for likes add%s", listNames(names), tableOf(names), advice)
 	default:
 		return fmt.Errorf("there is no column %s; the columns are %s; add%s", strings.Join(missing, " or "), listNames(names), advice)
 	}
+}
+
+// tableOf guesses from column names whether the rows are items, blocks or follows.
+func tableOf(names []string) (table bulk.Table) {
+	typical := map[field]bulk.Table{ownerID: bulk.Items, itemVisibility: bulk.Items, blockedID: bulk.Blocks, followerID: bulk.Follows}
+	for _, name := range names {
+		table = cmp.Or(table, typical[fieldNamed(name)])
+	}
+	return table
 }
 
 func listNames(names []string) string {

@@ -156,7 +156,7 @@ func headerNames(line []byte, sep string) []string {
 func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema) (err error) {
 	d.header, d.separator = slices.Clone(line), sep
 	d.fields, err = s.use(names)
-	if i := slices.Index(d.fields, userID); i >= 0 && isNumber([]byte(names[i])) { // it was chosen by position
+	if i := slices.IndexFunc(d.fields, field.isID); i >= 0 && isNumber([]byte(names[i])) { // it was chosen by position
 		return d.at(errNoHeader)
 	}
 	for d.least = len(names); names[d.least-1] == "" && d.fields[d.least-1] == noField; {
@@ -171,6 +171,9 @@ func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema
 func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 	d.lines.unread(slices.Clone(line))
 	assumed := s.Columns == Columns{}
+	if assumed && s.table != "" {
+		return fmt.Errorf("with --no-header, give the position of each field, as in --columns %v=1", tableFields[s.table].required[0])
+	}
 	if assumed {
 		order := []field{userID, itemType, itemID}
 		if s.usersOnly {
@@ -199,7 +202,7 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 		fields, err := s.match(names)
 		score := min(len(cells), 99)
 		for i, f := range fields {
-			if (f == userID || f == itemID) && isNumber(cells[i]) {
+			if f.isID() && isNumber(cells[i]) {
 				score += 100
 			}
 		}
@@ -211,6 +214,9 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 		if score > bestScore {
 			d.separator, d.fields, d.least, bestScore, problem = sep, fields, len(fields), score, err
 		}
+	}
+	if problem != nil && (s.table != "" || len(s.rules.conditions)+len(s.rules.mappings) > 0) {
+		return d.at(problem)
 	}
 	if problem != nil || assumed && !s.usersOnly && slices.Contains(d.fields, noField) {
 		return d.at(fmt.Errorf("it has %d columns; give the positions of user_id and the other fields, "+

@@ -67,6 +67,8 @@ type Summary struct {
 	// The outcomes of those that were applied. A batch that was repeated after
 	// an uncertain answer reports what the repeat did.
 	Changed, Unchanged, Superseded, Accepted int64
+	// Erased is the number of items, blocks or follows that name an erased user.
+	Erased int64
 	// Skipped is the number of bad lines, and Bad the first MaxBad of them.
 	Skipped int64
 	Bad     []*LineError
@@ -92,6 +94,7 @@ type Import struct {
 	lanes             []lane
 	run               run
 	totals            totals
+	catalog           catalogBatch
 	lines, done       atomic.Int64
 	undatedSuperseded atomic.Int64
 	// stalled is why lines are repeated, nil while some get through.
@@ -167,6 +170,7 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 	}
 	err := i.read(stop)
 	_ = i.flushTotals(stop) // a failure is kept in i.failed
+	_ = i.flushCatalog(stop)
 	i.flushRun(stop)
 	for n := range i.lanes {
 		if l := &i.lanes[n]; l.next != nil {
@@ -215,6 +219,12 @@ func (i *Import) read(ctx context.Context) error {
 		i.lines.Add(1)
 		if i.apply == nil {
 			i.done.Add(1)
+			continue
+		}
+		if i.reader.config.Table != "" {
+			if err := i.addCatalogRow(ctx); err != nil {
+				return err
+			}
 			continue
 		}
 		if m.Op == likes.Add {

@@ -1,14 +1,17 @@
 package ingest
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
 )
 
 // ReaderConfig says how an input is read.
@@ -31,6 +34,10 @@ type ReaderConfig struct {
 	Totals bool
 	// Text says which ids are text; see [Import.SetKeysWith].
 	Text ids.Text
+	// Table is set if the rows are items, blocks or follows. Only an [Import] can use such rows.
+	Table bulk.Table
+	// Rules may be nil.
+	Rules *Rules
 }
 
 // Findings are what a user should know about the rows that were read.
@@ -44,6 +51,8 @@ type Findings struct {
 	Undated, Zoneless, Future int64
 	// Latest is the greatest time that is not in the future.
 	Latest time.Time
+	// Filtered is the number of rows that the conditions of the [Rules] left out.
+	Filtered int64
 }
 
 // Reader reads a stream of replays. It is not safe for concurrent use.
@@ -57,7 +66,8 @@ type Reader struct {
 	future    time.Time
 	ranks     *ranks // nil while surveying
 	fields    record
-	texts     [2]string // the last row's text ids, by kind
+	texts     [2]string  // the last row's text ids, by kind
+	row       catalogRow // the last row, if config.Table is set
 	total     int64
 	totals    map[store.Key]int64
 	found     Findings
@@ -81,9 +91,15 @@ func OpenRows(rows Rows, c ReaderConfig) (*Reader, error) {
 func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error)) (r *Reader, err error) {
 	const clockSkew = time.Minute
 	r = &Reader{
-		schema: &schema{Columns: c.Layout.Columns, hasType: c.ItemType != "", types: c.Types, text: c.Text},
+		schema: &schema{Columns: c.Layout.Columns, hasType: c.ItemType != "", types: c.Types, text: c.Text, table: c.Table},
 		config: c, types: c.Types, typeNames: c.Types.Names(), totals: make(map[store.Key]int64),
 		times: newTimes(c.Zone, c.TimeFormat), future: time.Now().Add(clockSkew),
+	}
+	if c.Rules != nil {
+		r.schema.rules = Rules{slices.Clone(c.Rules.conditions), c.Rules.mappings}
+	}
+	if err := r.schema.checkOptions(); err != nil {
+		return nil, err
 	}
 	if c.ItemType != "" {
 		if _, err := findType(c.Types, r.typeNames, c.ItemType); err != nil {
@@ -93,7 +109,7 @@ func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error
 	if r.table, err = open(r.schema); err != nil {
 		return nil, err
 	}
-	if filterBits > 0 {
+	if filterBits > 0 && c.Table == "" {
 		r.ranks = newRanks(filterBits)
 	}
 	return r, nil
@@ -166,7 +182,7 @@ func (r *Reader) Next() (likes.Mutation, error) {
 		return likes.Mutation{}, r.final(err)
 	}
 	switch {
-	case m.Op == likes.Add:
+	case m.Op == likes.Add, r.config.Table != "":
 	case isUndated(&m):
 		r.ranks.undated(&m, r.Line())
 	default:
@@ -193,13 +209,34 @@ func (r *Reader) final(err error) error {
 	}
 }
 
+// nextRecord reads the next row that the rules keep into r.fields.
+func (r *Reader) nextRecord() error {
+	for ; ; r.found.Filtered++ {
+		r.fields = record{}
+		if err := r.table.next(&r.fields); err != nil {
+			return err
+		}
+		if r.schema.rules.keep(&r.fields) {
+			break
+		}
+	}
+	r.schema.rules.translate(&r.fields)
+	for f := range firstFilter {
+		if len(r.fields[f]) > 0 && !f.isText(r.config.Text) {
+			r.fields[f] = bytes.TrimSpace(r.fields[f])
+		}
+	}
+	return nil
+}
+
 // read returns the next row with its clock, not ranked yet.
 func (r *Reader) read() (m likes.Mutation, err error) {
-	r.fields = record{}
-	if err := r.table.next(&r.fields); err != nil {
+	if err := r.nextRecord(); err != nil {
 		return m, err
 	}
-	if m, err = r.mutation(); err == nil && m.Op != likes.Add {
+	if r.config.Table != "" {
+		r.row, err = r.catalogRow()
+	} else if m, err = r.mutation(); err == nil && m.Op != likes.Add {
 		err = r.date(&m)
 	}
 	if err != nil {

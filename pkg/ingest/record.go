@@ -9,7 +9,6 @@ import (
 	"strings"
 	"unicode"
 
-	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -58,11 +57,6 @@ func parseID(text []byte) (int64, error) {
 // total is an Add without an event; its value is left in r.total.
 func (r *Reader) mutation() (m likes.Mutation, err error) {
 	f := &r.fields
-	for i := range f {
-		if !field(i).isText(r.config.Text) {
-			f[i] = bytes.TrimSpace(f[i])
-		}
-	}
 	if m.Edge.Counter, err = r.counter(f[counter]); err != nil {
 		return m, err
 	}
@@ -71,13 +65,13 @@ func (r *Reader) mutation() (m likes.Mutation, err error) {
 			return m, errors.New("it has a count and no user_id; likes and saves are imported one row per user, " +
 				"and a total needs views or shares in the column counter or in --counter")
 		}
-		user, err := r.id(userID, ids.Users)
+		user, err := r.id(userID)
 		if err != nil {
 			return m, fmt.Errorf("user_id %w", err)
 		}
 		m.Edge.User = likes.UserID(user)
 	}
-	item, err := r.id(itemID, ids.Items)
+	item, err := r.id(itemID)
 	if err != nil {
 		return m, fmt.Errorf("item_id %w", err)
 	}

@@ -13,11 +13,6 @@ import (
 // The reader gives a text id its handle, which does not depend on the store. The import replaces
 // handles by keys, a batch at a time.
 
-// isText reports whether a field is a text id.
-func (f field) isText(text ids.Text) bool {
-	return f == userID && text.Users || f == itemID && text.Items
-}
-
 // parseText returns the handle of a text id.
 func parseText(text string) (int64, error) {
 	if text == "" {
@@ -27,7 +22,8 @@ func parseText(text string) (int64, error) {
 }
 
 // id reads the current record's user or item.
-func (r *Reader) id(f field, kind ids.Kind) (int64, error) {
+func (r *Reader) id(f field) (int64, error) {
+	kind := f.kind()
 	if !r.config.Text.Of(kind) {
 		return parseID(r.fields[f])
 	}
@@ -73,13 +69,20 @@ func (i *Import) keys(ctx context.Context, names []ids.Name) (keys []int64, err 
 	if len(names) == 0 {
 		return nil, nil
 	}
-	err = retry.Do(ctx, func() (err error) {
-		call, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)
-		defer cancel()
-		keys, err = i.resolver.Keys(call, names, ids.Create)
+	err = i.call(ctx, func(ctx context.Context) (err error) {
+		keys, err = i.resolver.Keys(ctx, names, ids.Create)
 		return err
 	})
 	return keys, err
+}
+
+// call runs an idempotent call to the store, with retries. An interrupt lets the call in flight finish.
+func (i *Import) call(ctx context.Context, do func(context.Context) error) error {
+	return retry.Do(ctx, func() error {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)
+		defer cancel()
+		return do(ctx)
+	})
 }
 
 // resolve replaces the handles of a batch.

@@ -6,7 +6,6 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 
@@ -51,13 +50,11 @@ func (i *Import) flushTotals(ctx context.Context) error {
 		for n, key := range keys {
 			t.batch[n].Item.ID = likes.ItemID(key)
 		}
-		err = retry.Do(ctx, func() (err error) {
+		err = i.call(ctx, func(ctx context.Context) (err error) {
 			if t.set == nil {
 				return errors.New("this import takes no starting totals")
 			}
-			call, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)
-			defer cancel()
-			changed, err = t.set(call, t.batch)
+			changed, err = t.set(ctx, t.batch)
 			return err
 		})
 	}

@@ -1,0 +1,174 @@
+package ingest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/bulk"
+	"likectl/pkg/visibility"
+)
+
+// catalogRow is an item, a block or a follow. Until it is written, its text ids are handles.
+type catalogRow struct {
+	bulk.Row
+	item, user, target string // the text ids
+}
+
+// catalogRow parses the current record.
+func (r *Reader) catalogRow() (row catalogRow, err error) {
+	var itemErr, userErr, targetErr, restErr error
+	row.Item.ID, row.item, itemErr = optionalID[likes.ItemID](r, itemID)
+	if row.Item.ID != 0 && itemErr == nil {
+		row.Item.Type, itemErr = r.itemType(r.fields[itemType])
+	}
+	switch r.config.Table {
+	case bulk.Items:
+		row.User, row.user, userErr = optionalID[likes.UserID](r, ownerID)
+		restErr = r.itemSettings(&row.Row)
+	case bulk.Blocks:
+		row.User, row.user, userErr = optionalID[likes.UserID](r, blockerID)
+		row.Target, row.target, targetErr = optionalID[likes.UserID](r, blockedID)
+		row.Remove, restErr = r.removes()
+	case bulk.Follows:
+		row.User, row.user, userErr = optionalID[likes.UserID](r, followerID)
+		row.Target, row.target, targetErr = optionalID[likes.UserID](r, followeeID)
+		row.Remove, restErr = r.removes()
+	}
+	for _, f := range tableFields[r.config.Table].required {
+		if r.lacks(f) {
+			return row, fmt.Errorf("%v is missing", f)
+		}
+	}
+	return row, cmp.Or(itemErr, userErr, targetErr, restErr, r.config.Table.Check(row.Row))
+}
+
+// lacks reports whether the current record has no value for a field.
+func (r *Reader) lacks(f field) bool {
+	return len(r.fields[f]) == 0 || !f.isText(r.config.Text) && isNull(r.fields[f])
+}
+
+// optionalID returns an integer id, or a text id and its handle, or 0 if the record has none.
+func optionalID[T ~int64](r *Reader, f field) (T, string, error) {
+	if r.lacks(f) {
+		return 0, "", nil
+	}
+	id, err := r.id(f)
+	if err != nil {
+		return 0, "", fmt.Errorf("%v %w", f, err)
+	}
+	return T(id), r.texts[f.kind()], nil
+}
+
+func (r *Reader) itemSettings(row *bulk.Row) error {
+	level, levelErr := r.choice(itemVisibility, "public", "followers", "private")
+	state, stateErr := r.choice(itemState, "live", "hidden", "deleted")
+	counts, countsErr := r.choice(itemCounts, "shown", "hidden")
+	row.Level, row.State = visibility.Level(level), visibility.State(state)
+	if hide := counts == 2; counts != 0 {
+		row.HideCounts = &hide
+	}
+	return cmp.Or(levelErr, stateErr, countsErr)
+}
+
+func (r *Reader) removes() (bool, error) {
+	add, remove := r.config.Table.Actions()
+	n, err := r.choice(action, add, remove)
+	return n == 2, err
+}
+
+// choice returns the position, from 1, of a field's value among the words; 0 if it has no value.
+func (r *Reader) choice(f field, words ...string) (uint8, error) {
+	value := r.fields[f]
+	for i, word := range words {
+		if bytes.EqualFold(value, []byte(word)) {
+			return uint8(i + 1), nil
+		}
+	}
+	if isNull(value) {
+		return 0, nil
+	}
+	return 0, fmt.Errorf("%v %q is unknown, want %s; translate other values as in --map '%[1]v:%[2]s=%[4]s'",
+		f, clip(value), strings.Join(words, " or "), words[len(words)-1])
+}
+
+// catalogBatch is the batch that is being filled. Its rows have no clocks, so the reading
+// goroutine writes the batches in the order of the input.
+type catalogBatch struct {
+	writer bulk.Writer
+	rows   []catalogRow
+	line   int64 // of the first row
+}
+
+// SetCatalogWith says where the rows of [ReaderConfig.Table] go. It is called before Run.
+func (i *Import) SetCatalogWith(w bulk.Writer) { i.catalog.writer = w }
+
+func (i *Import) addCatalogRow(ctx context.Context) error {
+	c := &i.catalog
+	if len(c.rows) == 0 {
+		c.line = i.reader.Line()
+	}
+	if c.rows = append(c.rows, i.reader.row); len(c.rows) < i.config.Batch {
+		return nil
+	}
+	return i.flushCatalog(ctx)
+}
+
+func (i *Import) flushCatalog(ctx context.Context) error {
+	rows := i.catalog.rows
+	if len(rows) == 0 {
+		return nil
+	}
+	i.catalog.rows = rows[:0]
+	result, err := i.writeCatalog(ctx, rows)
+	if err != nil {
+		i.lose(&batch{line: i.catalog.line}, err)
+		i.sum.Uncertain = !errors.Is(err, likes.ErrInvalid)
+		return err
+	}
+	i.done.Add(int64(len(rows)))
+	i.sum.Changed += int64(result.Changed)
+	i.sum.Erased += int64(len(result.Erased))
+	if i.reader.config.Table != bulk.Items { // an item is stored without its erased owner
+		i.sum.Superseded = i.sum.Erased
+	}
+	i.sum.Unchanged = i.Done() - i.sum.Changed - i.sum.Superseded
+	return nil
+}
+
+func (i *Import) writeCatalog(ctx context.Context, rows []catalogRow) (result bulk.Result, err error) {
+	if i.catalog.writer == nil {
+		return result, likes.Errorf(likes.ErrInvalid, "this import takes no %s", i.reader.config.Table)
+	}
+	var names []ids.Name
+	var handles []*int64
+	add := func(kind ids.Kind, text string, handle *int64) {
+		if text != "" {
+			names, handles = append(names, ids.Name{Kind: kind, Text: text}), append(handles, handle)
+		}
+	}
+	b := bulk.Batch{Table: i.reader.config.Table, Rows: make([]bulk.Row, len(rows))}
+	for n, row := range rows {
+		b.Rows[n] = row.Row
+		add(ids.Items, row.item, (*int64)(&b.Rows[n].Item.ID))
+		add(ids.Users, row.user, (*int64)(&b.Rows[n].User))
+		add(ids.Users, row.target, (*int64)(&b.Rows[n].Target))
+	}
+	keys, err := i.keys(ctx, names)
+	if err != nil {
+		return result, err
+	}
+	for n, key := range keys {
+		*handles[n] = key
+	}
+	err = i.call(ctx, func(ctx context.Context) (err error) {
+		result, err = i.catalog.writer.WriteCatalog(ctx, b)
+		return err
+	})
+	return result, err
+}

@@ -1,0 +1,97 @@
+package ingest
+
+import (
+	"slices"
+	"strings"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/bulk"
+)
+
+// field is the meaning of a column.
+type field int
+
+const (
+	userID field = iota
+	itemType
+	itemID
+	action
+	likedAt
+	counter
+	count
+	itemVisibility
+	itemState
+	itemCounts
+	ownerID
+	blockerID
+	blockedID
+	followerID
+	followeeID
+	// The fields from firstFilter on hold columns that only a condition reads.
+	firstFilter
+
+	numFields       = firstFilter + maxConditions
+	noField   field = -1
+)
+
+var fieldNames = [firstFilter]string{
+	"user_id", "item_type", "item_id", "action", "liked_at", "counter", "count", "visibility", "state", "counts",
+	"owner_id", "blocker_id", "blocked_id", "follower_id", "followee_id",
+}
+
+func (f field) String() string {
+	if f >= firstFilter {
+		return "of --where"
+	}
+	return fieldNames[f]
+}
+
+// tableFields has the fields of each kind of input; "" is likes.
+var tableFields = map[bulk.Table]struct{ all, required []field }{
+	"":           {[]field{userID, itemType, itemID, action, likedAt, counter, count}, []field{userID, itemID}},
+	bulk.Items:   {[]field{itemType, itemID, ownerID, itemVisibility, itemState, itemCounts}, []field{itemID}},
+	bulk.Blocks:  {[]field{blockerID, itemType, itemID, blockedID, action}, []field{blockedID}},
+	bulk.Follows: {[]field{followerID, followeeID, action}, []field{followerID, followeeID}},
+}
+
+// ParseTable returns the value of [ReaderConfig.Table] for a name, or ErrInvalid.
+func ParseTable(name string) (bulk.Table, error) {
+	if name == "likes" {
+		return "", nil
+	}
+	if _, ok := tableFields[bulk.Table(name)]; !ok {
+		return "", likes.Errorf(likes.ErrInvalid, "%q is unknown, want likes, items, blocks or follows", name)
+	}
+	return bulk.Table(name), nil
+}
+
+// fieldNamed returns the field with a name, or noField.
+func fieldNamed(name string) field {
+	name = fold(name)
+	return field(slices.IndexFunc(fieldNames[:], func(known string) bool { return fold(known) == name }))
+}
+
+func listFields(fields []field) string {
+	names := make([]string, len(fields))
+	for i, f := range fields {
+		names[i] = f.String()
+	}
+	return strings.Join(names, ", ")
+}
+
+func (f field) isID() bool { return f == userID || f == itemID || f >= ownerID && f <= followeeID }
+
+// kind returns the kind of an id field.
+func (f field) kind() ids.Kind {
+	if f == itemID {
+		return ids.Items
+	}
+	return ids.Users
+}
+
+// isText reports whether a field is a text id.
+func (f field) isText(text ids.Text) bool { return f.isID() && text.Of(f.kind()) }
+
+// record is one row's fields as text: nil without such a column, empty without a value.
+type record [numFields][]byte

@@ -1,0 +1,44 @@
+package memory
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/bulk"
+)
+
+// WriteCatalog implements [bulk.Writer].
+func (s *Service) WriteCatalog(_ context.Context, b bulk.Batch) (bulk.Result, error) {
+	rows, err := b.Fold()
+	if err != nil {
+		return bulk.Result{}, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	erased := slices.DeleteFunc(b.Users(), func(u likes.UserID) bool { return s.anyErased([]likes.UserID{u}) == nil })
+	result := b.Result(0, erased)
+	for _, r := range rows {
+		if s.catalog.write(b.Table, r, r.Stores(erased)) {
+			result.Changed++
+		}
+	}
+	return result, nil
+}
+
+func (c *catalog) write(table bulk.Table, r bulk.Row, erased bool) (changed bool) {
+	switch table {
+	case bulk.Blocks:
+		return !erased && put(c.blocks, r.Block(), !r.Remove)
+	case bulk.Follows:
+		return !erased && put(c.follows, r.Follow(), !r.Remove)
+	default:
+		was := c.items[r.Item]
+		now := r.ItemChange().Over(was)
+		if erased {
+			now.Owner = 0
+		}
+		c.items[r.Item] = now
+		return now != was
+	}
+}

@@ -1,0 +1,176 @@
+// Package bulk describes batches of items, blocks and follows, and holds the rules for writing
+// them that all stores share.
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/visibility"
+)
+
+// Table is the kind of rows in a batch.
+type Table string
+
+// The tables.
+const (
+	Items   Table = "items"
+	Blocks  Table = "blocks"
+	Follows Table = "follows"
+)
+
+// Actions returns the words for adding and for removing a block or a follow.
+func (t Table) Actions() (add, remove string) {
+	if t == Blocks {
+		return "block", "unblock"
+	}
+	return "follow", "unfollow"
+}
+
+// Row is one change. For an item, a zero field keeps the stored value.
+type Row struct {
+	// Item is the item that changes, or that Target is blocked from.
+	Item likes.Item `json:"item,omitzero"`
+	// User is the owner, the blocker or the follower.
+	User likes.UserID `json:"user,omitzero"`
+	// Target is the user who is blocked or followed.
+	Target     likes.UserID     `json:"target,omitzero"`
+	Level      visibility.Level `json:"level,omitzero"`
+	State      visibility.State `json:"state,omitzero"`
+	HideCounts *bool            `json:"hide_counts,omitzero"`
+	// Remove deletes the block or the follow.
+	Remove bool `json:"remove,omitzero"`
+}
+
+// ItemChange returns a row of [Items] as a single change.
+func (r Row) ItemChange() store.ItemChange {
+	c := store.ItemChange{Item: r.Item, Level: r.Level, State: r.State, HideCounts: r.HideCounts}
+	if r.User != 0 {
+		c.Owner = &r.User
+	}
+	return c
+}
+
+// Block returns a row of [Blocks] as a single block.
+func (r Row) Block() store.Block {
+	return store.Block{Blocker: r.User, Item: r.Item, Blocked: r.Target}
+}
+
+// Follow returns a row of [Follows] as a single follow.
+func (r Row) Follow() store.Follow { return store.Follow{Follower: r.User, Followee: r.Target} }
+
+// Check returns ErrInvalid unless the row can be written to the table.
+func (t Table) Check(r Row) error {
+	switch {
+	case r.User != 0 && r.User == r.Target: // the checks below would print the key of a text id
+		action, _ := t.Actions()
+		return likes.Errorf(likes.ErrInvalid, "both users are the same: nobody can %s themselves", action)
+	case t == Items && r.Target == 0 && !r.Remove:
+		return r.ItemChange().Validate()
+	case t == Blocks:
+		return r.Block().Validate()
+	case t == Follows && r.Item == likes.Item{}:
+		return r.Follow().Validate()
+	default:
+		return likes.Errorf(likes.ErrInvalid, "it is not a row of the table %q", t)
+	}
+}
+
+// Batch is up to [likes.MaxApply] rows of one table. A later row overrides an earlier one.
+type Batch struct {
+	Table Table `json:"table"`
+	Rows  []Row `json:"rows"`
+}
+
+// Result is the outcome of a batch.
+type Result struct {
+	// Changed is the number of items, blocks or follows that differ from before the batch.
+	Changed int `json:"changed"`
+	// Erased has the positions of the rows that name an erased user. Such a block or follow is left
+	// out. Such an item is stored without an owner, because leaving it out would make it public.
+	Erased []int `json:"erased"`
+}
+
+// Writer stores batches.
+type Writer interface {
+	// WriteCatalog stores a batch in one transaction. It is idempotent, and its errors are those
+	// of [store.Catalog] except ErrErased.
+	WriteCatalog(ctx context.Context, b Batch) (Result, error)
+}
+
+// Fold validates the batch and returns one row per key. The rows are in key order, so that
+// concurrent batches take their locks in the same order.
+func (b Batch) Fold() ([]Row, error) {
+	if err := likes.CheckApply(len(b.Rows)); err != nil {
+		return nil, err
+	}
+	for i, r := range b.Rows {
+		if err := b.Table.Check(r); err != nil {
+			return nil, likes.Errorf(likes.ErrInvalid, "rows[%d]: %w", i, err)
+		}
+	}
+	sorted := slices.SortedStableFunc(slices.Values(b.Rows), b.Table.compareKeys)
+	rows := sorted[:0]
+	for _, r := range sorted {
+		if last := len(rows) - 1; last >= 0 && b.Table.compareKeys(rows[last], r) == 0 {
+			old := rows[last]
+			r.User, r.Level = cmp.Or(r.User, old.User), cmp.Or(r.Level, old.Level)
+			r.State, r.HideCounts = cmp.Or(r.State, old.State), cmp.Or(r.HideCounts, old.HideCounts)
+			rows = rows[:last]
+		}
+		rows = append(rows, r)
+	}
+	return rows, nil
+}
+
+func (t Table) compareKeys(a, b Row) int {
+	byItem := cmp.Or(cmp.Compare(a.Item.Type, b.Item.Type), cmp.Compare(a.Item.ID, b.Item.ID))
+	if t == Items {
+		return byItem
+	}
+	return cmp.Or(byItem, cmp.Compare(a.User, b.User), cmp.Compare(a.Target, b.Target))
+}
+
+// Users returns the distinct users that the batch names.
+func (b Batch) Users() []likes.UserID {
+	users := make([]likes.UserID, 0, 2*len(b.Rows))
+	for _, r := range b.Rows {
+		users = append(users, r.User, r.Target)
+	}
+	slices.Sort(users)
+	return slices.DeleteFunc(slices.Compact(users), func(u likes.UserID) bool { return u == 0 })
+}
+
+// Stores reports whether writing the row would store the id of one of the users.
+func (r Row) Stores(users []likes.UserID) bool {
+	return !r.Remove && (slices.Contains(users, r.User) || slices.Contains(users, r.Target))
+}
+
+// Result returns the result of the batch, given which of its users are erased.
+func (b Batch) Result(changed int, erased []likes.UserID) Result {
+	result := Result{Changed: changed, Erased: []int{}}
+	for i, r := range b.Rows {
+		if r.Stores(erased) {
+			result.Erased = append(result.Erased, i)
+		}
+	}
+	return result
+}
+
+// Invalidate drops the guard's cached entries that the batch affects. Call it after a failed
+// write too, which may have been applied.
+func (b Batch) Invalidate(g *visibility.Guard) {
+	for _, r := range b.Rows {
+		switch {
+		case r.Item != likes.Item{}:
+			g.ForgetItem(r.Item)
+		case b.Table == Blocks:
+			g.ForgetUsers(r.User, r.Target)
+		default:
+			g.ForgetUsers(r.User)
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/bulk"
+)
+
+const (
+	// $1 to $8 are the rows, $9 and $10 their users with their hashes.
+	bulkRowsSQL = `
+with erased as materialized (
+	select u.id from unnest($9::bigint[], $10::uuid[]) as u(id, hash)
+	cross join lateral (select from erasures where user_hash = u.hash offset 0) e),
+w as materialized (
+	select *, array[usr, target] && array(select id from erased) as erased
+	from unnest($1::smallint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::smallint[], $6::smallint[], $7::bool[], $8::bool[])
+	with ordinality as k(type, item, usr, target, lvl, st, hide, remove, n)),`
+
+	// A batch that ends after the deadline $11 divides by zero and is rolled back; see inTime.
+	bulkResultSQL = `
+select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint * interval '1 microsecond')::int,
+	array(select id from erased) from changed`
+
+	// EXCLUDED has defaults in place of the fields that a row leaves out, so the row is looked up
+	// again. A jsonb object serves as the index: scanning w for each conflict would be quadratic.
+	mergedItemSQL = `(
+		select case when ($3::bigint[])[n] > 0 then excluded.owner_id else i.owner_id end,
+			coalesce(nullif(($5::smallint[])[n], 0), i.level), coalesce(nullif(($6::smallint[])[n], 0), i.state),
+			coalesce(($7::bool[])[n], i.hide_counts)
+		from (select ((select by_key from positions) -> (i.item_type || ':' || i.item_id))::int as n offset 0) p)`
+
+	bulkItemsSQL = `
+positions as materialized (select jsonb_object_agg(type || ':' || item, n) as by_key from w),
+changed as (
+	insert into items as i (item_type, item_id, owner_id, level, state, hide_counts)
+	select type, item, case when erased then 0 else usr end, greatest(lvl, 1), greatest(st, 1), hide is true from w
+	on conflict (item_type, item_id) do update set (owner_id, level, state, hide_counts) = ` + mergedItemSQL + `
+	where (i.owner_id, i.level, i.state, i.hide_counts) <> ` + mergedItemSQL + `
+	returning 1)`
+)
+
+// bulkPairsSQL returns the part of a statement that adds and removes the rows of w that match a
+// condition. Rows are deleted by ctid, which keeps the plan an index lookup whatever the statistics.
+func bulkPairsSQL(table, columns, values, condition string) string {
+	return fmt.Sprintf(`
+added_%[1]s as (
+	insert into %[1]s (%[2]s) select %[3]s from w where %[4]s and not remove and not erased
+	on conflict do nothing returning 1),
+removed_%[1]s as (
+	delete from %[1]s where ctid = any(array(select (select ctid from %[1]s where (%[2]s) = (%[3]s)) from w where %[4]s and remove))
+	returning 1),
+changed_%[1]s as (table added_%[1]s union all table removed_%[1]s),`, table, columns, values, condition)
+}
+
+var bulkSQL = map[bulk.Table]string{
+	bulk.Items: bulkItemsSQL,
+	bulk.Blocks: bulkPairsSQL("blocks", "blocker_id, blocked_id", "usr, target", "usr > 0") +
+		bulkPairsSQL("item_blocks", "item_type, item_id, blocked_id", "type, item, target", "usr = 0") +
+		"changed as (table changed_blocks union all table changed_item_blocks)",
+	bulk.Follows: bulkPairsSQL("follows", "follower_id, followee_id", "usr, target", "true") + "changed as (table changed_follows)",
+}
+
+// WriteCatalog implements [bulk.Writer] with one statement.
+func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
+	rows, err := b.Fold()
+	if err != nil {
+		return bulk.Result{}, err
+	}
+	var changed int
+	var erased []likes.UserID
+	users := b.Users()
+	err = s.write(ctx, fmt.Sprintf("write %d %s", len(rows), b.Table), func(*params) {}, func(ctx context.Context, _ *params) error {
+		err := s.pool.QueryRow(ctx, bulkRowsSQL+bulkSQL[b.Table]+bulkResultSQL,
+			columnOf(rows, func(r bulk.Row) int16 { return int16(r.Item.Type) }),
+			columnOf(rows, func(r bulk.Row) int64 { return int64(r.Item.ID) }),
+			columnOf(rows, func(r bulk.Row) int64 { return int64(r.User) }),
+			columnOf(rows, func(r bulk.Row) int64 { return int64(r.Target) }),
+			columnOf(rows, func(r bulk.Row) int16 { return int16(r.Level) }),
+			columnOf(rows, func(r bulk.Row) int16 { return int16(r.State) }),
+			columnOf(rows, func(r bulk.Row) *bool { return r.HideCounts }),
+			columnOf(rows, func(r bulk.Row) bool { return r.Remove }),
+			columnOf(users, func(u likes.UserID) int64 { return int64(u) }),
+			columnOf(users, func(u likes.UserID) [16]byte { return s.hash(u) }),
+			s.inTime(ctx),
+		).Scan(&changed, &erased)
+		if overdue(err) {
+			return s.late(ctx)
+		}
+		return err
+	})
+	if err != nil {
+		return bulk.Result{}, err
+	}
+	return b.Result(changed, erased), nil
+}
+
+func columnOf[R, V any](rows []R, value func(R) V) []V {
+	values := make([]V, len(rows))
+	for i, r := range rows {
+		values[i] = value(r)
+	}
+	return values
+}

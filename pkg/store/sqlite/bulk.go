@@ -1,0 +1,89 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql/driver"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/bulk"
+)
+
+// The rows of a batch are one JSON parameter, so that one statement serves every size.
+const (
+	bulkRows = `WITH w AS MATERIALIZED (
+		SELECT value->>0 AS type, value->>1 AS item, value->>2 AS usr, value->>3 AS target, value->>4 AS lvl,
+			value->>5 AS st, value->>6 AS hide, value->>7 AS remove, value->>8 AS erased FROM json_each(?)) `
+
+	bulkItems statement = bulkRows + `INSERT INTO items (item_type, item_id, owner_id, level, state, hide_counts)
+		SELECT type, item, iif(erased, 0, coalesce(nullif(usr, 0), i.owner_id, 0)), coalesce(nullif(lvl, 0), i.level, 1),
+			coalesce(nullif(st, 0), i.state, 1), coalesce(hide, i.hide_counts, 0)
+		FROM w LEFT JOIN items AS i ON i.item_type = type AND i.item_id = item WHERE true
+		ON CONFLICT DO UPDATE SET owner_id = excluded.owner_id, level = excluded.level, state = excluded.state,
+			hide_counts = excluded.hide_counts
+		WHERE (owner_id, level, state, hide_counts) <> (excluded.owner_id, excluded.level, excluded.state, excluded.hide_counts)
+		RETURNING 1`
+)
+
+// bulkPairs returns the statements that add and remove the rows of w that match a condition.
+func bulkPairs(table, columns, values, condition string) []statement {
+	rows := fmt.Sprintf("SELECT %s FROM w WHERE %s", values, condition)
+	return []statement{
+		statement(bulkRows + fmt.Sprintf("INSERT INTO %s (%s) %s AND NOT remove AND NOT erased ON CONFLICT DO NOTHING RETURNING 1", table, columns, rows)),
+		statement(bulkRows + fmt.Sprintf("DELETE FROM %s WHERE (%s) IN (%s AND remove) RETURNING 1", table, columns, rows)),
+	}
+}
+
+var bulkStatements = map[bulk.Table][]statement{
+	bulk.Items: {bulkItems},
+	bulk.Blocks: slices.Concat(bulkPairs("blocks", "blocker_id, blocked_id", "usr, target", "usr > 0"),
+		bulkPairs("item_blocks", "item_type, item_id, blocked_id", "type, item, target", "usr = 0")),
+	bulk.Follows: bulkPairs("follows", "follower_id, followee_id", "usr, target", "true"),
+}
+
+// WriteCatalog implements [bulk.Writer].
+func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Result, err error) {
+	rows, err := b.Fold()
+	if err != nil {
+		return result, err
+	}
+	err = s.write(ctx, fmt.Sprintf("write %d %s", len(rows), b.Table), func(ctx context.Context, w *conn) error {
+		erased, err := s.erasedAmong(ctx, w, b.Users())
+		if err != nil {
+			return err
+		}
+		values := make([][]any, len(rows))
+		for i, r := range rows {
+			values[i] = []any{r.Item.Type, int64(r.Item.ID), int64(r.User), int64(r.Target), r.Level, r.State, r.HideCounts, r.Remove, r.Stores(erased)}
+		}
+		text, err := json.Marshal(values)
+		if err != nil {
+			return err
+		}
+		result = b.Result(0, erased)
+		for _, stmt := range bulkStatements[b.Table] {
+			w.bindText(string(text))
+			if err := w.query(ctx, stmt, 1, func([]driver.Value) { result.Changed++ }); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return result, err
+}
+
+// erasedAmong returns the users who are erased. The in-memory filter rules out nearly all others.
+func (s *Store) erasedAmong(ctx context.Context, w *conn, users []likes.UserID) (erased []likes.UserID, err error) {
+	for _, user := range users {
+		if hash := s.HashUser(user); s.floors.mayHave(hash) {
+			if _, found, err := w.erasure(ctx, hash); err != nil {
+				return nil, err
+			} else if found {
+				erased = append(erased, user)
+			}
+		}
+	}
+	return erased, nil
+}

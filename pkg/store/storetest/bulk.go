@@ -1,0 +1,112 @@
+package storetest
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
+	"likectl/pkg/visibility"
+)
+
+// BulkStore is a store with all that [RunBulk] needs.
+type BulkStore interface {
+	bulk.Writer
+	store.Catalog
+	store.People
+}
+
+// RunBulk checks [bulk.Writer] on an empty store, against single writes to an empty reference.
+func RunBulk(t *testing.T, s BulkStore, reference store.Catalog) {
+	t.Helper()
+	t.Run("a batch equals its rows written one by one", func(t *testing.T) { bulkEqualsSingles(t, s, reference) })
+	t.Run("erased users", func(t *testing.T) { bulkErased(t, s) })
+	t.Run("concurrent batches keep each other's fields", func(t *testing.T) { bulkConcurrent(t, s) })
+}
+
+func bulkFacts(t *testing.T, s store.Catalog, viewer likes.UserID, items ...likes.Item) []visibility.Facts {
+	t.Helper()
+	facts := make([]visibility.Facts, len(items))
+	require.NoError(t, s.Facts(t.Context(), viewer, items, facts))
+	return facts
+}
+
+func bulkEqualsSingles(t *testing.T, s BulkStore, reference store.Catalog) {
+	const base = 1 << 62 // beyond the integers that a float holds
+	ctx, random, hide, show := t.Context(), rand.New(rand.NewPCG(1, 2)), true, false
+	items := []likes.Item{{Type: 1, ID: base + 1}, {Type: 2, ID: base + 1}, {Type: 1, ID: base + 2}, {Type: 1, ID: 3}}
+	users := []likes.UserID{0, 1, base + 1, base + 2}
+	for round := range 90 {
+		b := bulk.Batch{Table: []bulk.Table{bulk.Items, bulk.Blocks, bulk.Follows}[round%3]}
+		for len(b.Rows) < 6 {
+			r := bulk.Row{User: users[random.IntN(4)], Target: users[random.IntN(4)], Remove: random.IntN(3) > 0}
+			var err error
+			switch item := items[random.IntN(4)]; b.Table {
+			case bulk.Items:
+				r = bulk.Row{Item: item, User: r.User, Level: visibility.Level(random.IntN(4)), State: visibility.State(random.IntN(4))}
+				r.HideCounts = []*bool{nil, &hide, &show}[random.IntN(3)]
+				_, _, err = reference.PutItem(ctx, r.ItemChange())
+			case bulk.Blocks:
+				if r.User == 0 {
+					r.Item = item
+				}
+				_, err = reference.PutBlock(ctx, r.Block(), !r.Remove)
+			case bulk.Follows:
+				_, err = reference.PutFollow(ctx, r.Follow(), !r.Remove)
+			}
+			if b.Rows = append(b.Rows, r); err != nil {
+				_, err = s.WriteCatalog(ctx, b)
+				require.ErrorIs(t, err, likes.ErrInvalid)
+				b.Rows = b.Rows[:len(b.Rows)-1]
+			}
+		}
+		_, err := s.WriteCatalog(ctx, b)
+		require.NoError(t, err)
+		for _, viewer := range users {
+			require.Equal(t, bulkFacts(t, reference, viewer, items...), bulkFacts(t, s, viewer, items...), "round %d", round)
+		}
+		again, err := s.WriteCatalog(ctx, b)
+		require.NoError(t, err)
+		require.Zero(t, again.Changed)
+	}
+}
+
+func bulkErased(t *testing.T, s BulkStore) {
+	const gone = 99
+	item := likes.Item{Type: 1, ID: 50}
+	require.NoError(t, s.BeginErase(t.Context(), []likes.UserID{gone}, 0))
+	for table, rows := range map[bulk.Table][]bulk.Row{
+		bulk.Items:   {{Item: item, User: gone, Level: visibility.Private}, {Item: item, User: gone}},
+		bulk.Blocks:  {{Item: item, Target: gone}, {User: gone, Target: 7}, {User: 7, Target: 8}},
+		bulk.Follows: {{User: 7, Target: gone}, {User: gone, Target: 7}, {User: 7, Target: 8}, {User: gone, Target: 8, Remove: true}},
+	} {
+		result, err := s.WriteCatalog(t.Context(), bulk.Batch{Table: table, Rows: rows})
+		require.NoError(t, err)
+		require.Equal(t, bulk.Result{Changed: 1, Erased: []int{0, 1}}, result, table)
+	}
+	require.Equal(t, visibility.Facts{Known: true, Level: visibility.Private, State: visibility.Live}, bulkFacts(t, s, gone, item)[0])
+}
+
+func bulkConcurrent(t *testing.T, s BulkStore) {
+	items := make([]likes.Item, likes.MaxApply)
+	for i := range items {
+		items[i] = likes.Item{Type: 3, ID: likes.ItemID(i + 1)}
+	}
+	var writers errgroup.Group
+	for _, row := range []bulk.Row{{User: 7}, {Level: visibility.Private}, {State: visibility.Hidden}} {
+		b := bulk.Batch{Table: bulk.Items}
+		for _, i := range rand.Perm(len(items)) {
+			row.Item = items[i]
+			b.Rows = append(b.Rows, row)
+		}
+		writers.Go(func() error { _, err := s.WriteCatalog(t.Context(), b); return err })
+	}
+	require.NoError(t, writers.Wait())
+	for _, facts := range bulkFacts(t, s, 0, items[:likes.MaxRead]...) {
+		require.Equal(t, visibility.Facts{Known: true, Owner: 7, Level: visibility.Private, State: visibility.Hidden}, facts)
+	}
+}
