@@ -10,6 +10,8 @@ LINT := $(shell testcontainers/tools.sh --path golangci-lint)
 # Inputs are made smaller by count too: else one that is merely new can take a minute.
 FUZZ_INPUTS ?= 10000
 FUZZ_SECONDS ?= 0
+# Stack traces and profiles work without symbols. `make build GO_LDFLAGS=` keeps them for a debugger.
+GO_LDFLAGS ?= -s -w
 PREFIX ?= /usr/local
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 LIKECTL := bin/likectl
@@ -23,7 +25,7 @@ help: ## list the targets
 
 .PHONY: build
 build: ## build bin/likectl
-	go build -buildvcs=auto -o bin/likectl ./cmd/likectl
+	go build -buildvcs=auto -ldflags='$(GO_LDFLAGS)' -o bin/likectl ./cmd/likectl
 
 .PHONY: install
 install: build ## install the binary, man pages, completions, alert rules and Grafana dashboard under PREFIX (/usr/local)

@@ -1,112 +1,14 @@
 package report
 
 import (
-	"bytes"
+	"cmp"
 	"fmt"
-	"image/color"
+	"maps"
 	"math"
 	"slices"
 
-	"gonum.org/v1/plot"
-	"gonum.org/v1/plot/plotter"
-	"gonum.org/v1/plot/plotutil"
-	"gonum.org/v1/plot/vg"
-	"gonum.org/v1/plot/vg/draw"
-	"gonum.org/v1/plot/vg/vgsvg"
-
 	"likectl/benchmarks/result"
 )
-
-// The size of a plot.
-const width, height = 18 * vg.Centimeter, 8 * vg.Centimeter
-
-// line is one curve.
-type line struct {
-	name   string
-	points plotter.XYs
-	dots   bool
-}
-
-// chart is one plot.
-type chart struct {
-	title, x, y string
-	logX, logY  bool
-	lines       []line
-}
-
-// svg draws the chart, without the XML declaration, so that it fits in HTML.
-func (c chart) svg() (string, error) {
-	p := plot.New()
-	p.Title.Text, p.X.Label.Text, p.Y.Label.Text = c.title, c.x, c.y
-	p.Add(plotter.NewGrid())
-	p.Legend.Top, p.Legend.Left = true, true
-	for i, l := range c.lines {
-		points := l.points
-		if c.logX || c.logY {
-			points = positive(points, c.logX, c.logY)
-		}
-		if len(points) == 0 {
-			continue
-		}
-		drawn, err := plotter.NewLine(points)
-		if err != nil {
-			return "", fmt.Errorf("draw %s: %w", l.name, err)
-		}
-		drawn.Color, drawn.Width = plotutil.Color(i), vg.Points(1.5)
-		p.Add(drawn)
-		p.Legend.Add(l.name, drawn)
-		if l.dots {
-			dots, err := plotter.NewScatter(points)
-			if err != nil {
-				return "", fmt.Errorf("draw %s: %w", l.name, err)
-			}
-			dots.Color, dots.Shape = plotutil.Color(i), draw.CircleGlyph{}
-			p.Add(dots)
-		}
-	}
-	if c.logX {
-		logarithmic(&p.X)
-	}
-	if c.logY {
-		logarithmic(&p.Y)
-	} else {
-		p.Y.Min = min(0, p.Y.Min)
-	}
-	p.BackgroundColor = color.White
-	canvas := vgsvg.New(width, height)
-	p.Draw(draw.New(canvas))
-	var b bytes.Buffer
-	if _, err := canvas.WriteTo(&b); err != nil {
-		return "", fmt.Errorf("draw %s: %w", c.title, err)
-	}
-	if i := bytes.Index(b.Bytes(), []byte("<svg")); i > 0 {
-		b.Next(i)
-	}
-	return b.String(), nil
-}
-
-// logarithmic makes an axis so, with room around a single value. One without values,
-// whose bounds are infinite, stays as it is.
-func logarithmic(a *plot.Axis) {
-	if a.Min <= 0 || math.IsInf(a.Min, 0) || math.IsInf(a.Max, 0) {
-		return
-	}
-	if a.Min == a.Max {
-		a.Min, a.Max = a.Min/2, a.Max*2
-	}
-	a.Scale, a.Tick.Marker = plot.LogScale{}, plot.LogTicks{Prec: -1}
-}
-
-// positive leaves out what a logarithm cannot show.
-func positive(in plotter.XYs, x, y bool) plotter.XYs {
-	out := make(plotter.XYs, 0, len(in))
-	for _, p := range in {
-		if (!x || p.X > 0) && (!y || p.Y > 0) {
-			out = append(out, p)
-		}
-	}
-	return out
-}
 
 // distribution shows latencies by how rare they are: the x of quantile q is
 // 1/(1-q), so that 90, 99 and 99.9 % are as far from each other.
@@ -120,7 +22,7 @@ func distribution(runs []result.Run) (chart, error) {
 			}
 			l := line{name: named(runs, i, k.Name)}
 			for n := 1.0; n <= max(1, float64(h.TotalCount())); n *= 1.3 {
-				l.points = append(l.points, plotter.XY{X: n, Y: float64(h.ValueAtQuantile(100*(1-1/n))) / 1000})
+				l.points = append(l.points, point{n, float64(h.ValueAtQuantile(100*(1-1/n))) / 1000})
 			}
 			c.lines = append(c.lines, l)
 		}
@@ -145,7 +47,7 @@ func overTime(r *result.Run) []chart {
 	byName := map[string]int{}
 	for _, p := range r.Series {
 		add := func(c *chart, i int, y float64) {
-			c.lines[i].points = append(c.lines[i].points, plotter.XY{X: p.At, Y: y})
+			c.lines[i].points = append(c.lines[i].points, point{p.At, y})
 		}
 		add(&latency, 0, p.P50)
 		add(&latency, 1, p.P99)
@@ -173,30 +75,21 @@ func overTime(r *result.Run) []chart {
 	return charts
 }
 
-// knee shows what rates cost in latency, where runs have different ones.
+// knee plots latency against rate. It returns false for fewer than three different rates.
 func knee(runs []result.Run) (chart, bool) {
 	c := chart{title: "Rate and latency", x: "responses per second", y: "P99, ms", logY: true}
 	rates := map[float64]bool{}
-	byKind := map[string]plotter.XYs{}
+	byKind := map[string][]point{}
 	for i := range runs {
 		rates[math.Round(runs[i].Wanted)] = true
 		for _, k := range runs[i].Kinds {
-			byKind[k.Name] = append(byKind[k.Name], plotter.XY{X: runs[i].Achieved, Y: k.Latency.P99})
+			byKind[k.Name] = append(byKind[k.Name], point{runs[i].Achieved, k.Latency.P99})
 		}
 	}
-	for _, k := range workloadOrder(byKind) {
+	for _, k := range slices.Sorted(maps.Keys(byKind)) {
 		points := byKind[k]
-		slices.SortFunc(points, func(a, b plotter.XY) int { return int(math.Copysign(1, a.X-b.X)) })
+		slices.SortFunc(points, func(a, b point) int { return cmp.Compare(a.x, b.x) })
 		c.lines = append(c.lines, line{name: k, points: points, dots: true})
 	}
 	return c, len(rates) > 2
-}
-
-func workloadOrder(m map[string]plotter.XYs) []string {
-	names := make([]string, 0, len(m))
-	for name := range m {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }

@@ -21,7 +21,7 @@ func Write(out io.Writer, format string, runs []result.Run) error {
 	case "markdown":
 		return markdown(out, runs)
 	case "html":
-		return html(out, runs)
+		return htmlPage(out, runs)
 	case "go":
 		return goLines(out, runs)
 	default:
@@ -103,8 +103,8 @@ func goLines(out io.Writer, runs []result.Run) error {
 //go:embed report.html
 var page string
 
-// html writes a page that needs nothing but itself.
-func html(out io.Writer, runs []result.Run) error {
+// htmlPage writes a self-contained page.
+func htmlPage(out io.Writer, runs []result.Run) error {
 	type run struct {
 		Text   string
 		Valid  bool
@@ -116,23 +116,17 @@ func html(out io.Writer, runs []result.Run) error {
 		All     []template.HTML
 		Runs    []run
 	}
-	draw := func(into *[]template.HTML, c chart) error {
-		svg, err := c.svg()
-		*into = append(*into, template.HTML(svg)) //nolint:gosec // made by the plot library, which escapes its text
-		return err
+	draw := func(into *[]template.HTML, c chart) {
+		*into = append(*into, template.HTML(c.svg())) //nolint:gosec // svg escapes its text
 	}
 	data.Title, data.Machine = "likectl bench: "+runs[0].Workload.Name, runs[0].Machine
 	all, err := distribution(runs)
 	if err != nil {
 		return err
 	}
-	if err := draw(&data.All, all); err != nil {
-		return err
-	}
+	draw(&data.All, all)
 	if c, several := knee(runs); several {
-		if err := draw(&data.All, c); err != nil {
-			return err
-		}
+		draw(&data.All, c)
 	}
 	for i := range runs {
 		var b strings.Builder
@@ -141,9 +135,7 @@ func html(out io.Writer, runs []result.Run) error {
 		}
 		r := run{Text: b.String(), Valid: runs[i].Valid()}
 		for _, c := range overTime(&runs[i]) {
-			if err := draw(&r.Charts, c); err != nil {
-				return err
-			}
+			draw(&r.Charts, c)
 		}
 		data.Runs = append(data.Runs, r)
 	}
