@@ -161,6 +161,14 @@ func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 			o.known = known{err: a.Err, refused: errors.Is(a.Err, likes.ErrOverloaded)}
 		}
 	}
+	// As at the other tiers, a replay of an erased user is passed over and is no error.
+	c.ops = slices.DeleteFunc(c.ops, func(o operation) bool {
+		skip := o.known.Erased && !o.issued && o.Op != likes.Add
+		if skip {
+			out[o.at] = likes.Result{Outcome: likes.Superseded, Version: likes.Version{Edge: o.Edge, Clock: o.Fixed}}
+		}
+		return skip
+	})
 	overdue := ctx.Err()
 	c.refuse(func(o *operation) error {
 		switch {

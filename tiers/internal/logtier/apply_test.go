@@ -98,6 +98,9 @@ func TestApply_ErasedUsersAreRefused(t *testing.T) {
 		rs := b.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: edgeOf(1, 1)}, {Op: likes.Set, Edge: edgeOf(1, 2)}})
 		require.ErrorIs(t, rs[0].Err, likes.ErrErased)
 		require.NoError(t, rs[1].Err)
+		replayed := b.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: edgeOf(1, 1), Fixed: 5}})[0]
+		require.NoError(t, replayed.Err)
+		require.Equal(t, likes.Superseded, replayed.Outcome)
 		require.Len(t, b.records(edgeOf(1, 1).Item), 1)
 	})
 }
