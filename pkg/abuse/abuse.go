@@ -192,7 +192,7 @@ func (g *Guard) Check(ctx context.Context, a Attempt, owners OwnerFunc) error {
 		}
 		owner = of[0]
 	}
-	keys := g.buckets.keys(a, owner, standing == slowed)
+	keys := g.buckets.keys(ctx, a, owner, standing == slowed)
 	if g.scorer != nil {
 		// A scorer need not be asked about what a limit refuses, and what the
 		// scorer refuses must not use up a limit.
@@ -227,7 +227,7 @@ func (g *Guard) CheckBatch(ctx context.Context, as []Attempt, owners OwnerFunc) 
 		case err != nil:
 			errs[i] = err
 		default:
-			errs[i] = g.take(ctx, g.buckets.keys(a, of[i], standing == slowed))
+			errs[i] = g.take(ctx, g.buckets.keys(ctx, a, of[i], standing == slowed))
 		}
 	}
 	return errs

@@ -1,8 +1,10 @@
 package abuse
 
 import (
+	"context"
 	"encoding/binary"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
 )
@@ -78,7 +80,7 @@ type key struct {
 }
 
 // keys returns what an attempt takes from.
-func (b *buckets) keys(a Attempt, owner likes.UserID, slow bool) []key {
+func (b *buckets) keys(ctx context.Context, a Attempt, owner likes.UserID, slow bool) []key {
 	const most = 8 // four limits, and as many for who is slowed
 	keys := make([]key, 0, most)
 	counter := byte(a.Edge.Counter) // likes and saves are counted apart
@@ -93,10 +95,10 @@ func (b *buckets) keys(a Attempt, owner likes.UserID, slow bool) []key {
 	begin := append(buf[:0], counter)
 	be := binary.BigEndian
 	if b.userOwner != nil && owner != 0 {
-		add(b.userOwner, be.AppendUint64(be.AppendUint64(begin, uint64(a.Edge.User)), uint64(owner)))
+		add(b.userOwner, be.AppendUint64(be.AppendUint64(begin, stableID(ctx, ids.Users, int64(a.Edge.User))), uint64(owner)))
 	}
 	if b.item != nil {
-		add(b.item, be.AppendUint64(be.AppendUint16(begin, uint16(a.Edge.Item.Type)), uint64(a.Edge.Item.ID)))
+		add(b.item, be.AppendUint64(be.AppendUint16(begin, uint16(a.Edge.Item.Type)), stableID(ctx, ids.Items, int64(a.Edge.Item.ID))))
 	}
 	if b.ip != nil && a.Network != "" {
 		add(b.ip, append(begin, a.Network...))
@@ -105,4 +107,9 @@ func (b *buckets) keys(a Attempt, owner likes.UserID, slow bool) []key {
 		add(b.device, append(begin, a.Device[:]...))
 	}
 	return keys
+}
+
+// stableID identifies an id by its text, because a text id has no key before its first write.
+func stableID(ctx context.Context, kind ids.Kind, id int64) uint64 {
+	return uint64(ids.Handle(ids.Format(ctx, kind, id)))
 }

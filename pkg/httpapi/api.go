@@ -21,6 +21,7 @@ import (
 	"likectl/pkg/internal/widget"
 	"likectl/pkg/likes"
 	pages "likectl/pkg/listing"
+	"likectl/pkg/rules"
 	"likectl/pkg/store"
 	"likectl/pkg/version"
 	"likectl/pkg/visibility"
@@ -76,6 +77,10 @@ type Config struct {
 	// IDs says which ids are text, and has their keys. Auth must agree on those of users.
 	IDs      ids.Codec
 	Counters []Counter
+	// Likers says who may list the users of a counter; by default, everyone who sees its count.
+	Likers map[likes.Counter]Audience
+	// Writer applies all writes; nil: Service does, with the groups of Counters.
+	Writer *rules.Writer
 	// ByTime lists the latest likers; without it they are found by reading all.
 	ByTime pages.ByTime
 	// Live is [DefaultLive] if it is zero.
@@ -118,7 +123,6 @@ type API struct {
 	calls    sync.Pool          // of *call
 	proxy    sync.Once          // its warning
 	sparse   [len(table)]sparse // by the row of the error
-	rivals   map[likes.Counter][]likes.Counter
 	hub      *hub
 }
 
@@ -169,6 +173,9 @@ func New(cfg Config) (*API, error) {
 	for _, c := range cfg.Counters {
 		likes.DeclareCounter(c.Counter, c.Name)
 	}
+	if cfg.Writer == nil {
+		cfg.Writer = &rules.Writer{Next: cfg.Service.Apply, Groups: counters(cfg.Counters).groups()}
+	}
 	if cfg.Live == (Live{}) {
 		cfg.Live = DefaultLive()
 	}
@@ -178,7 +185,7 @@ func New(cfg Config) (*API, error) {
 	}
 	cfg.DeviceHeader = http.CanonicalHeaderKey(cfg.DeviceHeader)
 	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), exact: make(map[target]http.HandlerFunc), ids: newRequestIDs(), gate: gate}
-	a.rivals, a.hub = counters(cfg.Counters).rivals(), newHub(a)
+	a.hub = newHub(a)
 	a.calls.New = func() any { return &call{api: a} }
 	routes := []route{
 		{"POST", "/v1/like", caller, jsonBody, a.mutate(likes.Likes, likes.Set)},

@@ -51,6 +51,8 @@ type call struct {
 	like   string // Like-Version
 	etag   string
 	stale  bool
+
+	only [1]write // saves a single like an allocation
 }
 
 // maxPooled is the largest buffer that is kept for the next call, so that a few

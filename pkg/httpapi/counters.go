@@ -2,10 +2,11 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/rules"
+	"likectl/pkg/visibility"
 )
 
 // Counter is a configured counter.
@@ -15,6 +16,16 @@ type Counter struct {
 	// Group names sets that exclude each other; it may be empty.
 	Group string
 }
+
+// Audience says who may list the users of a counter. A service that acts for no user always may.
+type Audience uint8
+
+// The audiences.
+const (
+	Everyone Audience = iota
+	OwnerOnly
+	ServiceOnly
+)
 
 // counters are the configured counters of an API.
 type counters []Counter
@@ -48,48 +59,24 @@ func (cs counters) all() []likes.Counter {
 
 func (cs counters) sets() []likes.Counter { return slices.DeleteFunc(cs.all(), likes.Counter.IsTally) }
 
-// rivals returns the other counters of each counter's group.
-func (cs counters) rivals() map[likes.Counter][]likes.Counter {
-	rivals := map[likes.Counter][]likes.Counter{}
+func (cs counters) groups() rules.Groups {
+	names := make(map[likes.Counter]string, len(cs))
 	for _, c := range cs {
-		for _, other := range cs {
-			if c.Group != "" && other.Group == c.Group && other != c {
-				rivals[c.Counter] = append(rivals[c.Counter], other.Counter)
-			}
-		}
+		names[c.Counter] = c.Group
 	}
-	return rivals
+	return rules.NewGroups(names)
 }
 
-// applyExclusive follows each Set with a Clear of the other counters of its group. In that order,
-// concurrent requests can leave a user with none of them, but never with two.
-func (a *API) applyExclusive(ctx context.Context, ms []likes.Mutation) []likes.Result {
-	if len(a.rivals) == 0 {
-		return a.cfg.Service.Apply(ctx, ms)
+// listsLikers reports whether a counter's setting lets the call list an item's likers.
+func (c *call) listsLikers(ctx context.Context, counter likes.Counter, viewer likes.UserID, item likes.Item) (bool, error) {
+	switch audience := c.api.cfg.Likers[counter]; {
+	case audience == Everyone, viewer == visibility.Backend:
+		return true, nil
+	case audience == OwnerOnly && viewer > 0 && c.api.cfg.Catalog != nil:
+		var facts [1]visibility.Facts
+		err := c.api.cfg.Catalog.Facts(ctx, viewer, []likes.Item{item}, facts[:])
+		return facts[0].Owner == viewer, err
+	default:
+		return false, nil
 	}
-	var all []likes.Mutation
-	first := make([]int, len(ms)+1)
-	for i, m := range ms {
-		all = append(all, m)
-		for _, rival := range a.rivals[m.Edge.Counter] {
-			if m.Op == likes.Set {
-				all = append(all, likes.Mutation{Op: likes.Clear, Edge: likes.Edge{Counter: rival, Item: m.Edge.Item, User: m.Edge.User}, After: m.After})
-			}
-		}
-		first[i+1] = len(all)
-	}
-	var answers []likes.Result
-	for part := range slices.Chunk(all, likes.MaxApply) {
-		answers = append(answers, a.cfg.Service.Apply(ctx, part)...)
-	}
-	results := make([]likes.Result, len(ms))
-	for i := range ms {
-		results[i] = answers[first[i]]
-		for _, r := range answers[first[i]+1 : first[i+1]] {
-			if own := answers[first[i]].Err; (r.Err == nil) != (own == nil) {
-				results[i] = likes.Result{Err: likes.Errorf(likes.ErrUncertain, "only part of a reaction was applied: %w", errors.Join(own, r.Err))}
-			}
-		}
-	}
-	return results
 }

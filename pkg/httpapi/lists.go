@@ -80,7 +80,11 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	if !sight.CountsShown { // whoever can count the list knows the number
+	allowed, err := c.listsLikers(ctx, l.counter, viewer, item)
+	if err != nil {
+		return err
+	}
+	if !allowed || !sight.CountsShown { // the list would reveal a hidden count
 		c.out = append(c.out, `{"hidden":true,"likers":[],"next_cursor":""}`...)
 		return nil
 	}

@@ -30,17 +30,8 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 			return err
 		}
 		m := likes.Mutation{Op: op, Edge: likes.Edge{Counter: cmp.Or(e.counter, counter), Item: e.item, User: user}, After: after}
-		if err := c.takeMutation(ctx, m); err != nil {
-			return err
-		}
-		sight, err := c.seeToWrite(ctx, &m.Edge.User, &m.Edge.Item)
-		if err != nil {
-			return err
-		}
-		if err := c.checkAbuse(ctx, m, device); err != nil {
-			return err
-		}
-		r := c.write(ctx, []likes.Mutation{m})[0]
+		w := c.writeOne(ctx, m, user, device)
+		r := w.result
 		if r.Err != nil {
 			return r.Err
 		}
@@ -49,7 +40,7 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 			c.status = http.StatusAccepted
 		}
 		m.Edge.Counter = counter // a route answers in its own words, whichever counter the body names
-		c.out = a.appendResult(c.out, m, r, sight.CountsShown)
+		c.out = a.appendResult(c.out, m, r, !w.countsHidden)
 		return nil
 	}
 }
@@ -82,14 +73,16 @@ func (a *API) batch(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	results, look, err := a.apply(ctx, c, ms, device)
-	if err != nil {
-		return err
+	ws := make([]write, len(ms))
+	for i, m := range ms {
+		ws[i] = write{Mutation: m, viewer: m.Edge.User}
 	}
+	c.write(ctx, ws, device, true)
 	var failed failures
 	b := c.out
 	b = append(b, `{"results":[`...)
-	for i, r := range results {
+	for i := range ws {
+		r := ws[i].result
 		if i > 0 {
 			b = append(b, ',')
 		}
@@ -97,9 +90,9 @@ func (a *API) batch(ctx context.Context, c *call) error {
 			b = appendEntryError(b, r.Err)
 			continue
 		}
-		b = a.appendResult(b, ms[i], r, look.At(i).CountsShown)
+		b = a.appendResult(b, ms[i], r, !ws[i].countsHidden)
 	}
 	b = append(b, "]}"...)
 	c.out = b
-	return failed.of(ctx, c, len(results))
+	return failed.of(ctx, c, len(ws))
 }

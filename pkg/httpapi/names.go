@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"slices"
 	"strconv"
 
 	"likectl/pkg/ids"
@@ -155,32 +154,6 @@ func (c *call) findUser(ctx context.Context, user likes.UserID) (likes.UserID, e
 	users := []likes.UserID{user}
 	err := c.resolve(ctx, c.reading(), users, nil)
 	return users[0], err
-}
-
-// resolveEdges is resolve for mutations. Who caused an event is not stored, and gets no key.
-func (c *call) resolveEdges(ctx context.Context, mode ids.Mode, ms []likes.Mutation) error {
-	if !c.names.text.Any() {
-		return nil
-	}
-	users, items := make([]likes.UserID, len(ms)), make([]likes.Item, len(ms))
-	for i, m := range ms {
-		if items[i] = m.Edge.Item; m.Op != likes.Add || !c.names.isHandle(ids.Users, int64(m.Edge.User)) {
-			users[i] = m.Edge.User
-		}
-	}
-	err := c.resolve(ctx, mode, users, items)
-	for i := range ms {
-		ms[i].Edge.User, ms[i].Edge.Item = users[i], items[i]
-	}
-	return err
-}
-
-// write applies mutations that have passed every check. Only now do new ids get their keys.
-func (c *call) write(ctx context.Context, ms []likes.Mutation) []likes.Result {
-	if err := c.resolveEdges(ctx, ids.Create, ms); err != nil {
-		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
-	}
-	return c.api.applyExclusive(ctx, ms)
 }
 
 // spell reads the text ids of a page's users or items. It leaves out the members that have none:

@@ -24,6 +24,8 @@ type Rates struct {
 	Like, Unlike, Save, Unsave, Share *limit.Limiter
 	// View is per user too, and per client address without a token.
 	View *limit.Limiter
+	// NewItem is charged like View, for views and shares that would store a new text id.
+	NewItem *limit.Limiter
 
 	// Proxies are those whose X-Forwarded-For is believed.
 	Proxies []netip.Prefix
@@ -65,10 +67,8 @@ func (c *call) takeRequest(ctx context.Context) error {
 	return nil
 }
 
-// takeMutation takes a user's mutation. What a service does for its users is not
-// limited by user: it answers for them.
-func (c *call) takeMutation(ctx context.Context, m likes.Mutation) error {
-	l := c.api.cfg.Rates.of(m.Edge.Counter, m.Op)
+// takeCaller charges a write to its user, or without a token to its address. Services are exempt.
+func (c *call) takeCaller(ctx context.Context, l *limit.Limiter) error {
 	switch {
 	case l == nil, c.caller.Scope >= auth.Service:
 		return nil

@@ -4,15 +4,13 @@ import (
 	"context"
 	"slices"
 
-	"likectl/pkg/abuse"
 	"likectl/pkg/auth"
-	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/visibility"
 )
 
-// viewer returns through whose eyes a call sees: the token's user, the one that a
-// service names, or nobody's.
+// viewer returns the user whose permissions apply: the token's, the one that a service names, or
+// nobody.
 func (c *call) viewer(named likes.UserID) (likes.UserID, error) {
 	user, err := c.causer(named)
 	if user == 0 && c.caller.Scope >= auth.Service {
@@ -21,9 +19,8 @@ func (c *call) viewer(named likes.UserID) (likes.UserID, error) {
 	return user, err
 }
 
-// see returns what the viewer gets of an item. One that is not for the viewer is
-// ErrNotFound and nothing else, whyever it is not: whoever could tell an item that
-// is private from one that there is not would know that it is there.
+// see checks that the viewer may see an item. Every refusal is ErrNotFound, so that a private item
+// looks like one that does not exist.
 func (c *call) see(ctx context.Context, viewer likes.UserID, item likes.Item) (visibility.Decision, error) {
 	d, err := c.api.cfg.Guard.One(ctx, viewer, item)
 	c.stale = c.stale || d.Stale
@@ -41,19 +38,7 @@ func (c *call) findAndSee(ctx context.Context, viewer *likes.UserID, item *likes
 	return c.see(ctx, *viewer, *item)
 }
 
-// unchecked reports whether no check of a write needs the keys of its text ids.
-func (a *API) unchecked() bool { return a.cfg.Abuse == nil && a.cfg.Guard.Open() }
-
-// seeToWrite is findAndSee, without the lookup where it would decide nothing.
-func (c *call) seeToWrite(ctx context.Context, viewer *likes.UserID, item *likes.Item) (visibility.Decision, error) {
-	if c.api.unchecked() {
-		return visibility.Decision{Visible: true, CountsShown: true}, nil
-	}
-	return c.findAndSee(ctx, viewer, item)
-}
-
-// look is what the viewer gets of items. The answer says so if it is from before the
-// store of that went away.
+// look decides the visibility of items. A stale decision marks the response as stale.
 func (c *call) look(ctx context.Context, viewer likes.UserID, items []likes.Item) (visibility.Decisions, error) {
 	look, err := c.api.cfg.Guard.Look(ctx, viewer, items)
 	c.stale = c.stale || slices.ContainsFunc(look, stale)
@@ -76,54 +61,6 @@ func (c *call) lookAtEach(ctx context.Context, viewer likes.UserID, items []like
 
 func stale(d visibility.Decision) bool { return d.Stale }
 
-// apply applies the mutations that their own users may do, unless the guard against
-// abuse refuses them; the results of the others are ErrNotFound. Who may not see an
-// item does not get as far as that guard: its answer would tell that it is there.
-func (a *API) apply(ctx context.Context, c *call, ms []likes.Mutation, d abuse.Device) ([]likes.Result, visibility.Decisions, error) {
-	if a.unchecked() {
-		return c.write(ctx, ms), nil, nil
-	}
-	if err := c.resolveEdges(ctx, ids.Cached, ms); err != nil {
-		return nil, nil, err
-	}
-	if a.cfg.Guard.Open() {
-		return a.applyBatch(ctx, c, ms, d), nil, nil
-	}
-	users, items := make([]likes.UserID, len(ms)), make([]likes.Item, len(ms))
-	for i, m := range ms {
-		users[i], items[i] = m.Edge.User, m.Edge.Item
-	}
-	look, err := a.cfg.Guard.LookEach(ctx, users, items)
-	var unknown []int
-	if err != nil {
-		if look, unknown = a.lastKnownEach(users, items); len(unknown) == len(ms) {
-			return nil, nil, err
-		}
-	}
-	c.stale = c.stale || slices.ContainsFunc(look, stale)
-	some, at := those(look, ms, visible)
-	var results []likes.Result
-	if len(some) > 0 {
-		results = a.applyBatch(ctx, c, some, d)
-	}
-	results = spread(len(ms), at, results, likes.Result{Err: likes.ErrNotFound})
-	for _, i := range unknown {
-		results[i].Err = err
-	}
-	return results, look, nil
-}
-
-// lastKnownEach is [visibility.Guard.LastKnown] with a user for each item.
-func (a *API) lastKnownEach(users []likes.UserID, items []likes.Item) (look visibility.Decisions, unknown []int) {
-	for i, user := range users {
-		known, missing := a.cfg.Guard.LastKnown(user, items[i:i+1])
-		if look = append(look, known...); len(missing) > 0 {
-			unknown = append(unknown, i)
-		}
-	}
-	return look, unknown
-}
-
 func visible(d visibility.Decision) bool     { return d.Visible }
 func countsShown(d visibility.Decision) bool { return d.CountsShown }
 
@@ -142,8 +79,7 @@ func those[T any](look visibility.Decisions, all []T, want func(visibility.Decis
 	return some, at
 }
 
-// spread puts answers back to the positions of what was asked, among n. What was
-// not asked gets none.
+// spread returns n entries: got at the positions in at, and none elsewhere.
 func spread[T any](n int, at []int, got []T, none T) []T {
 	if at == nil {
 		return got

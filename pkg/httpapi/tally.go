@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"likectl/pkg/abuse"
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
 	"likectl/pkg/visibility"
@@ -31,14 +32,8 @@ func (a *API) tally(counter likes.Counter) func(context.Context, *call) error {
 			e.event = likes.NewEventID(time.Now())
 		}
 		m := likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: cmp.Or(e.counter, counter), Item: e.item, User: max(viewer, visibility.Anonymous)}, Event: e.event}
-		if err := c.takeMutation(ctx, m); err != nil {
-			return err
-		}
-		sight, err := c.seeToWrite(ctx, &viewer, &m.Edge.Item)
-		if err != nil {
-			return err
-		}
-		r := c.write(ctx, []likes.Mutation{m})[0]
+		w := c.writeOne(ctx, m, viewer, abuse.Device{})
+		r := w.result
 		switch {
 		case r.Err != nil && minted:
 			return repeatable(r.Err, m.Event)
@@ -47,7 +42,7 @@ func (a *API) tally(counter likes.Counter) func(context.Context, *call) error {
 		case r.Outcome == likes.Accepted:
 			c.status = http.StatusAccepted
 		}
-		c.out = a.appendAdded(c.out, r, sight.CountsShown)
+		c.out = a.appendAdded(c.out, r, !w.countsHidden)
 		return nil
 	}
 }

@@ -1,0 +1,195 @@
+package httpapi
+
+import (
+	"context"
+
+	"likectl/pkg/abuse"
+	"likectl/pkg/auth"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/visibility"
+)
+
+// write is one mutation of a request on its way to the service.
+type write struct {
+	likes.Mutation
+	// viewer must be able to see the item. For a like it is the user.
+	viewer       likes.UserID
+	countsHidden bool
+	// result has an error once a step has refused the write. Later steps skip it.
+	result likes.Result
+}
+
+// write takes a request's mutations through every step, and leaves a result in each. They fail
+// one by one.
+func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch bool) {
+	c.limitRate(ctx, ws)
+	c.lookUpIDs(ctx, ws)
+	c.checkVisibility(ctx, ws)
+	c.checkAbuse(ctx, ws, device, batch) // after visibility, or its refusal would reveal a private item
+	c.limitNewItems(ctx, ws)
+	c.createIDs(ctx, ws) // last, so that a refused write stores nothing
+	c.apply(ctx, ws)
+}
+
+// writeOne is write for a request with one mutation.
+func (c *call) writeOne(ctx context.Context, m likes.Mutation, viewer likes.UserID, device abuse.Device) write {
+	c.only[0] = write{Mutation: m, viewer: viewer}
+	c.write(ctx, c.only[:], device, false)
+	return c.only[0]
+}
+
+// remaining yields the writes that no step has refused, numbered from 0.
+func remaining(ws []write) func(yield func(int, *write) bool) {
+	return func(yield func(int, *write) bool) {
+		for i, n := 0, 0; i < len(ws); i++ {
+			if ws[i].result.Err == nil {
+				if !yield(n, &ws[i]) {
+					return
+				}
+				n++
+			}
+		}
+	}
+}
+
+func viewersAndItems(ws []write) ([]likes.UserID, []likes.Item) {
+	viewers, items := make([]likes.UserID, 0, len(ws)), make([]likes.Item, 0, len(ws))
+	for _, w := range remaining(ws) {
+		viewers, items = append(viewers, w.viewer), append(items, w.Edge.Item)
+	}
+	return viewers, items
+}
+
+func (c *call) limitRate(ctx context.Context, ws []write) {
+	for _, w := range remaining(ws) {
+		w.result.Err = c.takeCaller(ctx, c.api.cfg.Rates.of(w.Edge.Counter, w.Op))
+	}
+}
+
+// lookUpIDs replaces the text ids that have keys, if a later step needs to know them.
+func (c *call) lookUpIDs(ctx context.Context, ws []write) {
+	guard, first := c.api.cfg.Guard, &ws[0]
+	needed := !guard.Open() || c.api.cfg.Abuse != nil || first.Edge.Counter == likes.Shares || c.limitsNewItem(first)
+	if !needed || !c.names.text.Any() {
+		return
+	}
+	viewers, items := viewersAndItems(ws)
+	err := c.resolve(ctx, c.reading(), viewers, items)
+	for i, w := range remaining(ws) {
+		if w.viewer, w.Edge.Item = viewers[i], items[i]; err == nil {
+			continue
+		}
+		userMatters := w.Op != likes.Add || !guard.Open() && !guard.Unrestricted()
+		if c.isNewItem(w.Edge.Item) || userMatters && c.isNewUser(w.viewer) {
+			w.result.Err = err
+		}
+	}
+}
+
+func (c *call) isNewUser(u likes.UserID) bool { return c.names.isHandle(ids.Users, int64(u)) }
+func (c *call) isNewItem(i likes.Item) bool   { return c.names.isHandle(ids.Items, int64(i.ID)) }
+
+// checkVisibility refuses writes to items that their viewers cannot see.
+func (c *call) checkVisibility(ctx context.Context, ws []write) {
+	guard := c.api.cfg.Guard
+	if guard.Open() {
+		return
+	}
+	if w := &ws[0]; len(ws) == 1 && w.result.Err == nil {
+		d, err := c.see(ctx, w.viewer, w.Edge.Item)
+		w.countsHidden, w.result.Err = !d.CountsShown, err
+		return
+	}
+	viewers, items := viewersAndItems(ws)
+	if len(items) == 0 {
+		return
+	}
+	decisions, err := guard.LookEach(ctx, viewers, items)
+	for i, w := range remaining(ws) {
+		var d visibility.Decision
+		if err == nil {
+			d = decisions.At(i)
+		} else if last, unknown := guard.LastKnown(viewers[i], items[i:i+1]); len(unknown) == 0 {
+			d = last.At(0)
+		} else {
+			w.result.Err = err
+			continue
+		}
+		if c.stale, w.countsHidden = c.stale || d.Stale, !d.CountsShown; !d.Visible {
+			w.result.Err = likes.ErrNotFound
+		}
+	}
+}
+
+// checkAbuse applies the abuse rules to likes and saves. It never refuses an unlike.
+func (c *call) checkAbuse(ctx context.Context, ws []write, device abuse.Device, batch bool) {
+	guard, owners := c.api.cfg.Abuse, c.api.cfg.OwnerOf
+	if guard == nil || batch && !guard.Batch() {
+		return
+	}
+	if !batch {
+		if w := &ws[0]; w.result.Err == nil && w.Op == likes.Set {
+			w.result.Err = abuseProblem(guard.Check(ctx, c.attempt(w, device), owners))
+		}
+		return
+	}
+	var attempts []abuse.Attempt
+	for _, w := range remaining(ws) {
+		if w.Op == likes.Set {
+			attempts = append(attempts, c.attempt(w, device))
+		}
+	}
+	errs := guard.CheckBatch(ctx, attempts, owners)
+	for _, w := range remaining(ws) {
+		if w.Op == likes.Set {
+			w.result.Err, errs = abuseProblem(errs[0]), errs[1:]
+		}
+	}
+}
+
+// limitNewItems limits the views that would store a text id, because they need no token.
+func (c *call) limitNewItems(ctx context.Context, ws []write) {
+	for _, w := range remaining(ws) {
+		if c.limitsNewItem(w) {
+			w.result.Err = c.takeCaller(ctx, c.api.cfg.Rates.NewItem)
+		}
+	}
+}
+
+func (c *call) limitsNewItem(w *write) bool {
+	return w.Op == likes.Add && c.api.cfg.Rates.NewItem != nil && c.caller.Scope < auth.Service && c.isNewItem(w.Edge.Item)
+}
+
+// createIDs gives keys to new text ids. The user of a view or share is not stored, and gets none.
+func (c *call) createIDs(ctx context.Context, ws []write) {
+	if !c.names.text.Any() {
+		return
+	}
+	users, items := viewersAndItems(ws)
+	for i, w := range remaining(ws) {
+		if w.Op == likes.Add && (w.viewer < 0 || c.isNewUser(w.viewer)) {
+			users[i] = 0
+		}
+	}
+	err := c.resolve(ctx, ids.Create, users, items)
+	for i, w := range remaining(ws) {
+		if w.Edge.User, w.Edge.Item = users[i], items[i]; c.isNewUser(users[i]) || c.isNewItem(items[i]) {
+			w.result.Err = err
+		}
+	}
+}
+
+func (c *call) apply(ctx context.Context, ws []write) {
+	ms := make([]likes.Mutation, 0, len(ws))
+	for _, w := range remaining(ws) {
+		ms = append(ms, w.Mutation)
+	}
+	if len(ms) == 0 {
+		return
+	}
+	results := c.api.cfg.Writer.Apply(ctx, ms)
+	for i, w := range remaining(ws) {
+		w.result = results[i]
+	}
+}

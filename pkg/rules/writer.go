@@ -1,0 +1,132 @@
+// Package rules holds the rules that apply to every writer at every tier:
+//
+//   - A user has at most one counter of an exclusive group on an item, the latest.
+//   - An erased user's shares do not count. The stores themselves refuse that user's edges.
+//   - An imported row for a merged item goes to the item that took its place.
+//
+// The API and imports write through a [Writer]. Restores, migrations and the spool do not: they
+// copy operations that have already passed one.
+package rules
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"likectl/pkg/likes"
+)
+
+// Writer applies mutations under the rules. Only Next is required.
+type Writer struct {
+	// Next is the tier's [likes.Service.Apply].
+	Next   func(context.Context, []likes.Mutation) []likes.Result
+	Groups Groups
+	// Erased reports whether a user is known to be erased.
+	Erased func(context.Context, likes.UserID) bool
+	// Merged returns, for each merged item among the given ones, the items from itself to the one
+	// that has its likes now. It needs Edges.
+	Merged func(context.Context, []likes.Item) (map[likes.Item][]likes.Item, error)
+	Edges  Edges
+}
+
+// Edges reads stored edges; store.Edges documents the methods.
+type Edges interface {
+	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
+	Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error)
+	LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error)
+}
+
+// Apply is [likes.Service.Apply] under the rules. It reads from a store only for shares and replays.
+func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	if !slices.ContainsFunc(ms, w.concerns) || likes.CheckApply(len(ms)) != nil {
+		return w.Next(ctx, ms)
+	}
+	merged, err := w.mergedItems(ctx, ms)
+	if err != nil {
+		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
+	}
+	// ms[i] becomes all[first[i]:first[i+1]].
+	results, first, all := make([]likes.Result, len(ms)), make([]int, len(ms)+1), make([]likes.Mutation, 0, len(ms))
+	for i, m := range ms {
+		switch path := merged[m.Edge.Item]; {
+		case w.checksUser(m) && w.Erased(ctx, m.Edge.User):
+			results[i].Err = likes.ErasedError(m.Edge.User)
+		case path != nil && isReplay(m):
+			all, results[i].Err = w.appendRedirected(ctx, all, m, path)
+		default:
+			all = w.Groups.appendExclusive(all, m)
+		}
+		first[i+1] = len(all)
+	}
+	applied := make([]likes.Result, 0, len(all))
+	for part := range slices.Chunk(all, likes.MaxApply) {
+		applied = append(applied, w.Next(ctx, part)...)
+	}
+	for i := range results {
+		if results[i].Err == nil {
+			results[i] = combine(applied[first[i]:first[i+1]])
+		}
+	}
+	return results
+}
+
+func (w *Writer) concerns(m likes.Mutation) bool {
+	return isReplay(m) || w.checksUser(m) || m.Op == likes.Set && len(w.Groups[m.Edge.Counter]) > 0
+}
+
+// checksUser leaves out views and configured tallies, which anybody can send without a token.
+func (w *Writer) checksUser(m likes.Mutation) bool {
+	return w.Erased != nil && m.Edge.Counter == likes.Shares && m.Edge.User > 0
+}
+
+func isReplay(m likes.Mutation) bool { return m.Fixed != 0 && m.Op != likes.Add }
+
+func (w *Writer) mergedItems(ctx context.Context, ms []likes.Mutation) (merged map[likes.Item][]likes.Item, err error) {
+	var items []likes.Item
+	for _, m := range ms {
+		if isReplay(m) {
+			items = append(items, m.Edge.Item)
+		}
+	}
+	if w.Merged != nil && len(items) > 0 {
+		merged, err = w.Merged(ctx, items)
+	}
+	return merged, err
+}
+
+// appendRedirected appends a replay for the last item of a path. The merged items keep their
+// tombstones, so a row that was imported or undone before the merge is left out.
+func (w *Writer) appendRedirected(ctx context.Context, all []likes.Mutation, m likes.Mutation, path []likes.Item) ([]likes.Mutation, error) {
+	last := len(path) - 1
+	stored := make([]likes.Register, last)
+	if err := w.Edges.Registers(ctx, m.Edge.Counter, m.Edge.User, path[:last], stored); err != nil {
+		return all, err
+	}
+	for _, r := range stored {
+		if _, newer := r.Replay(m.Op == likes.Set, m.Fixed, m.LikedAt); !newer {
+			return all, nil
+		}
+	}
+	m.Edge.Item = path[last]
+	all = w.Groups.appendExclusive(all, m)
+	for i, r := range stored {
+		if m.Edge.Item = path[i]; r.Liked && m.Op == likes.Clear { // an unfinished merge must not move it
+			all = append(all, m)
+		}
+	}
+	return all, nil
+}
+
+// combine returns the result of a mutation from its own and those of the mutations it entailed.
+func combine(results []likes.Result) likes.Result {
+	if len(results) == 0 {
+		return likes.Result{Outcome: likes.Superseded}
+	}
+	own := results[0]
+	for _, r := range results[1:] {
+		if (r.Err == nil) != (own.Err == nil) {
+			return likes.Result{Err: likes.Errorf(likes.ErrUncertain, "only part of a reaction was applied: %w", errors.Join(own.Err, r.Err))}
+		}
+	}
+	return own
+}
