@@ -67,6 +67,10 @@ func run(ctx context.Context, s spec) (*Container, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reach docker (testcontainers/images/setup.sh starts it): %w", err)
 	}
+	// Where the official image cannot be pulled, images/setup.sh builds a substitute.
+	if _, err := docker.ImageInspect(ctx, "likectl/"+s.image); err == nil {
+		s.image = "likectl/" + s.image
+	}
 	bindings := network.PortMap{}
 	for i, hostPort := range s.hostPorts {
 		inside := hostPort

@@ -16,7 +16,7 @@ for page; do
     tested && /^```sh$/ { inside = 1; tested = 0; next }
     inside && /^```$/   { inside = 0; next }
     inside              { print }
-    /[^[:space:]]/      { tested = 0 }' "$page")
+    /[^[:space:]]/      { tested = 0 }' "$page" | testcontainers/images/substitute.sh)
   [ -n "$script" ] || continue
   pages=$((pages + 1)) begun=$SECONDS
   # A server that does not come up would be waited for without end.

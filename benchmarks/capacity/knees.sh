@@ -7,11 +7,12 @@ cd "$(dirname "$0")/../.."
 PATH=$PWD/bin:$PATH
 work=$(mktemp -d) containers=() server=
 trap 'kill $server 2>/dev/null || true; wait; docker rm -fv "${containers[@]}" >/dev/null; rm -rf "$work"' EXIT
+image() { testcontainers/images/substitute.sh <<<"$1"; }
 
 # On the host's network, because the proxy behind a published port would use CPU time that nobody counts.
-containers+=("$(docker run -d --network host -e POSTGRES_HOST_AUTH_METHOD=trust postgres:15 \
+containers+=("$(docker run -d --network host -e POSTGRES_HOST_AUTH_METHOD=trust "$(image postgres:15)" \
   postgres -p 25432 -c listen_addresses=127.0.0.1 -c shared_buffers=1GB -c max_wal_size=8GB)")
-containers+=("$(docker run -d --network host redis:7 redis-server --bind 127.0.0.1 --port 26379 --save '')")
+containers+=("$(docker run -d --network host "$(image redis:7)" redis-server --bind 127.0.0.1 --port 26379 --save '')")
 until docker exec "${containers[0]}" pg_isready -qh 127.0.0.1 -p 25432; do [ $SECONDS -lt 120 ]; sleep 0.2; done
 postgres=$(docker inspect -f '{{.State.Pid}}' "${containers[0]}") redis=$(docker inspect -f '{{.State.Pid}}' "${containers[1]}")
 redis_cli() { docker exec "${containers[1]}" redis-cli -p 26379 "$@"; }

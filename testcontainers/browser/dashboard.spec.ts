@@ -2,7 +2,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, type Page } from "@playwright/test";
-import { test as base, freeAddress, likectl, type Server } from "./server";
+import { test as base, freeAddress, image, likectl, type Server } from "./server";
 
 const file = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: "utf8" }).trim();
@@ -17,7 +17,8 @@ const test = base.extend<Fixtures>({
   // biome-ignore lint/correctness/noEmptyPattern: Playwright reads a fixture's dependencies from this pattern
   redis: async ({}, use) => {
     const address = await freeAddress();
-    const id = run("docker", "run", "-d", "-p", `${address}:6379`, "redis:7", "redis-server", "--protected-mode", "no");
+    const redis = image("redis:7");
+    const id = run("docker", "run", "-d", "-p", `${address}:6379`, redis, "redis-server", "--protected-mode", "no");
     try {
       await expect(() => expect(run("docker", "exec", id, "redis-cli", "ping")).toBe("PONG")).toPass();
       await use({ address, kill: () => run("docker", "kill", id) });

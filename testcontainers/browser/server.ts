@@ -1,11 +1,17 @@
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
+import * as http from "node:http";
 import { type AddressInfo, createServer } from "node:net";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { test as base } from "@playwright/test";
 
-export const binary = fileURLToPath(new URL("../../bin/likectl", import.meta.url));
+export const root = fileURLToPath(new URL("../..", import.meta.url));
+export const binary = `${root}bin/likectl`;
+
+/** Returns the name of an official image, or of its substitute on a machine that could not pull it. */
+export const image = (name: string) =>
+  execFileSync(`${root}testcontainers/images/substitute.sh`, { input: name, encoding: "utf8" });
 
 export interface Server {
   url: string;
@@ -25,6 +31,16 @@ export async function freeAddress(): Promise<string> {
   const { port } = listener.address() as AddressInfo;
   await once(listener.close(), "close");
   return `127.0.0.1:${port}`;
+}
+
+/** Serves a web site on an origin of its own, and returns that. `content` returns the text at a path. */
+export async function site(content: (path: string) => string): Promise<string> {
+  const server = http.createServer(({ url = "/" }, response) => {
+    response.setHeader("Content-Type", `${url.endsWith(".js") ? "text/javascript" : "text/html"}; charset=utf-8`);
+    response.end(content(url));
+  });
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
 type Serve = (args?: string[], env?: Record<string, string>) => Promise<Server>;

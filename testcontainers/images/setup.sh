@@ -1,8 +1,8 @@
 #!/bin/bash
 # From a fresh Debian machine (root) to a running Docker engine that has the images the tests use:
-#   setup.sh [IMAGE...]        default: those of `make test`; a nightly shard also needs likectl/flink:2.2
-# An image that is there is left alone. Else it is pulled, and where no image registry answers it is built here under the
-# same name from Debian packages and Maven Central jars (a stand-in with the real server binaries, see docs/testing.md).
+#   setup.sh [IMAGE...]        default: those of `make test`; nightly shards name others
+# A missing image is pulled. Where no registry answers, a substitute with the real server binaries is built from Debian
+# packages and Maven Central. It is named likectl/IMAGE, so that other projects never get it for the official one.
 # Idempotent; about 2 minutes from nothing, well under a second when all is there.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -34,32 +34,40 @@ dir_of() {
     apache/kafka:4.1.2) echo kafka ;;
     cassandra:5.0) echo cassandra ;;
     likectl/flink:2.2) echo flink ;;
+    likectl/systemd:1) echo systemd ;;
+    golang:1.26) echo golang ;;
     *) echo "unknown image $1: known are ${known[*]}" >&2; exit 2 ;;
   esac
 }
 context_hash() { (cd "$here" && find "$1" jre -type f | LC_ALL=C sort | xargs sha256sum | sha256sum | cut -c1-16); }
+own() { echo "likectl/${1#likectl/}"; }
 # A built image carries the hash of its build context and is built anew when that changes; a pulled one has no such label.
-present() {
-  local label; label=$(docker image inspect -f '{{index .Config.Labels "likectl.context"}}' "$1" 2>/dev/null) || return 1
-  [ -z "$label" ] || [ "$label" = "$(context_hash "$2")" ]
+label() { docker image inspect -f '{{index .Config.Labels "likectl.context"}}' "$1" 2>/dev/null; }
+built_here() { [ -n "$(label "$1")" ]; }
+present() { # IMAGE DIR
+  if built_here "$(own "$1")"; then [ "$(label "$(own "$1")")" = "$(context_hash "$2")" ]; else label "$1" >/dev/null; fi
 }
-built_here() { [ -n "$(docker image inspect -f '{{index .Config.Labels "likectl.context"}}' "$1" 2>/dev/null)" ]; }
+adopt() { # IMAGE: earlier releases built substitutes under the official names
+  [[ $1 != likectl/* ]] && built_here "$1" || return 0
+  built_here "$(own "$1")" || docker tag "$1" "$(own "$1")"
+  say "$1 is an earlier run's substitute, not the official image; to free the name: docker rmi $1"
+}
 
 missing=()
 for image in "${images[@]}"; do
   dir=$(dir_of "$image")
+  adopt "$image"
   present "$image" "$dir" || missing+=("$image")
 done
 if [ ${#missing[@]} -eq 0 ]; then say "all ${#images[@]} images are there"; exit 0; fi
 
-# The first pull decides: where it fails at once or hangs there is no registry, and the rest is not tried.
+# The first pull decides: where it fails there is no registry, and the rest is not tried.
 registry=unknown
 pull() {
   [[ $1 != likectl/* ]] || return 1 # has no official image, and is always built
-  [ "$registry" != no ] && ! built_here "$1" || return 1
-  local patience=600; [ "$registry" = yes ] || patience=30
-  if timeout "$patience" docker pull -q "$1" >"$W/pull.log" 2>&1 9>&-; then registry=yes; say "pulled $1"; return 0; fi
-  [ "$registry" = yes ] || { registry=no; say "no image registry answers ($(tail -c 120 "$W/pull.log" | tr -d '\n')): building stand-ins"; }
+  [ "$registry" != no ] && ! built_here "$(own "$1")" || return 1
+  if timeout 600 docker pull -q "$1" >"$W/pull.log" 2>&1 9>&-; then registry=yes; say "pulled $1"; return 0; fi
+  [ "$registry" = yes ] || { registry=no; say "no image registry answers ($(tail -c 120 "$W/pull.log" | tr -d '\n')): building substitutes"; }
   return 1
 }
 to_build=()
@@ -81,20 +89,28 @@ flink_dist() { # Flink's own jars, from the package that its project publishes o
   quiet pip-flink python3 -m pip install -q --no-deps --target "$to" apache-flink-libraries==2.2.0
   mv "$to/pyflink/lib" "$ctx/flink/dist"; rm -rf "$to"
 }
+go_dist() {
+  rm -rf "$ctx/golang"; mkdir "$ctx/golang"
+  cp -rL "$(go env GOROOT)" "$ctx/golang/go"
+  cp "${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}" "$ctx/golang/ca-certificates.crt"
+}
 base() { # debian:bookworm: pulled, or made with debootstrap
-  docker image inspect debian:bookworm >/dev/null 2>&1 && return
-  if pull debian:bookworm; then return; fi
+  if label likectl/debian:bookworm >/dev/null || label debian:bookworm >/dev/null || pull debian:bookworm; then return; fi
   command -v debootstrap >/dev/null || "$here/apt.sh" debootstrap
   local root; root=$(mktemp -d "$W/rootfs.XXXX")
   quiet debootstrap debootstrap --variant=minbase bookworm "$root"
   rm -rf "$root"/var/cache/apt/archives/*.deb "$root"/var/lib/apt/lists/*_* "$root"/usr/share/{doc,man,info,locale}/*
-  tar -C "$root" --numeric-owner -c . | docker import - debian:bookworm >/dev/null
+  tar -C "$root" --numeric-owner -c . | docker import - likectl/debian:bookworm >/dev/null
   rm -rf --one-file-system "$root"
-  say "made debian:bookworm"
+  say "made likectl/debian:bookworm"
 }
 build() { # TAG DIR
   mkdir -p "$ctx/$2"; cp -r "$here/$2/." "$ctx/$2/"
+  "$here/substitute.sh" <"$here/$2/Dockerfile" >"$ctx/$2/Dockerfile"
+  local old; old=$(docker images -q "$1")
   DOCKER_BUILDKIT=0 quiet "build-$2" docker build -q --label likectl.context="$(context_hash "$2")" -t "$1" "$ctx/$2"
+  # The image that this one replaces goes, unless it has another name or is in use.
+  [ -z "$old" ] || [ "$(docker image inspect -f '{{len .RepoTags}}' "$old")" != 0 ] || docker rmi "$old" >/dev/null 2>&1 || true
   say "built $1"
 }
 
@@ -117,8 +133,8 @@ if [ ${#to_build[@]} -gt 0 ]; then
         if [ -n "${jars_pid:-}" ]; then wait "$jars_pid"; jars_pid=; say "jars are there"; build likectl/jre:17 jre; fi ;;
     esac
     [ "$dir" != flink ] || flink_dist
-    build "$image" "$dir"
+    [ "$dir" != golang ] || go_dist
+    build "$(own "$image")" "$dir"
   done
-  docker image prune -f >/dev/null
 fi
 say "all images are there"
