@@ -137,15 +137,10 @@ func TestWatchCountsDescendants(t *testing.T) {
 	}
 }
 
-func TestParseStat(t *testing.T) {
-	pid, p, err := parseStat([]byte("42 (a) b (c) S 7 1 1 0 -1 0 0 0 0 0 11 22 33 44 20 0"))
-	require.NoError(t, err)
-	require.Equal(t, 42, pid)
-	require.Equal(t, processTime{parent: 7, cpu: 1100 * time.Millisecond}, p)
-	for _, bad := range []string{"", "42 (a S 7", "42 (a) S 7 1", "x (a) S 7 1 1 0 -1 0 0 0 0 0 11 22 33 44 20 0"} {
-		_, _, err := parseStat([]byte(bad))
-		require.ErrorIs(t, err, errStat, bad)
-	}
+func TestCPUOfThisProcessGrows(t *testing.T) {
+	before := CPU(os.Getpid())
+	require.Eventually(t, func() bool { return CPU(os.Getpid()) > before }, time.Minute, time.Millisecond)
+	require.Equal(t, os.Getppid(), processTimes()[os.Getpid()].parent)
 }
 
 func TestLatencyKeepsTheWhole(t *testing.T) {

@@ -1,16 +1,14 @@
 package bench
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"likectl/benchmarks/result"
 	"likectl/pkg/retry"
@@ -105,40 +103,13 @@ const tick = 10 * time.Millisecond
 // parent's (cutime, cstime).
 func processTimes() map[int]processTime {
 	all := map[int]processTime{}
-	paths, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is well formed
-	for _, path := range paths {
-		b, err := os.ReadFile(path)
-		if err != nil {
-			continue // it has ended
-		}
-		pid, p, err := parseStat(b)
-		if err == nil {
-			all[pid] = p
+	procs, _ := procfs.AllProcs() // none on a system without /proc
+	for _, p := range procs {
+		if s, err := p.Stat(); err == nil { // else it has ended
+			all[p.PID] = processTime{parent: s.PPID, cpu: (time.Duration(s.UTime+s.STime) + time.Duration(s.CUTime+s.CSTime)) * tick}
 		}
 	}
 	return all
-}
-
-var errStat = errors.New("not the stat of a process")
-
-// parseStat reads a line of proc(5). The name may hold blanks and parentheses.
-func parseStat(b []byte) (pid int, p processTime, err error) {
-	open, closed := bytes.IndexByte(b, '('), bytes.LastIndexByte(b, ')')
-	if open < 1 || closed < open {
-		return 0, p, errStat
-	}
-	rest := bytes.Fields(b[closed+1:])
-	if len(rest) < 15 {
-		return 0, p, errStat
-	}
-	var fields [6]int
-	for i, f := range [][]byte{bytes.TrimSpace(b[:open]), rest[1], rest[11], rest[12], rest[13], rest[14]} {
-		if fields[i], err = strconv.Atoi(string(f)); err != nil {
-			return 0, p, fmt.Errorf("%w: %w", errStat, err)
-		}
-	}
-	ticks := fields[2] + fields[3] + fields[4] + fields[5]
-	return fields[0], processTime{parent: fields[1], cpu: time.Duration(ticks) * tick}, nil
 }
 
 // descends says whether pid is root or below it.
@@ -158,7 +129,7 @@ func descends(all map[int]processTime, pid, root int) bool {
 
 // CheckProcess returns an error if there is no such process.
 func CheckProcess(pid int) error {
-	_, err := os.Stat("/proc/" + strconv.Itoa(pid))
+	_, err := procfs.NewProc(pid)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("there is no process %d", pid)
 	}

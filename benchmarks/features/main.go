@@ -13,11 +13,11 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sync/errgroup"
 
 	"likectl/benchmarks/process"
@@ -78,9 +78,12 @@ func with(ctx context.Context, env []string, use func(*server) error) error {
 
 // usage returns the processor time, and the resident bytes.
 func (s *server) usage() (cpu time.Duration, resident int) {
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.PID()))
-	field := func(n int) int { v, _ := strconv.Atoi(strings.Fields(string(text))[n-1]); return v }
-	return time.Duration(field(14)+field(15)) * 10 * time.Millisecond, field(24) * os.Getpagesize()
+	p, err := procfs.NewProc(s.PID())
+	if err != nil {
+		return 0, 0
+	}
+	stat, _ := p.Stat() // zero if it has just ended
+	return time.Duration(stat.CPUTime() * float64(time.Second)), stat.ResidentMemory()
 }
 
 func (s *server) send(ctx context.Context, method, path, body string) (*http.Response, error) {

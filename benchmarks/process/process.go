@@ -9,9 +9,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"likectl/pkg/porttest"
 )
@@ -91,10 +92,12 @@ func (p *Process) PID() int { return p.cmd.Process.Pid }
 
 // PeakMemory returns the most bytes that a running process has had resident, 0 if it has ended.
 func PeakMemory(pid int) (bytes int64) {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	_, line, _ := strings.Cut(string(status), "VmHWM:")
-	_, _ = fmt.Sscan(line, &bytes)
-	return bytes << 10
+	p, err := procfs.NewProc(pid)
+	if err != nil {
+		return 0
+	}
+	status, _ := p.NewStatus() // zero if it has just ended
+	return int64(status.VmHWM)
 }
 
 // Tail returns the end of what the program printed.

@@ -19,7 +19,7 @@ func TestCache_IsBoundedAndKeepsWhatIsInUse(t *testing.T) {
 		id, ok := c.get("in use", 0)
 		require.True(t, ok, "after %d others", i)
 		require.EqualValues(t, 1, id.User)
-		require.LessOrEqual(t, len(c.young)+len(c.old), 2*size)
+		require.LessOrEqual(t, c.tokens.Len(), size)
 	}
 	_, ok := c.get("0", 0)
 	require.False(t, ok, "what nobody asked for is forgotten")

@@ -318,8 +318,8 @@ func TestOpen_NamesTheSourceAndTheFileThatIsBad(t *testing.T) {
 		{jwks(ed.jwk()), "no ES256 key"},
 		{jwks(ec.jwk(), ec.jwk()), `one before it with the kid "e1"`},
 		{jwks(jwkOf(ec.key.Public(), map[string]any{"d": "AAAA"})), "private key"},
-		{jwks(jwkOf(ec.key.Public(), map[string]any{"x": "AAAA"})), "want 32"},
-		{jwks(jwkOf(ec.key.Public(), map[string]any{"x": must(jwkOf(ec.key.Public(), nil)["y"].(string), nil)})), "point"}, //nolint:forcetypeassert // it is text
+		{jwks(jwkOf(ec.key.Public(), map[string]any{"x": "AAAA"})), "wrong length for x"},
+		{jwks(jwkOf(ec.key.Public(), map[string]any{"x": must(jwkOf(ec.key.Public(), nil)["y"].(string), nil)})), "not on declared curve"}, //nolint:forcetypeassert // it is text
 		{jwks(jwkOf(ec.key.Public(), map[string]any{"kid": 1})), "kid is not a string"},
 		{[]byte(`{"kty":"EC"`), "not a JSON object"},
 		{[]byte(`{"a":1}`), "neither a JWK nor a JWKS"},

@@ -7,16 +7,15 @@ import (
 	"crypto/elliptic"
 	"crypto/rsa"
 	"crypto/x509"
-	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"maps"
-	"math/big"
 	"slices"
 	"strings"
 
+	"github.com/go-jose/go-jose/v4"
 	"github.com/golang-jwt/jwt/v5"
 )
 
@@ -136,7 +135,7 @@ func newKey(kid, alg string, public any, p *policy) (*key, error) {
 		if n := public.N.BitLen(); n < minRSA || n > maxRSA {
 			return nil, fmt.Errorf("it is an RSA key of %d bits, want %d to %d", n, minRSA, maxRSA)
 		}
-		if public.E < 3 || public.E%2 == 0 {
+		if public.E < 3 || public.E > 1<<31-1 || public.E%2 == 0 {
 			return nil, fmt.Errorf("its RSA exponent is %d", public.E)
 		}
 		k.method = jwt.SigningMethodRS256
@@ -190,33 +189,15 @@ func parseJWK(raw json.RawMessage, s *Source, p *policy) (*key, error) {
 	return newKey(kid, s.Alg, public, p)
 }
 
-// publicKey makes a key of its numbers.
+// publicKey decodes the key material of a JWK. It is given only the members that
+// likectl uses, so a provider's malformed x5c or x5t does not disable a good key.
 func publicKey(value map[string]string) (any, error) {
-	number := make(map[string][]byte)
-	for _, name := range []string{"x", "y", "n", "e"} {
-		b, err := base64.RawURLEncoding.Strict().DecodeString(value[name])
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		number[name] = b
+	maps.DeleteFunc(value, func(_, v string) bool { return v == "" })
+	doc, err := json.Marshal(value)
+	if err != nil {
+		return nil, err
 	}
-	switch x, y := number["x"], number["y"]; value["kty"] {
-	case "OKP":
-		if len(x) != ed25519.PublicKeySize {
-			return nil, fmt.Errorf("x has %d bytes, want %d", len(x), ed25519.PublicKeySize)
-		}
-		return ed25519.PublicKey(x), nil
-	case "EC":
-		const size = 32 // RFC 7518, 6.2.1.2: leading zeros are not left out
-		if len(x) != size || len(y) != size {
-			return nil, fmt.Errorf("x and y have %d and %d bytes, want %d", len(x), len(y), size)
-		}
-		return ecdsa.ParseUncompressedPublicKey(elliptic.P256(), slices.Concat([]byte{4}, x, y))
-	default:
-		e := new(big.Int).SetBytes(number["e"])
-		if !e.IsInt64() || e.Int64() > 1<<31-1 {
-			return nil, errors.New("e is too large")
-		}
-		return &rsa.PublicKey{N: new(big.Int).SetBytes(number["n"]), E: int(e.Int64())}, nil
-	}
+	var jwk jose.JSONWebKey
+	err = jwk.UnmarshalJSON(doc)
+	return jwk.Key, err
 }
