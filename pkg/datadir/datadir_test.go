@@ -179,7 +179,6 @@ func TestBadSecretsAreRefused(t *testing.T) {
 		mode fs.FileMode
 		says string
 	}{
-		"group can read": {datadir.SecretSize, 0o640, "mode is 0640"},
 		"world can read": {datadir.SecretSize, 0o604, "mode is 0604"},
 		"empty":          {0, 0o600, "32 bytes but 0"},
 		"short":          {datadir.SecretSize - 1, 0o600, "32 bytes but 31"},

@@ -19,7 +19,8 @@ func TestASecretIsSharedWithTheGroupOfAVolume(t *testing.T) {
 		{0o770 | fs.ModeSetgid, 0o660, true}, // as fsGroup leaves them
 		{0o777, 0o440, true},
 		{0o770 | fs.ModeSetgid, 0o664, false},
-		{0o750, 0o640, false},
+		{0o755, 0o440, true}, // mounted with subPath
+		{0o700, 0o660, true},
 	} {
 		require.NoError(t, os.Chmod(dir, c.folder))
 		require.NoError(t, os.Chmod(SecretIn(dir), c.secret))

@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"likectl/pkg/internal/secretfile"
 )
 
 // SecretSize is the length of the secret in bytes: the key size of the
@@ -91,7 +93,7 @@ func readSecret(f *os.File) ([]byte, error) {
 	}
 	if mode := info.Mode(); !mode.IsRegular() {
 		return nil, fmt.Errorf("it is not a regular file (%s); move it away and a new secret is made", mode)
-	} else if mode.Perm()&foreign(filepath.Dir(f.Name())) != 0 {
+	} else if secretfile.Exposed(f.Name(), info) {
 		return nil, fmt.Errorf("its mode is %04o, so other users may have read it and can sign tokens; "+
 			"delete it to get a new one (existing tokens stop working, erasure receipts can no longer be verified), or chmod 600 it if nobody else has been on this machine",
 			mode.Perm())
@@ -105,16 +107,6 @@ func readSecret(f *os.File) ([]byte, error) {
 			"or delete it to get a new one (existing tokens stop working, erasure receipts can no longer be verified)", SecretSize, info.Size())
 	}
 	return secret, nil
-}
-
-// foreign returns the permissions that a secret in a folder must not have. A group that may
-// write to the folder can replace the secret anyway, and Kubernetes (fsGroup) gives that group
-// every file of a volume at each start.
-func foreign(dir string) fs.FileMode {
-	if info, err := os.Stat(dir); err == nil && info.Mode()&(fs.ModeSetgid|0o020) != 0 {
-		return 0o007
-	}
-	return 0o077
 }
 
 // createSecret writes a whole new secret beside the path and links it there:

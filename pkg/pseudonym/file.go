@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"likectl/pkg/internal/secretfile"
 	"likectl/pkg/likes"
 )
 
@@ -51,6 +52,12 @@ func Open(path string, after time.Duration, now time.Time) (salt Salt, made bool
 	}
 	// Opening a FIFO would wait for its other end; what it is, is checked below.
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NONBLOCK, 0o600)
+	if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS) {
+		// A read-only file, such as a mounted secret, serves until its salt expires.
+		if readOnly, readErr := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0); readErr == nil {
+			f, err = readOnly, nil
+		}
+	}
 	if err != nil {
 		return Salt{}, false, fmt.Errorf("open salt file: %w", err)
 	}
@@ -86,10 +93,13 @@ func load(f *os.File, after time.Duration, now time.Time) (Salt, bool, error) {
 		}
 	}
 	salt := NewSalt(now)
-	return salt, true, write(f, salt)
+	if err := write(f, salt); err != nil {
+		return Salt{}, false, fmt.Errorf("a new salt is due and could not be saved; make the file writable, or replace it with a new salt file: %w", err)
+	}
+	return salt, true, nil
 }
 
-// check refuses what others may have read: the salt turns pseudonyms into ids.
+// check rejects a file that other users may have read: the salt turns pseudonyms into ids.
 func check(f *os.File) error {
 	info, err := f.Stat()
 	if err != nil {
@@ -97,7 +107,7 @@ func check(f *os.File) error {
 	}
 	if mode := info.Mode(); !mode.IsRegular() {
 		return fmt.Errorf("it is not a regular file (%s)", mode)
-	} else if mode.Perm()&0o077 != 0 {
+	} else if secretfile.Exposed(f.Name(), info) {
 		return fmt.Errorf("its mode is %04o, so other users may have read the salt, which turns pseudonyms back into ids; "+
 			"remove it to get a new one, or chmod 600 it if nobody else has been on this machine", mode.Perm())
 	}

@@ -109,9 +109,9 @@ func TestWhatIsNoSaltFileIsRefusedAndLeftAlone(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "salt")
 	open(t, path, now())
-	require.NoError(t, os.Chmod(path, 0o640))
+	require.NoError(t, os.Chmod(path, 0o644))
 	_, _, err := pseudonym.Open(path, month, now())
-	require.ErrorContains(t, err, "0640")
+	require.ErrorContains(t, err, "0644")
 	_, _, err = pseudonym.Open(dir, month, now())
 	require.Error(t, err)
 }
@@ -130,5 +130,16 @@ func BenchmarkName(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		n.Name(42)
+	}
+}
+
+func TestASaltMayBeMountedByKubernetes(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "salt")
+	open(t, path, now())
+	for _, mode := range []os.FileMode{0o660, 0o440} {
+		require.NoError(t, os.Chmod(path, mode))
+		_, made, err := pseudonym.Open(path, month, now())
+		require.NoError(t, err)
+		require.False(t, made)
 	}
 }
