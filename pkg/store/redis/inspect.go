@@ -76,8 +76,8 @@ func inspect(ctx context.Context, n *driver.Client) (h NodeHealth, cluster, cove
 	if err != nil {
 		return h, false, false, err
 	}
-	h.Version = infoField(info, "redis_version")
-	h.Old = checkVersion(h.Version) != nil
+	h.Version = serverVersion(info)
+	h.Old = checkVersion(infoField(info, "redis_version")) != nil
 	h.Replicas = int(infoInt(info, "connected_slaves"))
 	h.Memory, h.MaxMemory = infoInt(info, "used_memory"), infoInt(info, "maxmemory")
 	h.Policy, h.Evicted = infoField(info, "maxmemory_policy"), infoInt(info, "evicted_keys")
@@ -100,6 +100,14 @@ func inspect(ctx context.Context, n *driver.Client) (h NodeHealth, cluster, cove
 		h.StaleReads = m["cluster-allow-reads-when-down"] == "yes"
 	}
 	return h, true, infoField(state, "cluster_state") == "ok" && infoInt(state, "cluster_slots_ok") == slots, nil
+}
+
+// serverVersion returns the version to display. Valkey always reports redis_version 7.2.4.
+func serverVersion(info string) string {
+	if version := infoField(info, "valkey_version"); version != "" {
+		return version + " (Valkey)"
+	}
+	return infoField(info, "redis_version")
 }
 
 // infoField returns a line's value from the answer to INFO or CLUSTER INFO, "" if

@@ -11,10 +11,9 @@ import (
 	driver "github.com/redis/go-redis/v9"
 )
 
-// singleHook lets the cluster client talk to a Redis that is no cluster: to the
-// question which node has which slot, such a server answers that it has no
-// cluster, and then it has them all. So a Redis that is away when the service
-// starts is recognised when it comes back, and all else is written once.
+// singleHook lets the cluster client talk to a standalone Redis, by answering CLUSTER SLOTS
+// as if that server had all slots. One code path then serves both, and a server that is down
+// at startup is classified when it comes back.
 type singleHook struct {
 	client *driver.Client
 	// alone: only one address is configured. Two servers that know nothing of each
@@ -39,9 +38,12 @@ func (singleHook) ProcessPipelineHook(next driver.ProcessPipelineHook) driver.Pr
 
 func (h singleHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 	return func(ctx context.Context, cmd driver.Cmder) error {
-		err := next(ctx, cmd)
 		c, ok := cmd.(*driver.ClusterSlotsCmd)
-		if !ok || !refused(err) || !h.single(ctx, err) {
+		if !ok {
+			return next(ctx, cmd)
+		}
+		if single, err := h.detect(ctx, next, c); !single {
+			c.SetErr(err)
 			return err
 		}
 		if !h.alone {
@@ -55,14 +57,29 @@ func (h singleHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 	}
 }
 
-// single says whether a server that has refused CLUSTER SLOTS is no cluster. Services disable
-// the command in various ways.
-func (h singleHook) single(ctx context.Context, refusal error) bool {
-	if strings.Contains(refusal.Error(), "cluster support disabled") {
-		return true
+// detect reports whether the server is standalone. If it is a cluster, cmd has its slots.
+func (h singleHook) detect(ctx context.Context, next driver.ProcessHook, cmd *driver.ClusterSlotsCmd) (bool, error) {
+	// The driver reloads the slots regularly. Recheck a known standalone server with INFO,
+	// because each CLUSTER SLOTS would count as an error in its statistics.
+	if h.standalone.Load() {
+		if single, err := h.saysStandalone(ctx); single || err != nil && !refused(err) {
+			return single, err
+		}
 	}
+	err := next(ctx, cmd)
+	if !refused(err) {
+		return false, err
+	}
+	if strings.Contains(err.Error(), "cluster support disabled") {
+		return true, nil
+	}
+	single, _ := h.saysStandalone(ctx) // managed services disable the command in other ways
+	return single, err
+}
+
+func (h singleHook) saysStandalone(ctx context.Context) (bool, error) {
 	info, err := h.client.Info(ctx, "server").Result()
-	return err == nil && infoField(info, "redis_mode") != "cluster" && infoField(info, "server_mode") != "cluster"
+	return err == nil && infoField(info, "redis_mode") != "cluster" && infoField(info, "server_mode") != "cluster", err
 }
 
 func allSlots(addr string) []driver.ClusterSlot {
