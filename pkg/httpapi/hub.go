@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/auth"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
@@ -20,7 +21,8 @@ type Live struct {
 	Interval time.Duration
 	// MaxWatchers is the number of streams, MaxItems that of the different items they watch.
 	MaxWatchers, MaxItems int
-	// WriteTimeout is how long a client may leave a message unread once its buffers are full.
+	// WriteTimeout is how long a client may leave a message unread once its buffers are full,
+	// and how long it may take to finish sending one.
 	WriteTimeout time.Duration
 }
 
@@ -68,18 +70,28 @@ type reading struct {
 type hub struct {
 	api    *API
 	latest atomic.Pointer[round]
+	// largeMessages is a semaphore for receiving large WebSocket messages.
+	largeMessages chan struct{}
 
 	mu       sync.Mutex
 	watchers map[*watcher]struct{}
 	topics   map[topic]map[likes.Counter]int // how many streams want each
 	viewers  map[string]int
-	begun    int64 // the number of the last round that has begun
+	clients  map[streamClient]int // items per client, summed over its streams
+	begun    int64                // the number of the last round that has begun
 	running  bool
+}
+
+// streamClient is the client that a stream's items are charged to.
+type streamClient struct {
+	caller  auth.Identity
+	address string // only for anonymous clients
 }
 
 // watcher is one stream.
 type watcher struct {
-	end context.CancelFunc
+	end    context.CancelFunc
+	client streamClient
 	// Under the hub's lock, and written only by the stream itself.
 	interest
 	// since is the last round that began before the interest was known.
@@ -88,6 +100,7 @@ type watcher struct {
 
 func newHub(a *API) *hub {
 	h := &hub{api: a, watchers: map[*watcher]struct{}{}, topics: map[topic]map[likes.Counter]int{}, viewers: map[string]int{}}
+	h.clients, h.largeMessages = map[streamClient]int{}, make(chan struct{}, maxLargeMessages)
 	h.latest.Store(&round{superseded: make(chan struct{})})
 	return h
 }
@@ -109,13 +122,13 @@ func (a *API) EndStreams() {
 }
 
 // join adds a stream. It stays until the returned context has been ended by the watcher's end.
-func (h *hub) join(want interest) (context.Context, *watcher, error) {
+func (h *hub) join(client streamClient, want interest) (context.Context, *watcher, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.watchers) >= h.api.cfg.Live.MaxWatchers {
 		return nil, nil, &problemError{kind: likes.ErrOverloaded, detail: "this instance has as many streams as live.max_watchers allows"}
 	}
-	w := &watcher{}
+	w := &watcher{client: client}
 	if err := h.replace(w, want); err != nil {
 		return nil, nil, err
 	}
@@ -125,7 +138,7 @@ func (h *hub) join(want interest) (context.Context, *watcher, error) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		delete(h.watchers, w)
-		h.count(&w.interest, -1)
+		h.count(w.client, &w.interest, -1)
 	})
 	if !h.running {
 		h.running = true
@@ -145,17 +158,34 @@ func (h *hub) change(w *watcher, want interest) error {
 }
 
 func (h *hub) replace(w *watcher, want interest) error {
-	h.count(&w.interest, -1)
-	if h.count(&want, 1); len(h.topics) > h.api.cfg.Live.MaxItems {
-		h.count(&want, -1)
-		h.count(&w.interest, 1)
-		return &problemError{kind: likes.ErrOverloaded, detail: "this instance watches as many items as live.max_items allows"}
+	before := len(h.topics)
+	h.count(w.client, &w.interest, -1)
+	h.count(w.client, &want, 1)
+	if detail := h.overLimit(w.client); detail != "" && len(h.topics) > before {
+		h.count(w.client, &want, -1)
+		h.count(w.client, &w.interest, 1)
+		return &problemError{kind: likes.ErrOverloaded, detail: detail}
 	}
 	w.interest, w.since = want, h.begun
 	return nil
 }
 
-func (h *hub) count(in *interest, n int) {
+// overLimit returns why a client may not add items, or "". A client's share is enforced only
+// when items get scarce, because many visitors may be behind one address.
+func (h *hub) overLimit(client streamClient) string {
+	switch watched, limit := len(h.topics), h.api.cfg.Live.MaxItems; {
+	case watched > limit:
+		return "this instance watches as many items as live.max_items allows"
+	case watched > limit-limit/10 && client.caller == auth.Identity{}:
+		return "the last tenth of live.max_items is reserved for streams with a token"
+	case watched > limit/2 && client.caller.Scope < auth.Service && h.clients[client] > max(limit/10, likes.MaxRead):
+		return "this user or address watches more than its share of live.max_items; close some streams"
+	}
+	return ""
+}
+
+func (h *hub) count(client streamClient, in *interest, n int) {
+	adjust(h.clients, client, n*len(in.topics))
 	for _, t := range in.topics {
 		if h.topics[t] == nil {
 			h.topics[t] = map[likes.Counter]int{}

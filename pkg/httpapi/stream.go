@@ -2,9 +2,11 @@ package httpapi
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -104,9 +106,37 @@ func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 	})
 }
 
+// Each socket may buffer smallMessage bytes. Only maxLargeMessages sockets at a time may
+// buffer more, which bounds the memory that unfinished messages hold.
+const smallMessage, maxLargeMessages = 16 << 10, 16
+
+// readMessage waits for the next message. Once it has begun, the rest must arrive within
+// [Live.WriteTimeout].
+func (a *API) readMessage(ctx context.Context, socket *websocket.Conn) ([]byte, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	_, r, err := socket.Reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	deadline := time.AfterFunc(a.cfg.Live.WriteTimeout, cancel)
+	defer deadline.Stop()
+	start, err := io.ReadAll(io.LimitReader(r, smallMessage+1))
+	if err != nil || len(start) <= smallMessage {
+		return start, err
+	}
+	select {
+	case a.hub.largeMessages <- struct{}{}:
+		defer func() { <-a.hub.largeMessages }()
+		return io.ReadAll(io.MultiReader(bytes.NewReader(start), r))
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
 func (a *API) readInterests(ctx context.Context, socket *websocket.Conn, caller auth.Identity, changes chan<- interest) error {
 	for {
-		_, message, err := socket.Read(ctx)
+		message, err := a.readMessage(ctx, socket)
 		if err != nil {
 			return err
 		}
@@ -136,7 +166,11 @@ func (c *call) watch(body countsBody, accepted func(), serve func(context.Contex
 	if err != nil {
 		return err
 	}
-	ctx, w, err := c.api.hub.join(want)
+	client := streamClient{caller: c.caller}
+	if c.caller == (auth.Identity{}) {
+		client.address = addrKey(c.client())
+	}
+	ctx, w, err := c.api.hub.join(client, want)
 	if err != nil {
 		return err
 	}
