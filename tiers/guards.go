@@ -127,7 +127,7 @@ func saying(so func() bool, text string) func() string {
 // What it means at tier 1 that its store is away.
 const (
 	withoutStore  = "requests that need the store get 503 and are not applied; acknowledged writes are safe"
-	withoutWrites = "likes and all other writes are answered 503 and not applied, reads continue; acknowledged writes are safe"
+	withoutWrites = "likes and all other writes are answered 503 and not applied; reads work if the database is up; acknowledged writes are safe"
 )
 
 // guardCache puts a circuit breaker before Redis.

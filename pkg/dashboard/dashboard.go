@@ -121,6 +121,9 @@ type state struct {
 	Backends []backend   `json:"backends"`
 	Peers    []peer      `json:"peers"`
 	Findings []finding   `json:"findings"`
+	// Interval is the period of one sample and Judged that of the findings, in seconds.
+	Interval float64 `json:"interval_s"`
+	Judged   float64 `json:"judged_s"`
 	// Times are the ends of the intervals, in Unix seconds.
 	Times  []float64 `json:"times"`
 	Panels []plot    `json:"panels"`
@@ -147,6 +150,7 @@ func (d *Dashboard) state() state {
 	s := state{
 		Instance: in, Mode: in.Status.Mode, Findings: judge(&in, &recent), Panels: plots(in.Tier, samples),
 		Backends: []backend{}, Peers: []peer{}, Times: make([]float64, len(samples)),
+		Interval: interval.Seconds(), Judged: judged.Seconds(),
 	}
 	for i := range samples {
 		s.Times[i] = float64(samples[i].At.UnixMilli()) / 1000

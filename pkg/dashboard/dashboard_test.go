@@ -42,7 +42,7 @@ func TestEachFaultGivesOneFinding(t *testing.T) {
 		"kafka is down": {func(in *Instance, _ *scrape.Signals) {
 			in.Status = ladder.Status{Mode: ladder.ReadOnly, Backends: []ladder.BackendStatus{{Name: "kafka"}}}
 		}, true, doctor},
-		"The spool is full":                       {func(in *Instance, _ *scrape.Signals) { in.Status.Full = true }, true, "likectl spool status --data data"},
+		"The spool is full":                       {func(in *Instance, _ *scrape.Signals) { in.Status.Full, in.Status.Spooled = true, 9 }, true, "likectl spool status --data data"},
 		"Writes wait in the spool: 3":             {func(in *Instance, _ *scrape.Signals) { in.Status.Spooled = 3 }, false, "likectl spool status --data data"},
 		"0.2 % of requests fail":                  {func(_ *Instance, s *scrape.Signals) { s.Errors = 2 }, true, doctor},
 		"Counts are 11 s behind the log":          {func(_ *Instance, s *scrape.Signals) { s.LagSeconds = 11 }, true, doctor},
@@ -72,6 +72,18 @@ func TestEachFaultGivesOneFinding(t *testing.T) {
 		require.Equal(t, finding{c.urgent, what, found[0].Means, c.run, found[0].Panel}, found[0])
 		require.Contains(t, append(titles(), ""), found[0].Panel)
 	}
+}
+
+func TestAnOutageIsReportedOnce(t *testing.T) {
+	in, s := healthy()
+	in.Status = ladder.Status{Mode: ladder.ReadOnly, Backends: []ladder.BackendStatus{
+		{Name: "postgres", Means: "requests get 503"}, {Name: "writes", Means: "reads work"},
+	}}
+	s.Errors = s.Writes
+	require.Equal(t, []finding{{true, "postgres is down", "requests get 503. 50 % of requests fail", "likectl doctor -c file", "Error rate"}}, judge(&in, &s))
+
+	in.Status.Backends[0].Up, s.Errors = true, 0
+	require.Equal(t, []finding{{true, "The database refuses writes", "reads work", "likectl doctor -c file", ""}}, judge(&in, &s))
 }
 
 func TestUrgentFindingsComeFirstAndFewRequestsAreNotJudged(t *testing.T) {

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -26,19 +27,25 @@ const enough = 100
 func judge(in *Instance, s *scrape.Signals) []finding {
 	online := fmt.Sprintf("--admin %s --data %s", in.Admin, in.Data)
 	doctor, top := "likectl doctor "+in.Store, "likectl top "+online
-	found := []finding{}
+	found := outages(&in.Status, doctor)
 	add := func(wrong bool, f finding) {
 		if wrong {
 			found = append(found, f)
 		}
 	}
-	status := &in.Status
-	for _, b := range status.Backends {
-		add(!b.Up, finding{status.Mode != ladder.Full, b.Name + " is down", b.Means, doctor, ""})
+	// During an outage, its symptoms are part of its finding.
+	outage := len(found) > 0 && found[0].Urgent
+	symptom := func(wrong bool, f finding) {
+		add(wrong && !outage, f)
+		if wrong && outage {
+			found[0].Means += ". " + f.What
+			found[0].Panel = cmp.Or(found[0].Panel, f.Panel)
+		}
 	}
+	status := &in.Status
 	spool := "likectl spool status --data " + in.Data
 	add(status.Full, finding{true, "The spool is full", "Writes that need it get 503. Free disk space, or bring the backend back.", spool, "Spooled writes"})
-	add(status.Spooled > 0, finding{
+	add(status.Spooled > 0 && !status.Full, finding{
 		false, fmt.Sprintf("Writes wait in the spool: %d", status.Spooled),
 		"They are on this instance's disk only, and not counted yet. Keep its data folder.", spool, "Spooled writes",
 	})
@@ -55,22 +62,22 @@ func judge(in *Instance, s *scrape.Signals) []finding {
 	if p := errorPercent(s); p != nil { // on a quiet server too, where every request may fail
 		failed = *p
 	}
-	add(failed > maxErrorPercent, finding{
+	symptom(failed > maxErrorPercent, finding{
 		true, fmt.Sprintf("%.3g %% of requests fail", failed), "Clients can retry safely. The log has the cause of each failure.", doctor, "Error rate",
 	})
-	add(lag(s) > maxLag, finding{
+	symptom(lag(s) > maxLag, finding{
 		true, fmt.Sprintf("Counts are %.0f s behind the log", lag(s)),
 		"No like is lost. Check that an aggregator runs and reaches its database, or add aggregators.", doctor, "Kafka lag",
 	})
 	write, read := sampled(s.WriteLatency.P99, s.Writes), sampled(s.ReadLatency.P99, s.Reads)
-	add(write > maxWriteP99, finding{
+	symptom(write > maxWriteP99, finding{
 		false, fmt.Sprintf("Writes are slow: P99 is %.0f ms", write), "No data is at risk. If commits are slow too, check the database and its disk.", top, "Write latency",
 	})
-	add(read > maxReadP99, finding{
+	symptom(read > maxReadP99, finding{
 		false, fmt.Sprintf("Reads are slow: P99 is %.0f ms", read), "No data is at risk. The instance or a backend is overloaded.", top, "Read latency",
 	})
 	missed := sampled(percent(s.CacheReads-s.CacheHits, s.CacheReads), s.CacheReads)
-	add(missed > 100-minHitPercent && !redisDown(s), finding{
+	symptom(missed > 100-minHitPercent && !redisDown(s), finding{
 		false, fmt.Sprintf("Only %.0f %% of counts come from the cache", 100-missed),
 		"The database serves the rest. Redis has restarted or is too small.", doctor, "Cache hit rate",
 	})
@@ -103,6 +110,24 @@ func judge(in *Instance, s *scrape.Signals) []finding {
 		false, "The migration is paused or retrying", "Requests are served as before.", "likectl migrate status " + online, "",
 	})
 	slices.SortStableFunc(found, func(a, b finding) int { return a.rank() - b.rank() })
+	return found
+}
+
+// outages returns a finding for each backend that is down.
+func outages(status *ladder.Status, doctor string) []finding {
+	databaseDown := slices.ContainsFunc(status.Backends, func(b ladder.BackendStatus) bool {
+		return !b.Up && (b.Name == "postgres" || b.Name == "sqlite")
+	})
+	found := []finding{}
+	for _, b := range status.Backends {
+		switch {
+		case b.Up:
+		case b.Name != "writes":
+			found = append(found, finding{status.Mode != ladder.Full, b.Name + " is down", b.Means, doctor, ""})
+		case !databaseDown: // "writes" is a probe of the database, so it fails with it
+			found = append(found, finding{true, "The database refuses writes", b.Means, doctor, ""})
+		}
+	}
 	return found
 }
 

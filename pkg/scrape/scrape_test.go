@@ -64,14 +64,14 @@ func TestViewBetweenTwoReadings(t *testing.T) {
 	now.at = old.at.Add(2 * time.Second)
 
 	v := Between(old, now)
-	require.InDelta(t, 40, v.Likes, 0.001)
+	require.InDelta(t, 30, v.Likes, 0.001, "failed likes are not counted")
 	require.InDelta(t, 50, v.Replays, 0.001)
 	require.InDelta(t, 50, v.Writes, 0.001)
 	require.InDelta(t, 1, v.Reads, 0.001)
 	require.InDelta(t, 0.5, v.Errors, 0.001)
 	require.InDelta(t, 0.5, v.Refused, 0.001)
-	require.InDelta(t, 1.5, v.Commits, 0.001)
-	require.InDelta(t, 60, *v.Batch, 0.001)
+	require.InDelta(t, 1, v.Commits, 0.001)
+	require.InDelta(t, 80, *v.Batch, 0.001)
 	require.InDelta(t, 0.5, v.FailedCommits, 0.001)
 	require.InDelta(t, 7, v.Queued, 0.001)
 	// Half of the 98 writes between 1 and 2 ms are below 1.5; the 99th of 100 is
@@ -157,7 +157,7 @@ func TestAServerThatWasStartedAnewHasNoNegativeRates(t *testing.T) {
 	now.at = old.at.Add(time.Second)
 	v := Between(old, now)
 	require.InDelta(t, 1, v.Writes, 0.001)
-	require.InDelta(t, 10, v.Likes, 0.001)
+	require.InDelta(t, 0, v.Likes, 0.001)
 	require.InDelta(t, 1, v.FailedCommits, 0.001)
 }
 

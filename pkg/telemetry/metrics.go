@@ -86,11 +86,14 @@ func (m *Metrics) Request(route string, status int, took time.Duration) {
 }
 
 // Flushed records a transaction of n mutations: issued operations, replays, or
-// adds to tallies.
+// adds to tallies. A failed transaction counts only as a failure.
 func (m *Metrics) Flushed(kind string, n int, took time.Duration, err error) {
+	if err != nil {
+		m.fail(kind, err)
+		return
+	}
 	m.flushes.WithLabelValues(kind).Observe(took.Seconds())
 	m.batches.WithLabelValues(kind).Observe(float64(n))
-	m.fail(kind, err)
 }
 
 // Forgot records a step that forgot n events of tallies.

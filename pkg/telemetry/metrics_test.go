@@ -40,7 +40,7 @@ func TestScrapeShowsWhatHappened(t *testing.T) {
 	for _, line := range []string{
 		`likectl_http_request_duration_seconds_bucket{route="POST /v1/like",status="200",le="0.05"} 1`,
 		`likectl_http_request_duration_seconds_bucket{route="POST /v1/like",status="200",le="0.03"} 0`,
-		`likectl_commit_operations_bucket{kind="write",le="64"} 2`,
+		`likectl_commit_operations_bucket{kind="write",le="64"} 1`,
 		`likectl_commit_failures_total{kind="write",reason="uncertain"} 1`,
 		`likectl_commit_failures_total{kind="replay",reason="unavailable"} 0`,
 		`likectl_commit_failures_total{kind="forget",reason="unavailable"} 1`,

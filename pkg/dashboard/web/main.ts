@@ -50,10 +50,17 @@ function showRegions({ region, peers }: State): void {
   fill(byId("regions"), el("h3", "Regions"), table(["Region", "Lag", "Diverged"], rows));
 }
 
+function showWindows({ times: [first], interval_s, judged_s }: State): void {
+  const since = clock(first ? new Date(1000 * (first - interval_s)) : new Date());
+  const windows = [`Banner: last ${judged_s} s`, `Figures: last ${interval_s} s`, `Plots and totals: since ${since}`];
+  byId("windows").textContent = windows.join(" · ");
+}
+
 function show(state: State): void {
   const about = [`Tier ${state.tier}: ${state.architecture}`, state.host, state.roles.join(", "), state.version];
   byId("instance").textContent = about.join("  ·  ");
   showVerdict(state.findings);
+  showWindows(state);
   showBackends(state);
   showMigration(state);
   showRegions(state);

@@ -26,7 +26,6 @@ export class Plot {
   private readonly figure = el("p.figure");
   private readonly note = el("span");
   private readonly chart: uPlot;
-  private tier = 0;
 
   constructor(
     parent: HTMLElement,
@@ -42,23 +41,21 @@ export class Plot {
 
   update(panel: Panel, state: State): void {
     this.panel = panel;
-    this.tier = state.tier;
     const finding = state.findings.find((f) => f.panel === panel.title);
     this.card.dataset.level = finding ? (finding.urgent ? "urgent" : "warning") : "";
-    this.card.classList.toggle("unused", state.tier < panel.from_tier);
+    this.card.hidden = state.tier < panel.from_tier; // a migration changes the tier of an open page
     this.chart.setData([state.times, ...panel.series.map((s) => s.values)]);
     this.describe();
   }
 
   private describe(): void {
-    const { series, unit, limit, total, from_tier } = this.panel;
+    const { series, unit, limit, total } = this.panel;
     const pointed = this.chart.cursor.idx;
     const figures = series.map(({ label, values }, i) =>
       el(`span.line${i}`, el("b", format(values.at(pointed ?? -1))), ` ${unit} ${label}`),
     );
     fill(this.figure, ...figures);
-    if (this.tier < from_tier) this.note.textContent = `from tier ${from_tier}`;
-    else if (pointed != null) this.note.textContent = clock(new Date(1000 * (this.chart.data[0][pointed] ?? 0)));
+    if (pointed != null) this.note.textContent = clock(new Date(1000 * (this.chart.data[0][pointed] ?? 0)));
     else if (total != null) this.note.textContent = `total ${format(total)}`;
     else this.note.textContent = limit ? `alert at ${format(limit)} ${unit}` : "";
   }

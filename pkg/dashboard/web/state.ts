@@ -12,6 +12,8 @@ export interface State {
   backends: { name: string; up: boolean; since: string }[];
   peers: { name: string; lag: number | null; diverged: number | null }[];
   findings: Finding[];
+  interval_s: number;
+  judged_s: number;
   times: number[];
   panels: Panel[];
 }
