@@ -42,6 +42,9 @@ const (
 type Text struct {
 	Users bool `json:"users"`
 	Items bool `json:"items"`
+	// NFC and LowercaseUUIDs make several spellings one id; see [Text.Normalize].
+	NFC            bool `json:"nfc,omitzero"`
+	LowercaseUUIDs bool `json:"lowercase_uuids,omitzero"`
 }
 
 // Of reports whether the ids of a kind are text.
@@ -125,7 +128,7 @@ func (c Codec) Parse(ctx context.Context, kind Kind, mode Mode, texts ...string)
 	}
 	for i, key := range keys {
 		if key == 0 {
-			keys[i] = Handle(texts[i])
+			keys[i] = Handle(c.Normalize(texts[i]))
 		}
 	}
 	return keys, nil
@@ -138,13 +141,23 @@ type knownKey struct{}
 
 // WithKnown returns a context in which [Format] finds these ids.
 func WithKnown(ctx context.Context, known *Known) context.Context {
-	return context.WithValue(ctx, knownKey{}, known)
+	return Text{}.WithKnown(ctx, known)
 }
 
-// Format returns an id as the request has spelled it.
+type knownIDs struct {
+	*Known
+	text Text
+}
+
+// WithKnown returns a context in which [Format] finds these ids, and normalizes them.
+func (t Text) WithKnown(ctx context.Context, known *Known) context.Context {
+	return context.WithValue(ctx, knownKey{}, knownIDs{known, t})
+}
+
+// Format returns an id of the request as text.
 func Format(ctx context.Context, kind Kind, id int64) string {
-	if known, ok := ctx.Value(knownKey{}).(*Known); ok && known[kind][id] != "" {
-		return known[kind][id]
+	if k, ok := ctx.Value(knownKey{}).(knownIDs); ok && k.Known[kind][id] != "" {
+		return k.text.Normalize(k.Known[kind][id])
 	}
 	return strconv.FormatInt(id, 10)
 }

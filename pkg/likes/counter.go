@@ -74,8 +74,11 @@ func declaredNames() map[Counter]string {
 }
 
 // DeclareCounter adds a configured counter to those of this process, so that erasures, audits and
-// exports cover it. It replaces an earlier counter with that number or name.
+// exports cover it. It replaces an earlier counter with that number or name, and ignores a built-in one.
 func DeclareCounter(c Counter, name string) {
+	if c >= Likes && c <= Saves {
+		return
+	}
 	declared.Lock()
 	defer declared.Unlock()
 	names := map[Counter]string{c: name}
@@ -114,14 +117,22 @@ func (c Counter) String() string {
 	}
 }
 
+// FoldCounterName returns the form in which names of configured counters are compared: in lower
+// case, without the variation selector that some keyboards add to an emoji, and with the plus of
+// "+1" that a query string turns into a space.
+func FoldCounterName(name string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(strings.ToLower(name), "\ufe0f", ""), " ", "+")
+}
+
 func counterNamed(name string) Counter {
 	for c := Likes; c <= Saves; c++ {
 		if c.String() == name {
 			return c
 		}
 	}
+	name = FoldCounterName(name)
 	for c, known := range declaredNames() {
-		if known == name {
+		if FoldCounterName(known) == name {
 			return c
 		}
 	}
