@@ -38,7 +38,9 @@ func (a *API) latestLikers(ctx context.Context, l *listing, item likes.Item) pag
 			if _, _, err := a.cfg.Service.Likers(ctx, l.counter, item, "", 1); err != nil {
 				return nil, err
 			}
-			return a.cfg.ByTime.LatestLikers(ctx, l.counter, item, after, limit)
+			return pages.UndatedLast(after, limit, func(after likes.Member, limit int) ([]likes.Member, error) {
+				return a.cfg.ByTime.LatestLikers(ctx, l.counter, item, after, limit)
+			})
 		}
 		scanned := 0
 		return pages.ScanLatest(after, limit, func(from likes.Cursor) ([]likes.Member, likes.Cursor, error) {

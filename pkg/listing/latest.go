@@ -24,7 +24,7 @@ func Newest(a, b likes.Member) int {
 }
 
 // ScanLatest reads all pages of a listing, and returns the first limit members that follow one in
-// the order of [Newest].
+// the order of [UndatedLast].
 func ScanLatest(after likes.Member, limit int, page func(likes.Cursor) ([]likes.Member, likes.Cursor, error)) (best []likes.Member, err error) {
 	for cur, more := likes.Cursor(""), true; more; more = cur != "" {
 		var members []likes.Member
@@ -32,11 +32,11 @@ func ScanLatest(after likes.Member, limit int, page func(likes.Cursor) ([]likes.
 			return nil, err
 		}
 		for _, m := range members {
-			if Newest(after, m) < 0 {
+			if newestThenUndated(after, m) < 0 {
 				best = append(best, m)
 			}
 		}
-		slices.SortFunc(best, Newest)
+		slices.SortFunc(best, newestThenUndated)
 		best = best[:min(len(best), limit)]
 	}
 	return best, nil

@@ -1,0 +1,49 @@
+package listing
+
+import (
+	"slices"
+	"time"
+
+	"likectl/pkg/likes"
+)
+
+// newestThenUndated is [Newest] with the members that have no time at the end.
+func newestThenUndated(a, b likes.Member) int {
+	switch {
+	case a.Dated() == b.Dated():
+		return Newest(a, b)
+	case a.Dated():
+		return -1
+	default:
+		return 1
+	}
+}
+
+// UndatedLast reads a page from an index in the order of [Newest], but with the members that have
+// no time at the end. The index has them in the first second of 2020, between the dated ones.
+func UndatedLast(after likes.Member, limit int, read func(after likes.Member, limit int) ([]likes.Member, error)) (page []likes.Member, err error) {
+	endOfUndated := likes.Member{LikedAt: likes.Undated()}
+	startOfUndated := likes.Member{LikedAt: likes.Undated().Truncate(time.Second).Add(time.Second)}
+	// take appends one run of dated or undated members, and reports whether the other kind follows.
+	take := func(after likes.Member, dated bool) bool {
+		var run []likes.Member
+		if err == nil && len(page) < limit {
+			run, err = read(after, limit-len(page))
+		}
+		end := slices.IndexFunc(run, func(m likes.Member) bool { return m.Dated() != dated })
+		if end >= 0 {
+			run = run[:end]
+		}
+		page = append(page, run...)
+		return end >= 0
+	}
+	switch reachedOthers := take(after, after.Dated()); {
+	case !after.Dated():
+	case reachedOthers:
+		take(endOfUndated, true)
+		take(startOfUndated, false)
+	case after.LikedAt.Before(endOfUndated.LikedAt):
+		take(startOfUndated, false)
+	}
+	return page, err
+}
