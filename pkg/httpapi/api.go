@@ -23,6 +23,7 @@ import (
 	pages "likectl/pkg/listing"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
 	"likectl/pkg/version"
 	"likectl/pkg/visibility"
 )
@@ -230,6 +231,9 @@ func (a *API) catalogRoutes() []route {
 		{"DELETE", "/v1/blocks", service, bodyOrQuery, a.block(false)},
 		{"PUT", "/v1/follows", service, jsonBody, a.follow(true)},
 		{"DELETE", "/v1/follows", service, bodyOrQuery, a.follow(false)},
+		{"POST", "/v1/items:batch", service, jsonBody, a.catalogBatch(bulk.Items)},
+		{"POST", "/v1/blocks:batch", service, jsonBody, a.catalogBatch(bulk.Blocks)},
+		{"POST", "/v1/follows:batch", service, jsonBody, a.catalogBatch(bulk.Follows)},
 		{"GET", "/v1/users/{id}/totals", service, noBody, a.userTotals},
 	}
 }
@@ -360,7 +364,7 @@ func (a *API) run(ctx context.Context, c *call, rt *route) error {
 	ctx, cancel := timed(ctx, a.cfg.Limits.RequestTimeout)
 	defer cancel()
 	if c.names.text.Any() {
-		ctx = ids.WithKnown(ctx, &c.names.known)
+		ctx = c.names.text.WithKnown(ctx, &c.names.known)
 	}
 	return rt.serve(ctx, c)
 }

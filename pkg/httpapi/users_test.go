@@ -97,6 +97,9 @@ func TestLog_NamesUsersByTheirHashOnly(t *testing.T) {
 			{"DELETE /v1/blocks", "", `{"blocker_id":"1","blocked_id":"2"`, ""},
 			{"PUT /v1/follows", "", `{"follower_id":"1","followee_id":"2"`, ""},
 			{"DELETE /v1/follows", "", `{"follower_id":"1","followee_id":"2"`, ""},
+			{"POST /v1/items:batch", "", `{"ops":[{"item_id":"2","item_type":"post","owner_id":"7"}]`, ""},
+			{"POST /v1/blocks:batch", "", `{"ops":[{"blocker_id":"7","blocked_id":"8"}]`, ""},
+			{"POST /v1/follows:batch", "", `{"ops":[{"follower_id":"9","followee_id":"7"}]`, ""},
 			{"GET /v1/users/{id}/totals", "", "", ""},
 			{"POST /v1/likes:batch", "", `{"ops":[{` + item + `,"action":"like"` + named + `}]`, ""},
 		} {

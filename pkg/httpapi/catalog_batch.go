@@ -1,0 +1,69 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/bulk"
+)
+
+// catalogBatch reads the body of a batch route.
+func (d *decoder) catalogBatch(table bulk.Table) (bulk.Batch, error) {
+	b := bulk.Batch{Table: table}
+	err := d.members(fOps, fOps, func(fields) error {
+		return d.each(likes.MaxApply, func() error {
+			r, err := d.catalogRow(table)
+			b.Rows = append(b.Rows, r)
+			return err
+		})
+	})
+	return b, err
+}
+
+// catalogBatch returns the handler of a batch route, which needs a catalog that is a [bulk.Writer].
+func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error {
+	w, ok := a.cfg.Catalog.(bulk.Writer)
+	if !ok {
+		return refuse(errRoute).serve
+	}
+	return func(ctx context.Context, c *call) error {
+		d := c.decoder()
+		b, err := d.catalogBatch(table)
+		if err != nil {
+			return err
+		}
+		// Additions first: a removal creates no key, but must find one that the same batch creates.
+		for _, mode := range []ids.Mode{ids.Create, ids.Fresh} {
+			if err := c.resolveRows(ctx, mode, b.Rows); err != nil {
+				return err
+			}
+		}
+		defer b.Invalidate(a.cfg.Guard)
+		result, err := w.WriteCatalog(ctx, b)
+		if err != nil {
+			return err
+		}
+		body, err := json.Marshal(result)
+		c.out = append(c.out, body...)
+		return err
+	}
+}
+
+// resolveRows replaces the handles of the additions if mode is Create, and else of the removals.
+func (c *call) resolveRows(ctx context.Context, mode ids.Mode, rows []bulk.Row) error {
+	var chosen []*bulk.Row
+	var users []likes.UserID
+	var items []likes.Item
+	for i, r := range rows {
+		if r.Remove != (mode == ids.Create) {
+			chosen, users, items = append(chosen, &rows[i]), append(users, r.User, r.Target), append(items, r.Item)
+		}
+	}
+	err := c.resolve(ctx, mode, users, items)
+	for i, r := range chosen {
+		r.User, r.Target, r.Item = users[2*i], users[2*i+1], items[i]
+	}
+	return err
+}
