@@ -49,7 +49,7 @@ func (e *EmbeddedRegions) open(ctx context.Context, cfg config.Config) error {
 		in, log := cfg.In(r), e.log.With("region", r.Name)
 		if i > 0 {
 			in.Listen, in.AdminListen, in.StopDelay = portAfter(cfg.Listen, i), portAfter(cfg.AdminListen, i), 0
-			if err := joinEmbedded(ctx, in, e.servers[0], log); err != nil {
+			if err := joinEmbedded(ctx, in, e.servers[0].tier(), log); err != nil {
 				return err
 			}
 		}
@@ -63,19 +63,55 @@ func (e *EmbeddedRegions) open(ctx context.Context, cfg config.Config) error {
 		}
 		e.servers, cfg.Kafka.Topic = append(e.servers, s), s.tier().cfg.Kafka.Topic // a migration may have changed it
 	}
-	for _, s := range e.servers {
+	return linkRegions(ctx, &e.mirrors, e.tiers())
+}
+
+func (e *EmbeddedRegions) tiers() []*Tier {
+	all := make([]*Tier, len(e.servers))
+	for i, s := range e.servers {
+		all[i] = s.tier()
+	}
+	return all
+}
+
+// linkRegions gives the regions of one process each other's stores, and starts their mirrors.
+func linkRegions(ctx context.Context, mirrors *lifecycle.Stack, all []*Tier) error {
+	stages := make([]func(context.Context) error, 0, 2*len(all))
+	for _, t := range all {
 		var logs, probes []store.Log
-		for _, other := range e.servers {
-			if t := other.tier(); other != s {
-				p := s.tier().peers[len(logs)]
-				p.stores.Store(t.stores.Region(t.cfg))
+		for _, other := range all {
+			if other != t {
+				p := t.peers[len(logs)]
+				p.stores.Store(other.stores.Region(other.cfg))
 				close(p.linked)
-				logs, probes = append(logs, t.stores.Log), append(probes, t.probes)
+				logs, probes = append(logs, other.stores.Log), append(probes, other.probes)
 			}
 		}
-		if err := e.mirror(ctx, s, logs, probes); err != nil {
+		events, err := t.mirror(ctx, mirrors, logs, probes)
+		if err != nil {
 			return err
 		}
+		stages = append(stages, t.awaitSpool, func(ctx context.Context) error { return t.awaitMirror(ctx, events) })
+	}
+	for _, t := range all {
+		t.embeddedRegions.Store(&stages)
+	}
+	return nil
+}
+
+// awaitMirror returns when the other regions' logs have every record that this one's has now.
+func (t *Tier) awaitMirror(ctx context.Context, f *mirror.Forwarder) error {
+	ends, err := t.stores.Log.Bounds(ctx)
+	if err == nil {
+		err = t.await(ctx, true, func() (left int64, _ error) {
+			for p, next := range f.Offsets() {
+				left += max(0, ends[p].End-max(ends[p].First, next))
+			}
+			return left, nil
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("operations that region %s acknowledged are not mirrored yet: %w", t.cfg.Region, err)
 	}
 	return nil
 }
@@ -95,10 +131,10 @@ func anyPort(address string) string {
 }
 
 // joinEmbedded gives a region the home region's secret and, the first time, its data.
-func joinEmbedded(ctx context.Context, cfg config.Config, home *Server, log *slog.Logger) error {
+func joinEmbedded(ctx context.Context, cfg config.Config, home *Tier, log *slog.Logger) error {
 	secret, err := datadir.Secret(cfg.Data)
-	if err == nil && !bytes.Equal(secret, home.tier().Secret) {
-		err = os.WriteFile(datadir.SecretIn(cfg.Data), home.tier().Secret, 0o600)
+	if err == nil && !bytes.Equal(secret, home.Secret) {
+		err = os.WriteFile(datadir.SecretIn(cfg.Data), home.Secret, 0o600)
 	}
 	if err != nil {
 		return err
@@ -110,7 +146,7 @@ func joinEmbedded(ctx context.Context, cfg config.Config, home *Server, log *slo
 	member, err := tier5.Member(ctx, r.Databases[0])
 	if err == nil && member == "" {
 		if err = r.t.openLog(ctx, cfg); err == nil {
-			_, err = regionsync.Join(ctx, r.t.stores.Region(cfg), home.tier().stores.Region(home.tier().cfg), func(int) {})
+			_, err = regionsync.Join(ctx, r.t.stores.Region(cfg), home.stores.Region(home.cfg), func(int) {})
 		}
 	}
 	return errors.Join(asUsage(err), r.Close(context.WithoutCancel(ctx)))
@@ -120,19 +156,18 @@ func joinEmbedded(ctx context.Context, cfg config.Config, home *Server, log *slo
 const mirrorNote = "mirror"
 
 // mirror copies a region's topics to those of the others.
-func (e *EmbeddedRegions) mirror(ctx context.Context, from *Server, logs, probes []store.Log) error {
-	t := from.tier()
+func (t *Tier) mirror(ctx context.Context, mirrors *lifecycle.Stack, logs, probes []store.Log) (*mirror.Forwarder, error) {
 	notes := t.tables()[0]
 	saved, err := notes.Note(ctx, mirrorNote)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var offsets [2][]int64
 	_ = json.Unmarshal([]byte(saved), &offsets) // without them it starts over, which changes no count
-	events, beats := mirror.NewForwarder(from.cfg.Region, t.stores.Log, offsets[0], logs...), mirror.NewForwarder(from.cfg.Region, t.probes, offsets[1], probes...)
-	e.mirrors.Go(ctx, "mirror of likes", events.Run)
-	e.mirrors.Go(ctx, "mirror of heartbeats", beats.Run)
-	e.mirrors.Go(ctx, "offsets of the mirror", func(ctx context.Context) {
+	events, beats := mirror.NewForwarder(t.cfg.Region, t.stores.Log, offsets[0], logs...), mirror.NewForwarder(t.cfg.Region, t.probes, offsets[1], probes...)
+	mirrors.Go(ctx, "mirror of likes", events.Run)
+	mirrors.Go(ctx, "mirror of heartbeats", beats.Run)
+	mirrors.Go(ctx, "offsets of the mirror", func(ctx context.Context) {
 		// Saving what was copied a round earlier leaves the targets time to write it to disk.
 		for text := saved; retry.Sleep(ctx, 5*time.Second) == nil; {
 			_ = notes.SetNote(ctx, mirrorNote, text) // older offsets do as well
@@ -140,7 +175,7 @@ func (e *EmbeddedRegions) mirror(ctx context.Context, from *Server, logs, probes
 			text = string(now)
 		}
 	})
-	return nil
+	return events, nil
 }
 
 // Serve is [Server.Serve] for all regions.
@@ -148,17 +183,16 @@ func (e *EmbeddedRegions) Serve(ctx context.Context) error {
 	ctx, fail := context.WithCancel(ctx)
 	defer fail()
 	stops, ended := make([]context.CancelFunc, len(e.servers)), make([]chan error, len(e.servers))
-	tiers := make([]*Tier, len(e.servers))
 	for i, s := range e.servers {
 		own, stop := context.WithCancel(context.WithoutCancel(ctx))
-		stops[i], ended[i], tiers[i] = stop, make(chan error, 1), s.tier()
+		stops[i], ended[i] = stop, make(chan error, 1)
 		go func() { ended[i] <- s.Serve(own); fail() }()
 	}
 	<-ctx.Done()
 	// First whatever uses another region's stores: the mirror, the workers, the home region.
 	last := context.WithoutCancel(ctx)
 	err := e.mirrors.Close(last, e.log)
-	for _, t := range tiers {
+	for _, t := range e.tiers() {
 		if t.stopRegionWorkers != nil {
 			t.stopRegionWorkers()
 		}

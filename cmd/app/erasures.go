@@ -62,7 +62,7 @@ func OpenErasures(ctx context.Context, cfg config.Config, admin string) (*Erasur
 	}
 	registry, err := erasuresOf(ctx, tier, cfg)
 	if err == nil {
-		err = tier.checkIDs(ctx, cfg)
+		err = tier.checkIDs(ctx, false)
 	}
 	if err != nil {
 		return nil, errors.Join(err, tier.Close(context.WithoutCancel(ctx)))
@@ -136,4 +136,29 @@ func (s *stack) resumeErasures(ctx context.Context, erasures erase.Store) {
 			return fmt.Errorf("a step of an erasure is in progress: %w", ctx.Err())
 		}
 	})
+}
+
+// checkedErasures refuses to begin an erasure or a merge that this process could not complete.
+type checkedErasures struct {
+	erase.Store
+	t         *Tier
+	migrating bool
+}
+
+var errMergeInMigration = refusef("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
+
+// BeginErase implements [erase.Store].
+func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
+	err := e.t.checkRegions(ctx, false) // one may have joined since this server started
+	switch {
+	case err != nil || into == 0:
+	case e.migrating:
+		err = errMergeInMigration
+	case !e.t.cfg.Needs().Log: // with a log, the merge is announced first and then waits for it
+		err = e.t.Barrier(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return e.Store.BeginErase(ctx, users, into)
 }

@@ -9,7 +9,6 @@ import (
 
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
-	"likectl/tiers"
 )
 
 // OpenExisting opens the tier of a command that works on what is there: a
@@ -19,7 +18,7 @@ func OpenExisting(ctx context.Context, cfg config.Config) (*Tier, error) {
 	if err := RequireStore(cfg); err != nil {
 		return nil, err
 	}
-	return openTier(ctx, cfg, tiers.Options{Log: Quiet()}, false)
+	return openSettled(ctx, cfg, false)
 }
 
 // OpenForImport opens the tier of a command that adds likes. With create, an
@@ -30,7 +29,19 @@ func OpenForImport(ctx context.Context, cfg config.Config, create bool) (*Tier, 
 			return nil, err
 		}
 	}
-	return openTier(ctx, cfg, tiers.Options{Log: Quiet()}, true)
+	t, err := openSettled(ctx, cfg, true)
+	if err != nil {
+		return nil, err
+	}
+	err = t.editProfile(ctx, func(p *profile) {
+		if p.IDs = cfg.IDs.Text(); p.Tier == 0 { // once a server has run, its counters stand
+			p.Counters = t.cfg.Counters
+		}
+	})
+	if err != nil {
+		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+	}
+	return t, nil
 }
 
 // RequireStore returns an error that says how to name a store if the one that

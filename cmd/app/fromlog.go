@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/fromlog"
 	"likectl/pkg/likes"
+	"likectl/tiers"
 )
 
 // LogTier is what a command works on that compares databases with the log.
@@ -25,7 +26,10 @@ func OpenWithLog(ctx context.Context, cfg config.Config) (t *LogTier, err error)
 		return nil, cli.Usagef("tier %d has no log: each like is in its database when it is acknowledged; pass the configuration of a tier 3 service, as in "+
 			"-c configs/tier3.yaml", cfg.Tier)
 	}
-	opened, err := OpenExisting(ctx, cfg)
+	if err := RequireStore(cfg); err != nil {
+		return nil, err
+	}
+	opened, err := openTier(ctx, cfg, tiers.Options{Log: Quiet()}, false) // with its backlog unapplied
 	if err != nil {
 		return nil, err
 	}

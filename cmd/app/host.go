@@ -84,6 +84,8 @@ func (h *host) Follow(ctx context.Context, r migrate.Record) error {
 	}
 	if r.BothOpen() {
 		_, err = h.open(ctx, &r, sides[1])
+	} else if serving.tier.placed && h.s.tokens != nil { // a command may lack the servers' ids and counters
+		err = serving.tier.recordProfile(ctx)
 	}
 	return err
 }

@@ -3,14 +3,18 @@ package app
 import (
 	"cmp"
 	"context"
+	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
+	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -67,26 +71,27 @@ func (t *Tier) openIDs(cfg config.Config) error {
 }
 
 // IDs returns the ids of the store, for a command that reads or writes some.
-func (t *Tier) IDs(ctx context.Context) (ids.Codec, error) { return t.ids, t.checkIDs(ctx, t.cfg) }
+func (t *Tier) IDs(ctx context.Context) (ids.Codec, error) { return t.ids, t.checkIDs(ctx, false) }
 
-// checkIDs refuses a configuration whose kinds of ids are not those of the data. A store has text
-// ids exactly if its dictionary has some.
-func (t *Tier) checkIDs(ctx context.Context, cfg config.Config) error {
+// checkIDs refuses a configuration whose kinds of ids are not those of the store. They can change
+// only while no data has such an id, and back to integers only by a starting server.
+func (t *Tier) checkIDs(ctx context.Context, starting bool) error {
+	p, err := readProfile(ctx, t.tables()[0])
+	if err != nil {
+		return err
+	}
 	for _, kind := range []ids.Kind{ids.Users, ids.Items} {
-		text, used := cfg.IDs.Text().Of(kind), false
-		// Data first: an id is stored before what refers to it. A copy may get them in any order.
-		if text && !awayFromHome(cfg) && !t.placed {
-			var err error
+		text, used := t.cfg.IDs.Text().Of(kind), false
+		// Data first: a name is stored before the rows that use it. A copy may get them in any order.
+		if text && !p.IDs.Of(kind) && !awayFromHome(t.cfg) && !t.placed {
 			if used, err = t.uses(ctx, kind); err != nil {
 				return err
 			}
 		}
-		first := int64(kind) * ids.FirstItem
-		rows, err := t.tables()[0].Scan(ctx, tables.TextIDs, &tables.Row{N: [9]int64{first}}, 1)
-		switch named := len(rows) > 0 && rows[0].N[0] < first+ids.FirstItem; {
+		switch named, err := hasNames(ctx, t.tables()[0], kind); {
 		case err != nil:
 			return err
-		case named && !text:
+		case !text && (named || p.IDs.Of(kind) && !starting):
 			return cli.Usagef("the store has text ids for %v, but ids.%[1]v is integer; nothing was changed; set it to text in the file given with -c, or set LIKECTL_IDS_%s=text",
 				kind, strings.ToUpper(kind.String()))
 		case used && !named:
@@ -96,19 +101,56 @@ func (t *Tier) checkIDs(ctx context.Context, cfg config.Config) error {
 	return nil
 }
 
+func hasNames(ctx context.Context, db tables.Store, kind ids.Kind) (bool, error) {
+	first := int64(kind) * ids.FirstItem
+	rows, err := db.Scan(ctx, tables.TextIDs, &tables.Row{N: [9]int64{first}}, 1)
+	return len(rows) > 0 && rows[0].N[0] < first+ids.FirstItem, err
+}
+
+// HasTextUsers reports whether a data folder's database has text ids for users. A server may be
+// running on it.
+func HasTextUsers(ctx context.Context, data string) (text bool) {
+	_ = sqlite.View(ctx, datadir.DatabaseIn(data), func(db *sqlite.Store) error { // without a database, the configuration decides
+		p, _ := readProfile(ctx, db.Tables())
+		named, err := hasNames(ctx, db.Tables(), ids.Users)
+		text = p.IDs.Users || named
+		return err
+	})
+	return text
+}
+
 // uses reports whether any data refers to an id of a kind.
 func (t *Tier) uses(ctx context.Context, kind ids.Kind) (bool, error) {
-	referring := []*tables.Table{tables.Edges, tables.Blocks, tables.Follows, tables.Erasures}
-	if kind == ids.Items {
-		referring = []*tables.Table{tables.Edges, tables.Counters, tables.Items}
-	}
+	errFound := errors.New("found")
 	for n, db := range t.tables() {
-		for _, table := range referring {
-			if rows, err := db.Scan(ctx, table, nil, 1); err != nil || len(rows) > 0 {
-				return true, err
+		for _, table := range tables.All() {
+			column := table.Index("item_id")
+			if kind == ids.Users {
+				column = slices.IndexFunc(table.Columns, tables.Column.IsUser)
+			}
+			if column < 0 {
+				continue
+			}
+			err := tables.Walk(ctx, db, table, func(rows []tables.Row) error {
+				// A finished erasure has only the hash of its user.
+				if table == tables.Erasures || slices.ContainsFunc(rows, func(r tables.Row) bool { return r.N[column] != 0 }) {
+					return errFound
+				}
+				return nil
+			})
+			if errors.Is(err, errFound) {
+				return true, nil
+			} else if err != nil {
+				return false, err
 			}
 		}
-		if keys, err := t.stores.Databases[n].CountKeys(ctx, store.Key{}, 1); err != nil || len(keys) > 0 {
+		// From tier 4 on only the counts are here. `hot promote` makes one without any like.
+		keys, err := t.stores.Databases[n].CountKeys(ctx, store.Key{}, likes.MaxRead)
+		if err != nil || len(keys) == likes.MaxRead {
+			return true, err
+		}
+		counts, err := t.stores.Region(t.cfg).Counts(ctx, keys)
+		if err != nil || slices.ContainsFunc(counts, func(c store.Counted) bool { return c.N != 0 }) {
 			return true, err
 		}
 	}

@@ -3,6 +3,9 @@ package app
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 
 	"likectl/pkg/config"
@@ -20,6 +23,8 @@ func (t *Tier) logConfig(ctx context.Context, cfg config.Config) (kafka.Config, 
 	if len(c.Addrs) > 0 {
 		return c, nil
 	}
+	t.local.logMu.Lock()
+	defer t.local.logMu.Unlock()
 	if t.local.kafka == "" {
 		broker, err := kafkastandin.Start(ctx, filepath.Join(cfg.Data, logFolder))
 		if err != nil {
@@ -95,15 +100,42 @@ func (t *Tier) findLog(ctx context.Context, cfg config.Config) (*kafka.Log, erro
 	return log, err
 }
 
-// lazyEnds returns where the log ends, for commands, most of which never need to open it.
-func (t *Tier) lazyEnds(cfg config.Config) func(context.Context) ([]store.LogBounds, error) {
-	var log *kafka.Log
-	return func(ctx context.Context) (_ []store.LogBounds, err error) {
-		if log == nil {
-			if log, err = t.findLog(ctx, cfg); err != nil {
-				return nil, err
-			}
-		}
-		return log.Bounds(ctx)
+var errNoTopic = errors.New("set kafka.topic and kafka.addrs as the servers have them")
+
+// topicEnds returns where a topic ends, however many partitions it has.
+func topicEnds(ctx context.Context, c kafka.Config) ([]store.LogBounds, error) {
+	found, err := kafka.Inspect(ctx, c)
+	if err != nil {
+		return nil, err
 	}
+	if found.Missing {
+		return nil, fmt.Errorf("there is no topic %q: %w", c.Topic, errNoTopic)
+	}
+	c.Partitions = found.Partitions
+	log, err := kafka.Open(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := log.Bounds(ctx)
+	return ends, errors.Join(err, log.Close())
+}
+
+// logEnds returns where the data folder's log ends; nil if it has none.
+func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, error) {
+	dir := filepath.Join(l.dir.Path(), logFolder)
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	l.logMu.Lock()
+	defer l.logMu.Unlock()
+	c := config.Default().Kafka.Store() // the substitute takes no login
+	if c.Addrs, c.Topic = []string{l.kafka}, topic; l.kafka == "" {
+		broker, err := kafkastandin.Start(ctx, dir)
+		if err != nil {
+			return nil, err
+		}
+		defer broker.Close()
+		c.Addrs = []string{broker.Addr()}
+	}
+	return topicEnds(ctx, c)
 }

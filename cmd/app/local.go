@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"log/slog"
+	"sync"
 
 	"likectl/migrate"
 	"likectl/pkg/config"
@@ -21,6 +22,7 @@ type local struct {
 	spool    *spool.Spool
 	// The addresses of the in-process substitutes.
 	redis, kafka string
+	logMu        sync.Mutex // guards kafka and the files of its log
 
 	users  int
 	opened lifecycle.Stack

@@ -16,7 +16,6 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
-	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 )
 
@@ -264,16 +263,10 @@ func (p planner) isCopy(ctx context.Context, db *postgres.Store) bool {
 // checkTopic demands a topic that holds nothing but what these databases have applied.
 func (p planner) checkTopic(ctx context.Context, cfg config.Config) error {
 	c := cfg.Kafka.Store()
-	found, err := kafka.Inspect(ctx, c)
-	if err != nil || found.Missing {
-		return err
-	}
-	log, err := kafka.Open(ctx, c)
-	if err != nil {
-		return err
-	}
-	ends, err := log.Bounds(ctx)
-	if err := errors.Join(err, log.Close()); err != nil {
+	ends, err := topicEnds(ctx, c)
+	if errors.Is(err, errNoTopic) {
+		return nil
+	} else if err != nil {
 		return err
 	}
 	ledgers := p.t.stores.Ledgers(c.Topic)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,8 @@ type regional struct {
 	global global.Store // nil: there is none
 	// stopRegionWorkers is nil in a process that runs none.
 	stopRegionWorkers func()
+	// embeddedRegions wait for the spools and mirrors of all regions, if those are in this process.
+	embeddedRegions atomic.Pointer[[]func(context.Context) error]
 }
 
 // Region is the stores of one region of tier 5, without a tier over them.
@@ -73,7 +76,18 @@ func JoinRegion(ctx context.Context, cfg config.Config, progress func(rows int))
 		}
 	}
 	j, err = regionsync.Join(ctx, both[1].Stores, both[0].Stores, progress)
+	if err == nil && !j.Already {
+		join := func(p *profile) { p.Tier, p.Regions = cfg.Tier, cfg.RegionNames() }
+		err = errors.Join(both[0].t.editProfile(ctx, join), both[1].t.editProfile(ctx, join))
+	}
 	return j, asUsage(err)
+}
+
+// Forget makes the home region forget one that has left.
+func (r *Region) Forget(ctx context.Context, region string) error {
+	return errors.Join(regionsync.Leave(ctx, r.Stores, region), r.t.editProfile(ctx, func(p *profile) {
+		p.Regions = slices.DeleteFunc(p.Regions, func(name string) bool { return name == region })
+	}))
 }
 
 // openProbes opens the topic of heartbeats, after openLog.

@@ -170,7 +170,7 @@ type migratingErasures struct {
 // BeginErase implements [erase.Store].
 func (e migratingErasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if r := e.h.record(); into != 0 && r.Active() {
-		return likes.Errorf(likes.ErrInvalid, "users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
+		return errMergeInMigration
 	}
 	return e.Store.BeginErase(ctx, users, into)
 }

@@ -113,6 +113,9 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	if err := s.openTokens(ctx, t, sources, adopt); err != nil {
 		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
+	if err := t.WhenAnswered(ctx, t.recordProfile); err != nil { // a read-only database still serves reads
+		log.Warn("the store's record of its tier and regions was not updated; commands go by the earlier one until the next start", "error", err)
+	}
 	t.warnUnapplied(ctx, t.cfg)
 	t.warnMoved(cfg)
 	if err := s.start(ctx, t); err != nil {

@@ -12,7 +12,6 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate"
 	"likectl/pkg/config"
-	"likectl/pkg/store"
 )
 
 // Which tier a process opens is decided by its configuration until the service has been migrated,
@@ -47,9 +46,6 @@ func (t *Tier) findSide(ctx context.Context, cfg config.Config, serve bool) (err
 		text, _ := os.ReadFile(hintIn(cfg.Data)) // without it the configuration has to do
 		t.record, _ = migrate.Parse(text)
 	}
-	if err == nil && !t.record.Exists() && !serve {
-		return t.findPlacement(ctx, cfg)
-	}
 	if err != nil || !t.record.Exists() {
 		return err
 	}
@@ -66,30 +62,6 @@ func (t *Tier) findSide(ctx context.Context, cfg config.Config, serve bool) (err
 	}
 	t.side = side
 	return nil
-}
-
-// placedError says that a data folder belongs to tier 4, and the configuration to a lower tier.
-type placedError struct{ store.Placement }
-
-func (*placedError) Error() string { return "the data folder is that of tier 4" }
-
-// config returns the configuration that opens the folder.
-func (e *placedError) config(cfg config.Config) config.Config {
-	cfg.Tier, cfg.Embedded, cfg.Cassandra.Keyspace = regionTier, true, e.Keyspace
-	cfg.Kafka.Topic, cfg.Kafka.Partitions, cfg.Kafka.Stripes = e.Topic, e.Partitions, e.Stripes
-	return cfg
-}
-
-// findPlacement lets a command open an embedded tier 4 by --data alone, as it opens tiers 1 to 3.
-func (t *Tier) findPlacement(ctx context.Context, cfg config.Config) error {
-	if cfg.Postgres.DSN != "" || cfg.Needs().Registers {
-		return nil
-	}
-	all, err := t.local.db.Placements(ctx)
-	if err == nil && len(all) > 0 {
-		return &placedError{all[0]}
-	}
-	return err
 }
 
 // names reports whether a configuration is that of a side.

@@ -49,13 +49,14 @@ type Tier struct {
 	postgres           []*postgres.Store
 
 	regional
-	ids    ids.Codec
-	stores tiers.Stores
-	opened lifecycle.Stack
-	log    *slog.Logger
-	shared *postgres.Store // the first database; nil if this process is alone
-	key    clusters.OneKey
-	kafka  kafka.Config // of the log, once it is open
+	ids     ids.Codec
+	stores  tiers.Stores
+	opened  lifecycle.Stack
+	offline lifecycle.Stack // the parts that [runOffline] has started
+	log     *slog.Logger
+	shared  *postgres.Store // the first database; nil if this process is alone
+	key     clusters.OneKey
+	kafka   kafka.Config // of the log, once it is open
 }
 
 // OpenTier opens the stores that the configuration names and the tier over them, for a command
@@ -72,7 +73,7 @@ func openTier(ctx context.Context, cfg config.Config, o tiers.Options, register 
 
 // openServing opens the configured tier, or the one that a migration has led to since.
 func openServing(ctx context.Context, own config.Config, o tiers.Options, register, forMigrate bool) (*Tier, error) {
-	const tries = 4 // the record may change meanwhile, or lead to another database with its own
+	const tries = 8 // the record may change meanwhile, or lead to another database with its own
 	for cfg, try := own, 1; ; try++ {
 		t := &Tier{log: o.Log, local: new(local), side: sideOf(cfg), forMigrate: forMigrate}
 		err := t.open(ctx, cfg, o, register)
@@ -80,8 +81,8 @@ func openServing(ctx context.Context, own config.Config, o tiers.Options, regist
 			return t, nil
 		}
 		err = errors.Join(err, t.Close(context.WithoutCancel(ctx)))
-		if placed := (*placedError)(nil); errors.As(err, &placed) {
-			cfg = placed.config(cfg)
+		if reopen := (*reopenError)(nil); errors.As(err, &reopen) && try < tries {
+			cfg = reopen.cfg
 			continue
 		}
 		moved := (*movedError)(nil)
@@ -100,6 +101,9 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 		err = t.findSide(ctx, cfg, o.Serve)
 		o.Role, o.Migrating = roleIn(&t.record), t.record.Active()
 	}
+	if err == nil && !t.placed && !o.Serve && !t.evenIfClosed {
+		err = t.followProfile(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -110,8 +114,11 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 		if err := t.refuseClosed(ctx); err != nil {
 			return err
 		}
+		if err := t.checkRegions(ctx, o.Serve); err != nil {
+			return err
+		}
 		if register {
-			if err := t.checkIDs(ctx, cfg); err != nil {
+			if err := t.checkIDs(ctx, o.Serve); err != nil {
 				return err
 			}
 		}
@@ -133,6 +140,7 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 		return asUsage(err)
 	}
 	t.opened.Push("tier", t.Tier.Close)
+	t.Erasures = checkedErasures{t.Erasures, t, !o.Serve && t.record.Active()}
 	if err := t.openIDs(cfg); err != nil {
 		return err
 	}
@@ -160,7 +168,10 @@ func (t *Tier) openDatabases(ctx context.Context, cfg config.Config, serve bool)
 func (t *Tier) openOthers(ctx context.Context, cfg config.Config, serve bool) error {
 	needs := cfg.Needs()
 	if !serve && !needs.Registers { // it works on the databases alone
-		t.stores.Ends = t.lazyEnds(cfg)
+		t.stores.Ends = func(ctx context.Context) ([]store.LogBounds, error) {
+			_, ends, err := t.logEnds(ctx)
+			return ends, err
+		}
 		return nil
 	}
 	steps := []struct {
@@ -207,7 +218,9 @@ func (t *Tier) nameBackends(cfg config.Config) {
 }
 
 // Close drains the write path and closes the stores.
-func (t *Tier) Close(ctx context.Context) error { return t.opened.Close(ctx, t.log) }
+func (t *Tier) Close(ctx context.Context) error {
+	return errors.Join(t.offline.Close(ctx, t.log), t.opened.Close(ctx, t.log))
+}
 
 func (t *Tier) openEmbedded(ctx context.Context, cfg config.Config) error {
 	if err := t.local.openFolder(ctx, cfg); err != nil {

@@ -145,7 +145,7 @@ func stream(ctx context.Context, o options, read func(io.Reader) error) error {
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		_ = w.CloseWithError(tier.Backups(o.config)(ctx, w, o.noWait))
+		_ = w.CloseWithError(tier.Backup(ctx, w, o.noWait))
 	}()
 	err = read(r)
 	_ = r.Close()

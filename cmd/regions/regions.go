@@ -176,7 +176,7 @@ likectl regions verify --repair, stop its servers, and remove it from regions ev
 		if err != nil {
 			return err
 		}
-		if err = regionsync.Leave(cmd.Context(), home.Stores, args[0]); err == nil {
+		if err = home.Forget(cmd.Context(), args[0]); err == nil {
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s records no changes for %s\n", cfg.Home(), args[0])
 		}
 		return errors.Join(err, home.Close(context.WithoutCancel(cmd.Context())))

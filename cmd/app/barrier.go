@@ -1,0 +1,108 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"likectl/migrate"
+	"likectl/migrate/backup"
+	"likectl/pkg/config"
+	"likectl/pkg/spool"
+	"likectl/pkg/store"
+)
+
+// backlogPatience is how long a barrier waits for a backlog that does not shrink. It covers the
+// takeover of a dead aggregator's partitions.
+const backlogPatience = 30 * time.Second
+
+// Barrier returns once the stores have every operation that was acknowledged before the call, or
+// with the reason why not. It covers this machine's spool, the log, and all embedded regions.
+func (t *Tier) Barrier(ctx context.Context) error {
+	stages := []func(context.Context) error{t.awaitSpool}
+	if all := t.embeddedRegions.Load(); all != nil {
+		stages = slices.Clone(*all)
+	}
+	for _, await := range append(stages, t.awaitLog) {
+		if err := await(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// await waits for a backlog, unless nothing can apply it: no other process has the data folder.
+func (t *Tier) await(ctx context.Context, appliedHere bool, backlog func() (int64, error)) error {
+	if t.shared == nil && !appliedHere {
+		return backup.Await(ctx, 0, backlog)
+	}
+	return backup.Await(ctx, backlogPatience, backlog)
+}
+
+func (t *Tier) awaitSpool(ctx context.Context) error {
+	if err := t.await(ctx, t.stores.Spool != nil, func() (int64, error) { return leftInSpool(ctx, t.cfg.Data) }); err != nil {
+		return fmt.Errorf("acknowledged operations wait in the spool in %s (%w): a server of tier 2 or higher must be running on that folder", t.cfg.Data, err)
+	}
+	return nil
+}
+
+func (t *Tier) awaitLog(ctx context.Context) error {
+	topic, ends, err := t.logEnds(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot tell whether acknowledged operations wait in the log: %w", err)
+	}
+	if err := t.await(ctx, t.Behind != nil, func() (int64, error) { return t.leftInLog(ctx, topic, ends) }); err != nil {
+		return fmt.Errorf("acknowledged operations wait in the log (%w): a server of tier 3 or higher with the aggregator role must be running", err)
+	}
+	if t.Flush != nil {
+		_, err = t.Flush(ctx)
+	}
+	return err
+}
+
+// logEnds returns where the store's log ends, whatever tier is configured; nil if it has no log.
+func (t *Tier) logEnds(ctx context.Context) (topic string, ends []store.LogBounds, err error) {
+	if topic = t.cfg.Kafka.Topic; t.stores.Log != nil {
+		ends, err = t.stores.Log.Bounds(ctx)
+		return topic, ends, err
+	}
+	p, err1 := t.profile(ctx)
+	r, err2 := migrate.Load(ctx, t.registry())
+	if r.Exists() {
+		p.Tier, p.Topic = t.side.Tier, t.side.Topic
+	}
+	logged := config.NeedsOf(p.Tier).Log
+	if err := errors.Join(err1, err2); err != nil || r.Exists() && !logged { // a migration drains the log that it leaves
+		return topic, nil, err
+	}
+	switch {
+	case t.cfg.Needs().Log && len(t.cfg.Kafka.Addrs) > 0:
+		ends, err = topicEnds(ctx, t.cfg.Kafka.Store())
+		if errors.Is(err, errNoTopic) && !logged { // no server has started yet
+			err = nil
+		}
+	case t.shared == nil:
+		topic = cmp.Or(p.Topic, topic)
+		ends, err = t.local.logEnds(ctx, topic)
+	case logged:
+		err = refusef("the service runs at tier %d, and this configuration does not name its log; nothing was changed; "+
+			"give the service's configuration with -c, or a running server with --admin URL", p.Tier)
+	}
+	return topic, ends, err
+}
+
+// leftInLog returns how many records before these ends are not applied.
+func (t *Tier) leftInLog(ctx context.Context, topic string, ends []store.LogBounds) (int64, error) {
+	ledgers := t.stores.Ledgers(topic) // slots may have moved since the tier was opened
+	ledgers.Stripes = t.cfg.Layout().Stripes
+	return ledgers.Left(ctx, ends)
+}
+
+// leftInSpool returns how many operations wait in a data folder's spool, if it has one.
+func leftInSpool(ctx context.Context, data string) (int64, error) {
+	status, err := spool.StatusIn(ctx, data)
+	return int64(status.Entries), err
+}

@@ -1,0 +1,129 @@
+package app
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/cmd/cli"
+	"likectl/pkg/config"
+	"likectl/pkg/datadir"
+	"likectl/pkg/erase"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/spool"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+)
+
+// stoppedRegions returns the configuration of a stopped tier 5 in which only the spool of the
+// second region has a reaction of the user ann, and that user's key.
+func stoppedRegions(t *testing.T) (config.Config, likes.UserID) {
+	t.Helper()
+	ctx := t.Context()
+	cfg, err := config.Load("", map[string]any{
+		"tier": 5, "embedded": true, "data": t.TempDir(), "listen": "127.0.0.1:0", "admin_listen": "127.0.0.1:0",
+		"kafka.partitions": 4, "kafka.stripes": 2, "ids.users": "text",
+	})
+	require.NoError(t, err)
+	cfg.Regions, cfg.Counters = cfg.Regions[:2], config.Counters{"heart": {ID: 10, Kind: "set"}}
+	all, err := OpenEmbeddedRegions(ctx, cfg, Quiet())
+	require.NoError(t, err)
+	ann, err := Key(ctx, all.tiers()[1].ids, ids.Users, ids.Create, likes.UserID(0), "ann@example.com")
+	require.NoError(t, err)
+	ended, end := context.WithCancel(ctx)
+	end()
+	require.NoError(t, all.Serve(ended))
+
+	s, err := spool.Open(ctx, spool.PathIn(cfg.In(cfg.Regions[1]).Data), spool.Config{MaxEntries: 10, MaxBytes: 1 << 20, Log: Quiet()})
+	require.NoError(t, err)
+	edge := likes.Edge{Counter: cfg.Counters["heart"].Stored(), Item: likes.Item{Type: 1, ID: 1}, User: ann}
+	require.NoError(t, s.Append(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge, Fixed: likes.ClockAt(time.Now(), 1)}}))
+	require.NoError(t, s.Close(ctx))
+	return cfg, ann
+}
+
+// byFolder is the configuration of a command that is given only --data.
+func byFolder(data string) config.Config {
+	cfg := config.Default()
+	cfg.Data = data
+	return cfg
+}
+
+func eraseUser(t *testing.T, s erase.Store, user likes.UserID) erase.Summary {
+	t.Helper()
+	work, err := erase.New(s, erase.Config{Users: []likes.UserID{user}, PerSecond: erase.MaxPerSecond}, func(likes.UserID, store.Erasure) error { return nil })
+	require.NoError(t, err)
+	sum, err := work.Run(t.Context())
+	require.NoError(t, err)
+	return sum
+}
+
+// requireGone checks the second region's files for the user ann.
+func requireGone(t *testing.T, cfg config.Config, ann likes.UserID) {
+	t.Helper()
+	other := cfg.In(cfg.Regions[1])
+	r, err := OpenRegion(t.Context(), other, false)
+	require.NoError(t, err)
+	require.NoError(t, tables.WalkEdges(t.Context(), r.Registers, nil, 100, func(rs []store.SlotEdge, _ []byte) error {
+		require.False(t, slices.ContainsFunc(rs, func(e store.SlotEdge) bool { return e.User == ann }))
+		return nil
+	}))
+	require.NoError(t, r.Close(t.Context()))
+	file, err := os.ReadFile(datadir.DatabaseIn(other.Data))
+	require.NoError(t, err)
+	require.False(t, bytes.Contains(file, []byte("ann@example.com")))
+}
+
+// dropProfile makes the home region's store look like one of an earlier release.
+func dropProfile(t *testing.T, cfg config.Config) {
+	t.Helper()
+	r, err := OpenRegion(t.Context(), cfg, false)
+	require.NoError(t, err)
+	require.NoError(t, r.Databases[0].Tables().SetNote(t.Context(), profileNote, ""))
+	require.NoError(t, r.Close(t.Context()))
+}
+
+func TestACommandOnStoppedRegionsReachesAllOfThem(t *testing.T) {
+	for _, recorded := range []bool{true, false} {
+		cfg, ann := stoppedRegions(t)
+		if !recorded {
+			dropProfile(t, cfg)
+		}
+		lower := cfg
+		lower.Tier, lower.Region, lower.Regions = 4, "", nil
+		_, err := Open(t.Context(), lower, Quiet(), false)
+		require.ErrorContains(t, err, "one region of tier 5")
+		fewer := cfg
+		fewer.Regions = cfg.Regions[:1]
+		_, err = OpenExisting(t.Context(), fewer)
+		require.Equal(t, cli.Usage, cli.CodeOf(err))
+
+		home, err := OpenExisting(t.Context(), byFolder(cfg.Data))
+		require.NoError(t, err)
+		has, err := home.Erasures.Remains(t.Context(), ann)
+		require.NoError(t, err)
+		require.EqualValues(t, 1, has.Edges, "the other region had acknowledged it")
+		eraseUser(t, home.Erasures, ann)
+		require.NoError(t, home.Close(t.Context()))
+		requireGone(t, cfg, ann)
+	}
+}
+
+func TestOwnersFixTheKindOfUserIDs(t *testing.T) {
+	cfg := byFolder(t.TempDir())
+	tier, err := OpenForImport(t.Context(), cfg, true)
+	require.NoError(t, err)
+	items := []tables.Row{{N: [9]int64{1, 1, 0}}, {N: [9]int64{1, 2, 7}}} // only the second has an owner
+	require.NoError(t, tier.tables()[0].Write(t.Context(), tables.Batch{Table: tables.Items, Put: items}))
+	require.NoError(t, tier.Close(t.Context()))
+
+	cfg.IDs.Users = "text"
+	_, err = OpenForImport(t.Context(), cfg, false)
+	require.ErrorContains(t, err, "the store has integer ids for users")
+}
