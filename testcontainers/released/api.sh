@@ -1,5 +1,5 @@
 #!/bin/bash
-# Fails if the exported Go API under pkg/ and tiers/ is incompatible with that of a release. Test support is left out.
+# Fails if the exported Go API under pkg/, tiers/ and migrate/ is incompatible with that of a release. Test support is left out.
 #   api.sh                   compares with every release in testdata
 #   api.sh NAME SOURCE       records the API of a release from a folder with its source
 set -euo pipefail
@@ -14,7 +14,7 @@ import re, sys, zipfile
 
 with zipfile.ZipFile(sys.argv[1]) as whole, zipfile.ZipFile(sys.argv[2], "w") as promised:
     for name in whole.namelist():
-        if re.match(r"module$|likectl/(pkg|tiers)(?!.*test\.x)", name):
+        if re.match(r"module$|likectl/(pkg|tiers|migrate)(?!.*test\.x)", name):
             promised.writestr(name, whole.read(name))
 END
   XZ_OPT=-9 tar -C "$work" --mtime=@0 -cJf "$here/testdata/$1/api.tar.xz" module tier3

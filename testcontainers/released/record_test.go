@@ -32,7 +32,7 @@ func TestRecord(t *testing.T) {
 		t.Skip("records a new release: see the package's doc")
 	}
 	folder := filepath.Join("testdata", *release)
-	require.NoError(t, os.Mkdir(folder, 0o755))
+	require.NoError(t, os.MkdirAll(folder, 0o755))
 	surface := surfaceOf(t, *binary)
 	for name := range stores {
 		t.Run(name, func(t *testing.T) { record(t, name, filepath.Join(folder, name+".zip")) })
@@ -44,7 +44,7 @@ func TestRecord(t *testing.T) {
 func record(t *testing.T, name, file string) {
 	t.Helper()
 	data, env := t.TempDir(), lasting
-	args := append([]string{"--data", data}, stores[name]...)
+	args := stores[name].flags(t, data)
 	var postgres *containers.Postgres
 	var dsn string
 	if name == "postgres-spool" {
@@ -58,12 +58,21 @@ func record(t *testing.T, name, file string) {
 	requests := fill(t, s, service, data)
 
 	status := http.StatusOK
-	switch name {
-	case "postgres-spool":
+	if strings.Contains(stores[name].config, product) {
+		requests = append(requests, fillProduct(t, s, service)...)
+	}
+	switch to := stores[name].migrateTo; {
+	case to == "postgres":
+		postgres = containers.SharedPostgres(t)
+		dsn = postgres.Database(t)
+		target := postgresTarget(t, dsn)
+		tiertest.Likectl(t, *binary, env, "schema", "up", "-c", target)
+		administer(t, *binary, s, data, "migrate", "start", "--target", target, "--execute")
+	case to != "":
+		administer(t, *binary, s, data, "migrate", "start", "--to", to, "--execute")
+	case name == "postgres-spool":
 		require.NoError(t, s.Stop())
-		dump, err := postgres.Exec(t.Context(), "pg_dump", "-U", "postgres", database(dsn))
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(filepath.Join(data, dumpFile), []byte(dump), 0o600))
+		dump(t, postgres, dsn, data)
 		require.NoError(t, s.Start(t.Context()))
 		for _, r := range []request{get("/v1/count?item_type=post&item_id=1"), like(service, "1", "1")} {
 			write(t, s, r, http.StatusOK) // it knows who may see the item
@@ -71,13 +80,16 @@ func record(t *testing.T, name, file string) {
 		postgres.Kill(t)
 		defer postgres.Start(t)
 		status = http.StatusAccepted
-	case "embedded-log":
+	case stores[name].backlog:
 		require.NoError(t, s.Stop())
 		s = tiertest.StartServer(t, *binary, env, append(args, "--roles", "api")...)
 	}
 	write(t, s, edge(http.MethodPost, "save", service, `"user_id":"1","item_id":"1"`), status)
 	write(t, s, edge(http.MethodDelete, "like", service, `"user_id":"1","item_id":"1"`), status)
 	require.NoError(t, s.Kill())
+	if stores[name].migrateTo == "postgres" {
+		dump(t, postgres, dsn, data)
+	}
 	pack(t, data, file)
 
 	copied := unpack(t, file)
@@ -93,10 +105,41 @@ func record(t *testing.T, name, file string) {
 		want.Calls = append(want.Calls, call)
 	}
 	want.Export = export(t, *binary, s, copied)
+	if stores[name].backup {
+		administer(t, *binary, s, copied, "backup", filepath.Join(data, backupFile))
+	}
 	text, err := json.MarshalIndent(want, "", "  ")
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(data, expectedFile), text, 0o600))
 	pack(t, data, file)
+}
+
+func dump(t *testing.T, postgres *containers.Postgres, dsn, data string) {
+	t.Helper()
+	text, err := postgres.Exec(t.Context(), "pg_dump", "-U", "postgres", database(dsn))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(data, dumpFile), []byte(text), 0o600))
+}
+
+// fillProduct stores a changed vote, a follow and a block under text ids.
+func fillProduct(t *testing.T, s *tiertest.Server, service string) (shows []request) {
+	t.Helper()
+	for _, r := range []request{
+		edge(http.MethodPost, "like", service, `"user_id":"auth0|zoë","item_id":"a-slug","counter":"up"`),
+		edge(http.MethodPost, "like", service, `"user_id":"auth0|zoë","item_id":"a-slug","counter":"down"`),
+		edge(http.MethodPut, "items", service, `"item_id":"a-slug","owner_id":"owner","visibility":"followers"`),
+		{Method: http.MethodPut, Path: "/v1/follows", Token: service, Body: `{"follower_id":"fan","followee_id":"owner"}`},
+		{Method: http.MethodPut, Path: "/v1/follows", Token: service, Body: `{"follower_id":"blocked","followee_id":"owner"}`},
+		{Method: http.MethodPut, Path: "/v1/blocks", Token: service, Body: `{"blocker_id":"owner","blocked_id":"blocked"}`},
+	} {
+		write(t, s, r, http.StatusOK)
+	}
+	for _, user := range []string{"fan", "blocked", "stranger"} {
+		for _, route := range []string{"count?counter_types=up,down", "likers?counter=down"} {
+			shows = append(shows, request{Method: http.MethodGet, Path: "/v1/" + route + "&item_type=post&item_id=a-slug&user_id=" + user, Token: service})
+		}
+	}
+	return shows
 }
 
 const counts = "/v1/count?item_type=post&item_id=1&counter_types=likes,saves,views"

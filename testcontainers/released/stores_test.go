@@ -4,11 +4,11 @@ import (
 	"archive/zip"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/datadir"
 	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
@@ -26,18 +27,54 @@ const (
 	expectedFile = "expected.json"
 	receiptFile  = "receipt.json"
 	dumpFile     = "postgres.sql"
+	backupFile   = "likes.backup"
 )
 
-// stores are recorded with these arguments of serve. The spool of tier 2 and the log of tier 3
-// hold operations that are not applied yet.
-var stores = map[string][]string{
-	"sqlite":         {"--tier", "1", "--embedded"},
-	"postgres-spool": {"--tier", "2"},
-	"embedded-log":   {"--tier", "3", "--embedded"},
+// setup is how a store is recorded and served.
+type setup struct {
+	config string
+	// backlog: its log holds operations that are not applied yet.
+	backlog bool
+	// backup: it comes with a backup.
+	backup bool
+	// migrateTo is the target of an unfinished migration: a tier, or "postgres".
+	migrateTo string
+}
+
+// product has what a real product turns on.
+const product = `embedded: true, ids: {users: text, items: text}, lists: {latest_likers: true},
+  counters: {up: {id: 12, kind: set, group: vote}, down: {id: 13, kind: set, group: vote}}`
+
+var stores = map[string]setup{
+	"sqlite":             {config: "tier: 1, embedded: true", backup: true},
+	"postgres-spool":     {config: "tier: 2"},
+	"embedded-log":       {config: "tier: 3, embedded: true", backlog: true},
+	"tier4-text-ids":     {config: "tier: 4, " + product, backlog: true, backup: true},
+	"tier5-text-ids":     {config: "tier: 5, " + product},
+	"moving-to-tier4":    {config: "tier: 3, embedded: true", migrateTo: "4"},
+	"moving-to-postgres": {config: "tier: 1, embedded: true", migrateTo: "postgres"},
+}
+
+// flags name the store in a data folder.
+func (s setup) flags(t *testing.T, data string) []string {
+	t.Helper()
+	return []string{"--data", data, "-c", configFile(t, s.config)}
+}
+
+func configFile(t *testing.T, keys string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "likectl.yaml")
+	require.NoError(t, os.WriteFile(file, []byte("{"+keys+"}"), 0o600))
+	return file
+}
+
+func postgresTarget(t *testing.T, dsn string) string {
+	t.Helper()
+	return configFile(t, fmt.Sprintf("postgres: {dsn: %q}", dsn))
 }
 
 // lasting keeps recorded events from expiring.
-var lasting = []string{"LIKECTL_KAFKA_RETENTION=87600h", "LIKECTL_EVENTS_RETENTION=87600h", "LIKECTL_KAFKA_PARTITIONS=4"}
+var lasting = []string{"LIKECTL_KAFKA_RETENTION=87600h", "LIKECTL_EVENTS_RETENTION=87600h", "LIKECTL_KAFKA_PARTITIONS=4", "LIKECTL_KAFKA_STRIPES=2"}
 
 // expected is what the release itself made of a store.
 type expected struct {
@@ -59,29 +96,73 @@ func TestWhatTheReleaseStoredOpensWhole(t *testing.T) {
 	t.Parallel()
 	bin := tiertest.Build(t)
 	eachRelease(t, func(t *testing.T, folder string) {
-		for _, name := range slices.Sorted(maps.Keys(stores)) {
+		files, err := filepath.Glob(filepath.Join(folder, "*.zip"))
+		require.NoError(t, err)
+		require.NotEmpty(t, files)
+		for _, file := range files {
+			name := strings.TrimSuffix(filepath.Base(file), ".zip")
 			t.Run(name, func(t *testing.T) {
-				data := unpack(t, filepath.Join(folder, name+".zip"))
-				text, err := os.ReadFile(filepath.Join(data, expectedFile))
-				require.NoError(t, err)
-				var want expected
-				require.NoError(t, json.Unmarshal(text, &want))
-				require.NotEmpty(t, want.Calls)
-
+				data := unpack(t, file)
 				s := serve(t, bin, name, data)
-				for _, call := range want.Calls {
-					if call.Request.Token != "" && time.Until(want.Expires) < 24*time.Hour {
-						call.Request.Token = token(t, bin, data, "service")
+				requireWhole(t, bin, s, data)
+				if stores[name].migrateTo != "" {
+					for _, step := range []string{"cutover", "finish"} {
+						administer(t, bin, s, data, "migrate", step, "--execute")
 					}
-					eventually(t, func() error { return call.repeat(t, s.URL) })
+					requireWhole(t, bin, s, data)
 				}
-				require.Equal(t, want.Export, export(t, bin, s, data))
-				admin := []string{"--admin", s.AdminURL, "--data", data}
-				tiertest.Likectl(t, bin, nil, append([]string{"erase", "verify", "--user", erased, "--receipt", filepath.Join(data, receiptFile)}, admin...)...)
-				tiertest.Likectl(t, bin, nil, append([]string{"reconcile", "--all", "--dry-run"}, admin...)...)
+				if _, err := os.Stat(filepath.Join(data, backupFile)); err == nil {
+					requireWhole(t, bin, restore(t, bin, name, data), data)
+				}
 			})
 		}
 	})
+}
+
+func requireWhole(t *testing.T, bin string, s *tiertest.Server, data string) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(data, expectedFile))
+	require.NoError(t, err)
+	var want expected
+	require.NoError(t, json.Unmarshal(text, &want))
+	require.NotEmpty(t, want.Calls)
+	for _, call := range want.Calls {
+		if call.Request.Token != "" && time.Until(want.Expires) < 24*time.Hour {
+			call.Request.Token = token(t, bin, data, "service")
+		}
+		eventually(t, func() error { return call.repeat(t, s.URL) })
+	}
+	require.Equal(t, want.Export, export(t, bin, s, data))
+	administer(t, bin, s, data, "erase", "verify", "--user", erased, "--receipt", filepath.Join(data, receiptFile))
+	administer(t, bin, s, data, "reconcile", "--all", "--dry-run")
+}
+
+func administer(t *testing.T, bin string, s *tiertest.Server, data string, args ...string) string {
+	t.Helper()
+	return tiertest.Likectl(t, bin, nil, append(args, "--admin", s.AdminURL, "--data", data)...)
+}
+
+// restore serves a store's backup from a new folder with the same secret.
+func restore(t *testing.T, bin, name, data string) *tiertest.Server {
+	t.Helper()
+	fresh := t.TempDir()
+	require.NoError(t, os.Link(datadir.SecretIn(data), datadir.SecretIn(fresh)))
+	tiertest.Likectl(t, bin, lasting, append([]string{"restore", filepath.Join(data, backupFile)}, stores[name].flags(t, fresh)...)...)
+	return serve(t, bin, name, fresh)
+}
+
+// relocate points a recorded migration to this test's files and servers, which have new addresses.
+func relocate(t *testing.T, data string, files ...string) {
+	t.Helper()
+	path := filepath.Join(data, "migration.json")
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	text = regexp.MustCompile(`"file":"[^"]*"(,"fingerprint":"[^"]*")?`).ReplaceAllFunc(text, func([]byte) []byte {
+		next := fmt.Appendf(nil, `"file":%q`, files[0])
+		files = files[1:]
+		return next
+	})
+	require.NoError(t, os.WriteFile(path, text, 0o600))
 }
 
 func unpack(t *testing.T, file string) string {
@@ -101,17 +182,22 @@ func unpack(t *testing.T, file string) string {
 // serve starts a server on an unpacked store, as after an upgrade.
 func serve(t *testing.T, bin, name, data string) *tiertest.Server {
 	t.Helper()
-	env := lasting
+	env, flags, target := lasting, stores[name].flags(t, data), ""
 	if dump, err := os.ReadFile(filepath.Join(data, dumpFile)); err == nil {
 		server := containers.SharedPostgres(t)
 		dsn := server.Database(t)
 		require.NoError(t, server.Copy(t.Context(), "/tmp/"+dumpFile, dump))
 		_, err := server.Exec(t.Context(), "psql", "-U", "postgres", "-v", "ON_ERROR_STOP=1", "-1qf", "/tmp/"+dumpFile, database(dsn))
 		require.NoError(t, err)
-		env = onServers(t, dsn)
-		tiertest.Likectl(t, bin, env, "schema", "up", "--data", data)
+		if target = postgresTarget(t, dsn); stores[name].migrateTo == "" {
+			env = onServers(t, dsn)
+		}
+		tiertest.Likectl(t, bin, env, "schema", "up", "-c", target)
 	}
-	return tiertest.StartServer(t, bin, env, append([]string{"--data", data}, stores[name]...)...)
+	if stores[name].migrateTo != "" {
+		relocate(t, data, flags[len(flags)-1], target)
+	}
+	return tiertest.StartServer(t, bin, env, flags...)
 }
 
 func onServers(t *testing.T, dsn string) []string {
@@ -126,7 +212,7 @@ func database(dsn string) string {
 
 func export(t *testing.T, bin string, s *tiertest.Server, data string) []string {
 	t.Helper()
-	lines := strings.Split(tiertest.Likectl(t, bin, nil, "export", "--admin", s.AdminURL, "--data", data), "\n")
+	lines := strings.Split(administer(t, bin, s, data, "export"), "\n")
 	slices.Sort(lines)
 	return lines
 }

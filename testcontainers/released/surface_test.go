@@ -48,7 +48,7 @@ func surfaceOf(t *testing.T, bin string) func() []string {
 		fixed = append(fixed, "config "+k.Key)
 	}
 	servers := map[string]*tiertest.Server{}
-	for _, tier := range []string{"1", "2", "3"} {
+	for _, tier := range []string{"1", "2", "3", "4"} {
 		data := t.TempDir()
 		s := tiertest.StartServer(t, bin, []string{"LIKECTL_LIMITS_ENABLED=true"}, "--tier", tier, "--embedded", "--data", data)
 		write(t, s, edge(http.MethodPost, "like", token(t, bin, data, "user"), `"item_id":"1"`), http.StatusOK)
@@ -107,6 +107,7 @@ func routes(t *testing.T, s *tiertest.Server, admin string) (lines []string) {
 		}
 	}
 	for _, path := range strings.Fields(`/metrics /healthz /readyz item_types hot replay reconcile walk liked_by estimate spool/discard
+		backup contents keys merge_items migrate shards starting_totals texts
 		erasures/begin erasures/step erasures/record erasures/unfinished erasures/remains erasures/receipt`) {
 		if path[0] != '/' {
 			path = "/admin/v1/" + path
