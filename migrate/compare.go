@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 // maxSuspects is how many edges that differ are gathered before they are compared again.
@@ -23,11 +25,7 @@ func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 	j.Begin(ctx, "comparing edges", 0, 2*total)
 	for _, e := range []End{serving, serving.Other()} {
 		var suspects []likes.Edge
-		for cursor, more := []byte(nil), true; more; more = cursor != nil {
-			var rs []store.SlotEdge
-			if rs, cursor, err = m.Ends[e].Scan(ctx, cursor, min(scanPage, j.Record.MaxRate)); err != nil {
-				return err
-			}
+		err := tables.WalkEdges(ctx, m.Ends[e], nil, min(scanPage, j.Record.MaxRate), func(rs []store.SlotEdge, cursor []byte) (err error) {
 			if suspects, err = m.suspect(ctx, suspects, rs, e.Other(), e == serving); err != nil {
 				return err
 			}
@@ -38,9 +36,10 @@ func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 				suspects = suspects[:0]
 			}
 			v.Checked += int64(len(rs))
-			if err := j.Pace(ctx, len(rs)); err != nil {
-				return err
-			}
+			return j.Pace(ctx, len(rs))
+		})
+		if err != nil {
+			return err
 		}
 	}
 	for _, end := range m.Ends {
@@ -54,10 +53,7 @@ func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 // suspect adds the edges whose registers differ in an end. Unless it is the first scan, only
 // those that the end lacks: the first has compared the others.
 func (m *Relayed) suspect(ctx context.Context, suspects []likes.Edge, rs []store.SlotEdge, in End, first bool) ([]likes.Edge, error) {
-	edges := make([]likes.Edge, len(rs))
-	for i := range rs {
-		edges[i] = rs[i].Edge
-	}
+	edges := tables.Map(rs, func(r store.SlotEdge) likes.Edge { return r.Edge })
 	there, err := m.get(ctx, in, edges)
 	for i := 0; err == nil && i < len(rs); i++ {
 		if !there[i].Erased && !equal(rs[i].Register, there[i].Register) && (first || there[i].Clock == 0) {
@@ -76,7 +72,7 @@ func (m *Relayed) get(ctx context.Context, in End, edges []likes.Edge) ([]store.
 	for some := range slices.Chunk(edges, likes.MaxRead) {
 		n := len(out)
 		out = out[:n+len(some)]
-		if err := m.Ends[in].Get(ctx, some, out[n:]); err != nil {
+		if err := retry.Do(ctx, func() error { return m.Ends[in].Get(ctx, some, out[n:]) }); err != nil {
 			return nil, err
 		}
 	}
@@ -115,7 +111,7 @@ func (m *Relayed) judge(ctx context.Context, j *Job, v *Verification, edges []li
 	for i, e := range edges {
 		a, b := own[i].Register, other[i].Register
 		lagging := b.Clock >= ownBefore[i].Clock && a.Clock >= otherBefore[i].Clock && a.Clock != b.Clock
-		if own[i].Erased || other[i].Erased || equal(a, b) || lagging {
+		if own[i].Erased || a.Clock == store.Gone || other[i].Erased || equal(a, b) || lagging {
 			continue
 		}
 		v.Found(v.Repair, "%s: %s in tier %d", Describe(e), difference(a, b), j.Record.Side(serving.Other()).Tier)
@@ -126,7 +122,7 @@ func (m *Relayed) judge(ctx context.Context, j *Job, v *Verification, edges []li
 	}
 	for _, e := range []End{serving, serving.Other()} {
 		if err == nil && v.Repair && len(repairs) > 0 {
-			if err = m.send(ctx, e, replays(repairs)); err == nil {
+			if err = m.send(ctx, e, tables.Map(repairs, tables.Replay)); err == nil {
 				err = AwaitApplied(ctx, j, m.Ends[e])
 			}
 		}

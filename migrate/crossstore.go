@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"likectl/migrate/copier"
@@ -21,6 +22,9 @@ const (
 	// serves the outdated rows.
 	standbyNote = "`likectl migrate` keeps this store out of service: it is a copy, and another store has the current data; " +
 		"use the configuration of that one, which `likectl migrate status --admin URL` names"
+
+	// tablesCheckpoint has the number of tables whose changes both stores record.
+	tablesCheckpoint = "tables"
 
 	// feedEvery bounds what is left to copy while requests are held.
 	feedEvery = 20 * time.Millisecond
@@ -73,7 +77,7 @@ func CheckTarget(ctx context.Context, source, target tables.Store) error {
 }
 
 // Prepare implements [Move].
-func (m *CrossStore) Prepare(ctx context.Context, _ *Job) error {
+func (m *CrossStore) Prepare(ctx context.Context, j *Job) error {
 	source := m.copier.From
 	key, err := source.HashKey(ctx)
 	if err != nil {
@@ -94,11 +98,29 @@ func (m *CrossStore) Prepare(ctx context.Context, _ *Job) error {
 	if err != nil {
 		return err
 	}
-	return m.copier.Start(ctx)
+	return errors.Join(m.copier.Start(ctx), j.Save(ctx, tablesCheckpoint, len(m.copier.Tables)))
+}
+
+// addNewTables follows and copies the tables that an upgrade has added since the move began.
+func (m *CrossStore) addNewTables(ctx context.Context, j *Job) error {
+	c, known := m.copier, slices.Index(m.copier.Tables, tables.Events)+1 // the release without this checkpoint had these
+	if err := j.Load(ctx, tablesCheckpoint, &known); err != nil || known >= len(c.Tables) {
+		return err
+	}
+	if err := errors.Join(c.Start(ctx), copierOf(c.To, c.From).Start(ctx)); err != nil {
+		return err
+	}
+	if err := c.Copy(ctx, copier.Position{Table: known}, func(copier.Page) error { return nil }); err != nil {
+		return err
+	}
+	return j.Save(ctx, tablesCheckpoint, len(c.Tables))
 }
 
 // Feed implements [Move].
 func (m *CrossStore) Feed(ctx context.Context, j *Job) error {
+	if err := m.addNewTables(ctx, j); err != nil {
+		return err
+	}
 	for {
 		waited, err := m.copier.Drain(ctx)
 		if err != nil {
@@ -149,6 +171,9 @@ func (m *CrossStore) Copy(ctx context.Context, j *Job) error {
 
 // Verify implements [Move].
 func (m *CrossStore) Verify(ctx context.Context, j *Job, v *Verification) error {
+	if err := m.addNewTables(ctx, j); err != nil {
+		return err
+	}
 	total, err := m.copier.Estimate(ctx)
 	if err != nil {
 		return err
@@ -164,8 +189,9 @@ func (m *CrossStore) Verify(ctx context.Context, j *Job, v *Verification) error 
 }
 
 // Drain implements [Move]. The store that does not serve has no changes of its own.
-func (m *CrossStore) Drain(ctx context.Context, _ *Job, from End) (err error) {
-	if from == m.serving {
+func (m *CrossStore) Drain(ctx context.Context, j *Job, from End) error {
+	err := m.addNewTables(ctx, j)
+	if err == nil && from == m.serving {
 		_, err = m.copier.Drain(ctx)
 	}
 	return err

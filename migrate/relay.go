@@ -15,6 +15,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 // Logged is an open tier with a log, as a relay sees it.
@@ -104,7 +105,7 @@ func (m *Relayed) backfill(ctx context.Context, j *Job) error {
 		Rows   int64
 		Done   bool
 	}
-	if err := j.Load(ctx, backfillCheckpoint, &at); err != nil {
+	if err := j.Load(ctx, backfillCheckpoint, &at); err != nil || at.Done {
 		return err
 	}
 	total, err := m.Ends[Source].Estimate(ctx)
@@ -112,11 +113,9 @@ func (m *Relayed) backfill(ctx context.Context, j *Job) error {
 		return err
 	}
 	j.Begin(ctx, "copying edges", at.Rows, total)
-	for saved, unchecked := time.Now(), 0; !at.Done; {
-		rs, next, err := m.Ends[Source].Scan(ctx, at.Cursor, min(scanPage, j.Record.MaxRate))
-		if err == nil {
-			err = m.send(ctx, Target, replays(rs))
-		}
+	saved, unchecked := time.Now(), 0
+	return tables.WalkEdges(ctx, m.Ends[Source], at.Cursor, min(scanPage, j.Record.MaxRate), func(rs []store.SlotEdge, next []byte) error {
+		err := m.send(ctx, Target, tables.Map(rs, tables.Replay))
 		at.Cursor, at.Rows, at.Done = next, at.Rows+int64(len(rs)), next == nil
 		if err == nil && (at.Done || time.Since(saved) > checkpointEvery) {
 			err, saved = j.Save(ctx, backfillCheckpoint, at), time.Now()
@@ -124,14 +123,11 @@ func (m *Relayed) backfill(ctx context.Context, j *Job) error {
 		if unchecked += len(rs); err == nil && unchecked >= maxBacklog/4 {
 			err, unchecked = j.Await(ctx, func() (string, error) { return m.backlog(ctx) }), 0
 		}
-		if err == nil {
-			err = j.Pace(ctx, len(rs))
-		}
 		if err != nil {
 			return err
 		}
-	}
-	return nil
+		return j.Pace(ctx, len(rs))
+	})
 }
 
 // backlog says why the backfill has to wait for the target; "" if it does not.
@@ -145,20 +141,6 @@ func (m *Relayed) backlog(ctx context.Context) (string, error) {
 		return "", err
 	}
 	return fmt.Sprintf("slowed by the target, which has %d records to apply", left), err
-}
-
-func replays(rs []store.SlotEdge) []likes.Mutation {
-	ms := make([]likes.Mutation, 0, len(rs))
-	for _, r := range rs {
-		m := likes.Mutation{Op: likes.Clear, Edge: r.Edge, Fixed: r.Clock}
-		if r.Liked {
-			m.Op, m.LikedAt = likes.Set, r.LikedAt
-		}
-		if r.Clock != store.Gone { // or else its user is erased
-			ms = append(ms, m)
-		}
-	}
-	return ms
 }
 
 func (m *Relayed) send(ctx context.Context, to End, ms []likes.Mutation) error {

@@ -98,6 +98,8 @@ func TestEveryCutAndEveryChangedByteIsRefused(t *testing.T) {
 		"checksum does not match": replace("\t7\t", "\t8\t"),
 		"is not a row of edges":   replace("\t7\t", "\t7\t7\t"),
 		"format version 2":        replace(`"version":1`, `"version":2`),
+		"up to version 2":         replace(`"version":1`, `"version":3`),
+		"does not know":           replace(`"follows"`, `"pins"`),
 		"followed by something":   slices.Concat(file, file),
 		"likectl import":          []byte("user_id,item_id\n1,2\n"),
 		"does not begin like":     zstd.EncodeTo(nil, []byte("user_id,item_id\n")),

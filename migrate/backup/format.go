@@ -5,6 +5,8 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -14,32 +16,43 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 )
 
 const (
-	formatName    = "likectl-backup"
-	formatVersion = 1
+	formatName = "likectl-backup"
+	// The format's versions differ only in the place of the edges.
+	catalogFirst, edgesFirst = 1, 2
 
 	// maxLine and maxWindow bound the memory that a damaged file can ask for.
 	maxLine   = 256 << 10
 	maxWindow = 128 << 20
 )
 
-// sections are the tables of a file, in their order. Erasures are last because a store drops
-// the likes of an erased user, which an unfinished merge still has to move.
-var sections = []*tables.Table{
-	tables.Items, tables.Blocks, tables.ItemBlocks, tables.Follows, tables.Edges, tables.Counters, tables.Events,
-	tables.CounterTypes, tables.TextIDs, tables.Erasures,
+// required are the tables with which every file of version 1 begins, in this order.
+var required = []*tables.Table{tables.Items, tables.Blocks, tables.ItemBlocks, tables.Follows, tables.Edges, tables.Counters, tables.Events}
+
+// optional says whether a file leaves out a table that has no rows, or that its release did not have.
+func optional(t *tables.Table) bool {
+	return !slices.Contains(required, t) && t != tables.Erasures && t != tables.ItemTypes // the header has the item types
 }
 
-// optional says whether a file leaves out a table that has no rows.
-func optional(t *tables.Table) bool { return t == tables.CounterTypes || t == tables.TextIDs }
+// sections returns the tables of a file in their order. Erasures are last because a store drops
+// the likes of an erased user, which an unfinished merge still has to move.
+func sections(version int) []*tables.Table {
+	all := slices.Concat(required, tables.Where(optional), []*tables.Table{tables.Erasures})
+	if i := slices.Index(all, tables.Edges); version == edgesFirst {
+		all = slices.Concat(all[i:i+1], all[:i], all[i+1:])
+	}
+	return all
+}
 
 // Header is the first line of a file.
 type Header struct {
@@ -62,11 +75,7 @@ type control struct {
 }
 
 func columnNames(t *tables.Table) []string {
-	names := make([]string, len(t.Columns))
-	for i, c := range t.Columns {
-		names[i] = c.Name
-	}
-	return names
+	return tables.Map(t.Columns, func(c tables.Column) string { return c.Name })
 }
 
 // encoder writes a file.
@@ -87,6 +96,15 @@ func (e *encoder) Write(p []byte) (int, error) {
 }
 
 func (e *encoder) line(v any) error { return json.NewEncoder(e).Encode(v) }
+
+// section writes a table.
+func (e *encoder) section(ctx context.Context, t *tables.Table, walk func(context.Context, *tables.Table, func([]tables.Row) error) error) error {
+	begin := sync.OnceValue(func() error { return e.line(control{Table: t.Name, Columns: columnNames(t)}) })
+	if err := walk(ctx, t, func(rows []tables.Row) error { return cmp.Or(begin(), e.rows(t, rows)) }); err != nil || optional(t) {
+		return err
+	}
+	return begin()
+}
 
 func (e *encoder) rows(t *tables.Table, rows []tables.Row) error {
 	text := e.text[:0]
@@ -157,7 +175,7 @@ func (w *watched) Read(p []byte) (int, error) {
 // decode reads a whole file and hands its rows to f, up to a page at a time. Only a nil error
 // says that they were right.
 func decode(r io.Reader, progress *Progress, f func(*tables.Table, []tables.Row) error) (Summary, error) {
-	d := &decoder{in: &watched{Reader: r}, sum: sha256.New()}
+	d := &decoder{in: &watched{Reader: r}, sum: sha256.New(), summary: Summary{justErased: map[store.UserHash]bool{}}}
 	zip, err := zstd.NewReader(d.in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
 	if err != nil {
 		return Summary{}, err
@@ -169,7 +187,7 @@ func decode(r io.Reader, progress *Progress, f func(*tables.Table, []tables.Row)
 	}
 	progress.total.CompareAndSwap(0, d.summary.Header.Estimate)
 	line, err := d.next()
-	for _, t := range sections {
+	for _, t := range sections(d.summary.Header.Version) {
 		if err != nil {
 			return Summary{}, err
 		}
@@ -217,8 +235,8 @@ func (d *decoder) header() error {
 			return err
 		}
 		return bad("it does not begin like a file of `likectl backup`")
-	case h.Version != formatVersion:
-		return bad("it has format version %d and this likectl reads version %d; use the likectl that wrote it, or a later one", h.Version, formatVersion)
+	case h.Version != catalogFirst && h.Version != edgesFirst:
+		return bad("it has format version %d and this likectl reads up to version %d; use the likectl that wrote it, or a later one", h.Version, edgesFirst)
 	}
 	_, badTypes := likes.NewItemTypes(h.ItemTypes)
 	if key, err := hex.DecodeString(h.HashKey); err != nil || len(key) != 16 || malformed != nil || badTypes != nil && len(h.ItemTypes) > 0 {
@@ -243,11 +261,14 @@ func (d *decoder) section(t *tables.Table, line []byte, f func([]tables.Row) err
 	if err != nil {
 		return nil, err
 	}
+	if c.Table != "" && tables.Named(c.Table) == nil {
+		return nil, bad("it has the table %q, which this likectl does not know; use the likectl that wrote it, or a later one", c.Table)
+	}
 	if c.Table != t.Name && optional(t) {
 		return line, nil
 	}
 	if c.Table != t.Name || !slices.Equal(c.Columns, columnNames(t)) {
-		return nil, bad("it is damaged: line %d does not begin the table %s", d.number, t.Name)
+		return nil, bad("it is damaged: line %d does not begin the table %s, as format version %d requires", d.number, t.Name, d.summary.Header.Version)
 	}
 	rows := make([]tables.Row, 0, tables.Page)
 	for {

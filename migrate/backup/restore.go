@@ -65,7 +65,10 @@ func (t Target) Accepts(ctx context.Context, s Summary) (resumes bool, err error
 		}
 	}
 	if t.Registers != nil {
-		err := scan(ctx, t.Registers, func([]tables.Row) error {
+		err := tables.WalkEdges(ctx, t.Registers, nil, tables.Page, func(rs []store.SlotEdge, _ []byte) error {
+			if len(rs) == 0 {
+				return nil
+			}
 			return likes.Errorf(likes.ErrInvalid, "the store is not empty (its keyspace has likes or saves); %s", advice)
 		})
 		if err != nil {
@@ -95,24 +98,33 @@ func SameTypes(backup, other map[string]likes.ItemType, where string) error {
 // store is closed until all is written. Every write can be repeated, and so can the call.
 func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress) error {
 	p.total.Store(s.Rows)
-	if err := t.begin(ctx, s); err != nil {
+	var key userhash.Key
+	if _, err := hex.Decode(key[:], []byte(s.Header.HashKey)); err != nil {
+		return err
+	}
+	if err := t.begin(ctx, s, key); err != nil {
 		return err
 	}
 	replays, replayCtx := errgroup.WithContext(ctx)
 	replays.SetLimit(replaysInFlight)
 	read, err := decode(r, p, func(table *tables.Table, rows []tables.Row) error {
+		for i, c := range table.KeyColumns() {
+			if c.User && len(s.justErased) > 0 {
+				rows = slices.DeleteFunc(rows, func(r tables.Row) bool { return s.justErased[key.Hash(likes.UserID(r.N[i]))] })
+			}
+		}
 		if table == tables.Edges {
-			for batch := range slices.Chunk(replaysOf(rows), likes.MaxApply) {
+			for batch := range slices.Chunk(tables.Map(tables.Map(rows, tables.EdgeOf), tables.Replay), likes.MaxApply) {
 				replays.Go(func() error { return t.replay(replayCtx, batch) })
 			}
 			return context.Cause(replayCtx)
 		}
-		if table == tables.Erasures {
+		if table.Merge != nil { // its records would redirect or drop the edges that are still under way
 			if err := replays.Wait(); err != nil {
 				return err
 			}
 		}
-		return t.put(ctx, table, rows)
+		return tables.Databases{Stores: t.Databases, Slots: t.Slots}.Put(ctx, table, rows)
 	})
 	if err != nil {
 		_ = replays.Wait() // its error is err, or followed from it
@@ -127,11 +139,7 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 	return t.Databases[0].SetNote(ctx, tables.Closed, "")
 }
 
-func (t Target) begin(ctx context.Context, s Summary) error {
-	var key userhash.Key
-	if _, err := hex.Decode(key[:], []byte(s.Header.HashKey)); err != nil {
-		return err
-	}
+func (t Target) begin(ctx context.Context, s Summary, key userhash.Key) error {
 	if err := t.Databases[0].SetNote(ctx, tables.Closed, unfinished(s)); err != nil {
 		return err
 	}
@@ -141,18 +149,6 @@ func (t Target) begin(ctx context.Context, s Summary) error {
 		}
 	}
 	return t.ItemTypes.RegisterItemTypes(ctx, s.Header.ItemTypes)
-}
-
-func replaysOf(rows []tables.Row) []likes.Mutation {
-	ms := make([]likes.Mutation, len(rows))
-	for i, r := range rows {
-		e := tables.EdgeOf(r)
-		ms[i] = likes.Mutation{Op: likes.Clear, Edge: e.Edge, Fixed: min(e.Clock, likes.MaxClock)}
-		if e.Liked {
-			ms[i].Op, ms[i].LikedAt = likes.Set, e.LikedAt
-		}
-	}
-	return ms
 }
 
 func (t Target) replay(ctx context.Context, ms []likes.Mutation) error {
@@ -165,28 +161,4 @@ func (t Target) replay(ctx context.Context, ms []likes.Mutation) error {
 		}
 		return nil
 	})
-}
-
-// put writes rows to the databases that they belong in.
-func (t Target) put(ctx context.Context, table *tables.Table, rows []tables.Row) error {
-	parts := make([][]tables.Row, len(t.Databases))
-	for _, r := range rows {
-		n := 0
-		if bySlot(table) {
-			n = t.Slots.Cluster(table.ItemOf(r))
-		}
-		parts[n] = append(parts[n], r)
-		for n := 1; table == tables.Erasures && n < len(parts); n++ {
-			parts[n] = append(parts[n], tables.WithoutTotals(r))
-		}
-	}
-	for n, part := range parts {
-		if len(part) == 0 {
-			continue
-		}
-		if err := retry.Do(ctx, func() error { return t.Databases[n].Write(ctx, tables.Batch{Table: table, Put: part}) }); err != nil {
-			return err
-		}
-	}
-	return nil
 }

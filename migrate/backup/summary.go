@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
+	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 )
 
@@ -33,7 +35,14 @@ type Summary struct {
 
 	// CounterTypes are the rows of that table.
 	CounterTypes []tables.Row `json:"-"`
+
+	// justErased are the hashes of users whose erasure may have finished during the backup. The
+	// file can have rows of theirs that were read earlier.
+	justErased map[store.UserHash]bool
 }
+
+// clockSkew is how far the database's clock may be behind that of the backup's writer.
+const clockSkew = 24 * time.Hour
 
 func (s *Summary) count(t *tables.Table, rows []tables.Row) {
 	n := int64(len(rows))
@@ -47,6 +56,11 @@ func (s *Summary) count(t *tables.Table, rows []tables.Row) {
 		s.Follows += n
 	case tables.Erasures:
 		s.Erasures += n
+		for _, r := range rows {
+			if r.N[t.Index("finished_at")] > s.Header.CreatedAt.Add(-clockSkew).UnixMicro() {
+				s.justErased[store.UserHash([]byte(r.Bytes))] = true
+			}
+		}
 	case tables.CounterTypes:
 		s.CounterTypes = append(s.CounterTypes, rows...)
 	case tables.Edges:

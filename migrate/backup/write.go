@@ -1,13 +1,15 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
+	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"likectl/pkg/likes"
@@ -44,183 +46,102 @@ func (s Source) Write(ctx context.Context, w io.Writer) error {
 	return err
 }
 
+// write reads the edges first and the catalog last, so that the file has the name and the visibility
+// of every user and item that it refers to.
 func (s Source) write(ctx context.Context, e *encoder) error {
-	h := Header{Format: formatName, Version: formatVersion, CreatedAt: time.Now().UTC(), Tier: s.Tier, ItemTypes: map[string]likes.ItemType{}}
-	if err := s.CatchUp(ctx); err != nil {
+	// The stamp comes first: the header waits for the log, which may hold the end of a finished merge.
+	before, refusal := s.stamp(ctx, s.Databases[0])
+	h, err := s.header(ctx)
+	if err := cmp.Or(err, refusal); err != nil {
 		return err
 	}
-	key, err := s.Databases[0].HashKey(ctx)
-	if err != nil {
-		return err
-	}
-	h.HashKey = hex.EncodeToString(key[:])
-	for _, db := range s.Databases {
-		for _, t := range []*tables.Table{tables.Items, tables.Follows, tables.Edges, tables.Events} {
-			n, err := db.Estimate(ctx, t)
-			if err != nil {
-				return err
-			}
-			h.Estimate += n
-		}
-	}
-	before, err := s.Slots(ctx)
-	if err != nil {
-		return err
-	}
-	return s.snapshots(ctx, nil, func(dbs []tables.Reader) error {
-		slots, err := s.Slots(ctx)
-		if err != nil {
-			return err
-		}
-		if slots != before {
-			return likes.Errorf(likes.ErrUnavailable, "slots were moved just as the backup began")
-		}
-		return (&snapshot{s, dbs, slots}).encode(ctx, e, h)
-	})
-}
-
-// snapshots opens the first database's snapshot first: an erasure that it shows as finished is
-// then finished in all the others.
-func (s Source) snapshots(ctx context.Context, open []tables.Reader, f func([]tables.Reader) error) error {
-	if len(open) == len(s.Databases) {
-		return f(open)
-	}
-	return s.Databases[len(open)].Snapshot(ctx, func(r tables.Reader) error { return s.snapshots(ctx, append(open, r), f) })
-}
-
-// snapshot is all databases as they were when the backup began.
-type snapshot struct {
-	Source
-	dbs   []tables.Reader
-	slots shard.Map
-}
-
-func (s *snapshot) encode(ctx context.Context, e *encoder, h Header) error {
-	err := tables.Walk(ctx, s.dbs[0], tables.ItemTypes, func(rows []tables.Row) error {
-		for _, r := range rows {
-			h.ItemTypes[r.Bytes] = likes.ItemType(r.N[0])
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
+	h.ItemTypes = before.itemTypes
 	if err := e.line(h); err != nil {
 		return err
 	}
-	for _, t := range sections {
-		if optional(t) {
-			if first, err := s.Databases[0].Scan(ctx, t, nil, 1); err != nil {
-				return err
-			} else if len(first) == 0 {
-				continue
-			}
-		}
-		if err := e.line(control{Table: t.Name, Columns: columnNames(t)}); err != nil {
+	rest := sections(h.Version)
+	if s.Registers != nil {
+		if err := e.section(ctx, tables.Edges, s.walkRegisters); err != nil {
 			return err
 		}
-		if err := s.walk(ctx, t, func(rows []tables.Row) error { return e.rows(t, rows) }); err != nil {
-			return err
-		}
+		rest = rest[1:]
 	}
-	return nil
+	return tables.Databases{Stores: s.Databases, Slots: before.slots}.Snapshot(ctx, func(snapshot tables.Snapshot) error {
+		err := s.unchanged(ctx, snapshot.Readers[0], before)
+		for i := 0; err == nil && i < len(rest); i++ {
+			err = e.section(ctx, rest[i], snapshot.Walk)
+		}
+		return err
+	})
 }
 
-func (s *snapshot) walk(ctx context.Context, t *tables.Table, f func([]tables.Row) error) error {
-	switch {
-	case t == tables.Edges && s.Registers != nil:
-		if err := scan(ctx, s.Registers, f); err != nil {
-			return err
-		}
-		return s.refuseMerges(ctx)
-	case t == tables.Erasures:
-		return tables.Walk(ctx, s.dbs[0], t, func(rows []tables.Row) error {
-			if err := s.joinErasures(ctx, rows); err != nil {
-				return err
+func (s Source) header(ctx context.Context) (Header, error) {
+	h := Header{Format: formatName, Version: catalogFirst, CreatedAt: time.Now().UTC(), Tier: s.Tier}
+	if s.Registers != nil {
+		h.Version = edgesFirst
+	}
+	if err := s.CatchUp(ctx); err != nil {
+		return h, err
+	}
+	for _, db := range s.Databases {
+		for _, t := range tables.Where(func(t *tables.Table) bool { return t != tables.Counters }) { // few counters are tallies
+			n, err := db.Estimate(ctx, t)
+			if h.Estimate += n; err != nil {
+				return h, err
 			}
-			return f(rows)
-		})
-	case optional(t): // not from the snapshot: edges that were read later may have newer names
-		return tables.Walk(ctx, s.Databases[0], t, f)
-	case !bySlot(t):
-		return tables.Walk(ctx, s.dbs[0], t, f)
-	}
-	for n, db := range s.dbs {
-		// A database may still hold rows of slots that it has given away. The counts of likes
-		// and saves follow from the edges.
-		skip := func(r tables.Row) bool {
-			return s.slots.Cluster(t.ItemOf(r)) != n || t == tables.Counters && !tables.CountOf(r).Counter.IsTally()
-		}
-		if err := tables.Walk(ctx, db, t, func(rows []tables.Row) error { return f(slices.DeleteFunc(rows, skip)) }); err != nil {
-			return err
 		}
 	}
-	return nil
+	key, err := s.Databases[0].HashKey(ctx)
+	h.HashKey = hex.EncodeToString(key[:])
+	return h, err
 }
 
-// scan calls f with every page of registers that is not empty.
-func scan(ctx context.Context, registers store.Registers, f func([]tables.Row) error) error {
-	for cursor, more := []byte(nil), true; more; more = cursor != nil {
-		var rows []tables.Row
-		err := retry.Do(ctx, func() error {
-			page, next, err := registers.Scan(ctx, cursor, tables.Page)
-			if err != nil {
-				return err
-			}
-			for _, e := range page {
-				rows = append(rows, tables.EdgeRow(e))
-			}
-			cursor = next
-			return nil
-		})
-		if err == nil && len(rows) > 0 {
-			err = f(rows)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+func (s Source) walkRegisters(ctx context.Context, _ *tables.Table, f func([]tables.Row) error) error {
+	return tables.WalkEdges(ctx, s.Registers, nil, tables.Page, func(rs []store.SlotEdge, _ []byte) error { return f(tables.Map(rs, tables.EdgeRow)) })
 }
 
-// refuseMerges fails if users were merged during a scan of the registers, which may then have
-// missed a like under both of them.
-func (s *snapshot) refuseMerges(ctx context.Context) error {
-	running := 0
-	count := func(r tables.Reader, n int, only func(tables.Row) bool) error {
-		return tables.Walk(ctx, r, tables.Erasures, func(rows []tables.Row) error {
-			for _, row := range rows {
-				if tables.IsMerge(row) && only(row) {
-					running += n
+// stamp is the state that must stay the same until a backup's last snapshot is open.
+type stamp struct {
+	slots     shard.Map
+	itemTypes map[string]likes.ItemType
+	merges    uint64 // a checksum of their records
+}
+
+var (
+	stampSeed  = maphash.MakeSeed()
+	errMerging = errors.New("items or users were being merged during the backup, which may have missed their likes; run it again when the " +
+		"merges have finished (finish an interrupted one with `likectl merge-items` or `likectl erase resume`)")
+)
+
+func (s Source) stamp(ctx context.Context, first tables.Reader) (st stamp, err error) {
+	st.itemTypes = map[string]likes.ItemType{}
+	st.slots, err = s.Slots(ctx)
+	atomic := s.Registers == nil && len(s.Databases) == 1 // then a merge of users moves each like in one transaction
+	for _, t := range tables.Where(func(t *tables.Table) bool { return t == tables.ItemTypes || t.Merge != nil && (!atomic || t != tables.Erasures) }) {
+		err = cmp.Or(err, tables.Walk(ctx, first, t, func(rows []tables.Row) error {
+			for _, r := range rows {
+				if t == tables.ItemTypes {
+					st.itemTypes[r.Bytes] = likes.ItemType(r.N[0])
+				} else if isMerge, finished := t.Merge(r); isMerge && !finished {
+					return errMerging
+				} else if isMerge {
+					st.merges += maphash.Comparable(stampSeed, r)
 				}
 			}
 			return nil
-		})
+		}))
 	}
-	err := errors.Join(count(s.Databases[0], 1, func(tables.Row) bool { return true }), count(s.dbs[0], -1, tables.IsFinished))
-	if err == nil && running > 0 {
-		err = errors.New("users were being merged during the backup, which may have missed their likes; " +
-			"run it again when the merges have finished (`likectl erase resume` finishes them)")
-	}
-	return err
+	return st, err
 }
 
-// bySlot says whether a table's rows are divided among the databases.
-func bySlot(t *tables.Table) bool {
-	return t == tables.Edges || t == tables.Counters || t == tables.Events
-}
-
-// joinErasures adds to a page of the first database's records what the others have erased.
-func (s *snapshot) joinErasures(ctx context.Context, page []tables.Row) error {
-	for _, db := range s.dbs[1:] {
-		others, err := db.Get(ctx, tables.Erasures, page)
-		if err != nil {
-			return err
-		}
-		for _, other := range others {
-			i, _ := slices.BinarySearchFunc(page, other, tables.Erasures.Compare)
-			page[i] = tables.JoinErasures(page[i], other)
-		}
+func (s Source) unchanged(ctx context.Context, first tables.Reader, before stamp) error {
+	switch now, err := s.stamp(ctx, first); {
+	case err != nil:
+		return err
+	case now.merges != before.merges:
+		return errMerging
+	case now.slots != before.slots || !maps.Equal(now.itemTypes, before.itemTypes):
+		return likes.Errorf(likes.ErrUnavailable, "slots were moved or item types changed during the backup; run it again")
 	}
 	return nil
 }

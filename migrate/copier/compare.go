@@ -1,6 +1,7 @@
 package copier
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,12 +16,7 @@ type Difference struct {
 	Source, Target *tables.Row
 }
 
-func (d Difference) key() tables.Row {
-	if d.Source != nil {
-		return d.Table.Key(*d.Source)
-	}
-	return d.Table.Key(*d.Target)
-}
+func (d Difference) key() tables.Row { return d.Table.Key(*cmp.Or(d.Source, d.Target)) }
 
 // String names the row and says how the copy differs.
 func (d Difference) String() string {
@@ -92,43 +88,15 @@ func (c *Copier) pass(ctx context.Context, at Position, done func(Page) error, h
 	return nil
 }
 
-// compare merges the next page of each side, as far as both reach.
-func (c *Copier) compare(ctx context.Context, at Position) (Page, error) {
+func (c *Copier) compare(ctx context.Context, at Position) (page Page, err error) {
 	t := c.Tables[at.Table]
-	source, err := c.From.Scan(ctx, t, at.After, tables.Page)
-	if err != nil {
-		return Page{}, err
+	page.Rows, at.After, err = tables.Diff(ctx, c.From, c.To, t, at.After, func(source, target *tables.Row) {
+		page.Differences = append(page.Differences, Difference{t, source, target})
+	})
+	if page.Next = at; at.After == nil {
+		page.Next.Table++
 	}
-	target, err := c.To.Scan(ctx, t, at.After, tables.Page)
-	if err != nil {
-		return Page{}, err
-	}
-	page := Page{Next: Position{Table: at.Table + 1}}
-	for _, rows := range [][]tables.Row{source, target} {
-		if len(rows) == tables.Page && (page.Next.After == nil || t.Compare(rows[len(rows)-1], *page.Next.After) < 0) {
-			page.Next = Position{at.Table, new(t.Key(rows[len(rows)-1]))}
-		}
-	}
-	if end := page.Next.After; end != nil {
-		beyond := func(r tables.Row) bool { return t.Compare(r, *end) > 0 }
-		source, target = slices.DeleteFunc(source, beyond), slices.DeleteFunc(target, beyond)
-	}
-	page.Rows = len(source)
-	for len(source) > 0 || len(target) > 0 {
-		d := Difference{Table: t}
-		onlySource := len(target) == 0 || len(source) > 0 && t.Compare(source[0], target[0]) < 0
-		onlyTarget := len(source) == 0 || len(target) > 0 && t.Compare(source[0], target[0]) > 0
-		if !onlyTarget {
-			d.Source, source = &source[0], source[1:]
-		}
-		if !onlySource {
-			d.Target, target = &target[0], target[1:]
-		}
-		if onlySource || onlyTarget || *d.Source != *d.Target {
-			page.Differences = append(page.Differences, d)
-		}
-	}
-	return page, nil
+	return page, err
 }
 
 // dropPending removes the differences that a recorded change explains. It runs after the rows were
@@ -153,11 +121,8 @@ func (c *Copier) dropPending(ctx context.Context, p *Page) error {
 func (c *Copier) repair(ctx context.Context, p *Page) error {
 	var b tables.Batch
 	for _, d := range p.Differences {
-		if b.Table = d.Table; d.Source != nil {
-			b.Put = append(b.Put, *d.Source)
-		} else {
-			b.Delete = append(b.Delete, *d.Target)
-		}
+		b.Table = d.Table
+		b.Repair(d.Source, d.Target)
 	}
 	if b.Table == nil {
 		return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"likectl/migrate/copier"
 	"likectl/pkg/likes"
@@ -43,7 +42,7 @@ func Join(ctx context.Context, own, home *tier5.Stores, progress func(rows int))
 		return j, err
 	}
 	counting := func(sum *int64) func(int) { return func(n int) { *sum += int64(n); progress(n) } }
-	if err := copyErasures(ctx, own, home, counting(&j.Erasures)); err != nil {
+	if err := seed(ctx, own, home, false, counting(&j.Erasures)); err != nil {
 		return j, fmt.Errorf("copy erasures: %w", err)
 	}
 	if err := copyCatalog(ctx, catalogCopier(own, home), counting(&j.Catalog)); err != nil {
@@ -53,7 +52,7 @@ func Join(ctx context.Context, own, home *tier5.Stores, progress func(rows int))
 	if err := awaitApplied(ctx, home); err != nil {
 		return j, err
 	}
-	if err := copyTallies(ctx, own, home, counting(&j.Tallies)); err != nil {
+	if err := seed(ctx, own, home, true, counting(&j.Tallies)); err != nil {
 		return j, fmt.Errorf("copy views and shares: %w", err)
 	}
 	err = scan(ctx, home, func(rs []store.SlotEdge) error {
@@ -153,23 +152,6 @@ func adoptKey(ctx context.Context, own, home *tier5.Stores) error {
 	return nil
 }
 
-// copyErasures copies the records of erasures to every database. An unfinished one stays so, and
-// the region's servers carry it out.
-func copyErasures(ctx context.Context, own, home *tier5.Stores, copied func(int)) error {
-	return tables.Walk(ctx, home.Databases[0].Tables(), tables.Erasures, func(rows []tables.Row) error {
-		for i := range rows {
-			rows[i] = tables.WithoutTotals(rows[i])
-		}
-		for _, db := range own.Databases {
-			if err := db.Tables().Write(ctx, tables.Batch{Table: tables.Erasures, Put: rows}); err != nil {
-				return err
-			}
-		}
-		copied(len(rows))
-		return nil
-	})
-}
-
 func copyCatalog(ctx context.Context, c *copier.Copier, copied func(int)) error {
 	if err := c.Start(ctx); err != nil {
 		return err
@@ -181,45 +163,26 @@ func copyCatalog(ctx context.Context, c *copier.Copier, copied func(int)) error 
 	return err
 }
 
-// copyTallies copies each database's tallies and the ids of their events from one snapshot, so that
-// the mirror's copy of an event counts exactly if the snapshot did not include it.
-func copyTallies(ctx context.Context, own, home *tier5.Stores, copied func(int)) error {
-	for from, db := range home.Databases {
-		err := db.Tables().Snapshot(ctx, func(r tables.Reader) error {
-			for _, t := range []*tables.Table{tables.Counters, tables.Events} {
-				err := tables.Walk(ctx, r, t, func(rows []tables.Row) error {
-					rows = slices.DeleteFunc(rows, func(row tables.Row) bool {
-						return home.Slots.Cluster(t.ItemOf(row)) != from || t == tables.Counters && !tables.CountOf(row).Counter.IsTally()
-					})
-					if t == tables.Counters {
-						copied(len(rows))
-					}
-					return distribute(ctx, own, t, rows)
-				})
-				if err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+func databasesOf(s *tier5.Stores) tables.Databases {
+	return tables.Databases{Stores: tables.Map(s.Databases, tier5.Database.Tables), Slots: s.Slots}
 }
 
-// distribute writes each row to the database of its item.
-func distribute(ctx context.Context, to *tier5.Stores, t *tables.Table, rows []tables.Row) error {
-	by := map[int][]tables.Row{}
-	for _, row := range rows {
-		c := to.Slots.Cluster(t.ItemOf(row))
-		by[c] = append(by[c], row)
-	}
-	for c, some := range by {
-		if err := to.Databases[c].Tables().Write(ctx, tables.Batch{Table: t, Put: some}); err != nil {
-			return err
+// seed copies the [tables.Seeded] tables that are divided by slot, or the others. Tallies and the ids
+// of their events come from one snapshot, so the mirror's copy of an event counts only if the snapshot
+// lacked it. An unfinished erasure stays unfinished, and the region's servers carry it out.
+func seed(ctx context.Context, own, home *tier5.Stores, bySlot bool, copied func(int)) error {
+	return databasesOf(home).Snapshot(ctx, func(s tables.Snapshot) error {
+		for _, t := range tables.Where(func(t *tables.Table) bool { return t.Regions == tables.Seeded && (t.Home == tables.BySlot) == bySlot }) {
+			err := s.Walk(ctx, t, func(rows []tables.Row) error {
+				if t == tables.Counters || t == tables.Erasures {
+					copied(len(rows))
+				}
+				return databasesOf(own).Put(ctx, t, tables.Map(rows, t.Replica))
+			})
+			if err != nil {
+				return err
+			}
 		}
-	}
-	return nil
+		return nil
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
 
@@ -118,23 +119,18 @@ func (v Verification) judge(ctx context.Context, p *pair) error {
 
 // missing returns the registers that would change a region's edges.
 func missing(ctx context.Context, s *tier5.Stores, rs []store.SlotEdge) (newer []store.SlotEdge, err error) {
-	edges, has := make([]likes.Edge, len(rs)), make([]likes.Register, len(rs))
-	for i, r := range rs {
-		edges[i] = r.Edge
-	}
-	if err := retry.Do(ctx, func() error { return s.Registers.Get(ctx, edges, has) }); err != nil {
-		return nil, fmt.Errorf("region %s: %w", s.Region, err)
-	}
-	q := store.CountQuery{Topic: s.Topic}
-	var differ []store.SlotEdge
-	for i, r := range rs {
-		if _, changes := has[i].Replay(r.Liked, min(r.Clock, likes.MaxClock), r.LikedAt); changes {
-			differ, q.Users = append(differ, r), append(q.Users, r.User)
+	differ, err := tables.Newer(ctx, rs, func(edges []likes.Edge, at []store.EdgeAt) error {
+		has := make([]likes.Register, len(edges))
+		err := s.Registers.Get(ctx, edges, has)
+		for i := range has {
+			at[i].Register = has[i]
 		}
-	}
+		return err
+	})
 	if len(differ) == 0 {
-		return nil, nil
+		return nil, err
 	}
+	q := store.CountQuery{Topic: s.Topic, Users: tables.Map(differ, func(r store.SlotEdge) likes.UserID { return r.User })}
 	snap, err := s.Databases[0].ReadCounts(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("region %s: %w", s.Region, err)
@@ -149,29 +145,13 @@ func missing(ctx context.Context, s *tier5.Stores, rs []store.SlotEdge) (newer [
 
 // scan calls f with every page of a region's registers.
 func scan(ctx context.Context, s *tier5.Stores, f func([]store.SlotEdge) error) error {
-	for cursor := []byte(nil); ; {
-		var rs []store.SlotEdge
-		var next []byte
-		if err := retry.Do(ctx, func() (err error) { rs, next, err = s.Registers.Scan(ctx, cursor, scanPage); return err }); err != nil {
-			return fmt.Errorf("region %s: %w", s.Region, err)
-		}
-		if err := f(slices.DeleteFunc(rs, func(r store.SlotEdge) bool { return r.Clock == store.Gone })); err != nil || next == nil {
-			return err
-		}
-		cursor = next
-	}
+	return tables.WalkEdges(ctx, s.Registers, nil, scanPage, func(rs []store.SlotEdge, _ []byte) error { return f(rs) })
 }
 
 // replay appends another region's registers to a region's log, marked so that they stay there.
 func replay(ctx context.Context, to *tier5.Stores, origin string, rs []store.SlotEdge) error {
-	ms := make([]likes.Mutation, len(rs))
-	for i, r := range rs {
-		if ms[i] = (likes.Mutation{Op: likes.Clear, Edge: r.Edge, Fixed: min(r.Clock, likes.MaxClock)}); r.Liked {
-			ms[i].Op, ms[i].LikedAt = likes.Set, r.LikedAt
-		}
-	}
 	return retry.Do(ctx, func() error {
-		return event.AppendTo(ctx, to.Log, to.Layout, ms, map[string]string{store.Mirrored: origin})
+		return event.AppendTo(ctx, to.Log, to.Layout, tables.Map(rs, tables.Replay), map[string]string{store.Mirrored: origin})
 	})
 }
 

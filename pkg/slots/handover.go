@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/fnv"
+	"hash/maphash"
+	"slices"
 	"time"
 
 	"likectl/pkg/killpoint"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 // handover freezes the slots, completes and verifies the copy, and switches. If that
@@ -108,6 +110,9 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	if _, err := m.catchUp(ctx, r, h.next); err != nil {
 		return Report{}, err
 	}
+	if _, err := syncPlain(ctx, m.Databases[r.Source], m.Databases[r.Target], &r.set, h.freeze); err != nil {
+		return Report{}, err
+	}
 	report, err := h.verify(ctx)
 	if err != nil {
 		return report, err
@@ -188,18 +193,12 @@ type digest [shard.Slots]struct {
 	sum  uint64
 }
 
-func (d *digest) add(item likes.Item, numbers ...int64) {
-	h := fnv.New64a()
-	var b [8]byte
-	for _, n := range append(numbers, int64(item.Type), int64(item.ID)) {
-		for i := range b {
-			b[i] = byte(n >> (8 * i))
-		}
-		_, _ = h.Write(b[:]) // never fails
-	}
+var digestSeed = maphash.MakeSeed()
+
+func (d *digest) add(item likes.Item, row tables.Row) {
 	of := &d[shard.Slot(item)]
 	of.rows++
-	of.sum += h.Sum64() // in whatever order
+	of.sum += maphash.Comparable(digestSeed, row) // in any order
 }
 
 func (d *digest) rows() (n int64) {
@@ -252,60 +251,27 @@ func (h *hold) verify(ctx context.Context) (report Report, err error) {
 // counters digests the counters of a database that are not 0: one of 0 may be no row
 // elsewhere. tallies, if there is one, is given those that are sums of events.
 func (h *hold) counters(ctx context.Context, db Database, d *digest, tallies func(context.Context, []store.Counted) error) error {
-	for at, more := (store.Key{}), true; more; {
-		var page store.SlotPage[store.Counted, store.Key]
-		err := try(ctx, func() (err error) {
-			page, err = db.SlotCounters(ctx, &h.r.set, at, step)
-			return err
-		})
-		if err == nil {
-			err = h.freeze(ctx)
-		}
-		if err != nil {
-			return err
-		}
-		var sums []store.Counted
-		for _, c := range page.Rows {
+	return walk(ctx, db.SlotCounters, &h.r.set, new(store.Key), h.freeze, func(rows []store.Counted) error {
+		for _, c := range rows {
 			if c.N != 0 {
-				d.add(c.Item, int64(c.Counter), c.N)
-			}
-			if likes.CheckSet(c.Counter) != nil {
-				sums = append(sums, c)
+				d.add(c.Item, tables.CountRow(c))
 			}
 		}
-		if tallies != nil {
-			if err := try(ctx, func() error { return tallies(ctx, sums) }); err != nil {
-				return err
-			}
+		if tallies == nil {
+			return nil
 		}
-		at, more = page.Next, page.More
-	}
-	return nil
+		rows = slices.DeleteFunc(rows, func(c store.Counted) bool { return !c.Counter.IsTally() })
+		return try(ctx, func() error { return tallies(ctx, rows) })
+	})
 }
 
 func (h *hold) registers(ctx context.Context, db Database, d *digest) error {
-	for at, more := (likes.Edge{}), true; more; {
-		var page store.SlotPage[store.SlotEdge, likes.Edge]
-		err := try(ctx, func() (err error) {
-			page, err = db.SlotEdges(ctx, &h.r.set, at, step)
-			return err
-		})
-		if err == nil {
-			err = h.freeze(ctx)
+	return walk(ctx, db.SlotEdges, &h.r.set, new(likes.Edge), h.freeze, func(rows []store.SlotEdge) error {
+		for _, e := range rows {
+			d.add(e.Item, tables.EdgeRow(e))
 		}
-		if err != nil {
-			return err
-		}
-		for _, e := range page.Rows {
-			liked := int64(0)
-			if e.Liked {
-				liked = 1
-			}
-			d.add(e.Item, int64(e.Counter), int64(e.User), liked, int64(e.Clock), e.LikedAt.UnixMicro())
-		}
-		at, more = page.Next, page.More
-	}
-	return nil
+		return nil
+	})
 }
 
 // Cleaned is what [Mover.Clean] has removed.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"likectl/pkg/killpoint"
@@ -12,6 +13,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 const (
@@ -410,7 +412,7 @@ func (m *Mover) clear(ctx context.Context, r *Record) error {
 
 // drop removes what a database has of slots, and returns how many rows, and about how many
 // edges it has looked at.
-func drop(ctx context.Context, db store.SlotRows, of shard.Set) (total, looked int64, err error) {
+func drop(ctx context.Context, db Database, of shard.Set) (total, looked int64, err error) {
 	for at := (store.SlotCursor{}); at.Table != store.SlotEnd; {
 		var n int
 		if at.Table == store.SlotEdges {
@@ -425,7 +427,8 @@ func drop(ctx context.Context, db store.SlotRows, of shard.Set) (total, looked i
 		}
 		total += int64(n)
 	}
-	return total, looked, nil
+	n, err := syncPlain(ctx, nil, db, &of, context.Cause)
+	return total + n, looked, err
 }
 
 // progress returns how far the source is, by partition.
@@ -444,11 +447,10 @@ func (m *Mover) progress(ctx context.Context, r *Record) (next []int64, err erro
 	return next, err
 }
 
-// copy copies registers and events.
-func (m *Mover) copy(ctx context.Context, r *Record) error {
-	from, to := m.Databases[r.Source], m.Databases[r.Target]
+// checkpoint returns a function that saves the record if that is due.
+func (m *Mover) checkpoint(r *Record) func(context.Context) error {
 	kept := time.Now()
-	keep := func() error {
+	return func(ctx context.Context) error {
 		if time.Since(kept) < keepEvery {
 			return nil
 		}
@@ -456,60 +458,29 @@ func (m *Mover) copy(ctx context.Context, r *Record) error {
 		killpoint.Here("slots copying")
 		return m.keep(ctx, r)
 	}
-	for more := !r.Edges; more; {
-		var page store.SlotPage[store.SlotEdge, likes.Edge]
-		err := try(ctx, func() (err error) {
-			page, err = from.SlotEdges(ctx, &r.set, r.Edge, step)
-			return err
-		})
-		if err == nil {
-			err = put(ctx, to, page.Rows)
-		}
-		if err != nil {
-			return err
-		}
-		r.Copied.Edges += int64(len(page.Rows))
-		r.Rows += step
-		if more = page.More; more {
-			r.Edge = page.Next
-		}
-		r.Edges = !more
-		if err := keep(); err != nil {
-			return err
-		}
-	}
-	for more := true; more; {
-		var page store.SlotPage[store.Add, store.Add]
-		err := try(ctx, func() (err error) {
-			if page, err = from.SlotEvents(ctx, &r.set, r.Event, step); err != nil {
-				return err
-			}
-			return to.PutEvents(ctx, page.Rows)
-		})
-		if err != nil {
-			return err
-		}
-		r.Copied.Events += int64(len(page.Rows))
-		if more = page.More; more {
-			r.Event = page.Next
-		}
-		if err := keep(); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
-// put has a database's registers be at least as new as these.
-func put(ctx context.Context, to Database, rows []store.SlotEdge) error {
-	writes := make([]store.Write, 0, writeStep)
-	for len(rows) > 0 {
-		n := min(len(rows), writeStep)
-		writes = writes[:0]
-		for _, e := range rows[:n] {
-			writes = append(writes, e.Write())
+// copy copies registers and events.
+func (m *Mover) copy(ctx context.Context, r *Record) error {
+	from, to, checkpoint := m.Databases[r.Source], m.Databases[r.Target], m.checkpoint(r)
+	if !r.Edges {
+		err := walk(ctx, from.SlotEdges, &r.set, &r.Edge, checkpoint, func(rows []store.SlotEdge) error {
+			r.Copied.Edges, r.Rows = r.Copied.Edges+int64(len(rows)), r.Rows+step
+			return put(ctx, to, rows)
+		})
+		if r.Edges = err == nil; err != nil {
+			return err
 		}
-		rows = rows[n:]
+	}
+	return walk(ctx, from.SlotEvents, &r.set, &r.Event, checkpoint, func(rows []store.Add) error {
+		r.Copied.Events += int64(len(rows))
+		return try(ctx, func() error { return to.PutEvents(ctx, rows) })
+	})
+}
+
+// put makes a database's registers at least as new as these.
+func put(ctx context.Context, to Database, rows []store.SlotEdge) error {
+	for writes := range slices.Chunk(tables.Map(rows, store.SlotEdge.Write), writeStep) {
 		if err := replay(ctx, to, writes); err != nil {
 			return err
 		}
@@ -541,50 +512,20 @@ func (m *Mover) follow(ctx context.Context, r *Record) error {
 	return likes.Errorf(likes.ErrOverloaded, "the copy cannot catch up with the source; repeat the move when there is less traffic")
 }
 
-// compare reads every register of the source and writes what the target does not have.
-// What has changed since the copy followed the log is among that.
+// compare reads every register of the source and writes those that the target lacks or has in an older state.
 func (m *Mover) compare(ctx context.Context, r *Record) error {
 	from, to := m.Databases[r.Source], m.Databases[r.Target]
-	kept := time.Now()
-	for more := true; more; {
-		var page store.SlotPage[store.SlotEdge, likes.Edge]
-		err := try(ctx, func() (err error) {
-			page, err = from.SlotEdges(ctx, &r.set, r.Edge, step)
-			return err
+	err := walk(ctx, from.SlotEdges, &r.set, &r.Edge, m.checkpoint(r), func(rows []store.SlotEdge) error {
+		newer, err := tables.Newer(ctx, rows, func(edges []likes.Edge, at []store.EdgeAt) error {
+			return to.EdgesAt(ctx, r.Topic, edges, tables.Map(edges, func(e likes.Edge) int { return shard.Partition(e.Item, r.Partitions) }), at)
 		})
-		if err != nil {
+		if r.Copied.Rewritten += int64(len(newer)); err != nil {
 			return err
 		}
-		var differ []store.SlotEdge
-		for rows := page.Rows; len(rows) > 0; {
-			n := min(len(rows), writeStep)
-			edges, parts, at := make([]likes.Edge, n), make([]int, n), make([]store.EdgeAt, n)
-			for i, e := range rows[:n] {
-				edges[i], parts[i] = e.Edge, shard.Partition(e.Item, r.Partitions)
-			}
-			if err := try(ctx, func() error { return to.EdgesAt(ctx, r.Topic, edges, parts, at) }); err != nil {
-				return err
-			}
-			for i, e := range rows[:n] {
-				if _, newer := at[i].Replay(e.Liked, e.Clock, e.LikedAt); newer && !at[i].Erased {
-					differ = append(differ, e)
-				}
-			}
-			rows = rows[n:]
-		}
-		if err := put(ctx, to, differ); err != nil {
-			return err
-		}
-		r.Copied.Rewritten += int64(len(differ))
-		if more = page.More; more {
-			r.Edge = page.Next
-		}
-		if time.Since(kept) > keepEvery {
-			kept = time.Now()
-			if err := m.keep(ctx, r); err != nil {
-				return err
-			}
-		}
+		return put(ctx, to, newer)
+	})
+	if err != nil {
+		return err
 	}
 	return m.follow(ctx, r)
 }

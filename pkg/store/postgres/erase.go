@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 // A step locks as a batch of writes does: edges in key order, then counters in
@@ -66,39 +67,19 @@ update erasures set edges = edges + $2, tombstones = tombstones + $3, relations 
 update erasures set finished_at = clock_timestamp(), user_id = null, into_id = null where user_hash = $1::uuid`
 )
 
-// relationsSQL takes up to $2 relations of user $1 each, gives them to user $3
-// unless that is 0, and counts them. What would relate that user to itself is
-// dropped.
-func relationsSQL() []string {
-	pair := func(table, one, other string) string {
-		return fmt.Sprintf(`
-with gone as (
-	delete from %[1]s t using (select %[2]s, %[3]s from %[1]s where %[2]s = $1::bigint limit $2::bigint) v
-	where t.%[2]s = v.%[2]s and t.%[3]s = v.%[3]s returning t.%[3]s as other),
-put as (
-	insert into %[1]s (%[2]s, %[3]s) select $3::bigint, other from gone where $3 > 0 and other not in ($1, $3) on conflict do nothing)
-select count(*) from gone`, table, one, other)
+// takeRelation takes up to limit rows from a user, gives them to another one unless that is 0, and counts them.
+func takeRelation(ctx context.Context, tx pgx.Tx, r tables.Relation, user, into likes.UserID, limit int64) (int64, error) {
+	t := r.Table
+	some := fmt.Sprintf("(select %s from %s where %s limit $2::bigint) k where %s", tables.Names("", t.KeyColumns()), t.Name, r.Match("$1::bigint"), sameKey(t))
+	if r.Index >= t.Keys {
+		tag, err := tx.Exec(ctx, fmt.Sprintf("update %s t set %s = $3::bigint from %s and t.%[2]s = $1", t.Name, r.Name, some), user, limit, into)
+		return tag.RowsAffected(), err
 	}
-	return []string{
-		pair("blocks", "blocker_id", "blocked_id"),
-		pair("blocks", "blocked_id", "blocker_id"),
-		pair("follows", "follower_id", "followee_id"),
-		pair("follows", "followee_id", "follower_id"),
-		`
-with gone as (
-	delete from item_blocks t using (select item_type, item_id from item_blocks where blocked_id = $1::bigint limit $2::bigint) v
-	where t.item_type = v.item_type and t.item_id = v.item_id and t.blocked_id = $1 returning t.item_type, t.item_id),
-put as (
-	insert into item_blocks (item_type, item_id, blocked_id)
-	select item_type, item_id, $3::bigint from gone where $3 > 0 on conflict do nothing)
-select count(*) from gone`,
-		`
-with given as (
-	update items t set owner_id = $3::bigint
-	from (select item_type, item_id from items where owner_id = $1::bigint and owner_id > 0 limit $2::bigint) v
-	where t.item_type = v.item_type and t.item_id = v.item_id and t.owner_id = $1 returning 1)
-select count(*) from given`,
+	rows, err := queryRows(ctx, tx, fmt.Sprintf("delete from %s t using %s returning %s", t.Name, some, tables.Names("t.", t.Columns)), user, limit)
+	if err == nil {
+		_, err = insertRows(ctx, tx, t, r.Give(rows, int64(into)), "nothing")
 	}
+	return int64(len(rows)), err
 }
 
 // StepErase implements [store.People] with one transaction, and one more for the
@@ -185,12 +166,12 @@ func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, li
 		return done, err
 	}
 	left := int64(limit) - done.Edges - done.Tombstones
-	for _, query := range relationsSQL() {
+	for _, r := range tables.Relations() {
 		if left == 0 {
 			break
 		}
-		var n int64
-		if err := tx.QueryRow(ctx, query, user, left, into).Scan(&n); err != nil {
+		n, err := takeRelation(ctx, tx, r, user, into, left)
+		if err != nil {
 			return done, err
 		}
 		done.Relations += n

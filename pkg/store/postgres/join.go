@@ -7,24 +7,19 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/userhash"
 )
 
-// joinBatch is how many records of erasures are copied at once, some 200 KB.
+// joinBatch is how many users are checked at once.
 const joinBatch = 5000
 
 const (
 	takeKeySQL = `
 update likectl_meta set user_hash_key = $1::uuid
 where user_hash_key <> $1::uuid and not exists (select from erasures)`
-
-	// How many rows were erased is what that database erased.
-	erasuresSQL = `
-select user_hash, begun_at, finished_at, user_id, into_id, merged, 0::bigint, 0::bigint, 0::bigint
-from erasures where user_hash > $1::uuid order by user_hash limit $2::bigint`
 
 	// Each user once, by a look into the index for the next one.
 	usersSQL = `
@@ -69,8 +64,10 @@ func Join(ctx context.Context, first, dsn string) (copied int64, err error) {
 		return 0, fmt.Errorf("join %s to %s: %w", place(to.Config()), place(from.Config()), err)
 	}
 	back, err := eraseAgain(ctx, from, to, key)
-	if err == nil {
-		copied, err = copyErasures(ctx, from, to)
+	for _, t := range tables.All() {
+		if err == nil && t.Home == tables.Everywhere {
+			err = copyMissing(ctx, from, to, t, &copied)
+		}
 	}
 	if copied += back; err != nil {
 		return copied, fmt.Errorf("copy erasures from %s to %s, %d so far: %w", place(from.Config()), place(to.Config()), copied, err)
@@ -147,48 +144,14 @@ type erasedRow struct {
 	Begun time.Time
 }
 
-// copyErasures goes over the records in the order of their hashes.
-func copyErasures(ctx context.Context, from, to session) (copied int64, err error) {
-	const columns = "user_hash, begun_at, finished_at, user_id, into_id, merged, edges, tombstones, relations"
-	var after [16]byte // no user's hash, or one in 2^128
-	for {
-		rows, err := from.Query(ctx, erasuresSQL, after, joinBatch)
-		if err != nil {
-			return copied, err
-		}
-		records, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) ([]any, error) {
-			record, err := row.Values()
-			if err != nil {
-				return nil, err
-			}
-			if never, ok := record[1].(pgtype.InfinityModifier); ok { // an announced merge's; it is read so, and not written
-				record[1] = pgtype.Timestamptz{InfinityModifier: never, Valid: true}
-			}
-			return record, nil
-		})
-		if err != nil || len(records) == 0 {
-			return copied, err
-		}
-		err = pgx.BeginFunc(ctx, to, func(tx pgx.Tx) error {
-			if _, err := tx.Exec(ctx, "create temporary table joined (like erasures) on commit drop"); err != nil {
-				return err
-			}
-			if _, err := tx.CopyFrom(ctx, pgx.Identifier{"joined"},
-				[]string{"user_hash", "begun_at", "finished_at", "user_id", "into_id", "merged", "edges", "tombstones", "relations"},
-				pgx.CopyFromRows(records)); err != nil {
-				return err
-			}
-			tag, err := tx.Exec(ctx, "insert into erasures ("+columns+") select "+columns+" from joined on conflict (user_hash) do nothing")
-			copied += tag.RowsAffected()
+// copyMissing gives the second database the rows of a table that it lacks.
+func copyMissing(ctx context.Context, from, to session, t *tables.Table, copied *int64) error {
+	source := tableReader{func(ctx context.Context, _ string, f func(pgx.Tx) error) error { return pgx.BeginFunc(ctx, from, f) }}
+	return tables.Walk(ctx, source, t, func(rows []tables.Row) error {
+		return pgx.BeginFunc(ctx, to, func(tx pgx.Tx) error {
+			n, err := insertRows(ctx, tx, t, tables.Map(rows, t.Replica), "nothing")
+			*copied += n
 			return err
 		})
-		if err != nil {
-			return copied, err
-		}
-		last, ok := records[len(records)-1][0].([16]byte)
-		if !ok || len(records) < joinBatch {
-			return copied, nil
-		}
-		after = last
-	}
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 const (
@@ -37,16 +38,7 @@ select nullif(begun_at, '-infinity'), finished_at, merged, edges, tombstones, re
 	unfinishedSQL = `
 select user_id from erasures where finished_at is null order by begun_at, user_hash limit $1::bigint`
 
-	// A relation of a user to itself is one row.
-	remainsSQL = `
-select count(*) filter (where liked), count(*) filter (where not liked),
-	(select count(*) from blocks where blocker_id = $1::bigint)
-	+ (select count(*) from blocks where blocked_id = $1 and blocker_id <> $1)
-	+ (select count(*) from item_blocks where blocked_id = $1)
-	+ (select count(*) from follows where follower_id = $1)
-	+ (select count(*) from follows where followee_id = $1 and follower_id <> $1)
-	+ (select count(*) from items where owner_id = $1 and owner_id > 0)
-from edges where user_id = $1`
+	remainsSQL = "select count(*) filter (where liked), count(*) filter (where not liked), %s from edges where user_id = $1::bigint"
 )
 
 // HashUser implements [store.People].
@@ -187,6 +179,6 @@ func (s *Store) Remains(ctx context.Context, user likes.UserID) (rest store.Rema
 }
 
 func remains(ctx context.Context, db querier, user likes.UserID) (rest store.Remains, err error) {
-	err = db.QueryRow(ctx, remainsSQL, user).Scan(&rest.Edges, &rest.Tombstones, &rest.Relations)
+	err = db.QueryRow(ctx, fmt.Sprintf(remainsSQL, tables.CountRelations("$1::bigint")), user).Scan(&rest.Edges, &rest.Tombstones, &rest.Relations)
 	return rest, err
 }

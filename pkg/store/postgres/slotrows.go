@@ -3,7 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -11,42 +11,12 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 var _ store.SlotRows = (*Store)(nil)
 
-// A walk looks at a range of a primary key and returns the rows of some slots, and in any
-// case its last row, which says where it goes on; a row that is not of the slots is not
-// mine. $1 are the slots, a byte for each, $2 how many rows are looked at; the key is from
-// $3 on. No index has the slots, so a walk reads the whole table: 4 microseconds for each
-// row on a machine with other things to do, 1 of them for its slot, and 2 more if it is taken.
-func slotWalkSQL(table, key, columns, after string) string {
-	return fmt.Sprintf(`
-select %[3]s, mine, total from (
-	select *, get_byte($1::bytea, likectl_slot(item_type, item_id)) = 1 as mine, row_number() over (order by %[2]s) as n, count(*) over () as total
-	from (select %[3]s from %[1]s where (%[2]s) > (%[4]s) order by %[2]s limit $2::bigint) r) w
-where mine or n = total order by n`, table, key, columns, after)
-}
-
 const (
-	edgeKey    = "counter, item_type, item_id, user_id"
-	counterKey = "counter, item_type, item_id"
-	eventKey   = "event_id, counter, item_type, item_id"
-
-	afterEdge    = "$3::smallint, $4::smallint, $5::bigint, $6::bigint"
-	afterCounter = "$3::smallint, $4::smallint, $5::bigint"
-	afterEvent   = "$3::uuid, $4::smallint, $5::smallint, $6::bigint"
-
-	putEventsSQL = `
-insert into tally_events (event_id, counter, item_type, item_id, at)
-select * from unnest($1::uuid[], $2::smallint[], $3::smallint[], $4::bigint[], $5::timestamptz[]) as w(e, c, t, i, a)
-on conflict do nothing`
-
-	putTalliesSQL = `
-insert into counters as c (counter, item_type, item_id, count, version)
-select c, t, i, k, 1 from unnest($1::smallint[], $2::smallint[], $3::bigint[], $4::bigint[]) as w(c, t, i, k)
-on conflict (counter, item_type, item_id) do update set count = excluded.count, version = c.version + 1 where c.count <> excluded.count`
-
 	homeSQL = "select home, cluster from likectl_slots for share"
 
 	slotSizesSQL = `
@@ -56,151 +26,85 @@ select (pg_total_relation_size('counters') + pg_total_relation_size('tally_event
 	+ (select coalesce(sum(pg_total_relation_size(oid)), 0) from (` + edgeTablesSQL + `) t))::bigint`
 )
 
-// walkSlots runs a walk; row takes one row and says how many rows were looked at.
-func (s *Store) walkSlots(ctx context.Context, what, query string, limit int, args []any, row func(pgx.Rows) (total int64, err error)) (more bool, err error) {
-	if err := store.CheckWalk(limit); err != nil {
-		return false, err
+// scanSlots looks at up to limit rows after a key, and returns those of the slots. No index has
+// the slots, so a walk reads the whole table.
+func scanSlots(ctx context.Context, tx pgx.Tx, t *tables.Table, of *shard.Set, after tables.Row, limit int) (page store.SlotPage[tables.Row, tables.Row], err error) {
+	scan, args := scanSQL(t, &after, limit)
+	// The last row is returned in any case: it says where to continue, and its number whether to.
+	rows, err := queryRows(ctx, tx, fmt.Sprintf(`
+select %s, n from (select *, row_number() over (order by %s) as n, count(*) over () as total from (%s) r) w
+where n = total or get_byte($%d::bytea, likectl_slot(item_type, item_id)) = 1 order by n`,
+		tables.Names("", t.Columns), tables.Names("", t.KeyColumns()), scan, len(args)+1), append(args, setBytes(of))...)
+	if page.Next = after; len(rows) > 0 {
+		page.Next = rows[len(rows)-1]
+		page.More = page.Next.N[len(t.Columns)] == int64(limit)
 	}
-	var total int64
-	err = s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, query, args...)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		for rows.Next() {
-			if total, err = row(rows); err != nil {
-				return err
-			}
-		}
-		return rows.Err()
+	page.Rows = slices.DeleteFunc(rows, func(r tables.Row) bool { return !of[shard.Slot(t.ItemOf(r))] })
+	return page, err
+}
+
+func (s *Store) slotRows(ctx context.Context, t *tables.Table, of *shard.Set, after tables.Row, limit int) (page store.SlotPage[tables.Row, tables.Row], err error) {
+	if err := store.CheckWalk(limit); err != nil {
+		return store.SlotPage[tables.Row, tables.Row]{}, err
+	}
+	err = s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) (err error) {
+		page, err = scanSlots(ctx, tx, t, of, after, limit)
+		return err
 	})
 	if err != nil {
-		return false, s.readErr(what, err)
+		return page, s.readErr("scan the "+t.Name+" of slots", err)
 	}
-	return total == int64(limit), nil
+	return page, nil
 }
 
 // SlotEdges implements [store.SlotRows].
-func (s *Store) SlotEdges(ctx context.Context, of *shard.Set, after likes.Edge, limit int) (page store.SlotPage[store.SlotEdge, likes.Edge], err error) {
-	args := append([]any{setBytes(of), limit}, edgeArgs(after)...)
-	page.Rows = make([]store.SlotEdge, 0, limit)
-	page.More, err = s.walkSlots(ctx, "walk over the edges of slots", slotEdgesSQL, limit, args, func(rows pgx.Rows) (total int64, err error) {
-		var e store.SlotEdge
-		var mine bool
-		err = rows.Scan(&e.Counter, &e.Item.Type, &e.Item.ID, &e.User, &e.Liked, &e.Clock, &e.LikedAt, &mine, &total)
-		if e.LikedAt = e.LikedAt.UTC(); mine {
-			page.Rows = append(page.Rows, e)
-		}
-		page.Next = e.Edge
-		return total, err
-	})
-	return page, err
+func (s *Store) SlotEdges(ctx context.Context, of *shard.Set, after likes.Edge, limit int) (store.SlotPage[store.SlotEdge, likes.Edge], error) {
+	p, err := s.slotRows(ctx, tables.Edges, of, tables.EdgeRow(store.SlotEdge{Edge: after}), limit)
+	return store.SlotPage[store.SlotEdge, likes.Edge]{Rows: tables.Map(p.Rows, tables.EdgeOf), Next: tables.EdgeOf(p.Next).Edge, More: p.More}, err
 }
-
-var (
-	slotEdgesSQL    = slotWalkSQL("edges", edgeKey, edgeKey+", liked, clock, liked_at", afterEdge)
-	slotEventsSQL   = slotWalkSQL("tally_events", eventKey, eventKey+", at", afterEvent)
-	slotCountersSQL = slotWalkSQL("counters", counterKey, counterKey+", count", afterCounter)
-)
-
-func edgeArgs(e likes.Edge) []any {
-	return []any{int16(e.Counter), int16(e.Item.Type), int64(e.Item.ID), int64(e.User)}
-}
-
-func keyArgs(k store.Key) []any { return []any{int16(k.Counter), int16(k.Item.Type), int64(k.Item.ID)} }
-
-func eventArgs(a store.Add) []any { return append([]any{[16]byte(a.Event)}, keyArgs(a.Key)...) }
 
 // SlotEvents implements [store.SlotRows].
-func (s *Store) SlotEvents(ctx context.Context, of *shard.Set, after store.Add, limit int) (page store.SlotPage[store.Add, store.Add], err error) {
-	args := append([]any{setBytes(of), limit}, eventArgs(after)...)
-	page.Rows = make([]store.Add, 0, limit)
-	page.More, err = s.walkSlots(ctx, "walk over the events of slots", slotEventsSQL, limit, args, func(rows pgx.Rows) (total int64, err error) {
-		var a store.Add
-		var mine bool
-		err = rows.Scan((*[16]byte)(&a.Event), &a.Counter, &a.Item.Type, &a.Item.ID, &a.At, &mine, &total)
-		if a.At = a.At.UTC(); mine {
-			page.Rows = append(page.Rows, a)
-		}
-		page.Next = a
-		return total, err
-	})
-	return page, err
+func (s *Store) SlotEvents(ctx context.Context, of *shard.Set, after store.Add, limit int) (store.SlotPage[store.Add, store.Add], error) {
+	p, err := s.slotRows(ctx, tables.Events, of, eventRow(after), limit)
+	return store.SlotPage[store.Add, store.Add]{Rows: tables.Map(p.Rows, eventOf), Next: eventOf(p.Next), More: p.More}, err
 }
 
 // SlotCounters implements [store.SlotRows].
-func (s *Store) SlotCounters(ctx context.Context, of *shard.Set, after store.Key, limit int) (page store.SlotPage[store.Counted, store.Key], err error) {
-	args := append([]any{setBytes(of), limit}, keyArgs(after)...)
-	page.Rows = make([]store.Counted, 0, limit)
-	page.More, err = s.walkSlots(ctx, "walk over the counters of slots", slotCountersSQL, limit, args, func(rows pgx.Rows) (total int64, err error) {
-		var c store.Counted
-		var mine bool
-		if err = rows.Scan(&c.Counter, &c.Item.Type, &c.Item.ID, &c.N, &mine, &total); mine {
-			page.Rows = append(page.Rows, c)
-		}
-		page.Next = c.Key
-		return total, err
-	})
-	return page, err
+func (s *Store) SlotCounters(ctx context.Context, of *shard.Set, after store.Key, limit int) (store.SlotPage[store.Counted, store.Key], error) {
+	p, err := s.slotRows(ctx, tables.Counters, of, tables.CountRow(store.Counted{Key: after}), limit)
+	return store.SlotPage[store.Counted, store.Key]{Rows: tables.Map(p.Rows, tables.CountOf), Next: tables.CountOf(p.Next).Key, More: p.More}, err
+}
+
+func eventRow(a store.Add) tables.Row {
+	return tables.Row{Bytes: string(a.Event[:]), N: [9]int64{0, int64(a.Counter), int64(a.Item.Type), int64(a.Item.ID), a.At.UnixMicro()}}
+}
+
+func eventOf(r tables.Row) store.Add {
+	a := store.Add{Key: store.Key{Counter: likes.Counter(r.N[1]), Item: tables.Events.ItemOf(r)}, At: time.UnixMicro(r.N[4]).UTC()}
+	copy(a.Event[:], r.Bytes)
+	return a
 }
 
 // PutEvents implements [store.SlotRows].
 func (s *Store) PutEvents(ctx context.Context, adds []store.Add) error {
-	if len(adds) == 0 {
-		return nil
-	}
-	n := len(adds)
-	ids, counters, types, items, ats := make([][16]byte, n), make([]int16, n), make([]int16, n), make([]int64, n), make([]time.Time, n)
-	for i, a := range adds {
-		ids[i], counters[i], types[i], items[i], ats[i] = a.Event, int16(a.Counter), int16(a.Item.Type), int64(a.Item.ID), a.At
-	}
-	return s.transact(ctx, fmt.Sprintf("remember %d events", n), func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, putEventsSQL, ids, counters, types, items, ats)
-		return err
-	})
+	return s.putRows(ctx, tables.Events, tables.Map(adds, eventRow), "nothing")
 }
 
 // PutTallies implements [store.SlotRows].
 func (s *Store) PutTallies(ctx context.Context, counts []store.Counted) error {
-	if len(counts) == 0 {
-		return nil
+	if i := slices.IndexFunc(counts, func(c store.Counted) bool { return !c.Counter.IsTally() }); i >= 0 {
+		return likes.Errorf(likes.ErrInvalid, "counts[%d] is not a tally, and follows from its edges; nothing was changed", i)
 	}
-	n := len(counts)
-	counters, types, items, ns := make([]int16, n), make([]int16, n), make([]int64, n), make([]int64, n)
-	for i, c := range counts {
-		if likes.CheckSet(c.Counter) == nil {
-			return likes.Errorf(likes.ErrInvalid, "counts[%d] is of edges, which say what it is; nothing was changed", i)
-		}
-		counters[i], types[i], items[i], ns[i] = int16(c.Counter), int16(c.Item.Type), int64(c.Item.ID), c.N
-	}
-	return s.transact(ctx, fmt.Sprintf("set %d counters", n), func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, putTalliesSQL, counters, types, items, ns)
+	return s.putRows(ctx, tables.Counters, tables.Map(counts, tables.CountRow),
+		"update set count = excluded.count, version = t.version + 1 where t.count <> excluded.count")
+}
+
+func (s *Store) putRows(ctx context.Context, t *tables.Table, rows []tables.Row, onConflict string) error {
+	return s.transact(ctx, "copy rows of "+t.Name, func(tx pgx.Tx) error {
+		_, err := insertRows(ctx, tx, t, rows, onConflict)
 		return err
 	})
 }
-
-// dropSlotsSQL removes what a walk of one table finds, and returns its last key and how
-// many rows it has looked at and removed.
-func dropSlotsSQL(table, key, after string) string {
-	var same []string
-	for column := range strings.SplitSeq(key, ", ") {
-		same = append(same, "t."+column+" = w."+column)
-	}
-	return fmt.Sprintf(`
-with w as materialized (
-	select *, get_byte($1::bytea, likectl_slot(item_type, item_id)) = 1 as mine, row_number() over (order by %[2]s) as n, count(*) over () as total
-	from (select %[2]s from %[1]s where (%[2]s) > (%[3]s) order by %[2]s limit $2::bigint) r),
-d as (
-	delete from %[1]s t using (select * from w where mine) w where %[4]s returning 1)
-select %[2]s, total, (select count(*) from d) from w where n = total`, table, key, after, strings.Join(same, " and "))
-}
-
-var (
-	dropEdgesSQL    = dropSlotsSQL("edges", edgeKey, afterEdge)
-	dropCountersSQL = dropSlotsSQL("counters", counterKey, afterCounter)
-	dropEventsSQL   = dropSlotsSQL("tally_events", eventKey, afterEvent)
-)
 
 // DropSlots implements [store.SlotRows]. The map is locked until the rows are gone: no
 // placing comes between.
@@ -219,28 +123,29 @@ func (s *Store) DropSlots(ctx context.Context, of *shard.Set, after store.SlotCu
 				return &refusedError{likes.Errorf(likes.ErrInvalid, "slot %d is at home in %s; nothing was removed", slot, s.place)}
 			}
 		}
-		next = after
-		var total int64
-		var err error
-		switch after.Table {
+		t, key := tables.Edges, tables.EdgeRow(store.SlotEdge{Edge: after.Edge})
+		switch next = after; after.Table {
 		case store.SlotEdges:
-			err = tx.QueryRow(ctx, dropEdgesSQL, append([]any{setBytes(of), limit}, edgeArgs(after.Edge)...)...).
-				Scan(&next.Edge.Counter, &next.Edge.Item.Type, &next.Edge.Item.ID, &next.Edge.User, &total, &dropped)
-		case store.SlotCounters:
-			key := store.KeyOf(after.Edge)
-			err = tx.QueryRow(ctx, dropCountersSQL, append([]any{setBytes(of), limit}, keyArgs(key)...)...).
-				Scan(&next.Edge.Counter, &next.Edge.Item.Type, &next.Edge.Item.ID, &total, &dropped)
+		case store.SlotCounters: // its key is the beginning of an edge's
+			t = tables.Counters
 		case store.SlotEvents:
-			e := &next.Event
-			err = tx.QueryRow(ctx, dropEventsSQL, append([]any{setBytes(of), limit}, eventArgs(after.Event)...)...).
-				Scan((*[16]byte)(&e.Event), &e.Counter, &e.Item.Type, &e.Item.ID, &total, &dropped)
+			t, key = tables.Events, eventRow(after.Event)
 		default:
 			return nil
 		}
-		none, err := noRow(err)
-		if none || total < int64(limit) {
+		page, err := scanSlots(ctx, tx, t, of, key, limit)
+		switch dropped = len(page.Rows); {
+		case err != nil:
+			return err
+		case !page.More:
 			next = store.SlotCursor{Table: after.Table + 1}
+		case t == tables.Events:
+			next.Event = eventOf(page.Next)
+		default:
+			next.Edge = tables.EdgeOf(t.Key(page.Next)).Edge
 		}
+		query, args := deleteSQL(t, page.Rows)
+		_, err = tx.Exec(ctx, query, args...)
 		return err
 	})
 	if err != nil {

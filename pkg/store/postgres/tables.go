@@ -103,23 +103,25 @@ func rowOf(values []any) (r tables.Row) {
 	return r
 }
 
-func (r tableReader) rows(ctx context.Context, what, query string, args []any) (all []tables.Row, err error) {
-	err = r.read(ctx, what, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, query, args...)
-		if err != nil {
-			return err
-		}
-		all, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (tables.Row, error) {
-			values, err := row.Values()
-			return rowOf(values), err
-		})
-		return err
+// queryRows runs a query whose result has a table's columns.
+func queryRows(ctx context.Context, tx pgx.Tx, query string, args ...any) ([]tables.Row, error) {
+	rows, err := tx.Query(ctx, query, args...)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (tables.Row, error) {
+		values, err := row.Values()
+		return rowOf(values), err
 	})
+}
+
+func (r tableReader) rows(ctx context.Context, what, query string, args []any) (all []tables.Row, err error) {
+	err = r.read(ctx, what, func(tx pgx.Tx) (err error) { all, err = queryRows(ctx, tx, query, args...); return err })
 	return all, err
 }
 
-func (r tableReader) Scan(ctx context.Context, t *tables.Table, after *tables.Row, limit int) ([]tables.Row, error) {
-	key, where, args := tables.Names("", t.KeyColumns()), "", []any(nil)
+func scanSQL(t *tables.Table, after *tables.Row, limit int) (query string, args []any) {
+	key, where := tables.Names("", t.KeyColumns()), ""
 	if after != nil {
 		where = fmt.Sprintf("where (%s) > (%s)", key, tables.Join(t.KeyColumns(), ", ", func(i int, c tables.Column) string {
 			if args = append(args, after.N[i]); c.Kind == tables.UUID {
@@ -128,7 +130,32 @@ func (r tableReader) Scan(ctx context.Context, t *tables.Table, after *tables.Ro
 			return fmt.Sprintf("$%d::%s", i+1, sqlTypes[c.Kind])
 		}))
 	}
-	return r.rows(ctx, "scan "+t.Name, fmt.Sprintf("select %s from %s %s order by %s limit %d", tables.Names("", t.Columns), t.Name, where, key, limit), args)
+	return fmt.Sprintf("select %s from %s %s order by %s limit %d", tables.Names("", t.Columns), t.Name, where, key, limit), args
+}
+
+// sameKey joins a table t with a relation k.
+func sameKey(t *tables.Table) string {
+	return fmt.Sprintf("(%s) = (%s)", tables.Names("t.", t.KeyColumns()), tables.Names("k.", t.KeyColumns()))
+}
+
+func deleteSQL(t *tables.Table, keys []tables.Row) (string, []any) {
+	gone, args := unnest(t.KeyColumns(), keys)
+	return fmt.Sprintf("delete from %s t using %s where %s", t.Name, gone, sameKey(t)), args
+}
+
+// insertRows adds rows to a table t, with an action for those that exist, and returns how many it wrote.
+func insertRows(ctx context.Context, tx pgx.Tx, t *tables.Table, rows []tables.Row, onConflict string) (int64, error) {
+	if len(rows) == 0 {
+		return 0, nil
+	}
+	query, args := upsertSQL(t, rows, onConflict)
+	tag, err := tx.Exec(ctx, query, args...)
+	return tag.RowsAffected(), err
+}
+
+func (r tableReader) Scan(ctx context.Context, t *tables.Table, after *tables.Row, limit int) ([]tables.Row, error) {
+	query, args := scanSQL(t, after, limit)
+	return r.rows(ctx, "scan "+t.Name, query, args)
 }
 
 func (r tableReader) Get(ctx context.Context, t *tables.Table, keys []tables.Row) ([]tables.Row, error) {
@@ -180,29 +207,30 @@ func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
 		var all pgx.Batch
 		all.Queue("select set_config('" + copierSetting + "', 'on', true)")
 		for _, b := range batches {
-			t := b.Table
 			if len(b.Delete) > 0 {
-				gone, args := unnest(t.KeyColumns(), b.Delete)
-				all.Queue(fmt.Sprintf("delete from %s t using %s where (%s) = (%s)", t.Name, gone, tables.Names("t.", t.KeyColumns()), tables.Names("k.", t.KeyColumns())), args...)
+				query, args := deleteSQL(b.Table, b.Delete)
+				all.Queue(query, args...)
+			}
+			replace := "nothing"
+			if rest := b.Table.Columns[b.Table.Keys:]; len(rest) > 0 {
+				replace = fmt.Sprintf("update set (%s) = row(%s)", tables.Names("", rest), tables.Names("excluded.", rest))
 			}
 			if len(b.Put) > 0 {
-				rows, args := unnest(t.Columns, b.Put)
-				all.Queue(upsertSQL(t, rows), args...)
+				query, args := upsertSQL(b.Table, b.Put, replace)
+				all.Queue(query, args...)
 			}
 		}
 		return tx.SendBatch(ctx, &all).Close()
 	})
 }
 
-func upsertSQL(t *tables.Table, rows string) string {
-	columns, values, action := tables.Names("", t.Columns), "*", "nothing"
+func upsertSQL(t *tables.Table, rows []tables.Row, onConflict string) (string, []any) {
+	columns, values := tables.Names("", t.Columns), "*"
 	if t == tables.Edges {
 		columns, values = columns+", was", "*, liked"
 	}
-	if rest := t.Columns[t.Keys:]; len(rest) > 0 {
-		action = fmt.Sprintf("update set (%s) = row(%s)", tables.Names("", rest), tables.Names("excluded.", rest))
-	}
-	return fmt.Sprintf("insert into %s (%s) select %s from %s on conflict (%s) do %s", t.Name, columns, values, rows, tables.Names("", t.KeyColumns()), action)
+	from, args := unnest(t.Columns, rows)
+	return fmt.Sprintf("insert into %s as t (%s) select %s from %s on conflict (%s) do %s", t.Name, columns, values, from, tables.Names("", t.KeyColumns()), onConflict), args
 }
 
 func (ts tableStore) HashKey(ctx context.Context) (key userhash.Key, err error) {

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
 )
 
 // transact runs f in a transaction of several statements until it is decided.
@@ -54,11 +55,11 @@ func noRow(err error) (bool, error) {
 // pg_locks shows the sessions of every role, by whatever name they came, and
 // leaves out those that only read. Whoever writes to a partition holds the lock on
 // the whole table too. The names are looked up each time: the table may have been
-// divided since. $1 is whom to wait for, null for all.
+// divided since. $1 is whom to wait for, null for all, and $2 the tables.
 const writersSQL = `
 select coalesce(array_agg(distinct virtualtransaction), '{}') from pg_locks
 where locktype = 'relation' and database = (select oid from pg_database where datname = current_database())
-and relation in (select to_regclass(name) from unnest('{edges,items,blocks,item_blocks,follows}'::text[]) as name) and mode = 'RowExclusiveLock' and granted
+and relation in (select to_regclass(name) from unnest($2::text[]) as name) and mode = 'RowExclusiveLock' and granted
 and ($1::text[] is null or virtualtransaction = any($1::text[]))`
 
 // The pauses between two looks at transactions that are waited for.
@@ -71,9 +72,10 @@ func (s *Store) settle(ctx context.Context) error {
 	const what = "wait for the writes under way"
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
+	personal := append(tables.Map(tables.Relations(), func(r tables.Relation) string { return r.Table.Name }), tables.Edges.Name)
 	var writers []string
 	for pause := firstLook; ; pause = min(2*pause, lastLook) {
-		err := persist(ctx, again, func() error { return s.pool.QueryRow(ctx, writersSQL, writers).Scan(&writers) })
+		err := persist(ctx, again, func() error { return s.pool.QueryRow(ctx, writersSQL, writers, personal).Scan(&writers) })
 		if err != nil {
 			return s.unsettled(what, len(writers), err)
 		}

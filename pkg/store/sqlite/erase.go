@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 const (
@@ -23,41 +24,15 @@ const (
 	truncateWAL statement = "PRAGMA wal_checkpoint(TRUNCATE)"
 )
 
-// relation is a table whose rows name a user.
-type relation struct {
-	// take removes up to so many rows of a user and returns them.
-	take statement
-	// put adds a row, unless it is there.
-	put statement
-	// user is the column of what take returns that names the user, pair the one
-	// that names another, or -1.
-	user, pair int
-}
-
-func relations() []relation {
-	const (
-		putBlock     statement = "INSERT INTO blocks (blocker_id, blocked_id) VALUES (?,?) ON CONFLICT DO NOTHING"
-		putItemBlock statement = "INSERT INTO item_blocks (item_type, item_id, blocked_id) VALUES (?,?,?) ON CONFLICT DO NOTHING"
-		putFollow    statement = "INSERT INTO follows (follower_id, followee_id) VALUES (?,?) ON CONFLICT DO NOTHING"
-	)
-	return []relation{
-		{take: `DELETE FROM blocks WHERE (blocker_id, blocked_id) IN (
-			SELECT blocker_id, blocked_id FROM blocks WHERE blocker_id = ? LIMIT ?) RETURNING blocker_id, blocked_id`, put: putBlock, user: 0, pair: 1},
-		{take: `DELETE FROM blocks WHERE (blocker_id, blocked_id) IN (
-			SELECT blocker_id, blocked_id FROM blocks WHERE blocked_id = ? LIMIT ?) RETURNING blocker_id, blocked_id`, put: putBlock, user: 1, pair: 0},
-		{take: `DELETE FROM item_blocks WHERE (item_type, item_id, blocked_id) IN (
-			SELECT item_type, item_id, blocked_id FROM item_blocks WHERE blocked_id = ? LIMIT ?)
-			RETURNING item_type, item_id, blocked_id`, put: putItemBlock, user: 2, pair: -1},
-		{take: `DELETE FROM follows WHERE (follower_id, followee_id) IN (
-			SELECT follower_id, followee_id FROM follows WHERE follower_id = ? LIMIT ?) RETURNING follower_id, followee_id`, put: putFollow, user: 0, pair: 1},
-		{take: `DELETE FROM follows WHERE (follower_id, followee_id) IN (
-			SELECT follower_id, followee_id FROM follows WHERE followee_id = ? LIMIT ?) RETURNING follower_id, followee_id`, put: putFollow, user: 1, pair: 0},
+// takeRelation removes a user from a limited number of rows, and returns them.
+func takeRelation(r tables.Relation) statement {
+	t, change := r.Table, "DELETE FROM "+r.Table.Name
+	if r.Index >= t.Keys {
+		change = "UPDATE " + t.Name + " SET " + r.Name + " = ?"
 	}
+	return statementf("%s WHERE (%s) IN (SELECT %[2]s FROM %s WHERE %s LIMIT ?) RETURNING %s",
+		change, tables.Names("", t.KeyColumns()), t.Name, r.Match("?"), tables.Names("", t.Columns))
 }
-
-// giveItems changes whose some items are.
-const giveItems statement = `UPDATE items SET owner_id = ? WHERE (item_type, item_id) IN (
-	SELECT item_type, item_id FROM items WHERE owner_id = ? AND owner_id > 0 LIMIT ?) RETURNING 1`
 
 // StepErase implements [store.People] in one transaction of the only writer. The
 // step that finishes the last of all erasures empties the WAL too: it holds the
@@ -198,41 +173,22 @@ func (c *conn) deleteEdges(ctx context.Context, rows []edgeRow) error {
 	return nil
 }
 
-// takeRelations takes up to so many of the user's relations and returns how many.
-// Given to another user, those that would relate it to itself are dropped.
+// takeRelations takes up to limit rows from a user, gives them to another one unless that is 0, and counts them.
 func (c *conn) takeRelations(ctx context.Context, user, into likes.UserID, limit int64) (n int64, err error) {
-	for _, r := range relations() {
-		if n == limit {
-			return n, nil
+	for _, r := range tables.Relations() {
+		var rows []tables.Row
+		inKey := r.Index < r.Table.Keys
+		if !inKey {
+			c.bind(int64(into))
 		}
-		var rows [][]int64
 		c.bind(int64(user), limit-n)
-		err := c.query(ctx, r.take, 1, func(v []driver.Value) {
-			row := make([]int64, len(v))
-			for i := range v {
-				row[i] = number(v[i])
-			}
-			row[r.user] = int64(into)
-			rows = append(rows, row)
-		})
-		if err != nil {
-			return n, err
+		err = c.query(ctx, takeRelation(r), 1, func(v []driver.Value) { rows = append(rows, rowOf(v)) })
+		if n += int64(len(rows)); err == nil && inKey {
+			err = c.insertRows(ctx, r.Table, r.Give(rows, int64(into)), "IGNORE")
 		}
-		n += int64(len(rows))
-		for _, row := range rows {
-			if into == 0 || r.pair >= 0 && (row[r.pair] == int64(into) || row[r.pair] == int64(user)) {
-				continue
-			}
-			c.bind(row...)
-			if err := c.exec(ctx, r.put, 1); err != nil {
-				return n, err
-			}
+		if err != nil || n == limit {
+			break
 		}
 	}
-	if n == limit {
-		return n, nil
-	}
-	c.bind(int64(into), int64(user), limit-n)
-	err = c.query(ctx, giveItems, 1, func([]driver.Value) { n++ })
 	return n, err
 }

@@ -1,6 +1,10 @@
 package sqlite
 
-import "context"
+import (
+	"context"
+
+	"likectl/pkg/store/tables"
+)
 
 // Within calls a function inside a transaction that writes.
 func (s *Store) Within(ctx context.Context, f func()) error {
@@ -19,14 +23,14 @@ func Statements(n int) []string {
 		selectItem, upsertItem, insertBlock, deleteBlock, insertItemBlock, deleteItemBlock, insertFollow, deleteFollow,
 		selectFacts, selectBlocked, selectGiven, selectReceived,
 		deleteEvents, selectErased, selectErasure, selectEdgesOf, deleteEdges,
-		selectRemains, finishErasure, addToErasure,
+		selectRemains(), finishErasure, addToErasure,
 		selectDirty, deleteDirty, countDirty,
 		selectLog, selectOffsets, advancePartition, countPartitions, countMembers, takePartition, freePartition,
 	} {
 		all = append(all, s.sql(n))
 	}
-	for _, r := range relations() {
-		all = append(all, r.take.sql(n))
+	for _, r := range tables.Relations() {
+		all = append(all, takeRelation(r).sql(n))
 	}
 	return all
 }

@@ -9,6 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/userhash"
 )
 
@@ -27,19 +28,12 @@ const (
 		WHERE finished_at IS NULL AND into_id IS NOT NULL`
 	selectUnfinished statement = `SELECT user_id FROM erasures INDEXED BY erasures_unfinished
 		WHERE finished_at IS NULL ORDER BY begun_at, user_hash LIMIT ?`
-
-	// A relation of a user to itself is one row.
-	selectRemains statement = `SELECT
-			(SELECT count(*) FROM edges WHERE user_id = u.column1 AND liked = 1),
-			(SELECT count(*) FROM edges WHERE user_id = u.column1 AND liked = 0),
-			(SELECT count(*) FROM blocks WHERE blocker_id = u.column1)
-			+ (SELECT count(*) FROM blocks WHERE blocked_id = u.column1 AND blocker_id <> u.column1)
-			+ (SELECT count(*) FROM item_blocks WHERE blocked_id = u.column1)
-			+ (SELECT count(*) FROM follows WHERE follower_id = u.column1)
-			+ (SELECT count(*) FROM follows WHERE followee_id = u.column1 AND follower_id <> u.column1)
-			+ (SELECT count(*) FROM items WHERE owner_id = u.column1 AND owner_id > 0)
-		FROM (VALUES (?)) AS u`
 )
+
+func selectRemains() statement {
+	return statementf(`SELECT (SELECT count(*) FROM edges WHERE user_id = u.column1 AND liked = 1),
+		(SELECT count(*) FROM edges WHERE user_id = u.column1 AND liked = 0), %s FROM (VALUES (?)) AS u`, tables.CountRelations("u.column1"))
+}
 
 // HashUser implements [store.People].
 func (s *Store) HashUser(user likes.UserID) store.UserHash { return s.hashKey.Hash(user) }
@@ -229,7 +223,7 @@ func (s *Store) Unfinished(ctx context.Context, limit int) (users []likes.UserID
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (rest store.Remains, err error) {
 	err = s.read(ctx, "count a user's rows", func(r *conn) error {
 		r.bind(int64(user))
-		return r.query(ctx, selectRemains, 1, func(v []driver.Value) {
+		return r.query(ctx, selectRemains(), 1, func(v []driver.Value) {
 			rest = store.Remains{Edges: number(v[0]), Tombstones: number(v[1]), Relations: number(v[2])}
 		})
 	})

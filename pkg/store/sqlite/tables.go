@@ -162,8 +162,12 @@ func (ts tableStore) write(ctx context.Context, w *conn, b tables.Batch) error {
 			ts.s.floors.add(store.UserHash([]byte(r.Bytes)))
 		}
 	}
-	put := statementf("INSERT OR REPLACE INTO %s (%s) VALUES {(%s)}", t.Name, tables.Names("", t.Columns), placeholders(t.Columns))
-	return w.inChunks(t.Columns, b.Put, func(n int) error { return w.exec(ctx, put, n) })
+	return w.insertRows(ctx, t, b.Put, "REPLACE")
+}
+
+func (c *conn) insertRows(ctx context.Context, t *tables.Table, rows []tables.Row, onConflict string) error {
+	put := statementf("INSERT OR %s INTO %s (%s) VALUES {(%s)}", onConflict, t.Name, tables.Names("", t.Columns), placeholders(t.Columns))
+	return c.inChunks(t.Columns, rows, func(n int) error { return c.exec(ctx, put, n) })
 }
 
 func (ts tableStore) HashKey(context.Context) (userhash.Key, error) { return ts.s.hashKey, nil }

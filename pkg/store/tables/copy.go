@@ -22,11 +22,9 @@ func (d Databases) Put(ctx context.Context, t *Table, rows []Row) error {
 		if t.Home == BySlot {
 			n = d.Slots.Cluster(t.ItemOf(r))
 		}
-		if parts[n] = append(parts[n], r); t == Erasures {
-			r = WithoutTotals(r)
-		}
+		parts[n] = append(parts[n], r)
 		for n := 1; t.Home == Everywhere && n < len(parts); n++ {
-			parts[n] = append(parts[n], r)
+			parts[n] = append(parts[n], t.Replica(r))
 		}
 	}
 	for n, part := range parts {

@@ -42,6 +42,11 @@ func CountOf(r Row) store.Counted {
 	return store.Counted{Key: store.Key{Counter: likes.Counter(r.N[0]), Item: Counters.ItemOf(r)}, N: r.N[3]}
 }
 
+// CountRow is the inverse of [CountOf].
+func CountRow(c store.Counted) Row {
+	return Row{N: [9]int64{int64(c.Counter), int64(c.Item.Type), int64(c.Item.ID), c.N, 1}}
+}
+
 // Positions in a row of [Erasures].
 const finishedAt, erasedUser, mergedInto, merged, firstTotal = 2, 3, 4, 5, 6
 
@@ -68,4 +73,12 @@ func JoinErasures(a, b Row) Row {
 func WithoutTotals(erasure Row) Row {
 	clear(erasure.N[firstTotal:])
 	return erasure
+}
+
+// Replica returns a row as a further database or region stores it: each counts the rows that it erases itself.
+func (t *Table) Replica(r Row) Row {
+	if t == Erasures {
+		return WithoutTotals(r)
+	}
+	return r
 }

@@ -69,8 +69,8 @@ type Table struct {
 	Keys    int
 	Home    Home
 	Regions Regions
-	// Merge is set if the table records operations that move likes between edges. A backup that is
-	// not a single snapshot could miss such a like in both places, and must not overlap one.
+	// Merge is set if the table records operations that move likes between edges. A backup could miss
+	// such a like in both places, and is refused if it overlaps one.
 	Merge func(Row) (isMerge, finished bool)
 }
 
