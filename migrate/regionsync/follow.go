@@ -27,7 +27,7 @@ func followerName(region string) string { return "region " + region }
 func catalogCopier(own, home *tier5.Stores) *copier.Copier {
 	return &copier.Copier{
 		Name: followerName(own.Region), From: home.Databases[0].Tables(), To: own.Databases[0].Tables(),
-		Tables: []*tables.Table{tables.CounterTypes, tables.TextIDs, tables.Items, tables.Blocks, tables.ItemBlocks, tables.Follows},
+		Tables: tables.Where(func(t *tables.Table) bool { return t.Regions == tables.Followed }),
 	}
 }
 
