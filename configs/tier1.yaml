@@ -303,11 +303,11 @@ auth:
 
 # Who may see an item, and so like it. Items are public unless PUT /v1/items says otherwise.
 visibility:
-  # How long a decision is cached, and so how long another instance may take to see a
-  # change. At most 1m.
+  # How long another instance may take to see a change of an item, block or follow.
+  # At most 1m.
   cache: 1s
-  # Decisions remembered, about 150 bytes each.
-  max_entries: 65536
+  # Cached items, viewers and decisions, about 150 bytes each.
+  max_entries: 262144
   # From tier 2 on: how long the last known visibility is used while the database is
   # down. Items that were not restricted are served for this long; restricted ones, and
   # later all, get 503. At least cache, at most 24h.

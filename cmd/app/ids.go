@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
@@ -50,12 +51,13 @@ func awayFromHome(cfg config.Config) bool { return cfg.Needs().Regions && cfg.Re
 
 // openIDs starts the dictionary of text ids, if there are any.
 func (t *Tier) openIDs(cfg config.Config) error {
+	t.journal = journal.New()
 	if t.ids.Text = cfg.IDs.Text(); !t.ids.Any() {
 		return nil
 	}
 	own := guardedNames{t.stores.Databases[0].(ids.Store), t} //nolint:forcetypeassert // both SQL stores are one
 	// No user has the id 0, so its hash is a secret that goes wherever the store is copied.
-	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.stores.All.HashUser(0) }, Collide: collide}
+	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.stores.All.HashUser(0) }, Collide: collide, Journal: t.journal}
 	if cfg.Needs().Cache {
 		c.Absent = min(cfg.Near.Fresh, cfg.Visibility.Cache)
 	}

@@ -12,6 +12,7 @@ import (
 	"likectl/migrate"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
+	"likectl/pkg/journal"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
@@ -38,6 +39,9 @@ type Tier struct {
 
 	// evenIfClosed opens a store that is out of service, to fill it.
 	evenIfClosed bool
+
+	// journal is followed only by a process that serves the API.
+	journal *journal.Follower
 
 	cfg   config.Config
 	local *local

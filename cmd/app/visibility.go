@@ -7,6 +7,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
@@ -61,6 +62,7 @@ func (c catalog) ask(ctx context.Context, question func(context.Context, tiers.V
 // openSight returns what decides who sees what, from the tier's store or an authorizer.
 func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (*visibility.Guard, error) {
 	cfg, t := s.cfg, s.tier
+	s.followJournal(ctx)
 	v := visibility.Config{Registered: cfg.Items.Registered, Cache: cfg.Visibility.Cache, MaxEntries: cfg.Visibility.MaxEntries, Stale: cfg.Visibility.Stale}
 	if outside != nil {
 		v.Authorizer = outside
@@ -68,7 +70,8 @@ func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (
 	}
 	v.Source, v.Do = t.Catalog, t.Guarded
 	v.Relations, _ = t.stores.Databases[0].(visibility.Relations)
-	v.Pairs, _ = t.stores.Databases[0].(visibility.Pairs)
+	v.Rows, _ = t.stores.Databases[0].(visibility.RowSource)
+	v.Journal = t.journal
 	if lister, ok := t.stores.All.(visibility.Lister); ok { // from tier 4 on the catalog hides it
 		v.Source = struct {
 			visibility.Source
@@ -82,4 +85,14 @@ func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (
 		s.opened.Go(ctx, "look for restrictions", g.Watch)
 	}
 	return g, err
+}
+
+// followJournal keeps cached visibility and text ids current until the stack closes.
+func (s *stack) followJournal(ctx context.Context) {
+	follower, read := s.tier.journal, s.tier.stores.Databases[0].(journal.Store).FollowJournal() //nolint:forcetypeassert // both SQL stores are one
+	if s.tier.stores.Answered() {
+		_ = follower.Poll(ctx, read) // the first poll invalidates everything, so it comes before any read; Follow retries
+	}
+	maxAge := min(s.cfg.Visibility.Cache, s.cfg.Near.Fresh)
+	s.opened.Go(ctx, "journal", func(ctx context.Context) { follower.Follow(ctx, read, maxAge, s.log) })
 }

@@ -108,6 +108,7 @@ func (a *API) block(on bool) func(context.Context, *call) error {
 		}
 		if b.Blocker == 0 {
 			defer a.cfg.Guard.ForgetItem(b.Item)
+			defer a.cfg.Guard.ForgetUsers(b.Blocked)
 		} else {
 			defer a.cfg.Guard.ForgetUsers(b.Blocker, b.Blocked)
 		}

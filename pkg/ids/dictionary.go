@@ -6,11 +6,15 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/dchest/siphash"
 
 	"likectl/pkg/batch"
+	"likectl/pkg/coalesce"
+	"likectl/pkg/internal/capped"
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
 
@@ -39,31 +43,52 @@ type Config struct {
 	Secret func() [16]byte
 	// Absent is how long Cached lookups remember that an id has no key.
 	Absent time.Duration
+	// Journal follows the database of Copy. While it does, lookups stay cached. It may be nil.
+	Journal *journal.Follower
 	// Collide leaves each id only 8 keys for its first two attempts. It is for tests.
 	Collide bool
 }
 
 const (
-	// recheck is how long a cached key is trusted. Asking again restores a row that a failover
+	// recheck is how long a cached key is trusted without the journal. Asking again restores a row that a failover
 	// of the database has lost.
 	recheck  = 10 * time.Minute
 	maxBatch = 2 * likes.MaxApply
 	// maxAttempts only ends the search in a damaged table: among a billion ids a second attempt
 	// is needed about once.
 	maxAttempts = 16
+	// cacheSize is about 50 MB.
+	cacheSize = 1 << 19
 )
+
+// digest is the keyed 128-bit hash of a name. The cache holds no text, so it need not hear of
+// erasures.
+type digest struct{ first, second uint64 }
+
+// cached is an id's key. If it has none, key is the negated free key that ended the search.
+type cached struct {
+	key int64
+	journal.Stamp
+}
 
 // Dictionary is a [Resolver] over a store. It is safe for concurrent use.
 type Dictionary struct {
 	cfg   Config
-	start time.Time
-	cache cache
+	mu    sync.RWMutex
+	cache *capped.Map[digest, cached]
+	reads *coalesce.Reader[int64, Entry] // from Copy
 	adds  *batch.Batcher[Entry, Entry]
 }
 
 // Start returns a dictionary that runs until Close.
 func Start(cfg Config) (d *Dictionary, err error) {
-	d = &Dictionary{cfg: cfg, start: time.Now()}
+	if cfg.Journal == nil {
+		cfg.Journal = journal.New()
+	}
+	d = &Dictionary{cfg: cfg, cache: capped.New[digest, cached](cacheSize, nil)}
+	d.reads = coalesce.New(2, maxBatch, func(ctx context.Context, keys []int64, found []Entry) error {
+		return readNames(ctx, cfg.Copy, keys, found)
+	})
 	d.adds, err = batch.Start(batch.Config{Lanes: 1, MaxBatch: maxBatch, MaxQueue: 16 * maxBatch, FlushTimeout: 30 * time.Second}, d.flush)
 	return d, err
 }
@@ -79,19 +104,21 @@ type search struct {
 
 // Keys implements [Resolver].
 func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64, error) {
-	keys, secret, now := make([]int64, len(names)), d.cfg.Secret(), time.Since(d.start)
+	keys, secret, view := make([]int64, len(names)), d.cfg.Secret(), d.cfg.Journal.View()
 	if secret == [16]byte{} && len(names) > 0 {
 		return keys, likes.Errorf(likes.ErrUnavailable, "text ids need the first database, which has not answered yet")
 	}
 	var open []search
+	d.mu.RLock()
 	for i, name := range names {
 		var sum digest
 		sum.first, sum.second = siphash.Hash128(binary.LittleEndian.Uint64(secret[:])+uint64(name.Kind), binary.LittleEndian.Uint64(secret[8:]), []byte(name.Text))
-		e := d.cache.get(sum)
-		if keys[i] = e.key; now >= e.until || e.key == 0 && mode != Cached {
+		e, _ := d.cache.Get(sum)
+		if keys[i] = max(e.key, 0); !d.current(e, &view, mode) {
 			open = append(open, search{i, sum})
 		}
 	}
+	d.mu.RUnlock()
 	for part := range slices.Chunk(open, maxBatch) {
 		// While the store is down, keys that are due for a recheck still count.
 		if err := d.find(ctx, names, keys, part, mode); err != nil && slices.ContainsFunc(open, func(s search) bool { return keys[s.at] == 0 }) {
@@ -101,9 +128,24 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 	return keys, nil
 }
 
+func (d *Dictionary) current(e cached, v *journal.View, mode Mode) bool {
+	if e.key > 0 {
+		return v.Unchanged(e.Stamp, journal.All) && v.Age(e.Stamp) < recheck
+	}
+	return e.key < 0 && mode == Cached && v.Unchanged(e.Stamp, journal.OfName(-e.key)) && v.Age(e.Stamp) < d.cfg.Absent
+}
+
+func (d *Dictionary) remember(sum digest, e cached) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if old, _ := d.cache.Get(sum); e.key > 0 || old.key <= 0 { // a slow lookup must not hide a key created meanwhile
+		d.cache.Put(sum, e)
+	}
+}
+
 // find follows each name's sequence of keys until one is its own, or is free.
 func (d *Dictionary) find(ctx context.Context, names []Name, keys []int64, open []search, mode Mode) error {
-	now := time.Since(d.start)
+	stamp := d.cfg.Journal.View().Stamp
 	for attempt := uint64(0); len(open) > 0; attempt++ {
 		if attempt == maxAttempts {
 			return likes.Errorf(likes.ErrUnavailable, "no key is free for a text id: the table of names is damaged")
@@ -120,11 +162,11 @@ func (d *Dictionary) find(ctx context.Context, names []Name, keys []int64, open 
 		for i, s := range open {
 			switch e := found[i]; {
 			case e.Key == 0 && d.cfg.Absent > 0:
-				d.cache.put(s.digest, cached{0, now + d.cfg.Absent})
+				d.remember(s.digest, cached{-wanted[i].Key, stamp})
 			case e.Key == 0:
 			case e.Text == wanted[i].Text, e.Text == "" && e.Digest == wanted[i].Digest:
 				keys[s.at] = e.Key
-				d.cache.put(s.digest, cached{e.Key, now + recheck})
+				d.remember(s.digest, cached{e.Key, stamp})
 			default:
 				rest = append(rest, s)
 			}
@@ -159,18 +201,21 @@ func (d *Dictionary) read(ctx context.Context, wanted []Entry, mode Mode) ([]Ent
 		}
 		return found, nil
 	}
-	store := d.cfg.Store
 	if mode == Cached {
-		store = d.cfg.Copy
+		return found, d.reads.Read(ctx, KeysOf(wanted), found)
 	}
-	entries, err := store.Names(ctx, KeysOf(distinct(wanted)))
-	match(wanted, entries, found)
-	return found, err
+	return found, readNames(ctx, d.cfg.Store, KeysOf(wanted), found)
+}
+
+func readNames(ctx context.Context, from Store, keys []int64, found []Entry) error {
+	entries, err := from.Names(ctx, slices.Compact(slices.Sorted(slices.Values(keys))))
+	match(keys, entries, found)
+	return err
 }
 
 func (d *Dictionary) flush(ctx context.Context, _ int, wanted, found []Entry) error {
 	entries, err := d.cfg.Store.AddNames(ctx, distinct(wanted))
-	if match(wanted, entries, found); err == nil && slices.Contains(found, Entry{}) {
+	if match(KeysOf(wanted), entries, found); err == nil && slices.Contains(found, Entry{}) {
 		return likes.Errorf(likes.ErrUnavailable, "the database has not stored a text id")
 	}
 	return err
@@ -185,10 +230,10 @@ func distinct(entries []Entry) []Entry {
 	return slices.CompactFunc(entries, func(a, b Entry) bool { return a.Key == b.Key })
 }
 
-func match(wanted, entries, found []Entry) {
+func match(keys []int64, entries, found []Entry) {
 	slices.SortFunc(entries, byKey)
-	for i, w := range wanted {
-		if at, ok := slices.BinarySearchFunc(entries, w, byKey); ok {
+	for i, key := range keys {
+		if at, ok := slices.BinarySearchFunc(entries, Entry{Key: key}, byKey); ok {
 			found[i] = entries[at]
 		}
 	}

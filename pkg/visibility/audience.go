@@ -70,7 +70,7 @@ func (g *Guard) Audiences(ctx context.Context, items []likes.Item) []Audience {
 
 func (c Config) readAudiences(ctx context.Context, items []likes.Item, out []Audience) error {
 	facts := make([]Facts, len(items))
-	if err := c.behind().Facts(ctx, Anonymous, items, facts); err != nil {
+	if err := (guarded{&c}).Facts(ctx, Anonymous, items, facts); err != nil {
 		return err
 	}
 	var relations []Relation

@@ -80,58 +80,59 @@ func (g *Guard) Watch(ctx context.Context) {
 	}
 }
 
-// lastKnown fills in the last known decisions at these positions, all of them or none.
-func (g *Guard) lastKnown(viewers []likes.UserID, items []likes.Item, at []int, out Decisions) bool {
-	found := make([]Decision, len(at))
-	for j, i := range at {
-		viewer := viewers[i]
-		switch e, ok := g.cache.Get(key{viewer, items[i]}); {
-		case ok && g.holds(e, viewer, items[i], g.stale):
-			found[j] = e.Decision
-		case g.listing.open(viewer, items[i], g.oldest()):
-			found[j] = open
-		default:
+// lastKnown fills in the last known decisions at some positions, and reports whether it found all.
+func (g *Guard) lastKnown(q *request, at []int) bool {
+	l := lookup{factCache: g.facts, view: g.journal.View(), maxAge: g.keep + g.stale}
+	for _, i := range at {
+		d, ok := g.lastDecision(&l, q.pair(i))
+		if !ok {
 			return false
 		}
-		found[j].Stale = true
-	}
-	for j, i := range at {
-		out[i] = found[j]
+		d.Stale = true
+		q.out[i] = d
 	}
 	return true
 }
 
-// guarded asks a source through do, and the next one while the first is away.
-type guarded struct {
-	source Source
-	do     func(context.Context, func(context.Context) error) error
-	next   Source // nil: nobody
+func (g *Guard) lastDecision(l *lookup, k key) (Decision, bool) {
+	if d, ok := g.decided(&l.view, k, l.maxAge); ok {
+		return d, true
+	}
+	if g.facts != nil {
+		g.facts.mu.RLock()
+		defer g.facts.mu.RUnlock()
+		if v, ok := l.decide(k.viewer, k.item); ok {
+			return open, v.public
+		}
+	}
+	return open, g.listing.open(&l.view, k, l.maxAge)
 }
 
-var _ Source = guarded{}
-
-// Facts asks for facts.
-func (s guarded) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Facts) error {
-	err := s.do(ctx, func(ctx context.Context) error { return s.source.Facts(ctx, viewer, items, out) })
-	if s.away(err) {
-		return s.next.Facts(ctx, viewer, items, out)
+// withStandby runs a query on the primary and, if that is down, on the standby.
+func withStandby[S any](ctx context.Context, c *Config, primary, standby S, hasStandby bool, query func(ctx context.Context, s S, isStandby bool) error) error {
+	err := c.Do(ctx, func(ctx context.Context) error { return query(ctx, primary, false) })
+	if hasStandby && errors.Is(err, likes.ErrUnavailable) {
+		return c.StandbyDo(ctx, func(ctx context.Context) error { return query(ctx, standby, true) })
 	}
 	return err
 }
 
-// Restricts asks whether there are restrictions.
-func (s guarded) Restricts(ctx context.Context) (some bool, err error) {
-	err = s.do(ctx, func(ctx context.Context) (err error) {
-		some, err = s.source.Restricts(ctx)
-		return err
+// guarded is a configuration's source with its standby.
+type guarded struct{ *Config }
+
+func (g guarded) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Facts) error {
+	return withStandby(ctx, g.Config, g.Source, g.Standby, g.Standby != nil, func(ctx context.Context, s Source, _ bool) error {
+		return s.Facts(ctx, viewer, items, out)
 	})
-	if s.away(err) {
-		return s.next.Restricts(ctx)
-	}
-	return some, err
 }
 
-func (s guarded) away(err error) bool { return s.next != nil && errors.Is(err, likes.ErrUnavailable) }
+func (g guarded) Restricts(ctx context.Context) (some bool, err error) {
+	err = withStandby(ctx, g.Config, g.Source, g.Standby, g.Standby != nil, func(ctx context.Context, s Source, _ bool) (err error) {
+		some, err = s.Restricts(ctx)
+		return err
+	})
+	return some, err
+}
 
 // straight asks without anything around it.
 func straight(ctx context.Context, ask func(context.Context) error) error { return ask(ctx) }

@@ -165,6 +165,9 @@ func (b Batch) Result(changed int, erased []likes.UserID) Result {
 func (b Batch) Invalidate(g *visibility.Guard) {
 	for _, r := range b.Rows {
 		switch {
+		case b.Table == Blocks && r.Item != likes.Item{}:
+			g.ForgetItem(r.Item)
+			g.ForgetUsers(r.Target)
 		case r.Item != likes.Item{}:
 			g.ForgetItem(r.Item)
 		case b.Table == Blocks:

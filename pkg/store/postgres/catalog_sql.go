@@ -20,6 +20,7 @@ func catalogStatements() []statement {
 		{putItemBlockStatement, putItemBlockSQL},
 		{putFollowStatement, putFollowSQL},
 		{factsStatement, factsSQL},
+		{catalogRowsStatement, catalogRowsSQL},
 		{restrictsStatement, restrictsSQL},
 		{blockedStatement, blockedSQL},
 		{totalsStatement, totalsSQL},

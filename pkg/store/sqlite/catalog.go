@@ -67,11 +67,7 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 	err = s.putNaming(ctx, "put an item", c.Names(), func(ctx context.Context, w *conn) error {
 		var was visibility.Item
 		w.bindItem(c.Item)
-		err := w.query(ctx, selectItem, 1, func(v []driver.Value) {
-			was = visibility.Item{
-				Item: c.Item, Owner: likes.UserID(number(v[0])), Level: level(v[1]), State: state(v[2]), HideCounts: number(v[3]) != 0,
-			}
-		})
+		err := w.query(ctx, selectItem, 1, func(v []driver.Value) { was = decodeItem(c.Item, v) })
 		now = c.Over(was)
 		changed = now != was
 		if err != nil || !changed {

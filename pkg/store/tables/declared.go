@@ -42,7 +42,7 @@ func Local() []string {
 		"likectl_log", "likectl_members", "likectl_instances", "likectl_turns", "likectl_peers", // offsets and leases
 		"likectl_slots", "likectl_move", "likectl_migration", "likectl_followers", "likectl_changes", // moves
 		"registers", "edge_counts", "likectl_redo", // tier 4, which fills them from replayed edges
-		"cache_dirty", // pending updates of caches
+		"cache_dirty", "likectl_journal", // pending updates of caches
 	}
 }
 

@@ -1,0 +1,139 @@
+// Package journal lets a process cache items, blocks, follows and text ids until they change.
+//
+// Triggers in the first database record every change, whoever makes it. A [Follower] polls that
+// journal. A cache takes a [Stamp] before it reads a row and keeps it with the value. The value is
+// current as of the last poll unless its key has changed since the stamp, so a read that races a
+// change is never trusted.
+//
+// The journal records buckets, not keys, so a follower's memory is fixed. A change also costs the
+// other keys of its bucket one read.
+package journal
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+)
+
+// Bucket stands for the keys of one kind that have the same remainder.
+type Bucket int32
+
+// perKind is a prime. The triggers of both SQL stores compute the same buckets.
+const perKind = 262139
+
+// All means that any key may have changed.
+const All Bucket = -1
+
+// OfItem returns the bucket of an item's row.
+func OfItem(item likes.Item) Bucket { return bucket(int64(item.ID)) }
+
+// OfUser returns the bucket of the blocks that affect a user, and of the user's follows.
+func OfUser(user likes.UserID) Bucket { return perKind + bucket(int64(user)) }
+
+// OfName returns the bucket of a text id's key.
+func OfName(key int64) Bucket { return 2*perKind + bucket(key) }
+
+func bucket(key int64) Bucket { return Bucket(uint64(key) % perKind) } //nolint:gosec // below perKind
+
+// Store is a database with a journal.
+type Store interface {
+	// FollowJournal returns a new reader, for one goroutine.
+	FollowJournal() Reader
+}
+
+// Reader returns the buckets of all changes committed since its last successful call. It returns
+// [All] if it cannot tell: at first, after a failover, and when it has fallen too far behind.
+type Reader func(ctx context.Context) ([]Bucket, error)
+
+// Stamp marks the start of a read.
+type Stamp struct {
+	revision uint64
+	// At is the time since the follower was made.
+	At time.Duration
+}
+
+// Follower knows which buckets have changed. It is safe for concurrent use.
+type Follower struct {
+	start  time.Time
+	polled atomic.Int64 // when the last successful poll began, as in Stamp.At
+
+	mu       sync.Mutex // of writers
+	revision atomic.Uint64
+	// The revision of each bucket's last change; All comes first.
+	changed []atomic.Uint64
+}
+
+// New returns a follower. Until it is started it knows only the changes passed to Touch.
+func New() *Follower {
+	return &Follower{start: time.Now(), changed: make([]atomic.Uint64, 1+3*perKind)}
+}
+
+// Touch records changes. A process calls it after its own writes, so that they apply at once.
+func (f *Follower) Touch(buckets ...Bucket) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	revision := f.revision.Add(1)
+	for _, b := range buckets {
+		f.changed[max(b+1, 0)].Store(revision)
+	}
+}
+
+// View is a follower at one instant. Its Stamp is for reads that begin afterwards.
+type View struct {
+	Stamp
+	f      *Follower
+	polled time.Duration
+}
+
+// View returns the present view.
+func (f *Follower) View() View {
+	return View{polled: time.Duration(f.polled.Load()), Stamp: Stamp{f.revision.Load(), time.Since(f.start)}, f: f}
+}
+
+// Unchanged reports whether no change of a bucket has been seen since a stamp.
+func (v *View) Unchanged(s Stamp, b Bucket) bool {
+	return v.f.changed[0].Load() <= s.revision && v.f.changed[b+1].Load() <= s.revision
+}
+
+// Age returns how long ago an unchanged value from the journal's own database was known to be current.
+func (v *View) Age(s Stamp) time.Duration { return v.At - max(s.At, v.polled) }
+
+const (
+	// pollsPerAge leaves room for a slow and a failed poll before cached values expire.
+	pollsPerAge = 4
+	// A reader that pauses for longer than maxPause may find its journal trimmed.
+	minPause, maxPause = 50 * time.Millisecond, 5 * time.Second
+	pollTimeout        = time.Second
+	// warnAfter is the number of failed polls in a row that is worth a warning.
+	warnAfter = 20
+)
+
+// Poll reads the journal once.
+func (f *Follower) Poll(ctx context.Context, read Reader) error {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	began := time.Since(f.start)
+	buckets, err := read(ctx)
+	if err == nil {
+		f.Touch(buckets...)
+		f.polled.Store(int64(began))
+	}
+	return err
+}
+
+// Follow polls often enough to keep values younger than maxAge, until the context ends.
+func (f *Follower) Follow(ctx context.Context, read Reader, maxAge time.Duration, log *slog.Logger) {
+	for failures := 0; retry.Sleep(ctx, min(max(maxAge/pollsPerAge, minPause), maxPause)) == nil; {
+		if err := f.Poll(ctx, read); err == nil {
+			failures = 0
+		} else if failures++; failures == warnAfter {
+			log.Warn("the table likectl_journal cannot be read, so items, blocks and follows are cached only for visibility.cache; "+
+				"if the database is up, grant this role select and delete on it", "error", err)
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package postgres
+
+import (
+	"context"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/visibility"
+)
+
+const (
+	catalogRowsStatement = "likectl_catalog_rows"
+	// An item's row has its owner first. A tie has its user first, no level, and last whether it is a follow.
+	catalogRowsSQL = `
+select i.* from unnest($1::smallint[], $2::bigint[]) as k(t, id) cross join lateral (
+	select owner_id, item_type, item_id, level, state, hide_counts from items where item_type = k.t and item_id = k.id offset 0) i
+union all
+select u, b.*, null, null, false from unnest($3::bigint[]) as u cross join lateral (
+	(select 0::smallint, blocked_id from blocks where blocker_id = u order by blocked_id)
+	union all (select 0::smallint, blocker_id from blocks where blocked_id = u order by blocker_id)
+	union all select item_type, item_id from item_blocks where blocked_id = u
+	limit $5::bigint) b
+union all
+select u, f.*, null, null, true from unnest($4::bigint[]) as u cross join lateral (
+	select 0::smallint, followee_id from follows where follower_id = u order by followee_id limit $5::bigint) f`
+)
+
+// CatalogRows implements [visibility.RowSource] with one statement.
+func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items []visibility.Item, ties []visibility.Tie, err error) {
+	err = s.read(ctx, "read items, blocks and follows", catalogRowsStatement, func(p *params) {
+		encodeItems(p, q.Items)
+		p.int8s(len(q.BlocksOf), func(i int) int64 { return int64(q.BlocksOf[i]) })
+		p.int8s(len(q.FollowsOf), func(i int) int64 { return int64(q.FollowsOf[i]) })
+		p.int8(int64(q.Limit))
+	}, func(v [][]byte) {
+		user, of, id := likes.UserID(bigint(v[0])), likes.ItemType(smallint(v[1])), bigint(v[2])
+		if v[3] == nil {
+			ties = append(ties, visibility.Tie{User: user, Follow: boolean(v[5]), Type: of, Other: id})
+			return
+		}
+		items = append(items, visibility.Item{
+			Item: likes.Item{Type: of, ID: likes.ItemID(id)}, Owner: user,
+			Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // as they were stored
+		})
+	})
+	return items, ties, err
+}
+
+// CatalogRows implements [visibility.RowSource].
+func (r *Replica) CatalogRows(ctx context.Context, q visibility.RowQuery) ([]visibility.Item, []visibility.Tie, error) {
+	return r.s.CatalogRows(ctx, q)
+}

@@ -1,0 +1,84 @@
+package postgres
+
+import (
+	"context"
+	"time"
+
+	"likectl/pkg/journal"
+	"likectl/pkg/store"
+)
+
+const (
+	// journalKept is how long a row stays after its commit, at least.
+	journalKept = time.Minute
+	// maxChanges is the number of buckets from which it is cheaper to treat all as changed.
+	maxChanges = 100_000
+
+	// A row is new if its writer had not begun or not ended in the previous snapshot, $1. The upper
+	// bound skips rows that a dump has brought from another cluster.
+	journalSQL = `
+select pg_current_snapshot()::text, ` + startedSQL + `, array(
+	select unnest(buckets) from likectl_journal
+	where writer >= pg_snapshot_xmax($1::text::pg_snapshot) and writer < pg_snapshot_xmax(pg_current_snapshot())
+	union all
+	select unnest(buckets) from likectl_journal where writer = any(array(select pg_snapshot_xip($1::text::pg_snapshot)))
+	limit $2::bigint)
+where not pg_is_in_recovery()`
+
+	trimRows       = 10_000
+	trimJournalSQL = `
+with gone as (
+	delete from likectl_journal where ctid = any(array(
+		select ctid from likectl_journal
+		where writer < pg_snapshot_xmin($1::text::pg_snapshot) and (select set_config('synchronous_commit', 'off', true)) = 'off'
+		limit $2::bigint for update skip locked))
+	returning 1)
+select count(*) from gone`
+)
+
+// journalPosition is a snapshot of one run of a server.
+type journalPosition struct {
+	snapshot *string
+	server   int64
+	at       time.Time // before the snapshot
+}
+
+type journalReader struct {
+	s *Store
+	// last is the position of the last poll. Rows before trimTo are removed at trimAt.
+	last, trimTo journalPosition
+	trimAt       time.Time
+}
+
+// FollowJournal implements [journal.Store]. Readers also trim the journal.
+func (s *Store) FollowJournal() journal.Reader { return (&journalReader{s: s}).read }
+
+func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err error) {
+	now := journalPosition{at: time.Now()}
+	// If polls queued behind cache misses, a busy instance would go on missing.
+	err = r.s.ask(store.Passing(ctx), "read the journal", func(ctx context.Context) error {
+		return r.s.pool.QueryRow(ctx, journalSQL, r.last.snapshot, maxChanges).Scan(&now.snapshot, &now.server, &buckets)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if now.server != r.last.server || time.Since(r.last.at) > journalKept/2 || len(buckets) == maxChanges {
+		buckets = []journal.Bucket{journal.All}
+	}
+	r.last = now
+	r.trim(ctx)
+	return buckets, nil
+}
+
+func (r *journalReader) trim(ctx context.Context) {
+	if time.Now().Before(r.trimAt) {
+		return
+	}
+	var removed int
+	if r.trimTo.server == r.last.server {
+		_ = r.s.pool.QueryRow(ctx, trimJournalSQL, r.trimTo.snapshot, trimRows).Scan(&removed) // a later trim covers these rows too
+	}
+	if removed < trimRows {
+		r.trimTo, r.trimAt = r.last, time.Now().Add(journalKept)
+	}
+}

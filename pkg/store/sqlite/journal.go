@@ -1,0 +1,32 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql/driver"
+
+	"likectl/pkg/journal"
+)
+
+const selectJournal statement = "SELECT revision, bucket FROM likectl_journal WHERE revision > ? ORDER BY revision"
+
+// FollowJournal implements [journal.Store]. Revisions have no gaps, except where rows were trimmed.
+func (s *Store) FollowJournal() journal.Reader {
+	var last int64
+	return func(ctx context.Context) (buckets []journal.Bucket, err error) {
+		end := last
+		err = s.read(ctx, "read the journal", func(r *conn) error {
+			r.bind(last)
+			return r.query(ctx, selectJournal, 1, func(v []driver.Value) {
+				end, buckets = number(v[0]), append(buckets, journal.Bucket(number(v[1]))) //nolint:gosec // as the triggers computed it
+			})
+		})
+		if err != nil {
+			return nil, err
+		}
+		if end-last != int64(len(buckets)) {
+			buckets = []journal.Bucket{journal.All}
+		}
+		last = end
+		return buckets, nil
+	}
+}

@@ -1,0 +1,185 @@
+package visibility
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/pkg/coalesce"
+	"likectl/pkg/internal/capped"
+	"likectl/pkg/journal"
+	"likectl/pkg/likes"
+)
+
+// RowQuery asks for rows of the catalog.
+type RowQuery struct {
+	Items []likes.Item
+	// BlocksOf and FollowsOf name users. At most Limit ties are returned for each.
+	BlocksOf, FollowsOf []likes.UserID
+	Limit               int
+}
+
+// Tie is a block that affects User, in either direction, or a follow by User.
+type Tie struct {
+	User   likes.UserID
+	Follow bool
+	// Other is the other user's id if Type is 0, and otherwise the id of an item.
+	Type  likes.ItemType
+	Other int64
+}
+
+// RowSource reads facts in a form that can be cached for all viewers, or for all items.
+type RowSource interface {
+	// CatalogRows returns the rows that exist, in any order.
+	CatalogRows(ctx context.Context, q RowQuery) ([]Item, []Tie, error)
+}
+
+const (
+	// maxTies is the number of blocks, or of follows, from which a user's are not cached.
+	maxTies = 2000
+	// tiesPerEntry take as much memory as one cache entry.
+	tiesPerEntry = 8
+)
+
+// origin says when and where a cached value was read.
+type origin struct {
+	journal.Stamp
+	// standby values may lack changes that the journal has already reported.
+	standby bool
+}
+
+func (o origin) youngerThan(limit time.Duration, v *journal.View, b journal.Bucket) bool {
+	return v.Unchanged(o.Stamp, b) && o.age(v) < limit
+}
+
+func (o origin) age(v *journal.View) time.Duration {
+	if o.standby {
+		return v.At - o.At
+	}
+	return v.Age(o.Stamp)
+}
+
+// itemKey has no padding, so that it is hashed in one step.
+type itemKey [2]int64
+
+func keyOf(item likes.Item) itemKey { return itemKey{int64(item.Type), int64(item.ID)} }
+
+func compareKeys(a, b itemKey) int { return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(a[1], b[1])) }
+
+type itemFacts struct {
+	origin
+	Facts
+}
+
+// ties are a user's blocks or follows.
+type ties struct {
+	origin
+	others  []itemKey // sorted; a user has the type 0
+	tooMany bool
+}
+
+func (t *ties) has(other itemKey) bool {
+	if len(t.others) == 0 {
+		return false
+	}
+	_, ok := slices.BinarySearchFunc(t.others, other, compareKeys)
+	return ok
+}
+
+// subject is an item, or the blocks or follows of a user.
+type subject struct {
+	item    likes.Item
+	user    likes.UserID
+	follows bool
+}
+
+func (s subject) tiesKey() likes.UserID {
+	if s.follows {
+		return -s.user
+	}
+	return s.user
+}
+
+// fact is the value of a subject: one of the two.
+type fact struct {
+	item itemFacts
+	ties ties
+}
+
+// factCache keeps each item's row once for all viewers, and each viewer's ties once for all items.
+type factCache struct {
+	cfg   Config
+	reads *coalesce.Reader[subject, fact]
+
+	mu    sync.RWMutex
+	items *capped.Map[itemKey, itemFacts]
+	ties  *capped.Map[likes.UserID, ties] // by tiesKey
+}
+
+func newFactCache(cfg Config, entries int) *factCache {
+	const concurrency = 2
+	c := &factCache{
+		cfg: cfg, items: capped.New[itemKey, itemFacts](entries/2, nil),
+		ties: capped.New[likes.UserID](entries/2, func(t ties) int { return 1 + len(t.others)/tiesPerEntry }),
+	}
+	c.reads = coalesce.New(concurrency, likes.MaxRead, c.read)
+	return c
+}
+
+// read fetches distinct subjects with one statement, and caches them.
+func (c *factCache) read(ctx context.Context, subjects []subject, out []fact) error {
+	q, of := RowQuery{Limit: maxTies}, make(map[subject]*fact, len(subjects))
+	for i, s := range subjects {
+		switch of[s] = &out[i]; {
+		case s.user == 0:
+			q.Items = append(q.Items, s.item)
+		case s.follows:
+			q.FollowsOf = append(q.FollowsOf, s.user)
+		default:
+			q.BlocksOf = append(q.BlocksOf, s.user)
+		}
+	}
+	from := origin{Stamp: c.cfg.Journal.View().Stamp}
+	var items []Item
+	var found []Tie
+	standby, ok := c.cfg.Standby.(RowSource)
+	err := withStandby(ctx, &c.cfg, c.cfg.Rows, standby, ok, func(ctx context.Context, s RowSource, isStandby bool) (err error) {
+		from.standby = isStandby
+		items, found, err = s.CatalogRows(ctx, q)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, i := range items {
+		of[subject{item: i.Item}].item.Facts = Facts{Known: true, Owner: i.Owner, Level: i.Level, State: i.State, HideCounts: i.HideCounts}
+	}
+	for _, t := range found {
+		list := &of[subject{user: t.User, follows: t.Follow}].ties
+		list.others = append(list.others, itemKey{int64(t.Type), t.Other})
+	}
+	for i := range out {
+		t := &out[i].ties
+		if t.tooMany = len(t.others) >= maxTies; t.tooMany {
+			t.others = nil
+		}
+		slices.SortFunc(t.others, compareKeys)
+		t.origin, out[i].item.origin = from, from
+	}
+	c.keep(subjects, out)
+	return nil
+}
+
+func (c *factCache) keep(subjects []subject, facts []fact) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i, s := range subjects {
+		if s.user == 0 {
+			c.items.Put(keyOf(s.item), facts[i].item)
+		} else {
+			c.ties.Put(s.tiesKey(), facts[i].ties)
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package visibility
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"likectl/pkg/journal"
+	"likectl/pkg/likes"
+)
+
+// Decisions are by position; nil if all are visible and shown.
+type Decisions []Decision
+
+// At returns the i-th.
+func (ds Decisions) At(i int) Decision {
+	if ds == nil {
+		return open
+	}
+	return ds[i]
+}
+
+// One decides about one item. Its error is ErrUnavailable.
+func (g *Guard) One(ctx context.Context, viewer likes.UserID, item likes.Item) (Decision, error) {
+	if g.Open() {
+		return open, nil
+	}
+	ds, err := g.Look(ctx, viewer, []likes.Item{item})
+	if err != nil {
+		return Decision{}, err
+	}
+	return ds.At(0), nil
+}
+
+// Look decides about items for one viewer. Its error is ErrUnavailable.
+func (g *Guard) Look(ctx context.Context, viewer likes.UserID, items []likes.Item) (Decisions, error) {
+	return g.look(ctx, request{viewer: viewer, items: items})
+}
+
+// LookEach decides about items[i] for viewers[i]. Its error is ErrUnavailable.
+func (g *Guard) LookEach(ctx context.Context, viewers []likes.UserID, items []likes.Item) (Decisions, error) {
+	return g.look(ctx, request{viewers: viewers, items: items})
+}
+
+// request has one viewer for all items, or one for each.
+type request struct {
+	viewer  likes.UserID
+	viewers []likes.UserID
+	items   []likes.Item
+	out     Decisions
+}
+
+func (q *request) pair(i int) key {
+	if q.viewers != nil {
+		return key{q.viewers[i], q.items[i]}
+	}
+	return key{q.viewer, q.items[i]}
+}
+
+func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
+	is, err := g.restricted(ctx)
+	if is != restricted {
+		return is.all(len(q.items)), nil
+	}
+	q.out = make(Decisions, len(q.items))
+	missing := make([]int, 0, 64) // on the stack for a usual page
+	for i := range q.items {
+		missing = append(missing, i)
+	}
+	l := lookup{factCache: g.facts, view: g.journal.View(), maxAge: g.keep}
+	switch missing = g.fromMemory(&l, &q, missing); {
+	case len(missing) == 0, (err != nil || g.resting()) && g.lastKnown(&q, missing):
+		return q.out, nil
+	case err != nil:
+		return nil, err
+	}
+	for err == nil && len(missing) > 0 && len(l.wanted) > 0 {
+		if err = l.fetch(ctx); err == nil {
+			missing = g.fromMemory(&l, &q, missing)
+		}
+	}
+	if err == nil && len(missing) > 0 {
+		err = g.askByViewer(ctx, q, missing)
+	}
+	if err != nil && ctx.Err() == nil { // else the caller left, which says nothing about the source
+		g.failed()
+	}
+	if err != nil && !g.lastKnown(&q, missing) {
+		return nil, unavailable(err)
+	}
+	return q.out, nil
+}
+
+// fromMemory decides some positions from the caches, and returns the others.
+func (g *Guard) fromMemory(l *lookup, q *request, at []int) []int {
+	if g.facts != nil {
+		g.facts.mu.RLock()
+		defer g.facts.mu.RUnlock()
+	}
+	return slices.DeleteFunc(at, func(i int) (ok bool) {
+		k := q.pair(i)
+		if g.facts != nil {
+			if v, ok := l.decide(k.viewer, k.item); ok {
+				if q.out[i] = v.Decision; !v.public { // for an outage, when facts alone do not open a restricted item
+					stamp := l.view.Stamp
+					stamp.At -= v.age
+					g.cache.Add(k, entry{v.Decision, stamp})
+				}
+				return true
+			}
+		}
+		q.out[i], ok = g.decided(&l.view, k, l.maxAge)
+		return ok
+	})
+}
+
+// decided returns the cached decision for a viewer and an item.
+func (g *Guard) decided(v *journal.View, k key, maxAge time.Duration) (Decision, bool) {
+	if e, ok := g.cache.Get(k); ok && k.unchanged(v, e.Stamp) && v.At-e.At < maxAge {
+		return e.Decision, true
+	}
+	return Decision{}, false
+}
+
+// parallel is how many viewers are asked about at once.
+const parallel = 4
+
+// askByViewer asks the source or the authorizer about some positions, and caches the decisions.
+func (g *Guard) askByViewer(ctx context.Context, q request, at []int) error {
+	positions := map[likes.UserID][]int{}
+	for _, i := range at {
+		viewer := q.pair(i).viewer
+		positions[viewer] = append(positions[viewer], i)
+	}
+	calls, ctx := errgroup.WithContext(ctx)
+	calls.SetLimit(parallel)
+	for viewer, all := range positions {
+		for part := range slices.Chunk(all, likes.MaxRead) {
+			calls.Go(func() error {
+				items, found := make([]likes.Item, len(part)), make([]Decision, len(part))
+				for j, i := range part {
+					items[j] = q.items[i]
+				}
+				stamp := g.journal.View().Stamp
+				if err := g.ask(ctx, viewer, items, found); err != nil {
+					return err
+				}
+				for j, i := range part {
+					q.out[i] = found[j]
+					g.cache.Add(q.pair(i), entry{found[j], stamp})
+				}
+				return nil
+			})
+		}
+	}
+	return calls.Wait()
+}
