@@ -65,5 +65,5 @@ aggregate:
   life: 2s
   # Concurrent transactions per database and instance, and operations in each.
   # Add lanes if the lag grows while the database has idle cores.
-  lanes: 1
+  lanes: 2
   max_events: 4096

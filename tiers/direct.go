@@ -59,7 +59,9 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 		Primary: told{roleStore{s.All, &t.role}, done}, Cells: roleCells{s.Cache, &t.role}, Clock: clk, Spool: roleSpool{s.Spool, &t.role},
 		PrimaryGuard: primary, CacheGuard: cache,
 	}
-	deps.Sets, _ = s.Databases[0].(store.UserSets)
+	if source, ok := s.Databases[0].(store.SetSource); ok {
+		deps.SetSource, deps.SetCache = source, roleSets{s.Cache, &t.role}
+	}
 	if s.Replica != nil {
 		if err := t.guardReplica(s.Replica); err != nil {
 			return err

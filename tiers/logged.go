@@ -102,10 +102,13 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 	s := t.stores
 	b := logtier.Backends{
 		Slots: s.Slots, Follow: s.Follow, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Layout().Stripes,
-		Log: s.Log, Cells: roleCells{s.Cache, &t.role}, Recents: s.Cache.Recents(), Beats: s.Cache, Clock: clk,
+		Log: s.Log, Cells: roleCells{s.Cache, &t.role}, Recents: s.Cache.Recents(), Beats: s.Cache, SetCache: roleSets{s.Cache, &t.role}, Clock: clk,
 	}
 	for _, db := range s.Databases {
 		of := logtier.Cluster{Database: db}
+		if of.Sets, _ = db.(store.SetSource); of.Sets == nil {
+			b.SetCache = nil
+		}
 		if s.Follow != nil {
 			of.Slots = db.(store.SlotMaps) //nolint:forcetypeassert // as it was for the follower
 		}

@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/logtier"
+	"likectl/tiers/tier2"
 )
 
 // Role is how a tier shares its data with another one during a migration.
@@ -55,6 +56,22 @@ func (c roleCells) Mark(ctx context.Context, id store.MarkID, keys []store.CellK
 		return
 	}
 	clear(out[:len(keys)])
+}
+
+// roleSets is the cache of users' sets, which cannot be read, and so is not filled, unless the tier is alone.
+type roleSets struct {
+	store.SetCache
+	role *role
+}
+
+func (c roleSets) GetSets(ctx context.Context, users []likes.UserID, out []store.CachedSet) {
+	if c.role.is(Alone) {
+		c.SetCache.GetSets(ctx, users, out)
+		return
+	}
+	for i := range users {
+		out[i].Err = likes.ErrUnavailable
+	}
 }
 
 // roleSpool is the spool, which a standby does not replay.
@@ -105,7 +122,7 @@ const maxOutwait = 2 * time.Second
 // outwaiting is tier 2 beside a tier with a log, which orders operations by clock alone. It
 // answers only when the time has passed an operation's clock, so that the next one's is greater.
 type outwaiting struct {
-	likes.Service
+	*tier2.Service
 	clock *clock.Clock
 	role  *role
 }

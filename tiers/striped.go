@@ -42,7 +42,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	}
 	filter := t.newFilter()
 	if filter != nil {
-		c.Filter, b.Feed = filter, filter
+		c.Filter = filter
 	}
 	s := t.split(&b, c, o.Hooks)
 	if filter != nil {
@@ -124,7 +124,7 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, hooks Hooks) *st
 		}
 		l := splitledger.New(db, c)
 		t.opened.Push("ledger", l.Close)
-		s.ledgers = append(s.ledgers, l)
+		s.ledgers, b.Clusters[i].Sets = append(s.ledgers, l), l
 		b.Clusters[i].Database, b.Clusters[i].Guard = l, splitledger.DatabaseGuard{Guard: ladder.OrTrusted(b.Clusters[i].Guard)}
 	}
 	s.Store = splitledger.Join(t.databases(), s.ledgers, t.stores.Slots, b.Log)

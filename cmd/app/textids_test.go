@@ -51,7 +51,7 @@ func serveText(t *testing.T, setup string, more map[string]any) []*Server {
 			require.NoError(t, err)
 		}
 	} else {
-		settings["tier"], settings["embedded"] = setup, true
+		settings["tier"], settings["embedded"] = setup, more["postgres.dsn"] == nil
 	}
 	cfg, err := config.Load("", settings)
 	require.NoError(t, err)

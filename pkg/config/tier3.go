@@ -61,7 +61,7 @@ func defaultKafka() Kafka {
 }
 
 func defaultAggregate() Aggregate {
-	return Aggregate{Life: 2 * time.Second, Lanes: 1, MaxEvents: 4096}
+	return Aggregate{Life: 2 * time.Second, Lanes: 2, MaxEvents: 4096}
 }
 
 // DSNs returns the connection strings of all databases, the first one first.

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"slices"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -15,38 +16,40 @@ func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item
 		return nil, err
 	}
 	mine := make([][]likes.Counter, len(items))
-	for _, counter := range t.counters {
-		if !counter.IsSet() {
-			continue
-		}
-		for i, m := range c.memberships(ctx, counter, viewer, items, t.look, seen) {
+	sets := slices.DeleteFunc(slices.Clone(t.counters), likes.Counter.IsTally)
+	for n, members := range c.memberships(ctx, sets, viewer, items, t.look, seen) {
+		for i, m := range members {
 			if m.Err != nil && t.err(i) == nil {
 				t.fail(i, m.Err)
 			} else if m.Liked {
-				mine[i] = append(mine[i], counter)
+				mine[i] = append(mine[i], sets[n])
 			}
 		}
 	}
 	return mine, nil
 }
 
-// memberships reads whether the user has the items that are visible.
+// memberships reads whether the user has the items that are visible, by counter and then by item.
 func (c *call) memberships(
-	ctx context.Context, counter likes.Counter, user likes.UserID, items []likes.Item, look visibility.Decisions, seen []likes.Version,
-) []likes.Membership {
+	ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, look visibility.Decisions, seen []likes.Version,
+) [][]likes.Membership {
 	some, at := those(look, items, visible)
 	var members []likes.Membership
-	if len(some) > 0 {
+	if len(some) > 0 && len(counters) > 0 {
 		w := c.waiter(seen)
 		defer w.stop()
 		members = reached(ctx, w, some, func(items []likes.Item) []likes.Membership {
-			return c.api.cfg.Service.Has(ctx, counter, user, items, seen)
+			return likes.Pages(c.api.cfg.Service).PageHas(ctx, counters, user, items, seen)
 		}, func(m likes.Membership) error { return m.Err })
 	}
 	for _, m := range members {
 		c.stale = c.stale || m.Stale
 	}
-	return spread(len(items), at, members, likes.Membership{Err: likes.ErrNotFound})
+	all := make([][]likes.Membership, len(counters))
+	for i := range all {
+		all[i] = spread(len(items), at, members[i*len(some):][:len(some)], likes.Membership{Err: likes.ErrNotFound})
+	}
+	return all
 }
 
 // appendReactions appends the viewer's reactions, if there is a viewer, and the groups of the

@@ -162,19 +162,19 @@ func (c *call) totals(
 	shown, at := those(look, items, countsShown)
 	w := c.waiter(seen)
 	defer w.stop()
-	for i, counter := range counters {
-		var counts []likes.Count
-		if len(shown) > 0 {
-			counts = reached(ctx, w, shown, func(items []likes.Item) []likes.Count {
-				return c.api.cfg.Service.Counts(ctx, counter, items, seen)
-			}, func(n likes.Count) error { return n.Err })
+	var counts []likes.Count
+	if len(shown) > 0 {
+		counts = reached(ctx, w, shown, func(items []likes.Item) []likes.Count {
+			return likes.Pages(c.api.cfg.Service).PageCounts(ctx, counters, items, seen)
+		}, func(n likes.Count) error { return n.Err })
+	}
+	for i := range counts {
+		if n := &counts[i]; n.Err == nil && !c.api.possible(n.N) {
+			*n = likes.Count{Err: errImpossible}
 		}
-		for j, n := range counts {
-			if n.Err == nil && !c.api.possible(n.N) {
-				counts[j] = likes.Count{Err: errImpossible}
-			}
-		}
-		t.counts[i] = spread(len(items), at, counts, likes.Count{Err: likes.ErrNotFound})
+	}
+	for i := range counters {
+		t.counts[i] = spread(len(items), at, counts[i*len(shown):][:len(shown)], likes.Count{Err: likes.ErrNotFound})
 	}
 	for i, item := range items {
 		if err := c.names.missing(ids.Items, int64(item.ID)); err != nil {
@@ -270,7 +270,7 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 	if err != nil && look == nil {
 		return err
 	}
-	members := c.memberships(ctx, body.counter, user, items, look, seen)
+	members := c.memberships(ctx, []likes.Counter{body.counter}, user, items, look, seen)[0]
 	for _, i := range unknown {
 		members[i].Err = err
 	}

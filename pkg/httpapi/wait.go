@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"likectl/pkg/likes"
@@ -62,7 +63,7 @@ func (w *waiter) pause(ctx context.Context, d time.Duration) bool {
 
 // reached asks for items, then again for those of them that carry ErrNotYet, until
 // there are none or the waiter's time or the context ends; those then keep their
-// error. Who has seen no version never waits. ask answers by position.
+// error. Who has seen no version never waits. ask answers as a [likes.PageReader] does.
 func reached[T any](ctx context.Context, w *waiter, items []likes.Item, ask func([]likes.Item) []T, errOf func(T) error) []T {
 	answers := ask(items)
 	if len(w.seen) == 0 {
@@ -71,8 +72,8 @@ func reached[T any](ctx context.Context, w *waiter, items []likes.Item, ask func
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		var missing []int
 		for i, a := range answers {
-			if errors.Is(errOf(a), likes.ErrNotYet) {
-				missing = append(missing, i)
+			if errors.Is(errOf(a), likes.ErrNotYet) && !slices.Contains(missing, i%len(items)) {
+				missing = append(missing, i%len(items))
 			}
 		}
 		if len(missing) == 0 || !w.pause(ctx, pause) {
@@ -83,7 +84,7 @@ func reached[T any](ctx context.Context, w *waiter, items []likes.Item, ask func
 			again[i] = items[at]
 		}
 		for i, a := range ask(again) {
-			answers[missing[i]] = a
+			answers[i/len(again)*len(items)+missing[i%len(again)]] = a
 		}
 	}
 }

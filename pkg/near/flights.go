@@ -30,17 +30,23 @@ type Answer[V any] struct {
 
 // Fetch answers the keys at some positions by one call of read, or none of them, with its error.
 func Fetch[K comparable, V any](ctx context.Context, read func(context.Context, []K, []V) error, keys []K, at []int, out []Answer[V]) error {
-	some, values := make([]K, len(at)), make([]V, len(at))
-	for n, i := range at {
-		some[n] = keys[i]
-	}
-	if err := read(ctx, some, values); err != nil {
+	values := make([]V, len(at))
+	if err := read(ctx, Pick(keys, at), values); err != nil {
 		return err
 	}
 	for n, i := range at {
 		out[i].Value = values[n]
 	}
 	return nil
+}
+
+// Pick returns the keys at some positions.
+func Pick[K any](keys []K, at []int) []K {
+	some := make([]K, len(at))
+	for n, i := range at {
+		some[n] = keys[i]
+	}
+	return some
 }
 
 // flight is one fetch under way, of a batch of keys.

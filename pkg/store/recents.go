@@ -33,6 +33,9 @@ type Beat struct {
 	// the log had acknowledged before it for the partition; zero if nobody can tell yet.
 	// For what does not come through the log it means nothing.
 	Applied time.Time
+	// SetRun, unless it is 0, says that the users of all those commits were dropped from the
+	// [SetCache], for as long as the heartbeats have had this number.
+	SetRun int64
 }
 
 // Beats are the signs of life of those who tell the cache. Whoever finds the last one

@@ -20,6 +20,7 @@ type Master struct {
 	ID             int
 	Cells, Recents map[store.CellKey]*Cell
 	Beats          map[[2]int]store.Beat // by database and partition
+	Sets           map[likes.UserID]SetEntry
 }
 
 // Cell is a key: value and marks have one expiry, and each carries the replication id under
@@ -33,12 +34,12 @@ type Cell struct {
 
 // NewMaster returns one that holds nothing.
 func NewMaster() *Master {
-	return &Master{Cells: map[store.CellKey]*Cell{}, Recents: map[store.CellKey]*Cell{}, Beats: map[[2]int]store.Beat{}}
+	return &Master{Cells: map[store.CellKey]*Cell{}, Recents: map[store.CellKey]*Cell{}, Beats: map[[2]int]store.Beat{}, Sets: map[likes.UserID]SetEntry{}}
 }
 
 // Clone returns a copy, as a replica has one.
 func (r *Master) Clone() *Master {
-	return &Master{ID: r.ID, Cells: cloneCells(r.Cells), Recents: cloneCells(r.Recents), Beats: maps.Clone(r.Beats)}
+	return &Master{ID: r.ID, Cells: cloneCells(r.Cells), Recents: cloneCells(r.Recents), Beats: maps.Clone(r.Beats), Sets: maps.Clone(r.Sets)}
 }
 
 func cloneCells(from map[store.CellKey]*Cell) map[store.CellKey]*Cell {

@@ -1,16 +1,79 @@
 package simtest
 
 import (
+	"context"
+	"slices"
+	"time"
+
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
-// UserSet returns a user's edges among all of a simulated database.
-func UserSet(edges map[likes.Edge]likes.Register, c likes.Counter, user likes.UserID) (found []store.SlotEdge) {
+// UserEdges returns a user's edges among all of a simulated database.
+func UserEdges(edges map[likes.Edge]likes.Register, user likes.UserID) (found []store.SlotEdge) {
 	for e, r := range edges {
-		if e.Counter == c && e.User == user {
+		if e.User == user {
 			found = append(found, store.SlotEdge{Edge: e, Register: r})
 		}
 	}
 	return found
+}
+
+// SetEntry is a user's set or its lease, with the replication id under which it was written.
+type SetEntry struct {
+	data  string
+	lease store.MarkID
+	id    int
+	until time.Time
+}
+
+// Sets is a simulated [store.SetCache].
+type Sets struct {
+	*Node
+	// NoLease stores a set whose lease is gone. NoConfirm reports a failed drop as done.
+	NoLease, NoConfirm bool
+}
+
+func (r *Master) set(user likes.UserID) SetEntry {
+	if e := r.Sets[user]; e.id == r.ID && time.Now().Before(e.until) {
+		return e
+	}
+	return SetEntry{}
+}
+
+// GetSets implements [store.SetCache].
+func (c Sets) GetSets(_ context.Context, users []likes.UserID, out []store.CachedSet) {
+	for i, user := range users {
+		var data string
+		if out[i].Err = c.Ask("get", func(q *Master) { data = q.set(user).data }); out[i].Err == nil {
+			out[i].Data = data
+		}
+	}
+}
+
+// LeaseSet implements [store.SetCache].
+func (c Sets) LeaseSet(_ context.Context, user likes.UserID, lease store.MarkID) error {
+	return c.Ask("mark", func(q *Master) { q.Sets[user] = SetEntry{lease: lease, id: q.ID, until: time.Now().Add(long)} })
+}
+
+// PutSet implements [store.SetCache].
+func (c Sets) PutSet(_ context.Context, user likes.UserID, lease store.MarkID, data string) error {
+	return c.Ask("put", func(q *Master) {
+		if q.set(user).lease == lease || c.NoLease {
+			q.Sets[user] = SetEntry{data: data, id: q.ID, until: time.Now().Add(c.ttl())}
+		}
+	})
+}
+
+// DropSets implements [store.SetCache].
+func (c Sets) DropSets(_ context.Context, users []likes.UserID, out []error) {
+	users = slices.Clone(users) // it may be performed later
+	err := c.Ask("drop", func(q *Master) {
+		for _, user := range users {
+			delete(q.Sets, user)
+		}
+	})
+	for i := 0; i < len(out) && !c.NoConfirm; i++ {
+		out[i] = err
+	}
 }

@@ -15,15 +15,19 @@ import (
 // the tokens in seen need no look.
 
 // Counts implements [likes.Service].
-func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, _ []likes.Version) []likes.Count {
-	out := make([]likes.Count, len(items))
-	rows := make([]store.CountRow, len(items))
-	err := likes.CheckCounts(c, items)
+func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
+	return s.PageCounts(ctx, []likes.Counter{c}, items, seen)
+}
+
+// PageCounts implements [likes.PageReader].
+func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, _ []likes.Version) []likes.Count {
+	page, err := store.PageKeys(counters, items)
+	out, rows := make([]likes.Count, len(counters)*len(items)), make([]store.CountRow, len(page))
 	// The snapshot is taken after this instant, so "the count was this as of
 	// then or later" is true.
 	asOf := s.clock.Time()
 	if err == nil {
-		err = s.countsOf(c).Read(ctx, items, rows)
+		err = s.counts.Read(ctx, page, rows)
 	}
 	for i := range out {
 		if err != nil {
@@ -35,31 +39,29 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 	return out
 }
 
-// countReader reads the counts of one counter, for many callers in one query.
-type countReader = coalesce.Reader[likes.Item, store.CountRow]
-
 // minReads is how many queries for counts begin at once on a small machine, so that one
 // which hangs does not stop the others; on a larger one, as many as it has processors.
 const minReads = 4
 
-func (s *Service) countsOf(c likes.Counter) *countReader {
-	r, ok := s.counts.Load(c)
-	if !ok {
-		r, _ = s.counts.LoadOrStore(c, coalesce.New(max(minReads, runtime.GOMAXPROCS(0)), likes.MaxRead,
-			func(ctx context.Context, items []likes.Item, out []store.CountRow) error {
-				return s.store.Counts(ctx, c, items, out)
-			}))
-	}
-	return r.(*countReader) //nolint:forcetypeassert // the map holds nothing else
+// sharedCounts reads counts for many callers in one query.
+func sharedCounts(db Store) *coalesce.Reader[store.Key, store.CountRow] {
+	return coalesce.New(max(minReads, runtime.GOMAXPROCS(0)), likes.MaxRead, func(ctx context.Context, keys []store.Key, out []store.CountRow) error {
+		return store.ReadCounts(ctx, db, keys, out)
+	})
 }
 
 // Has implements [likes.Service].
-func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, _ []likes.Version) []likes.Membership {
-	out := make([]likes.Membership, len(items))
-	rows := make([]likes.Register, len(items))
-	err := likes.CheckHas(c, user, items)
+func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
+	return s.PageHas(ctx, []likes.Counter{c}, user, items, seen)
+}
+
+// PageHas implements [likes.PageReader].
+func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, _ []likes.Version) []likes.Membership {
+	page, err := store.PageEdges(counters, user, items)
+	out := make([]likes.Membership, len(counters)*len(items))
+	rows := make([]likes.Register, len(out))
 	if err == nil {
-		err = s.store.Registers(ctx, c, user, items, rows)
+		err = store.ReadRegisters(ctx, s.store, page, rows)
 	}
 	for i, r := range rows {
 		switch {

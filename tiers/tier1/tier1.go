@@ -1,9 +1,8 @@
 package tier1
 
 import (
-	"sync"
-
 	"likectl/pkg/clock"
+	"likectl/pkg/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"
@@ -21,7 +20,7 @@ type Service struct {
 	store    Store
 	clock    *clock.Clock
 	contract likes.Contract
-	counts   sync.Map // a *countReader for each likes.Counter
+	counts   *coalesce.Reader[store.Key, store.CountRow]
 }
 
 var _ likes.Service = (*Service)(nil)
@@ -33,7 +32,7 @@ func Start(db Store, clk *clock.Clock, contract likes.Contract, cfg writepath.Co
 	if err != nil {
 		return nil, err
 	}
-	return &Service{Path: path, store: db, clock: clk, contract: contract}, nil
+	return &Service{Path: path, store: db, clock: clk, contract: contract, counts: sharedCounts(db)}, nil
 }
 
 // Contract implements [likes.Service].

@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"
+	"likectl/tiers/internal/usersets"
 )
 
 // committer is the write path's store: the primary, with the cache told before and
@@ -61,7 +62,8 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	}
 	killpoint.Here("before puts")
 	s.keepWritten(b, tx.Writes, out, began)
-	if bulk && s.correct(ctx, b) || !bulk && s.cache.Put(ctx, marked, b) {
+	updated := bulk && s.correct(ctx, b) || !bulk && s.cache.Put(ctx, marked, b)
+	if updated && s.sets.Drop(ctx, usersets.AppendWriters(nil, tx.Writes)) == nil {
 		s.cleaner.add(row)
 	}
 	return nil
@@ -95,7 +97,6 @@ func (s *Service) keepWritten(b *cells.Batch, writes []store.Write, out []store.
 	b.Reset()
 	for i := range writes {
 		e := writes[i].Edge
-		s.sets.Expire(e)
 		if out[i].Erased {
 			s.edges.Drop(e)
 			continue
@@ -153,7 +154,6 @@ func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store
 	for i := range tx.Writes {
 		dirty.Keys[i] = tx.Writes[i].Edge
 		s.edges.Drop(tx.Writes[i].Edge)
-		s.sets.Expire(tx.Writes[i].Edge)
 		s.counts.Drop(store.KeyOf(tx.Writes[i].Edge))
 	}
 	if dirty.ID == 0 || !s.cache.Up() {

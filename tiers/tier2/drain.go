@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/cells"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/usersets"
 )
 
 // Kick begins a pass over the dirty rows as soon as the present one has ended.
@@ -33,6 +34,9 @@ func (s *Service) drain(ctx context.Context) {
 		}
 		began := time.Now()
 		rows, err := s.pass(store.Passing(ctx))
+		if err == nil {
+			err = s.readSetRun(store.Passing(ctx))
+		}
 		if ctx.Err() != nil {
 			return
 		}
@@ -44,6 +48,20 @@ func (s *Service) drain(ctx context.Context) {
 		}
 		timer.Reset(max(s.timing.drainEvery-time.Since(began), 0))
 	}
+}
+
+// readSetRun comes after a pass, so that it covers every row that the pass did not find.
+func (s *Service) readSetRun(ctx context.Context) error {
+	if s.sets == nil {
+		return nil
+	}
+	return s.ofPrimary.Do(ctx, func(ctx context.Context) error {
+		run, err := s.setSource.SetGeneration(ctx)
+		if err == nil {
+			s.setRun.Store(run)
+		}
+		return err
+	})
 }
 
 // pass tells the cache of all rows that are old enough to have been forgotten by
@@ -85,7 +103,8 @@ func (s *Service) pass(ctx context.Context) (total int, err error) {
 // returns the ids of the rows whose cells all hold nothing older now. The error is
 // that of the others.
 func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
-	keys, failed := slices.Concat(cells.Named(rows)), make(map[store.CellKey]bool)
+	counters, edges := cells.Named(rows)
+	keys, failed := slices.Concat(counters, edges), make(map[store.CellKey]bool)
 	b := cells.Batch{Values: make([]store.CellValue, min(len(keys), stateKeys))}
 	for part := range slices.Chunk(keys, stateKeys) {
 		b.Keys, b.Values = part, b.Values[:len(part)]
@@ -100,6 +119,9 @@ func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int6
 				failed[part[i]], err = true, e
 			}
 		}
+	}
+	if err := s.sets.Drop(ctx, usersets.UsersOf(edges)); err != nil {
+		return nil, err
 	}
 	return cells.Cleaned(rows, failed), err
 }

@@ -27,7 +27,7 @@ func StartTimed(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t Timi
 	std := standard()
 	std.board = t.Board
 	if t.Busy {
-		std.setDemand, std.minRenewal, std.bulk = 1, 1, 2
+		std.setItems, std.minRenewal, std.bulk = 1, 1, 2
 	}
 	if t.Blind != 0 {
 		std.blind = t.Blind

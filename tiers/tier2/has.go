@@ -2,7 +2,7 @@ package tier2
 
 import (
 	"context"
-	"errors"
+	"slices"
 	"time"
 
 	"likectl/pkg/likes"
@@ -14,26 +14,34 @@ import (
 // Has implements [likes.Service]: from this process or the user's set, from the cells of edges written
 // lately, from the primary. What this instance has spooled lies over all of them.
 func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
-	out := make([]likes.Membership, len(items))
-	if err := likes.CheckHas(c, user, items); err != nil {
-		for i := range out {
-			out[i].Err = err
-		}
-		return out
+	return s.PageHas(ctx, []likes.Counter{c}, user, items, seen)
+}
+
+// PageHas implements [likes.PageReader].
+func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
+	page, err := store.PageEdges(counters, user, items)
+	if err != nil {
+		return slices.Repeat([]likes.Membership{{Err: err}}, len(counters)*len(items))
 	}
+	out := make([]likes.Membership, len(page))
 	var from Reads
 	var keys []likes.Edge
 	var at []int
-	kind := &from.Near
-	set, read := s.sets.Get(ctx, c, user, len(items), likes.Epoch(s.epoch.Load()))
+	epoch := likes.Epoch(s.epoch.Load())
+	var set usersets.Set
+	kind, read := &from.Near, false
+	if len(counters) > 1 || len(items) >= s.timing.setItems {
+		set, read = s.sets.Get(ctx, user, s.setGeneration(epoch))
+	}
 	if read {
 		kind = &from.Miss
+	} else if set != "" {
+		kind = &from.Hit
 	}
 	now := time.Now()
-	for i, item := range items {
-		e := likes.Edge{Counter: c, Item: item, User: user}
+	for i, e := range page {
 		after, lost := s.clockOfToken(seen, e)
-		v, ok := s.inMemory(e, set, now)
+		v, ok := s.inMemory(e, set, epoch, now)
 		switch {
 		case ok && s.current(v.CellValue) && clockOf(v.CellValue) >= after:
 			out[i] = s.overlay(e, v).answer()
@@ -57,27 +65,33 @@ func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, i
 	return out
 }
 
-// inMemory returns an edge from its user's set, which every write of this instance expires, or
-// else from the in-process cache.
-func (s *Service) inMemory(e likes.Edge, set *usersets.Set, now time.Time) (edge, bool) {
-	if set != nil {
-		return edgeFrom(set.Register(e.Item), set.Epoch), true
+// inMemory returns an edge from its user's set or the in-process cache, whichever is newer, unless
+// it has to be looked up.
+func (s *Service) inMemory(e likes.Edge, set usersets.Set, epoch likes.Epoch, now time.Time) (edge, bool) {
+	v, fresh := s.edges.Fresh(e, now)
+	if set != "" {
+		if stored := edgeFrom(set.Register(e), epoch); !olderEdge(stored, v) {
+			return stored, true
+		}
 	}
-	return s.edges.Fresh(e, now)
+	return v, fresh
 }
 
-// setsOf reads users' sets from the primary.
-func (s *Service) setsOf(db store.UserSets, life time.Duration) usersets.Read {
-	return func(ctx context.Context, c likes.Counter, user likes.UserID, limit int) (all []store.SlotEdge, _ time.Duration, err error) {
-		if db == nil {
-			return nil, 0, errors.ErrUnsupported
-		}
-		err = s.ofPrimary.Do(ctx, func(ctx context.Context) (err error) {
-			all, err = db.UserSet(ctx, c, user, limit)
-			return err
-		})
-		return all, life, err
+// setGeneration returns 0 if sets may be too old (R6).
+func (s *Service) setGeneration(epoch likes.Epoch) usersets.Generation {
+	if !s.watching() {
+		return 0
 	}
+	return usersets.Generation(0).With(int64(epoch)).With(s.setRun.Load())
+}
+
+// readUserSet implements [usersets.Read].
+func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int) (all []store.SlotEdge, err error) {
+	err = s.ofPrimary.Do(ctx, func(ctx context.Context) (err error) {
+		all, err = s.setSource.UserEdges(ctx, user, limit)
+		return err
+	})
+	return all, err
 }
 
 // edgeOf answers with what was fetched, or with something newer that has been
@@ -185,13 +199,10 @@ func (s *Service) believesEdge(e likes.Edge, v store.Cell, at time.Time) bool {
 // registers reads edges of one user from the primary. The epoch is the one known
 // before the answer, so it is not newer than the answer's own.
 func (s *Service) registers(ctx context.Context, keys []likes.Edge, of []int) ([]edge, error) {
-	items, rows := make([]likes.Item, len(of)), make([]likes.Register, len(of))
-	for n, i := range of {
-		items[n] = keys[i].Item
-	}
+	rows := make([]likes.Register, len(of))
 	epoch := likes.Epoch(s.epoch.Load())
 	err := s.ofPrimary.Do(ctx, func(ctx context.Context) error {
-		return s.primary.Registers(ctx, keys[0].Counter, keys[0].User, items, rows)
+		return store.ReadRegisters(ctx, s.edgeReader, near.Pick(keys, of), rows)
 	})
 	if err != nil {
 		return nil, err
@@ -254,7 +265,7 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []in
 		ask[n] = keys[i]
 	}
 	cached, replicated := s.cache.Get(ctx, ask), s.replicaRegisters(ctx, keys, missing)
-	set := s.sets.Last(keys[0].Counter, keys[0].User)
+	set := s.sets.Last(ctx, keys[0].User)
 	for n, i := range missing {
 		best, at, ok := s.edges.Last(keys[i])
 		offer := func(v edge) {
@@ -268,8 +279,8 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []in
 		if replicated != nil {
 			offer(replicated[n])
 		}
-		if set != nil {
-			offer(edgeFrom(set.Register(keys[i].Item), set.Epoch))
+		if set != "" {
+			offer(edgeFrom(set.Register(keys[i]), likes.Epoch(s.epoch.Load())))
 		}
 		if !ok {
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while the database is down: %w", keys[i].Item, cause)
@@ -285,11 +296,8 @@ func (s *Service) replicaRegisters(ctx context.Context, keys []likes.Edge, missi
 	if s.replica == nil {
 		return nil
 	}
-	items, rows := make([]likes.Item, len(missing)), make([]likes.Register, len(missing))
-	for n, i := range missing {
-		items[n] = keys[i].Item
-	}
-	if s.replica.Registers(ctx, keys[0].Counter, keys[0].User, items, rows) != nil {
+	rows := make([]likes.Register, len(missing))
+	if store.ReadRegisters(ctx, s.replica, near.Pick(keys, missing), rows) != nil {
 		return nil
 	}
 	return edgesOf(rows, likes.Epoch(s.epoch.Load())) // as the cells are, of which the newest by clock counts

@@ -14,20 +14,22 @@ import (
 // Counts implements [likes.Service]: from this process, from the cache, from the
 // primary, in this order; with a version token from the first that is new enough.
 func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
-	out := make([]likes.Count, len(items))
-	if err := likes.CheckCounts(c, items); err != nil {
-		for i := range out {
-			out[i].Err = err
-		}
-		return out
+	return s.PageCounts(ctx, []likes.Counter{c}, items, seen)
+}
+
+// PageCounts implements [likes.PageReader].
+func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
+	page, err := store.PageKeys(counters, items)
+	if err != nil {
+		return slices.Repeat([]likes.Count{{Err: err}}, len(counters)*len(items))
 	}
+	out := make([]likes.Count, len(page))
 	var from Reads
 	var keys []store.Key
 	var at []int
 	now := time.Now()
-	s.counts.Prefetch(len(items), func(i int) store.Key { return store.Key{Counter: c, Item: items[i]} })
-	for i, item := range items {
-		k := store.Key{Counter: c, Item: item}
+	s.counts.Prefetch(len(page), func(i int) store.Key { return page[i] })
+	for i, k := range page {
 		f := floorOf(seen, k)
 		v, ok := s.counts.Use(k, now)
 		switch {
@@ -254,11 +256,8 @@ func (s *Service) replicaCounts(ctx context.Context, keys []store.Key, missing [
 	if s.replica == nil {
 		return nil
 	}
-	items, rows := make([]likes.Item, len(missing)), make([]store.CountRow, len(missing))
-	for n, i := range missing {
-		items[n] = keys[i].Item
-	}
-	if s.replica.Counts(ctx, keys[0].Counter, items, rows) != nil {
+	rows := make([]store.CountRow, len(missing))
+	if store.ReadCounts(ctx, s.replica, near.Pick(keys, missing), rows) != nil {
 		return nil
 	}
 	return rows

@@ -49,8 +49,8 @@ type timing struct {
 	closeBehind time.Duration
 	// minRenewal is the fewest counts that are renewed together.
 	minRenewal int
-	// setDemand is [usersets.Config.MinDemand].
-	setDemand int
+	// setItems is the number of items from which a read of one counter uses the user's set.
+	setItems int
 	// bulk is the number of writes from which a commit fills no cache entries.
 	bulk int
 }
@@ -62,7 +62,7 @@ func standard() timing {
 		cleanEvery: 100 * time.Millisecond, recoverEvery: 200 * time.Millisecond,
 		readTimeout: 2 * time.Second, spoolReserve: time.Second,
 		nearFresh: time.Second, clockError: clockError, spoolMargin: 2*clockError + maxBatch*time.Microsecond, spoolWait: 2 * time.Second,
-		closeBehind: 2 * time.Second, minRenewal: near.MinRenewal, setDemand: usersets.MinDemand, bulk: 32,
+		closeBehind: 2 * time.Second, minRenewal: near.MinRenewal, setItems: usersets.MinItems, bulk: 32,
 	}
 }
 

@@ -206,7 +206,7 @@ func startRig(t *testing.T, w *world, number uint16, change func(*tier2.Deps, *b
 	r.replica = &standby{primary: c.primary, down: true}
 	b := batch.Config{Lanes: 2, MaxBatch: 64, MaxQueue: 4096, FlushTimeout: 4 * time.Second}
 	d := tier2.Deps{
-		Primary: countedPrimary{c}, Sets: countedPrimary{c}, Cells: countedCells{c}, Clock: r.clock, PrimaryGuard: r.primary, CacheGuard: r.cache,
+		Primary: countedPrimary{c}, Cells: countedCells{c}, Clock: r.clock, PrimaryGuard: r.primary, CacheGuard: r.cache,
 		Spool: r.kept, Replica: r.replica, ReplicaAsOf: func() time.Time { return r.asOf },
 	}
 	if change != nil {

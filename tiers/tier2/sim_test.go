@@ -62,7 +62,7 @@ func (k *instance) close(t *testing.T) {
 }
 
 func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
-	r := &run{rng: rand.New(rand.NewPCG(seed, 99)), near: time.Second, busy: broken == intact && seed%4 >= 2}
+	r := &run{rng: rand.New(rand.NewPCG(seed, 99)), near: time.Second, busy: broken == intact && seed%4 >= 2 || broken == noSetLease || broken == missedDrop}
 	if seed%2 == 0 {
 		r.near = 1 // or it would hide for a second what the cache is wrong about
 	}
@@ -96,8 +96,11 @@ func (r *run) boot(t *testing.T, n int) {
 	r.lives[n]++
 	k := r.node(n, r.lives[n])
 	d := tier2.Deps{
-		Primary: primary{k}, Sets: primary{k}, Cells: simtest.Cells{Node: k.Node}, Clock: clock.New(uint16(n)),
+		Primary: primary{k}, Cells: simtest.Cells{Node: k.Node}, Clock: clock.New(uint16(n)),
 		PrimaryGuard: &simtest.Guard{Limit: 2 * time.Second}, CacheGuard: &simtest.Guard{Limit: time.Minute},
+	}
+	if r.busy {
+		d.SetSource, d.SetCache = primary{k}, simtest.Sets{Node: k.Node, NoLease: r.broken == noSetLease, NoConfirm: r.broken == missedDrop}
 	}
 	if r.On("away") {
 		r.spool[n].Use(k.Node)

@@ -29,7 +29,13 @@ type Deps struct {
 	Primary Primary
 	Cells   store.Cells
 	Clock   *clock.Clock
-	// Sets, unless it is nil, reads all edges of a user from the primary.
+	// SetCache, unless it is nil, keeps each active user's edges, which SetSource reads from the
+	// primary. All instances of a database must have one, or none.
+	SetCache  store.SetCache
+	SetSource store.SetSource
+	// Sets is ignored.
+	//
+	// Deprecated: set SetCache and SetSource.
 	Sets store.UserSets
 	// Spool, if there is one, takes writes while the primary is away.
 	Spool spool.Queue
@@ -75,10 +81,13 @@ type Service struct {
 	countFlights *near.Flights[store.Key, count]
 	edgeFlights  *near.Flights[likes.Edge, edge]
 	sets         *usersets.Cache
+	setSource    store.SetSource
+	edgeReader   store.RegisterReader
 	fills        *coalesce.Reader[store.Key, count]
 
 	epoch   atomic.Int64 // the newest that a primary has answered in
 	seen    atomic.Int64 // when the last complete pass began, since started
+	setRun  atomic.Int64 // the SetGeneration after that pass
 	started time.Time
 	kicked  chan struct{}
 	cleaner cleaner
@@ -112,9 +121,11 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	s.seen.Store(int64(-t.blind) - 1) // no pass yet: blind
 	s.cleaner.wake = make(chan struct{}, 1)
 	s.batches.New = func() any { return new(cells.Batch) }
-	sets := usersets.Share[count](cfg.NearCounters, cfg.NearBytes, fresh, t.setDemand)
-	s.sets = usersets.New(sets, s.setsOf(d.Sets, sets.Life))
-	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes-sets.Bytes, fresh, olderCount, olderEdge)
+	s.sets, s.setSource, s.edgeReader = usersets.New(d.SetCache, d.CacheGuard, s.readUserSet), d.SetSource, d.Primary
+	if direct, ok := d.SetSource.(store.RegisterReader); ok { // a wrapped Primary hides that it is a store.MixedReader
+		s.edgeReader = direct
+	}
+	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, olderCount, olderEdge)
 	if err != nil {
 		return nil, err
 	}

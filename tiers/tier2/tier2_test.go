@@ -107,7 +107,7 @@ func (f fleet) start(tb testing.TB, n int) *process {
 	p.cells, err = redis.Open(ctx, cfg)
 	require.NoError(tb, err)
 	d := tier2.Deps{
-		Primary: p.db, Cells: p.cells, Clock: clock.New(uint16(n)),
+		Primary: p.db, Cells: p.cells, SetSource: p.db, SetCache: p.cells, Clock: clock.New(uint16(n)),
 		PrimaryGuard: &simtest.Guard{Limit: f.within(3 * time.Second)}, CacheGuard: &simtest.Guard{Limit: f.within(time.Second)},
 	}
 	if f.spools {

@@ -7,22 +7,31 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/batch"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/tiers/simtest"
+	"likectl/tiers/tier2"
 )
 
-func (p primary) UserSet(ctx context.Context, c likes.Counter, u likes.UserID, _ int) ([]store.SlotEdge, error) {
+func (p primary) UserEdges(ctx context.Context, u likes.UserID, _ int) ([]store.SlotEdge, error) {
 	var found []store.SlotEdge
-	if err := p.step(ctx, "read", func() error { found = simtest.UserSet(p.edges, c, u); return nil }); err != nil {
+	if err := p.step(ctx, "read", func() error { found = simtest.UserEdges(p.edges, u); return nil }); err != nil {
 		return nil, err
 	}
 	return found, nil
 }
 
-func (c countedPrimary) UserSet(ctx context.Context, n likes.Counter, u likes.UserID, limit int) ([]store.SlotEdge, error) {
+func (c countedPrimary) UserEdges(ctx context.Context, u likes.UserID, limit int) ([]store.SlotEdge, error) {
 	c.note("set", 1)
-	return c.primary.UserSet(ctx, n, u, limit)
+	return c.primary.UserEdges(ctx, u, limit)
+}
+
+func (p primary) SetGeneration(context.Context) (int64, error) { return 1 + p.oldRemovals.Load(), nil }
+
+func withSets(d *tier2.Deps, _ *batch.Config) {
+	p, _ := d.Primary.(countedPrimary)
+	d.SetSource, d.SetCache = p, simtest.Sets{Node: p.primary.Node}
 }
 
 // page returns which of 50 items from one on user 7 likes.
@@ -43,7 +52,9 @@ func (r *rig) page(t *testing.T, from int) (liked []int, stale bool) {
 
 func TestHas_AnswersNewPagesFromTheUsersSet(t *testing.T) {
 	t.Parallel()
-	onRig(t, true, func(t *testing.T, r *rig) {
+	onRig(t, true, func(t *testing.T, old *rig) {
+		r := startRig(t, old.world, 2, withSets)
+		defer r.close(t)
 		likesIn := func(from int, want ...int) {
 			t.Helper()
 			got, stale := r.page(t, from)
@@ -51,13 +62,26 @@ func TestHas_AnswersNewPagesFromTheUsersSet(t *testing.T) {
 			require.False(t, stale)
 		}
 		r.like(t, likeOf(7, 210))
-		fresh()
+		<-time.After(10 * time.Second)
 		r.took()
 		for from := 0; from < 200; from += 50 {
 			likesIn(from)
 		}
 		likesIn(200, 210)
-		require.Equal(t, map[string][]int{"registers": {50}, "set": {1}}, r.took())
+		require.Equal(t, map[string][]int{"set": {1}}, r.took())
+
+		other := startRig(t, r.world, 1, withSets)
+		defer other.close(t)
+		<-time.After(5 * time.Minute)
+		other.took()
+		elsewhere, _ := other.page(t, 200)
+		require.Equal(t, []int{210}, elsewhere)
+		require.Empty(t, other.took(), "another instance, minutes later")
+
+		old.like(t, likeOf(7, 410))
+		r.oldRemovals.Add(1)
+		<-time.After(r.Contract().EdgeStaleness)
+		likesIn(400, 410) // written by a release that drops no sets
 
 		r.like(t, likeOf(7, 220))
 		likesIn(200, 210, 220)
@@ -66,9 +90,6 @@ func TestHas_AnswersNewPagesFromTheUsersSet(t *testing.T) {
 		likesIn(200, 210, 220, 230)
 		likesIn(200, 210, 220, 230)
 
-		other := startRig(t, r.world, 1, nil)
-		defer other.close(t)
-		likesIn(0)
 		likesIn(0)
 		token := other.like(t, likeOf(7, 310)).Version
 		require.True(t, r.has(t, likeOf(7, 310), token).Liked, "a token is not answered from an older set")

@@ -27,6 +27,8 @@ const (
 	noFence         variant = "an uncertain commit is spooled and acknowledged while it may still begin"
 	lateBoarding    variant = "whoever comes later waits for a fetch that began long ago"
 	noMargin        variant = "spooled operations do not step over the clocks' errors"
+	noSetLease      variant = "a user's set is stored without its lease"
+	missedDrop      variant = "rows are removed although the users' sets were not dropped"
 )
 
 func (v variant) timing(near time.Duration) tier2.Timing {
@@ -83,5 +85,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{Rule: lateBoarding, With: "stall", Seed: 1398},
 		{Rule: noFence, With: "away+late", Seed: 111},
 		{Rule: noMargin, With: "away+cut", Seed: 419},
+		{Rule: noSetLease, With: "stall", Seed: 589},
+		{Rule: missedDrop, With: "cut", Seed: 1757},
 	})
 }

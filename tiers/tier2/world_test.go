@@ -3,6 +3,7 @@ package tier2_test
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/likes"
@@ -27,7 +28,9 @@ var together = []string{"crash", "stall", "lost", "cut", "evict", "flush", "fail
 // remembered to judge the answers.
 type world struct {
 	*simtest.World
-	broken variant
+	// oldRemovals counts dirty rows that were removed without a drop of sets.
+	oldRemovals atomic.Int64
+	broken      variant
 
 	edges  map[likes.Edge]likes.Register
 	counts map[store.Key]store.CountRow

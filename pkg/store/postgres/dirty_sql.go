@@ -106,10 +106,11 @@ cross join lateral (select from erasures where user_hash = i.h and begun_at > '-
 
 	// The commit need not be durable, so it waits neither for the disk nor for a
 	// replica: set_config is for this transaction only. Rows that somebody else
-	// removes at the moment are left to it.
+	// removes at the moment are left to it. Migration 16 explains drops_sets.
 	cleanSQL = `
 delete from cache_dirty where ctid = any(array(
 	select ctid from cache_dirty where id = any($1::bigint[]) and (select set_config('synchronous_commit', 'off', true)) = 'off'
+		and (select set_config('likectl.drops_sets', 'on', true)) = 'on'
 	for update skip locked))`
 
 	dirtyRowsSQL = `

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"time"
 
 	"likectl/pkg/likes"
@@ -54,3 +55,11 @@ func StatementSQL(name string) string {
 
 // Constructing returns how many sessions the pool waits for.
 func (s *Store) Constructing() int32 { return s.pool.driver.Stat().ConstructingConns() }
+
+// TrimJournalNow trims the journal without waiting for other readers.
+func (s *Store) TrimJournalNow(ctx context.Context) {
+	r := journalReader{s: s}
+	_, _ = r.read(ctx)
+	r.trimAt = time.Time{}
+	r.trim(ctx)
+}

@@ -78,16 +78,20 @@ func encodeItems(p *params, items []likes.Item) {
 
 // Counts implements [store.Edges].
 func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
-	if len(items) == 0 {
+	return s.readCountRows(ctx, countsStatement, out[:len(items)], func(p *params) {
+		p.int2(int16(c))
+		encodeItems(p, items)
+	})
+}
+
+func (s *Store) readCountRows(ctx context.Context, statement string, out []store.CountRow, encode func(*params)) error {
+	if len(out) == 0 {
 		return nil
 	}
 	var epoch likes.Epoch
-	return s.readIn(ctx, fmt.Sprintf("read %d counts", len(items)), countsStatement, func(p *params) {
-		p.int2(int16(c))
-		encodeItems(p, items)
-	}, func(e likes.Epoch) {
+	return s.readIn(ctx, fmt.Sprintf("read %d counts", len(out)), statement, encode, func(e likes.Epoch) {
 		epoch = e
-		clear(out[:len(items)])
+		clear(out)
 	}, func(row [][]byte) {
 		out[bigint(row[0])-1] = store.CountRow{N: bigint(row[1]), Version: likes.CountVersion{Epoch: epoch, N: bigint(row[2])}}
 	})
@@ -95,15 +99,19 @@ func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item,
 
 // Registers implements [store.Edges].
 func (s *Store) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
-	if len(items) == 0 {
-		return nil
-	}
-	clear(out[:len(items)])
-	return s.read(ctx, fmt.Sprintf("read %d edges", len(items)), registersStatement, func(p *params) {
+	return s.readRegisters(ctx, registersStatement, out[:len(items)], func(p *params) {
 		p.int2(int16(c))
 		p.int8(int64(user))
 		encodeItems(p, items)
-	}, func(row [][]byte) {
+	})
+}
+
+func (s *Store) readRegisters(ctx context.Context, statement string, out []likes.Register, encode func(*params)) error {
+	if len(out) == 0 {
+		return nil
+	}
+	clear(out)
+	return s.read(ctx, fmt.Sprintf("read %d edges", len(out)), statement, encode, func(row [][]byte) {
 		out[bigint(row[0])-1] = likes.Register{Liked: boolean(row[1]), Clock: likes.Clock(bigint(row[2])), LikedAt: timestamp(row[3])}
 	})
 }

@@ -30,6 +30,8 @@ func statements(cached bool) []statement {
 		{replayStatement, replay},
 		{countsStatement, countsSQL},
 		{registersStatement, registersSQL},
+		{mixedCountsStatement, mixedCountsSQL},
+		{mixedRegistersStatement, mixedRegistersSQL},
 		{likersStatement, likersSQL},
 		{likedByStatement, likedBySQL},
 		{walkStatement, walkEdgesSQL},

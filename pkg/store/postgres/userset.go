@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"math"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -11,25 +12,42 @@ const (
 	userSetStatement = "likectl_user_set"
 	// The order keeps the planner on the user's index.
 	userSetSQL = `
-select item_type, item_id, liked, clock, liked_at from edges
-where user_id = $1::bigint and counter = $2::smallint order by item_type, item_id desc limit $3::bigint`
+select item_type, item_id, liked, clock, liked_at, counter from edges
+where user_id = $1::bigint and counter between $2::smallint and $3::smallint order by counter, item_type, item_id desc limit $4::bigint`
 )
 
 var _ store.UserSets = (*Store)(nil)
 
 // UserSet implements [store.UserSets].
 func (s *Store) UserSet(ctx context.Context, c likes.Counter, user likes.UserID, limit int) ([]store.SlotEdge, error) {
-	all := make([]store.SlotEdge, 0, min(limit, 128))
-	err := s.read(ctx, "read a user's edges", userSetStatement, func(p *params) {
+	return s.userEdges(ctx, c, c, user, limit)
+}
+
+// UserEdges implements [store.SetSource].
+func (s *Store) UserEdges(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error) {
+	return s.userEdges(ctx, 0, math.MaxInt16, user, limit)
+}
+
+func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, user likes.UserID, limit int) (all []store.SlotEdge, err error) {
+	err = s.read(ctx, "read a user's edges", userSetStatement, func(p *params) {
 		p.int8(int64(user))
-		p.int2(int16(c))
+		p.int2(int16(first))
+		p.int2(int16(last))
 		p.int8(int64(limit))
 	}, func(row [][]byte) {
 		item := likes.Item{Type: likes.ItemType(smallint(row[0])), ID: likes.ItemID(bigint(row[1]))}
 		all = append(all, store.SlotEdge{
-			Edge:     likes.Edge{Counter: c, Item: item, User: user},
+			Edge:     likes.Edge{Counter: likes.Counter(smallint(row[5])), Item: item, User: user},
 			Register: likes.Register{Liked: boolean(row[2]), Clock: likes.Clock(bigint(row[3])), LikedAt: timestamp(row[4])},
 		})
 	})
 	return all, err
+}
+
+// SetGeneration implements [store.SetSource].
+func (s *Store) SetGeneration(ctx context.Context) (n int64, err error) {
+	err = s.ask(ctx, "read the generation of users' sets", func(ctx context.Context) error {
+		return s.pool.QueryRow(ctx, "select last_value from likectl_set_generation").Scan(&n)
+	})
+	return n, err
 }

@@ -37,9 +37,21 @@ type group[T any] struct {
 // split groups the cells with a prefix by the node that has them now. It calls fail for a key whose
 // node is not known, and set with a command for each other.
 func (b *batch[T]) split(ctx context.Context, s *Store, prefix string, keys []store.CellKey, set func(c *T, i int, key string), fail func(i int, err error)) {
+	b.splitNamed(ctx, s, len(keys), s.names(prefix, keys), set, fail)
+}
+
+// namer appends the name of the i-th key of a call.
+type namer func(b []byte, i int) []byte
+
+func (s *Store) names(prefix string, keys []store.CellKey) namer {
+	return func(b []byte, i int) []byte { return appendKey(b, prefix, keys[i]) }
+}
+
+// splitNamed is split for any keys.
+func (b *batch[T]) splitNamed(ctx context.Context, s *Store, keys int, name namer, set func(c *T, i int, key string), fail func(i int, err error)) {
 	b.text, b.ends, b.used = b.text[:0], b.ends[:0], 0
-	for _, k := range keys {
-		b.text = appendKey(b.text, prefix, k)
+	for i := range keys {
+		b.text = name(b.text, i)
 		b.ends = append(b.ends, len(b.text))
 	}
 	all, from := string(b.text), 0

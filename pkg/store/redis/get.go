@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -55,33 +56,40 @@ func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKe
 	})
 }
 
-// get reads the cells of one node.
-func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
+// readInHistory sends a command for each key of a group. It returns the history of the answers,
+// nil if the node is not a master.
+func readInHistory[T any](ctx context.Context, s *Store, g *group[T], command func(n int) driver.Cmder) (h *history, err error) {
 	info := driver.NewStringCmd(ctx, "info", "replication")
 	g.cmds = append(g.cmds, info)
-	for _, c := range g.cells[:len(g.at)] {
-		g.cmds = append(g.cmds, c.cmd())
+	for n := range g.at {
+		g.cmds = append(g.cmds, command(n))
 	}
 	g.exec(ctx)
-	var h *history
 	if info.Err() == nil {
 		if h = g.node.observe(info.Val(), time.Now()); h == nil {
 			s.failed(ctx, g.node, errReplica)
 		}
 	}
+	return h, info.Err()
+}
+
+func (s *Store) readFailed(ctx context.Context, n *node, err error, errs *shared) error {
+	return errs.of(err, func(err error) error {
+		s.failed(ctx, n, err)
+		return readErr(n.name, err)
+	})
+}
+
+// get reads the cells of one node.
+func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
+	h, infoErr := readInHistory(ctx, s, g, func(n int) driver.Cmder { return g.cells[n].cmd() })
 	var errs shared
 	var spoilt []string
 	for n, i := range g.at {
 		c := g.cells[n]
 		cell, ok, err := c.read(h)
-		if err == nil {
-			err = info.Err()
-		}
-		if err != nil {
-			out[i].Err = errs.of(err, func(err error) error {
-				s.failed(ctx, g.node, err)
-				return readErr(g.node.name, err)
-			})
+		if err = cmp.Or(err, infoErr); err != nil {
+			out[i].Err = s.readFailed(ctx, g.node, err, &errs)
 			continue
 		}
 		out[i] = cell
@@ -127,7 +135,7 @@ func (c *getCell) read(h *history) (cell store.Cell, ok bool, err error) {
 
 // unlessMissing leaves out the errors that say that there is no value.
 func unlessMissing(err error) error {
-	if errors.Is(err, driver.Nil) || wrongType(err) {
+	if err == nil || errors.Is(err, driver.Nil) || wrongType(err) {
 		return nil
 	}
 	return err

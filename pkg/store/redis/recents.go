@@ -36,7 +36,7 @@ func (r recents) Note(ctx context.Context, keys []store.CellKey, values []store.
 }
 
 func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
-	r.dropCells(ctx, r.prefix, keys, out)
+	r.unlink(ctx, len(keys), r.names(r.prefix, keys), out)
 }
 
 // appliedSuffix ends the name of the field beside a beat's that says how far the log is
@@ -45,15 +45,18 @@ func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
 // one whose beat another process has replaced says nothing of that one.
 const appliedSuffix = ":applied"
 
-// beatScript keeps of each field the greater number of microseconds. ARGV: by threes a
-// field, MICROS:EPOCH, and what its field beside it gets. Microseconds since 1970 are
+// setsSuffix ends the name of a field like that for MICROS:RUN; see [store.Beat.SetRun].
+const setsSuffix = ":sets"
+
+// beatScript keeps of each field the greater number of microseconds. ARGV: by fours a
+// field, MICROS:EPOCH, and the values of the two beside it. Microseconds since 1970 are
 // below 2^53, so Lua's numbers hold them.
 var beatScript = driver.NewScript(`
-for i = 1, #ARGV, 3 do
+for i = 1, #ARGV, 4 do
   local old = redis.call('HGET', KEYS[1], ARGV[i])
   local was = old and tonumber(string.match(old, '^%d+')) or -1
   if tonumber(string.match(ARGV[i + 1], '^%d+')) > was then
-    redis.call('HSET', KEYS[1], ARGV[i], ARGV[i + 1], ARGV[i] .. '` + appliedSuffix + `', ARGV[i + 2])
+    redis.call('HSET', KEYS[1], ARGV[i], ARGV[i + 1], ARGV[i] .. '` + appliedSuffix + `', ARGV[i + 2], ARGV[i] .. '` + setsSuffix + `', ARGV[i + 3])
   end
 end
 return 1`)
@@ -67,7 +70,7 @@ func (s *Store) Beat(ctx context.Context, beats []store.Beat) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	args := make([]any, 0, 3*len(beats))
+	args := make([]any, 0, 4*len(beats))
 	for _, b := range beats {
 		applied := int64(0)
 		if !b.Applied.IsZero() {
@@ -79,7 +82,7 @@ func (s *Store) Beat(ctx context.Context, beats []store.Beat) error {
 		}
 		at := strconv.FormatInt(b.At.UnixMicro(), 10)
 		args = append(args, strconv.Itoa(b.Cluster)+":"+strconv.Itoa(b.Partition),
-			at+":"+strconv.FormatInt(int64(b.Epoch), 10), at+":"+strconv.FormatInt(applied, 10))
+			at+":"+strconv.FormatInt(int64(b.Epoch), 10), at+":"+strconv.FormatInt(applied, 10), at+":"+strconv.FormatInt(b.SetRun, 10))
 	}
 	if err := beatScript.Run(ctx, s.client, []string{s.beatsKey()}, args...).Err(); err != nil {
 		s.client.ReloadState(ctx)
@@ -111,6 +114,9 @@ func (s *Store) Beats(ctx context.Context) ([]store.Beat, error) {
 			b.Applied = b.At
 		case applied > 0:
 			b.Applied = time.UnixMicro(applied).UTC()
+		}
+		if of, run, ok := pair(fields[field+setsSuffix]); ok && of == at {
+			b.SetRun = run
 		}
 		beats = append(beats, b)
 	}

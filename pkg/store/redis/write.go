@@ -121,16 +121,16 @@ func (s *Store) newDrop() *dropCell {
 
 // Drop implements [store.Cells].
 func (s *Store) Drop(ctx context.Context, keys []store.CellKey, out []error) {
-	s.dropCells(ctx, s.cfg.Prefix, keys, out)
+	s.unlink(ctx, len(keys), s.names(s.cfg.Prefix, keys), out)
 }
 
-func (s *Store) dropCells(ctx context.Context, prefix string, keys []store.CellKey, out []error) {
+func (s *Store) unlink(ctx context.Context, keys int, name namer, out []error) {
 	clear(out)
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	b := s.drops.Get().(*batch[dropCell]) //nolint:forcetypeassert // nothing else is in there
 	defer s.drops.Put(b)
-	b.split(ctx, s, prefix, keys,
+	b.splitNamed(ctx, s, keys, name,
 		func(c *dropCell, _ int, key string) { c.key = key },
 		func(i int, err error) { out[i] = writeErr("drop", "cluster", err) })
 	b.run(func(g *group[dropCell]) {

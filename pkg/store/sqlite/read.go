@@ -35,11 +35,16 @@ const (
 
 // Counts reads the counters in one snapshot; see [store.Edges].
 func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
-	return s.snapshotIfMany(ctx, "read counts", len(items), func(r *conn) error {
-		keys := make([]store.Key, len(items))
-		for i, item := range items {
-			keys[i] = store.Key{Counter: c, Item: item}
-		}
+	keys := make([]store.Key, len(items))
+	for i, item := range items {
+		keys[i] = store.Key{Counter: c, Item: item}
+	}
+	return s.MixedCounts(ctx, keys, out)
+}
+
+// MixedCounts implements [store.MixedReader].
+func (s *Store) MixedCounts(ctx context.Context, keys []store.Key, out []store.CountRow) error {
+	return s.snapshotIfMany(ctx, "read counts", len(keys), func(r *conn) error {
 		_, err := r.counts(ctx, keys, out)
 		return err
 	})
@@ -47,11 +52,16 @@ func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item,
 
 // Registers reads the registers in one snapshot; see [store.Edges].
 func (s *Store) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
-	return s.snapshotIfMany(ctx, "read registers", len(items), func(r *conn) error {
-		edges := make([]likes.Edge, len(items))
-		for i, item := range items {
-			edges[i] = likes.Edge{Counter: c, Item: item, User: user}
-		}
+	edges := make([]likes.Edge, len(items))
+	for i, item := range items {
+		edges[i] = likes.Edge{Counter: c, Item: item, User: user}
+	}
+	return s.MixedRegisters(ctx, edges, out)
+}
+
+// MixedRegisters implements [store.MixedReader].
+func (s *Store) MixedRegisters(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	return s.snapshotIfMany(ctx, "read registers", len(edges), func(r *conn) error {
 		return r.registers(ctx, edges, out)
 	})
 }

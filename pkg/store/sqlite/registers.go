@@ -22,6 +22,7 @@ const (
 	hideRegister    statement = "UPDATE registers SET gone = 1 WHERE" + ofKey + " AND user_id = ?4"
 	registersByItem statement = fromRegisters + ofKey + " AND user_id > ?4 AND NOT gone ORDER BY user_id LIMIT ?5"
 	registersByUser statement = fromRegisters + ofUser + "item_type >= ?2 AND " + afterItem + " ORDER BY item_type, item_id DESC LIMIT ?5"
+	registersOfUser statement = fromRegisters + "user_id = ? LIMIT ?"
 	dropRegisters   statement = "DELETE FROM registers WHERE " + ofUser + "(?2 = 0 OR NOT " + afterItem + ")"
 	scanRegisters   statement = fromRegisters + "(counter, item_type, item_id, user_id) > (?,?,?,?) ORDER BY 1, 2, 3, 4 LIMIT ?"
 	scanItems       statement = "SELECT DISTINCT counter, item_type, item_id FROM registers WHERE (counter, item_type, item_id) > (?,?,?) ORDER BY 1, 2, 3 LIMIT ?"
@@ -84,6 +85,10 @@ func (r registers) ByItem(ctx context.Context, k store.Key, after likes.UserID, 
 
 func (r registers) ByUser(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]store.SlotEdge, error) {
 	return list(ctx, r.s, "read a user's likes", registersByUser, slotEdgeOf, edgeArgs(likes.Edge{Counter: c, Item: after, User: user}, int64(limit))...)
+}
+
+func (r registers) UserEdges(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error) {
+	return list(ctx, r.s, "read a user's edges", registersOfUser, slotEdgeOf, int64(user), int64(limit))
 }
 
 func (r registers) DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item) error {

@@ -39,8 +39,6 @@ type Config struct {
 type Filter struct {
 	cfg Config
 	now atomic.Pointer[generation] // nil: none is built
-	// wrote is told of each record before the filter counts as having read it.
-	wrote atomic.Pointer[func(likes.Edge)]
 }
 
 // New returns an empty filter.
@@ -58,8 +56,6 @@ type generation struct {
 	// ended no later than there.
 	upTo, caughtUp []atomic.Int64
 	began          time.Time
-	// allCaughtUp is the least of caughtUp.
-	allCaughtUp atomic.Int64
 }
 
 func (f *Filter) newGeneration(keys int64, offsets []int64) *generation {
@@ -115,19 +111,6 @@ func (f *Filter) Absent(e likes.Edge, below int64) bool {
 func (f *Filter) AbsentLately(e likes.Edge) bool {
 	g := f.now.Load()
 	return g != nil && time.Since(g.began)-time.Duration(g.caughtUp[f.cfg.Layout.Partition(e)].Load()) < lately && f.lacks(g, e)
-}
-
-// Tell has a function called with the edge of each record that is read from now on.
-func (f *Filter) Tell(wrote func(likes.Edge)) { f.wrote.Store(&wrote) }
-
-// Following returns since when no record was missed, and whether all partitions were read to
-// their ends less than a second ago.
-func (f *Filter) Following() (since time.Time, current bool) {
-	g := f.now.Load()
-	if g == nil {
-		return since, false
-	}
-	return g.began.Add(lately), time.Since(g.began)-time.Duration(g.allCaughtUp.Load()) < lately
 }
 
 // Size returns about how many edges the filter has, and its bytes; 0 bytes until it is built.

@@ -166,31 +166,6 @@ func TestItsNoHoldsOnlyAsFarAsItHasRead(t *testing.T) {
 	})
 }
 
-func TestItTellsOfEveryRecordOrIsNotCurrent(t *testing.T) {
-	bubbletest.Run(t, func(t *testing.T) {
-		began := time.Now()
-		f, s := run(t, 0, edgefilter.Config{Users: shard.UserRanges{First: 10, Last: 19}, MinKeys: 1000, MaxBytes: 1 << 20})
-		told := make(chan likes.Edge, 1)
-		f.Tell(func(e likes.Edge) { told <- e })
-		current := func() bool {
-			since, current := f.Following()
-			require.Equal(t, began, since)
-			return current
-		}
-		require.True(t, current())
-		s.setCut(true)
-		s.like(t, edge(1))
-		time.Sleep(time.Second)
-		require.False(t, current(), "one partition has been behind for a second")
-
-		s.setCut(false)
-		time.Sleep(2 * time.Second)
-		require.True(t, current())
-		require.Len(t, told, 1, "also of a user outside the ranges")
-		require.Equal(t, edge(1), <-told)
-	})
-}
-
 func TestOtherUsersAreNeverAbsent(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		f, _ := run(t, 0, edgefilter.Config{Users: shard.UserRanges{First: 10, Last: 19}, MinKeys: 1000, MaxBytes: 1 << 20})

@@ -111,9 +111,6 @@ func (f *Filter) tail(ctx context.Context, g *generation, log store.Log, p int) 
 			for i := range rs {
 				if e, err := event.Parse(rs[i].Value); err == nil { // what cannot be read is never applied
 					f.add(g, e.Edge)
-					if wrote := f.wrote.Load(); wrote != nil {
-						(*wrote)(e.Edge)
-					}
 				}
 				g.upTo[p].Store(rs[i].Offset + 1)
 			}
@@ -147,11 +144,6 @@ func (g *generation) watchEnds(ctx context.Context, log store.Log) {
 				}
 			}
 		}
-		all := int64(now.at)
-		for p := range g.caughtUp {
-			all = min(all, g.caughtUp[p].Load())
-		}
-		g.allCaughtUp.Store(all)
 		last = now
 	}
 }

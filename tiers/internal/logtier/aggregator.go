@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/usersets"
 )
 
 // AggregatorConfig bounds an aggregator.
@@ -217,6 +218,9 @@ type applier struct {
 	parts   int
 	layout  shard.Layout
 
+	sets      *usersets.Cache
+	setSource store.SetSource
+
 	lanes   []*lane
 	sweeper *sweeper
 
@@ -257,7 +261,7 @@ func ownedIn(m *store.SlotMap, cluster int) (o owned) {
 func newApplier(n int, c Cluster, b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks, without omit) *applier {
 	p := &applier{
 		n: n, db: c.Database, guard: ladder.OrTrusted(c.Guard), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
-		ofCache: ladder.OrTrusted(b.CacheGuard), dead: dead,
+		ofCache: ladder.OrTrusted(b.CacheGuard), dead: dead, sets: usersets.New(b.SetCache, b.CacheGuard, nil), setSource: c.Sets,
 		cfg: cfg, hooks: hooks, without: without, layout: b.logLayout(), parts: b.Log.Partitions(), intakes: map[int]*intake{}, looked: make([]bool, b.Log.Partitions()), leasing: make(chan struct{}, 1),
 	}
 	for range cfg.Lanes {

@@ -7,6 +7,7 @@ import (
 
 	"likectl/pkg/cells"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/usersets"
 )
 
 // sweeper tells the cache of what changed in the database outside the log: repairs,
@@ -57,13 +58,17 @@ func (s *sweeper) run(ctx context.Context) {
 		if err == nil {
 			rows, err = s.pass(passing)
 		}
+		var run int64
+		if err == nil && s.sets != nil { // after the pass, to cover every row that it did not find
+			err = s.guard.Do(passing, func(ctx context.Context) (err error) { run, err = s.setSource.SetGeneration(ctx); return err })
+		}
 		s.hooks.drained(s.n, rows, began, err)
 		if err != nil || asked.IsZero() {
 			continue
 		}
 		// Complete: whatever was committed before it began, by whomever, is known.
 		err = s.ofCache.Do(ctx, func(ctx context.Context) error {
-			return s.backs.Beats.Beat(ctx, []store.Beat{{Cluster: s.n, Partition: s.parts, At: asked, Epoch: epoch}})
+			return s.backs.Beats.Beat(ctx, []store.Beat{{Cluster: s.n, Partition: s.parts, At: asked, Epoch: epoch, SetRun: run}})
 		})
 		s.hooks.beaten(s.n, 1, err)
 	}
@@ -112,6 +117,9 @@ func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64,
 				}
 			}
 		}
+	}
+	if err := s.sets.Drop(ctx, usersets.UsersOf(edges)); err != nil {
+		return nil, err
 	}
 	return cells.Cleaned(rows, failed), err
 }

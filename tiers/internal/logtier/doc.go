@@ -14,8 +14,8 @@
 //	Apply       snapshot and recents ─ clock ─ log ─ wait ─ recents ─ answer
 //	aggregator  lease ─ window ─ transaction (fence, edges, counts, offsets) ─ cells ─ beat
 //	Counts      near ─ cells, if the beats are young ─ lease, snapshot, put
-//	Has         the newest of recents, database, token and spool; for a user who asks often,
-//	            a set of all their edges stands for the first two (userset.go)
+//	Has         the newest of recents, database, token and spool; for a page, the user's
+//	            set in the cache stands for the first two (userset.go)
 //
 // The log is asked twice, with the same record, before an operation is spooled. A token of
 // what is in the log names partition and offset; one of what is spooled is short and says

@@ -24,7 +24,7 @@ var omitted sync.Map
 func StartWithout(b Backends, own Own, contract likes.Contract, cfg Config, o Omit) (*Service, error) {
 	std := standard()
 	if o.Demand {
-		std.setDemand, std.minRenewal, std.minCached, std.setSettle = 1, 1, 1, 0
+		std.setItems, std.minRenewal, std.minCached = 1, 1, 1
 	}
 	s, err := start(b, own, contract, cfg, Hooks{}, std)
 	if o != (Omit{}) {

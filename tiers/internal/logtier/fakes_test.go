@@ -483,6 +483,9 @@ func (c beats) Beat(_ context.Context, bs []store.Beat) error {
 	return c.Ask("beat", func(q *simtest.Master) {
 		for _, b := range bs {
 			c.judgeBeat(q, b)
+			if c.broken == oneSetRun {
+				b.SetRun = min(b.SetRun, 1)
+			}
 			if at := [2]int{b.Cluster, b.Partition}; q.Beats[at].At.Before(b.At) {
 				q.Beats[at] = b
 			}

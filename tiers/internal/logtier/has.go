@@ -2,36 +2,45 @@ package logtier
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/usersets"
 )
 
 // Has implements [likes.Service]: the newest, by clock, of what is recent, what a database
 // has, what a token says, and what this instance has spooled. An operation that is in the
 // log and not in a database yet is recent.
 func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
-	out := make([]likes.Membership, len(items))
-	if err := likes.CheckHas(c, user, items); err != nil {
-		for i := range out {
-			out[i].Err = err
-		}
-		return out
+	return s.PageHas(ctx, []likes.Counter{c}, user, items, seen)
+}
+
+// PageHas implements [likes.PageReader].
+func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
+	page, err := store.PageEdges(counters, user, items)
+	if err != nil {
+		return slices.Repeat([]likes.Membership{{Err: err}}, len(counters)*len(items))
 	}
+	out := make([]likes.Membership, len(page))
 	var from Reads
 	var keys []likes.Edge
 	var at []int
-	kind := &from.Near
-	set, read := s.userSet(ctx, c, user, len(items))
+	var set usersets.Set
+	kind, read := &from.Near, false
+	if len(counters) > 1 || len(items) >= s.timing.setItems {
+		set, read = s.sets.Get(ctx, user, s.setGeneration())
+	}
 	if read {
 		kind = &from.Miss
+	} else if set != "" {
+		kind = &from.Hit
 	}
 	now := time.Now()
-	for i, item := range items {
-		e := likes.Edge{Counter: c, Item: item, User: user}
+	for i, e := range page {
 		if v, ok := s.inMemory(e, set, now); ok {
 			if m := s.checked(ctx, e, v, seen); m.Err == nil {
 				out[i] = m
@@ -138,6 +147,7 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 	for c := range doubtful {
 		doubtful[c] = doubtful[c][:0]
 	}
+	lastSet := sync.OnceValue(func() usersets.Set { return s.sets.Last(context.WithoutCancel(ctx), keys[0].User) })
 	for i := range keys {
 		a, recent := &out[i], edge{}
 		if v := &cells[i]; v.Err == nil && v.Present {
@@ -148,7 +158,7 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 		}
 		switch {
 		case a.Err != nil:
-			*a = s.lastEdge(keys[i], recent, a.Err)
+			*a = lastEdge(keys[i], recent, lastSet(), a.Err)
 		case recent.Version > a.Value.Version:
 			if a.Value = recent; likes.Clock(recent.Version).Time().Before(past) {
 				c := s.cluster(keys[i].Item)
@@ -201,12 +211,9 @@ func lost(recent edge, at *store.EdgeAt, asOf int64) bool {
 
 // registers reads edges of one user from a database.
 func (s *Service) registers(ctx context.Context, cluster int, keys []likes.Edge, of []int, out []near.Answer[edge]) {
-	items, rows := make([]likes.Item, len(of)), make([]likes.Register, len(of))
-	for n, i := range of {
-		items[n] = keys[i].Item
-	}
+	rows := make([]likes.Register, len(of))
 	err := s.on(ctx, cluster, func(ctx context.Context, db Database) error {
-		return db.Registers(ctx, keys[0].Counter, keys[0].User, items, rows)
+		return store.ReadRegisters(ctx, db, near.Pick(keys, of), rows)
 	})
 	for n, i := range of {
 		out[i] = near.Answer[edge]{Value: edgeOf(rows[n]), Err: err}
@@ -215,9 +222,9 @@ func (s *Service) registers(ctx context.Context, cluster int, keys []likes.Edge,
 
 // lastEdge answers while a database is away with what is recent, or was last known here.
 // What nobody knows is an error, not "no".
-func (s *Service) lastEdge(e likes.Edge, recent edge, cause error) near.Answer[edge] {
-	if set := s.sets.Last(e.Counter, e.User); set != nil && !recent.erased {
-		if stored := edgeOf(set.Register(e.Item)); stored.Version > recent.Version {
+func lastEdge(e likes.Edge, recent edge, set usersets.Set, cause error) near.Answer[edge] {
+	if set != "" && !recent.erased {
+		if stored := edgeOf(set.Register(e)); stored.Version > recent.Version {
 			recent = stored
 		}
 	}

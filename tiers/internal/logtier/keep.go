@@ -166,7 +166,6 @@ func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) er
 		}
 		return failed
 	})
-	s.appendTook.Store(int64(time.Since(began)))
 	if s.hooks.Flushed != nil {
 		s.hooks.Flushed(Appends, len(rs), time.Since(began), err)
 	}

@@ -35,10 +35,11 @@ type lane struct {
 	due     time.Time   // when it is tried again
 	lingers time.Time   // until when the next window may grow
 
-	leftWait pause     // after a publication that failed
-	leftDue  time.Time // when what is left is tried again
-	beaten   time.Time // when the last signs of life were given
-	readers  sync.WaitGroup
+	leftWait  pause          // after a publication that failed
+	leftDue   time.Time      // when what is left is tried again
+	beaten    time.Time      // when the last signs of life were given
+	undropped []likes.UserID // whose sets may lack a committed write
+	readers   sync.WaitGroup
 	spare
 }
 
@@ -56,6 +57,8 @@ type share struct {
 	new  bool // its left were left by the holder before
 	// told is the last instant of which the cache was told that it knows everything.
 	told time.Time
+	// setRun is [store.Beat.SetRun]; 0: a new run has to begin.
+	setRun int64
 
 	intake *intake
 	stop   context.CancelFunc
@@ -287,7 +290,7 @@ func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
 		return
 	case g.Next == s.to: // the last window was committed
 		s.intake.commit(s.to)
-		s.next = s.to
+		s.next, s.setRun = s.to, 0
 		s.leave(g.Unpublished)
 		return
 	}

@@ -90,7 +90,7 @@ func onBench(t *testing.T, spools bool, do func(t *testing.T, b *bench)) {
 		b := &bench{node: k, clock: clock.New(5), log: &stubbornLog{queue: queue{k}}, t: t}
 		back := logtier.Backends{
 			Slots: w.slots, Topic: "likes", Log: b.log, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: b.clock,
-			Clusters: []logtier.Cluster{{Database: ledger{k, w.dbs[0]}}}, CacheGuard: ladder.Trusted{}, LogGuard: ladder.Trusted{},
+			Clusters: []logtier.Cluster{{Database: ledger{k, w.dbs[0]}, Sets: ledger{k, w.dbs[0]}}}, SetCache: simtest.Sets{Node: k.Node}, CacheGuard: ladder.Trusted{}, LogGuard: ladder.Trusted{},
 		}
 		own := logtier.Own{}
 		if spools {
@@ -180,7 +180,7 @@ func (b *bench) tellApplied(applied time.Time) { b.tellAt(time.Now(), applied) }
 func (b *bench) tellAt(at, applied time.Time) {
 	b.Mu.Lock()
 	for p := range partitions + 1 {
-		b.Redis.Beats[[2]int{0, p}] = store.Beat{Partition: p, At: at, Epoch: b.dbs[0].epoch, Applied: applied}
+		b.Redis.Beats[[2]int{0, p}] = store.Beat{Partition: p, At: at, Epoch: b.dbs[0].epoch, Applied: applied, SetRun: 1}
 	}
 	b.Mu.Unlock()
 	<-time.After(300 * time.Millisecond)

@@ -29,6 +29,8 @@ type Cluster struct {
 	Guard ladder.Guard
 	// Slots is where it keeps its copy of the map of slots; nil: they never move.
 	Slots store.SlotMaps
+	// Sets reads users' edges. It is needed with [Backends.SetCache].
+	Sets store.SetSource
 }
 
 // Backends is what instances and aggregators stand on. Everything stays the caller's
@@ -49,8 +51,11 @@ type Backends struct {
 	Recents store.Recents
 	Beats   store.Beats
 	Clock   *clock.Clock
-	// Feed shows an instance every record of the log. It is only for tiers where each change of
-	// an edge begins with a record, and may be nil.
+	// SetCache, unless it is nil, keeps each active user's edges.
+	SetCache store.SetCache
+	// Feed is ignored.
+	//
+	// Deprecated: set SetCache.
 	Feed usersets.Feed
 	// LogGuard and CacheGuard watch the two; nil: they are always asked.
 	LogGuard, CacheGuard ladder.Guard

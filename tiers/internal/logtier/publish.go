@@ -170,7 +170,7 @@ func (l *lane) beat(ctx context.Context) {
 			at = l.now()
 		}
 		if at.After(s.told) {
-			l.beats = append(l.beats, store.Beat{Cluster: l.n, Partition: s.partition, At: at, Epoch: l.epoch, Applied: s.intake.applied()})
+			l.beats = append(l.beats, store.Beat{Cluster: l.n, Partition: s.partition, At: at, Epoch: l.epoch, Applied: s.intake.applied(), SetRun: l.setRunOf(s)})
 		}
 	}
 	if len(l.beats) == 0 || time.Since(l.beaten) < beatEvery || !l.ofCache.Up() {
@@ -186,6 +186,7 @@ func (l *lane) beat(ctx context.Context) {
 	for _, b := range l.beats {
 		l.of[b.Partition].told = b.At
 	}
+	l.dropSets(ctx, nil) // the cache answers, and an idle lane has no window to retry with
 }
 
 // readEpoch returns the database's epoch as of now: one that has lost commits, or was

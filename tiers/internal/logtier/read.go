@@ -2,6 +2,7 @@ package logtier
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"likectl/pkg/cells"
@@ -18,24 +19,26 @@ import (
 // A count that is further behind the log than the contract allows is a count all the same,
 // and says that it is stale.
 func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
-	out := make([]likes.Count, len(items))
-	if err := likes.CheckCounts(c, items); err != nil {
-		for i := range out {
-			out[i].Err = err
-		}
-		return out
+	return s.PageCounts(ctx, []likes.Counter{c}, items, seen)
+}
+
+// PageCounts implements [likes.PageReader].
+func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
+	page, err := store.PageKeys(counters, items)
+	if err != nil {
+		return slices.Repeat([]likes.Count{{Err: err}}, len(counters)*len(items))
 	}
+	out := make([]likes.Count, len(page))
 	var from Reads
 	var keys []store.Key
 	var at []int
 	now, bound := time.Now(), s.bound()
-	s.counts.Prefetch(len(items), func(i int) store.Key { return store.Key{Counter: c, Item: items[i]} })
-	for i, item := range items {
-		k := store.Key{Counter: c, Item: item}
+	s.counts.Prefetch(len(page), func(i int) store.Key { return page[i] })
+	for i, k := range page {
 		own := s.tokensOf(seen, k)
 		v, ok := s.counts.Use(k, now)
 		switch {
-		case ok && s.current(s.cluster(item), v.CellValue) && s.past(own, v.CellValue):
+		case ok && s.current(s.cluster(k.Item), v.CellValue) && s.past(own, v.CellValue):
 			out[i] = v.answer(likes.FromCache, bound)
 			from.count(&from.Near, out[i])
 		case len(own) > 0:

@@ -22,13 +22,10 @@ func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *logtie
 	sp.Use(k.Node)
 	b := logtier.Backends{
 		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
-		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: ladder.Trusted{},
+		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: ladder.Trusted{}, SetCache: k.setCache(),
 	}
 	for _, db := range k.dbs {
 		b.Clusters = append(b.Clusters, k.cluster(db, &filter{node: k}))
-	}
-	if k.split != nil {
-		b.Feed = &feed{node: k, since: time.Now()}
 	}
 	small := batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second}
 	cfg := logtier.Config{Read: small, Append: small, NearCounters: 1000, NearBytes: 1 << 20}

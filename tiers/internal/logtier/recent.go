@@ -30,14 +30,6 @@ type snapshots struct {
 	seen  []sight
 }
 
-// readLinger is the time between two reads of a busy lane, much of whose cost is the same for any size.
-// It keeps growing only above 4,000 calls a second, and stays in proportion to the append, which a
-// like waits for anyway.
-func (s *Service) readLinger(calls int) time.Duration {
-	const perCall, appends, most = 250 * time.Microsecond, 4, 20 * time.Millisecond
-	return min(time.Duration(calls)*perCall, appends*time.Duration(s.appendTook.Load()), most)
-}
-
 // readSnapshots reads edges and the counts of their items, as [Service.snapshot] does,
 // and asks beside it what is recent. A database that is away is an answer: the
 // operation goes into the log all the same.

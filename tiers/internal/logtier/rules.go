@@ -48,12 +48,8 @@ type timing struct {
 	// minCached is the fewest operations whose snapshot takes counts from the cache. For fewer, the
 	// round trip costs more than it saves.
 	minCached int
-	// setDemand is [usersets.Config.MinDemand]. A set is not read for a life below minSetLife.
-	setDemand  int
-	minSetLife time.Duration
-	// setSettle is how much longer than the heartbeats say a write may take to reach the rows of a set:
-	// Cassandra may have refused a window's edges at first, and an erasure drops these rows last.
-	setSettle time.Duration
+	// setItems is the number of items from which a read of one counter uses the user's set.
+	setItems int
 }
 
 func standard() timing {
@@ -62,7 +58,7 @@ func standard() timing {
 		readTimeout: 2 * time.Second, learn: time.Second, waitMost: 2 * time.Second, askEvery: 20 * time.Millisecond,
 		tries: 2, lastTries: 6, retryFrom: 100 * time.Millisecond,
 		spoolReserve: time.Second, recoverEvery: 200 * time.Millisecond, doubt: 1500 * time.Millisecond,
-		minRenewal: near.MinRenewal, minCached: 16, setDemand: usersets.MinDemand, minSetLife: time.Second, setSettle: 5 * time.Second,
+		minRenewal: near.MinRenewal, minCached: 16, setItems: usersets.MinItems,
 	}
 }
 

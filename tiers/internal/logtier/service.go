@@ -75,7 +75,6 @@ type Service struct {
 	snapshots   []snapshots // of each lane
 	appends     *batch.Batcher[record, place]
 	appendLanes int
-	appendTook  atomic.Int64 // the last request to the log, as a time.Duration
 	notes       *batch.Batcher[note, struct{}]
 
 	counts       *near.Cache[store.Key, count]
@@ -83,6 +82,7 @@ type Service struct {
 	countFlights *near.Flights[store.Key, count]
 	edgeFlights  *near.Flights[likes.Edge, edge]
 	sets         *usersets.Cache
+	setState     atomic.Pointer[setState]
 
 	cache *cells.Cache
 	fills []*coalesce.Reader[store.Key, count] // from each database
@@ -125,17 +125,15 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	s.beats = make([]beats, len(s.Clusters))
 	for i := range s.beats {
 		s.beats[i].at, s.beats[i].applied = make([]atomic.Int64, s.parts+1), make([]atomic.Pointer[progress], s.parts+1)
-		s.beats[i].polled = make([]atomic.Pointer[progress], s.parts)
+		s.beats[i].polled, s.beats[i].forSets = make([]atomic.Pointer[progress], s.parts), make([]store.Beat, s.parts+1)
 	}
 	s.slots.Tell(s.placed)
 	s.scratch.New = func() any { return new(call) }
 	if s.steps, err = newSteps(); err != nil {
 		return nil, err
 	}
-	sets := usersets.Share[count](cfg.NearCounters, cfg.NearBytes, fresh, t.setDemand)
-	sets.Feed, sets.Staleness = b.Feed, contract.EdgeStaleness+t.setSettle
-	s.sets = usersets.New(sets, s.readUserSet)
-	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes-sets.Bytes, fresh, olderCount, olderEdge)
+	s.sets = usersets.New(s.SetCache, s.CacheGuard, s.readUserSet)
+	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, olderCount, olderEdge)
 	if err != nil {
 		return nil, err
 	}
@@ -164,9 +162,6 @@ func (s *Service) openBatchers(cfg Config) (err error) {
 	}
 	noting := cfg.Read
 	noting.Lanes = noteLanes
-	if s.Stripes == 0 { // else the reads may wait for Cassandra, and grow by themselves
-		cfg.Read.Linger = s.readLinger
-	}
 	s.readLanes, s.appendLanes = cfg.Read.Lanes, cfg.Append.Lanes
 	cfg.Read.Observe, cfg.Append.Observe = observe(Snapshots), observe(Appends)
 	cfg.Read.Lanes *= len(s.Clusters)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -81,7 +82,7 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *ru
 	}
 	simtest.Bubble(t, func(t *testing.T) {
 		r.world = newWorld(seed, f, broken, 1+r.rng.IntN(2))
-		r.sets = broken == silentFeed || broken == intact && seed%4 == 3
+		r.sets = slices.Contains([]variant{noSetLease, missedDrop, oneSetRun}, broken) || broken == intact && seed%4 >= 2
 		if tier == 4 {
 			r.splitUp()
 		}
@@ -142,7 +143,7 @@ func start(t *testing.T, k *node, cfg logtier.AggregatorConfig, hooks logtier.Ag
 	c := clock.New(uint16(100 + k.N)) //nolint:gosec // a few
 	b := logtier.Backends{
 		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
-		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: k.ofLog,
+		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: k.ofLog, SetCache: k.setCache(),
 	}
 	for _, db := range k.dbs {
 		of := k.cluster(db, nil)

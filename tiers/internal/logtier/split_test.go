@@ -33,7 +33,9 @@ func TestSplitRulesAreNeeded(t *testing.T) {
 		{Rule: writeFirst, With: "lost+crash", Seed: 7},
 		{Rule: skipRedo, With: "lost+crash"},
 		{Rule: filterBehind, With: "none", Seed: 394},
-		{Rule: silentFeed, With: "stall", Seed: 116},
+		{Rule: noSetLease, With: "stall", Seed: 1577},
+		{Rule: missedDrop, With: "cut", Seed: 5},
+		{Rule: oneSetRun, With: "lost+crash", Seed: 139},
 	})
 }
 
@@ -48,7 +50,6 @@ const (
 	writeFirst   variant = "Cassandra is written before the commit"
 	skipRedo     variant = "nobody reads the redo record"
 	filterBehind variant = "the filter's no is trusted beyond what it has read"
-	silentFeed   variant = "a user's set is kept although the log has a write of the user"
 )
 
 // split is what a world has besides at tier 4.
@@ -84,7 +85,7 @@ func (w *world) layout() shard.Layout {
 func (k *node) cluster(db *database, f splitledger.Filter) logtier.Cluster {
 	guard := &simtest.Guard{Limit: 2 * time.Second}
 	if k.split == nil {
-		return logtier.Cluster{Database: ledger{k, db}, Guard: guard}
+		return logtier.Cluster{Database: ledger{k, db}, Sets: ledger{k, db}, Guard: guard}
 	}
 	l := splitledger.New(countLedger{ledger: ledger{k, db}}, splitledger.Config{
 		Topic: "likes", Layout: k.layout(), Registers: registers{node: k}, Guard: &simtest.Guard{Limit: 2 * time.Second}, Filter: f,
@@ -92,7 +93,7 @@ func (k *node) cluster(db *database, f splitledger.Filter) logtier.Cluster {
 	k.split.mu.Lock()
 	defer k.split.mu.Unlock()
 	k.split.ledgers = append(k.split.ledgers, l)
-	return logtier.Cluster{Database: l, Guard: splitledger.DatabaseGuard{Guard: guard}}
+	return logtier.Cluster{Database: l, Sets: l, Guard: splitledger.DatabaseGuard{Guard: guard}}
 }
 
 // filter is an exact one that has read the log up to 300 ms ago.
@@ -113,29 +114,6 @@ func (f *filter) Absent(e likes.Edge, below int64) bool {
 }
 
 func (f *filter) AbsentLately(e likes.Edge) bool { return f.Absent(e, 0) }
-
-// feed has read the log as far as filter has. It catches up when it is asked.
-type feed struct {
-	*node
-	since time.Time
-	wrote func(likes.Edge)
-	next  [partitions]int
-}
-
-func (f *feed) Tell(wrote func(likes.Edge)) { f.wrote = wrote }
-
-func (f *feed) Following() (time.Time, bool) {
-	f.Mu.Lock()
-	defer f.Mu.Unlock()
-	for p := range f.next {
-		for ; f.next[p] < len(f.logs[p]) && time.Since(f.logs[p][f.next[p]].Time) >= 300*time.Millisecond; f.next[p]++ {
-			if f.broken != silentFeed {
-				f.wrote(parse(f.logs[p][f.next[p]]).Edge)
-			}
-		}
-	}
-	return f.since, true
-}
 
 // registers is Cassandra: each register is written by itself, and may land late.
 type registers struct {

@@ -109,7 +109,7 @@ func (f servers) start(tb testing.TB, n int) *process {
 		db, err := postgres.Open(ctx, postgres.Config{DSN: dsn, MaxConns: 8, Writers: 5, StatementTimeout: f.within(2 * time.Second), Cached: true})
 		require.NoError(tb, err)
 		p.dbs, all, maps = append(p.dbs, db), append(all, db), append(maps, db)
-		b.Clusters = append(b.Clusters, logtier.Cluster{Database: db, Guard: &simtest.Guard{Limit: f.within(3 * time.Second)}})
+		b.Clusters = append(b.Clusters, logtier.Cluster{Database: db, Sets: db, Guard: &simtest.Guard{Limit: f.within(3 * time.Second)}})
 	}
 	follower := slots.Static(even)
 	if f.follow {
@@ -128,7 +128,7 @@ func (f servers) start(tb testing.TB, n int) *process {
 	cfg.Prefix, cfg.Timeout = f.prefix, f.within(200*time.Millisecond) // the machine of a test has other things to do
 	p.cells, err = redis.Open(ctx, cfg)
 	require.NoError(tb, err)
-	b.Cells, b.Recents, b.Beats = p.cells, p.cells.Recents(), p.cells
+	b.Cells, b.Recents, b.Beats, b.SetCache = p.cells, p.cells.Recents(), p.cells, p.cells
 	for topic, l := range map[string]**kafka.Log{f.topic: &p.log, f.topic + "-dead": &p.dead} {
 		cfg := kafka.Default(topic, f.kafka)
 		cfg.Partitions, cfg.Replication, cfg.MinISR = partitions, 1, 1

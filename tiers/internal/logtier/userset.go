@@ -10,73 +10,81 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// A user's set comes from the databases alone, without what is recent. So it is used only while
-// the heartbeats, or they and the feed, show that it has everything that the contract's staleness asks for.
+// A user's set comes from the databases alone, without recents. So it is used only while the
+// heartbeats show that the log was applied, and the writers' sets dropped, up to a moment ago.
 
-// userSet returns the set of a user who asks about n items, and whether it was read for this
-// call; nil if there is none.
-func (s *Service) userSet(ctx context.Context, c likes.Counter, user likes.UserID, n int) (*usersets.Set, bool) {
-	var epochs int64 // grows with that of any database
-	for i := range s.Clusters {
-		if _, ok := s.Clusters[i].Database.(store.UserSets); !ok {
-			return nil, false
-		}
-		epochs += s.beats[i].epoch.Load()
+// setState sums up the heartbeats of all partitions that a slot map uses.
+type setState struct {
+	generation usersets.Generation
+	// asOf: sets have every operation acknowledged before it.
+	asOf   time.Time
+	epochs usersets.Generation
+}
+
+// epochs changes with the epoch of any database, and with the slot map.
+func (s *Service) epochs() (g usersets.Generation) {
+	m := s.slots.Map()
+	for c := range s.Clusters {
+		g = g.With(s.beats[c].epoch.Load()).With(int64(m.Epoch(c)))
 	}
-	return s.sets.Get(ctx, c, user, n, likes.Epoch(epochs))
+	return g
+}
+
+// sumUpSets returns nil unless every partition has a heartbeat that covers sets. Only watch calls it.
+func (s *Service) sumUpSets() *setState {
+	state := &setState{epochs: s.epochs()}
+	state.generation = state.epochs
+	home := &s.slots.Map().Home
+	for c := range s.Clusters {
+		for p, b := range s.beats[c].forSets {
+			if p == s.parts {
+				b.Applied = b.At
+			} else if !s.layout.Holds(home, c, p) {
+				continue
+			}
+			if b.Applied.IsZero() || int64(b.Epoch) != s.beats[c].epoch.Load() || s.slots.Behind(c, b.Epoch) {
+				return nil
+			}
+			if state.generation = state.generation.With(b.SetRun); state.asOf.IsZero() || b.Applied.Before(state.asOf) {
+				state.asOf = b.Applied
+			}
+		}
+	}
+	return state
+}
+
+// setGeneration returns 0 if sets may be too old.
+func (s *Service) setGeneration() usersets.Generation {
+	if state := s.setState.Load(); state != nil && state.epochs == s.epochs() && s.lately(state.asOf) {
+		return state.generation
+	}
+	return 0
 }
 
 // readUserSet implements [usersets.Read].
-func (s *Service) readUserSet(ctx context.Context, c likes.Counter, user likes.UserID, limit int) ([]store.SlotEdge, time.Duration, error) {
-	life := s.withinContract()
-	if life < s.timing.minSetLife {
-		return nil, 0, nil
-	}
+func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error) {
 	home, parts := &s.slots.Map().Home, make([][]store.SlotEdge, len(s.Clusters))
 	err := s.each(func(cluster int) error {
-		return s.on(ctx, cluster, func(ctx context.Context, db Database) (err error) {
-			parts[cluster], err = db.(store.UserSets).UserSet(ctx, c, user, limit) //nolint:forcetypeassert // userSet has checked
+		return s.on(ctx, cluster, func(ctx context.Context, _ Database) (err error) {
+			parts[cluster], err = s.Clusters[cluster].Sets.UserEdges(ctx, user, limit)
 			return err
 		})
 	})
 	for cluster, part := range parts {
 		if len(part) >= limit { // incomplete, which the length must go on showing
-			return part, life, err
+			return part, err
 		}
 		parts[cluster] = slices.DeleteFunc(part, func(e store.SlotEdge) bool { return home.Cluster(e.Item) != cluster })
 	}
-	return slices.Concat(parts...), life, err
-}
-
-// withinContract returns for how long what the databases have now is new enough for has_liked.
-func (s *Service) withinContract() time.Duration {
-	e, known := s.Clock.Bound()
-	if !known {
-		return 0
-	}
-	now, home := s.Clock.Time().Add(e), &s.slots.Map().Home
-	applied := now.UnixMicro()
-	for c := range s.Clusters {
-		for g := range s.layout.Groups() {
-			if !s.layout.Holds(home, c, g) {
-				continue
-			}
-			p := s.progressOf(c, g)
-			if p == nil || int64(p.epoch) != s.beats[c].epoch.Load() || s.slots.Behind(c, p.epoch) {
-				return 0
-			}
-			applied = min(applied, p.at)
-		}
-	}
-	return time.UnixMicro(applied).Add(s.contract.EdgeStaleness).Sub(now)
+	return slices.Concat(parts...), err
 }
 
 // inMemory returns an edge from its user's set or the in-process cache, whichever is newer, unless it
 // has to be looked up.
-func (s *Service) inMemory(e likes.Edge, set *usersets.Set, now time.Time) (edge, bool) {
+func (s *Service) inMemory(e likes.Edge, set usersets.Set, now time.Time) (edge, bool) {
 	v, fresh := s.edges.Fresh(e, now)
-	if set != nil {
-		if stored := edgeOf(set.Register(e.Item)); v.Version <= stored.Version && !v.erased {
+	if set != "" {
+		if stored := edgeOf(set.Register(e)); v.Version <= stored.Version && !v.erased {
 			return stored, true
 		}
 	}

@@ -12,21 +12,37 @@ import (
 	"likectl/tiers/simtest"
 )
 
-func (l ledger) UserSet(ctx context.Context, c likes.Counter, u likes.UserID, _ int) ([]store.SlotEdge, error) {
-	return l.userSet(ctx, l.database, c, u)
+func (l ledger) UserEdges(ctx context.Context, u likes.UserID, _ int) ([]store.SlotEdge, error) {
+	return l.userSet(ctx, l.database, u)
 }
 
-func (r registers) ByUser(ctx context.Context, c likes.Counter, u likes.UserID, _ likes.Item, _ int) ([]store.SlotEdge, error) {
-	return r.userSet(ctx, r.split.cassandra, c, u)
+func (r registers) UserEdges(ctx context.Context, u likes.UserID, _ int) ([]store.SlotEdge, error) {
+	return r.userSet(ctx, r.split.cassandra, u)
 }
 
-func (k *node) userSet(ctx context.Context, db *database, c likes.Counter, u likes.UserID) ([]store.SlotEdge, error) {
+func (k *node) userSet(ctx context.Context, db *database, u likes.UserID) ([]store.SlotEdge, error) {
 	var found []store.SlotEdge
-	if err := k.step(ctx, db, "read", func() error { found = simtest.UserSet(db.edges, c, u); return nil }); err != nil {
+	if err := k.step(ctx, db, "read", func() error { found = simtest.UserEdges(db.edges, u); return nil }); err != nil {
 		return nil, err
 	}
 	return found, nil
 }
+
+func (ledger) SetGeneration(context.Context) (int64, error) { return 1, nil }
+
+// setCache is nil in runs without sets.
+func (k *node) setCache() store.SetCache {
+	if !k.sets {
+		return nil
+	}
+	return simtest.Sets{Node: k.Node, NoLease: k.broken == noSetLease, NoConfirm: k.broken == missedDrop}
+}
+
+const (
+	noSetLease variant = "a user's set is stored without its lease"
+	missedDrop variant = "a failed drop of sets counts as done"
+	oneSetRun  variant = "sets outlive a takeover"
+)
 
 // likedOf100 returns which of 100 items from one on user 7 likes.
 func (b *bench) likedOf100(from likes.ItemID) (liked []likes.ItemID) {

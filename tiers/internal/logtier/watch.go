@@ -18,6 +18,8 @@ type beats struct {
 	// polled is what the database itself has said while there were no heartbeats. It says nothing
 	// about the cache.
 	polled []atomic.Pointer[progress]
+	// forSets are the newest heartbeats with a SetRun. Only watch uses them.
+	forSets []store.Beat
 }
 
 // progress is an instant, in microseconds since 1970, such that a partition's records that
@@ -65,7 +67,11 @@ func (s *Service) look(ctx context.Context) {
 		raise(&of.epoch, int64(b.Epoch))
 		raise(&of.at[b.Partition], b.At.UnixMicro())
 		of.note(b)
+		if last := &of.forSets[b.Partition]; b.SetRun != 0 && b.At.After(last.At) {
+			*last = b
+		}
 	}
+	s.setState.Store(s.sumUpSets())
 	if s.hooks.Watched != nil && ctx.Err() == nil {
 		s.hooks.Watched(s.oldest(), err)
 	}
@@ -103,11 +109,14 @@ func (s *Service) told(cluster, group int) time.Time {
 	return time.UnixMicro(at)
 }
 
-// believed says whether the cache knows what was true of a group a moment ago. A sign of
-// life that is later than the time can be is from before the reference clock went back.
-func (s *Service) believed(cluster, group int) bool {
+// believed reports whether the cache was up to date for a group a moment ago.
+func (s *Service) believed(cluster, group int) bool { return s.lately(s.told(cluster, group)) }
+
+// lately reports whether a heartbeat's time is recent. One in the future is from before the
+// reference clock went back.
+func (s *Service) lately(at time.Time) bool {
 	e, known := s.Clock.Bound()
-	age := s.Clock.Time().Add(e).Sub(s.told(cluster, group))
+	age := s.Clock.Time().Add(e).Sub(at)
 	return known && age >= 0 && age < s.timing.blind
 }
 

@@ -61,6 +61,7 @@ func (l *lane) window(ctx context.Context) bool {
 	}
 	killpoint.Here("after window")
 	l.publish(ctx, done)
+	l.dropSets(ctx, w.Writes)
 	return true
 }
 

@@ -145,11 +145,6 @@ func (l *Ledger) Registers(ctx context.Context, c likes.Counter, user likes.User
 	return err
 }
 
-// UserSet implements [store.UserSets]. It may lack a window that was committed a moment ago.
-func (l *Ledger) UserSet(ctx context.Context, c likes.Counter, user likes.UserID, limit int) ([]store.SlotEdge, error) {
-	return l.byUser(ctx, c, user, likes.Item{}, limit)
-}
-
 // Likers is that of [store.Edges].
 func (l *Ledger) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) (page []likes.Member, err error) {
 	for more := true; more && len(page) < limit && err == nil; {

@@ -1,55 +1,63 @@
 package usersets
 
 import (
-	"cmp"
+	"bytes"
+	"encoding/binary"
 	"slices"
+	"sort"
 	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
-// Set is all edges of a user in one counter. It never changes.
-type Set struct {
-	// Epoch is the one that its reader knew before the read.
-	Epoch likes.Epoch
-	edges []edge // by id, then type
+// Set is all edges of a user, encoded so that they can be searched in place; "" is no set.
+//
+// The generation comes first, then the edges in byte order. All numbers are big-endian: the item's
+// id, its type, the counter, the clock, the microsecond of the like, and a byte that is 1 if liked.
+type Set string
+
+const (
+	headerLen = 8
+	keyLen    = 8 + 2 + 2
+	edgeLen   = keyLen + 8 + 8 + 1
+)
+
+//nolint:gosec // the bits are the numbers
+func appendKey(b []byte, e likes.Edge) []byte {
+	b = binary.BigEndian.AppendUint64(b, uint64(e.Item.ID))
+	return binary.BigEndian.AppendUint32(b, uint32(e.Item.Type)<<16|uint32(e.Counter))
 }
 
-type edge struct {
-	id      likes.ItemID
-	clock   likes.Clock
-	likedAt int64 // microseconds since 1970
-	of      likes.ItemType
-	liked   bool
+//nolint:gosec // the bits are the numbers
+func encode(generation Generation, edges []store.SlotEdge) Set {
+	rows := make([][edgeLen]byte, len(edges))
+	for i, e := range edges {
+		appendKey(rows[i][:0], e.Edge)
+		binary.BigEndian.PutUint64(rows[i][keyLen:], uint64(e.Clock))
+		binary.BigEndian.PutUint64(rows[i][keyLen+8:], uint64(e.LikedAt.UnixMicro()))
+		if e.Liked {
+			rows[i][edgeLen-1] = 1
+		}
+	}
+	slices.SortFunc(rows, func(a, b [edgeLen]byte) int { return bytes.Compare(a[:], b[:]) })
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, headerLen+len(rows)*edgeLen), uint64(generation))
+	for _, row := range rows {
+		b = append(b, row[:]...)
+	}
+	return Set(b)
 }
 
-func newSet(all []store.SlotEdge, epoch likes.Epoch) *Set {
-	s := &Set{Epoch: epoch, edges: make([]edge, len(all))}
-	for i, e := range all {
-		s.edges[i] = edge{e.Item.ID, e.Clock, e.LikedAt.UnixMicro(), e.Item.Type, e.Liked}
-	}
-	slices.SortFunc(s.edges, func(a, b edge) int { return cmp.Or(cmp.Compare(a.id, b.id), cmp.Compare(a.of, b.of)) })
-	return s
-}
+func (s Set) wellFormed() bool { return len(s)%edgeLen == headerLen }
 
-// Register returns the user's register of an item, the zero one if there is none.
-func (s *Set) Register(item likes.Item) likes.Register {
-	from, to := 0, len(s.edges)
-	for from < to { // without a call per comparison, as in slices.BinarySearchFunc
-		if mid := (from + to) / 2; s.edges[mid].id < item.ID {
-			from = mid + 1
-		} else {
-			to = mid
-		}
+func (s Set) word(at int) int64 { return int64(binary.BigEndian.Uint64([]byte(s[at : at+8]))) } //nolint:gosec // the bits are the number
+
+// Register returns the register of one of the user's edges, the zero one if there is none.
+func (s Set) Register(e likes.Edge) likes.Register {
+	key, n := Set(appendKey(make([]byte, 0, keyLen), e)), len(s)/edgeLen
+	row := s[headerLen+edgeLen*sort.Search(n, func(i int) bool { return s[headerLen+i*edgeLen:][:keyLen] >= key }):]
+	if row == "" || row[:keyLen] != key {
+		return likes.Register{}
 	}
-	for _, e := range s.edges[from:] {
-		if e.id != item.ID {
-			break
-		}
-		if e.of == item.Type {
-			return likes.Register{Liked: e.liked, Clock: e.clock, LikedAt: time.UnixMicro(e.likedAt).UTC()}
-		}
-	}
-	return likes.Register{}
+	return likes.Register{Liked: row[edgeLen-1] == 1, Clock: likes.Clock(row.word(keyLen)), LikedAt: time.UnixMicro(row.word(keyLen + 8)).UTC()}
 }

@@ -1,0 +1,62 @@
+package postgres_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/journal"
+	"likectl/pkg/store/storetest"
+	containers "likectl/testcontainers"
+)
+
+func TestJournal(t *testing.T) {
+	storetest.RunJournal(t, newRaw(t, containers.SharedPostgres(t)), 100_000)
+}
+
+func TestJournal_FollowsCommitsInAnyOrderAndIsTrimmed(t *testing.T) {
+	r, ctx := newRaw(t, containers.SharedPostgres(t)), t.Context()
+	read := r.FollowJournal()
+	changed := func(want ...journal.Bucket) {
+		t.Helper()
+		got, err := read(ctx)
+		require.NoError(t, err)
+		require.ElementsMatch(t, want, got)
+	}
+	changed(journal.All)
+	slow, err := connect(t, r.dsn).Begin(ctx)
+	require.NoError(t, err)
+	_, err = slow.Exec(ctx, "insert into follows values (1, 9)")
+	require.NoError(t, err)
+	require.NoError(t, r.Exec(ctx, "insert into follows values (2, 9)"))
+	changed(journal.OfUser(2))
+	changed()
+	require.NoError(t, slow.Commit(ctx))
+	changed(journal.OfUser(1))
+	require.NoError(t, r.Exec(ctx, "truncate items"))
+	changed(journal.All)
+
+	require.Eventually(t, func() bool { // other tests' transactions hold the trim back
+		r.TrimJournalNow(ctx)
+		left, err := r.Int(ctx, "select count(*) from likectl_journal")
+		return err == nil && left == 0
+	}, time.Minute, 50*time.Millisecond)
+}
+
+func TestSetGeneration_ChangesWhenAnEarlierReleaseRemovesDirtyRows(t *testing.T) {
+	r, ctx := newCached(t, containers.SharedPostgres(t)), t.Context()
+	generation := func() int64 {
+		n, err := r.SetGeneration(ctx)
+		require.NoError(t, err)
+		return n
+	}
+	first := generation()
+	require.NoError(t, r.Exec(ctx, "insert into cache_dirty (counters, types, items, users) select '{1}', '{1}', '{1}', '{1}' from generate_series(1, 2)"))
+	rows, err := r.Dirty(ctx, 0, 1)
+	require.NoError(t, err)
+	require.NoError(t, r.Clean(ctx, []int64{rows[0].ID}))
+	require.Equal(t, first, generation())
+	require.NoError(t, r.Exec(ctx, "delete from cache_dirty"))
+	require.Equal(t, first+1, generation())
+}

@@ -1,0 +1,39 @@
+package store
+
+import (
+	"context"
+
+	"likectl/pkg/likes"
+)
+
+// UserEdges reads a user's edges of all counters at once.
+type UserEdges interface {
+	// UserEdges returns up to limit registers, unlikes included, in any order.
+	UserEdges(ctx context.Context, user likes.UserID, limit int) ([]SlotEdge, error)
+}
+
+// SetSource is a database whose users' edges can be kept in a [SetCache].
+type SetSource interface {
+	UserEdges
+	// SetGeneration returns a positive number that changes whenever a process has removed rows of the
+	// [DirtyLog] without dropping their users' sets, as earlier releases do.
+	SetGeneration(ctx context.Context) (int64, error)
+}
+
+// CachedSet is a user's entry in a [SetCache]. Its data is empty if there is none.
+type CachedSet struct {
+	Data string
+	Err  error
+}
+
+// SetCache is a shared cache with one opaque entry per user. As in [Cells], entries and leases do
+// not survive a failover. All methods are safe for concurrent use and answer by position.
+type SetCache interface {
+	GetSets(ctx context.Context, users []likes.UserID, out []CachedSet)
+	// LeaseSet replaces a user's entry by a lease.
+	LeaseSet(ctx context.Context, user likes.UserID, lease MarkID) error
+	// PutSet stores an entry if the lease is still there.
+	PutSet(ctx context.Context, user likes.UserID, lease MarkID, data string) error
+	// DropSets removes entries and leases.
+	DropSets(ctx context.Context, users []likes.UserID, out []error)
+}

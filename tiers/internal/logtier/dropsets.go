@@ -1,0 +1,44 @@
+package logtier
+
+import (
+	"context"
+	"math/rand/v2"
+
+	"likectl/pkg/store"
+	"likectl/tiers/internal/usersets"
+)
+
+// A lane drops the sets of each window's users. Unlike unpublished counters, these users are not
+// in the ledger: a share that may have missed a drop begins a new run ([store.Beat.SetRun]), which
+// invalidates all sets. That costs each active user one read, and only after a fault or a takeover.
+
+// maxUndropped bounds the users that a lane remembers while the cache is down.
+const maxUndropped = 1 << 16
+
+// dropSets drops the sets of a committed window's users, and retries earlier failures.
+func (l *lane) dropSets(ctx context.Context, writes []store.Write) {
+	l.undropped = usersets.AppendWriters(l.undropped, writes)
+	if l.sets.Drop(ctx, l.undropped) == nil {
+		l.undropped = l.undropped[:0]
+	} else if len(l.undropped) > maxUndropped {
+		l.undropped = nil
+		for _, s := range l.shares {
+			s.setRun = 0
+		}
+	}
+}
+
+// lateWriter is a ledger that writes edges after their window's commit, and after a crash much later.
+type lateWriter interface{ Written(store.Share) bool }
+
+// setRunOf returns the run for a share's heartbeat, 0 if some set may lack a committed write.
+func (l *lane) setRunOf(s *share) int64 {
+	if l.sets == nil || len(l.undropped) > 0 {
+		return 0
+	}
+	split, ok := l.setSource.(lateWriter)
+	if s.setRun == 0 && (!ok || split.Written(store.Share{Partition: s.partition, Epoch: s.epoch, Next: s.next})) {
+		s.setRun = rand.Int64() //nolint:gosec // needs no secrecy
+	}
+	return s.setRun
+}

@@ -1,0 +1,39 @@
+package splitledger
+
+import (
+	"context"
+	"errors"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// UserEdges implements [store.SetSource]. It may lack a window that is committed and not yet
+// [Ledger.Written]. It refuses a user whose erasure has begun, because an erasure removes these
+// rows last, when no window drops the user's set any more.
+func (l *Ledger) UserEdges(ctx context.Context, user likes.UserID, limit int) (all []store.SlotEdge, err error) {
+	edges, ok := l.cfg.Registers.(store.UserEdges)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: l.cfg.Topic, Users: []likes.UserID{user}})
+	if err != nil {
+		return nil, err
+	}
+	if snap.Floors[0] != store.NotErased {
+		return nil, likes.ErasedError(user)
+	}
+	err = l.ask(ctx, func(ctx context.Context, _ store.Registers) (err error) {
+		all, err = edges.UserEdges(ctx, user, limit)
+		return err
+	})
+	return all, err
+}
+
+// SetGeneration implements [store.SetSource]. It is constant, since only windows change edges.
+func (*Ledger) SetGeneration(context.Context) (int64, error) { return 1, nil }
+
+// Written reports whether the registers are known to have all that is committed for a share.
+func (l *Ledger) Written(s store.Share) bool {
+	return l.written(s.Partition, position{s.Epoch, s.Next})
+}
