@@ -146,13 +146,18 @@ func ignoredAdvice(table bulk.Table) string {
 }
 
 // notices returns what the import assumed or passed over, a line each.
-func notices(o Options, sum ingest.Summary, found ingest.Findings) string {
+func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
+	found := reader.Findings()
 	var b strings.Builder
 	if found.AboveHeader > 0 {
 		fmt.Fprintf(&b, "note: skipped %s above the header\n", cli.Count(int64(found.AboveHeader), "line"))
 	}
 	if len(found.Ignored) > 0 {
 		fmt.Fprintf(&b, "note: ignored the columns %q; %s; --where COLUMN=VALUE imports only some rows\n", found.Ignored, ignoredAdvice(o.Reading.Table))
+	}
+	if mangled := reader.Mangled(); mangled.N > 0 {
+		fmt.Fprintf(&b, "warning: %s may have been damaged by the export, such as %q; ids are taken as they are written, "+
+			"so export the column again as text, or leave out missing ids with --where COLUMN!=\n", cli.Count(mangled.N, "id"), mangled.First)
 	}
 	if found.Filtered > 0 && sum.Lines+sum.Skipped == 0 {
 		b.WriteString("warning: --where left out every row\n")

@@ -141,7 +141,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	bar.Stop()
 	if err == nil || o.Output == cli.JSON || o.DryRun || sum.Applied()+sum.Skipped > 0 { // else there is nothing to list
 		found := reader.Findings()
-		_, nerr := io.WriteString(s.err, notices(o, sum, found))
+		_, nerr := io.WriteString(s.err, notices(o, sum, reader))
 		r := newReport(o, t.name, sum, found, time.Since(began))
 		r.UndatedSuperseded = work.UndatedSuperseded()
 		err = cmp.Or(err, r.print(s.out, o.Output), nerr)

@@ -84,6 +84,7 @@ type schema struct {
 	text    ids.Text
 	types   likes.ItemTypes
 	ignored []string
+	mangled Mangled
 }
 
 // fieldOf returns the field of the column with that name and position (0 if

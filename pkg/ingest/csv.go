@@ -20,6 +20,8 @@ type delimited struct {
 	fields    []field
 	// header is the header line, nil if there is none.
 	header []byte
+	// names are the folded names of the header.
+	names []string
 	// least is the number of columns without unnamed ones at the end.
 	least int
 	// above is the number of lines above the header that were skipped.
@@ -30,6 +32,7 @@ type delimited struct {
 	loose bool
 	text  ids.Text
 	cells [][]byte // of the last row
+	row   []byte   // the first line of the last row
 	line  int64    // where the last row began
 }
 
@@ -64,7 +67,8 @@ func (d *delimited) next(r *record) error {
 				continue
 			}
 		}
-		if d.split(line) == unclosed {
+		if d.row = line; d.split(line) == unclosed {
+			d.row = nil // reading on overwrites it
 			if err := d.readOn(line); err != nil {
 				return err
 			}
@@ -75,6 +79,11 @@ func (d *delimited) next(r *record) error {
 		}
 		if used == 0 {
 			continue
+		}
+		if header, same := d.isHeader(); same {
+			continue
+		} else if header {
+			return refuse(d.at(errors.New("it is a second header, with other columns than the first; split the input here")))
 		}
 		if d.list {
 			used = len(d.cells)

@@ -79,7 +79,7 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 			}
 		}
 		if s.usersOnly && s.text.Users { // any line may be an id, so none is a title
-			if s.given[userID] {
+			if best != nil && (s.given[userID] || headerLine.Match(line)) {
 				return nil, best
 			}
 			d.useColumn(line, l)
@@ -156,6 +156,9 @@ func headerNames(line []byte, sep string) []string {
 func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema) (err error) {
 	d.header, d.separator = slices.Clone(line), sep
 	d.fields, err = s.use(names)
+	for _, name := range names {
+		d.names = append(d.names, fold(name))
+	}
 	if i := slices.IndexFunc(d.fields, field.isID); i >= 0 && isNumber([]byte(names[i])) { // it was chosen by position
 		return d.at(errNoHeader)
 	}
@@ -165,6 +168,34 @@ func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema
 	// Only a list whose ids come first is safe from a row with a column too few or too many.
 	d.loose = d.list && d.fields[0] == userID && !d.text.Users
 	return err
+}
+
+// isHeader reports whether the last row names the id columns again, as joined files do, and whether
+// all its columns are those of the first header.
+func (d *delimited) isHeader() (header, same bool) {
+	for i, name := range d.names {
+		if d.fields[i].isID() && !d.hasCell(name) {
+			return false, false
+		}
+	}
+	named := 0
+	for _, name := range d.names {
+		if d.hasCell(name) {
+			named++
+		}
+	}
+	header = named >= 2 || named == 1 && len(d.names) == 1 // one value may equal a column's name by chance
+	return header, header && slices.EqualFunc(d.cells, d.names, func(cell []byte, name string) bool { return fold(columnName(cell)) == name })
+}
+
+// hasCell reports whether a cell of the last row folds to a name. It runs for every row, so it
+// compares the last letters before it folds.
+func (d *delimited) hasCell(name string) bool {
+	const lowerCase = 0x20
+	return name != "" && slices.ContainsFunc(d.cells, func(cell []byte) bool {
+		cell = bytes.TrimSpace(cell)
+		return len(cell) >= len(name) && cell[len(cell)-1]|lowerCase == name[len(name)-1]|lowerCase && fold(columnName(cell)) == name
+	})
 }
 
 // usePositions prepares for a table without a header, of which line is the first row.

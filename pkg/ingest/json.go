@@ -1,7 +1,6 @@
 package ingest
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -59,21 +58,23 @@ func (t *jsonTable) next(r *record) error {
 	for f := range r {
 		t.seen[f] = t.seen[f] || r[f] != nil
 	}
-	if err := t.schema.checkRequired(t.seen, t.names); err != nil {
-		if t.seen == [numFields]bool{} && bytes.ContainsRune(text, '[') {
-			err = fmt.Errorf("%w; %s", err, wrappedAdvice)
-		}
-		return t.at(err)
+	if t.list != "" {
+		return t.at(t.errList())
+	}
+	// A row that --where leaves out may be of another shape.
+	if err := t.schema.checkRequired(t.seen, t.names); err != nil && t.schema.rules.keep(r) {
+		return t.at(t.explainMissing(err))
 	}
 	return nil
 }
-
-const wrappedAdvice = "if the rows are an array inside an object, take it out first, as with jq -c '.likes[]'"
 
 func (t *jsonTable) nextText() ([]byte, error) {
 	for t.stream == nil {
 		line, err := t.lines.next()
 		if errors.Is(err, ErrLineTooLong) {
+			if t.lines.n == 1 {
+				err = fmt.Errorf("%w; %s", err, wrappedAdvice)
+			}
 			return nil, t.at(err)
 		}
 		if err != nil || !isDecoration(line) && !isComment(line) {

@@ -18,6 +18,8 @@ type objects struct {
 	schema *schema
 	keys   map[string]field
 	names  []string // the first maxNamed+1 keys, for messages
+	// list is a field of the last object that holds an array, and ignoredList another member that does.
+	list, ignoredList string
 }
 
 func (o *objects) fieldOf(name []byte) field {
@@ -41,6 +43,7 @@ func (o *objects) fieldOf(name []byte) field {
 // parse reads one object. Objects of plain strings and integers, nearly all, are
 // read in place; everything else, and every error, is left to encoding/json.
 func (o *objects) parse(text []byte, r *record) error {
+	o.list, o.ignoredList = "", ""
 	if o.parsePlain(text, r) {
 		return nil
 	}
@@ -183,24 +186,43 @@ func (o *objects) members(d *json.Decoder, prefix string, r *record) error {
 			}
 			continue
 		}
-		value, ok := scalar(t)
-		switch f := o.fieldOf([]byte(name)); {
-		case f == noField && !ok:
-			if err := skipValue(d); err != nil {
-				return errJSON(err)
-			}
-		case f == noField:
-		case !ok:
-			return fmt.Errorf("%v is not a string or a number; name a member inside it as in --columns %v=%s.id", f, f, name)
-		case r[f] != nil:
-			return fmt.Errorf("it has the field %v twice", f)
-		default:
-			r[f] = value
+		if err := o.member(d, name, t, r); err != nil {
+			return err
 		}
 	}
 	if _, err := d.Token(); err != nil { // the closing brace
 		return errJSON(err)
 	}
+	return nil
+}
+
+// member reads the value that begins with the token t.
+func (o *objects) member(d *json.Decoder, name string, t json.Token, r *record) (err error) {
+	f := o.fieldOf([]byte(name))
+	value, ok := scalar(t)
+	switch {
+	case ok:
+	case f != noField && t == json.Delim('{'):
+		if value, err = unwrap(d, f, name); err != nil {
+			return err
+		}
+	default:
+		if err := skipValue(d); err != nil {
+			return errJSON(err)
+		}
+		if value = []byte{}; f == noField {
+			o.ignoredList = name
+		} else {
+			o.list = name
+		}
+	}
+	if f == noField {
+		return nil
+	}
+	if r[f] != nil {
+		return fmt.Errorf("it has the field %v twice", f)
+	}
+	r[f] = value
 	return nil
 }
 

@@ -22,6 +22,9 @@ const MaxLine = 64 << 10
 // ErrLineTooLong is what is wrong with a line of more than MaxLine bytes.
 var ErrLineTooLong = fmt.Errorf("it is longer than %d bytes", MaxLine)
 
+// maxSkipped is the longest line that is skipped as a bad row. A stream may never end its line.
+const maxSkipped = 64 << 20
+
 const utf8BOM = "\xef\xbb\xbf"
 
 // startsWith looks at the first bytes without consuming them.
@@ -53,6 +56,22 @@ func decompress(buf *bufio.Reader) (*bufio.Reader, error) {
 		return nil, fmt.Errorf("decompress: %w", err)
 	}
 	return bufio.NewReaderSize(plain, MaxLine), nil
+}
+
+// checkNotArchive refuses files that contain tables but are none.
+func checkNotArchive(buf *bufio.Reader) error {
+	const tarMagicAt = 257
+	_, _ = buf.Peek(1)                            // a read error comes again with the first line
+	switch head, _ := buf.Peek(buf.Buffered()); { // a pipe may bring the rest much later
+	case len(head) > tarMagicAt && bytes.HasPrefix(head[tarMagicAt:], []byte("ustar")) && head[tarMagicAt-1] == 0:
+		return errors.New("it is a tar archive; unpack it, or pipe one of its files from tar -xOf ARCHIVE FILE")
+	case bytes.HasPrefix(head, []byte("SQLite format 3\x00")):
+		return errors.New("it is a SQLite database; pipe its rows from sqlite3 -csv -header FILE 'select …'")
+	case bytes.HasPrefix(head, []byte("PGDMP")):
+		return errors.New("it is a Postgres dump; restore it, and read the table with --from and --query")
+	default:
+		return nil
+	}
 }
 
 // decode converts UTF-16 and UTF-32 to UTF-8. Other encodings pass unchanged:
@@ -100,6 +119,7 @@ type lines struct {
 	buf     *bufio.Reader
 	n       int64 // number of the line that was returned last, from 1
 	afterCR bool
+	inLong  bool     // the rest of a line that is too long has not been read yet
 	back    [][]byte // lines that were read ahead
 }
 
@@ -125,18 +145,33 @@ func (l *lines) unread(ahead ...[]byte) {
 }
 
 // raw returns the next line without its end; it is valid until the next call.
-// After ErrLineTooLong the rest of that line has been skipped.
+// After ErrLineTooLong the next call skips the rest of that line.
 func (l *lines) raw() (line []byte, err error) {
 	if len(l.back) > 0 {
 		line, l.back = l.back[0], l.back[1:]
 		l.n++
 		return line, nil
 	}
+	for skipped := 0; l.inLong; skipped += MaxLine {
+		if skipped > maxSkipped {
+			return nil, refuse(&LineError{Line: l.n, Err: fmt.Errorf("it has not ended after %d MiB, so the input is not a table", maxSkipped>>20)})
+		}
+		if _, err := l.scan(); err != nil && !errors.Is(err, ErrLineTooLong) {
+			return nil, err
+		}
+	}
+	if line, err = l.scan(); err == nil || l.inLong {
+		l.n++
+	}
+	return line, err
+}
+
+// scan reads up to the next line end, or returns ErrLineTooLong after MaxLine bytes.
+func (l *lines) scan() ([]byte, error) {
 	if l.afterCR && startsWith(l.buf, "\n") {
 		_, _ = l.buf.Discard(1) // buffered, as is all that is discarded below
 	}
-	l.afterCR = false
-	var tooLong error
+	l.afterCR, l.inLong = false, false
 	for end := 0; ; {
 		data, err := l.buf.Peek(max(l.buf.Buffered(), end+1))
 		for end < len(data) && data[end] != '\n' && data[end] != '\r' {
@@ -146,19 +181,18 @@ func (l *lines) raw() (line []byte, err error) {
 		case end < len(data):
 			l.afterCR = data[end] == '\r'
 			_, _ = l.buf.Discard(end + 1)
-		case errors.Is(err, io.EOF) && (end > 0 || tooLong != nil): // the last line may lack its end
+		case errors.Is(err, io.EOF) && end > 0: // the last line may lack its end
 			_, _ = l.buf.Discard(end)
 		case errors.Is(err, bufio.ErrBufferFull):
 			_, _ = l.buf.Discard(end)
-			end, tooLong = 0, ErrLineTooLong
-			continue
+			l.inLong = true
+			return nil, ErrLineTooLong
 		case err != nil:
 			return nil, err
 		default:
 			continue
 		}
-		l.n++
-		return data[:end], tooLong
+		return data[:end], nil
 	}
 }
 

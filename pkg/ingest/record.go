@@ -63,7 +63,8 @@ func (r *Reader) mutation() (m likes.Mutation, err error) {
 	if !m.Edge.Counter.IsTally() {
 		if len(f[userID]) == 0 && len(f[count]) > 0 {
 			return m, errors.New("it has a count and no user_id; likes and saves are imported one row per user, " +
-				"and a total needs views or shares in the column counter or in --counter")
+				"and a total needs views or shares in the column counter or in --counter; for totals of likes, configure the counter " +
+				"old_likes: {id: 63, kind: tally, adds_to: likes} and add --map counter:likes=old_likes, or --counter old_likes")
 		}
 		user, err := r.id(userID)
 		if err != nil {
@@ -122,13 +123,19 @@ func (r *Reader) counter(name []byte) (likes.Counter, error) {
 	if isNull(name) {
 		return max(r.config.Counter, likes.Likes), nil
 	}
-	for _, c := range [...]likes.Counter{likes.Likes, likes.Saves, likes.Views, likes.Shares} {
-		if plural := c.String(); strings.EqualFold(string(name), plural) || strings.EqualFold(string(name), plural[:len(plural)-1]) {
-			return c, nil
-		}
+	lower := strings.ToLower(string(name))
+	c, err := likes.ParseCounter(lower)
+	if err == nil {
+		return c, nil
 	}
-	return likes.ParseCounter(strings.ToLower(string(name)))
+	if c, err := likes.ParseCounter(lower + "s"); err == nil && !c.IsConfigured() {
+		return c, nil
+	}
+	return 0, fmt.Errorf("%w; configure it, or translate it as in --map 'counter:%s=likes'", err, clip(name))
 }
+
+// errVotes marks an action that shows the input to have votes. Its other rows would be misread as likes.
+var errVotes = errors.New("the column seems to hold votes")
 
 func parseAction(text []byte) (likes.Op, error) {
 	if string(text) == "like" || isNull(text) {
@@ -139,9 +146,12 @@ func parseAction(text []byte) (likes.Op, error) {
 		return likes.Set, nil
 	case "unlike", "unliked", "false", "f", "no", "0":
 		return likes.Clear, nil
-	default:
-		return 0, fmt.Errorf("action %q is unknown, want like or unlike", clip(text))
 	}
+	err := fmt.Errorf("action %q is unknown, want like or unlike", clip(text))
+	if up, ok := map[string]string{"-1": "1", "dislike": "like", "down": "up", "downvote": "upvote"}[strings.ToLower(string(text))]; ok {
+		return 0, fmt.Errorf("%w; %w: configure two counters, give the column as counter in --columns, and add --map counter:%s=upvote,%s=downvote", err, errVotes, up, text)
+	}
+	return 0, fmt.Errorf("%w; translate it as in --map 'action:%s=like', or leave out such rows with --where", err, clip(text))
 }
 
 // maxTotals bounds the memory that finds an item with two totals.

@@ -96,6 +96,9 @@ type table interface {
 func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error) {
 	raw := bufio.NewReaderSize(&sticky{r: src}, MaxLine)
 	buf, err := decompress(raw)
+	if err == nil {
+		err = checkNotArchive(buf)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"regexp"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -12,6 +13,31 @@ import (
 
 // The reader gives a text id its handle, which does not depend on the store. The import replaces
 // handles by keys, a batch at a time.
+
+var (
+	// objectID is how mongoexport writes an id in CSV.
+	objectID = regexp.MustCompile(`^ObjectI[dD]\(["']?([0-9a-f]{24})["']?\)$`)
+	// mangled matches valid text ids that are more likely the work of a spreadsheet or a script.
+	mangled = regexp.MustCompile(`^(\d+\.0|\d([.,]\d+)?[eE]\+\d+|(ObjectI[dD]|UUID)\(.*\)|b'.*'|=".*"|#N/A|#NAME\?|#REF!|\[object Object\])$`)
+)
+
+// Mangled counts the text ids that look damaged by an export, such as 4711.0 or NaN. They are
+// imported as they are.
+type Mangled struct {
+	N     int64
+	First string
+}
+
+func (m *Mangled) observe(id []byte) {
+	if len(id) > 0 && isNull(id) || string(id) == "undefined" || bytes.ContainsAny(id, `.+('"#[`) && mangled.Match(id) {
+		if m.N++; m.N == 1 {
+			m.First = string(id)
+		}
+	}
+}
+
+// Mangled returns the damaged ids among those that have been read.
+func (r *Reader) Mangled() Mangled { return r.schema.mangled }
 
 // parseText returns the handle of a text id.
 func parseText(text string) (int64, error) {
@@ -27,7 +53,8 @@ func (r *Reader) id(f field) (int64, error) {
 	if !r.config.Text.Of(kind) {
 		return parseID(r.fields[f])
 	}
-	r.texts[kind] = string(r.fields[f])
+	r.texts[kind] = r.config.Text.Normalize(string(r.fields[f]))
+	r.schema.mangled.observe(r.fields[f])
 	return parseText(r.texts[kind])
 }
 
@@ -42,6 +69,8 @@ func (d *delimited) split(row []byte) (state quoting) {
 			cell = bytes.ReplaceAll(cell[1:len(cell)-1], []byte(`""`), []byte(`"`))
 		} else if cell = bytes.TrimSpace(cell); string(cell) == `\N` || string(cell) == "NULL" {
 			cell = cell[:0]
+		} else if bytes.HasPrefix(cell, []byte("ObjectI")) {
+			cell = objectID.ReplaceAll(cell, []byte("$1"))
 		}
 		if i < len(d.fields) && d.fields[i].isText(d.text) && ids.LooksLikeFormula(string(cell)) {
 			cell = bytes.TrimPrefix(cell, []byte("'"))

@@ -55,7 +55,7 @@ func readUsers(src io.Reader, l Layout, limit int, skip, text bool) (Users, erro
 		return Users{}, err
 	}
 	var out Users
-	doubt := doubts{declared: l.Columns.given[userID]}
+	doubt := doubts{declared: l.Columns.given[userID], layout: l}
 	seen := make(map[likes.UserID]struct{})
 	for {
 		user, name, err := nextUser(t, &doubt, text)
@@ -96,9 +96,12 @@ func nextUser(t table, doubt *doubts, text bool) (likes.UserID, string, error) {
 		return 0, "", err
 	}
 	if d, ok := t.(*delimited); ok && d.loose {
-		if err := doubt.check(d); err != nil {
-			return 0, "", err
-		}
+		err = doubt.check(d)
+	} else if ok && text && len(d.fields) == 1 {
+		err = doubt.checkText(d)
+	}
+	if err != nil {
+		return 0, "", err
 	}
 	id, err := parseID(bytes.TrimSpace(r[userID]))
 	if text {
@@ -115,8 +118,30 @@ func nextUser(t table, doubt *doubts, text bool) (likes.UserID, string, error) {
 // other columns only if a header or an option says so and all rows are equally wide.
 type doubts struct {
 	declared bool
+	layout   Layout
 	ragged   bool
 	first    *LineError // the first row with a second number
+}
+
+// headerLine matches a line in which a column has a usual name of a user's id. It does not match
+// ids such as "email|5f7c" or "user 7".
+var headerLine = regexp.MustCompile(`(?i)(^|[,;\t|])\s*((user|account|member)?[ _-]?id|u?uid)\s*($|[,;\t|])|^\s*(e-?mail|user ?name)\s*($|[,;\t])`)
+
+// checkText refuses a line of a list of text ids that is more likely a row of a table. Taken
+// whole, it would erase nobody.
+func (s *doubts) checkText(d *delimited) error {
+	row := bytes.TrimSpace(d.row)
+	if len(row) > 1 && row[0] == '"' && closingQuote(row) == len(row)-1 {
+		return nil
+	}
+	if i := bytes.IndexAny(row, ";\t"); i >= 0 && s.layout.Separator == "" {
+		return refuse(d.at(fmt.Errorf("%q may be one id or several columns; put such an id in double quotes, or for a table add --separator %q --columns user_id=1, "+
+			"and --no-header if it has none", clip(row), row[i])))
+	}
+	if d.header == nil && !s.layout.NoHeader && headerLine.Match(row) {
+		return refuse(d.at(fmt.Errorf("%q may be a header, and the lines above it a title; remove those, or add --no-header if all lines are ids", clip(row))))
+	}
+	return nil
 }
 
 var startsWithNumber = regexp.MustCompile(`^\s*\d+($|[\s,;.|#])`)

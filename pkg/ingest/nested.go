@@ -1,0 +1,95 @@
+package ingest
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// This file handles JSON in which a row is not a flat object.
+
+const wrappedAdvice = "if the rows are inside one object, take them out first, as with jq -c '.likes[]' or jq -c '.[]'"
+
+// unwrap reads the rest of an object that stands where a field's value should. MongoDB's wrappers,
+// such as {"$oid":…} and {"$date":{"$numberLong":…}}, yield their value.
+func unwrap(d *json.Decoder, f field, path string) ([]byte, error) {
+	var value []byte
+	member, members := "id", 0
+	for ; d.More(); members++ {
+		key, err := d.Token()
+		if err != nil {
+			return nil, errJSON(err)
+		}
+		name, _ := key.(string)
+		if members == 0 || fold(name) == "id" {
+			member = name
+		}
+		t, err := d.Token()
+		var ok bool
+		switch value, ok = scalar(t); {
+		case err != nil || ok:
+		case t == json.Delim('{') && name == "$date" && !strings.HasSuffix(path, name):
+			if value, err = unwrap(d, f, path+"."+name); err != nil {
+				return nil, err
+			}
+		default:
+			err = skipValue(d)
+		}
+		if err != nil {
+			return nil, errJSON(err)
+		}
+	}
+	if _, err := d.Token(); err != nil {
+		return nil, errJSON(err)
+	}
+	if members != 1 || value == nil || !strings.HasPrefix(member, "$") {
+		return nil, fmt.Errorf("%v is not a string or a number; name a member inside it as in --columns '%[1]v=%s.%s'", f, path, member)
+	}
+	return value, nil
+}
+
+var jqName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+
+// jqPath spells a column such as "data.liked-by" for jq.
+func jqPath(column string) string {
+	names := strings.Split(column, ".")
+	for i, name := range names {
+		if name != "" && !jqName.MatchString(name) {
+			names[i] = strconv.Quote(name)
+		}
+	}
+	return "." + strings.Join(names, ".")
+}
+
+// errList explains a row that has an array in place of a field's value.
+func (t *jsonTable) errList() error {
+	problem, filter := "is not a string or a number but a list", jqPath(t.list)+" = "+jqPath(t.list)+"[]"
+	if t.schema.table == "" && !t.seen[userID] {
+		problem, filter = problem+", and no user is named", filter+` | .user_id = "USER"`
+	}
+	return fmt.Errorf("%s %s; make one row of each entry with jq -c '%s'", t.list, problem, filter)
+}
+
+// explainMissing improves the error of an object that lacks required fields, if the rows seem to be inside it.
+func (t *jsonTable) explainMissing(err error) error {
+	if t.seen[userID] || t.seen[itemID] {
+		return err
+	}
+	first := map[field]string{} // the first inner object that has each id
+	for _, name := range t.names {
+		path := strings.Split(name, ".")
+		if f := t.schema.fieldOf(path[len(path)-1], 0); len(path) > 1 && f.isID() {
+			if first[f] != "" {
+				return fmt.Errorf("the rows are the values of an object, with keys such as %q; take them out with jq -c '%s[]'",
+					first[f], jqPath(strings.Join(path[:len(path)-2], ".")))
+			}
+			first[f] = path[len(path)-2]
+		}
+	}
+	if t.ignoredList != "" {
+		return fmt.Errorf("%w; if the rows are in the list %q, take them out first with jq -c '%s[]'", err, t.ignoredList, jqPath(t.ignoredList))
+	}
+	return err
+}
