@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/reload"
 )
 
-// ErrRefused is returned where the list or the scorer refuses the attempt. Which of
-// them is not told to who is refused.
+// ErrRefused means that the reputation list or the scorer rejected the attempt.
+// The client is not told which.
 var ErrRefused = errors.New("refused")
 
 // LimitError says that a velocity limit is used up.
@@ -40,18 +40,17 @@ const (
 	reasonScorerError = "scorer_error"
 )
 
-// Reasons returns why an attempt can be refused, as [Hooks].Refused is told:
-// "list", "scorer", "scorer_error" for a scorer that did not answer, and the
-// velocity limits by their names.
+// Reasons returns the values passed to [Hooks].Refused: "list", "scorer",
+// "scorer_error", and the names of the velocity limits.
 func Reasons() []string {
 	return []string{reasonList, reasonUserOwner, reasonItem, reasonIP, reasonDevice, reasonScorer, reasonScorerError}
 }
 
-// Attempt is a like or save that somebody asks for.
+// Attempt is a requested like or save.
 type Attempt struct {
 	Edge likes.Edge
-	// Addr is the client's address and Network the key of those that are limited
-	// as one. Both are zero where the client is a backend that acts for others.
+	// Addr is the client's address, and Network its rate-limit key. Both are zero
+	// for a backend that acts for its users.
 	Addr    netip.Addr
 	Network string
 	// Device is zero if the client did not name one.
@@ -62,12 +61,11 @@ type Attempt struct {
 // and for one that the caller must not know of. Its error is one of pkg/likes.
 type OwnerFunc func(ctx context.Context, items []likes.Item) ([]likes.UserID, error)
 
-// Config is what the guard holds attempts against. Everything may be left out
-// but Refresh and Log.
+// Config holds the abuse rules. Only Refresh and Log are required.
 type Config struct {
 	Velocity Velocity
-	// List is the file of the reputation list. What it slows has velocity limits
-	// divided by SlowFactor, at least 1 call in the window.
+	// List is the path of the reputation list. Entries marked slow have their
+	// velocity limits divided by SlowFactor, down to one call per window.
 	List       string
 	SlowFactor int
 	Scorer     Scorer
@@ -75,7 +73,7 @@ type Config struct {
 	Batch bool
 	// Refresh is how often the files are read again.
 	Refresh time.Duration
-	// Types are the names that the scorer is told.
+	// Types provides the item type names that are sent to the scorer.
 	Types likes.ItemTypes
 	// TextUsers says that the list names users by text ids.
 	TextUsers bool
@@ -84,14 +82,14 @@ type Config struct {
 	Log   *slog.Logger
 }
 
-// Hooks are told what happens, where they are set.
+// Hooks are optional callbacks for metrics.
 type Hooks struct {
-	// Refused is told why an attempt is refused, one of [Reasons].
+	// Refused is called with one of [Reasons] for each rejected attempt.
 	Refused func(reason string)
-	// Scored is told how each question to the scorer ended, one of [Results].
+	// Scored is called with one of [Results] for each scorer request.
 	Scored func(result string)
-	// Read is told of every reading of a file, "list" or "token", maybe of both at
-	// once.
+	// Read is called after each reload of the "list" or "token" file, possibly
+	// concurrently.
 	Read func(file string, err error)
 }
 
@@ -175,9 +173,9 @@ func (g *Guard) Close(context.Context) error {
 // Batch says whether entries of batches are to be checked.
 func (g *Guard) Batch() bool { return g.cfg.Batch }
 
-// Check returns nil if the attempt may go on. Otherwise it returns ErrRefused, a
-// *LimitError, likes.ErrUnavailable if the scorer must answer and does not, or
-// what owners, which may be nil, returned.
+// Check returns nil if the attempt is allowed. Otherwise it returns ErrRefused,
+// a *LimitError, likes.ErrUnavailable if a required scorer is down, or an error
+// from owners. owners may be nil.
 func (g *Guard) Check(ctx context.Context, a Attempt, owners OwnerFunc) error {
 	known := g.list.Load()
 	standing := known.of(known.listed(ctx, a))
@@ -194,8 +192,8 @@ func (g *Guard) Check(ctx context.Context, a Attempt, owners OwnerFunc) error {
 	}
 	keys := g.buckets.keys(ctx, a, owner, standing == slowed)
 	if g.scorer != nil {
-		// A scorer need not be asked about what a limit refuses, and what the
-		// scorer refuses must not use up a limit.
+		// Check the limits before calling the scorer, but charge them only after it
+		// allows the attempt.
 		if err := g.look(ctx, keys); err != nil {
 			return err
 		}
@@ -206,9 +204,8 @@ func (g *Guard) Check(ctx context.Context, a Attempt, owners OwnerFunc) error {
 	return g.take(ctx, keys)
 }
 
-// CheckBatch is Check for the entries of a batch, one after the other, by
-// position. The scorer is not asked: a batch is a backend's, which can ask for
-// all of them at once.
+// CheckBatch checks each attempt in order. It skips the scorer, because batches
+// come from backends, which can score in bulk themselves.
 func (g *Guard) CheckBatch(ctx context.Context, as []Attempt, owners OwnerFunc) []error {
 	errs, of := make([]error, len(as)), make([]likes.UserID, len(as))
 	var err error
@@ -233,7 +230,7 @@ func (g *Guard) CheckBatch(ctx context.Context, as []Attempt, owners OwnerFunc) 
 	return errs
 }
 
-// ask asks whose the items are.
+// ask looks up the items' owners.
 func ask(ctx context.Context, items []likes.Item, owners OwnerFunc) ([]likes.UserID, error) {
 	of, err := owners(ctx, items)
 	if err != nil {
@@ -245,7 +242,7 @@ func ask(ctx context.Context, items []likes.Item, owners OwnerFunc) ([]likes.Use
 	return of, nil
 }
 
-// look returns the LimitError of an attempt that could not take its keys now.
+// look returns a LimitError if any limit is exhausted. It charges nothing.
 func (g *Guard) look(ctx context.Context, keys []key) error {
 	var refused LimitError
 	for _, k := range keys {
@@ -263,7 +260,7 @@ func (g *Guard) look(ctx context.Context, keys []key) error {
 	return nil
 }
 
-// take takes one of each key, or none.
+// take charges all keys, or none.
 func (g *Guard) take(ctx context.Context, keys []key) error {
 	if len(keys) == 0 {
 		return nil

@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Device stands for what a client calls its device: the SHA-256 of it, so that
-// names of any length are keys of one, and no list or log need hold them.
+// Device is the SHA-256 of a client's device id. Hashing gives keys a fixed
+// size, and keeps raw ids out of lists and logs.
 type Device [sha256.Size]byte
 
 // MaxDevice is the longest name of a device in bytes.
@@ -32,8 +32,8 @@ func ParseDevice(name string) (Device, error) {
 	return sha256.Sum256([]byte(name)), nil
 }
 
-// String returns the hash as it stands in lists and questions to a scorer:
-// "sha256:" and 64 hexadecimal digits. No device is "".
+// String returns "sha256:" and 64 hexadecimal digits, as used in lists and
+// scorer requests. It returns "" for the zero Device.
 func (d Device) String() string {
 	if d == (Device{}) {
 		return ""

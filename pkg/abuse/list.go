@@ -17,7 +17,7 @@ import (
 // some 60 MB of memory.
 const maxList = 16 << 20
 
-// standing is what a list says of somebody, the worse the greater.
+// standing is a reputation. Higher values are worse.
 type standing uint8
 
 const (
@@ -26,7 +26,7 @@ const (
 	denied
 )
 
-// list is a reputation list. The zero list knows nobody.
+// list is a reputation list. The zero value is empty.
 type list struct {
 	users   map[likes.UserID]standing
 	devices map[Device]standing
@@ -38,8 +38,8 @@ type list struct {
 // size is the number of entries.
 func (l *list) size() int { return len(l.users) + len(l.devices) + l.nets.Size() }
 
-// of returns the worst of what is said of an attempt's user, address and device.
-// Of several networks around an address the smallest counts.
+// of returns the worst standing of an attempt's user, address and device.
+// Addresses use the longest matching prefix.
 func (l *list) of(a Attempt) standing {
 	s := max(l.users[a.Edge.User], l.devices[a.Device])
 	if a.Addr.IsValid() {
@@ -57,9 +57,9 @@ func (l *list) listed(ctx context.Context, a Attempt) Attempt {
 	return a
 }
 
-// parseList reads a list, or returns ErrInvalid that names the first line that is
-// wrong. A line holds what, which and how, such as "user 42 deny"; empty lines
-// and those that begin with # say nothing.
+// parseList parses lines of kind, value and action, such as "user 42 deny". It
+// skips blank lines and # comments, and returns ErrInvalid for the first bad
+// line.
 func parseList(doc []byte, textUsers bool) (*list, error) {
 	l := &list{users: make(map[likes.UserID]standing), devices: make(map[Device]standing), textUsers: textUsers}
 	n := 0

@@ -20,7 +20,7 @@ import (
 // 200 with {"decision":"allow"} or {"decision":"refuse"}; other members are not
 // read.
 type Scorer struct {
-	// Endpoint is where it is. Its URL is empty: none.
+	// An empty URL disables the scorer.
 	outside.Endpoint
 
 	// FailClosed says that a like is refused (likes.ErrUnavailable) while the
@@ -37,9 +37,9 @@ const (
 	resultBusy   = "busy"
 )
 
-// Results returns how a question to the scorer can end, as [Hooks].Scored is told:
-// "allow" or "refuse"; "error" if it failed; "open" if it was not asked because it
-// failed before; "busy" if it was not asked in time because others were.
+// Results returns the values passed to [Hooks].Scored: "allow", "refuse",
+// "error", "open" (the circuit breaker is open) and "busy" (too many concurrent
+// requests).
 func Results() []string {
 	return []string{resultAllow, resultRefuse, resultError, resultOpen, resultBusy}
 }
@@ -52,7 +52,7 @@ const (
 	openFor   = 5 * time.Second
 )
 
-// scorer asks.
+// scorer is the client of the scoring service.
 type scorer struct {
 	service *outside.Service
 	types   likes.ItemTypes
@@ -70,7 +70,7 @@ func openScorer(ctx context.Context, cfg *Config) (*scorer, error) {
 	return &scorer{service, cfg.Types}, nil
 }
 
-// score asks the scorer and makes its answer, or its silence, an error or nil.
+// score calls the scorer and returns nil if the attempt may proceed.
 func (g *Guard) score(ctx context.Context, a Attempt) error {
 	allow, err := g.scorer.decide(ctx, a)
 	if errors.Is(err, outside.ErrGone) {
@@ -105,7 +105,7 @@ func resultOf(allow bool, err error) string {
 	}
 }
 
-// question is what the scorer is sent.
+// question is the body of a scorer request.
 type question struct {
 	User   string `json:"user_id"`
 	Item   string `json:"item_id"`

@@ -11,9 +11,9 @@ import (
 
 // Velocity are limits of likes; an empty list limits nothing.
 type Velocity struct {
-	// UserOwner is of a user on the items of one owner.
+	// UserOwner limits one user's likes on one owner's items.
 	UserOwner []limit.Limit
-	// Item is of everybody on one item.
+	// Item limits all users' likes on one item.
 	Item []limit.Limit
 	// IP is from one client address, IPv6 by its /64.
 	IP []limit.Limit
@@ -27,8 +27,8 @@ func (v Velocity) empty() bool {
 	return len(v.UserOwner)+len(v.Item)+len(v.IP)+len(v.Device) == 0
 }
 
-// bucket is a velocity limit with what its keys have used. Who is slowed takes
-// from both limiters: a slowed like counts for everybody's limit of an item too.
+// bucket is one velocity limit. A slowed client is charged to both limiters, so
+// that its likes also count towards the shared limit.
 type bucket struct {
 	name      string
 	all, slow *limit.Limiter
@@ -79,7 +79,7 @@ type key struct {
 	key     string
 }
 
-// keys returns what an attempt takes from.
+// keys returns the limiter keys that an attempt is charged to.
 func (b *buckets) keys(ctx context.Context, a Attempt, owner likes.UserID, slow bool) []key {
 	const most = 8 // four limits, and as many for who is slowed
 	keys := make([]key, 0, most)

@@ -1,18 +1,16 @@
-// Package admission bounds how much work a process does at once. Work beyond it waits
-// for a while and is refused then.
+// Package admission limits the requests in progress. Excess requests queue for
+// a limited time and are then rejected.
 //
-// Why it waits, although a refusal at once would be cheaper for whoever asks: reading
-// and refusing a request costs up to two thirds of serving one, so a server that refuses as
-// fast as it is asked has nothing left to serve with at some multiple of what it
-// carries. What waits here costs nothing, and a client has one request at a time on a
-// connection: so many refusals a second as there are connections is the most there
-// can be for a wait of a second.
+// Rejecting them immediately would be worse. Reading and rejecting a request
+// costs up to two thirds of serving it, so clients that retry in a loop could
+// use all the CPU. A queued request costs nothing and occupies its connection,
+// so a wait of one second allows at most one rejection per connection per
+// second.
 //
-// A line is served in order for as long as nobody in it has waited for half of that
-// while. A longer one is served from the other end (adaptive LIFO; Maurer, Fail at
-// Scale, ACM Queue 13.8, 2015): in order, everybody would wait for as long as anybody
-// may, and be answered when most have given up; so most are answered as if there were
-// no line, and those who are not would have been late either way.
+// The queue is FIFO until a request has waited for half the limit, and LIFO
+// after that (adaptive LIFO; Maurer, Fail at Scale, ACM Queue 13.8, 2015).
+// Under overload, FIFO would make every request slow. LIFO serves most of them
+// promptly, and the rest would have been late anyway.
 package admission
 
 import (
@@ -34,7 +32,7 @@ type Gate struct {
 	line list.List // of *waiter; the newest is last
 }
 
-// waiter is who waits.
+// waiter is a queued request.
 type waiter struct {
 	since time.Time
 	turn  chan struct{} // closed when he is in
@@ -52,8 +50,8 @@ func New(limit int, maxWait time.Duration) (*Gate, error) {
 	return &Gate{limit: limit, maxWait: maxWait}, nil
 }
 
-// Enter returns nil once the caller is in, who must Leave then, or ErrOverloaded when
-// it has waited for too long or the context has ended.
+// Enter waits for admission. After a nil error the caller must call Leave. It
+// returns ErrOverloaded if the wait times out or the context ends.
 func (g *Gate) Enter(ctx context.Context) error {
 	g.mu.Lock()
 	if g.in < g.limit {

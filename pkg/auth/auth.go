@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// SecretSize is the secret's length in bytes: what HMAC-SHA-256 gives, below
-	// which RFC 7518 (3.2) forbids to go.
+	// SecretSize is the secret's length in bytes. RFC 7518 (3.2) requires at
+	// least the output size of HMAC-SHA-256.
 	SecretSize = 32
 
 	// MaxToken is the longest token that is cached, in bytes; the signature of a longer
@@ -30,7 +30,7 @@ const (
 	// tokens alive rather than forgive a clock.
 	maxLeeway = 5 * time.Minute
 
-	// MaxTTL bounds the life of a minted token.
+	// MaxTTL is the maximum lifetime of a minted token.
 	MaxTTL = 10 * 365 * 24 * time.Hour
 )
 
@@ -73,9 +73,9 @@ type Authority struct {
 	keys  *keeper // of an authority that was opened, else nil
 }
 
-// state is a ring with the tokens that its keys have verified. A key that is
-// removed takes the cache with it: a Verify that began before ends in the old
-// cache, which nobody asks any more.
+// state pairs a key ring with the cache of tokens that it has verified.
+// Removing a key replaces both, so a Verify in progress can only write to the
+// discarded cache.
 type state struct {
 	ring  ring
 	cache *cache
@@ -101,9 +101,9 @@ func New(cfg Config) (*Authority, error) {
 	a.parser = jwt.NewParser(
 		// A first refusal before a key is looked for; the key then wants its one.
 		jwt.WithValidMethods([]string{jwt.SigningMethodHS256.Alg(), EdDSA, ES256, RS256}),
-		// Of one token there shall be one spelling: the cache is keyed by it.
+		// The cache is keyed by the token's text, so allow only one encoding.
 		jwt.WithStrictDecoding(),
-		// What the claims have to be is the key's policy.
+		// The key's policy validates the claims.
 		jwt.WithoutClaimsValidation(),
 	)
 	p := a.policy(&Source{Issuer: cfg.Issuer, Audience: cfg.Audience, Scopes: scopes[:], ScopeClaim: "scope"})
@@ -128,9 +128,9 @@ var (
 	ErrToken = errors.New("token is not valid")
 )
 
-// Verify returns what the token says, or an error that is ErrExpired or ErrToken.
-// A token seen before costs a look-up and no allocation. A token whose issuer may
-// have a new key waits, briefly, until its keys have been read again.
+// Verify returns the token's identity, or ErrExpired or ErrToken. A cached
+// token costs one lookup and no allocation. For an unknown key, Verify waits
+// briefly while the issuer's keys are reloaded.
 func (a *Authority) Verify(token string) (Identity, error) {
 	s := a.state.Load()
 	if id, ok := s.cache.get(token, a.now().UnixNano()); ok {
@@ -153,8 +153,8 @@ func (a *Authority) Verify(token string) (Identity, error) {
 	return id, nil
 }
 
-// verify checks a token that is not remembered. The issuer is what the token
-// says, believed or not.
+// verify checks an uncached token. It returns the claimed issuer even if
+// verification fails.
 func (a *Authority) verify(s *state, token string) (issuer string, id Identity, err error) {
 	var c claims
 	if _, err := a.parser.ParseWithClaims(token, &c, s.ring.find); err != nil {

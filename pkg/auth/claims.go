@@ -10,8 +10,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// claims are what a token carries, as it is written: nothing of it is believed
-// before the signature has been checked with key.
+// claims holds a token's raw claims. They are untrusted until the signature has
+// been verified with key.
 type claims struct {
 	members       map[string]json.RawMessage
 	iss           string

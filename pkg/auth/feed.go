@@ -14,7 +14,7 @@ import (
 const (
 	// maxDocument bounds a key document, in bytes. A key has about 500.
 	maxDocument = 256 << 10
-	// fetchTimeout bounds one answer of a URL.
+	// fetchTimeout limits one JWKS request.
 	fetchTimeout = 5 * time.Second
 )
 
@@ -24,7 +24,8 @@ type feed struct {
 	policy *policy
 	pause  time.Duration
 	wake   chan struct{} // asks for a reading; of capacity 1
-	// failed and complaint are the last reading's: whether, and what was logged.
+	// failed and complaint record whether the last reload failed, and the logged
+	// message.
 	failed    bool
 	complaint string
 	// keys are in force; loaded says that they have been read at least once.
@@ -63,9 +64,9 @@ func (f *feed) read(ctx context.Context) (keys []*key, bad []error, err error) {
 	return f.parse(doc, err)
 }
 
-// parse parses what reading has given. Errors name the document. In a file every
-// key has to be good: it is ours to correct. A provider's bad key must not keep
-// its other changes from us.
+// parse parses a loaded document and names it in errors. Every key in a file
+// must be valid, since the operator can fix it. A bad key at a URL is skipped,
+// so that it does not block the provider's other changes.
 func (f *feed) parse(doc []byte, err error) (keys []*key, bad []error, _ error) {
 	if err == nil {
 		keys, bad, err = parseKeys(doc, f.source, f.policy)
@@ -82,9 +83,9 @@ func (f *feed) parse(doc []byte, err error) (keys []*key, bad []error, _ error) 
 	return keys, bad, nil
 }
 
-// fetch gets a JWKS. Redirects are not followed: they could lead away from https,
-// or into the network that this process stands in. Connections are not kept, the
-// next fetch is minutes away.
+// fetch downloads a JWKS. It does not follow redirects, which could lead to
+// plain HTTP or into the private network. It keeps no connection, since fetches
+// are minutes apart.
 func fetch(ctx context.Context, url string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
@@ -110,9 +111,9 @@ func fetch(ctx context.Context, url string) ([]byte, error) {
 	return bounded.ReadAll(resp.Body, maxDocument)
 }
 
-// ask asks for a reading and returns what is closed at its end: of the one under
-// way, if there is one. It returns nil if the last one began less than a pause
-// ago, so that tokens with invented kids cause no more than one per pause.
+// ask requests a reload, or joins the current one, and returns a channel that
+// closes when it ends. It returns nil if the last reload was too recent, so
+// that tokens with made-up kids cannot flood the provider.
 func (f *feed) ask(now time.Time) <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -127,7 +128,8 @@ func (f *feed) ask(now time.Time) <-chan struct{} {
 	return f.reading
 }
 
-// begin marks a reading as under way, which also serves who has asked for one.
+// begin marks a reload as in progress, and consumes any pending request for
+// one.
 func (f *feed) begin() chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -142,7 +144,7 @@ func (f *feed) begin() chan struct{} {
 	return f.reading
 }
 
-// end lets go who waits for the reading.
+// end wakes the callers that wait for the reload.
 func (f *feed) end(reading chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -12,23 +12,23 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Keys are the public keys that an authority accepts beside its secret, and how
-// it keeps up with them.
+// Keys configures the public keys that an authority accepts in addition to its
+// secret.
 type Keys struct {
 	Sources []Source
 	// FileEvery and URLEvery are how often files and URLs are read again. A key
 	// that is gone from its source is accepted for no longer than that, its
 	// remembered tokens included, provided that the source can be read.
 	FileEvery, URLEvery time.Duration
-	// Log is told of changes and failures.
+	// Log receives key changes and failures.
 	Log *slog.Logger
-	// Read, if not nil, is told of every reading of a source.
+	// Read, if not nil, is called after each reload of a source.
 	Read func(source string, err error)
 }
 
 const (
-	// urlPause is the least time from one reading of a URL to the next, whatever
-	// tokens arrive, and the time after which a failed one is repeated.
+	// urlPause is the minimum interval between fetches of a URL, and the retry
+	// delay after a failure.
 	urlPause = 10 * time.Second
 	// awaitMax is how long a token waits for its issuer's keys to be read.
 	awaitMax = 2 * time.Second
@@ -46,10 +46,9 @@ type keeper struct {
 	mu sync.Mutex // one change of the ring at a time, and the feeds' keys
 }
 
-// Open returns an authority for the secret and for public keys. Files must hold
-// good keys: the error is ErrInvalid and names the source. URLs are read too, but
-// one that does not answer only means that its tokens are not accepted yet, so
-// that a provider that is away keeps no instance from starting.
+// Open returns an authority for the secret and the public keys. A bad key file
+// is ErrInvalid. An unreachable URL is not an error, so that a provider's
+// outage does not prevent startup; its tokens are rejected until it responds.
 func Open(ctx context.Context, cfg Config, keys Keys) (*Authority, error) {
 	return open(ctx, cfg, keys, urlPause)
 }
@@ -94,7 +93,7 @@ func CheckFiles(issuer string, sources []Source) error {
 	return (&keeper{a: a, cfg: Keys{Sources: sources}}).load(urlPause)
 }
 
-// load makes the feeds and reads those that are files.
+// load creates a feed for each source and reads the key files.
 func (k *keeper) load(pause time.Duration) error {
 	var bad []error
 	for i := range k.cfg.Sources {
@@ -192,7 +191,7 @@ func (k *keeper) refresh(ctx context.Context, f *feed) {
 	})
 }
 
-// log tells of what went wrong, once and not every few seconds.
+// log reports a reload's problems, unless they are the same as last time.
 func (k *keeper) log(f *feed, bad []error, err error) {
 	was, complaint := f.complaint, ""
 	f.failed = err != nil
@@ -223,8 +222,8 @@ func kids(keys []*key) []string {
 	return all
 }
 
-// await has the URLs of an issuer read again and waits for it. It says false if
-// none is, because there is none or because it was read just now.
+// await reloads an issuer's URLs and waits for the result. It returns false if
+// the issuer has no URL or was reloaded too recently.
 func (k *keeper) await(issuer string) bool {
 	var reading []<-chan struct{}
 	for _, f := range k.feeds {

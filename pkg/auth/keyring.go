@@ -12,8 +12,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// key is a verification key with the one algorithm it is for and with what its
-// tokens may say.
+// key is a verification key with its algorithm and the policy for its tokens.
 type key struct {
 	kid    string
 	method jwt.SigningMethod
@@ -30,17 +29,16 @@ func (k *key) same(o *key) bool {
 	return ok && k.kid == o.kid && k.method == o.method && k.policy == o.policy && public.Equal(o.verify)
 }
 
-// keyID is how a token names its key. Both parts come from the token, before its
-// signature is checked, and serve as map keys and for nothing else. The issuer is
-// part of it so that no provider can displace a key of another one by publishing
-// a key of the same kid.
+// keyID identifies a token's key. Both parts are untrusted input and are used
+// only as a map key. Including the issuer stops a provider from shadowing
+// another's key by publishing the same kid.
 type keyID struct{ issuer, kid string }
 
 // ring holds the keys. It is never changed: a new one takes its place.
 type ring map[keyID]*key
 
-// newRing joins keys. Of two with one id the first stays; clash is told of the
-// second.
+// newRing merges key sets. For a duplicate id it keeps the first key and calls
+// clash with the second.
 func newRing(clash func(*key), sets ...[]*key) ring {
 	r := make(ring)
 	for _, k := range slices.Concat(sets...) {
@@ -105,8 +103,8 @@ func header(token string) (kid string, err error) {
 	if err != nil {
 		return "", err
 	}
-	// RFC 7515, 4.1.11: crit names what must be understood; nothing is. cty says
-	// that a token is inside, b64 that the claims are not encoded.
+	// Reject unsupported features: critical extensions (RFC 7515, 4.1.11), nested
+	// tokens and unencoded claims.
 	for _, name := range []string{"crit", "cty", "b64"} {
 		if _, given := h[name]; given {
 			return "", fmt.Errorf("%s is not supported", name)
@@ -118,8 +116,8 @@ func header(token string) (kid string, err error) {
 	return text(h, "kid")
 }
 
-// typed refuses what says that it is another kind of token, such as a logout
-// token of the same issuer (RFC 8725, 3.11). "at+jwt" is RFC 9068's.
+// typed rejects other kinds of token, such as the issuer's logout tokens (RFC
+// 8725, 3.11). "at+jwt" is defined by RFC 9068.
 func typed(h map[string]json.RawMessage) error {
 	typ, err := text(h, "typ")
 	if err != nil {

@@ -8,10 +8,9 @@ import (
 	"io"
 )
 
-// object reads a JSON object into its members. encoding/json alone takes the last
-// of two equal names and "Sub" for "sub", so that two readers of one token could
-// see two users; here a name counts as it is written and stands once
-// (RFC 7519, 4; RFC 7515, 4).
+// object parses a JSON object whose names are case-sensitive and unique (RFC
+// 7519, 4; RFC 7515, 4). encoding/json accepts duplicates and reads "Sub" as
+// "sub", so two parsers could see different users in one token.
 func object(b []byte) (map[string]json.RawMessage, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	if open, err := d.Token(); err != nil || open != json.Delim('{') {

@@ -13,7 +13,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// policy is what tokens of a key may say. It is never changed, so keys share it.
+// policy restricts the claims of a key's tokens. It is immutable, so keys can
+// share it.
 type policy struct {
 	issuer string
 	times  *jwt.Validator // exp, nbf, iat, and the iss and aud that are wanted
@@ -24,7 +25,7 @@ type policy struct {
 	audience, audienceClaim string
 	// scope is the claim with the scopes, or "": then each token has grants[0].
 	scope string
-	// names maps what stands in the claim.
+	// names maps claim values to scopes.
 	names map[string]Scope
 	// grants are the scopes that the key may give.
 	grants []Scope
@@ -61,7 +62,8 @@ func newPolicy(s *Source, leeway time.Duration, now func() time.Time) *policy {
 	return p
 }
 
-// identity returns who calls, from claims whose signature is good.
+// identity validates claims whose signature has been verified, and returns the
+// caller.
 func (p *policy) identity(c *claims) (Identity, error) {
 	if err := p.times.Validate(c); err != nil {
 		return Identity{}, err
@@ -100,9 +102,9 @@ func (p *policy) userOf(name string) (Identity, error) {
 	return Identity{User: likes.UserID(user)}, err
 }
 
-// scopeOf returns the one scope that the token names and the key may give. A
-// provider's claim lists scopes of other services too; those are passed over.
-// Two of ours are refused rather than ranked.
+// scopeOf returns the token's scope, which the key must be allowed to grant. It
+// ignores the scopes of other services, and rejects a token with two likectl
+// scopes.
 func (p *policy) scopeOf(c *claims) (Scope, error) {
 	if p.scope == "" {
 		return p.grants[0], nil

@@ -6,7 +6,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Scope says what a token is good for. A greater one includes the smaller.
+// Scope is a token's permission level. A higher scope includes the lower ones.
 type Scope uint8
 
 // The scopes.

@@ -9,16 +9,16 @@ import (
 	"likectl/pkg/outside"
 )
 
-// The algorithms of public keys (RFC 7518, 3.1; RFC 8037, 3.1). HS256 is the
-// secret's alone: who could verify with a shared secret could also sign.
+// The public-key algorithms (RFC 7518, 3.1; RFC 8037, 3.1). HS256 is only for
+// likectl's own secret, because a party that can verify it can also sign.
 const (
 	EdDSA = "EdDSA"
 	ES256 = "ES256"
 	RS256 = "RS256"
 )
 
-// Source is where public keys of an issuer come from, and what tokens signed with
-// them may say.
+// Source describes where to load an issuer's public keys, and which claims its
+// tokens must have.
 type Source struct {
 	// Name is what errors and logs call the source, such as "auth.keys[0]".
 	Name string
@@ -29,20 +29,21 @@ type Source struct {
 	// Alg is the algorithm of the keys. Keys in a set that are for others, or not
 	// for signatures, are passed over.
 	Alg string
-	// KID is the key id of a key that has none of its own. In a set it selects.
+	// KID is the default id for a key without one. In a key set, it selects that
+	// key only.
 	KID string
 	// Issuer and Audience are what iss must be and aud must contain.
 	Issuer, Audience string
 	// AudienceClaim is the claim that must contain Audience, for providers that name the
 	// application in client_id or azp. Empty: aud.
 	AudienceClaim string
-	// Scopes are those that the keys may give, at least one.
+	// Scopes lists the scopes that the keys may grant. It must not be empty.
 	Scopes []Scope
 	// ScopeClaim is the claim with the scope: a text of words, or a list. Empty:
 	// every token has the one scope in Scopes.
 	ScopeClaim string
-	// ScopeValues says what stands in the claim for a scope: its own name unless
-	// it is in here.
+	// ScopeValues overrides the claim value for a scope, which defaults to the
+	// scope's name.
 	ScopeValues map[Scope]string
 	// UserClaim is the claim with the user id, a number or a text in the form that
 	// likes.ParseID reads. Empty: sub. Like the other claims it may be a path into

@@ -39,20 +39,19 @@ type Config struct {
 	// MaxBatch is the largest number of operations in one flush. Operations
 	// have a fixed size, so it bounds the bytes of a flush too.
 	MaxBatch int
-	// MaxQueue is the largest number of operations queued in a lane; beyond it
-	// they are refused at once, while those that wait already keep their bounded
-	// wait of MaxQueue/MaxBatch flushes.
+	// MaxQueue limits the operations queued in a lane. Further ones are rejected
+	// immediately, so no operation waits for more than MaxQueue/MaxBatch flushes.
 	MaxQueue int
 	// FlushTimeout ends the context of a flush.
 	FlushTimeout time.Duration
-	// Lead lets the caller of a lone operation flush it itself if its lane has nothing to
-	// do: the way to the lane's goroutine and back is two wake-ups, a twentieth of a fast
-	// commit. The caller cannot leave before, so it is for flush functions that return when
-	// their context ends.
+	// Lead lets the caller of a single operation run the flush itself if the lane
+	// is idle. That saves two goroutine wake-ups, about 5% of a fast commit. The
+	// caller cannot leave during the flush, so the flush function must honor its
+	// context.
 	Lead bool
-	// Linger, if set, returns the least time between the starts of two flushes of a busy lane: one that
-	// has flushed the operations of many calls, and has no full batch waiting. It is for
-	// flushes that are much quicker than what their callers do next, and so would stay small.
+	// Linger, if set, returns the minimum interval between flushes of a lane that
+	// has just served many calls and has no full batch waiting. It lets batches
+	// grow when a flush is much faster than the callers' other work.
 	Linger func(calls int) time.Duration
 	// Observe, if set, is called by Do before it returns, once for every flush
 	// that answered operations of it: with its context, when they were queued,
@@ -84,9 +83,9 @@ func (c Config) Validate() error {
 	}
 }
 
-// FlushFunc performs a lane's batch, in order, and answers ops[i] in out[i]. It
-// is never called twice at once for one lane. When it returns without an error
-// every operation is durable; otherwise the error is the answer of all of them.
+// FlushFunc performs a lane's batch in order, and stores the result of ops[i]
+// in out[i]. Calls for one lane never overlap. A nil error means that every
+// operation is durable. Any other error fails all of them.
 type FlushFunc[Op, Res any] func(ctx context.Context, lane int, ops []Op, out []Res) error
 
 // Batcher batches operations of type Op that are answered by a Res. It is safe
@@ -123,8 +122,8 @@ func Start[Op, Res any](cfg Config, flush FlushFunc[Op, Res]) (*Batcher[Op, Res]
 	return b, nil
 }
 
-// Hold is for a lane's flush function: its answers are not given before so long from now.
-// The callers wait for that and the lane goes on.
+// Hold delays the results of the lane's current flush by d, without blocking
+// the lane. Only the lane's flush function may call it.
 func (b *Batcher[Op, Res]) Hold(lane int, d time.Duration) { b.lanes[lane].due = time.Now().Add(d) }
 
 // Answer is the result of one operation; Res is set if Err is nil.
@@ -133,11 +132,11 @@ type Answer[Res any] struct {
 	Err error
 }
 
-// Do submits the operations, operation i to lane lanes[i], and waits for all
-// answers, in out. Operations of one call on one lane enter its queue together
-// and in order, or are refused together with likes.ErrOverloaded. When the
-// context ends first, what is not done by then is answered likes.ErrUncertain; but
-// a caller that leads ([Config]) stays for its flush, cancelled or not.
+// Do submits ops[i] to lane lanes[i] and waits for all results, which it stores
+// in out. A call's operations for one lane are queued together and in order, or
+// all rejected with likes.ErrOverloaded. If the context ends first, unfinished
+// operations get likes.ErrUncertain. A caller that runs its own flush
+// ([Config.Lead]) always waits for it.
 func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []Answer[Res]) {
 	c := b.calls.Get().(*call[Op, Res]) //nolint:forcetypeassert // the pool holds nothing else
 	c.reset(ops)
@@ -197,10 +196,10 @@ func (b *Batcher[Op, Res]) Queued() int {
 	return n
 }
 
-// Close refuses new operations, flushes what is queued and returns when all
-// lanes have ended. When the context ends first, the flushes in flight are
-// cancelled and what is still queued is answered likes.ErrUnavailable; the
-// context's error is returned. Closing again waits again.
+// Close rejects new operations, flushes the queues and waits for all lanes to
+// stop. If the context ends first, it cancels running flushes, fails queued
+// operations with likes.ErrUnavailable, and returns the context's error.
+// Calling it again waits again.
 func (b *Batcher[Op, Res]) Close(ctx context.Context) error {
 	for _, l := range b.lanes {
 		l.mu.Lock()

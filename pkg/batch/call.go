@@ -40,9 +40,9 @@ func (c *call[Op, Res]) reset(ops []Op) {
 	c.pending.Store(int32(len(ops)))
 }
 
-// finish answers an entry whose answer is set. The order matters: the done flag
-// publishes the answer to a caller that has given up waiting, the counter
-// publishes all of them to one that waits.
+// finish publishes an entry's result. The order matters: the done flag
+// publishes it to a caller that has timed out, and the counter publishes all
+// results to a caller that is still waiting.
 func (e *entry[Op, Res]) finish() {
 	e.done.Store(true)
 	if e.call.pending.Add(-1) == 0 {
@@ -68,7 +68,8 @@ func (c *call[Op, Res]) wait(ctx context.Context) bool {
 	}
 }
 
-// outwait reports whether the held answers of a finished call are due before the context ends.
+// outwait waits until a finished call's held results are due. It returns false
+// if the context ends first.
 func (c *call[Op, Res]) outwait(ctx context.Context) bool {
 	for i := range c.entries {
 		if due := c.entries[i].due; !due.IsZero() && retry.Sleep(ctx, time.Until(due)) != nil {
@@ -78,7 +79,7 @@ func (c *call[Op, Res]) outwait(ctx context.Context) bool {
 	return true
 }
 
-// answerUnfinished copies the answers that are there and calls the others
+// answerUnfinished copies the available results and marks the rest as
 // uncertain.
 func (c *call[Op, Res]) answerUnfinished(out []Answer[Res], cause error) {
 	for i := range c.entries {

@@ -48,8 +48,8 @@ func (l *lane[Op, Res]) lead(c *call[Op, Res], by time.Time) bool {
 	return true
 }
 
-// submit queues the call's operations for this lane, the first of which is
-// first, or answers all of them with why they were refused.
+// submit queues the call's operations for this lane, starting at index first,
+// or rejects them all.
 func (l *lane[Op, Res]) submit(c *call[Op, Res], first int, lanes []int) {
 	n := 0
 	for i := first; i < len(c.entries); i++ {
@@ -134,7 +134,8 @@ func (l *lane[Op, Res]) queued() int {
 	return len(l.queue)
 }
 
-// next flushes what is queued, up to MaxBatch entries, and returns of how many calls they were.
+// next flushes up to MaxBatch queued entries, and returns how many calls they
+// came from.
 func (l *lane[Op, Res]) next() (calls int) {
 	l.turn <- struct{}{}
 	defer func() { <-l.turn }()
@@ -164,7 +165,8 @@ func (l *lane[Op, Res]) take() {
 	l.queue = l.queue[:rest]
 }
 
-// flush flushes and answers what is taken, by an instant.
+// flush runs the flush function on l.taken with the given deadline, and
+// delivers the results.
 func (l *lane[Op, Res]) flush(by time.Time) {
 	taken, ops, out := l.taken, l.ops[:len(l.taken)], l.out[:len(l.taken)]
 	var flight *Flight

@@ -1,5 +1,5 @@
-// Package bounded reads what others wrote, whole, but no more than a bound: memory
-// must not depend on what stands in a file or comes over a network.
+// Package bounded reads files and streams with a size limit, so that untrusted
+// input cannot exhaust memory.
 package bounded
 
 import (
@@ -21,8 +21,8 @@ func ReadAll(r io.Reader, most int64) ([]byte, error) {
 
 // ReadFile reads a regular file of at most so many bytes.
 func ReadFile(name string, most int64) ([]byte, error) {
-	// Opening a pipe would wait for its writer, and reading it might never end;
-	// what was opened is asked, since the name can stand for another file by then.
+	// O_NONBLOCK avoids blocking on a named pipe. The file type is checked after
+	// opening, because the path could be replaced in between.
 	file, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err

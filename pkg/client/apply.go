@@ -22,7 +22,7 @@ type batchQuery struct {
 	Ops []entry `json:"ops"`
 }
 
-// applied is the answer to a mutation, or an entry of a batch's.
+// applied is the response to a mutation, or one entry of a batch response.
 type applied struct {
 	Status string `json:"status"`
 	Count  *int64 `json:"count"`
@@ -34,10 +34,10 @@ type batchAnswer struct {
 	Results []applied `json:"results"`
 }
 
-// Apply implements [likes.Service]. Each mutation is a request of its own, except
-// that a service's operations, if there are several, go as one batch. Mutations on
-// the same edge or tally stand behind one another; once one of them is uncertain
-// the rest are not sent, since it may still be on its way.
+// Apply implements [likes.Service]. With a user token it sends one request per
+// mutation; with a service token it batches them. Mutations of the same edge or
+// tally are sent in order. If one is uncertain, the rest are not sent, because
+// they could overtake it.
 func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	out := make([]likes.Result, len(ms))
 	whole := likes.CheckApply(len(ms))
@@ -74,7 +74,8 @@ func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	return out
 }
 
-// check returns ErrInvalid for what the API would refuse or could not carry.
+// check returns ErrInvalid for a mutation that the API would reject or cannot
+// express.
 func (c *Client) check(m likes.Mutation) error {
 	if err := m.Validate(); err != nil {
 		return err
@@ -208,7 +209,7 @@ func (c *Client) batch(ctx context.Context, ms []likes.Mutation, at []int, out [
 	}
 }
 
-// result returns what an answer says of a mutation.
+// result converts the response into the result of m.
 func (a *applied) result(q *request, m likes.Mutation, token likes.Mark) likes.Result {
 	r := likes.Result{Version: likes.Version{Edge: m.Edge, Mark: token}}
 	switch {

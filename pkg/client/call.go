@@ -15,14 +15,14 @@ import (
 	"likectl/pkg/likes"
 )
 
-// maxAnswer bounds what is read of an answer, in bytes. The largest there is, a
-// batch of likes.MaxApply entries that all failed, is a tenth of it.
+// maxAnswer limits the bytes read from a response. The largest valid response,
+// a batch of likes.MaxApply failed entries, is a tenth of this.
 const maxAnswer = 4 << 20
 
 // request is one request to the API.
 type request struct {
 	method, path string
-	// body becomes JSON; nil: none.
+	// body is encoded as JSON, unless it is nil.
 	body any
 	// header names the header that the tokens go into.
 	header string
@@ -43,7 +43,8 @@ func (q *request) unsent(err error) error {
 	return likes.Errorf(likes.ErrUnavailable, "%v: not sent, nothing was applied: %w", q, err)
 }
 
-// unclear returns the error of a request that left and had no answer of likectl's.
+// unclear returns the error for a request that was sent but got no response
+// from likectl.
 func (q *request) unclear(format string, args ...any) error {
 	if !q.write {
 		return likes.Errorf(likes.ErrUnavailable, "%v: %w", q, fmt.Errorf(format, args...))
@@ -51,9 +52,9 @@ func (q *request) unclear(format string, args ...any) error {
 	return likes.Errorf(likes.ErrUncertain, "%v: it may have been applied, retrying is safe: %w", q, fmt.Errorf(format, args...))
 }
 
-// attempt watches whether a request can have left. Before a connection was there
-// it cannot. Whoever never says anything, such as a RoundTripper of a user's own,
-// may have sent it.
+// attempt tracks whether a request may have been sent, which requires a
+// connection. A custom RoundTripper may report nothing, and is then assumed to
+// have sent it.
 type attempt struct{ asked, got atomic.Bool }
 
 func (a *attempt) trace() *httptrace.ClientTrace {
@@ -65,8 +66,8 @@ func (a *attempt) trace() *httptrace.ClientTrace {
 
 func (a *attempt) left() bool { return a.got.Load() || !a.asked.Load() }
 
-// call sends a request once and decodes the answer, if it is a success. The header
-// is the answer's.
+// call sends a request once, decodes a successful response and returns its
+// header.
 func (c *Client) call(ctx context.Context, q request, into any) (http.Header, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, q.unsent(err)
@@ -136,7 +137,7 @@ func (c *Client) newRequest(ctx context.Context, q *request) (*http.Request, err
 	return r, nil
 }
 
-// fanOut is how many requests of one call are on their way at once.
+// fanOut is the maximum number of concurrent requests per call.
 const fanOut = 8
 
 // each calls do for 0 to n-1, fanOut of them at once, and returns when all are

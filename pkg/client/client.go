@@ -11,14 +11,13 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Config is how a server is reached, and for whom.
+// Config holds the server's address and the caller's credentials.
 type Config struct {
 	// URL is where the API is, such as http://127.0.0.1:8080. A path is kept, for
 	// gateways that have one in front of /v1.
 	URL string
-	// Token returns the bearer token of a request; it is asked before each one, so
-	// that tokens may be short-lived. Nil: none is sent, which leaves counts and
-	// views.
+	// Token is called before each request, so tokens may be short-lived. If it is
+	// nil, the client can only read counts and record views.
 	Token func(context.Context) (string, error)
 	// User is whose token that is: calls for other users are ErrInvalid. 0: a
 	// service's, which may act for every user.
@@ -26,7 +25,7 @@ type Config struct {
 	// HTTP sends the requests, without following redirects; nil: a client of its
 	// own with MaxConns connections.
 	HTTP *http.Client
-	// MaxConns is how many connections there are at most. Calls beyond wait.
+	// MaxConns limits the connections. Further calls wait for a free one.
 	MaxConns int
 	// Timeout bounds each request, in addition to the context's deadline. It is
 	// longer than a server takes to give up (http.request_timeout).
@@ -44,8 +43,8 @@ func Static(token string) func(context.Context) (string, error) {
 	return func(context.Context) (string, error) { return token, nil }
 }
 
-// Client is the service of one server, for one user or a service. It is safe for
-// concurrent use.
+// Client calls one server, as a user or as a service. It is safe for concurrent
+// use.
 type Client struct {
 	cfg      Config
 	base     string
@@ -62,7 +61,7 @@ type Client struct {
 
 var _ likes.Service = (*Client)(nil)
 
-// description is what the client needs of /openapi.json.
+// description holds the parts of /openapi.json that the client uses.
 type description struct {
 	Contract  *likes.Contract           `json:"x-likectl-contract"`
 	ItemTypes map[string]likes.ItemType `json:"x-likectl-item-types"`
@@ -70,9 +69,9 @@ type description struct {
 	Counters  map[string]likes.Counter  `json:"x-likectl-counters"`
 }
 
-// Open returns a client of the server at cfg.URL after it has asked it for its
-// contract and item types. A configuration that is wrong is ErrInvalid; a server
-// that is not reached, or is no likectl that this client knows, is ErrUnavailable.
+// Open fetches the contract and item types of the server at cfg.URL and returns
+// a client. It returns ErrInvalid for a bad configuration, and ErrUnavailable
+// if the server is unreachable or is not a compatible likectl.
 func Open(ctx context.Context, cfg Config) (*Client, error) {
 	base, err := baseURL(cfg.URL)
 	if err != nil {
@@ -123,8 +122,7 @@ func newHTTP(cfg Config) *http.Client {
 			ForceAttemptHTTP2: true,
 		}
 	}
-	// The API has no redirects: what has some is not the API, and a token must not
-	// follow where it points.
+	// The API never redirects, and following a redirect could leak the token.
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return &client
 }
@@ -132,15 +130,17 @@ func newHTTP(cfg Config) *http.Client {
 // Close closes the idle connections. Calls after it open new ones.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Contract implements [likes.Service]: what the server said at [Open].
+// Contract implements [likes.Service]. It returns the contract fetched by
+// [Open].
 func (c *Client) Contract() likes.Contract { return c.contract }
 
 // ItemTypes returns the item types that the server had at [Open].
 func (c *Client) ItemTypes() likes.ItemTypes { return c.types }
 
-// After returns a client over the same connections whose writes are later than
-// the versions, which must be of this service and name at most 16 states: for who
-// writes on after having read elsewhere, such as in another region.
+// After returns a client that shares c's connections and orders its writes
+// after the given versions. Use it to continue a session from elsewhere, such
+// as another region. It accepts at most 16 distinct versions, all from this
+// service.
 func (c *Client) After(seen ...likes.Version) (*Client, error) {
 	later := *c
 	later.after = nil

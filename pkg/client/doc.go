@@ -1,36 +1,31 @@
-// Package client is a client of likectl's HTTP API that is itself a
-// [likes.Service]: what is written against the interface runs in the server's
-// process or beside it.
+// Package client implements [likes.Service] over likectl's HTTP API, so that
+// the same code can run inside or outside the server's process.
 //
 //	c, err := client.Open(ctx, client.Default("http://127.0.0.1:8080", client.Static(token)))
 //
-// It sends each call once. A retry is the caller's, who alone knows how long a
-// result is worth waiting for; after any error repeating a like, an unlike or an
-// event is safe. What an error says of the data is what pkg/likes says:
+// # Errors and retries
 //
-//   - [likes.ErrUnavailable], [likes.ErrOverloaded], [likes.ErrInvalid] and so on:
-//     nothing was applied. No connection was to be had, or likectl itself said so.
-//   - [likes.ErrUncertain]: it may have been applied. A connection was there and no
-//     whole answer of likectl's came back over it: it broke, the time was over, or
-//     something between here and there answered instead.
+// The client never retries, since only the caller knows how long to wait. A
+// like, an unlike or an event is safe to repeat after any error.
 //
-// A read changes nothing, so it is never uncertain. errors.AsType[*[Error]] has the
-// status, the code and after how long another try makes sense.
+//   - [likes.ErrUncertain] means that the write may have been applied: the
+//     connection broke, the request timed out, or a proxy responded instead.
+//     Reads never return it.
+//   - [likes.ErrUnavailable], [likes.ErrOverloaded], [likes.ErrInvalid] and the
+//     other kinds mean that nothing was applied.
 //
-// What the API does not carry, the client does not have either:
+// [Error] has the HTTP status, the error code and the suggested retry delay.
 //
-//   - Clocks. Version, Membership and Count carry none (0). The version of a write
-//     is the Like-Version token, unopened, in [likes.Version].Mark beside the edge
-//     that it is of; give it to Counts, Has or [Client.After]. Versions with neither
-//     mark nor clock name no state and are ignored; such are those of events, and of
-//     the operations of one call that went as one batch.
-//   - LikedAt of a membership (a listing has it) and AsOf of a write's count. A
-//     count's AsOf is that of the oldest of its call.
-//   - Replays, LikedAt and After of a mutation: ErrInvalid. `likectl import` takes
-//     what happened elsewhere, [Client.After] takes versions.
+// # Differences from an in-process service
+//
+//   - Clocks are always 0. A write's opaque Like-Version token is in
+//     [likes.Version].Mark; pass the version to Counts, Has or [Client.After].
+//     Events and batched operations have no token, and their versions are
+//     ignored.
+//   - A membership has no LikedAt (listings do), and a write's count has no
+//     AsOf. All counts of one read have the AsOf of the oldest.
+//   - A mutation with Fixed, LikedAt or After is ErrInvalid. Use `likectl
+//     import` for replays, and [Client.After] for ordering.
 //
 // For a server with text ids, see [Client.WithNames].
-//
-// The contract and the item types are those of the server's /openapi.json at
-// [Open].
 package client

@@ -16,15 +16,15 @@ import (
 // owner alone.
 var ErrHidden = errors.New("hidden")
 
-// Error is what the API answered instead of a result. It wraps one of the kinds of
-// pkg/likes, which says what it means for the data.
+// Error is an error response from the API. It wraps an error kind from
+// pkg/likes, which tells whether anything was applied.
 type Error struct {
 	// Status of HTTP; 0 for an entry of a batch.
 	Status int
-	// Code is the answer's stable name of the error, such as rate_limited; empty
-	// where something else than likectl answered.
+	// Code is the stable error name, such as rate_limited. It is empty if the
+	// response did not come from likectl.
 	Code string
-	// Detail says what happened, for people.
+	// Detail is a human-readable explanation.
 	Detail string
 	// RequestID names the request in the server's log; empty for an entry.
 	RequestID string
@@ -36,7 +36,7 @@ type Error struct {
 	where string
 }
 
-// Error returns what was asked, what was answered and what it means.
+// Error describes the request, the response and the consequence.
 func (e *Error) Error() string {
 	b := e.where + ": "
 	if e.Status != 0 {
@@ -55,8 +55,8 @@ func (e *Error) Error() string {
 // Unwrap returns the kind.
 func (e *Error) Unwrap() error { return e.kind }
 
-// problem is an error on the wire: of a whole answer (RFC 9457), or of an entry,
-// which has fewer members.
+// problem is the JSON form of an error: an RFC 9457 document, or the shorter
+// error of a batch entry.
 type problem struct {
 	Type       string `json:"type"`
 	Detail     string `json:"detail"`
@@ -65,13 +65,13 @@ type problem struct {
 	RequestID  string `json:"request_id"`
 }
 
-// ours begins the type of every problem that likectl answers.
+// ours is the prefix of likectl's problem types.
 const ours = "urn:likectl:error:"
 
-// refused makes an error of an answer that is not a success. What likectl itself
-// did not say proves nothing about a write: a gateway's 502 may come after the
-// request has passed, and so may its 404. The exception is 429, by which HTTP
-// means that the request was not let in (RFC 6585).
+// refused converts an unsuccessful response into an error. A response from a
+// proxy leaves a write uncertain, because its 502 or 404 may come after it
+// forwarded the request. The exception is 429, which means that the request was
+// not admitted (RFC 6585).
 func refused(q *request, r *http.Response, body []byte) error {
 	var p problem
 	if err := json.Unmarshal(body, &p); err == nil && strings.HasPrefix(p.Type, ours) {
@@ -92,8 +92,7 @@ func refused(q *request, r *http.Response, body []byte) error {
 	return e
 }
 
-// err returns the error that a problem of likectl's stands for; status 0: that of
-// an entry.
+// err converts the problem into an [Error]. status is 0 for a batch entry.
 func (p *problem) err(q *request, status int) error {
 	return &Error{
 		Status: status, Code: p.Code, Detail: p.Detail, RequestID: p.RequestID, RetryAfter: seconds(p.RetryAfter),
@@ -140,8 +139,7 @@ func headerSeconds(h http.Header) int64 {
 	return n
 }
 
-// seconds returns a number of seconds within 0 and a day: whoever is told to wait
-// for longer may as well ask again.
+// seconds converts n to a duration, clamped to between 0 and one day.
 func seconds(n int64) time.Duration {
 	const day = 24 * 60 * 60
 	return time.Duration(min(max(n, 0), day)) * time.Second

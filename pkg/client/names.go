@@ -91,7 +91,7 @@ func (c *Client) format(kind ids.Kind, id int64) string {
 
 func (c *Client) itemID(item likes.Item) string { return c.format(ids.Items, int64(item.ID)) }
 
-// userID returns "" for nobody.
+// userID formats a user id, or returns "" for user 0.
 func (c *Client) userID(user likes.UserID) string {
 	if user == 0 {
 		return ""

@@ -18,7 +18,7 @@ type countsQuery struct {
 	Counters []string `json:"counter_types"`
 }
 
-// counted is an item's entry in the answer of counts.
+// counted is one item's entry in a counts response.
 type counted map[string]json.RawMessage
 
 func (c counted) of(counter string) (n *int64) {
@@ -35,8 +35,8 @@ type countsAnswer struct {
 	AsOf   time.Time          `json:"as_of"`
 }
 
-// Counts implements [likes.Service]. It asks past shared caches, and with more
-// versions than a request takes it asks for some of the items at a time.
+// Counts implements [likes.Service]. It bypasses shared HTTP caches, and splits
+// the call if there are too many versions for one request.
 func (c *Client) Counts(ctx context.Context, counter likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
 	out := make([]likes.Count, len(items))
 	parts, err := c.parts(likes.CheckCounts(counter, items), items, seen, false)
@@ -50,8 +50,8 @@ func (c *Client) Counts(ctx context.Context, counter likes.Counter, items []like
 	return out
 }
 
-// parts divides a read into what a request can carry, unless something is wrong
-// with it: err, an item type or a version.
+// parts splits a read into requests. It fails if err is not nil, or if an item
+// type or version is invalid.
 func (c *Client) parts(err error, items []likes.Item, seen []likes.Version, byType bool) ([]*part, error) {
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func (c *Client) parts(err error, items []likes.Item, seen []likes.Version, byTy
 	return split(items, tokens, byType), nil
 }
 
-// keyOf is the name of an item in the answer of counts.
+// keyOf returns an item's key in a counts response.
 func (c *Client) keyOf(item likes.Item) string {
 	return c.types.Name(item.Type) + ":" + c.itemID(item)
 }
@@ -165,7 +165,7 @@ func (c *Client) hasPart(ctx context.Context, counter likes.Counter, user likes.
 	}
 }
 
-// page is the answer of a listing; of its two lists it has one, which may be empty.
+// page is the response to a listing. Exactly one of its lists is present.
 type page struct {
 	Likers []listed     `json:"likers"`
 	Likes  []listed     `json:"likes"`

@@ -57,16 +57,15 @@ func tokensOf(items []likes.Item, seen []likes.Version) (map[likes.Item][]string
 	return tokens, nil
 }
 
-// part is what one request asks for: positions in the items of a call, and the
-// tokens that belong to them.
+// part is one request's share of a call: item indexes and their version tokens.
 type part struct {
 	at     []int
 	tokens []string
 }
 
-// split divides the items of a call into parts that a request can carry: of one
-// item type where byType says so, and with few enough tokens. All positions of
-// one item are in the same part.
+// split groups items into requests that stay within the limit on version
+// tokens. With byType, each request has a single item type. Duplicates of an
+// item stay in the same request.
 func split(items []likes.Item, tokens map[likes.Item][]string, byType bool) []*part {
 	var all []*part
 	open := map[likes.ItemType]*part{}

@@ -1,9 +1,9 @@
-// Package clock gives operations their clocks: the reference time of the
-// cluster (its database's or Redis's clock), estimated on top of the machine's
-// monotonic clock, with a bound on the estimate's error.
+// Package clock timestamps operations. It estimates the cluster's reference
+// time, which is the clock of the database or of Redis, with a bound on the
+// error.
 //
-// The wall clock is read once. Everything after that is the monotonic clock plus
-// a measured offset, so that stepping the machine's time changes nothing here.
+// It reads the wall clock only once. After that it uses the monotonic clock
+// plus a measured offset, so stepping the system time has no effect.
 package clock
 
 import (
@@ -80,9 +80,9 @@ func (c *Clock) Instance() uint16 { return c.tenure.Load().instance }
 // time, raised where needed so that every call returns a greater one.
 func (c *Clock) Now() likes.Clock { return c.Ahead(0) }
 
-// Ahead is Now for the time that is so much later. With the bound of the error it is
-// the latest that the time can be now: whoever is answered after [Clock.Outwait] of it
-// gets, from every clock of the cluster, a greater one.
+// Ahead is like Now, but adds by. If by is the error bound, the result is the
+// latest that the true time can be. After [Clock.Outwait] on that result, every
+// instance issues greater clocks.
 func (c *Clock) Ahead(by time.Duration) likes.Clock {
 	instance := c.Instance()
 	now := likes.ClockAt(c.Time().Add(by), instance)
@@ -97,9 +97,9 @@ func (c *Clock) Ahead(by time.Duration) likes.Clock {
 	}
 }
 
-// Outwait returns when the reference time has surely passed a clock, whatever the error
-// of the estimate. Otherwise the error is the context's, or ErrUnavailable at once if
-// the error of the estimate is not known.
+// Outwait waits until the reference time has certainly passed at, or the
+// context ends. It returns ErrUnavailable immediately if the error bound is
+// unknown.
 func (c *Clock) Outwait(ctx context.Context, at likes.Clock) error {
 	for { // the estimate may be corrected meanwhile
 		wait, ok := c.Until(at)
@@ -115,8 +115,9 @@ func (c *Clock) Outwait(ctx context.Context, at likes.Clock) error {
 	}
 }
 
-// Until returns after how long the reference time has surely passed a clock, 0 or less if it
-// has. It reports false if the error of the estimate is not known.
+// Until returns the wait until the reference time has certainly passed at; it
+// is not positive if it already has. It returns false if the error bound is
+// unknown.
 func (c *Clock) Until(at likes.Clock) (time.Duration, bool) {
 	s := c.sample.Load() // once: an offset goes with its own error
 	if s == nil {

@@ -56,7 +56,7 @@ func defaultAbuse() Abuse {
 // maxInFlight connections to an outside service are many times what one process can use.
 const maxInFlight = 10_000
 
-// check tells report every key that is wrong; request is the time of a request.
+// check reports every invalid key. request is the request timeout.
 func (a *Abuse) check(report func(ok bool, key, want string), request time.Duration) {
 	for key, list := range map[string][]Limit{
 		"user_owner": a.Velocity.UserOwner, "item": a.Velocity.Item, "ip": a.Velocity.IP, "device": a.Velocity.Device,

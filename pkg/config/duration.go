@@ -11,7 +11,8 @@ import (
 
 var durationPart = regexp.MustCompile(`^(\d+(?:\.\d+)?) *([A-Za-z]+) *`)
 
-// units are those that people write besides Go's own. Months and years have no fixed length.
+// units are the duration units accepted in addition to Go's. Months and years
+// are excluded, because their length varies.
 var units = map[string]time.Duration{
 	"ms": time.Millisecond, "millisecond": time.Millisecond,
 	"s": time.Second, "sec": time.Second, "second": time.Second,

@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Preflight returns what else keeps a server from starting with a valid configuration and can
-// be found without the network: the files that it names, and what the stores refuse.
+// Preflight finds the startup problems that need no network: unusable files,
+// and settings that the stores reject.
 func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 	check := func(key string, err error) {
 		if err != nil {

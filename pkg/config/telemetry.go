@@ -6,8 +6,8 @@ import (
 	"likectl/pkg/tracing"
 )
 
-// check tells report every key that is wrong. The ratio is wrong without an endpoint,
-// too: a mistake must not wait for it.
+// check reports every invalid key. It checks the ratio even without an
+// endpoint, so that mistakes show early.
 func (t Telemetry) check(report func(ok bool, key, want string)) {
 	report(t.SampleRatio > 0 && t.SampleRatio <= 1, "telemetry.sample_ratio", "want above 0 and at most 1")
 	if t.OTLPEndpoint == "" {

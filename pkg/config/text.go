@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/viper"
 )
 
-// textProblems names what was set but would not be understood, or not as it was
-// meant: keys and variables that do not exist, and times without a unit.
+// textProblems reports unknown keys and variables, and durations without a
+// unit.
 func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 	var known []string
 	walk(reflect.ValueOf(Default()), "", func(key string, f reflect.Value) {
@@ -30,7 +30,7 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 	keys := append(v.AllKeys(), emptySections(file, "")...)
 	slices.Sort(keys)
 	for _, key := range keys {
-		// Above a known key stands a section, which the decoder checks.
+		// A prefix of a known key is a section, which the decoder checks.
 		if !slices.ContainsFunc(known, func(k string) bool {
 			return k == key || strings.HasPrefix(k, key+".") || (k == "items.types" || k == "counters") && strings.HasPrefix(key, k+".")
 		}) {
@@ -44,9 +44,9 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 // name may well be likectl or likectl-redis.
 var serviceLink = regexp.MustCompile(`^\w+_(SERVICE_HOST=|SERVICE_PORT(_\w+)?=|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?=|PORT=(tcp|udp|sctp)://)`)
 
-// strayVariables names variables with our prefix that set nothing: a typo there has
-// to be as loud as one in the file. Those of the tests start the programme with
-// the tests' own environment.
+// strayVariables reports unknown LIKECTL_ variables, so that typos are not
+// ignored. The test suite's variables are exempt, because child processes
+// inherit them.
 func strayVariables(env, keys []string) (bad []Problem) {
 	known := make([]string, len(keys))
 	for i, key := range keys {
@@ -65,8 +65,8 @@ func strayVariables(env, keys []string) (bad []Problem) {
 	return bad
 }
 
-// bare returns a number that stands where a time is wanted. 0 is left to the
-// check of limits.
+// bare reports whether a duration is a number without a unit. Zero is left to
+// the range checks.
 func bare(value any) (string, bool) {
 	text := fmt.Sprint(value)
 	n, err := strconv.ParseFloat(text, 64)

@@ -25,8 +25,8 @@ func formatOf(file string) string {
 	}
 }
 
-// fileTree decodes a file for viper and keeps what viper loses: its list of keys leaves out
-// those whose value is {}, and it puts all of them into lower case.
+// fileTree decodes a file for viper and keeps the original tree, because viper
+// drops keys with empty maps and lowercases all keys.
 type fileTree struct {
 	format string
 	root   map[string]any
@@ -60,8 +60,8 @@ func (t *fileTree) Decode(text []byte, into map[string]any) error {
 	return nil
 }
 
-// withCause adds to a parser's error the first thing in the text that editors and web pages
-// bring in unnoticed. Parsers do not name those.
+// withCause adds a hint to a parse error if the text has a character that
+// editors or web pages insert unnoticed.
 func withCause(err error, text []byte) error {
 	for i, line := range strings.Split(string(text), "\n") {
 		line, _, _ = strings.Cut(line, "#")
@@ -77,7 +77,7 @@ func withCause(err error, text []byte) error {
 	return err
 }
 
-// documents counts those in a YAML text, up to the last one that is not empty.
+// documents counts the documents in a YAML text, ignoring trailing empty ones.
 func documents(text []byte) (n int) {
 	for d, i := yaml.NewDecoder(bytes.NewReader(text)), 1; ; i++ {
 		var document any

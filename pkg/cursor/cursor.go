@@ -1,7 +1,7 @@
-// Package cursor encodes where a page of a listing ended. A cursor carries the
-// listing it belongs to, so that one of another item, user or counter is refused
-// instead of silently starting in the wrong place. It is not a secret and not
-// signed: all it can do is position its holder in a listing that he may read.
+// Package cursor encodes pagination cursors. A cursor identifies its listing,
+// so using it with another item, user or counter is an error. Cursors are not
+// signed, because they only select a position in a listing that the caller may
+// already read.
 package cursor
 
 import (

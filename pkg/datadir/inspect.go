@@ -10,20 +10,19 @@ import (
 	"syscall"
 )
 
-// Info is what can be seen of a data folder without changing anything in it.
+// Info is the result of a read-only inspection of a data folder.
 type Info struct {
 	Path string
-	// Exists is false for a folder that is still to be made; then only the space
-	// is known, that of the file system on which it would be.
+	// Exists is false if the folder has not been created. Then only the space on
+	// its file system is known.
 	Exists bool
 	Mode   fs.FileMode
 	// Writable: this user may make files in it, or make it.
 	Writable bool
-	// Secret is nil if the secret can be used, fs.ErrNotExist if it is still to
-	// be made, otherwise what is wrong with it.
+	// Secret is the error from loading the secret, such as fs.ErrNotExist, or
+	// nil.
 	Secret error
-	// Database is the path of the SQLite file, and what the system says of it,
-	// nil while there is none.
+	// Database is the path of the SQLite file. File is nil if it does not exist.
 	Database string
 	File     fs.FileInfo
 	// Free is the space in bytes that this user can still fill, of Size.
@@ -62,7 +61,7 @@ func Inspect(path string) (Info, error) {
 	return i, nil
 }
 
-// writable asks of a folder, or of the nearest one above it that exists.
+// writable reports whether path, or its nearest existing ancestor, is writable.
 func writable(path string) bool {
 	const writeAndSearch = 0o3 // W_OK|X_OK
 	for {

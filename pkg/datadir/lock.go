@@ -52,7 +52,7 @@ func acquire(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// forOwner adds to a lack of rights who has them.
+// forOwner adds advice about the folder's owner to a permission error.
 func forOwner(err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w; run likectl as the folder's owner, or name another folder with --data", err)

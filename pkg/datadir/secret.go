@@ -31,8 +31,8 @@ func Secret(path string) ([]byte, error) {
 	return loadOrCreate(path)
 }
 
-// LoadSecret is [Secret] for those who only use what a server has made: it
-// creates nothing. The error of a missing secret is [fs.ErrNotExist].
+// LoadSecret is like [Secret], but returns [fs.ErrNotExist] instead of creating
+// a missing secret.
 func LoadSecret(path string) ([]byte, error) {
 	secret, err := loadSecret(filepath.Join(path, secretName))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -71,10 +71,10 @@ func loadOrCreate(dir string) ([]byte, error) {
 	return loadSecret(path)
 }
 
-// loadSecret refuses a secret that others can read or that is not whole: tokens
-// signed with a known or an empty key can be made by anybody.
+// loadSecret rejects an exposed or truncated secret, since either would allow
+// forging tokens.
 func loadSecret(path string) ([]byte, error) {
-	// Opening a FIFO would wait for its writer; what it is, is checked below.
+	// O_NONBLOCK avoids blocking on a FIFO. The file type is checked below.
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, fmt.Errorf("load secret: %w", forOwner(err))

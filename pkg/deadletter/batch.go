@@ -7,15 +7,15 @@ import (
 	"likectl/pkg/store"
 )
 
-// batch is what one append takes to several partitions of a log.
+// batch collects records for one append to several partitions.
 type batch struct {
 	parts []store.Part
 	at    map[int]int // the part of each partition
 	bytes int
 }
 
-// A batch is appended before it has more than so many bytes: a broker takes 1 MB of one
-// partition by default, and all may be for one.
+// maxBatchBytes stays below a broker's default limit of 1 MB per partition,
+// since all records may go to one.
 const maxBatchBytes = 256 << 10
 
 // full says whether a record is for the next batch.
@@ -44,8 +44,8 @@ func (b *batch) add(partition int, r store.Record) {
 	b.bytes += size(&r)
 }
 
-// append appends the batch and begins the next one, whose memory is another's: records of
-// an append whose answer was lost may not be touched.
+// append sends the batch and allocates a new one. Records must not be reused
+// after an uncertain append.
 func (b *batch) append(ctx context.Context, log store.Log) error {
 	parts := b.parts
 	*b = batch{}

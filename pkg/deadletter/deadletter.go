@@ -1,24 +1,18 @@
-// Package deadletter keeps the records of a log that could not be applied: what is no event,
-// or is one of a version that a later likectl wrote. They lie in a log of their own, whole
-// and with the reason, until somebody looks, and are replayed once they can be read.
+// Package deadletter stores log records that could not be applied, because they
+// are malformed or come from a newer likectl. They stay in a separate log until
+// an operator replays them.
 //
-// # What is where
+// A dead letter has the original key and value. Its headers give the original
+// topic, partition, offset and time, and the reason. Its own timestamp is when
+// it was dead-lettered, so that an old record does not expire on arrival.
 //
-// A letter is a record with the key and value of the one that was set aside. Its headers say
-// where that was (topic, partition, offset), when that was appended (time) and why it was not
-// applied (reason). The record's own time is when it was set aside, since retention counts
-// from there: a record that waited for a week would otherwise expire as it comes.
+// The log is append-only, so replaying a letter appends a marker with the
+// letter's fingerprint. A crash before the offset commit can duplicate a
+// letter; duplicates are listed once. Both use the fingerprint, because a
+// truncated log reuses offsets.
 //
-// Nothing can be taken out of a log. A letter that was replayed gets a mark behind it, a
-// record with the letter's fingerprint in its header replayed. A letter that is there twice
-// (it is set aside before its offset is committed, so a crash between repeats it) is shown
-// once. Both look at the fingerprint and not at the place alone: a log that lost its end
-// gives offsets again.
-//
-// # What is not promised
-//
-// An add of a tally is counted by its event id, which is remembered for events.retention. If
-// it had been counted, was set aside later, and is replayed after that, it counts again.
+// A tally event that was already counted will count again if it is replayed
+// after its id has expired.
 package deadletter
 
 import (
@@ -48,7 +42,7 @@ type Letter struct {
 	Reason string
 	// Time is when it was appended, by its appender's clock, to the millisecond.
 	Time time.Time
-	// Key and Value are as they were, but for what is longer than any event: see Cut.
+	// Key and Value are the originals, truncated if oversized; see Cut.
 	Key, Value []byte
 
 	// Cut is how many bytes of key and value are not here. The record is whole where it was,
@@ -90,19 +84,18 @@ const (
 	hReplayed  = "replayed" // of marks only
 )
 
-// What is kept of a record. An event has some 300 bytes, so what is longer is none, nor will
-// be one for any later version; whole, the largest record that a log takes would be too
-// large for the other log with its headers added, and hold its partition up for ever.
+// Size limits for a dead letter. A valid event has about 300 bytes. Without
+// truncation, a record of the maximum size plus headers would be rejected by
+// the dead-letter topic, and block its partition forever.
 const (
 	maxKey    = 1 << 10
 	maxValue  = 64 << 10
 	maxReason = 1 << 10
 )
 
-// Append sets letters aside, each in the partition of the dead letters that its partition has.
-//
-// After an error some may be there, as after one that says so (ErrUncertain). All can be
-// appended again: what is there twice is shown once.
+// Append writes each letter to the dead-letter partition that corresponds to
+// its source partition. After any error some may have been written. Retrying is
+// safe, because duplicates are listed once.
 func Append(ctx context.Context, log store.Log, letters []Letter) error {
 	var b batch
 	for i := range letters {

@@ -66,11 +66,11 @@ func ParseCursor(s string) (c Cursor, err error) {
 	return Cursor{n[0], Place{int(n[1]), n[2]}}, nil
 }
 
-// List returns the first letters after a place, oldest first, limit of them at most, and
-// whether there are more. Each is there once; those that were replayed are not.
+// List returns up to limit distinct, unreplayed letters after the cursor,
+// oldest first, and whether there are more.
 //
-// It reads the whole log, and holds limit letters, those of a partition up to 16 MB while
-// it reads that, and some 50 bytes for each other one.
+// It reads the whole log. Besides the result, it buffers up to 16 MB of the
+// current partition and about 50 bytes per letter.
 func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int) (letters []Letter, more bool, err error) {
 	if limit < 1 {
 		return nil, false, likes.Errorf(likes.ErrInvalid, "a list of %d dead letters, want at least 1", limit)
@@ -111,11 +111,11 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 // are known: some 30,000 letters of events.
 const maxHeld = 16 << 20
 
-// waiting calls fn for every letter that was not replayed, each once, in the order of each
-// partition, up to where the log ends at the call. The letter is fn's until it returns.
+// waiting calls fn once for each unreplayed letter, in partition order, up to
+// the log's current end. fn must not keep the letter.
 //
-// Marks lie behind what they mark, in its partition, so letters are held until it ends. Of
-// a partition with more than that, the rest is read again.
+// Replay markers follow their letters, so letters are buffered until the
+// partition's end. Letters beyond maxHeld are read in a second pass.
 func waiting(ctx context.Context, log store.Log, fn func(*Letter, fingerprint) error) error {
 	bounds, err := log.Bounds(ctx)
 	if err != nil {
@@ -177,8 +177,8 @@ func isLetter(r *store.Record) bool {
 	return !mark
 }
 
-// walk calls fn for the records of a partition from the first to before the end. What
-// expires meanwhile is passed over.
+// walk calls fn for each record within the bounds, skipping any that expire
+// meanwhile.
 func walk(ctx context.Context, log store.Log, partition int, b store.LogBounds, fn func(*store.Record) error) error {
 	for next := b.First; next < b.End; {
 		err := walkFrom(ctx, log, partition, &next, b.End, fn)

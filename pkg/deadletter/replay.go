@@ -19,9 +19,8 @@ type Options struct {
 	Filter
 	// DryRun appends nothing.
 	DryRun bool
-	// Each is called for every letter that is chosen: without an error it is in the log
-	// again, or would be; an error is why it still cannot be. The letter is Each's until it
-	// returns. nil is none.
+	// Each, if not nil, is called for every selected letter, with the reason if
+	// it still cannot be replayed. It must not keep the letter.
 	Each func(l *Letter, err error)
 	// Stripes are those of the log, as in [shard.Layout].
 	Stripes int
@@ -33,12 +32,12 @@ type Report struct {
 	Replayed, Refused int64
 }
 
-// Replay appends letters that can be read now to the log they are for, and marks them as
-// replayed. Their operations have the clocks that they had, so a letter that is replayed twice
-// changes nothing more. What the database had refused and refuses again is set aside again.
+// Replay appends the letters that are now readable to the main log, and marks
+// them as replayed. They keep their clocks, so replaying twice is harmless. A
+// record that the database rejects again is dead-lettered again.
 //
-// After an error some are replayed: the report says how many are marked. Those whose append
-// or mark is uncertain are replayed by the next replay, again perhaps.
+// After an error, the report counts the letters marked so far. The next call
+// retries the rest.
 func Replay(ctx context.Context, dead, log store.Log, o Options) (Report, error) {
 	r := replay{dead: dead, log: log, o: o, refused: map[int]error{}}
 	err := waiting(ctx, dead, func(l *Letter, f fingerprint) error {
@@ -65,11 +64,11 @@ func Replay(ctx context.Context, dead, log store.Log, o Options) (Report, error)
 	return r.done, nil
 }
 
-// Readable returns the item of a letter that can be replayed, or why it cannot be.
+// Readable returns a replayable letter's item, or the reason why it cannot be
+// replayed.
 //
-// The event alone says which item it is about. A key that says nothing, and a partition that
-// was not the item's, are made right; a key that names another item is not, since nobody
-// knows which of the two is meant.
+// The item comes from the event. An unreadable key or a wrong partition is
+// corrected. A key that names a different item is ambiguous, and is an error.
 func Readable(l *Letter) (likes.Item, error) {
 	if l.Cut > 0 {
 		return likes.Item{}, likes.Errorf(likes.ErrInvalid, "it is longer than any event, and its last %d bytes are not here", l.Cut)
@@ -91,7 +90,8 @@ type replay struct {
 	done      Report
 	held      []heldLetter
 	bytes     int
-	// refused is why a partition takes nothing: what is for it waits for the next replay.
+	// refused holds the errors of failed partitions. Their letters wait for the
+	// next replay.
 	refused map[int]error
 }
 
@@ -135,8 +135,9 @@ func (r *replay) take(ctx context.Context, l *Letter, f fingerprint, item likes.
 	return nil
 }
 
-// flush appends what is held, and marks what surely is in the log then. An error is that of
-// the marks; partitions that take nothing do not keep the others waiting.
+// flush appends the buffered letters and marks the ones that succeeded. A
+// failed partition does not block the others. Only a failure to write markers
+// is returned.
 func (r *replay) flush(ctx context.Context) error {
 	var events, marks batch
 	for i := range r.held {

@@ -28,14 +28,14 @@ const Version = 1
 // ErrVersion is the error of an event of a version that is not known here.
 var ErrVersion = errors.New("an event of a version that this likectl does not know")
 
-// ErrPoison is the error of what is no event and never will be.
+// ErrPoison marks a malformed record that no version can read.
 var ErrPoison = errors.New("no event")
 
 // Event is an operation in the log.
 type Event struct {
 	likes.Mutation
-	// ID names the event: a tally's event is counted by it, of an edge's operations it
-	// only tells one from another.
+	// ID identifies the event. Tallies are deduplicated by it; for edges it is
+	// only informational.
 	ID likes.EventID
 	// TypeName is the item type's name, if it is known.
 	TypeName string
@@ -150,9 +150,10 @@ func ParseKey(key []byte) (likes.Item, error) {
 	return likes.Item{}, poison("the key %.40q is not TYPE:ID", key)
 }
 
-// ParseRecord reads the event of a record of a log of so many partitions: what it asks for,
-// or why that can never be done, as ErrVersion, ErrPoison or likes.ErrInvalid. item is
-// what the record's key says, and partition is where it lies.
+// ParseRecord decodes a log record into a mutation. item comes from the
+// record's key, partition is where it was read, and partitions is the log's
+// partition count. Errors are permanent: ErrVersion, ErrPoison or
+// likes.ErrInvalid.
 func ParseRecord(item likes.Item, value []byte, partition, partitions int) (likes.Mutation, error) {
 	return ParseIn(shard.Layout{Partitions: partitions}, item, value, partition)
 }
@@ -185,7 +186,8 @@ func parseType(digits []byte) (likes.ItemType, error) {
 	return likes.ItemType(n), nil
 }
 
-// check completes an event that was read, and returns ErrPoison for what cannot be applied.
+// check fills in a parsed event's derived fields. It returns ErrPoison if the
+// event is invalid.
 func (e *Event) check(at time.Time) error {
 	if e.Op == likes.Add {
 		e.Event = e.ID

@@ -10,12 +10,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// AppendTo appends replays to a log, each to its partition, for those who write beside the
-// service. After an error some of them may be there; repeating the call is safe.
+// AppendTo appends replays to their partitions, for commands that bypass the
+// service. After an error some may have been appended; repeating the call is
+// safe.
 func AppendTo(ctx context.Context, log store.Log, l shard.Layout, ms []likes.Mutation, headers map[string]string) error {
 	now := time.Now()
-	// Aggregators take a record's time for an instant that has surely passed, and this process
-	// does not know how far its clock is ahead.
+	// Aggregators assume that a record's time is in the past. Backdate it,
+	// because this process's clock may be ahead.
 	passed := now.Add(-time.Minute)
 	for ms := range slices.Chunk(ms, likes.MaxApply) { // far below a broker's limit for a batch
 		byPartition := map[int][]store.Record{}

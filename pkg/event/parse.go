@@ -14,7 +14,7 @@ func poison(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrPoison}, args...)...)
 }
 
-// The members that are known, as bits of those that have come.
+// Bits that track which JSON members have been seen.
 const (
 	hasV = 1 << iota
 	hasID
@@ -29,11 +29,11 @@ const (
 	hasName
 )
 
-// Parse reads an event. Members may come in any order, and unknown ones are passed over;
-// no known one may come twice. Ids and the clock may be integers, too, if they are written
-// exactly. item_type is kept if it can be the name of one, and does not matter otherwise.
+// Parse decodes an event. Members may be in any order. Unknown members are
+// ignored, and known ones must be unique. Ids and the clock may be strings or
+// exact integers. An invalid item_type is ignored.
 //
-// The error is ErrVersion or ErrPoison, and says what is wrong.
+// The error is ErrVersion or ErrPoison.
 func Parse(value []byte) (Event, error) {
 	e, err := parse(value)
 	if err != nil && !errors.Is(err, ErrVersion) {
@@ -85,7 +85,7 @@ func parse(value []byte) (Event, error) {
 	return e, nil
 }
 
-// versionIn returns what v says, wherever it is, or nothing.
+// versionIn returns the value of the member v, at any position, or nil.
 func versionIn(value []byte) []byte {
 	s := scanner{b: value}
 	if !s.take('{') {
@@ -223,7 +223,7 @@ func (e *Event) textMember(name, text []byte, at *time.Time) (bit int, err error
 
 const nilUUID = "00000000-0000-0000-0000-000000000000"
 
-// counterOf and nameOf do not allocate for what is common.
+// counterOf and nameOf avoid allocating for common values.
 func counterOf(text []byte) (likes.Counter, error) {
 	if string(text) == "likes" {
 		return likes.Likes, nil
@@ -234,8 +234,8 @@ func counterOf(text []byte) (likes.Counter, error) {
 	return likes.ParseCounter(string(text))
 }
 
-// nameOf returns the name of an item type, or nothing for what cannot be one: what is
-// written again needs no escapes.
+// nameOf returns the item type's name, or "" if it is invalid, so that
+// re-encoding never needs escapes.
 func nameOf(text []byte) string {
 	for _, known := range [...]string{"post", "reel", "comment"} {
 		if string(text) == known {
@@ -254,8 +254,8 @@ func nameOf(text []byte) string {
 	return string(text)
 }
 
-// parseTime reads RFC 3339; what Append writes it reads without the time package, which
-// takes half a microsecond for it.
+// parseTime parses RFC 3339. It has a fast path for the format of Append,
+// because time.Parse takes half a microsecond.
 func parseTime(text []byte) (time.Time, error) {
 	if len(text) == len("2006-01-02T15:04:05.000000Z") && text[len(text)-1] == 'Z' && text[19] == '.' {
 		n := [...]int{digits(text[0:4]), digits(text[5:7]), digits(text[8:10]), digits(text[11:13]), digits(text[14:16]), digits(text[17:19]), digits(text[20:26])}
@@ -268,7 +268,7 @@ func parseTime(text []byte) (time.Time, error) {
 	return t.UTC().Truncate(time.Microsecond), err
 }
 
-// digits returns a number of decimal digits, -1 if it is none.
+// digits parses a decimal number, or returns -1.
 func digits(b []byte) (n int) {
 	for _, c := range b {
 		if c < '0' || c > '9' {
@@ -346,7 +346,8 @@ func (s *scanner) escaped(from int) ([]byte, bool) {
 	return nil, false
 }
 
-// number reads an integer as it stands. 1.0 and 1e3 are none.
+// number returns the digits of an integer. It rejects forms such as 1.0 and
+// 1e3.
 func (s *scanner) number() ([]byte, bool) {
 	s.space()
 	i := s.i

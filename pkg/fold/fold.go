@@ -1,10 +1,9 @@
-// Package fold reduces a batch of mutations to one write per edge and spreads
-// the store's answers over the mutations again.
+// Package fold reduces a batch of mutations to one write per edge, and maps the
+// store's results back to the mutations.
 //
-// Folding is not an optimisation alone: one statement may not name a row twice.
-// What it promises is that nobody can tell a folded batch from the same
-// mutations performed one after another in the batch's order: outcomes, counts
-// and the final registers are the same.
+// Folding is required, because one SQL statement cannot modify a row twice. It
+// is invisible to callers: outcomes, counts and final registers are the same as
+// if the mutations had run one by one, in order.
 package fold
 
 import (
@@ -49,8 +48,8 @@ func (f *Folder) Issue(ms []likes.Mutation, clock func() likes.Clock) []store.Wr
 	return f.writes
 }
 
-// Replay folds replayed mutations: of those on one edge the newest remains, of
-// equally new ones the unlike (see [likes.Register.Replay]).
+// Replay folds replays, keeping the newest per edge. On equal clocks the unlike
+// wins; see [likes.Register.Replay].
 func (f *Folder) Replay(ms []likes.Mutation) []store.Write {
 	f.group(ms)
 	for i := range ms {
@@ -75,7 +74,7 @@ func newer(m *likes.Mutation, w *store.Write) bool {
 	return m.Fixed > w.Clock || m.Fixed == w.Clock && w.Liked && m.Op == likes.Clear
 }
 
-// Written returns the slice for the store's answers to the last fold's writes.
+// Written returns a buffer for the store's results of the last fold.
 func (f *Folder) Written() []store.Written {
 	f.written = slices.Grow(f.written[:0], len(f.writes))[:len(f.writes)]
 	clear(f.written)
@@ -114,14 +113,13 @@ func (f *Folder) group(ms []likes.Mutation) {
 
 func sameCounter(a, b likes.Edge) bool { return a.Counter == b.Counter && a.Item == b.Item }
 
-// Issued answers issued mutations from the store's answers to their writes.
+// Issued derives the results of issued mutations from the store's results.
 //
-// The store knows each counter after the whole batch. Going back by the batch's
-// own changes gives the count before it; going forward again in the batch's
-// order gives every mutation the count just after itself, as if it had been
-// alone. The version is that of the stored count that first includes it. A
-// mutation of an erased user gets ErrErased and counts for nothing; one that was
-// only accepted has no count.
+// The store returns each count after the whole batch. Issued subtracts the
+// batch's changes and reapplies them in order, so each mutation gets the count
+// just after itself. Its version is that of the first stored count to include
+// it. An erased user's mutation gets ErrErased and is not counted. An Accepted
+// one has no count.
 func (f *Folder) Issued(ms []likes.Mutation, written []store.Written, asOf time.Time, out []likes.Result) {
 	f.state = slices.Grow(f.state[:0], len(f.writes))[:len(f.writes)]
 	for w := range f.writes {
@@ -171,13 +169,13 @@ func (f *Folder) Issued(ms []likes.Mutation, written []store.Written, asOf time.
 // stored says whether a write is in the store's row now.
 func stored(w *store.Written) bool { return !w.Erased && !w.Accepted && w.Err == nil }
 
-// accepted answers a mutation that is durable and will be applied: what it changes
-// and what the count will be is not known.
+// accepted returns the result of a mutation that is durable but not yet
+// applied, so its effect is unknown.
 func accepted(edge likes.Edge, clock likes.Clock) likes.Result {
 	return likes.Result{Outcome: likes.Accepted, Version: likes.Version{Edge: edge, Clock: clock}}
 }
 
-// step is what a change from was to liked adds to the count.
+// step returns the change in count when an edge goes from was to liked.
 func step(liked, was bool) int64 {
 	switch {
 	case liked == was:
@@ -189,8 +187,8 @@ func step(liked, was bool) int64 {
 	}
 }
 
-// Replayed answers replayed mutations. Only the one that remained of its edge can
-// have been applied; the others are superseded by it, and all of an erased user.
+// Replayed derives the results of replays. Only the newest per edge can have
+// been applied. The others, and all replays of an erased user, are Superseded.
 func (f *Folder) Replayed(ms []likes.Mutation, written []store.Written, out []likes.Result) {
 	for i := range ms {
 		w := f.edgeOf[i]

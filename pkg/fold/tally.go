@@ -8,9 +8,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Tally is a Folder for Adds: it reduces a batch to one add per event and
-// spreads the store's answers again. Nobody can tell a folded batch from the
-// same Adds performed one after another. It is not safe for concurrent use.
+// Tally is like Folder, but for Adds: it reduces a batch to one add per event.
+// It is not safe for concurrent use.
 type Tally struct {
 	order  []int32 // positions of the mutations, by tally, item and event, then position
 	addOf  []int32 // for each mutation, its index in adds
@@ -58,17 +57,16 @@ func addOf(m *likes.Mutation, at time.Time) store.Add {
 	return store.Add{Key: store.KeyOf(m.Edge), Event: m.Event, At: at}
 }
 
-// Added returns the slice for the store's answers to the last fold's adds.
+// Added returns a buffer for the store's results of the last fold.
 func (f *Tally) Added() []store.Added {
 	f.added = slices.Grow(f.added[:0], len(f.adds))[:len(f.adds)]
 	clear(f.added)
 	return f.added
 }
 
-// Results answers the mutations from the store's answers to their adds. The
-// first mutation of an event that is new was counted, the others repeat it.
-// Counts go back to before the batch and forward again, as those of
-// [Folder.Issued] do.
+// Results derives each mutation's result from the store's results. The first
+// mutation of a new event is counted, and the others are duplicates. Counts are
+// computed as in [Folder.Issued].
 func (f *Tally) Results(ms []likes.Mutation, added []store.Added, asOf time.Time, out []likes.Result) {
 	f.taken = slices.Grow(f.taken[:0], len(f.adds))[:len(f.adds)]
 	clear(f.taken)

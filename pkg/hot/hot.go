@@ -1,29 +1,18 @@
-// Package hot finds the counters that are written most often: which they are, and
-// how many writes a second they take.
+// Package hot finds the most written counters and their write rates, in fixed
+// memory.
 //
-// # Problem
+// It uses Space-Saving (Metwally, Agrawal, El Abbadi: Efficient Computation of
+// Frequent and Top-k Elements in Data Streams, 2005), with one sketch per time
+// slice. A sketch of m entries over N writes contains every key with more than
+// N/m writes. It overestimates by at most N/m, and records each key's maximum
+// error. A window sums the counts and errors of its slices.
 //
-// An item that goes viral shows in no average, and a count per item would need
-// memory without bound. It has to be found among millions of others, by
-// something that every write can afford.
+// Count-Min would need a separate key list and has only a probabilistic bound.
+// Sampling would miss a spike that has just begun.
 //
-// # Algorithm
-//
-// Space-Saving (Metwally, Agrawal, El Abbadi: Efficient Computation of Frequent
-// and Top-k Elements in Data Streams, 2005) in slices of time. A sketch of m
-// counters over N writes holds every key with more than N/m of them, and
-// overestimates none by more than N/m; what it overestimates at most is known for
-// each key. A window is the sum of its slices, with the sums of their bounds.
-// Chosen over Count-Min, which needs the keys to be kept beside it and bounds the
-// error by probability only, and over sampling, which misses what has just begun.
-// It is 60 lines here: a heap, a map, no dependency.
-//
-// # Cost
-//
-// Trackers are fed by batch: a lane, which is already one writer, has sketches of
-// its own under a lock that nobody else holds but readers, for microseconds. A
-// write costs about 50 ns of it, 100 where no two are of one item; those of one
-// item in a batch cost as much as one. The memory is fixed: about 2 MB.
+// Each write lane updates its own sketches once per batch, and contends only
+// with readers. A write costs about 50 ns, or 100 ns if all items differ.
+// Writes to one item in a batch cost the same as one. Memory is about 2 MB.
 package hot
 
 import (
@@ -39,8 +28,8 @@ import (
 const (
 	// Minute is the longest window.
 	Minute = time.Minute
-	// Sudden is a window that shows what has just become hot; also the time that
-	// an item must be hot before it is treated as such.
+	// Sudden is the window for detecting spikes. An item must stay hot for this
+	// long to be treated as hot.
 	Sudden = 10 * time.Second
 
 	// slice is the step in which windows move.
@@ -50,7 +39,7 @@ const (
 	// capacity is how many keys all lanes together hold in a slice: the error is
 	// a thousandth of all writes, 10 a second at 10,000.
 	capacity = 1024
-	// leastCapacity is that of a lane, however many lanes there are.
+	// leastCapacity is the minimum size of a lane's sketch.
 	leastCapacity = 64
 )
 
@@ -158,9 +147,9 @@ func (t *Tracker) Top(n int, window time.Duration) []Rate {
 	return slices.Clip(all[:min(n, len(all))])
 }
 
-// Above returns how many counters surely have more writes a second than a
-// threshold, in a window. None is missed whose rate is above the threshold by
-// more than the error, a thousandth of all writes.
+// Above returns how many counters certainly exceed threshold writes per second
+// in the window. It can only miss counters within the error of the threshold,
+// which is a thousandth of all writes.
 func (t *Tracker) Above(threshold float64, window time.Duration) (n int) {
 	for _, r := range t.Top(capacity, window) {
 		if r.AtLeast() <= threshold {
@@ -171,7 +160,7 @@ func (t *Tracker) Above(threshold float64, window time.Duration) (n int) {
 	return n
 }
 
-// bounds are between what a key's writes are.
+// bounds are the lower and upper bounds on a key's writes.
 type bounds struct{ least, most int64 }
 
 // bounds returns the keys of the slices first to last. A slice that has no

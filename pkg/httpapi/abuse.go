@@ -30,8 +30,8 @@ func (c *call) device(op likes.Op) (abuse.Device, error) {
 	}
 }
 
-// attempt returns what the guard is asked about. A service's address is its own
-// and says nothing about the user that it acts for.
+// attempt describes a write for the abuse rules. It omits a service's address,
+// which is not the address of the user.
 func (c *call) attempt(w *write, d abuse.Device) abuse.Attempt {
 	a := abuse.Attempt{Edge: likes.Edge{Counter: w.Edge.Counter, Item: w.Edge.Item, User: w.viewer}, Device: d}
 	if c.caller.Scope < auth.Service {

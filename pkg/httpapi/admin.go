@@ -9,8 +9,8 @@ import (
 	"net/http"
 )
 
-// AdminServer is the admin listener's HTTP server: net/http's, whose handlers may
-// take long bodies and give long answers bit by bit (imports, exports, profiles).
+// AdminServer serves the admin listener. It uses net/http, because imports,
+// exports and profiles stream their bodies.
 type AdminServer struct {
 	http     *http.Server
 	maxConns int
@@ -34,7 +34,7 @@ func NewAdminServer(h http.Handler, cfg ServerConfig, log *slog.Logger) (*AdminS
 	}}, nil
 }
 
-// Serve answers connections of the listener until Shutdown, and closes it.
+// Serve accepts connections until Shutdown, then closes the listener.
 func (s *AdminServer) Serve(l net.Listener) error {
 	err := s.http.Serve(newListener(l, s.maxConns))
 	if errors.Is(err, http.ErrServerClosed) {
@@ -43,8 +43,8 @@ func (s *AdminServer) Serve(l net.Listener) error {
 	return fmt.Errorf("serve %s: %w", l.Addr(), err)
 }
 
-// Shutdown stops listening and waits for the requests in flight. Those that are
-// still there when the context ends lose their connection, and the error says so.
+// Shutdown stops listening and waits for requests in flight. If the context
+// ends first, it closes their connections and returns an error.
 func (s *AdminServer) Shutdown(ctx context.Context) error {
 	if err := s.http.Shutdown(ctx); err != nil {
 		return errors.Join(fmt.Errorf("stop serving: requests still in flight were cut off: %w", err), s.http.Close())

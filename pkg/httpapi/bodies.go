@@ -5,8 +5,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// entry is an object with an item in it: the body of a like, one of the items
-// of counts, one of the operations of a batch. What was not given is 0.
+// entry is a JSON object that refers to an item: the body of a like, an item of
+// a counts request, or an operation of a batch. Missing fields are zero.
 type entry struct {
 	user    likes.UserID
 	item    likes.Item

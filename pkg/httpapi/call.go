@@ -22,9 +22,9 @@ import (
 	"likectl/pkg/limit"
 )
 
-// call is one request on its way through the API. Calls are pooled for the sake
-// of their two buffers; whatever is handed to the service is allocated anew,
-// since a batcher may hold it for longer than the call lasts.
+// call holds the state of one request. Calls are pooled to reuse their buffers.
+// Data passed to the service must be freshly allocated, because a batcher may
+// keep it after the call ends.
 type call struct {
 	api    *API
 	w      http.ResponseWriter
@@ -70,11 +70,11 @@ var (
 	likeModes   = [...][]string{ladder.ReadOnly: {"2"}, ladder.Degraded: {"3"}, ladder.CacheOnly: {"4"}, ladder.Static: {"5"}}
 	noStore     = []string{"no-store"}
 	private     = []string{"private, no-store"}
-	// Shared caches may answer for a second, for one more while they fetch, and
-	// for a minute while the service is away.
+	// Shared caches may serve a response for one second, one more while
+	// revalidating, and a minute during an outage.
 	shared = []string{"public, s-maxage=1, stale-while-revalidate=1, stale-if-error=60"}
-	// A cache must not answer a client that asks for a version it has not seen, nor
-	// one who may see more or less than anybody.
+	// A cached response must not be served to a client that requires a newer
+	// version or has different permissions.
 	varyCount = []string{"Authorization, Like-Min-Version"}
 )
 
@@ -98,7 +98,7 @@ func (c *call) release() {
 	c.api.calls.Put(c)
 }
 
-// authorise finds out who calls, where the route asks for it.
+// authorise identifies the caller and checks the route's required scope.
 func (c *call) authorise(a access) error {
 	if a == public {
 		return nil
@@ -220,7 +220,7 @@ func (c *call) after() (likes.Clock, error) {
 	return clock, err
 }
 
-// answer writes what is in c.out, or the problem.
+// answer sends c.out, or a problem document if err is not nil.
 func (c *call) answer(ctx context.Context, err error) {
 	h := c.w.Header()
 	mediaType := c.media
@@ -274,8 +274,8 @@ func (c *call) recovered(ctx context.Context, p any) {
 	c.answer(ctx, fmt.Errorf("%w: %v\n%s", errPanic, p, stack()))
 }
 
-// stack returns where the caller stands, function by function. debug.Stack would
-// add their arguments, and with them ids.
+// stack returns the call stack without the arguments that debug.Stack prints,
+// since they may contain ids.
 func stack() string {
 	const deepest = 64
 	var pcs [deepest]uintptr
@@ -290,8 +290,9 @@ func stack() string {
 	}
 }
 
-// log tells the operator what the client is not told: of defects every one, of
-// each other kind one a second and how many there were besides.
+// log records error details that are hidden from the client. It logs every
+// internal error. For other kinds it logs one per second, with the number
+// skipped.
 func (c *call) log(ctx context.Context, what string, status int, row *row, err error) {
 	level := slog.LevelWarn
 	switch {

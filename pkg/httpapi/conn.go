@@ -60,7 +60,7 @@ func (l *listener) Close() (err error) {
 	return err
 }
 
-// closeAll closes what is open.
+// closeAll closes all open connections.
 func (l *listener) closeAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -77,11 +77,11 @@ type conn struct {
 	remote string // its address, which never changes
 
 	heard bool // a byte has come
-	// bodyTime, if more than 0, is the time for what is read from now on.
+	// bodyTime, if positive, is the timeout for the reads that follow.
 	bodyTime time.Duration
 
-	// unread says that the client may still be sending what nobody will read. Any
-	// goroutine may look.
+	// unread means that the client may still be sending a body that will not be
+	// read.
 	unread atomic.Bool
 	once   sync.Once
 }
@@ -103,14 +103,14 @@ const (
 	// lingerTime is how long a client that still sends has to read its answer
 	// (net/http's rstAvoidanceDelay).
 	lingerTime = 500 * time.Millisecond
-	// lingerBytes is how much of what it sends is taken meanwhile.
+	// lingerBytes limits the input that is discarded during lingerTime.
 	lingerBytes = 256 << 10
 )
 
-// Close closes the connection and counts it out. A client that is still sending is
-// listened to for a moment after the end of the answer: if the rest of its body met
-// a closed connection, its kernel would discard the answer (413, 408). When the
-// listener stops nobody waits for such clients.
+// Close closes the connection and frees its slot. If the client is still
+// sending, Close first drains input briefly. Otherwise the TCP reset would make
+// the client's kernel discard the response (413, 408). It does not linger
+// during shutdown.
 func (c *conn) Close() error {
 	c.once.Do(func() {
 		if c.unread.Load() && !c.from.closing.Load() && c.CloseWrite() == nil && c.SetReadDeadline(time.Now().Add(lingerTime)) == nil {
@@ -123,7 +123,7 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite ends what is sent.
+// CloseWrite shuts down the sending side.
 func (c *conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()

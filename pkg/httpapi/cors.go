@@ -11,10 +11,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// CORS says which web pages of other origins may call the API from a browser
-// (https://fetch.spec.whatwg.org/#http-cors-protocol). The zero value allows none
-// and adds no header. Cookies and other credentials of the browser are never asked
-// for: a page sends its token itself.
+// CORS lists the origins whose pages may call the API
+// (https://fetch.spec.whatwg.org/#http-cors-protocol). The zero value allows
+// none and adds no header. Browser credentials such as cookies are never
+// allowed; a page sends its token explicitly.
 type CORS struct {
 	// Origins are exact origins, such as https://app.example.com, patterns for all
 	// subdomains, such as https://*.example.com, or "*" alone for every page.
@@ -44,9 +44,9 @@ func (c CORS) Check() error {
 // maxPreflight is the longest that any browser remembers a preflight (Firefox).
 const maxPreflight = 24 * time.Hour
 
-// isOrigin says whether a browser can send the text as Origin: scheme and host in
-// lower case, no default port, nothing else. "null" is what any sandboxed page
-// sends, so it is none.
+// isOrigin reports whether text is an origin as browsers send it: lower-case
+// scheme and host, no default port, no path. It rejects "null", which any
+// sandboxed page sends.
 func isOrigin(text string) bool {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme == "" || u.Host == "" || text != u.Scheme+"://"+u.Host {
@@ -65,10 +65,9 @@ func isPattern(text string) bool {
 	return ok && owned && strings.Contains(head, "://") && !strings.Contains(head, ".") && isOrigin(head+"x."+domain)
 }
 
-// corsHandler puts CORS in front of a handler. A preflight is answered here: it
-// carries no token, takes from no limit and reaches no service. The methods are
-// those of the routes. Any request header is allowed: tracing and monitoring libraries
-// add their own to every request of a page, and the API ignores what it does not know.
+// corsHandler adds CORS to a handler. It answers preflights itself, without
+// authentication or rate limits. It allows any request header, because tracing
+// libraries add their own and the API ignores unknown ones.
 func corsHandler(c CORS, methods []string, next http.Handler) http.Handler {
 	if len(c.Origins) == 0 {
 		return next

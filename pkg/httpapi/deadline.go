@@ -22,7 +22,7 @@ type slot struct {
 	ctx     context.Context //nolint:containedctx // the same
 }
 
-// deadlinesKey is what a context that its requests may share has its deadlines under.
+// deadlinesKey is the context key for deadlines that requests share.
 type deadlinesKey struct{}
 
 // sharing returns a context whose requests share deadlines. One made of it, as of a
@@ -37,8 +37,8 @@ func sharing(ctx context.Context) context.Context {
 // longer.
 const slots = 64
 
-// timed returns a context that ends after a timeout, and what to call when it is no
-// longer needed.
+// timed is like [context.WithTimeout], but uses a shared deadline if ctx
+// provides them.
 func timed(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	if d, ok := ctx.Value(deadlinesKey{}).(*deadlines); ok && d.base == ctx {
 		return d.of(ctx, timeout), func() {}

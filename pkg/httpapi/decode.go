@@ -9,14 +9,14 @@ import (
 	"likectl/pkg/likes"
 )
 
-// decoder reads a request body: one JSON object of a known shape. It reads only
-// what a shape has, so it needs no recursion and no depth limit, and it accepts a
-// strict part of JSON (RFC 8259):
+// decoder parses a request body, which is one JSON object of a known shape. It
+// therefore needs no recursion or depth limit. It accepts a strict subset of
+// JSON (RFC 8259):
 //
-//   - every member at most once, none that is unknown, nothing behind the object;
-//   - strings without escapes: all but text ids are plain ASCII;
-//   - ids as strings or as bare digits. A number with a sign, fraction, exponent
-//     or leading zero is refused and never rounded.
+//   - No duplicate members, unknown members or trailing data.
+//   - Strings are plain ASCII without escapes, except for text ids.
+//   - Ids are strings or bare digits. A sign, fraction, exponent or leading
+//     zero is rejected, never rounded.
 //
 // Errors are ErrInvalid and name the entry and field: "items[3].item_id: …".
 type decoder struct {
@@ -47,7 +47,8 @@ func (d *decoder) fail(format string, args ...any) error {
 	return likes.Errorf(likes.ErrInvalid, "%s: %w", where, fmt.Errorf(format, args...))
 }
 
-// wrong returns an error that says what stands where something else should.
+// wrong returns an error that quotes the unexpected input and names the
+// expected one.
 func (d *decoder) wrong(want string) error {
 	if d.i >= len(d.b) {
 		return d.fail("the JSON ends where %s should be", want)
@@ -243,7 +244,7 @@ func (d *decoder) each(limit int, read func() error) error {
 	}
 }
 
-// clip bounds what an error quotes of the input.
+// clip truncates input that is quoted in an error.
 func clip(b []byte) string {
 	const longest = 40
 	if len(b) > longest {

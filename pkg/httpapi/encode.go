@@ -38,7 +38,7 @@ func appendBool(b []byte, name string, v bool) []byte {
 	return strconv.AppendBool(b, v)
 }
 
-// words are what an operation on a set counter is called in answers.
+// words are the status strings for the operations on a set counter.
 type words struct{ did, had, undid, hadNot, now string }
 
 func wordsOf(c likes.Counter) words {
@@ -63,8 +63,8 @@ func (w words) status(op likes.Op, o likes.Outcome) string {
 	}
 }
 
-// appendResult appends the answer to a mutation that has no error, to somebody who
-// may or may not know the count.
+// appendResult appends the response to a successful mutation. It includes the
+// count only if shown is true.
 func (a *API) appendResult(b []byte, m likes.Mutation, r likes.Result, shown bool) []byte {
 	w := wordsOf(m.Edge.Counter)
 	b = append(append(append(b, `{"status":"`...), w.status(m.Op, r.Outcome)...), '"')

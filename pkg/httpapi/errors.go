@@ -25,10 +25,10 @@ var (
 	errPanic    = errors.New("handler panicked")
 )
 
-// errRequest is what cannot be read as a request.
+// errRequest is the error for malformed HTTP.
 var errRequest = likes.Errorf(likes.ErrInvalid, "this is not an HTTP/1.1 request: its request line, a header or its body framing is malformed")
 
-// problemError is one of these kinds with what only this request knows.
+// problemError adds request-specific details to an error kind.
 type problemError struct {
 	kind   error
 	detail string
@@ -46,17 +46,17 @@ type row struct {
 	// code is the stable name that programs test for.
 	code  string
 	title string
-	// detail is safe for everybody. Where own is set, the error's own message
-	// is shown instead: it speaks of the client's input only.
+	// detail is safe to show to any client. If own is set, the error's message is
+	// shown instead, because it only describes the client's input.
 	detail string
 	own    bool
 	// retry is when to try again, in seconds; 0: not as it is.
 	retry int
 }
 
-// table is the only place that maps kinds of errors to HTTP. The first row that
-// matches counts: an error that may have been applied is uncertain, whatever
-// else it wraps, since the client must not be told that nothing was.
+// table maps error kinds to HTTP responses. The first match wins. ErrUncertain
+// comes first, so that a write that may have been applied is never reported as
+// not applied.
 var table = [...]row{
 	{likes.ErrUncertain, 503, "uncertain", "The outcome is uncertain", "the operation may have been applied; repeating it is safe", false, 1},
 	{store.ErrRefused, 500, "internal", "Internal error", "the store refused the operation; nothing was applied; the server's log has the cause", false, 0},
@@ -81,8 +81,8 @@ var table = [...]row{
 	{errMedia, 415, "unsupported_media_type", "The body is not JSON", "send Content-Type: application/json in UTF-8", false, 0},
 	{errRate, 429, "rate_limited", "Too many requests", "a rate limit is exceeded; nothing was applied", false, 1},
 
-	// Services answer the end of a context with a kind of their own; these two
-	// are for one that does not.
+	// Services normally translate context errors. These two rows are the
+	// fallback.
 	{context.DeadlineExceeded, 503, "timeout", "The request timed out", "the store did not respond in time; a write may have been applied; repeating it is safe", false, 1},
 	{context.Canceled, 503, "timeout", "The request was cancelled", "the request was cancelled; a write may have been applied; repeating it is safe", false, 1},
 }
@@ -110,7 +110,7 @@ func (r *row) index() int {
 	return 0
 }
 
-// detailOf returns what the client is told about an error.
+// detailOf returns the error message for the client.
 func (r *row) detailOf(err error) string {
 	var p *problemError
 	if errors.As(err, &p) && p.detail != "" {
@@ -127,7 +127,7 @@ func (r *row) detailOf(err error) string {
 func (c *call) problem(ctx context.Context, h http.Header, err error) {
 	row := find(err)
 	c.log(ctx, "request failed", row.status, row, err)
-	// That there is no such item may be kept for as long as its count.
+	// A 404 may be cached for as long as a count.
 	if row.code != "not_found" || !c.isShared() {
 		c.cache, c.vary = noStore, nil
 	}

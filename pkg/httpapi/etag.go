@@ -19,8 +19,8 @@ func (t *totals) etag(item int) string {
 	return string(append(b, '"'))
 }
 
-// unchanged makes the answer a 304 if the client already has what the tag names.
-// If-None-Match compares weakly (RFC 9110, 13.1.2), and so it does.
+// unchanged turns the response into a 304 if If-None-Match matches its entity
+// tag, by weak comparison (RFC 9110, 13.1.2).
 func (c *call) unchanged() bool {
 	for _, list := range c.r.Header["If-None-Match"] {
 		for tag := range strings.SplitSeq(list, ",") { // our tags have no commas

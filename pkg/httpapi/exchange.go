@@ -11,9 +11,9 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// exchange shows a request of fasthttp to a handler of net/http, and takes its
-// answer. Exchanges are pooled with all that they hold; what handlers may keep, the
-// texts, is made anew: in one piece, since that costs one allocation.
+// exchange adapts a fasthttp request to a net/http handler. Exchanges are
+// pooled. Handlers may keep strings, so these are copied for each request, in a
+// single allocation.
 type exchange struct {
 	fast *fasthttp.RequestCtx
 	conn *conn
@@ -59,7 +59,7 @@ func (x *exchange) blank(fast *fasthttp.RequestCtx, c *conn, base *http.Request)
 	c.unread.Store(true)
 }
 
-// begin begins an exchange. The error says that the target is none.
+// begin initializes the exchange. It fails if the request target is invalid.
 func (x *exchange) begin(fast *fasthttp.RequestCtx, c *conn, base *http.Request, bodyTime time.Duration) error {
 	x.blank(fast, c, base)
 	c.unread.Store(false)
@@ -184,8 +184,8 @@ func (b *body) Read(p []byte) (int, error) {
 // Close implements [io.Closer].
 func (b *body) Close() error { return nil }
 
-// canonical returns a header's name, which fasthttp has in its canonical form. Those
-// of every request cost no allocation.
+// canonical converts a header name, which fasthttp has already canonicalized,
+// to a string. Common names need no allocation.
 func canonical(name []byte) string {
 	switch string(name) {
 	case "Accept":

@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// client returns the address of the client: the connection's, and behind trusted proxies the
-// last forwarded one that is not a trusted proxy. The client can have written those before it.
+// client returns the client's address. Behind trusted proxies, that is the last
+// forwarded address that is not itself a trusted proxy. Earlier entries could
+// be forged by the client.
 func (c *call) client() netip.Addr {
 	peer := parseAddr(c.r.RemoteAddr)
 	proxies := c.api.cfg.Rates.Proxies

@@ -15,7 +15,7 @@ const defaultPage = 100
 // maxCursor is the longest cursor that is looked at.
 const maxCursor = 1024
 
-// listing is which page of which relation a call asks for.
+// listing holds the parameters of a request for one page.
 type listing struct {
 	counter likes.Counter
 	from    likes.Cursor
@@ -25,7 +25,7 @@ type listing struct {
 	seen []likes.Version
 }
 
-// in returns the context in which the page is asked for.
+// in returns the context for reading the page.
 func (l *listing) in(ctx context.Context) context.Context {
 	if len(l.seen) > 0 {
 		return pages.Exact(ctx, l.seen...)
@@ -33,7 +33,7 @@ func (l *listing) in(ctx context.Context) context.Context {
 	return ctx
 }
 
-// listing reads what all listings ask alike.
+// listing parses the parameters that all listings share.
 func (c *call) listing(q *query) (l listing, err error) {
 	if l.counter, err = q.counter(); err != nil {
 		return l, err
@@ -49,7 +49,8 @@ func (c *call) listing(q *query) (l listing, err error) {
 	return l, err
 }
 
-// page asks for a page, and again while it cannot show yet what the caller has seen.
+// page reads a page, retrying until it includes the versions that the caller
+// has seen.
 func (c *call) page(ctx context.Context, l *listing, ask func(context.Context) error) error {
 	w := c.waiter(l.seen)
 	defer w.stop()
@@ -106,9 +107,9 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	return nil
 }
 
-// shownLikers returns the next likers without those whom a block keeps from the viewer.
-// Such a page is filled up, and ends behind somebody who is in it: a cursor, or an empty
-// page between two people, would name who is not.
+// shownLikers returns the next likers, omitting users hidden from the viewer by
+// a block. It refills the page and ends it at a visible user, because a cursor
+// or an empty page could otherwise reveal a hidden one.
 func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, viewer likes.UserID) (shown []likes.Member, next likes.Cursor, err error) {
 	read := func(from likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
 		return a.cfg.Service.Likers(ctx, l.counter, item, from, limit)
@@ -189,8 +190,8 @@ func (a *API) likedBy(ctx context.Context, c *call) error {
 	return nil
 }
 
-// appendPage appends a page of a listing: of each member what name appends, and
-// when its like began.
+// appendPage appends a page. For each member it calls name and adds the time of
+// the like.
 func (c *call) appendPage(head string, page []likes.Member, next likes.Cursor, name func([]byte, likes.Member) []byte) {
 	b := c.out
 	b = append(b, head...)

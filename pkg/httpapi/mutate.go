@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// mutate returns the handler of POST and DELETE /v1/like and /v1/save. A repeat is as good as
-// the first time: it answers 200 and changes nothing.
+// mutate returns the handler for POST and DELETE on /v1/like and /v1/save.
+// Repeating a request returns 200 and changes nothing.
 func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
 		d := c.decoder()
@@ -45,8 +45,8 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 	}
 }
 
-// version puts a version token on the answer. The write stands without one, so a
-// version that cannot be encoded costs the client only the token.
+// version adds a version token to the response. If encoding fails it omits the
+// token, since the write itself has succeeded.
 func (c *call) version(v likes.Version) {
 	var buf [128]byte
 	token, err := c.api.cfg.Versions.Append(buf[:0], v)
@@ -57,8 +57,8 @@ func (c *call) version(v likes.Version) {
 	c.like = string(token)
 }
 
-// batch answers POST /v1/likes:batch. Malformed entries refuse the whole batch;
-// what the service says of an entry stands at its position.
+// batch handles POST /v1/likes:batch. A malformed entry fails the whole batch.
+// Other errors are reported per entry.
 func (a *API) batch(ctx context.Context, c *call) error {
 	after, err := c.after()
 	if err != nil {

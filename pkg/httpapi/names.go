@@ -8,9 +8,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// names are the text ids of one call. Parsing gives each a handle, without asking a store; the
-// handle is replaced by the id's key once the request has been found valid. A nil *names has
-// integer ids.
+// names holds the text ids of one call. Parsing gives each a temporary number,
+// its handle, without a lookup. After validation, handles are replaced by the
+// stored keys. A nil *names means integer ids.
 type names struct {
 	text  ids.Text
 	known ids.Known
@@ -117,7 +117,8 @@ func (c *call) resolve(ctx context.Context, mode ids.Mode, users []likes.UserID,
 	return err
 }
 
-// reading returns how a read looks ids up. A client that has written must find its ids.
+// reading returns the id lookup mode for a read. A client with a version token
+// must find the ids that it has just created.
 func (c *call) reading() ids.Mode {
 	if len(c.r.Header["Like-Min-Version"]) > 0 {
 		return ids.Fresh
@@ -125,8 +126,9 @@ func (c *call) reading() ids.Mode {
 	return ids.Cached
 }
 
-// find looks up a viewer and items, the latter in place. While the dictionary is down it goes on
-// with what is cached (see [names.missing]), unless it matters who the viewer is.
+// find resolves the viewer, and the items in place. While the dictionary is
+// down it uses cached keys (see [names.missing]), and fails only if visibility
+// depends on an unresolved viewer.
 func (c *call) find(ctx context.Context, viewer likes.UserID, items []likes.Item) (likes.UserID, error) {
 	if !c.names.text.Any() {
 		return viewer, nil

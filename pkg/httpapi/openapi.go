@@ -14,20 +14,21 @@ import (
 	"likectl/pkg/likes"
 )
 
-// openAPI is the API in OpenAPI 3.1, written by hand. Tests hold every answer
-// they get against it, and its routes, limits and error codes against the code.
+// openAPI is the OpenAPI 3.1 description, which is not generated. Tests
+// validate every response against it, and compare its routes, limits and error
+// codes with the code.
 //
 //go:embed openapi.json
 var openAPI string
 
-// document is an answer that changes with a restart only.
+// document is a response that is fixed for the life of the process.
 type document struct {
 	body []byte
 	etag string
 }
 
-// extensions are the members of the document that are not OpenAPI's: what a
-// program has to know of this server and a schema cannot say.
+// extensions are OpenAPI extension fields, for server settings that clients
+// need and schemas cannot express.
 type extensions struct {
 	Contract  likes.Contract            `json:"x-likectl-contract"`
 	ItemTypes map[string]likes.ItemType `json:"x-likectl-item-types"`
@@ -44,8 +45,8 @@ func newDocument(cfg *Config, contract likes.Contract) (document, error) {
 	if len(names) == 0 {
 		return document{}, likes.Errorf(likes.ErrInvalid, "no item types, want at least one")
 	}
-	// A name needs no escapes (likes.NewItemTypes). The colon tells the examples
-	// from the method post.
+	// Names need no escaping (likes.NewItemTypes). The colon distinguishes the
+	// example value "post" from the HTTP method.
 	text := strings.NewReplacer(
 		`["post", "reel", "comment"]`, `["`+strings.Join(names, `","`)+`"]`,
 		`: "post"`, `: "`+names[0]+`"`,

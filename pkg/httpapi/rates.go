@@ -12,24 +12,24 @@ import (
 	"likectl/pkg/limit"
 )
 
-// Rates bound how often somebody may call. A nil limiter limits nothing.
+// Rates holds the rate limiters. A nil limiter allows everything.
 type Rates struct {
 	// IP is taken from by every request of a client address that does not carry
 	// a good service token, bad tokens included; Service by every other one, for
 	// the token's subject.
 	IP, Service *limit.Limiter
-	// The rest are taken from by calls of user tokens that are well-formed, just
-	// before the service is asked. Unlikes have a limiter of their own, so that a
-	// like can always be taken back.
+	// These limit valid requests with user tokens, just before the service is
+	// called. Unlikes have a separate limiter, so that reaching the limit on
+	// likes does not prevent undoing one.
 	Like, Unlike, Save, Unsave, Share *limit.Limiter
 	// View is per user too, and per client address without a token.
 	View *limit.Limiter
 	// NewItem is charged like View, for views and shares that would store a new text id.
 	NewItem *limit.Limiter
 
-	// Proxies are those whose X-Forwarded-For is believed.
+	// Proxies are the networks whose X-Forwarded-For is trusted.
 	Proxies []netip.Prefix
-	// Refused is told of every refused call, if set.
+	// Refused, if set, is called for every rate-limited request.
 	Refused func(bucket string)
 }
 
@@ -55,7 +55,7 @@ func (r *Rates) of(counter likes.Counter, op likes.Op) *limit.Limiter {
 	}
 }
 
-// takeRequest takes a request from what its caller may ask of any route.
+// takeRequest charges the request to the caller's limit across all routes.
 func (c *call) takeRequest(ctx context.Context) error {
 	rates := &c.api.cfg.Rates
 	switch {
@@ -79,7 +79,8 @@ func (c *call) takeCaller(ctx context.Context, l *limit.Limiter) error {
 	}
 }
 
-// take takes one call of a key. What is left goes into the answer's headers.
+// take charges one request to key, and records the remaining quota for the
+// response headers.
 func (c *call) take(ctx context.Context, l *limit.Limiter, whose, key string) error {
 	if l == nil {
 		return nil
@@ -100,8 +101,8 @@ func (c *call) take(ctx context.Context, l *limit.Limiter, whose, key string) er
 		"the limit %s of this %s is used up; nothing was applied; try again in %d s", l.Name(), whose, wait)}
 }
 
-// rateHeaders tells the client how it stands. Answers that shared caches keep say
-// nothing: it would be told to others.
+// rateHeaders adds the RateLimit headers. It skips cacheable responses, which
+// would show one client's quota to others.
 func (c *call) rateHeaders(h http.Header) {
 	if len(c.taken) == 0 || c.isShared() {
 		return
@@ -122,8 +123,9 @@ func userKey(u likes.UserID) string {
 	return string(binary.BigEndian.AppendUint64(make([]byte, 0, 8), uint64(u)))
 }
 
-// addrKey cuts IPv6 to its /64, which is what one customer is given (RFC 6177):
-// its addresses are as many as it likes. What has no address has one key together.
+// addrKey returns the limiter key of an address. IPv6 is truncated to /64,
+// since one customer controls that many addresses (RFC 6177). All invalid
+// addresses share one key.
 func addrKey(a netip.Addr) string {
 	switch {
 	case a.Is4():

@@ -15,23 +15,23 @@ import (
 	"likectl/pkg/likes"
 )
 
-// ServerConfig bounds what clients can make a listener hold. All are needed.
+// ServerConfig limits the resources that clients can hold. All fields are
+// required.
 type ServerConfig struct {
 	// ReadHeaderTimeout is the time for a client to send its headers and the first
 	// byte of its body, ReadTimeout that for the rest of a body that did not come
 	// with them. Slower ones lose their connection.
 	ReadHeaderTimeout, ReadTimeout time.Duration
-	// WriteTimeout is the time for a client to take an answer. On the admin listener
-	// it begins with the headers.
+	// WriteTimeout limits the time to send a response. On the admin listener it
+	// starts when the request headers are read.
 	WriteTimeout time.Duration
 	// IdleTimeout is how long a connection without a request is kept.
 	IdleTimeout time.Duration
 	// MaxHeader is the size of a request's line and headers in bytes. Each open
 	// connection of the API holds a buffer of that size.
 	MaxHeader int
-	// MaxConns is the number of open connections; those beyond are closed at
-	// once, which costs a client a retry and the others nothing. It is lowered
-	// to what the process's limit of open files allows.
+	// MaxConns limits open connections. Further ones are closed immediately. It
+	// is lowered to fit the process's limit on open files.
 	MaxConns int
 }
 
@@ -85,17 +85,15 @@ func (c ServerConfig) fitted(log *slog.Logger) (ServerConfig, error) {
 	return c, nil
 }
 
-// Server is the API's HTTP server. It is fasthttp's, which spends a third of what
-// net/http does on a request: no goroutine that watches the connection while a
-// request is answered, no copy of the headers beyond the one that handlers get, one
-// buffer. What handlers lose by that: a request's context does not end when its
-// client leaves, only with its time.
+// Server serves the API with fasthttp, whose overhead per request is a third of
+// net/http's. The cost is that a request's context ends only on timeout, not
+// when the client disconnects.
 type Server struct {
 	fast    fasthttp.Server
 	handler http.Handler
 	log     *slog.Logger
 	cfg     ServerConfig
-	// base is what every request is a copy of at first: it has their context.
+	// base is the template for every request, and carries their shared context.
 	base      *http.Request
 	cut       context.CancelFunc // of that context
 	exchanges sync.Pool          // of *exchange
@@ -105,9 +103,8 @@ type Server struct {
 	stopped bool
 }
 
-// NewServer returns a server for the handler, or ErrInvalid that names a bound
-// out of range. A request that never becomes one is told to the handler, if it is a
-// [Refuser].
+// NewServer returns a server for h, or ErrInvalid if a limit is out of range.
+// If h is a [Refuser], it also responds to unreadable requests.
 func NewServer(h http.Handler, cfg ServerConfig, log *slog.Logger) (*Server, error) {
 	cfg, err := cfg.fitted(log)
 	if err != nil {
@@ -130,7 +127,7 @@ func NewServer(h http.Handler, cfg ServerConfig, log *slog.Logger) (*Server, err
 	return s, nil
 }
 
-// Serve answers connections of the listener until Shutdown, and closes it.
+// Serve accepts connections until Shutdown, then closes the listener.
 func (s *Server) Serve(l net.Listener) error {
 	conns := newListener(l, s.cfg.MaxConns)
 	s.mu.Lock()
@@ -146,9 +143,9 @@ func (s *Server) Serve(l net.Listener) error {
 	return nil
 }
 
-// Shutdown stops listening and waits for the requests in flight. Those that are
-// still there when the context ends lose their connection, and the error says so:
-// their clients do not know what was applied and may repeat.
+// Shutdown stops listening and waits for requests in flight. If the context
+// ends first, it closes their connections and returns an error. Those clients
+// can safely retry.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopped = true
@@ -198,8 +195,8 @@ func (s *Server) serve(fast *fasthttp.RequestCtx) {
 	x.finish()
 }
 
-// abort ends a connection whose handler did not, so that the client knows that it
-// has no answer.
+// abort closes the connection after a handler panics, so that the client does
+// not wait for a response.
 func (s *Server) abort(c *conn, p any) {
 	if err, ok := p.(error); !ok || !errors.Is(err, http.ErrAbortHandler) {
 		s.log.Error("handler panicked", "error", fmt.Sprint(p), "stack", stack())
@@ -207,13 +204,13 @@ func (s *Server) abort(c *conn, p any) {
 	_ = c.Close() // nothing is sent any more
 }
 
-// Refuser answers what is no request, or took too long to become one.
+// Refuser responds to requests that are malformed or arrive too slowly.
 type Refuser interface {
 	Refuse(w http.ResponseWriter, r *http.Request, status int)
 }
 
-// refuse answers a request that could not be read. Whoever sends no whole headers in
-// time gets no answer, as from net/http: it may not even be a client.
+// refuse responds to an unreadable request. Like net/http, it sends nothing if
+// the headers time out, since the peer may not speak HTTP.
 func (s *Server) refuse(fast *fasthttp.RequestCtx, err error) {
 	c, _ := fast.Conn().(*conn)
 	var small *fasthttp.ErrSmallBuffer
@@ -223,7 +220,8 @@ func (s *Server) refuse(fast *fasthttp.RequestCtx, err error) {
 	case errors.As(err, &small):
 		status = http.StatusRequestHeaderFieldsTooLarge
 	case errors.As(err, &late) && late.Timeout():
-		// Errors of headers say so around the connection's own, those of bodies do not.
+		// fasthttp wraps errors from reading headers, but not errors from reading
+		// the body.
 		if _, body := err.(*net.OpError); !body || !c.heard { //nolint:errorlint // see above
 			_ = c.Close() // nothing is sent any more
 			return
@@ -246,7 +244,7 @@ func (s *Server) answerRefusal(x *exchange, status int) {
 	x.WriteHeader(status)
 }
 
-// debugLog is a log of what clients do wrong.
+// debugLog logs client protocol errors at debug level.
 type debugLog struct{ log *slog.Logger }
 
 // Printf implements [fasthttp.Logger].

@@ -45,9 +45,9 @@ func (c *call) look(ctx context.Context, viewer likes.UserID, items []likes.Item
 	return look, err
 }
 
-// lookAtEach is look for answers that have an error for each item. While the store is down,
-// only the items of which nothing is known fail: they are at the positions in unknown, and
-// err is their error. If that is all of them, the decisions are nil.
+// lookAtEach is like look, for responses with per-item errors. While the store
+// is down, only uncached items fail: unknown has their indexes and err their
+// error. If all items fail, the decisions are nil.
 func (c *call) lookAtEach(ctx context.Context, viewer likes.UserID, items []likes.Item) (look visibility.Decisions, unknown []int, err error) {
 	if look, err = c.look(ctx, viewer, items); err == nil {
 		return look, nil, nil
@@ -91,8 +91,7 @@ func spread[T any](n int, at []int, got []T, none T) []T {
 	return all
 }
 
-// unblocked leaves out of a page the users between whom and the viewer there is a
-// block.
+// unblocked removes the users who block, or are blocked by, the viewer.
 func (a *API) unblocked(ctx context.Context, viewer likes.UserID, page []likes.Member) ([]likes.Member, error) {
 	if a.cfg.Catalog == nil || viewer <= 0 || len(page) == 0 {
 		return page, nil

@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// sparse lets one log line a second through. While a store is away every request
-// fails, and a line each would fill the disk before anybody reads them: 10,000
-// requests a second are 3 MB of log a second.
+// sparse limits logging to one line per second. During an outage every request
+// fails, and 10,000 requests a second would write 3 MB of logs a second.
 type sparse struct {
 	until   atomic.Int64 // Unix nanoseconds
 	skipped atomic.Int64

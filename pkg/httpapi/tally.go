@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// tally returns the handler of POST /v1/view and /v1/share. An event that has
-// been counted is as good as a new one: it answers 200 and adds nothing.
+// tally returns the handler for POST /v1/view and /v1/share. A duplicate event
+// returns 200 and is not counted again.
 func (a *API) tally(counter likes.Counter) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
 		d := c.decoder()
@@ -47,8 +47,8 @@ func (a *API) tally(counter likes.Counter) func(context.Context, *call) error {
 	}
 }
 
-// causer returns the user who caused an event, 0 if nobody says who: without a
-// token, where the route allows that, and with a service's that names none.
+// causer returns the user behind an event, or 0 for an anonymous request or a
+// service that names no user.
 func (c *call) causer(named likes.UserID) (likes.UserID, error) {
 	switch {
 	case c.caller == auth.Identity{} && named != 0:
@@ -72,8 +72,8 @@ func repeatable(err error, event likes.EventID) error {
 	return err
 }
 
-// appendAdded appends the answer to an Add that has no error, to somebody who may or
-// may not know the count.
+// appendAdded appends the response to a successful Add. It includes the count
+// only if shown is true.
 func (a *API) appendAdded(b []byte, r likes.Result, shown bool) []byte {
 	status := "duplicate"
 	switch r.Outcome {

@@ -11,10 +11,10 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// startSpan begins the span of a request, as part of the trace that its
-// traceparent names (https://www.w3.org/TR/trace-context/). It has what a route is
-// called and nothing of what was asked: no id, no query, no address. The names are
-// OpenTelemetry's for HTTP.
+// startSpan starts a request's span, continuing its traceparent
+// (https://www.w3.org/TR/trace-context/). The span records the route pattern,
+// but no id, query or address. Attributes follow OpenTelemetry's HTTP
+// conventions.
 func (a *API) startSpan(ctx context.Context, r *http.Request, route string) (context.Context, trace.Span) {
 	ctx = propagation.TraceContext{}.Extract(ctx, propagation.HeaderCarrier(r.Header))
 	attributes := []attribute.KeyValue{attribute.String("http.request.method", method(r.Method))}
@@ -33,7 +33,8 @@ func (c *call) endSpan(span trace.Span) {
 	span.End()
 }
 
-// method is a method as spans have it: those that nobody knows are one.
+// method returns the method for a span. All nonstandard methods share one
+// value.
 func method(m string) string {
 	switch m {
 	case http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodDelete, http.MethodOptions, http.MethodPatch:

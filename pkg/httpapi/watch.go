@@ -15,7 +15,7 @@ import (
 // heartbeat is the longest silence of a stream. Proxies close idle connections.
 const heartbeat = 15 * time.Second
 
-// interest returns what a request asks to watch.
+// interest returns the items and counters that a request wants to watch.
 func (c *call) interest(body countsBody) (interest, error) {
 	viewer, err := c.viewer(body.user)
 	want := interest{counters: orLikes(body.counters), viewer: viewer, viewerText: c.names.known[ids.Users][int64(viewer)]}
@@ -71,7 +71,8 @@ func (f *feed) run(ctx context.Context, changes <-chan interest, send func([]byt
 	}
 }
 
-// message returns what has changed since the last message; nil if nothing has, unless one is due.
+// message encodes the changes since the last message. Without changes it
+// returns nil, unless a heartbeat is due.
 func (f *feed) message(ctx context.Context, r *round, due bool) []byte {
 	if f.sent == nil {
 		f.sent, due = make([][]byte, len(f.topics)), true
@@ -131,7 +132,8 @@ func (f *feed) appendCounts(b []byte, one *reading, d visibility.Decision) (_ []
 	return append(b, '}'), stale, err
 }
 
-// look decides about the topics from the round, and asks the guard where that cannot.
+// look decides each topic's visibility from the round's data, and falls back to
+// the guard if that is not enough.
 func (f *feed) look(ctx context.Context, r *round) (look []visibility.Decision, failed []error) {
 	look, failed = make([]visibility.Decision, len(f.topics)), make([]error, len(f.topics))
 	viewer, found := r.viewers[f.viewerText]

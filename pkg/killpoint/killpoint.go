@@ -1,7 +1,6 @@
-// Package killpoint marks the places of a protocol at which the crash suites end the
-// process. Without the build tag killpoints a mark is nothing at all: the compiler
-// inlines it away.
+// Package killpoint marks the places where crash tests kill the process.
+// Without the killpoints build tag, the marks compile to nothing.
 //
-// With the tag, the variable LIKECTL_TEST_KILL=NAME:N ends the process as kill -9
-// does when the mark of that name has been passed N times.
+// With the tag, LIKECTL_TEST_KILL=NAME:N kills the process, like kill -9, the
+// Nth time it reaches that mark.
 package killpoint

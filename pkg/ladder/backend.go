@@ -14,23 +14,23 @@ import (
 
 // BackendConfig is a backend as the process sees it. Only Instead, Vital and Part may be left out.
 type BackendConfig struct {
-	// Name is what /readyz, metrics and logs call it.
+	// Name identifies the backend in /readyz, metrics and logs.
 	Name string
 	Role Role
-	// Means says what it means for likes and counts that it is away, for operators: a
-	// sentence without a capital and a full stop.
+	// Means tells operators how an outage affects likes and counts. It starts in
+	// lower case and has no final period.
 	Means string
-	// Instead says what it means in place of Means if it returns something: what is so at
-	// some times only. It is for Status and the log, may be nil, and is called while the backend is away.
+	// Instead, if not nil, is called during an outage. A non-empty result
+	// replaces Means in Status and the log.
 	Instead func() string
 	// Vital: without it the process serves nothing, and says that it is not ready.
 	Vital bool
-	// Part: it has a part of the data, and other backends with its role have the others:
-	// while some of them are up, the mode is ReadOnly and no worse for those that are not.
+	// Part marks one of several backends that divide a role's data. While any of
+	// them is up, an outage of the others degrades the mode only to ReadOnly.
 	Part   bool
 	Policy Policy
-	// Probe asks it for a sign of life: something small that fails if steps would. All
-	// of its errors count. It should honour its context.
+	// Probe is a cheap health check that fails whenever real requests would. Any
+	// error counts as a failure. It should honor its context.
 	Probe func(context.Context) error
 }
 
@@ -57,7 +57,8 @@ type state struct {
 	cause error // the failure that opened the breaker
 }
 
-// errExcluded is the outcome that says nothing about the backend: who asked has gone.
+// errExcluded marks a request that its caller cancelled. The breaker ignores
+// it.
 var errExcluded = errors.New("the request has ended")
 
 // NewBackend returns the guard of a backend that is taken to be up, or ErrInvalid that
@@ -87,13 +88,13 @@ func NewBackend(cfg BackendConfig) (*Backend, error) {
 	return b, nil
 }
 
-// Name returns what /readyz, metrics and logs call the backend.
+// Name returns the backend's name in /readyz, metrics and logs.
 func (b *Backend) Name() string { return b.cfg.Name }
 
-// Up says whether the backend is asked.
+// Up reports whether the circuit breaker lets requests through.
 func (b *Backend) Up() bool { return b.state.Load().err == nil }
 
-// Since returns since when Up has said what it says.
+// Since returns when Up last changed.
 func (b *Backend) Since() time.Time { return b.state.Load().since }
 
 // Err returns nil if the backend is up, else an ErrUnavailable that says since when it
@@ -105,19 +106,19 @@ type refusal struct{ error }
 
 func (r *refusal) Unwrap() error { return r.error }
 
-// Refused says whether an error is that of a step that was not run, since its backend was
-// away: it says nothing new about the backend.
+// Refused reports whether err came from an open circuit breaker, without the
+// backend being called.
 func Refused(err error) bool {
 	var r *refusal
 	return errors.As(err, &r)
 }
 
-// Do runs a step against the backend once, within the policy's timeout. While the
-// backend is away it is not run and the error is that of Err, at once.
+// Do runs step once, with the policy's timeout. While the backend is down, it
+// returns [Backend.Err] immediately instead.
 //
-// A failure is ErrUnavailable, ErrUncertain, or that the timeout has passed, which is
-// ErrUncertain. Every other error is an answer, and an end of the caller's context says
-// nothing.
+// ErrUnavailable, ErrUncertain and a timeout (returned as ErrUncertain) count
+// as failures. Any other error shows that the backend responds. Cancellation by
+// the caller counts as neither.
 func (b *Backend) Do(ctx context.Context, step func(context.Context) error) error {
 	if err := b.Err(); err != nil {
 		return err // without the breaker: only probes find out whether it is back
@@ -150,7 +151,8 @@ func (b *Backend) execute(parent context.Context, timeout time.Duration, step fu
 	return err
 }
 
-// outcome returns what a step's end says about the backend, and completes its error.
+// outcome classifies a step's result for the breaker, and adds context to its
+// error.
 func (b *Backend) outcome(parent, ctx context.Context, err *error) error {
 	switch {
 	case *err == nil:
@@ -173,8 +175,8 @@ func failed(err error) bool {
 	return errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)
 }
 
-// moved keeps the state as the breaker has it. Half open is away: it was not shown yet
-// that it is back.
+// moved mirrors the breaker's state. Half-open counts as down until a probe
+// succeeds.
 func (b *Backend) moved(_ string, from, to gobreaker.State) {
 	switch {
 	case to == gobreaker.StateClosed:
@@ -192,8 +194,8 @@ func (b *Backend) moved(_ string, from, to gobreaker.State) {
 	}
 }
 
-// tell tells the ladder of a change. Not from within the breaker, whose lock is held
-// there.
+// tell notifies the ladder of a change. It must not be called under the
+// breaker's lock.
 func (b *Backend) tell() {
 	if b.changed.Swap(false) {
 		if l := b.ladder.Load(); l != nil {
@@ -207,8 +209,8 @@ var (
 	errPanicked = errors.New("a step panicked")
 )
 
-// probe asks for a sign of life, through the breaker: an open one is not asked before
-// its time, and one that is half open closes if the answer is good.
+// probe runs a health check through the breaker. An open breaker skips it, and
+// a half-open one closes on success.
 func (b *Backend) probe(ctx context.Context) {
 	_ = b.execute(ctx, b.cfg.Policy.ProbeTimeout, func(ctx context.Context) error { // it is in the state
 		if err := b.ask(ctx); err != nil {
@@ -218,8 +220,8 @@ func (b *Backend) probe(ctx context.Context) {
 	})
 }
 
-// ask runs the probe once, or waits for one that hangs since earlier, so that a backend
-// that never answers costs one goroutine and not one a round.
+// ask runs the probe, or waits for an earlier one that is still hanging, so
+// that a hung backend ties up only one goroutine.
 func (b *Backend) ask(ctx context.Context) error {
 	if b.probing != nil {
 		select {

@@ -2,11 +2,11 @@ package ladder
 
 import "context"
 
-// Guard stands before one backend: it knows whether it is away. [Backend] is one.
+// Guard is a circuit breaker for one backend. [Backend] implements it.
 type Guard interface {
-	// Do runs the step once, with a time limit, unless the backend is away; then the
-	// error is ErrUnavailable at once. ErrUnavailable and ErrUncertain of a step
-	// count as signs that it is away; every other error is an answer.
+	// Do runs step once with a timeout, or returns ErrUnavailable immediately if
+	// the backend is down. Only ErrUnavailable and ErrUncertain count as backend
+	// failures.
 	Do(ctx context.Context, step func(context.Context) error) error
 	// Up says whether steps are run.
 	Up() bool
@@ -14,7 +14,7 @@ type Guard interface {
 
 var _ Guard = (*Backend)(nil)
 
-// Trusted is the guard of a backend that nobody watches: it is always asked.
+// Trusted is a Guard that always lets requests through.
 type Trusted struct{}
 
 var _ Guard = Trusted{}
@@ -25,7 +25,7 @@ func (Trusted) Do(ctx context.Context, step func(context.Context) error) error {
 // Up implements [Guard].
 func (Trusted) Up() bool { return true }
 
-// OrTrusted returns the guard, or for nil that of a backend that nobody watches.
+// OrTrusted returns g, or [Trusted] if g is nil.
 func OrTrusted(g Guard) Guard {
 	if g == nil {
 		return Trusted{}

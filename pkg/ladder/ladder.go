@@ -1,14 +1,14 @@
-// Package ladder knows which backends are away and in which mode the process serves
-// because of that.
+// Package ladder provides circuit breakers, and derives the degradation mode
+// from them.
 //
-// Every step against a backend goes through its [Backend]: a circuit breaker with the
-// timeout and the retries of its [Policy]. Once it has failed several
-// times in a row it is away, steps against it fail at once, and probes alone find out
-// whether it is back, so that no user's request waits for that.
+// Every call to a backend goes through its [Backend], a circuit breaker with
+// the timeout and retries of a [Policy]. After several consecutive failures the
+// backend counts as down, and calls fail immediately. Only probes test for
+// recovery, so user requests never wait for it.
 //
-// A [Ladder] runs the probes and derives one of five modes from what is away. A worse
-// mode counts at once; a better one only when nothing worse was seen for a while, so
-// that a backend that comes and goes does not make the mode do so.
+// A [Ladder] runs the probes and selects one of five modes. It degrades
+// immediately but recovers only after a stable period, so a flapping backend
+// does not make the mode flap.
 package ladder
 
 import (
@@ -27,12 +27,12 @@ import (
 // Settle is how long a better mode must have been due, unless a test wants less.
 const Settle = time.Second
 
-// Spool is where operations wait that were accepted while the database was away. It
-// answers without IO: metrics and health checks ask.
+// Spool reports on the operations accepted during an outage. Metrics and health
+// checks call its methods, so they must not do I/O.
 type Spool interface {
 	// Len returns how many operations wait.
 	Len() int
-	// Oldest returns for how long the first of them has, 0 if none does.
+	// Oldest returns the age of the oldest operation, or 0 if there is none.
 	Oldest() time.Duration
 	// Full says whether there is no room for another one.
 	Full() bool
@@ -43,8 +43,8 @@ type Config struct {
 	// Settle is how long a better mode must have been due before it is taken.
 	Settle time.Duration
 	Spool  Spool
-	// Observe is told of every change of the mode, in order. It must return soon and
-	// not ask for the ladder's Status.
+	// Observe is called for every mode change, in order. It must return quickly
+	// and must not call Status.
 	Observe func(Change)
 	Log     *slog.Logger
 }
@@ -52,7 +52,7 @@ type Config struct {
 // Change is a change of the mode.
 type Change struct {
 	From, To Mode
-	// Away are the backends that are away now, by name.
+	// Away lists the names of the backends that are down.
 	Away []string
 	// Lasted is how long From was the mode.
 	Lasted time.Duration
@@ -76,8 +76,9 @@ type Ladder struct {
 	closed  bool
 }
 
-// Start probes all backends once, at the same time, and then again and again until
-// Close. A backend that does not answer is away and no error, which is ErrInvalid.
+// Start probes all backends concurrently, then keeps probing until Close. An
+// unreachable backend is marked as down. The only error is ErrInvalid, for a
+// bad configuration.
 func Start(ctx context.Context, cfg Config, backends ...*Backend) (*Ladder, error) {
 	if cfg.Settle <= 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "settle %v, want more than 0", cfg.Settle)
@@ -104,8 +105,8 @@ func Start(ctx context.Context, cfg Config, backends ...*Backend) (*Ladder, erro
 	return l, nil
 }
 
-// watch probes until the context ends. Not in step with other processes: a backend
-// that is barely up is not asked by all of them at once.
+// watch probes until the context ends, with jitter so that instances do not all
+// hit a recovering backend at once.
 func (b *Backend) watch(ctx context.Context) {
 	tick := b.cfg.Policy.probeAway()
 	for n := 1; retry.Sleep(ctx, tick*3/4+rand.N(tick/2+1)) == nil; n++ {
@@ -134,7 +135,7 @@ func (l *Ladder) Mode() Mode {
 	return Mode(l.mode.Load()) //nolint:gosec // 1 to 5
 }
 
-// update takes notice of what the backends' states are now.
+// update logs backend changes and recomputes the mode.
 func (l *Ladder) update() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -144,7 +145,7 @@ func (l *Ladder) update() {
 	}
 }
 
-// notice logs which backends went away or came back.
+// notice logs the backends that went down or recovered.
 func (l *Ladder) notice() {
 	for i, b := range l.backends {
 		was, is := l.known[i], b.state.Load()

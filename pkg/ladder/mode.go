@@ -8,17 +8,19 @@ type Mode uint8
 
 // The modes.
 const (
-	// Full: everything is exact. A cache may be away, which only costs time.
+	// Full: all results are exact. The cache may be down, which only adds
+	// latency.
 	Full Mode = iota + 1
-	// ReadOnly: what takes the writes is away and something that can be read is there:
-	// writes are kept for later, reads may be stale.
+	// ReadOnly: the backend for writes is down. Writes are spooled, and reads may
+	// be stale.
 	ReadOnly
-	// Degraded: the edges are away: what a like would change is not known at once.
+	// Degraded: the edge store is down, so a like's effect is not known
+	// immediately.
 	Degraded
-	// CacheOnly: no database answers: writes are kept for later where the tier can,
-	// reads are from the cache.
+	// CacheOnly: no database responds. Writes are spooled if the tier has a
+	// spool, and reads come from the cache.
 	CacheOnly
-	// Static: neither database nor cache answers: the last known counts.
+	// Static: database and cache are down. Reads return the last known counts.
 	Static
 )
 
@@ -28,18 +30,18 @@ const modes = int(Static)
 // String returns the number, as metrics and headers have it.
 func (m Mode) String() string { return strconv.Itoa(int(m)) }
 
-// Role is what a backend is for.
+// Role is a backend's function.
 type Role uint8
 
-// The roles. A tier has those of its backends.
+// The roles of backends.
 const (
-	// Cache is what reads are answered from, Redis.
+	// Cache serves reads (Redis).
 	Cache Role = 1 << iota
 	// Primary is the database that takes the writes.
 	Primary
-	// Replica is a database that can be read while the primary is away.
+	// Replica is a database that serves reads while the primary is down.
 	Replica
-	// Log is what writes go through, Kafka.
+	// Log receives writes (Kafka).
 	Log
 	// Edges is where the edges are apart from the counts, Cassandra.
 	Edges
@@ -59,8 +61,8 @@ func (r Role) String() string {
 	return text
 }
 
-// rules say which mode roles that are away lead to; the first that holds counts, and
-// none means Full. A role without a backend is neither away nor up.
+// rules map outages to modes. The first match wins, and the default is Full. A
+// role without a backend is neither down nor up.
 var rules = [...]struct {
 	mode  Mode
 	away  Role // all of them are away
@@ -73,7 +75,7 @@ var rules = [...]struct {
 	{ReadOnly, Log, 0},
 }
 
-// modeOf returns the mode of a process of whose roles some are away and some are up.
+// modeOf returns the mode for the given sets of down and up roles.
 func modeOf(away, up Role) Mode {
 	for _, r := range rules {
 		if away&r.away == r.away && up&r.notUp == 0 {

@@ -16,15 +16,15 @@ type Policy struct {
 	// TripAfter is how many failures in a row, of steps and probes, open the breaker.
 	// A backend that has never answered has one.
 	TripAfter uint32
-	// ProbeEvery is the time between two probes, a quarter more or less; a fifth of it
-	// while the backend is away.
+	// ProbeEvery is the probe interval, with 25% jitter. Probes run five times as
+	// often during an outage.
 	ProbeEvery time.Duration
 	// ProbeTimeout is the time of a probe.
 	ProbeTimeout time.Duration
 }
 
-// probeAway is the time between two probes of a backend that is away. It is added to every
-// outage, and probes are all that such a backend gets.
+// probeAway is the probe interval during an outage. It is short because it adds
+// to the outage, and the backend has no other traffic then.
 func (p Policy) probeAway() time.Duration { return p.ProbeEvery / hurry }
 
 const hurry = 5
@@ -44,11 +44,11 @@ func (p Policy) Check() error {
 	return p.Retry.Check()
 }
 
-// How each backend is asked: the faster it is, the more retries fit into a request. It
-// is probed twice a second while it is up, so that an idle process knows. A short timeout is
-// missed now and then by a backend that is well, hence five in a row of those; of the
-// slow ones three, which is 1.5 s if it refuses and 3 s if it hangs, with nobody but
-// the probes asking.
+// Faster backends get more retries per request. A healthy backend is probed
+// twice a second, so that an idle process notices an outage. A healthy backend
+// sometimes misses a short timeout, so fast backends trip after five
+// consecutive failures. Slow ones trip after three: with probes alone, after
+// 1.5 s of refused connections or 3 s of hanging.
 
 // RedisPolicy is for Redis.
 func RedisPolicy() Policy {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Status is what there is to show of a ladder at an instant.
+// Status is a snapshot of a ladder.
 type Status struct {
 	Mode  Mode
 	Since time.Time // of the mode
@@ -21,15 +21,16 @@ type Status struct {
 	Full bool
 }
 
-// BackendStatus is what there is to show of a backend.
+// BackendStatus is a snapshot of one backend.
 type BackendStatus struct {
 	Name  string
 	Up    bool
 	Since time.Time // since when it is up or away
-	// Means is what it means for the data that it is away; empty if it is up.
+	// Means describes the outage's effect on the data. It is empty while the
+	// backend is up.
 	Means string
 	Vital bool
-	// Opened is how often it went away.
+	// Opened counts how often the circuit breaker has opened.
 	Opened uint64
 }
 
@@ -56,7 +57,7 @@ func (l *Ladder) Status() Status {
 	return s
 }
 
-// means says what it means now that the backend is away.
+// means describes the current effect of the backend's outage.
 func (b *Backend) means() string {
 	if b.cfg.Instead != nil {
 		if text := b.cfg.Instead(); text != "" {
@@ -66,12 +67,12 @@ func (b *Backend) means() string {
 	return b.cfg.Means
 }
 
-// SpoolName is what the spool is called among what Ready may except.
+// SpoolName identifies the spool in the arguments of [Status.Ready].
 const SpoolName = "spool"
 
-// Ready says whether the process can serve: whether all vital backends are up, those
-// aside that are named, and writes can be kept if they have to be. Others have spools of
-// their own, so a load balancer does better to ask them.
+// Ready reports whether all vital backends, except the named ones, are up, and
+// whether the spool has room if it is needed. A full spool fails readiness so
+// that the load balancer picks an instance with room.
 func (s Status) Ready(except ...string) bool {
 	if s.Full && s.Mode != Full && !slices.Contains(except, SpoolName) {
 		return false

@@ -1,4 +1,4 @@
-// Package lifecycle closes in reverse what was opened in order.
+// Package lifecycle closes resources in the reverse order of opening.
 package lifecycle
 
 import (
@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Stack is what a process has opened, in order. The zero Stack is empty. It is
-// not safe for concurrent use.
+// Stack holds open resources. The zero Stack is empty. It is not safe for
+// concurrent use.
 type Stack struct {
 	steps []step
 }
@@ -20,13 +20,14 @@ type step struct {
 	close func(context.Context) error
 }
 
-// Push adds what was opened last, with a name that operators know.
+// Push adds a resource. The name appears in logs and errors.
 func (s *Stack) Push(name string, closeFunc func(context.Context) error) {
 	s.steps = append(s.steps, step{name, closeFunc})
 }
 
-// Go runs work in the background until its turn to be closed comes: then its context ends, and
-// it is waited for. That context has the values of ctx, and outlives it.
+// Go runs work in a goroutine. When Close reaches it, its context is cancelled
+// and Close waits for it. That context inherits the values of ctx, but not its
+// cancellation.
 func (s *Stack) Go(ctx context.Context, name string, work func(context.Context)) {
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})

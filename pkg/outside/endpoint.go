@@ -1,11 +1,9 @@
-// Package outside asks services that are not ours: whoever runs them decides what
-// they answer, and when.
+// Package outside calls external HTTP services, which may be slow or broken.
 //
-// A question is one HTTP POST of JSON with a bound on everything: its time, the
-// number at once, the size of the answer. A service that fails again and again is
-// left alone for a while, so that a question costs no timeout while it is away,
-// and it is not flooded while it comes back. Redirects are not followed: one could
-// lead anywhere, with the token and what is asked.
+// Each call is one JSON POST, with limits on time, concurrency and response
+// size. A circuit breaker avoids waiting for timeouts during an outage, and
+// flooding the service as it recovers. Redirects are not followed, since they
+// could leak the token and the request.
 package outside
 
 import (
@@ -18,16 +16,16 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Endpoint is where a service is and how much it is waited for: what operators
-// configure. All but TokenFile is needed.
+// Endpoint configures an external service. All fields except TokenFile are
+// required.
 type Endpoint struct {
 	// URL is https, or http on this machine.
 	URL string
-	// TokenFile holds a bearer token that goes with every question; empty: none.
+	// TokenFile optionally holds a bearer token to send with each request.
 	TokenFile string
-	// Timeout is the time for an answer, waiting for a turn included.
+	// Timeout limits a call, including time in the queue.
 	Timeout time.Duration
-	// MaxInFlight is how many questions are asked at once.
+	// MaxInFlight limits concurrent calls.
 	MaxInFlight int
 }
 
@@ -44,8 +42,8 @@ func (e Endpoint) Check() error {
 	return nil
 }
 
-// CheckURL says what keeps a URL from being asked: anything but https could be
-// read and changed on the way, except on this machine.
+// CheckURL returns an error unless s is an https URL, or an http URL on this
+// machine.
 func CheckURL(s string) error {
 	u, err := url.Parse(s)
 	switch {

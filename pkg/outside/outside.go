@@ -17,14 +17,13 @@ import (
 	"likectl/pkg/reload"
 )
 
-// What keeps a question from being answered, besides a service that fails.
+// Errors that are not failures of the service.
 var (
-	// ErrBusy: there was no turn within the timeout. The service was not asked.
+	// ErrBusy: the call timed out in the queue and was not sent.
 	ErrBusy = errors.New("too many concurrent calls")
-	// ErrOpen: it failed so often that it is left alone. The service was not asked.
+	// ErrOpen: the circuit breaker is open, so the call was not sent.
 	ErrOpen = errors.New("the circuit breaker is open after repeated failures")
-	// ErrGone: who asked has gone, or has no time left, which says nothing about
-	// the service. It wraps the context's error.
+	// ErrGone: the caller's context ended. It wraps the context's error.
 	ErrGone = errors.New("the request has ended")
 )
 
@@ -40,8 +39,8 @@ type Config struct {
 	// then one question finds out whether it is back.
 	TripAfter uint32
 	OpenFor   time.Duration
-	// TokenEvery is how often TokenFile is read again, and TokenRead is told of
-	// each of those readings.
+	// TokenEvery is the reload interval of TokenFile. TokenRead is called after
+	// each reload.
 	TokenEvery time.Duration
 	TokenRead  func(error)
 	Log        *slog.Logger
@@ -54,7 +53,7 @@ const (
 	idle = 30 * time.Second
 )
 
-// Service asks. It is safe for concurrent use.
+// Service is the client of an external service. It is safe for concurrent use.
 type Service struct {
 	cfg       Config
 	client    *http.Client
@@ -65,8 +64,8 @@ type Service struct {
 	last      atomic.Value           // the last failure, as text
 }
 
-// Open reads the token and returns the service. It asks nothing: one that is away
-// is an error of the questions. Its error is ErrInvalid and names the field.
+// Open reads the token and returns a client, without contacting the service. It
+// returns ErrInvalid for a bad field.
 func Open(ctx context.Context, cfg Config) (*Service, error) {
 	if err := cfg.Check(); err != nil {
 		return nil, err
@@ -99,8 +98,7 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 	return s, nil
 }
 
-// changed logs that the service is left alone, and that it is back, but not each
-// question that has shown that it is still away.
+// changed logs when the breaker opens and closes, but not each failed probe.
 func (s *Service) changed(_ string, from, to gobreaker.State) {
 	switch {
 	case from == gobreaker.StateClosed:
@@ -128,10 +126,10 @@ func (s *Service) Close() {
 	}
 }
 
-// Ask posts the question as JSON and decodes the answer, which check, as the last
-// step, may find wrong: that too is a failure of the service. The error is
-// ErrBusy, ErrOpen, ErrGone, or says how the service failed; then what is in
-// answer means nothing.
+// Ask posts question as JSON, decodes the response into answer and validates it
+// with check. A failed check counts as a failure of the service. The error is
+// such a failure, ErrBusy, ErrOpen or ErrGone. After an error, answer is
+// undefined.
 func (s *Service) Ask(parent context.Context, question, answer any, check func() error) error {
 	ctx, cancel := context.WithTimeout(parent, s.cfg.Timeout)
 	defer cancel()

@@ -1,5 +1,5 @@
-// Package pace spreads the work of long walks over time, so that those whose
-// likes the store serves meanwhile do not notice.
+// Package pace throttles long scans, so that they do not slow down user
+// traffic.
 package pace
 
 import (
@@ -9,9 +9,8 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Pacer allows so many things in a second. Time that a slow store took is not
-// caught up: after a stall the rate is what it was, not more. It is not safe for
-// concurrent use.
+// Pacer limits work to a rate per second. It does not burst to catch up after a
+// stall. It is not safe for concurrent use.
 type Pacer struct {
 	rate int
 	next time.Time

@@ -1,5 +1,5 @@
-// Package probe tells from what a process does, and from small questions where it
-// does nothing, whether what it stands on works.
+// Package probe infers a store's health from real traffic, and sends small
+// probes when there is none.
 package probe
 
 import (
@@ -12,19 +12,19 @@ import (
 )
 
 const (
-	// quiet is how long after a failed transaction nothing is probed, if the last
-	// probe was wrong: a small write may go through where a batch does not, as on a disk
-	// that is nearly full, and as long as batches fail they are what counts. The first
-	// probe is believed, or every outage would last so long.
+	// quiet suspends probing after a failed transaction, if the last probe gave a
+	// false success. On a nearly full disk, a small write may succeed while
+	// batches fail. The first probe is trusted, or every outage would last at
+	// least this long.
 	quiet = 2 * time.Second
 	// trusted is how long a transaction that went through speaks for the next. An
 	// idle process that checks probes once in this time.
 	trusted = 10 * time.Second
 )
 
-// Writes knows whether a store takes writes, which one that answers reads may not:
-// from the outcome of the transactions there are, and by a small write of its own
-// where there are none. It is safe for concurrent use.
+// Writes tracks whether a store accepts writes. It uses the outcomes of real
+// transactions, and a small probe write when idle. It is safe for concurrent
+// use.
 type Writes struct {
 	write func(context.Context) error // the small one
 
@@ -40,8 +40,8 @@ type Writes struct {
 // writes something small, durably.
 func NewWrites(probe func(context.Context) error) *Writes { return &Writes{write: probe} }
 
-// Done notes the outcome of a transaction. Only errors that speak of the store
-// count: not those of a batch that was refused or wrong.
+// Done records the outcome of a transaction. It ignores errors caused by a
+// rejected or invalid batch.
 func (w *Writes) Done(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -68,7 +68,7 @@ func (w *Writes) Check(ctx context.Context) error {
 	return w.Ask(ctx)
 }
 
-// Ask is Check for a store that was away since: what went through before says nothing.
+// Ask is like Check, but ignores earlier successes. Use it after an outage.
 func (w *Writes) Ask(ctx context.Context) error {
 	w.mu.Lock()
 	failed, err, excused := w.failed, w.err, w.excused

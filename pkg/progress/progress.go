@@ -23,12 +23,11 @@ const (
 // Sample is how far the work is.
 type Sample struct {
 	Done int64
-	// Total is what Done will be at the end, as well as it is known by now; 0 if
-	// it is not.
+	// Total is the estimated final value of Done, or 0 if unknown.
 	Total int64
-	// Stalled is why the work stands still and is tried again; "" while it goes on.
+	// Stalled, if not empty, is why the work is being retried.
 	Stalled string
-	// Waits is what the work waits for before it begins; "" once it has begun.
+	// Waits, if not empty, is why the work has not started yet.
 	Waits string
 }
 
@@ -65,7 +64,7 @@ func (r *Reporter) Stop() {
 	<-r.done
 }
 
-// IsTerminal says whether people see what is written to out at once.
+// IsTerminal reports whether out is a terminal.
 func IsTerminal(out io.Writer) bool {
 	f, ok := out.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
@@ -86,7 +85,7 @@ func (r *Reporter) run() {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
-		// That nobody can be told is no reason to stop the work.
+		// Failing to print progress must not stop the work.
 		_, _ = io.WriteString(r.out, before+r.text(r.sample())+after)
 		select {
 		case <-r.stop:

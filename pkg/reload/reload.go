@@ -16,18 +16,18 @@ import (
 
 // Config says which file is read. Only Read may be left out.
 type Config struct {
-	// Name is what the file is in errors and logs, such as "token_file".
+	// Name identifies the file in errors and logs, such as "token_file".
 	Name string
 	Path string
 	// MaxBytes bounds the file.
 	MaxBytes int64
 	// Every is how often the file is read again.
 	Every time.Duration
-	// Use puts a version in force or says what is wrong with it. It is called for
-	// the first version and for those that differ from the one in force, one call
-	// at a time.
+	// Use validates and applies the file's contents. It is called at first and
+	// after each change, never concurrently.
 	Use func(doc []byte) error
-	// Read is told of every reading but the first, whose error is Open's.
+	// Read is called after each reload. Open reports the result of the first
+	// read.
 	Read func(err error)
 	Log  *slog.Logger
 }

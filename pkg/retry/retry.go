@@ -1,5 +1,5 @@
-// Package retry repeats steps while a store is away for a moment, so that a failover
-// of some seconds does not end what they belong to.
+// Package retry retries operations during short outages, so that a long job
+// survives a failover.
 package retry
 
 import (
@@ -17,9 +17,8 @@ import (
 type Policy struct {
 	// Retries is how often it is repeated at most, after the first try.
 	Retries int
-	// Base is the first pause; each one after it is twice as long, at most Max. With
-	// Base = Max all are equal. Of each pause between half and all is waited, so that
-	// those who failed together do not come back together.
+	// Base is the first delay, which doubles up to Max. Each delay is jittered to
+	// between half and all of its value, so that clients do not retry in step.
 	Base, Max time.Duration
 }
 
@@ -34,10 +33,10 @@ func (p Policy) Check() error {
 	return nil
 }
 
-// Do runs a step that may be repeated, until it succeeds, gives an error that again
-// does not want repeated, has used up the retries, or would be repeated after the
-// context's deadline, and returns its last error. A context that ends during a pause
-// gives its own error.
+// Do runs an idempotent step until it succeeds, again returns false, the
+// retries run out, or the next delay would pass the context's deadline. It
+// returns the step's last error, or the context's error if that ends during a
+// delay.
 func (p Policy) Do(ctx context.Context, again func(error) bool, step func(context.Context) error) error {
 	pauses := retry.WithMaxRetries(uint64(p.Retries), retry.WithCappedDuration(p.Max, retry.NewExponential(p.Base))) //nolint:gosec // checked
 	return retry.Do(ctx, within(ctx, pauses), func(ctx context.Context) error {
@@ -49,8 +48,8 @@ func (p Policy) Do(ctx context.Context, again func(error) bool, step func(contex
 	})
 }
 
-// within takes between half and all of each pause, and stops instead of one that
-// would last beyond the context's deadline.
+// within adds jitter to the delays, and stops if one would pass the context's
+// deadline.
 func within(ctx context.Context, pauses retry.Backoff) retry.Backoff {
 	return retry.BackoffFunc(func() (time.Duration, bool) {
 		pause, stop := pauses.Next()
@@ -72,8 +71,7 @@ func Do(ctx context.Context, step func() error) error {
 	return walk.Do(ctx, Temporary, func(context.Context) error { return step() })
 }
 
-// Temporary says whether a store that gave this error may give another answer
-// soon.
+// Temporary reports whether a store's error is worth retrying.
 func Temporary(err error) bool {
 	return errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrOverloaded) || errors.Is(err, likes.ErrUncertain)
 }

@@ -1,9 +1,9 @@
-// Package shard says where an item belongs: to one of 256 slots, for ever, by its hash;
-// a slot to a partition of the log, and to one of any number of databases.
+// Package shard hashes each item to one of 256 fixed slots, and maps slots to
+// log partitions and databases.
 //
-// The slot is what all else is derived from, so that an edge, its counter and the
-// offset of its events lie in one database and share a transaction, and so that a
-// database is added by moving slots and not by dividing items anew.
+// Deriving both from the slot keeps an edge, its counter and its log offset in
+// one database, where they share a transaction. Adding a database moves whole
+// slots and needs no rehashing.
 package shard
 
 import (
@@ -22,9 +22,9 @@ const golden = 0x9e3779b97f4a7c15
 
 func number(item likes.Item) uint64 { return uint64(item.ID) ^ uint64(item.Type)<<48 } //nolint:gosec // the bits are the number
 
-// Slot returns the item's slot. It is multiplied twice: ids that follow each other, and
-// those that differ in their high bits only, are spread alike. It never changes: data lies
-// by it.
+// Slot returns the item's slot. Two rounds of multiplication spread both
+// consecutive ids and ids that differ only in their high bits. Stored data
+// depends on this function, so it must never change.
 func Slot(item likes.Item) int {
 	h := number(item) * golden
 	h = (h ^ h>>32) * golden

@@ -14,7 +14,7 @@ import (
 // loadPage is how many entries are read at a time.
 const loadPage = 1000
 
-// load reads all entries, and moves those aside that are damaged.
+// load reads all entries and moves damaged ones to the rejected list.
 func (s *Spool) load(ctx context.Context) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -46,19 +46,18 @@ func (s *Spool) load(ctx context.Context) error {
 	return s.settle(ctx, bad)
 }
 
-// ApplyFunc performs mutations and answers each one, as likes.Service.Apply
-// does. What it answers without an error is durable where it was applied.
+// ApplyFunc applies mutations, like likes.Service.Apply. A result without an
+// error must be durable.
 type ApplyFunc func(ctx context.Context, ms []likes.Mutation) []likes.Result
 
-// Drain hands the oldest entries, at most max (1 to likes.MaxApply), in their
-// order to apply, or after a failure those behind, and removes those that it
-// answered without an error, and those of erased users. What can never be applied (ErrInvalid, ErrNotFound, damaged
-// bytes) is moved aside. What failed otherwise stays, and the first of these
-// errors is returned: the database is away again.
+// Drain passes up to max (1 to likes.MaxApply) of the oldest entries to apply,
+// in order. After a failure it continues with the entries behind the failed
+// ones. It deletes entries that succeed or belong to erased users, and rejects
+// entries that can never succeed (ErrInvalid, ErrNotFound, corruption). Other
+// failed entries stay queued, and their first error is returned.
 //
-// It returns how many entries left the queue. One Drain runs at a time; Appends
-// go on beside it. A crash, or an error of the file, after apply makes the next
-// Drain hand over the same entries again.
+// Drain returns how many entries left the queue. Drains are serialized but do
+// not block Append. After a crash or file error, entries may be applied again.
 func (s *Spool) Drain(ctx context.Context, max int, apply ApplyFunc) (int, error) {
 	if max < 1 || max > likes.MaxApply {
 		return 0, likes.Errorf(likes.ErrInvalid, "drain of %d entries at a time, want 1 to %d", max, likes.MaxApply)
@@ -108,7 +107,7 @@ func (s *Spool) Drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 	return len(v.all), failed
 }
 
-// verdict is what becomes of entries that leave the queue.
+// verdict holds the outcomes of the entries that leave the queue.
 type verdict struct {
 	all []judged
 	// erased counts the removed entries of erased users.
@@ -191,7 +190,7 @@ func (s *Spool) settle(ctx context.Context, v verdict) error {
 	return nil
 }
 
-// report logs what was not applied and never will be.
+// report logs the entries that will never be applied.
 func (s *Spool) report(gone []judged, erased int) {
 	n, reason := 0, ""
 	for _, j := range gone {

@@ -59,7 +59,7 @@ func encode(m likes.Mutation) []byte {
 	return seal(b)
 }
 
-// decode returns the mutation of an entry, or what is wrong with its bytes.
+// decode parses an entry. It returns an error if the entry is corrupt.
 func decode(b []byte) (likes.Mutation, error) {
 	if len(b) < shortest {
 		return likes.Mutation{}, fmt.Errorf("the entry has %d bytes, want at least %d", len(b), shortest)

@@ -11,10 +11,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// What waits in a spool of a user who is erased is dropped when it is applied. What was
-// moved aside waits for nothing, so it has to be looked for: at once in the spool of the
-// instance that is told of an erasure, and within forgetEvery in those of the others,
-// who learn of it from the store.
+// An erased user's queued entries are dropped on replay. Rejected entries are
+// never replayed, so they must be deleted explicitly: immediately on the
+// instance that handles the erasure, and within forgetEvery on the others.
 
 const (
 	forgetEvery = time.Minute
@@ -28,8 +27,9 @@ type Erasures struct {
 	Spool *Spool
 }
 
-// BeginErase implements [erase.Store]. Once the erasure is recorded nothing of the users
-// is applied, so what is in the spool can go. A merge that is only announced waits for it.
+// BeginErase implements [erase.Store]. It also deletes the users' spooled
+// entries, which can no longer be applied. An announced merge keeps them,
+// because it waits for them to be applied.
 func (e Erasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if err := e.Registry.BeginErase(ctx, users, into); err != nil {
 		return err
@@ -45,8 +45,8 @@ func (e Erasures) BeginErase(ctx context.Context, users []likes.UserID, into lik
 	return nil
 }
 
-// ForgetErased removes, now and then until the context ends, the rejected operations of users
-// whom another instance or a command has erased.
+// ForgetErased periodically deletes the rejected entries of users that another
+// process has erased. It runs until the context ends.
 func (s *Spool) ForgetErased(ctx context.Context, people store.People, log *slog.Logger) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -65,7 +65,8 @@ func (s *Spool) ForgetErased(ctx context.Context, people store.People, log *slog
 	}
 }
 
-// forgetErased asks the store about everybody of whom something was moved aside.
+// forgetErased checks every user with rejected entries against the store's
+// erasures.
 func (s *Spool) forgetErased(ctx context.Context, people store.People) (removed int, err error) {
 	for after := likes.UserID(0); ; {
 		users, err := s.RejectedUsers(ctx, after, forgetStep)

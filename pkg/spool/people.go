@@ -10,11 +10,10 @@ import (
 	"likectl/pkg/store/sqlite"
 )
 
-// DeleteUsers removes all entries of users, those moved aside included, and
-// returns how many there were. Their bytes are overwritten in the file and in its
-// write-ahead log, also those of entries that were applied before. It is for
-// erasures, whose floor must stand already: an entry that is being applied in
-// this moment is refused there.
+// DeleteUsers deletes the users' queued and rejected entries, and returns how
+// many. It overwrites their bytes in the file and the write-ahead log,
+// including entries applied earlier. Record the erasure first, so that the
+// store rejects any entry that is being replayed concurrently.
 func (s *Spool) DeleteUsers(ctx context.Context, users []likes.UserID) (int, error) {
 	erased := make(map[likes.UserID]bool, len(users))
 	for _, u := range users {
@@ -41,9 +40,9 @@ func (s *Spool) DeleteUsers(ctx context.Context, users []likes.UserID) (int, err
 	return now.entries + now.aside, s.emptyWAL(ctx)
 }
 
-// RejectedUsers returns up to limit users after one (0: from the first on), in
-// order, who have entries that were moved aside. An erasure that went through
-// another instance, whose spool is another one, is found out by asking for them.
+// RejectedUsers returns up to limit users with rejected entries, in ascending
+// order and greater than after. It serves to detect erasures made through other
+// instances.
 func (s *Spool) RejectedUsers(ctx context.Context, after likes.UserID, limit int) ([]likes.UserID, error) {
 	if s.Aside() == 0 {
 		return nil, nil
@@ -55,9 +54,9 @@ func (s *Spool) RejectedUsers(ctx context.Context, after likes.UserID, limit int
 	return users, nil
 }
 
-// Discard removes entries that were moved aside, those with the ids or, if there are
-// none, all, and returns how many there were. They could never be applied; ids of
-// others are ignored. What waits is not touched: it has been acknowledged.
+// Discard deletes the rejected entries with the given ids, or all of them if
+// ids is empty, and returns how many. It never deletes queued entries, because
+// they were acknowledged.
 func (s *Spool) Discard(ctx context.Context, ids ...int64) (int, error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -101,15 +100,16 @@ func (s *Spool) emptyWAL(ctx context.Context) error {
 	}
 }
 
-// deletion is what was deleted, and the age of what is left.
+// deletion summarizes deleted entries, and has the time of the oldest remaining
+// one.
 type deletion struct {
 	entries, aside int
 	bytes          int64
 	oldest         time.Time
 }
 
-// perform deletes the entries of users. It asks who has any first: mostly nobody of
-// many who are erased at once.
+// perform deletes the users' entries. It first lists the users in the spool,
+// since a bulk erasure usually matches none of them.
 func (d *deletion) perform(ctx context.Context, tx *sql.Tx, erased map[likes.UserID]bool) error {
 	there, err := usersOf(ctx, tx, "SELECT user_id FROM entries UNION SELECT user_id FROM rejected")
 	if err != nil {

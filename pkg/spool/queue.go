@@ -7,13 +7,13 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Queue is a [Spool] as tiers know it: simulations have another one, in memory. Its methods
-// say what they promise there.
+// Queue is the part of [Spool] that tiers use. Simulations implement it in
+// memory.
 type Queue interface {
 	// Append keeps all mutations or none, durably. They have fixed clocks or events.
 	Append(ctx context.Context, ms []likes.Mutation) error
-	// Drain hands up to max of the oldest to apply and removes those that it
-	// answered, or that can never be applied; it returns how many.
+	// Drain passes up to max of the oldest mutations to apply. It removes the
+	// ones that succeeded or never can, and returns how many.
 	Drain(ctx context.Context, max int, apply ApplyFunc) (int, error)
 	// Latest returns the newest mutation of an edge that is in the queue.
 	Latest(e likes.Edge) (likes.Mutation, bool)
@@ -23,10 +23,10 @@ type Queue interface {
 
 var _ Queue = (*Spool)(nil)
 
-// Replay drains a queue through apply whenever up says that this may succeed, oldest first
-// and all that is there, and looks again after each pause, until the context ends. An error
-// ends the round. told, if it is not nil, is called after every step, with how many left the
-// queue.
+// Replay drains q through apply, oldest first, whenever up returns true. It
+// pauses when the queue is empty or a step fails, and runs until the context
+// ends. told, if not nil, is called after each step with the number of entries
+// removed.
 func Replay(ctx context.Context, q Queue, pause time.Duration, up func() bool, apply ApplyFunc, told func(n int, err error)) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

@@ -15,7 +15,7 @@ import (
 // schema is the version of the tables, in the file's user_version.
 const schema = 1
 
-// The user stands beside the entry so that an erasure finds what no longer decodes.
+// user_id is a separate column, so that an erasure also finds corrupt entries.
 const (
 	tables = `CREATE TABLE entries (id INTEGER PRIMARY KEY, spooled_at INTEGER NOT NULL, user_id INTEGER NOT NULL, data BLOB NOT NULL) STRICT;
 		CREATE TABLE rejected (id INTEGER PRIMARY KEY, spooled_at INTEGER NOT NULL, user_id INTEGER NOT NULL, data BLOB NOT NULL,
@@ -145,8 +145,8 @@ func first(ctx context.Context, q querier) (time.Time, error) {
 	return time.UnixMicro(at), err
 }
 
-// makeFolder makes a folder and returns those whose entries have changed or are
-// about to: itself, and all above it up to the first that was there.
+// makeFolder creates dir and returns the folders to fsync: dir and its
+// ancestors, up to the first that already existed.
 func makeFolder(dir string) (changed []string, err error) {
 	changed = []string{dir}
 	for at := dir; ; at = filepath.Dir(at) {

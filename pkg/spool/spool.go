@@ -1,23 +1,19 @@
-// Package spool keeps operations that were acknowledged while no database could
-// take them: a queue in one SQLite file on this machine, from which they are
-// replayed once a database is back.
+// Package spool is a local, durable queue for operations accepted during an
+// outage. They are replayed when the backend recovers.
 //
-// What is in it is acknowledged and may be nowhere else, so it is written like
-// the database itself: [Spool.Append] returns after the fsync of its transaction,
-// which concurrent Appends share, and an entry is removed only after whoever
-// applies it has said that it is durable there. A crash in between applies it
-// again. That is harmless because of what is let in: only operations with a fixed
-// clock (of which the newest wins, in whatever order and however often they come)
-// and events with an id (which count once).
+// The spool may hold the only copy of an acknowledged write. [Spool.Append]
+// therefore returns only after fsync, with group commit, and an entry is
+// deleted only once it is durable elsewhere. A crash in between replays it
+// twice. That is safe because the spool accepts only idempotent entries:
+// operations with a fixed clock, and events with an id.
 //
-//	DIR/spool/lock       held while a process uses the spool; names its pid
-//	DIR/spool/spool.db   the queue, and what was moved aside (and -wal, -shm)
+//	DIR/spool/lock       held by the process that uses the spool; contains its pid
+//	DIR/spool/spool.db   SQLite: queued and rejected entries (plus -wal, -shm)
 //
-// Nothing that was acknowledged is dropped in silence. An entry that can never be
-// applied (its item is gone, its bytes are damaged) must not hold up those behind
-// it: it is moved aside with the reason, counted, logged, and listed by `likectl
-// spool rejected`. Both kinds count towards the bounds, so a spool that is full
-// refuses what is new and keeps what it has.
+// No entry is dropped silently. One that can never be applied is moved aside
+// with the reason, so that it does not block the queue. It is counted, logged,
+// and listed by `likectl spool rejected`. Rejected entries count towards the
+// limits. A full spool refuses new entries and keeps the old ones.
 package spool
 
 import (
@@ -44,29 +40,30 @@ import (
 func PathIn(dataDir string) string { return filepath.Join(dataDir, "spool", "spool.db") }
 
 const (
-	// Calls of Append in one transaction, and those that may wait for theirs. A
-	// call has a few operations, and at most likes.MaxApply.
+	// Limits on the Append calls per transaction and in the queue. A call usually
+	// has a few operations, and at most likes.MaxApply.
 	maxBatch, maxQueue = 128, 1024
 	flushTimeout       = 30 * time.Second
 
-	// rowBytes is what an entry takes beside its encoded bytes: the id, the time,
-	// the user, and SQLite's header. TestBytesAreThoseOfTheFile compares.
+	// rowBytes is the overhead per entry: id, time, user and SQLite's header.
+	// TestBytesAreThoseOfTheFile checks it.
 	rowBytes = 24
 
-	// sayFullEvery is the least time between two lines about a full spool. It goes by
-	// time because one that drains slowly has room, and none, many times a second.
+	// sayFullEvery rate-limits the log message about a full spool. A slowly
+	// draining spool can fill up many times a second.
 	sayFullEvery = time.Minute
 )
 
 // Config bounds a Spool. Every limit is at least 1.
 type Config struct {
-	// MaxEntries is the most entries, those moved aside included. An edge in the
-	// spool costs some 150 bytes of memory, for [Spool.Latest].
+	// MaxEntries limits queued plus rejected entries. Each spooled edge takes
+	// about 150 bytes of memory, for [Spool.Latest].
 	MaxEntries int
-	// MaxBytes is the most bytes of entries, as [Spool.Bytes] counts them. The
-	// file never shrinks, and beside it the write-ahead log can take 64 MiB.
+	// MaxBytes limits [Spool.Bytes]. The file never shrinks, and its write-ahead
+	// log can take another 64 MiB.
 	MaxBytes int64
-	// Log is told what an earlier run has left, what was moved aside, and that the spool is full.
+	// Log reports entries left by an earlier run, rejected entries, and a full
+	// spool.
 	Log *slog.Logger
 }
 
@@ -91,15 +88,15 @@ type Spool struct {
 	db    *sql.DB
 	lock  io.Closer
 	group *batch.Batcher[request, error]
-	// draining holds a token while nobody drains.
+	// draining is a semaphore that serializes Drain.
 	draining chan struct{}
-	// after is the entry behind which the next Drain begins; of who holds the token.
+	// after is the id after which the next Drain starts. Guarded by draining.
 	after int64
 	// writing is held through a transaction and the change of state that belongs
 	// to it, so that the two have one order.
 	writing sync.Mutex
 	state   state
-	// saidFull is when a refusal was last logged; of who holds writing.
+	// saidFull is when a full spool was last logged. Guarded by writing.
 	saidFull time.Time
 	// failed is when the last append could not be written; nil if it could.
 	failed atomic.Pointer[time.Time]
@@ -153,7 +150,7 @@ func (s *Spool) open(ctx context.Context, made []string) (err error) {
 	if err := s.load(ctx); err != nil {
 		return err
 	}
-	// Without these a power failure could take back the file with all its entries.
+	// Without syncing the folders, a power failure could lose the whole file.
 	for _, folder := range made {
 		if err := syncFolder(folder); err != nil {
 			return likes.Errorf(likes.ErrUnavailable, "sync its folder: %w", err)
@@ -183,11 +180,10 @@ func (s *Spool) drop() error {
 	return nil
 }
 
-// Append adds the operations at the end of the queue, all or none. When it
-// returns nil they are durable. It takes replays and events that have an id, 1 to
-// likes.MaxApply; who caused an event is not kept. The error is ErrInvalid,
-// ErrOverloaded (a bound is reached) or ErrUnavailable if nothing was kept,
-// and ErrUncertain if they may have been: appending them again is safe.
+// Append atomically and durably queues 1 to likes.MaxApply replays or events
+// with ids. An event's user is not stored. After ErrInvalid, ErrOverloaded (the
+// spool is full) or ErrUnavailable, nothing was stored. After ErrUncertain, it
+// is safe to append them again.
 func (s *Spool) Append(ctx context.Context, ms []likes.Mutation) error {
 	if err := likes.CheckApply(len(ms)); err != nil {
 		return err
@@ -210,7 +206,7 @@ func (s *Spool) Append(ctx context.Context, ms []likes.Mutation) error {
 	return errors.Join(out[0].Err, out[0].Res) // one of them at most
 }
 
-// check returns ErrInvalid for what cannot be applied later, or twice.
+// check returns ErrInvalid unless m is safe to apply late and more than once.
 func check(m likes.Mutation) error {
 	if err := m.Validate(); err != nil || m.Op == likes.Add {
 		return err
@@ -225,7 +221,7 @@ func check(m likes.Mutation) error {
 	}
 }
 
-// flush writes requests in one transaction; those over the bounds it refuses.
+// flush writes requests in one transaction, and rejects any that do not fit.
 func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -268,8 +264,8 @@ func (s *Spool) sayFull() {
 		"likectl spool status shows what uses the space", "max_entries", s.cfg.MaxEntries, "max_bytes", s.cfg.MaxBytes, "spool", s.path)
 }
 
-// write runs fn in a transaction. Once it has begun, the end of ctx no longer
-// stops it: half of an answer would turn a known outcome into an uncertain one.
+// write runs fn in a transaction. It ignores cancellation, which would make the
+// outcome uncertain.
 func (s *Spool) write(ctx context.Context, op string, fn func(*sql.Tx) error) error {
 	ctx = context.WithoutCancel(ctx)
 	tx, err := s.db.BeginTx(ctx, nil)

@@ -9,34 +9,34 @@ import (
 	"likectl/pkg/likes"
 )
 
-// state is what is known of the entries without asking the file.
+// state is an in-memory summary of the entries.
 type state struct {
 	mu sync.Mutex
 	// entries wait, aside have been moved aside; bytes is of both.
 	entries, aside int
 	bytes          int64
-	// last is the greatest id ever given in this process: an id names one entry
-	// for as long as somebody may still speak of it.
+	// last is the highest id assigned by this process. Ids are not reused,
+	// because callers may still refer to them.
 	last int64
 	// oldest is when the first entry was spooled.
 	oldest time.Time
 	latest map[likes.Edge]pending
 }
 
-// pending is what an edge will be once its entries are applied, and the id of the
-// entry that says so.
+// pending is an edge's state after its entries are applied, and the id of the
+// deciding entry.
 type pending struct {
 	id       int64
 	register likes.Register
 }
 
-// room is what the bounds leave.
+// room is the remaining capacity.
 type room struct {
 	entries int
 	bytes   int64
 }
 
-// take takes a request's place if there is enough.
+// take reserves room for a request, and reports whether it fits.
 func (r *room) take(q request) bool {
 	bytes := int64(0)
 	for _, d := range q.data {
@@ -49,10 +49,10 @@ func (r *room) take(q request) bool {
 	return true
 }
 
-// fewBytes is what an encoded like takes with the clocks of today.
+// fewBytes is the typical size of an encoded like.
 const fewBytes = 32
 
-// size is what an entry counts towards MaxBytes.
+// size returns an entry's contribution to MaxBytes.
 func size(data []byte) int64 { return int64(len(data)) + rowBytes }
 
 func (s *state) room(c Config) room {
@@ -73,7 +73,7 @@ func (s *state) nextID() int64 {
 	return s.last + 1
 }
 
-// append takes in what has been committed with ids from first on.
+// append records committed entries, whose ids start at first.
 func (s *state) append(first int64, rs []request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,9 +102,9 @@ func (s *state) put(id int64, at time.Time, bytes int64, m likes.Mutation) {
 	}
 }
 
-// left says that an entry is no longer in the queue: it has been applied, or
-// moved aside. An edge whose newest entry is gone has none: what is left of it is
-// older than what has been applied.
+// left records that an entry was applied or rejected. Once an edge's newest
+// entry has left, the edge is no longer pending, because its remaining entries
+// are older.
 func (s *state) left(e Entry, aside bool) {
 	s.entries--
 	if aside {
@@ -117,7 +117,7 @@ func (s *state) left(e Entry, aside bool) {
 	}
 }
 
-// deleted takes out what was deleted. The lock is held.
+// deleted updates the summary after a deletion. The caller holds the lock.
 func (s *state) deleted(d deletion) {
 	s.entries, s.aside, s.bytes, s.oldest = s.entries-d.entries, s.aside-d.aside, s.bytes-d.bytes, d.oldest
 }
@@ -158,15 +158,15 @@ func (s *Spool) Aside() int {
 	return s.state.aside
 }
 
-// Bytes returns what counts towards Config.MaxBytes: entries as they are
-// encoded and what a row takes beside, those moved aside included.
+// Bytes returns the size of all queued and rejected entries, including row
+// overhead.
 func (s *Spool) Bytes() int64 {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	return s.state.bytes
 }
 
-// Oldest returns for how long the first entry has waited, 0 if none does.
+// Oldest returns the age of the oldest queued entry, or 0 if there is none.
 func (s *Spool) Oldest() time.Duration {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
@@ -176,9 +176,8 @@ func (s *Spool) Oldest() time.Duration {
 	return max(0, time.Since(s.state.oldest))
 }
 
-// Latest returns the newest spooled operation of an edge, by its clock. It is
-// what the edge will be, unless something newer is known of it elsewhere: compare
-// the clocks ([likes.Register.Replay]).
+// Latest returns the edge's spooled operation with the highest clock. The store
+// may have a newer one, so compare them with [likes.Register.Replay].
 func (s *Spool) Latest(e likes.Edge) (likes.Mutation, bool) {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()

@@ -20,8 +20,7 @@ type View struct {
 	db   *sql.DB
 }
 
-// OpenView opens the spool at a path to read it. The error of one that does not
-// exist is fs.ErrNotExist.
+// OpenView opens a spool read-only. It returns fs.ErrNotExist if there is none.
 func OpenView(ctx context.Context, path string) (*View, error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil, &missingError{path}
@@ -54,7 +53,7 @@ func (e *missingError) Unwrap() error { return fs.ErrNotExist }
 // Close closes the file.
 func (v *View) Close() error { return v.db.Close() }
 
-// Status is what is in a spool.
+// Status summarizes a spool's contents.
 type Status struct {
 	// Entries wait and Rejected were moved aside; Bytes is of both, as Spool.Bytes
 	// counts them.
@@ -65,7 +64,7 @@ type Status struct {
 	Oldest, Newest time.Time
 }
 
-// Status counts what is in the spool at one instant.
+// Status reads the summary from one snapshot.
 func (v *View) Status(ctx context.Context) (Status, error) {
 	const query = `SELECT (SELECT count(*) FROM entries), (SELECT count(*) FROM rejected),
 		(SELECT coalesce(sum(length(data) + ?1), 0) FROM entries) + (SELECT coalesce(sum(length(data) + ?1), 0) FROM rejected),
@@ -82,7 +81,8 @@ func (v *View) Status(ctx context.Context) (Status, error) {
 	return st, nil
 }
 
-// StatusIn returns what is in the spool of a data folder: nothing, if it has none.
+// StatusIn returns the status of a data folder's spool, or the zero Status if
+// it has no spool.
 func StatusIn(ctx context.Context, dataDir string) (Status, error) {
 	v, err := OpenView(ctx, PathIn(dataDir))
 	if errors.Is(err, fs.ErrNotExist) {

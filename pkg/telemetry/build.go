@@ -41,7 +41,8 @@ func ReadBuild() Build {
 	return b
 }
 
-// buildInfo is a constant, for joining with what changed after a deployment.
+// buildInfo is a constant gauge, for correlating other metrics with
+// deployments.
 func buildInfo() prometheus.Collector {
 	b := ReadBuild()
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{

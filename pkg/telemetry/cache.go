@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// cache is what stands between a process and its database from tier 2 on.
+// cache holds the cache and spool metrics, from tier 2 on.
 type cache struct {
 	reads, told, passes, spooled, replayed *prometheus.CounterVec
 	took                                   *prometheus.HistogramVec

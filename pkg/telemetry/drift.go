@@ -9,8 +9,7 @@ import (
 	"likectl/pkg/reconcile"
 )
 
-// drift is what reconciles in this process have found. Those of other instances
-// and of commands that open the store themselves are not in it.
+// drift holds the metrics of reconciliations run by this process only.
 type drift struct {
 	checked, repaired, magnitude prometheus.Counter
 	found                        *prometheus.CounterVec

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// logs are what a process with a log in front of its databases shows.
+// logs holds the log and aggregator metrics, from tier 3 on.
 type logs struct {
 	applied, failed, published, noted, letters, out *prometheus.CounterVec
 	took, events                                    *prometheus.HistogramVec
@@ -83,12 +83,12 @@ func (m *Metrics) LogWindow(cluster, events, applied int, took time.Duration, er
 	m.logs.applied.WithLabelValues(of).Add(float64(applied))
 }
 
-// LogPublished notes that the cache was told of n counters of a database.
+// LogPublished records that n counters were written to the cache.
 func (m *Metrics) LogPublished(_, n, failed int, _ time.Duration) {
 	results(m.logs.published, n, failed)
 }
 
-// LogNoted notes that instances were told of n operations.
+// LogNoted records that n recent operations were written to the cache.
 func (m *Metrics) LogNoted(n, failed int, _ time.Duration) { results(m.logs.noted, n, failed) }
 
 func results(v *prometheus.CounterVec, n, failed int) {
@@ -105,8 +105,8 @@ func (m *Metrics) LogDeadLetter(err error) {
 	results(m.logs.letters, 1, 0)
 }
 
-// LogOutOf notes that the log has not what was to be applied: it has lost its end, or it
-// has expired.
+// LogOutOf records that unapplied records are missing from the log, by
+// truncation (lost) or expiry.
 func (m *Metrics) LogOutOf(lost bool) {
 	if lost {
 		m.logs.out.WithLabelValues("lost").Inc()
@@ -115,7 +115,7 @@ func (m *Metrics) LogOutOf(lost bool) {
 	m.logs.out.WithLabelValues("expired").Inc()
 }
 
-// LogWatched notes a look at the signs of life.
+// LogWatched records a poll of the aggregators' heartbeats.
 func (m *Metrics) LogWatched(age time.Duration, err error) {
 	if err != nil {
 		m.logs.watchFailed.Inc()

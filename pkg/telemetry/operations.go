@@ -14,8 +14,8 @@ const (
 	outcomes
 )
 
-// operations counts what users did, and what came of it. An array finds the
-// counter of an operation without asking a map for its labels.
+// operations counts mutations by kind and outcome. The array avoids a label
+// lookup per operation.
 type operations struct {
 	byKind [likes.Saves + 1][likes.Add + 1][outcomes]prometheus.Counter
 }

@@ -1,26 +1,25 @@
-// Package version encodes the state that an operation left behind as the opaque
-// token of the headers Like-Version and Like-Min-Version.
+// Package version encodes the opaque tokens of the Like-Version and
+// Like-Min-Version headers.
 //
-// A token is base64url without padding of
+// A token is the unpadded base64url encoding of:
 //
 //	1 byte    format, 1
-//	2 bytes   counter   (all numbers big endian)
+//	2 bytes   counter (all numbers are big-endian)
 //	2 bytes   item type
 //	8 bytes   item id
 //	8 bytes   user id
 //	8 bytes   epoch
 //	8 bytes   clock
-//	0 to 128  mark: where the operation is in the tier's log, veiled
-//	16 bytes  tag: HMAC-SHA-256 of all before, truncated
+//	0 to 128  mark: the operation's log position, encrypted
+//	16 bytes  tag: truncated HMAC-SHA-256 of the above (RFC 2104, section 5)
 //
-// The tag is there because a clock is an order: whoever could write one himself
-// could raise the clock of his edge to the end of time, and make reads wait for
-// what will never come. Truncation to half is RFC 2104's (section 5) lower bound.
-// The token names the client's own edge, which is no secret. The mark is one: it may be
-// the version of a count, which tells how often that has changed also where the count is
-// hidden. So the tag is made of what the mark is, and is the nonce that it is veiled with
-// (AES in counter mode; the order is that of SIV, RFC 5297: equal versions are equal
-// tokens, and nothing else is told).
+// Without the tag, a client could forge a clock far in the future, freezing its
+// edge and making reads wait in vain.
+//
+// The edge is the client's own and needs no secrecy. The mark does: it may be a
+// count's version, which reveals how often a hidden count has changed. It is
+// encrypted with AES-CTR, using the tag of the plaintext as the nonce, as in
+// SIV (RFC 5297). This reveals only whether two versions are equal.
 package version
 
 import (
@@ -54,11 +53,11 @@ const (
 	secretSize = 32
 	// label keeps the key apart from every other one made of the same secret.
 	label = "likectl version token 1"
-	// veilLabel is that of the key of marks.
+	// veilLabel is the HKDF label of the key that encrypts marks.
 	veilLabel = "likectl version mark 1"
 )
 
-// encoding is strict and unpadded: of one version there is one spelling.
+// encoding is strict and unpadded, so each version has exactly one token.
 var encoding = base64.RawURLEncoding.Strict()
 
 // Codec encodes and decodes tokens with one key. It is safe for concurrent use.
@@ -66,7 +65,7 @@ type Codec struct {
 	scratch sync.Pool // of *scratch
 }
 
-// scratch is what one encoding or decoding needs.
+// scratch holds the reusable buffers for one encoding or decoding.
 type scratch struct {
 	mac hash.Hash
 	raw []byte
@@ -109,7 +108,7 @@ func (s *scratch) tag(body []byte) []byte {
 	return s.sum[:tagLen]
 }
 
-// veil veils a mark, or takes the veil away.
+// veil encrypts or decrypts a mark in place.
 func (s *scratch) veil(mark, tag []byte) {
 	for n := byte(0); len(mark) > 0; n++ {
 		copy(s.in[:], tag)

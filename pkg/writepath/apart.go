@@ -6,15 +6,13 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Refused says whether a transaction of n writes, or n adds, was refused for what one of
-// them says, so that the others deserve to be tried without it: see [Apart].
+// Refused reports whether a transaction of n writes failed because one of them
+// is invalid, so that the others should be retried without it. See [Apart].
 func Refused(err error, n int) bool { return n > 1 && errors.Is(err, likes.ErrInvalid) }
 
-// Apart performs what a refused transaction was to do in halves, and refused halves in
-// theirs, so that what is wrong with one write is answered to it alone: its neighbours in
-// the batch are other people's. out[i] answers in[i]; of parts that failed it is what
-// answer makes of the error. It costs two transactions for each time that the batch is
-// halved, and only where something is wrong with the data.
+// Apart retries a rejected batch by bisection, so that one invalid write does
+// not fail other users' writes. out[i] is the result of in[i]; for failed
+// writes it is answer(err). Each halving costs two transactions.
 func Apart[In, Out any](in []In, out []Out, try func([]In, []Out) error, answer func(error) Out) {
 	half := len(in) / 2
 	for _, part := range [...][2]int{{0, half}, {half, len(in)}} {

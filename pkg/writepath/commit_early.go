@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// commit is the planted bug that the crash suite must find: it answers before
-// the transaction has committed. Never built into anything that serves.
+// commit is a deliberate bug for the crash tests to detect: it returns before
+// the transaction commits. It is excluded from normal builds.
 func commit(_ context.Context, db Store, c store.Commit, out []store.Written) error {
 	c.Writes = slices.Clone(c.Writes)
 	for i, w := range c.Writes {

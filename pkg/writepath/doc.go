@@ -1,15 +1,15 @@
-// Package writepath turns concurrent mutations into few durable transactions:
+// Package writepath groups concurrent mutations into a few durable
+// transactions:
 //
-//	Apply ─ check ─ lane by item ─ batch ─ fold per edge or event ─ Store ─ answers
+//	Apply → validate → lane by item → batch → fold → Store → results
 //
-// Concurrent mutations become batches (pkg/batch), folded to one write per edge
-// (pkg/fold). Issued operations, replays and adds to tallies have batchers of
-// their own: their rules differ (pkg/likes, Register), and a bulk import must not
-// stand in the queue of people. All operations on an edge share a lane, and all that
-// touch a counter, unless one item alone fills a lane.
+// Mutations are batched (pkg/batch) and folded to one write per edge or event
+// (pkg/fold). Issued operations, replays and tally events have separate
+// batchers, because their rules differ (see likes.Register) and a bulk import
+// must not delay users. All operations on an edge share a lane. So do all
+// operations on a counter, unless its item saturates the lane.
 //
-// What a batch is given to is a [Store]: the database itself, or what a tier puts
-// around it.
+// Batches go to a [Store], which is the database or a tier's wrapper around it.
 package writepath
 
 import (
@@ -19,7 +19,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Store takes the batches. Its methods are those of [store.Edges] and
+// Store commits batches. Its methods behave as in [store.Edges] and
 // [store.Tallies].
 type Store interface {
 	Commit(ctx context.Context, c store.Commit, out []store.Written) error

@@ -7,20 +7,18 @@ import (
 	"likectl/pkg/shard"
 )
 
-// lanes says which lane takes a mutation: that of its item, so that in one process
-// transactions never wait for each other's row locks, and counters are written once a
-// batch.
+// lanes assigns mutations to lanes by item, so that one process's transactions
+// do not contend for row locks and each counter is written once per batch.
 //
-// An item that alone fills its lane is the exception, where transactions run beside each
-// other. They write their edges at the same time, and wait for each other only from the
-// counter's row, which comes last, to the end of the commit: a third of the time, or
-// less. Then its mutations go to all lanes, by user, so that those on one edge still
-// share a lane.
+// If one item saturates its lane and the store runs transactions concurrently,
+// the item is spread over all lanes by user. Each edge still has one lane. The
+// transactions write their edges in parallel and serialize only on the counter
+// row, for at most the last third of their time.
 type lanes struct {
 	// wide are the items that go to all lanes, by their own lane.
 	wide []atomic.Pointer[likes.Item]
-	// many and few are the sizes of a batch of one item from which, and below which, it
-	// goes to all lanes; many is 0 if nothing does.
+	// An item is spread when its batches reach size many, until they fall below
+	// few. Spreading is off if many is 0.
 	many, few int
 }
 
@@ -32,8 +30,8 @@ func newLanes(n, largest int, spread bool) *lanes {
 	return l
 }
 
-// look appends which items go to all lanes at present. All mutations of a call are
-// spread by one look: those on one edge take effect in their order.
+// look appends a snapshot of the items that are spread. A call uses one
+// snapshot for all its mutations, so that mutations of one edge stay in order.
 func (l *lanes) look(to []*likes.Item) []*likes.Item {
 	for i := range l.wide {
 		to = append(to, l.wide[i].Load())
@@ -41,7 +39,7 @@ func (l *lanes) look(to []*likes.Item) []*likes.Item {
 	return to
 }
 
-// of returns the lane of mutations on an edge, by a look.
+// of returns an edge's lane, given a snapshot of the spread items.
 func (l *lanes) of(e *likes.Edge, wide []*likes.Item) int {
 	lane := shard.Lane(e.Item, len(wide))
 	if w := wide[lane]; w != nil && *w == e.Item {

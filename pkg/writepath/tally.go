@@ -26,7 +26,8 @@ func (p *Path) add(ctx context.Context, lane int, ms []likes.Mutation, out []lik
 	return nil
 }
 
-// AddApart adds events in one transaction, and what that refuses apart.
+// AddApart adds events in one transaction. If that is rejected, it retries them
+// with [Apart].
 func AddApart(adds []store.Add, out []store.Added, add func([]store.Add, []store.Added) error) error {
 	err := add(adds, out)
 	if !Refused(err, len(adds)) {
@@ -45,18 +46,18 @@ const (
 	forgetParts = 10
 )
 
-// Forgetter is what forgets events: [store.Tallies] does.
+// Forgetter deletes expired event ids. [store.Tallies] implements it.
 type Forgetter interface {
 	Forget(ctx context.Context, before time.Time, limit int) (int, error)
 }
 
-// Forget removes the events that are older than the retention until the context
-// ends. While there are many it rests as long as each step took, so that writers
-// have the store half of the time at least. Several may do so at once; together they
-// forget faster and never the same event.
+// Forget deletes event ids older than retention, until the context ends. With a
+// backlog, it pauses after each step for as long as the step took, leaving
+// writers at least half of the store's time. It may run on several instances at
+// once.
 //
-// A failed step costs nothing but disk: its events stay for the next one. forgot, if it
-// is not nil, is told of every step.
+// A failed step leaves its events for the next one. forgot, if not nil, is
+// called after each step.
 func Forget(ctx context.Context, db Forgetter, clk *clock.Clock, retention time.Duration, forgot func(n int, took time.Duration, err error)) {
 	pause := max(min(forgetEvery, retention/forgetParts), time.Millisecond)
 	timer := time.NewTimer(pause)

@@ -19,8 +19,8 @@ type Config struct {
 	Issue  batch.Config
 	Replay batch.Config
 	Tally  batch.Config
-	// Retention is for how long an event of a tally is remembered, more than 0.
-	// It must be longer than anybody repeats one: a retry, a spool, a mirror.
+	// Retention is how long event ids are kept for deduplication. It must be
+	// positive, and exceed the delay of any retry, spool or mirror.
 	Retention time.Duration
 	// Spread lets an item that fills its lane go to all lanes of issued mutations. It
 	// helps if the store runs transactions beside each other.
@@ -44,9 +44,9 @@ type Hooks struct {
 	Waited func(ctx context.Context, kind string, queued time.Time, f batch.Flight)
 	// Forgot is called after every step that forgot n events of tallies.
 	Forgot func(n int, took time.Duration, err error)
-	// Wrote is called after every committed transaction of issued mutations with
-	// what they folded into, in key order, and what became of it. Calls for one
-	// lane follow each other; the slices are the lane's and change when it returns.
+	// Wrote is called after each committed transaction of issued mutations, with
+	// the folded writes in key order and their results. Calls for one lane are
+	// sequential. The slices are reused after it returns.
 	Wrote func(lane int, writes []store.Write, written []store.Written)
 	// Answered is called with the mutations of every committed transaction,
 	// issued ones and adds, and their results. The slices are the lane's too.
@@ -122,7 +122,7 @@ func (p *Path) Close(ctx context.Context) error {
 // Queued returns how many mutations wait for a transaction.
 func (p *Path) Queued() int { return p.issues.Queued() + p.replays.Queued() + p.adds.Queued() }
 
-// scratch is what one Apply needs besides its answers.
+// scratch holds the reusable buffers of one Apply.
 type scratch struct {
 	ops     []likes.Mutation
 	at      []int // the position of each op among the mutations
@@ -131,7 +131,7 @@ type scratch struct {
 	answers []batch.Answer[likes.Result]
 }
 
-// Apply implements that of [likes.Service].
+// Apply behaves like [likes.Service.Apply].
 func (p *Path) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	out := make([]likes.Result, len(ms))
 	if err := likes.CheckApply(len(ms)); err != nil {
@@ -149,9 +149,8 @@ func (p *Path) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	return out
 }
 
-// applyRun performs the valid mutations from a position on, as long as they are
-// of one kind, and returns where the next kind begins: a call that mixes kinds
-// keeps its order.
+// applyRun applies a run of valid mutations of the same kind, and returns the
+// index where the next run starts. This keeps a mixed call in order.
 func (p *Path) applyRun(ctx context.Context, sc *scratch, ms []likes.Mutation, from int, out []likes.Result) int {
 	kind := kindOf(&ms[from])
 	batcher, lanes := p.issues, 0

@@ -10,9 +10,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// Audit implements [store.Auditor]. Each database compares its share of the step; as far
-// as all of them have come nothing is missing, and what lies beyond is compared again in
-// the next step. Slots spread items evenly, so that is little.
+// Audit implements [store.Auditor]. Each database audits its share of the
+// limit. The page ends at the lowest key that all have reached, and later keys
+// are audited again with the next page. Items are spread evenly, so the overlap
+// is small.
 func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Audit, error) {
 	s = s.now()
 	if limit < 1 {
@@ -42,7 +43,8 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 	return all, nil
 }
 
-// own joins what the databases compared of their own items, in key order.
+// own merges the results in key order, keeping only the items that each
+// database owns.
 func (s *Store) own(parts []store.Audit) (all store.Audit) {
 	for c, p := range parts {
 		for _, k := range p.Keys {
@@ -91,9 +93,8 @@ func (s *Store) Estimate(ctx context.Context) (int64, error) {
 	return s.sum(func(db DB) (int64, error) { return db.Estimate(ctx) })
 }
 
-// Sample implements [store.Sampler]: as many from each database, on average. Those that
-// do not answer are left out, unless that is all: while one is away the others are
-// looked after.
+// Sample implements [store.Sampler], drawing evenly from the databases. It
+// skips unreachable ones, and fails only if all are down.
 func (s *Store) Sample(ctx context.Context, n int) ([]store.Key, error) {
 	s = s.now()
 	each := make([][]store.Key, len(s.dbs))

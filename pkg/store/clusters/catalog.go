@@ -45,8 +45,8 @@ func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item,
 // totalsPage is how many edges or items are read at once to add them up.
 const totalsPage = 1000
 
-// Totals implements [store.Catalog], of no single snapshot: rows of items are in database
-// 0, and edges and counters all over. It reads what the user likes and owns by pages.
+// Totals implements [store.Catalog] by paging through the user's likes and
+// items. It is not one snapshot, because the data spans databases.
 func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, error) {
 	if len(s.dbs) == 1 {
 		return s.dbs[0].Totals(ctx, user)

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// DB is what is asked of each database.
+// DB is the interface that each database must implement.
 type DB interface {
 	store.Edges
 	store.Tallies
@@ -37,11 +37,11 @@ type Store struct {
 
 var _ DB = (*Store)(nil)
 
-// New returns the store over databases, of which slots says who has what. The databases
-// stay the caller's to close. ErrInvalid if slots names one that there is not, there are
-// more than the ids of dirty rows can tell apart, or they hash users differently: then
-// who is erased in one would not be known in another. Of one that has not answered yet
-// that is not known, and is for who opened it to find out (as pkg/store/postgres does).
+// New returns a store over dbs, partitioned by m. The caller must close the
+// databases. It returns ErrInvalid if m refers to a missing database, if there
+// are too many for dirty-row ids, or if their user hash keys differ, which
+// would hide erasures. For a database that has not connected yet, the caller
+// must check the key, as pkg/store/postgres does.
 func New(m shard.Map, dbs []DB) (*Store, error) { return Following(slots.Static(m), dbs) }
 
 // Following is New for databases between which slots move.
@@ -70,8 +70,8 @@ func Following(f *slots.Follower, dbs []DB) (*Store, error) {
 	return &Store{slots: home, follow: f, dbs: dbs}, nil
 }
 
-// now returns the store as it is to be during a call: all of a call goes by one map, or what
-// moves meanwhile could be missed in both databases.
+// now returns a view of the store with the slot map pinned. A call must use one
+// map throughout, or it could miss a moving slot in both databases.
 func (s *Store) now() *Store {
 	home := &s.follow.Map().Home
 	if home == s.slots {
@@ -94,7 +94,7 @@ func (s *Store) of(item likes.Item) DB { return s.dbs[s.slots.Cluster(item)] }
 // has says whether an item is one of a database's own.
 func (s *Store) has(cluster int, item likes.Item) bool { return s.slots.Cluster(item) == cluster }
 
-// part is what a call asks of one database: the positions in its arguments.
+// part holds the indexes of a call's arguments that belong to one database.
 type part struct {
 	cluster int
 	at      []int
@@ -130,7 +130,7 @@ func pick[T any](p part, all []T) []T {
 	return some
 }
 
-// put places a part's answers where they belong.
+// put copies a part's results to their positions in all.
 func put[T any](p part, some, all []T) {
 	for i, at := range p.at {
 		all[at] = some[i]
@@ -152,8 +152,8 @@ func together(n int, f func(i int) error) []error {
 	return errs
 }
 
-// all asks every database at the same time. The error is that of the first one that
-// failed, by number.
+// all calls f on every database concurrently, and returns the error of the
+// lowest-numbered one that failed.
 func (s *Store) all(f func(c int, db DB) error) error {
 	for c, err := range together(len(s.dbs), func(c int) error { return f(c, s.dbs[c]) }) {
 		if err != nil {
@@ -163,7 +163,7 @@ func (s *Store) all(f func(c int, db DB) error) error {
 	return nil
 }
 
-// named says whose an error is, if there are several.
+// named adds the database's number to err, if there are several databases.
 func (s *Store) named(c int, err error) error {
 	if err == nil || len(s.dbs) == 1 {
 		return err
@@ -171,9 +171,9 @@ func (s *Store) named(c int, err error) error {
 	return fmt.Errorf("database %d: %w", c, err)
 }
 
-// share is the part of a limit that each database is asked for, rounded up. Up to where the
-// first of them has come there is not more than the limit all the same: of their answers
-// the others' last ones lie beyond, and one that has come to its end had less than asked.
+// share divides limit among the databases, rounding up. A merged page still
+// fits the limit, because it ends at the slowest database's last key, which
+// excludes the others' last rows.
 func (s *Store) share(limit int) int { return (limit + len(s.dbs) - 1) / len(s.dbs) }
 
 // clusterShift is where ids of dirty rows carry the number of their database: above

@@ -7,12 +7,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// tagged returns the id of a database's dirty row among those of all.
+// tagged makes a dirty row's id unique across databases.
 func tagged(cluster int, id int64) int64 { return int64(cluster)<<clusterShift | id }
 
-// Dirty implements [store.DirtyLog]: one row of each database in turn, the oldest first
-// within each. How old a row is in another one's time is not known, so they are not
-// ordered among each other, and none is kept waiting by the others' rows.
+// Dirty implements [store.DirtyLog]. It takes rows from the databases
+// round-robin, oldest first within each. Their clocks are not comparable, and
+// this way none is starved.
 func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]store.Dirty, error) {
 	each, most := make([][]store.Dirty, len(s.dbs)), 0
 	err := s.all(func(c int, db DB) (err error) {

@@ -9,9 +9,9 @@ import (
 	"likectl/pkg/shard"
 )
 
-// PartialError says that some databases have not answered a read by item. What the others
-// answered is in the call's out, and what those have not is as it was: it must not be taken
-// for an answer. The kinds of all errors are its own.
+// PartialError reports that some databases failed a read by item. The results
+// from the others are valid. Entries for the failed databases are untouched and
+// must not be used. It wraps all the underlying errors.
 type PartialError struct {
 	slots *shard.Map
 	errs  []error // by database; nil for those that answered
@@ -46,8 +46,8 @@ func (e *PartialError) Unwrap() []error {
 	return all
 }
 
-// ErrorOf returns what the error of a read by item says of one of its items: nil if that
-// was read although others were not.
+// ErrorOf returns the part of err that applies to item, or nil if that item was
+// read successfully.
 func ErrorOf(err error, item likes.Item) error {
 	if partial := (*PartialError)(nil); errors.As(err, &partial) {
 		return partial.Of(item)

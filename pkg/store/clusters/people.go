@@ -10,18 +10,17 @@ import (
 	"likectl/pkg/store"
 )
 
-// An erasure is recorded in database 0 first and finished there last. So what database 0
-// says decides: who it has no record of has none anywhere, and who it has finished is
-// gone everywhere. Between the two the others may be anywhere on the way, which is where
-// a crash leaves them, and where [Store.StepErase] goes on.
+// An erasure begins in database 0 first and finishes there last, so database 0
+// is authoritative. After a crash the other databases may be at any stage, and
+// [Store.StepErase] resumes from there.
 
 // HashUser implements [store.People]; all databases have one key.
 func (s *Store) HashUser(user likes.UserID) store.UserHash { return s.dbs[0].HashUser(user) }
 
-// BeginErase implements [store.People]: it returns when no database can commit a write of
-// the users any more. Whether it may be begun is for database 0 to say, where concurrent
-// calls take turns. An error of another one comes after it was recorded there: repeat it,
-// or step the erasure, which begins where that is missing.
+// BeginErase implements [store.People]. It returns once no database can commit
+// a write for the users. Database 0 validates and serializes the calls. If
+// another database fails, the erasure is already recorded; repeating the call
+// or calling StepErase completes it.
 func (s *Store) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if into != 0 && len(users) == 1 {
 		if err := s.mayMerge(ctx, users[0]); err != nil {
@@ -108,9 +107,9 @@ func (s *Store) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, 
 	return sum(all), true, nil
 }
 
-// StepErase implements [store.People] with one step or more, database by database,
-// until the limit is reached or the erasure is finished. Database 0 is the last, since it
-// has the relations too, and since what it has finished is finished.
+// StepErase implements [store.People]. It works through the databases until the
+// limit is reached or the erasure finishes. Database 0 is last, because it
+// holds the relations and its record marks completion.
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
@@ -163,9 +162,9 @@ func (s *Store) begin(ctx context.Context, c int, user likes.UserID, all []recor
 	return nil
 }
 
-// Unfinished implements [store.People] as database 0 knows it, and with what others are to do
-// again since they were restored from a backup. One of those that does not answer now is
-// asked by the next call.
+// Unfinished implements [store.People]. It returns database 0's list, plus
+// erasures that other databases must redo after a restore. An unreachable
+// secondary database is skipped until the next call.
 func (s *Store) Unfinished(ctx context.Context, limit int) ([]likes.UserID, error) {
 	users, err := s.dbs[0].Unfinished(ctx, limit)
 	for _, db := range s.dbs[1:] {
@@ -192,8 +191,8 @@ func (s *Store) Unfinished(ctx context.Context, limit int) ([]likes.UserID, erro
 	return users, err
 }
 
-// Remains implements [store.People] by adding up, with what databases hold of slots that
-// are not theirs: that names the user too.
+// Remains implements [store.People]. It sums over all databases, including rows
+// left behind by slot moves.
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
 	each := make([]store.Remains, len(s.dbs))
 	err := s.all(func(c int, db DB) (err error) {

@@ -14,10 +14,10 @@ type strand struct {
 	next    likes.Edge // zero: it has ended
 }
 
-// WalkEdges implements [store.Walker]. Each database is asked for its share of the
-// step; as far as all of them have come, nothing is missing, and there the step ends.
-// What databases that had less left of the step goes to the one that has come least far,
-// so that an item with many edges, which are all in one, is walked over in whole steps.
+// WalkEdges implements [store.Walker]. Each database reads its share of the
+// limit, and the page ends at the lowest key that all have reached. Unused
+// shares go to the database that is furthest behind, so that an item with many
+// edges is still read in full pages.
 func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
 	s = s.now()
 	if err := store.CheckWalk(limit); err != nil {
@@ -42,7 +42,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (sto
 	return join(strands), nil
 }
 
-// extend walks on in one database and keeps what is its own.
+// extend continues one database's scan, keeping only the edges that it owns.
 func (s *Store) extend(ctx context.Context, st *strand, c int, after likes.Edge, n int) error {
 	page, err := s.dbs[c].WalkEdges(ctx, after, n)
 	if err != nil {
@@ -57,8 +57,8 @@ func (s *Store) extend(ctx context.Context, st *strand, c int, after likes.Edge,
 	return nil
 }
 
-// looked is how many edges have been looked at, as far as can be told: a database that
-// has ended does not say what it met beside its members.
+// looked estimates the edges examined. A finished scan does not report its
+// tombstones.
 func looked(strands []strand, share int) (n int) {
 	for _, st := range strands {
 		if st.next == (likes.Edge{}) {
@@ -70,7 +70,7 @@ func looked(strands []strand, share int) (n int) {
 	return n
 }
 
-// behind returns the strand that has come least far of those that go on.
+// behind returns the unfinished scan that is furthest behind.
 func behind(strands []strand) (least int, going bool) {
 	for c, st := range strands {
 		if st.next != (likes.Edge{}) && (!going || st.next.Compare(strands[least].next) < 0) {
@@ -80,7 +80,7 @@ func behind(strands []strand) (least int, going bool) {
 	return least, going
 }
 
-// join returns the members up to where the first strand stands, in key order.
+// join merges the members in key order, up to the position of the slowest scan.
 func join(strands []strand) (page store.EdgePage) {
 	if c, going := behind(strands); going {
 		page.Next = strands[c].next

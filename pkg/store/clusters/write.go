@@ -10,10 +10,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// Commit implements [store.Edges] with one transaction in each database that is
-// concerned, at the same time: not with one over all of them. If some applied their
-// part and some did not, the error is ErrUncertain. Of several dirty rows the id of
-// one is returned; the others are left to who drains the log.
+// Commit implements [store.Edges] with one concurrent transaction per affected
+// database. Partial success is ErrUncertain. It returns the id of only one
+// dirty row; the background scan handles the rest.
 func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
 	s = s.now()
 	parts := s.divide(len(c.Writes), func(i int) likes.Item { return c.Writes[i].Edge.Item })
@@ -63,8 +62,8 @@ func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []s
 	return s.unwritten(fmt.Sprintf("add %d events", len(adds)), parts, errs)
 }
 
-// settled returns ErrUnavailable if an item's slot is moving: what is written beside the log
-// may not reach the copy.
+// settled returns ErrUnavailable if an item's slot is moving, because a write
+// that bypasses the log might miss the copy.
 func (s *Store) settled(parts []part, n int, item func(i int) likes.Item) error {
 	for _, p := range parts {
 		if err := s.follow.Sure(p.cluster); err != nil {

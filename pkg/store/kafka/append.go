@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// request is what one append needs for one broker, and is used again.
+// request is a reusable produce request for one broker.
 type request struct {
 	leader int
 	at     []int // which parts
@@ -26,8 +26,8 @@ type request struct {
 	reads  []records
 }
 
-// records gives a part's records to the driver, which is done with one when it asks for
-// the next.
+// records iterates over a part's records for the driver. Each record is valid
+// until the next is read.
 type records struct {
 	rs         []store.Record
 	next       int
@@ -41,7 +41,7 @@ type text struct{ bytes.Reader }
 // Close implements [protocol.Bytes].
 func (*text) Close() error { return nil }
 
-// of returns the bytes as the driver wants them; nil is no bytes, not none.
+// of adapts b for the driver, keeping nil distinct from empty.
 func (t *text) of(b []byte) protocol.Bytes {
 	if b == nil {
 		return nil
@@ -64,7 +64,7 @@ func (r *records) ReadRecord() (*protocol.Record, error) {
 	return &r.now, nil
 }
 
-// acksAll: every replica that is in step has the records before the answer.
+// acksAll waits for all in-sync replicas.
 const acksAll = -1
 
 // Append implements [store.Log].
@@ -115,7 +115,7 @@ func (l *Log) request(all *[]*request, leader int) *request {
 	return r
 }
 
-// send makes one request and gives the answers to the parts.
+// send makes one produce request and stores the results in parts.
 func (l *Log) send(ctx context.Context, r *request, parts []store.Part) {
 	t := &r.topics[0]
 	t.Topic, t.Partitions, r.reads = l.cfg.Topic, t.Partitions[:0], r.reads[:0]

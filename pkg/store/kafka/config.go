@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/shard"
 )
 
-// Config says where the topic is, and what it is to be.
+// Config holds the connection and topic settings.
 type Config struct {
 	// Addrs are some of the brokers, as HOST:PORT.
 	Addrs []string
@@ -32,16 +32,17 @@ type Config struct {
 	MinISR      int
 	Retention   time.Duration
 
-	// Username and Password are for the Mechanism; without a name there is no login.
+	// Username and Password are the SASL credentials. An empty Username disables
+	// SASL.
 	Username, Password string
 	Mechanism          Mechanism
 	// TLS: connect by TLS. The others name PEM files: the authorities to verify brokers with
 	// instead of the system's, and a client certificate with its key.
 	TLS                       bool
 	CAFile, CertFile, KeyFile string
-	// Compression is that of appends; what is read may have any.
+	// Compression applies to appends. Reads accept any codec.
 	Compression Compression
-	// Timeout ends an append, and MaxFetch is the most bytes of one read.
+	// Timeout limits an append. MaxFetch limits the bytes of one read.
 	Timeout  time.Duration
 	MaxFetch int
 	Logger   *slog.Logger
@@ -50,17 +51,18 @@ type Config struct {
 // Mechanism is how a user logs in.
 type Mechanism string
 
-// The mechanisms. Plain shows the password to whoever listens, so it needs TLS.
+// The SASL mechanisms. Plain sends the password in clear text, so it requires
+// TLS.
 const (
 	SCRAM512 Mechanism = "scram-sha-512" // also ""
 	SCRAM256 Mechanism = "scram-sha-256"
 	Plain    Mechanism = "plain"
 )
 
-// Compression is what records are packed with.
+// Compression is a codec for record batches.
 type Compression string
 
-// The compressions; the package says what they cost.
+// The supported codecs. The package comment gives their cost.
 const (
 	None Compression = "none" // also ""
 	LZ4  Compression = "lz4"
@@ -74,7 +76,7 @@ func Default(topic string, addrs ...string) Config {
 	}
 }
 
-// Check returns what Open would refuse before it connects.
+// Check validates the configuration without connecting.
 func (c *Config) Check() error {
 	_, login := c.login()
 	_, files := c.tls()

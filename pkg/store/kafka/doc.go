@@ -1,41 +1,37 @@
-// Package kafka is a log ([store.Log]) in a topic of Kafka, by segmentio/kafka-go.
+// Package kafka implements [store.Log] on a Kafka topic, using
+// segmentio/kafka-go.
 //
 // # Appending
 //
-// A call is one produce request to each broker that leads some of its partitions, and is
-// answered by all replicas that are in step (acks=all). Nothing waits for a batch to fill:
-// whoever calls has gathered what there is. kafka-go's Writer would, 1 s by default, and
-// acknowledges nothing by default; so requests are made here with its protocol package,
-// since its Client.Produce takes one partition. What that is worth, for 64 partitions of one
-// broker and operations of 250 bytes (BenchmarkAppend, two shared cores; the processor's
-// time is this side's only):
+// Append sends one produce request per leader broker, with acks=all. It does
+// not wait for a batch to fill, because callers have already batched. It uses
+// the driver's protocol package directly: the driver's Writer lingers, and
+// Client.Produce takes only one partition. With 64 partitions, one request per
+// broker is three to seven times as fast as one per partition
+// (BenchmarkAppend).
 //
-//	records of each partition   in one request           in a request for each partition
-//	 1                           31,000/s  2.8 µs each     10,000/s  41 µs each
-//	 8                          218,000/s  0.5 µs          32,000/s   6.8 µs
-//	64                          509,000/s  0.3 µs         145,000/s   1.1 µs
+// Compression is off by default. LZ4 adds no CPU time for batches of 64
+// records, and doubles it for single records.
 //
-// LZ4 costs the same for 64 records and twice as much for one, and is for whom the network
-// or the disks are short; there is none by default.
+// The driver has no idempotent producer, so after a lost response
+// (ErrUncertain) the records may appear once, twice, or late. That is safe,
+// because operations have fixed clocks and events have ids. A request that was
+// rejected or never sent is ErrUnavailable.
 //
-// The driver has no idempotent producer, so a request whose answer was lost may be
-// there once, twice after a repetition, or later. All records here may come twice: an
-// operation has a fixed clock, an event its id. That is for the caller, who is told
-// ErrUncertain. Whatever a broker has refused, or was never sent, is ErrUnavailable.
-//
-// Leaders move whenever a broker is restarted. The driver routes by what it last heard, and
-// cannot be told to ask again; it does so every quarter of a second or so, and until then appends
-// to the partitions that have moved are refused.
+// Leaders move when a broker restarts. The driver refreshes its metadata about
+// four times a second and cannot be forced to. Until then, appends to moved
+// partitions fail.
 //
 // # Reading
 //
-// Partitions are read from offsets that a database keeps beside the counts. Consumer
-// groups are not used: a member that has lost its partitions can still commit, and rewind
-// the group, without an error. Offsets may have gaps, where a tool has left the marks of its
-// transactions.
+// Offsets are stored in the database with the counts. Consumer groups are not
+// used, because a member that has lost its partitions can still commit and
+// rewind the group. Transaction markers from other tools may leave gaps in the
+// offsets.
 //
-// Readers at the ends of a broker's partitions share one fetch, which waits 50 ms for them to
-// join: so likes reach an aggregator in batches, and an idle one asks twice a second. A reader
-// that is behind fetches alone and at once. Batches are decoded one at a time, so a reader holds
-// a few times MaxFetch however small they are.
+// Readers that have caught up share one fetch per broker, which waits 50 ms for
+// them to join. Likes therefore arrive in batches, and an idle aggregator polls
+// twice a second. A lagging reader fetches alone, without waiting. Batches are
+// decoded one at a time, which limits a reader's memory to a few times
+// MaxFetch.
 package kafka

@@ -14,9 +14,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// refusals are the answers of a broker that has not appended anything. That it is not, or no
-// longer, the leader is not one of them: it appends first and then waits for the others, and
-// who waits when the leadership moves is told the same.
+// refusals are the error codes which guarantee that nothing was appended. "Not
+// leader" is not among them: a broker also returns it if it loses leadership
+// after appending, while it waits for replicas.
 var refusals = map[driver.Error]bool{
 	driver.LeaderNotAvailable: true,
 	driver.NotEnoughReplicas:  true, driver.TopicAuthorizationFailed: true, driver.ClusterAuthorizationFailed: true,
@@ -24,7 +24,8 @@ var refusals = map[driver.Error]bool{
 	driver.MessageSizeTooLarge: true, driver.RecordListTooLarge: true, driver.InvalidRequiredAcks: true, driver.UnsupportedForMessageFormat: true,
 }
 
-// kindOf tells a refusal that an operator has to mend, ErrInvalid, from an outage.
+// kindOf returns ErrInvalid for errors that an operator must fix. Other errors
+// are outages.
 func kindOf(err error) error {
 	for _, code := range []driver.Error{
 		driver.TopicAuthorizationFailed, driver.ClusterAuthorizationFailed, driver.SASLAuthenticationFailed, driver.UnsupportedSASLMechanism,
@@ -40,20 +41,21 @@ func kindOf(err error) error {
 	return likes.ErrUnavailable
 }
 
-// stale says whether an answer means that the leaders are others now.
+// stale reports whether err means that the cached leaders are out of date.
 func stale(err error) bool {
 	var unsent *produce.Error
 	return errors.As(err, &unsent) || errors.Is(err, driver.NotLeaderForPartition) || errors.Is(err, driver.LeaderNotAvailable) ||
 		errors.Is(err, driver.UnknownTopicOrPartition) || errors.Is(err, driver.FencedLeaderEpoch) || transport(err)
 }
 
-// transport says whether an error is no answer of a broker.
+// transport reports whether err is a connection failure, as opposed to a
+// broker's error code.
 func transport(err error) bool {
 	var code driver.Error
 	return err != nil && !errors.As(err, &code)
 }
 
-// unsent says whether a request surely never left.
+// unsent reports whether the request was certainly never sent.
 func unsent(err error) bool {
 	var early *produce.Error
 	var op *net.OpError
@@ -61,7 +63,8 @@ func unsent(err error) bool {
 		errors.Is(err, protocol.ErrNoLeader) || errors.Is(err, protocol.ErrNoTopic) || errors.Is(err, protocol.ErrNoPartition)
 }
 
-// appendErr says what a failed append means for the records.
+// appendErr classifies a failed append by whether the records may have been
+// written.
 func (l *Log) appendErr(partition, n int, err error) error {
 	var code driver.Error
 	switch {

@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// idle is how long a broker that has no record waits for one: with linger, the half
-	// second that [store.LogReader] allows. What comes is answered at once.
+	// idle is the broker's maximum wait for a record. Together with linger, it is
+	// the half second that [store.LogReader] allows.
 	idle = 500*time.Millisecond - linger
-	// maxBatch is the most bytes of an answer beyond those that were asked for, since its first
-	// batch is sent whole: what a broker takes in one request (socket.request.max.bytes).
+	// maxBatch is how far a response may exceed the requested size, since the
+	// first batch is always sent whole. It matches socket.request.max.bytes.
 	maxBatch = 100 << 20
 )
 
@@ -29,15 +29,15 @@ type position struct {
 	offset    int64
 }
 
-// fetched is what a partition has at a position.
+// fetched is one partition's part of a fetch response.
 type fetched struct {
 	batches []byte // as the broker keeps them
 	high    int64  // the high watermark
 	err     error
 }
 
-// fetch asks one broker for some of its partitions, and answers each position. MaxFetch is
-// for all together, so one that has records may get none.
+// fetch reads several partitions from one broker. They share MaxFetch, so a
+// partition may get no records even though it has some.
 func (l *Log) fetch(ctx context.Context, from []position) []fetched {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout+idle)
 	defer cancel()
@@ -62,9 +62,9 @@ func (l *Log) fetch(ctx context.Context, from []position) []fetched {
 	return out
 }
 
-// fetchRequest is a fetch whose batches of records stay bytes. The driver would decode all at
-// once, each into a page of 64 KiB, and likes that came one by one are a batch each: 200 MB for
-// a fetch of one, in every partition of an aggregator that catches up.
+// fetchRequest is a fetch that leaves record batches undecoded. The driver
+// would allocate 64 KiB per batch up front. With one like per batch, a 1 MB
+// fetch would take 200 MB for each lagging partition.
 type fetchRequest struct {
 	fetch.Request
 	version int16
@@ -131,7 +131,7 @@ type fetchPartition struct {
 // ApiKey implements [protocol.Message].
 func (*fetchResponse) ApiKey() protocol.ApiKey { return protocol.Fetch }
 
-// of returns what the answer says of a partition.
+// of extracts one partition from the response.
 func (r *fetchResponse) of(partition int) fetched {
 	if r.ErrorCode != 0 {
 		return fetched{err: driver.Error(r.ErrorCode)}

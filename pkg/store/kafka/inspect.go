@@ -14,21 +14,21 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Inspection is what an operator should know of a topic. What the user may not read is
-// in Hidden, and then has the value that is 0.
+// Inspection describes a topic's health and settings. Settings that the user
+// may not read are zero, and listed in Hidden.
 type Inspection struct {
-	// Brokers that answer for the cluster. Old: they are of a version before 4.
+	// Brokers is the number of live brokers. Old means that they predate Kafka 4.
 	Brokers int
 	Old     bool
-	// AutoCreate: a name that is mistaken makes a topic, with settings of its own, and
-	// nobody notices.
+	// AutoCreate means that a mistyped name silently creates a topic with default
+	// settings.
 	AutoCreate bool
 
-	// Missing: there is no such topic, and nothing below.
+	// Missing means that the topic does not exist, so the fields below are zero.
 	Missing    bool
 	Partitions int
-	// Replicas and InSync are those of the partition that has the fewest; Leaderless
-	// partitions take and give nothing.
+	// Replicas and InSync are the minimums over all partitions. Leaderless counts
+	// the offline partitions.
 	Replicas, InSync, Leaderless int
 	// MinISR is min.insync.replicas: how many replicas have a record before it is
 	// acknowledged.
@@ -55,8 +55,8 @@ type Inspection struct {
 	NoRead, NoWrite bool
 }
 
-// Inspect looks at the topic of a configuration and at the brokers. It changes nothing:
-// a topic that is missing stays so. Kafka that is away is ErrUnavailable.
+// Inspect reads the settings of the topic and brokers. It does not create a
+// missing topic. It returns ErrUnavailable if Kafka is down.
 func Inspect(ctx context.Context, c Config) (*Inspection, error) {
 	l, err := newLog(ctx, c)
 	if err != nil {
@@ -134,7 +134,7 @@ func (i *Inspection) rights(ctx context.Context, l *Log) {
 	}
 }
 
-// settings reads what a topic or a broker is set to.
+// settings reads the configuration of a topic or broker.
 func (i *Inspection) settings(ctx context.Context, l *Log, kind driver.ResourceType, name string, keys ...string) error {
 	r, err := l.client.DescribeConfigs(ctx, &driver.DescribeConfigsRequest{
 		Resources: []driver.DescribeConfigRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: keys}},
@@ -176,5 +176,5 @@ func (i *Inspection) set(name, value string) {
 	}
 }
 
-// maxMilliseconds is the longest time there is, 292 years.
+// maxMilliseconds is the longest time.Duration, about 292 years.
 const maxMilliseconds = int64(1<<63-1) / int64(time.Millisecond)

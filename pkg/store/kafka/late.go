@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// lookTimeout is how long a start waits for Kafka before it goes on without, and
-	// openTimeout how long one try after that may take, with the making of a topic.
+	// lookTimeout is how long startup waits for Kafka before continuing without
+	// it. openTimeout limits each later attempt, including topic creation.
 	lookTimeout, openTimeout = 5 * time.Second, 15 * time.Second
 	// seekEvery is the time between two tries.
 	seekEvery = time.Second
@@ -67,8 +67,8 @@ func (l *Late) Found() bool { return l.found.Load() != nil }
 // String names the topic and its brokers.
 func (l *Late) String() string { return l.cfg.String() }
 
-// seek looks for the topic until it is found, or is not what it should be, or the log is
-// closed.
+// seek retries opening the topic until it succeeds, the topic proves
+// misconfigured, or the log is closed.
 func (l *Late) seek(ctx context.Context, log *slog.Logger) {
 	ctx, l.stop = context.WithCancel(context.WithoutCancel(ctx))
 	l.seeking.Go(func() {
@@ -105,7 +105,7 @@ func (l *Late) get(ctx context.Context) (*Log, error) {
 	}
 }
 
-// try joins the try under way, or begins one, which goes on without its caller.
+// try joins the current attempt or starts one. The attempt outlives its caller.
 func (l *Late) try(ctx context.Context) *look {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -22,10 +22,9 @@ import (
 
 const (
 	clientID = "likectl"
-	// refreshEvery is the longest time between two questions of the driver for the leaders,
-	// the mean being half of it. It cannot be made to ask when one turns out to have moved,
-	// as they do whenever a broker is restarted, and routes by what it knows: so for that
-	// long appends are refused. One question is 5 KB and 0.1 ms for a broker.
+	// refreshEvery is the driver's maximum interval between metadata refreshes;
+	// the mean is half of it. It bounds how long appends fail after a leader
+	// moves. A refresh costs a broker 5 KB and 0.1 ms.
 	refreshEvery = 500 * time.Millisecond
 	dialTimeout  = 2 * time.Second
 	// createWait is for how long a topic that was made may be unknown to brokers.
@@ -48,9 +47,9 @@ type Log struct {
 
 var _ store.Log = (*Log)(nil)
 
-// Open returns the topic, and makes it if it is to be made. A topic with another number of
-// partitions is ErrInvalid: what is in it would be looked for in the wrong ones. Kafka that is
-// away is ErrUnavailable.
+// Open opens the topic, creating it if configured to. A different partition
+// count is ErrInvalid, because items would map to the wrong partitions. It
+// returns ErrUnavailable if Kafka is down.
 func Open(ctx context.Context, c Config) (*Log, error) {
 	l, err := newLog(ctx, c)
 	if err != nil {
@@ -62,7 +61,7 @@ func Open(ctx context.Context, c Config) (*Log, error) {
 	return l, nil
 }
 
-// newLog returns a log that has asked nothing yet.
+// newLog returns a log without contacting Kafka.
 func newLog(ctx context.Context, c Config) (*Log, error) {
 	if err := c.check(); err != nil {
 		return nil, err
@@ -136,8 +135,8 @@ func Remedy(partitions int) string {
 	return fmt.Sprintf("set kafka.partitions to %d, or kafka.topic and kafka.dead_letter_topic to new names (see docs/tier-3.md#changing-the-topic)", partitions)
 }
 
-// create makes the topic, or only asks whether it could. That somebody else has made it
-// meanwhile is as good.
+// create creates the topic, or with onlyAsk checks that it could. It succeeds
+// if the topic already exists.
 func (l *Log) create(ctx context.Context, onlyAsk bool) error {
 	r, err := l.client.CreateTopics(ctx, &driver.CreateTopicsRequest{ValidateOnly: onlyAsk, Topics: []driver.TopicConfig{{
 		Topic: l.cfg.Topic, NumPartitions: l.cfg.Partitions, ReplicationFactor: l.cfg.Replication,
@@ -166,8 +165,8 @@ func (l *Log) create(ctx context.Context, onlyAsk bool) error {
 	return nil
 }
 
-// unled says whether a leader does not know yet that it is one, as in a topic that somebody
-// else has just made.
+// unled reports whether a partition's leader is not ready yet, as in a newly
+// created topic.
 func (l *Log) unled(ctx context.Context) bool {
 	_, err := l.offsets(ctx, driver.LastOffset)
 	return errors.Is(err, driver.NotLeaderForPartition) || errors.Is(err, driver.UnknownTopicOrPartition)
@@ -231,7 +230,7 @@ func (l *Log) refresh(ctx context.Context) error {
 	return nil
 }
 
-// moved looks for the leaders again, one caller at a time.
+// moved refreshes the leaders, unless another caller is already doing so.
 func (l *Log) moved(ctx context.Context) {
 	if l.refreshing.TryLock() {
 		defer l.refreshing.Unlock()
@@ -243,7 +242,7 @@ func (l *Log) moved(ctx context.Context) {
 	}
 }
 
-// Close closes the connections. Nobody reads or appends by then.
+// Close closes the connections. All reads and appends must have ended.
 func (l *Log) Close() error {
 	l.polls.close()
 	l.transport.CloseIdleConnections()

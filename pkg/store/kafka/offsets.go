@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Ping asks the leaders of all partitions for a sign of life.
+// Ping checks that every partition's leader responds.
 func (l *Log) Ping(ctx context.Context) error {
 	_, err := l.offsets(ctx, driver.LastOffset)
 	if err != nil && stale(err) {
@@ -38,8 +38,8 @@ func (l *Log) Bounds(ctx context.Context) ([]store.LogBounds, error) {
 	return bounds, nil
 }
 
-// Since returns, for each partition, the offset of the first record whose time is t or
-// later; of a partition that has none the end.
+// Since returns each partition's first offset at or after t, or its end offset
+// if there is no such record.
 func (l *Log) Since(ctx context.Context, t time.Time) ([]int64, error) {
 	end, err := l.offsets(ctx, driver.LastOffset) // before: what comes in between is later than t, or is looked at for nothing
 	if err != nil {
@@ -83,8 +83,9 @@ func (l *Log) offsets(ctx context.Context, at int64) ([]int64, error) {
 	return all, nil
 }
 
-// offsetsRequest asks each broker once. The driver's own is a request, and a connection, for
-// every partition: with the probes and looks at the log's end of one idle process, 640 a second.
+// offsetsRequest lists offsets with one request per broker. The driver's
+// version uses a request and a connection per partition, which is 640 a second
+// for an idle process.
 type offsetsRequest struct {
 	topic      string
 	partitions int

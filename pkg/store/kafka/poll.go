@@ -9,15 +9,14 @@ import (
 	"likectl/pkg/retry"
 )
 
-// linger is how long a poll waits for readers to join it. Under load it is what makes batches:
-// without it every like is a fetch and a transaction by itself. It is a fifth of the 250 ms in
-// which a like is to be counted, and delays no answer to a like; one that comes alone mostly
-// finds a poll waiting at the broker, and is read at once.
+// linger is how long a poll waits for readers to join. Without it, every like
+// would get its own fetch and transaction. It uses a fifth of the 250 ms budget
+// for counting a like, and does not delay responses. On an idle system a poll
+// is usually already waiting at the broker, so a like is read immediately.
 const linger = 50 * time.Millisecond
 
-// poll is one fetch for readers at the ends of a broker's partitions. All get their answers at
-// once, and meet again in the next one; who comes late begins another, so a slow reader keeps
-// nobody waiting.
+// poll is one fetch shared by a broker's caught-up readers. A reader that
+// misses it starts another, so a slow reader never delays the rest.
 type poll struct {
 	leader  int
 	from    []position
@@ -25,7 +24,7 @@ type poll struct {
 	done    chan struct{}
 }
 
-// polls are those of a log.
+// polls coordinates the shared fetches of one log.
 type polls struct {
 	fetch   func(context.Context, []position) []fetched
 	ctx     context.Context //nolint:containedctx // of all polls: they outlive the readers that began them
@@ -53,8 +52,9 @@ func (l *Log) poll(ctx context.Context, from position) fetched {
 	}
 }
 
-// join adds a position to a poll of its leader, and returns which of its positions it is. A
-// fetch names a partition once, so two readers of one, as of two databases, are in two.
+// join adds a position to a poll for its leader and returns its index there. A
+// fetch can name a partition only once, so two readers of one partition join
+// different polls.
 func (ps *polls) join(leader int, from position) (p *poll, seat int) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()

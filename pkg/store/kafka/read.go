@@ -63,8 +63,9 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 	if r.next >= r.high {
 		err = r.take(r.log.poll(ctx, position{r.partition, r.next}))
 	}
-	// Who is behind waits for nobody. A poll leaves one behind if others have filled its answer.
-	// Callers take no records for the end of them, so marks of transactions alone are no answer.
+	// A lagging reader fetches alone. It may lag because other partitions filled
+	// the shared response. Callers treat an empty result as caught up, so keep
+	// fetching past transaction markers.
 	for from := int64(-1); err == nil && len(r.rs) == 0 && from < r.next && r.next < r.high; {
 		from = r.next
 		f := r.log.fetch(ctx, []position{{r.partition, from}})[0]
@@ -87,12 +88,13 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 	return r.rs, max(r.high, r.next), nil // the broker looked at the end before it read
 }
 
-// Where a batch of records has what (Kafka's documentation, "Message Format"). It begins with
-// its first offset; its length counts what follows batchHead.
+// Field offsets in a record batch (Kafka documentation, "Message Format"). A
+// batch starts with its base offset, and its length excludes the first
+// batchHead bytes.
 const lengthAt, batchHead, magicAt, lastDeltaAt = 8, 12, 16, 23
 
-// take decodes what was fetched. The last batch may be cut off, and comes again; so does one
-// that cannot be read, which is an error once those before it are delivered.
+// take decodes fetched batches. A truncated last batch is fetched again. A
+// corrupt batch is reported after the earlier ones have been delivered.
 func (r *reader) take(f fetched) error {
 	if f.err != nil {
 		return f.err
@@ -149,8 +151,8 @@ func (r *reader) decode(batch []byte) error {
 	}
 }
 
-// pass goes on behind a batch that is decoded. It may have had no records, as the mark of a
-// transaction, and would come again for ever. Nothing here makes any; a tool that copies topics may.
+// pass advances past a decoded batch. Otherwise a batch without records, such
+// as a mirroring tool's transaction marker, would be fetched forever.
 func (r *reader) pass(batch []byte) {
 	if len(batch) >= lastDeltaAt+4 && batch[magicAt] == 2 { // older forms have no such batches
 		last := binary.BigEndian.Uint64(batch) + uint64(binary.BigEndian.Uint32(batch[lastDeltaAt:]))

@@ -17,13 +17,12 @@ import (
 const auditTimeout = 10 * time.Minute
 
 const (
-	// walkSQL finds the next keys one by one: each is the least of the next
-	// counter of each set and the next item with edges, found by one descent of
-	// a primary key each, so that an item with a million edges costs as much to
-	// pass as one with a single edge, and the tallies between the sets nothing. The
-	// set is compared alone, the rest of the key as a row: with the set in the row
-	// too, the index would be read from the set's beginning every time.
-	// $1 to $3 is the key to start after, $4 how many keys, $5 the set counters.
+	// walkSQL is a loose index scan. Each next key is the least of every set's
+	// next counter and the next item with edges, one index descent each. Skipping
+	// an item therefore costs the same regardless of its edges, and tallies cost
+	// nothing. The counter column is kept out of the row comparison, or each
+	// descent would scan from the set's start. $1 to $3 are the key to start
+	// after, $4 the limit, and $5 the set counters.
 	walkSQL = `
 with recursive step(counter, item_type, item_id, n) as (
 	select $1::smallint, $2::smallint, $3::bigint, 0
@@ -53,7 +52,7 @@ with k as (
 	where exists (select from counters c where c.counter = i.counter and c.item_type = i.item_type and c.item_id = i.item_id)
 	or exists (select from edges e where e.counter = i.counter and e.item_type = i.item_type and e.item_id = i.item_id and e.liked))`
 
-	// compareSQL counts beside reading the counter: one statement, one snapshot.
+	// compareSQL reads the counter and counts its edges in one snapshot.
 	compareSQL = `
 select k.counter, k.item_type, k.item_id, coalesce(c.count, 0), c.count is null,
 	(select count(*) from edges e
@@ -61,9 +60,9 @@ select k.counter, k.item_type, k.item_id, coalesce(c.count, 0), c.count is null,
 from k left join counters c on c.counter = k.counter and c.item_type = k.item_type and c.item_id = k.item_id
 order by 1, 2, 3`
 
-	// repairSQL measures in its snapshot and adds to the counter as it is by
-	// then. Writers that commit in between change the counter and the edges by
-	// the same number, so what is missing is missing still.
+	// repairSQL measures the drift in its snapshot and adds it to the counter's
+	// current value. Concurrent writers change counter and edges equally, so the
+	// drift stays valid.
 	repairSQL = `
 with m as materialized (
 	select (select count(*) from edges where counter = $1::smallint and item_type = $2::smallint and item_id = $3::bigint and liked) as edges,
@@ -140,8 +139,8 @@ func (s *Store) compare(ctx context.Context, query string, args ...any) (a store
 	return a, nil
 }
 
-// Repair implements [store.Auditor]. The advisory lock comes before the
-// statement that measures, so that it sees what the repair before has added.
+// Repair implements [store.Auditor]. It takes the advisory lock before
+// measuring, so that it sees the previous repair.
 func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	if err := store.CheckAudit(k); err != nil {
 		return store.Drift{}, err
@@ -165,8 +164,8 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	return d, nil
 }
 
-// patiently runs f in a transaction with the timeout of audits. What fails
-// before the commit is sent has surely not happened.
+// patiently runs f in a transaction with the longer audit timeout. An error
+// before the commit means that nothing was applied.
 func (s *Store) patiently(ctx context.Context, options pgx.TxOptions, f func(pgx.Tx) error) error {
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout+grace)
 	defer cancel()

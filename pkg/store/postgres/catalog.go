@@ -85,9 +85,8 @@ func (s *Store) putMember(ctx context.Context, what, statement string, names []l
 	return changed && err == nil, err
 }
 
-// put runs a write of the catalog until it has an answer. A write that was given up
-// must not come back here either: an item that became private since would be
-// public again.
+// put runs a catalog write with retries. The write carries a deadline, because
+// an abandoned write that arrived late could make a private item public again.
 func (s *Store) put(ctx context.Context, what, statement string, names []likes.UserID, encode func(*params), row func([][]byte)) error {
 	var fixed int
 	var refused error
@@ -105,7 +104,8 @@ func (s *Store) put(ctx context.Context, what, statement string, names []likes.U
 		if answered {
 			return nil
 		}
-		// Somebody is erased, or it was late, or see putItemSQL: nothing was changed.
+		// Nothing changed: a user is erased, the deadline passed, or see
+		// putItemSQL.
 		var gone bool
 		if refused, gone = s.anyErased(ctx, names); gone {
 			return nil

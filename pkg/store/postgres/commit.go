@@ -51,8 +51,8 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 		})
 }
 
-// write encodes the parameters of a transaction and attempts it until it is
-// decided. An attempt begins its answer anew.
+// write encodes a transaction's parameters and retries it while that is safe.
+// Each attempt must reset its results.
 func (s *Store) write(ctx context.Context, what string, encode func(*params), attempt func(context.Context, *params) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -104,7 +104,7 @@ func (s *Store) encode(p *params, c store.Commit) {
 	p.int8s(len(restarted), func(i int) int64 { return int64(restarted[i]) })
 }
 
-// answer puts the rows of a batch where they belong.
+// answer maps a batch's result rows to its writes.
 type answer struct {
 	writes []store.Write
 	out    []store.Written
@@ -138,8 +138,8 @@ func (a *answer) row(v [][]byte) {
 	a.out[i].Applied, a.out[i].Was, a.out[i].Clock = true, boolean(v[4]), likes.Clock(bigint(v[5]))
 }
 
-// late says whether the server found an issued batch too late: a row would have
-// come for every edge of a user who is not erased.
+// late reports whether an issued batch missed its deadline. A timely batch
+// returns a row for every edge whose user is not erased.
 func (a *answer) late() bool {
 	return a.next == 0 && slices.ContainsFunc(a.out, func(w store.Written) bool { return !w.Erased })
 }

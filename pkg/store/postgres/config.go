@@ -14,8 +14,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Config says which database to use and how much of it. There is no value that
-// means "unlimited".
+// Config holds the connection settings and limits. No value means "unlimited".
 type Config struct {
 	// DSN is a connection string in URL or key=value form; PGHOST and the
 	// other variables of libpq fill in what it leaves out. It may name several hosts,
@@ -34,27 +33,28 @@ type Config struct {
 	// with it, 1 ms or more. The client gives up a second later. Audits and
 	// repairs have [auditTimeout] instead.
 	StatementTimeout time.Duration
-	// Cached: a cache stands in front of the database, and every transaction that may
-	// change an edge or a counter inserts a row into the log of dirty cells
-	// ([store.DirtyLog]), whoever asked for it. Either all instances on a database
-	// and all commands that write to it have it, or none.
+	// Cached makes every write transaction insert a row into the
+	// [store.DirtyLog], for the cache in front of the database. All processes
+	// that write to the database must agree on it.
 	Cached bool
-	// FollowCached turns Cached on if a process with it has ever written to the
-	// database: for commands, whose configuration may not name the cache. Without
-	// either, such a database is warned of.
+	// FollowCached enables Cached if any earlier writer used it. It is for
+	// commands, whose configuration may omit the cache. If neither is set for
+	// such a database, Open logs a warning.
 	FollowCached bool
 	// AllowUnsafe lets Open succeed although the server can lose what it has
 	// acknowledged (see [Store.CheckDurability]).
 	AllowUnsafe bool
-	// Late lets Open succeed although the database does not answer. What Open looks at is
-	// looked at before the first connection then, and until it is found good every call is
-	// ErrUnavailable and says why. It excludes FollowCached: what is prepared depends on it.
+	// Late lets Open succeed while the database is down. The startup checks then
+	// run on first use, and calls return ErrUnavailable until they pass. It
+	// cannot be combined with FollowCached, which determines the prepared
+	// statements.
 	Late bool
 	// Passive keeps Open from writing to the database, for checks. Otherwise the first
 	// connection after each start of a server records which server it is.
 	Passive bool
-	// Accept, unless nil, is asked about the hash of user 1 before the store is used, and
-	// may refuse the database: of several that make up one store all have one key.
+	// Accept, if not nil, receives the hash of user 1 before first use, and may
+	// reject the database. It verifies that all databases of a store share one
+	// hash key.
 	Accept func(store.UserHash) error
 	// Topic, unless "", is the log that the caller writes or applies: a database that applies
 	// another one, and not this, is refused with ErrInvalid.
@@ -70,19 +70,20 @@ type Config struct {
 }
 
 const (
-	// grace is how much longer than the server the client waits: the server's
-	// own timeout is the better answer, since it says that nothing was applied.
+	// grace is how much longer the client waits than the server. A server-side
+	// timeout is preferable, because it proves that nothing was applied.
 	grace = time.Second
-	// connectTimeout bounds a dial where the DSN has no connect_timeout, and hostTimeout
-	// that of each of several hosts: behind one that is silent the others wait.
+	// connectTimeout limits a dial if the DSN has no connect_timeout. With
+	// several hosts, the shorter hostTimeout applies, so that a dead host does
+	// not delay the rest.
 	connectTimeout, hostTimeout = 5 * time.Second, time.Second
 	// pingTimeout bounds the check of a connection that was idle for a second.
 	pingTimeout = 2 * time.Second
-	// driverConnectTimeout is what pgx takes where the DSN has none.
+	// driverConnectTimeout is pgx's default.
 	driverConnectTimeout = 2 * time.Minute
 )
 
-// Check returns what Open would refuse before it connects.
+// Check validates the configuration without connecting.
 func (c Config) Check() error {
 	_, err := c.pool()
 	return err

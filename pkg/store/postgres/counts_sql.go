@@ -17,7 +17,8 @@ func countStatements() []statement {
 	}
 }
 
-// Versions are those of store.Generation: the generation above 40 bits of changes.
+// A version is the generation followed by a 40-bit change count; see
+// store.Generation.
 const (
 	// It follows likectl_advance, whose lock keeps generations from changing until the commit.
 	// Rows are locked in key order.
@@ -37,7 +38,8 @@ select c, t, i, shard, n, 1 from d
 on conflict (counter, item_type, item_id, shard) do update set count = e.count + excluded.count, changes = e.changes + 1
 returning counter, item_type, item_id, count, (generation::bigint << 40) + changes, shard`
 
-	// Rows as those of deltasSQL, and one with counter 0 that tells how many events were new.
+	// talliesSQL returns rows like deltasSQL, plus one with counter 0 for the
+	// number of new events.
 	talliesSQL = addBatchSQL + `
 select counter, item_type, item_id, count, version, 0::smallint from c
 union all select 0::smallint, 0::smallint, 0::bigint, count(*), 0, 0::smallint from new`

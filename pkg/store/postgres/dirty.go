@@ -9,11 +9,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// The ids of dirty rows carry the timeline that they were read on, above the number
-// of the row: after a promotion that lost transactions their numbers are given anew,
-// and who still holds one must not remove a row that it has never seen. Nobody holds
-// one for 256 promotions, and 47 bits number ten million rows a second for 160 days, a
-// thousand for 4,460 years. Together they are store.MaxDirtyID.
+// A dirty row's id has the timeline in its high bits. A failover that loses
+// transactions reuses row numbers, and a stale id must not delete a different
+// row. Eight bits suffice, since no id is held across 256 failovers. The 47-bit
+// number lasts 160 days at ten million rows a second, or 4,460 years at a
+// thousand. Together they make store.MaxDirtyID.
 const (
 	dirtyBits    = 47
 	timelineMask = 1<<8 - 1
@@ -28,17 +28,16 @@ func dirtyRow(epoch likes.Epoch, id int64) (int64, bool) {
 	return id & (1<<dirtyBits - 1), id>>dirtyBits == int64(epoch)&timelineMask
 }
 
-// everCachedSQL says whether there has ever been a row in the log of dirty cells. A
-// user who may not look at its sequence does not see it.
-// A migration to tier 1 has switched the cache off.
+// everCachedSQL reports whether a dirty row was ever written. It is false for a
+// role that cannot read the sequence, and after a migration to tier 1.
 const everCachedSQL = `
 select exists (select from pg_sequences s
 	join pg_class c on c.relname = s.sequencename join pg_namespace n on n.oid = c.relnamespace and n.nspname = s.schemaname
 	where c.oid = to_regclass('cache_dirty_id_seq') and s.last_value is not null)
 and not exists (select from likectl_migration where id and '1' = any(writers))`
 
-// followCached keeps the log of dirty cells, or warns, where the configuration says
-// that there is no cache and somebody else's has said that there is one.
+// followCached handles a configuration without a cache on a database that has
+// one. It either enables dirty rows or logs a warning.
 func (s *Store) followCached(ctx context.Context, c Config, conn querier) error {
 	if c.Cached || s.replica {
 		return nil

@@ -13,11 +13,11 @@ import (
 // oldestVersion is the oldest server that the statements are written for.
 const oldestVersion = 140000
 
-// Finding is what one setting of the server means for acknowledged likes.
+// Finding describes how one server setting affects durability.
 type Finding struct {
 	Setting, Value string
-	// Unsafe: a crash of the server or its machine can lose or damage what it
-	// has acknowledged. Open refuses such a server unless told otherwise.
+	// Unsafe means that a crash can lose or corrupt acknowledged writes. Open
+	// rejects such a server unless AllowUnsafe is set.
 	Unsafe bool
 	// Means says in words what the value does.
 	Means string
@@ -95,8 +95,7 @@ func (c Config) refuseUnsafe(ctx context.Context, found []Finding) error {
 	return nil
 }
 
-// readErr is the error of a call that changes nothing: whatever went wrong, the
-// database is as it was.
+// readErr classifies the error of a read, which is never uncertain.
 func (s *Store) readErr(what string, err error) error {
 	if ofData(err) {
 		return store.Refusedf("%s in %s: refused for its data, and repeating will not help: %w", what, s.place, attempt(err))

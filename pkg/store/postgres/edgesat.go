@@ -12,7 +12,7 @@ import (
 
 var _ store.EdgeQuerier = (*Store)(nil)
 
-// What edgesAtSQL reads beside an edge that does not exist.
+// Extra data that edgesAtSQL should return for a missing edge.
 const (
 	wantsCount = iota + 1
 	wantsOffsetToo

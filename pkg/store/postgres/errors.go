@@ -27,10 +27,9 @@ type unsentError struct{ err error }
 func (e *unsentError) Error() string { return "no connection: " + e.err.Error() }
 func (e *unsentError) Unwrap() error { return e.err }
 
-// rolledBack reports whether the server answered a statement with an error: then
-// its transaction was rolled back, whatever the SQLSTATE. Not so for FATAL, with
-// which the server ends the session: an administrator's shutdown can come after
-// the commit and before the server says that it is ready.
+// rolledBack reports whether the server returned an ERROR, which always rolls
+// the transaction back. FATAL does not qualify: a shutdown can arrive after the
+// commit but before ReadyForQuery.
 func rolledBack(err error) (*pgconn.PgError, bool) {
 	var pgErr *pgconn.PgError
 	if !errors.As(err, &pgErr) {
@@ -50,7 +49,7 @@ func unsent(err error) bool {
 	return errors.As(err, &e) || pgconn.SafeToRetry(err)
 }
 
-// again reports whether repeating can help and surely applies nothing twice.
+// again reports whether a retry may succeed and cannot apply anything twice.
 func again(err error) bool {
 	if pgErr, ok := rolledBack(err); ok {
 		return pgErr.Code == "40001" || pgErr.Code == "40P01" || serverChanged(err) // serialisation failure, deadlock
@@ -69,9 +68,9 @@ func ended(err error) bool {
 	return pgErr != nil && !answered && !unsent(err)
 }
 
-// persist repeats a call until it succeeds, repeating cannot help, or the
-// attempts or the context end. Delays are random, so that those who collided do
-// not meet again.
+// persist retries call until it succeeds, again returns false, or the attempts
+// or context run out. Delays are jittered so that conflicting transactions do
+// not collide again.
 func persist(ctx context.Context, again func(error) bool, call func() error) error {
 	delay := firstDelay
 	for attempt := 1; ; attempt++ {
@@ -90,9 +89,9 @@ func persist(ctx context.Context, again func(error) bool, call func() error) err
 	}
 }
 
-// attempt returns of a failed connection what its last attempt met. The driver
-// lists all: with and without TLS, each address, mostly the same twice, and that
-// the server has no TLS before the password that is wrong.
+// attempt reduces a connection error to its last attempt. The driver lists
+// every address, with and without TLS, which buries the real cause, such as a
+// wrong password.
 func attempt(err error) error {
 	var failed *pgconn.ConnectError
 	var all interface {
@@ -106,15 +105,15 @@ func attempt(err error) error {
 	return errs[len(errs)-1]
 }
 
-// ofData reports whether the server refused a statement for what it says, by classes 22
-// (data exception: a number out of range) and 23 (integrity constraint violation). The
-// server is well then, and would say so again.
+// ofData reports whether the server rejected a statement's data: SQLSTATE class
+// 22 (data exception) or 23 (constraint violation). The server is healthy, and
+// a retry would fail too.
 func ofData(err error) bool {
 	pgErr, ok := rolledBack(err)
 	return ok && (strings.HasPrefix(pgErr.Code, "22") || strings.HasPrefix(pgErr.Code, "23"))
 }
 
-// writeErr says what a failed write means for the data.
+// writeErr classifies a failed write by whether it may have been applied.
 func (s *Store) writeErr(what string, err error) error {
 	cause := attempt(err)
 	if ofData(err) {

@@ -15,15 +15,15 @@ import (
 	"likectl/pkg/userhash"
 )
 
-// Inspector looks at a server without using it as a store, so that it can also
-// look at one that [Open] refuses. It is not safe for concurrent use.
+// Inspector examines a server without opening a store, so it also works on
+// servers that [Open] rejects. It is not safe for concurrent use.
 type Inspector struct {
 	conn  session
 	place string
 }
 
-// Inspection is what an operator should know of a server. What the role may not
-// see counts as not there.
+// Inspection describes a server's health and settings. Anything that the role
+// may not read is reported as absent.
 type Inspection struct {
 	Version string
 	// Schema says what is wrong with the tables, nil if nothing is.
@@ -33,9 +33,9 @@ type Inspection struct {
 	Durability []Finding
 	// ReadOnly: a standby, or one that refuses writes by default.
 	ReadOnly bool
-	// Connections is how many of them this role may open in this database, with
-	// those open already, and Others how many connections of other roles or
-	// databases take from the same limit now.
+	// Connections is this role's connection limit in this database, including
+	// open ones. Others counts the connections of other roles and databases that
+	// share the limit.
 	Connections, Others int
 	// Standbys is synchronous_standby_names; Replicas are connected now,
 	// Synchronous of them are waited for.
@@ -51,13 +51,15 @@ type Inspection struct {
 	// Longest is how long the oldest transaction in this database has been open.
 	Longest time.Duration
 	Tables  []TableHealth
-	// UserHash is the hash of user 0, whom there is not: equal in databases that have one
-	// key. Erased is how many erasures have finished. Both only where Schema is nil.
+	// UserHash is the hash of the nonexistent user 0, for comparing the keys of
+	// databases. Erased counts finished erasures. Both are set only if Schema is
+	// nil.
 	UserHash store.UserHash
 	Erased   int64
 	// Secret is the fingerprint of the instances' secret, empty before the first has started.
 	Secret string
-	// Pooled: a pooler stands between, so the server's limit on connections is the pooler's concern.
+	// Pooled means that the connection goes through a pooler, which manages the
+	// server's connection limit.
 	Pooled bool
 	// Service is Neon or Aurora, whose storage is replicated below Postgres; else "".
 	Service string
@@ -156,7 +158,7 @@ func (i *Inspector) CheckTopic(ctx context.Context, topic string) error {
 	return checkTopic(ctx, i.conn, topic)
 }
 
-// Look reads everything there is to know.
+// Look runs the full inspection.
 func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 	var found Inspection
 	var longest float64

@@ -11,8 +11,8 @@ import (
 
 var _ store.Instances = (*Store)(nil)
 
-// Who asks waits for those who asked before, so that what is free to one is nobody's yet.
-// The server's clock is the one that operations are ordered by.
+// The table lock serializes lease requests, so two callers cannot get the same
+// id. Leases use the server's clock, which also orders operations.
 const (
 	lockInstancesSQL = "lock table likectl_instances in share row exclusive mode"
 

@@ -9,14 +9,12 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A statement that its sender has given up may still be under way: in a buffer
-// of a kernel that goes on sending, or before a server that stood still. It
-// would then be the last operation on its edges, behind others that were
-// answered since, and an issued operation always wins. So every issued batch
-// says until when, by the server's clock, it may begin, which is until its
-// sender gives up; later the server applies nothing of it. The same holds for each
-// edge that is there already: the batch may have waited for the lock of another
-// one meanwhile. Replays need none of this: their clocks say where they belong.
+// A statement can arrive after its sender has timed out, from a socket buffer
+// or after a server stall. Issued operations always win, so it would undo newer
+// acknowledged ones. Every issued batch therefore carries its sender's
+// deadline, in server time, and applies nothing after it. The deadline is
+// checked again for each existing edge, since the batch may have waited for
+// locks. Replays need no deadline, because their clocks order them.
 
 // errLate: the server got a batch after its time and applied nothing of it. The
 // sender sees it only if it was wrong about the server's clock.
@@ -41,15 +39,13 @@ type serverClock struct {
 	ahead   atomic.Int64 // microseconds: the server's clock minus the time since started
 }
 
-// read notes a reading that has just arrived. The server took it earlier, so
-// the estimate is behind the server's clock by up to the answer's way here: it
-// errs on the side of refusing.
+// read records a reading of the server's clock. The estimate lags by up to the
+// response's transit time, so deadlines err on the early side.
 func (c *serverClock) read(server time.Time) {
 	c.ahead.Store(server.UnixMicro() - time.Since(c.started).Microseconds())
 }
 
-// at returns what the server's clock shows at an instant, in microseconds since
-// 1970.
+// at converts a local time to server time, in Unix microseconds.
 func (c *serverClock) at(t time.Time) int64 {
 	return t.Sub(c.started).Microseconds() + c.ahead.Load()
 }

@@ -24,8 +24,8 @@ func (s *Store) ItemTypes(ctx context.Context) (map[string]likes.ItemType, error
 	return types, nil
 }
 
-// RegisterItemTypes implements [store.ItemTypes]. The lock comes first, so that
-// what is read is what those before have committed.
+// RegisterItemTypes implements [store.ItemTypes]. It locks before reading, so
+// that it sees earlier registrations.
 func (s *Store) RegisterItemTypes(ctx context.Context, types map[string]likes.ItemType) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

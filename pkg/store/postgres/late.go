@@ -8,9 +8,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// ready returns nil once the database was looked at and found good. A store that was opened
-// without it has it looked at by whoever asks first, one at a time; the others wait for
-// the answer. Nothing may be encoded before: the key of the hashes is not known.
+// ready returns nil once the startup checks have passed. With [Config.Late],
+// the first caller runs them while the others wait. Call it before encoding
+// parameters, which needs the user hash key.
 func (s *Store) ready(ctx context.Context) error {
 	if s.key.Load() != nil {
 		return nil
@@ -28,8 +28,8 @@ func (s *Store) ready(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	// That it does not answer is said by whoever watches it; that it cannot be used is
-	// for somebody to mend.
+	// The health check reports outages. Log only problems that an operator must
+	// fix.
 	if text := err.Error(); !errors.Is(err, likes.ErrUnavailable) && text != s.refusal {
 		s.refusal = text
 		s.log.ErrorContext(ctx, "the database is there and cannot be used", "database", s.place, "error", err)

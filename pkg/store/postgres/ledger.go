@@ -17,7 +17,7 @@ var (
 	_ store.EventLedger = (*Store)(nil)
 )
 
-// epochOf returns the epoch of what was read beside the one in likectl_meta.
+// epochOf combines the epoch in likectl_meta with the connection's timeline.
 func (c session) epochOf(meta int64) likes.Epoch {
 	return likes.Epoch(meta<<timelineBits | timeline(c.epoch))
 }
@@ -76,7 +76,7 @@ func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) (shares []store.S
 	return shares, err
 }
 
-// runServer is run for statements that tell no epoch.
+// runServer is like run, for statements whose results carry no epoch.
 func (s *Store) runServer(ctx context.Context, statement string, p *params, row func([][]byte)) error {
 	return s.withServer(ctx, func(c session) error { return c.run(ctx, statement, p, row) })
 }
@@ -180,8 +180,8 @@ func countRow(on session, count, next, meta []byte) store.CountRow {
 	return store.CountRow{N: bigintOrZero(count), Version: likes.CountVersion{Epoch: on.epochOf(bigint(meta)), N: bigintOrZero(next)}}
 }
 
-// at runs a statement that changes nothing and whose answers tell the connection's
-// history. Rows that are told again, after a session that had ended, are the same.
+// at runs a read whose results carry the connection's epoch. After a lost
+// session it retries, so rows may be delivered twice.
 func (s *Store) at(ctx context.Context, what, statement string, encode func(*params), row func(session, [][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

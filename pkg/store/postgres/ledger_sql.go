@@ -34,12 +34,11 @@ func ledgerStatements() []statement {
 	}...)
 }
 
-// A window of 512 events costs what a batch of as many replays does, 6 to 7 microseconds
-// of the server's time and 310 bytes of its log per event of one item, 11 to 13 and 560 if
-// they are spread. What a window adds is by its partitions: 100 microseconds for one, 350
-// for 64, and 150 bytes of log for each that moves, with 12 for each counter that it leaves
-// unpublished. For 16 events that is a third more time with one partition, and twice as
-// much, and twice the log, with 64 (BenchmarkWindow).
+// Per event, a window costs the same as a batch of replays. Its overhead
+// depends on the partitions: 100 µs for one and 350 µs for 64, plus 150 bytes
+// of WAL per advanced partition and 12 per unpublished counter. That is
+// negligible for 512 events, but doubles the cost of 16 events over 64
+// partitions (BenchmarkWindow).
 const (
 	advanceSQL = `
 select likectl_advance($1::text, $2::smallint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[], $7::bigint * interval '1 microsecond')`
@@ -81,11 +80,12 @@ select p, e, n, u from likectl_lease($1::text, $2::bigint::int, $3::text, $4::bi
 	progressSQL = `
 select partition, epoch, next, unpublished, coalesce(member, ''), coalesce(until, 'epoch') from likectl_log where topic = $1::text order by partition`
 
-	// Every like waits for this, and much of its cost is starting the plan, so it is one pass over the
-	// edges. It returns the first, and those that exist, are erased or want something: $7 is 1 for the count,
-	// and 2 for the offset too. An edge that exists gets both. The epoch is read in the snapshot, and not taken
-	// from the connection: a rewind may have raised it since. A user who is announced to be merged counts as
-	// erased, and the condition on begun_at is always true: see insertSQL.
+	// edgesAtSQL runs before every like. Plan startup dominates its cost, so it
+	// makes one pass. It returns the first edge, and each edge that exists, is
+	// erased, or requests data in $7 (1: the count; 2: the offset too). Existing
+	// edges get both. The epoch is read in the snapshot, because a rewind may
+	// have raised it. A user with an announced merge counts as erased. The
+	// condition on begun_at is always true; see insertSQL.
 	edgesAtSQL = `
 select n, (select epoch from likectl_meta where id), e.clock, e.liked, e.liked_at, g.erased,
 	case when wants > 0 or e.clock is not null then coalesce((select count from counters where counter = i.c and item_type = i.t and item_id = i.id), 0) end,

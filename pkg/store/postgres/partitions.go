@@ -7,12 +7,11 @@ import (
 	"likectl/pkg/likes"
 )
 
-// At tier 2 edges are spread over partitions by a hash of the user: a user's likes
-// lie in one of them, so dedup checks and "my likes" touch one index of a sixteenth
-// of the size, vacuum works on one part after the other, and a part is what moves to
-// another server. An item's likers are merged from all of them; counts read none.
-// The statements are the same. A like costs the server 5 to 15 % more time,
-// and 2 % less log (BenchmarkLayouts).
+// At tier 2, edges are hash-partitioned by user. Duplicate checks and "my
+// likes" then use one index a sixteenth of the size, vacuum works in smaller
+// pieces, and a partition can move to another server. Listing an item's likers
+// merges all partitions. The statements are unchanged. A like costs 5 to 15%
+// more CPU and 2% less WAL (BenchmarkLayouts).
 
 // MaxPartitions is the most there may be: every read of an item's edges visits all.
 const MaxPartitions = 64
@@ -54,7 +53,8 @@ func dividable(ctx context.Context, q querier) (ok bool, err error) {
 // empty, and says whether it did. A table with edges stays as it is, and so do other
 // partitions: moving edges while they are written is not a matter of the schema.
 func partition(ctx context.Context, on session, n int) (done bool, err error) {
-	// First without the lock, for which everybody else would wait: mostly it is done.
+	// Check before taking the blocking lock, since the table is usually
+	// partitioned already.
 	if ok, err := dividable(ctx, on); err != nil || !ok || n == 1 {
 		return false, err
 	}
@@ -72,9 +72,9 @@ func partition(ctx context.Context, on session, n int) (done bool, err error) {
 	return true, nil
 }
 
-// partitionSQL puts a divided table in the place of the empty one, with the same
-// columns and indexes. What a table has beside them, its fillfactor (see the first
-// migration), the partitions have.
+// partitionSQL replaces the empty table with a partitioned one that has the
+// same columns and indexes. The fillfactor (see the first migration) is set on
+// the partitions.
 func partitionSQL(n int) []string {
 	all := make([]string, 0, n+5)
 	all = append(all,

@@ -10,10 +10,9 @@ import (
 
 var _ store.WriteProber = (*Store)(nil)
 
-// probeSQL writes a message into the log of the server, for nobody, and so commits
-// and flushes like a batch without a table to touch. Whether the server takes
-// writes at all is asked first: a message is written in a read-only transaction,
-// too.
+// probeSQL emits a WAL message, which commits and flushes like a batch without
+// touching a table. It first checks for a read-only server, because the message
+// would succeed even in a read-only transaction.
 const probeSQL = `
 select case when pg_is_in_recovery() or current_setting('transaction_read_only')::bool then null
 	else pg_logical_emit_message(true, 'likectl', 'probe') end is not null`

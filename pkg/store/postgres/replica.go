@@ -9,10 +9,10 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Replica reads a standby of the database: what it answers was true a moment ago, or
-// longer ago, which [Replica.Lag] tells. It writes nothing, so it serves two purposes:
-// reads that carry no version, while the lag is in bounds, and reads of last resort
-// while no primary answers. A standby that is promoted meanwhile is read on.
+// Replica reads from a standby; [Replica.Lag] reports how stale it is. It
+// serves reads without version tokens while the lag is small, and acts as a
+// fallback while the primary is down. It keeps working if the standby is
+// promoted.
 type Replica struct{ s *Store }
 
 // OpenReplica connects to a standby that has the schema of this program. Of the
@@ -33,27 +33,27 @@ func (r *Replica) Close() error { return r.s.Close() }
 // String names the database: host, port and name, never user or password.
 func (r *Replica) String() string { return r.s.place }
 
-// Counts is that of [store.Edges].
+// Counts behaves like [store.Edges.Counts].
 func (r *Replica) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
 	return r.s.Counts(ctx, c, items, out)
 }
 
-// Registers is that of [store.Edges].
+// Registers behaves like [store.Edges.Registers].
 func (r *Replica) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
 	return r.s.Registers(ctx, c, user, items, out)
 }
 
-// Likers is that of [store.Edges].
+// Likers behaves like [store.Edges.Likers].
 func (r *Replica) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error) {
 	return r.s.Likers(ctx, c, item, after, limit)
 }
 
-// LikedBy is that of [store.Edges].
+// LikedBy behaves like [store.Edges.LikedBy].
 func (r *Replica) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
 	return r.s.LikedBy(ctx, c, user, after, limit)
 }
 
-// Facts is that of [store.Catalog].
+// Facts behaves like [store.Catalog.Facts].
 func (r *Replica) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []visibility.Facts) error {
 	return r.s.Facts(ctx, viewer, items, out)
 }
@@ -63,30 +63,28 @@ func (r *Replica) FactsEach(ctx context.Context, viewers []likes.UserID, items [
 	return r.s.FactsEach(ctx, viewers, items, out)
 }
 
-// Blocked is that of [store.Catalog].
+// Blocked behaves like [store.Catalog.Blocked].
 func (r *Replica) Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error {
 	return r.s.Blocked(ctx, viewer, users, out)
 }
 
-// Restricts is that of [store.Catalog].
+// Restricts behaves like [store.Catalog.Restricts].
 func (r *Replica) Restricts(ctx context.Context) (bool, error) { return r.s.Restricts(ctx) }
 
-// Place is one in the log of a database: so many bytes since it was created, on a
-// timeline. A promotion begins a timeline, and what the server before it still writes has
-// the same places on the old one, so a number alone says nothing about two servers.
+// Place is a WAL position (LSN) with its timeline. After a promotion, the old
+// and new primaries can write different data at the same LSN, so LSNs alone are
+// not comparable.
 type Place struct{ Timeline, Bytes int64 }
 
-// Reached says whether a server that has replayed up to a place surely has all that was
-// written up to another one. Of another timeline nobody knows: ask for its end anew.
+// Reached reports whether a server at p has everything written up to end. It is
+// false across timelines; read the primary's position again in that case.
 func (p Place) Reached(end Place) bool { return p.Timeline == end.Timeline && p.Bytes >= end.Bytes }
 
 // Lag is how far a replica is behind.
 type Lag struct {
-	// Replayed is the place up to which the log is replayed. A replica that has reached
-	// what [Store.LogEnd] has read shows all that was committed until then: this is the
-	// only proof that it is no older. For minutes after a promotion a replica may not
-	// know that it is on the new timeline, where this user may not see what it receives
-	// (pg_read_all_stats).
+	// Replayed is the replica's WAL position. Reaching a position from
+	// [Store.LogEnd] is the only proof of freshness. Without pg_read_all_stats,
+	// the timeline may be out of date for minutes after a promotion.
 	Replayed Place
 	// Behind is the age of the last commit that is replayed, by the replica's clock;
 	// 0 on a server that is no standby, or that has not replayed one since its start.

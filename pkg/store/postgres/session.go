@@ -14,17 +14,17 @@ import (
 	"likectl/pkg/retry"
 )
 
-// A history of the database is a stretch in which versions and clocks only grow. A
-// replica that is promoted begins another one, since it may not have all that its
-// primary acknowledged, and so does a copy on another cluster (history.go). So the epoch of
-// whatever is read is the epoch in likectl_meta, which migrations raise, and the number of
-// the history below it. That number is called the timeline here: it is the server's until
-// the first upgrade. The epoch belongs to the connection that has read it: for a while after
-// a promotion a pool holds connections of both servers.
+// A history is a period in which a database's versions and clocks only
+// increase. A failover starts a new one, since it may lose commits. So does a
+// copy to another cluster (history.go).
 //
-// Which of two histories is the newer one is decided by the timeline before the epoch in
-// likectl_meta: a rewind of the log raises that one ([Store.Rewind]), and a replica may
-// be promoted without it.
+// An epoch has the value from likectl_meta in its high bits, and the history's
+// number in its low bits. That number is called the timeline here, and equals
+// the server's until the first upgrade. Each connection has its own epoch,
+// because after a failover the pool briefly holds connections to both servers.
+//
+// Histories are compared by timeline first, because a failover can lose an
+// increase of likectl_meta by [Store.Rewind].
 
 // timelineBits is where the timeline ends in an epoch.
 const timelineBits = 32
@@ -94,9 +94,9 @@ func (h *histories) ofServer(epoch likes.Epoch) error {
 	return nil
 }
 
-// lost returns the epoch in likectl_meta that has been seen, if a server of a newer
-// timeline has an older one: its promotion has lost what raised it, and what caches hold
-// would win over what it counts now.
+// lost reports whether a failover lost an increase of the epoch in
+// likectl_meta, and returns the value seen earlier. Unless it is restored, old
+// cache entries would win over new counts.
 func (h *histories) lost(epoch likes.Epoch) (meta int64, lost bool) {
 	newest := h.newest.Load()
 	meta = newest & (1<<(63-timelineBits) - 1)
@@ -147,9 +147,9 @@ func (s *Store) current(_ context.Context, conn *pgx.Conn) (bool, error) {
 	return age(sessionOf(conn).epoch) >= s.history.newest.Load(), nil
 }
 
-// with lends a connection of the newest history. If a newer one was seen by the time
-// that f returns, what f read may never have been so, and what it wrote may be lost:
-// an error, of which writes do not know whether they were applied.
+// with calls f with a connection of the newest history. It fails if a newer
+// history appears before f returns, because f's reads may be invalid and its
+// writes lost. For writes that error is uncertain.
 func (s *Store) with(ctx context.Context, f func(session) error) error {
 	return s.lend(ctx, f, s.history.see)
 }
@@ -169,10 +169,9 @@ func (s *Store) lend(ctx context.Context, f func(session) error, still func(like
 	})
 }
 
-// slowStart lets the pool grow by one session at a time. The pool opens one for every caller
-// who finds none idle, and has it wait for that one: after an outage all callers of all
-// instances at once, each as dear for the server as dozens of statements, while the first
-// session lies idle again. The wait is bounded, since a session may hang.
+// slowStart grows the pool by one session at a time. Otherwise, after an
+// outage, every caller would open its own session, each costing the server as
+// much as dozens of statements. The wait is bounded, since a session may hang.
 func (s *Store) slowStart(ctx context.Context) {
 	const look, looks = 2 * time.Millisecond, 100
 	for range looks {

@@ -26,8 +26,9 @@ func pooled(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
 	return number(v[0]) != int64(conn.PID()), nil
 }
 
-// settingsSQL is what statements of a store run under, for the session or, if local, for the
-// transaction. synchronous_commit becomes on, unless the server waits for even more.
+// settingsSQL returns the store's settings for the session, or for the
+// transaction if local is set. It turns synchronous_commit on, unless the
+// server has a stricter value.
 func settingsSQL(timeout time.Duration, local bool) string {
 	return fmt.Sprintf(`select set_config('statement_timeout', '%[1]d', %[2]t),
 	set_config('idle_in_transaction_session_timeout', '%[1]d', %[2]t),
@@ -38,9 +39,9 @@ func settingsSQL(timeout time.Duration, local bool) string {
 		timeout.Milliseconds(), local)
 }
 
-// sessionSQL is what a direct connection starts with. Without the keepalives, the locks of a
-// machine that vanishes in the middle of a pipeline stay for two hours: no timeout of the
-// server runs while it waits for the next message of one.
+// sessionSQL initializes a direct connection. Without its keepalives, a client
+// that vanishes in mid-pipeline would hold its locks for two hours, because no
+// server timeout runs between pipeline messages.
 func sessionSQL(timeout time.Duration) string {
 	return `set default_transaction_isolation = 'read committed';
 	set tcp_keepalives_idle = 5; set tcp_keepalives_interval = 2; set tcp_keepalives_count = 3;

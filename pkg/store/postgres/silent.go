@@ -11,10 +11,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A machine that is lost refuses nothing, it is silent. Left to the driver, that would cost
-// time long after its replica has been promoted: each connection that was given up keeps its
-// place in the pool for 15 s, waiting for its statement to be cancelled (pgconn, asyncClose),
-// and each new one waits for the first host of the connection string before it tries the next.
+// A dead machine drops packets instead of refusing connections, which would
+// slow the driver long after a failover. Each abandoned connection would hold
+// its pool slot for 15 s while cancelling its statement (pgconn, asyncClose),
+// and each new one would try the dead host first.
 
 // farewell is how long a server has to take the cancellation of a statement. One that it does
 // not get ends by statement_timeout.
@@ -59,8 +59,8 @@ func hangUp(conn *pgx.Conn) {
 // rota says which of several hosts is dialled first.
 type rota struct{ turns atomic.Int64 }
 
-// order arranges the hosts of one connection. If one answers only after another's time has run
-// out, later connections begin one host further on.
+// order sets the host order for one connection. If the first host times out and
+// a later one responds, future connections start with the next host.
 func (r *rota) order(c *pgx.ConnConfig) {
 	n := hosts(c)
 	if n == 1 {

@@ -21,9 +21,9 @@ var (
 // misplacedCode is the SQLSTATE of likectl_place for a database of another number.
 const misplacedCode = "LK002"
 
-// epochsAbove is by how many the epoch of a database is raised above that of the one whose
-// slots it gets: rewinds of that one, while some instance has not seen the new map, must not
-// catch up with it.
+// epochsAbove is the margin by which a slot's new database raises its epoch
+// over the old one's. Rewinds of the old database must not catch up while an
+// instance still uses the old map.
 const epochsAbove = 16
 
 const (
@@ -44,8 +44,8 @@ select pg_try_advisory_xact_lock(hashtextextended('likectl_move', 0))`
 	putMoveSQL = "insert into likectl_move (record) values ($1::jsonb) on conflict (id) do update set record = excluded.record"
 )
 
-// SlotMap implements [store.SlotMaps]. It does not queue behind reads, as [Store.Now]: what
-// it says decides whether the database may be asked at all.
+// SlotMap implements [store.SlotMaps]. Like [Store.Now] it skips the read
+// queue, because other queries depend on its result.
 func (s *Store) SlotMap(ctx context.Context) (m store.SlotMap, epoch likes.Epoch, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

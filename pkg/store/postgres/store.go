@@ -60,9 +60,8 @@ var (
 	_ store.DirtyLog  = (*Store)(nil)
 )
 
-// Open connects to the database, which must have the schema of this program
-// ([SchemaUp]) on a server that keeps what it acknowledges. Close the store when
-// done with it.
+// Open connects to the database, which must have the current schema
+// ([SchemaUp]) and durable settings. The caller must close the store.
 func Open(ctx context.Context, c Config) (*Store, error) { return open(ctx, c, false) }
 
 func open(ctx context.Context, c Config, replica bool) (*Store, error) {
@@ -177,8 +176,8 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// Now reads the server's clock. It does not queue behind reads: it is also the
-// sign of life that decides whether this instance gets requests.
+// Now reads the server's clock. It skips the read queue, because it is also the
+// readiness probe.
 func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	var now time.Time
 	err := s.query(ctx, "read the clock", nowStatement, func(*params) {}, func(likes.Epoch) {}, func(row [][]byte) {

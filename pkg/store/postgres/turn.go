@@ -14,8 +14,8 @@ var (
 	_ store.Sampler = (*Store)(nil)
 )
 
-// A caller that waits for another one's row lock compares with what that one wrote,
-// by the time at which its own statement began: it is told no.
+// A caller that waits for the row lock compares the winner's timestamp with its
+// own earlier start time, and so loses.
 const turnSQL = `
 insert into likectl_turns as t (name, taken_at) values ($1, clock_timestamp())
 on conflict (name) do update set taken_at = excluded.taken_at where t.taken_at <= excluded.taken_at - $2::interval

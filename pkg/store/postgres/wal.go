@@ -28,9 +28,9 @@ func OpenWAL(ctx context.Context, dsn string) (*WAL, error) {
 	return &WAL{conn: conn}, nil
 }
 
-// walSQL: what is inserted, not only what is flushed, is on its way to disk. The
-// number of flushes is that of all sessions; where the server's statistics have
-// another form (pg_stat_wal of Postgres 14 to 17 has it) it is -1.
+// walSQL reads the WAL insert position, which includes unflushed data, and the
+// server-wide flush count. The count is -1 unless pg_stat_wal has it (Postgres
+// 14 to 17).
 const walSQL = `
 select pg_wal_lsn_diff(pg_current_wal_insert_lsn(), '0/0')::bigint, coalesce((to_jsonb(w) ->> 'wal_sync')::bigint, -1)
 from pg_stat_wal w`

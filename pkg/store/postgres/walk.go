@@ -11,7 +11,7 @@ const (
 	// likedSQL is exact, since counters equal their edges, and quick up to some
 	// million counters. $1 is a counter, 0 for all.
 	likedSQL = "select coalesce(sum(count), 0)::bigint from counters where $1::smallint in (0, counter)"
-	// rowsSQL is the planner's guess, with edges that were taken back.
+	// rowsSQL is the planner's estimate, including tombstones.
 	rowsSQL = "select coalesce(sum(greatest(reltuples, 0)), 0)::bigint from pg_class where oid in (" + edgeTablesSQL + ")"
 	// edgeTablesSQL are the tables that hold edges: one, or its partitions.
 	edgeTablesSQL = `

@@ -173,10 +173,9 @@ func (s *Store) run(ctx context.Context, statement string, p *params, row func([
 	return s.with(ctx, func(c session) error { return c.run(ctx, statement, p, row) })
 }
 
-// run executes a prepared statement and hands each row to a function, which may
-// keep nothing of it. It returns nil only once the server is ready for the next
-// statement: by then the transaction has committed. The end of the command alone
-// does not say so, since it is sent before the commit.
+// run executes a prepared statement and passes each row to a callback, which
+// must not keep it. It succeeds only after ReadyForQuery, because
+// CommandComplete is sent before the commit.
 func (c session) run(ctx context.Context, statement string, p *params, row func([][]byte)) error {
 	if c.local != "" {
 		pipe := c.pipeline()

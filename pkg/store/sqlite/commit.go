@@ -25,12 +25,12 @@ const (
 		ON CONFLICT DO UPDATE SET count = excluded.count, version = excluded.version`
 )
 
-// batch is what one commit keeps in memory; its slices are used again.
+// batch holds the reusable buffers of one commit.
 type batch struct {
 	edges []likes.Edge
 	// old holds the registers as they were.
 	old []likes.Register
-	// hashes are those of the users, erased says who of them is erased.
+	// hashes and erased hold each user's hash and erasure state.
 	hashes []store.UserHash
 	erased []bool
 	rows   []edgeRow
@@ -144,9 +144,9 @@ func (b *batch) settle(ctx context.Context, w *conn, replay bool, out []store.Wr
 	return w.storeCounters(ctx, b.keys[:changed], b.count[:changed])
 }
 
-// move adds the items' deltas to their counters, which have been read, tells
-// every item's counter as it is then, and returns how many have changed: they
-// are the first of keys and count.
+// move adds the deltas to the loaded counters and calls tell with each new
+// value. It puts the changed counters first in keys and count, and returns
+// their number.
 func (b *batch) move(epoch likes.Epoch, tell func(itemRow, store.CountRow)) (changed int) {
 	for i, item := range b.items {
 		row := b.count[i]

@@ -18,18 +18,18 @@ import (
 // well below SQLite's limit of 32,766 parameters.
 const maxRows = 1024
 
-// The settings of the two kinds of connections. A cache of 64 MB keeps the
-// upper levels of trees of some ten million edges; a checkpoint after 32 MB of
-// WAL (SQLite's default is 4 MB) writes pages that many batches touch once
-// instead of each time, for a recovery that takes a fraction of a second longer.
-// A statement of many rows saves the pages it changes, to undo itself alone;
-// temp_store keeps them in memory, which makes batches half as fast again. What is
-// deleted is overwritten with zeros (secure_delete): otherwise an erased user's
-// edges stay readable in the file until something else happens to need the place.
-// Only copies that pages left of rows when they were divided stay, under 1 % of
-// them; VACUUM, on a file that no server has open, is rid of these too. It costs
-// 4 to 9 % of a batch's time. Switched on for the steps of erasures alone it costs
-// nothing and leaves a third, since pages are divided by every batch.
+// Connection settings:
+//
+//   - A 64 MB cache holds the upper B-tree levels for tens of millions of
+//     edges.
+//   - Checkpointing at 32 MB of WAL, instead of 4 MB, writes hot pages less
+//     often and adds under a second to recovery.
+//   - temp_store keeps statement journals in memory, which makes batches 50%
+//     faster.
+//   - secure_delete zeroes deleted rows, so that an erased user's edges are not
+//     left in the file. Page splits still leave copies of under 1% of rows,
+//     until an offline VACUUM. It costs 4 to 9% of a batch's time. Enabling it
+//     only during erasures would leave a third of the rows.
 const (
 	commonPragmas = "?_pragma=busy_timeout(5000)&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)"
 	writerPragmas = commonPragmas +
@@ -38,8 +38,8 @@ const (
 	readerPragmas = commonPragmas + "&_pragma=cache_size(-8192)&_pragma=query_only(1)"
 )
 
-// statement is SQL in which the part in braces stands once for every row, with
-// # as the row's number.
+// statement is an SQL template. The part in braces is repeated for each row,
+// with # replaced by the row's number.
 type statement string
 
 const (
@@ -226,8 +226,8 @@ func (c *conn) query(ctx context.Context, s statement, n int, fn func([]driver.V
 
 func (c *conn) unbind() { c.args = c.args[:0] }
 
-// rollback ends the transaction if there is one. Its only error says that there
-// is none: several failures make SQLite roll back by itself.
+// rollback ends any open transaction. It ignores the error, which only means
+// that SQLite has already rolled back.
 func (c *conn) rollback(ctx context.Context) { _ = c.exec(ctx, rollback, 1) }
 
 // padded returns how many rows a statement over n keys has: statements are

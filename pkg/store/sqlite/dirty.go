@@ -21,7 +21,7 @@ const (
 // cellSize is how long one cell of a dirty row is.
 const cellSize = 20
 
-// dirtyLog is what the transaction that holds the writer names in its dirty row.
+// dirtyLog collects the cache keys for the current transaction's dirty row.
 type dirtyLog struct {
 	// cached: a cache stands in front of the database.
 	cached bool

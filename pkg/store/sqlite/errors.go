@@ -24,11 +24,10 @@ func (s *Store) failedCommit(op string, err error) error {
 	return likes.Errorf(likes.ErrUncertain, "%s: may have been applied, repeating it is safe: %w", op, explain(s.path, err))
 }
 
-// mayHaveCommitted judges the error of a COMMIT. To this process a failed one
-// always looks as if it had not happened. But where all its frames reached the WAL
-// and only a later step failed (the fsync, or the index in shared memory), a
-// crash before the next commit overwrites them would make recovery apply them.
-// When the frames could not be written whole, their checksums keep them out.
+// mayHaveCommitted reports whether a failed COMMIT could still take effect. If
+// all its frames reached the WAL and only a later step failed (fsync or the
+// shared-memory index), crash recovery would apply them. Partly written frames
+// fail their checksums and are ignored.
 func mayHaveCommitted(err error) bool {
 	full := code(err)
 	return full&primary != lib.SQLITE_FULL && full&primary != lib.SQLITE_BUSY && full != lib.SQLITE_IOERR_WRITE
@@ -46,7 +45,7 @@ func code(err error) int {
 	return e.Code()
 }
 
-// explain adds to SQLite's message what it means for the data and what to do.
+// explain adds the consequence and the remedy to SQLite's message.
 func explain(path string, err error) error {
 	switch code(err) & primary {
 	case lib.SQLITE_CORRUPT, lib.SQLITE_NOTADB:

@@ -11,9 +11,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// What other packages need that keep a small SQLite file of their own: the
-// settings that make its commits as durable as the store's, and what this
-// driver's errors mean.
+// Helpers for packages that keep their own SQLite file, with the same
+// durability and error messages as the store.
 
 const (
 	filePragmas = commonPragmas + "&_pragma=temp_store(MEMORY)&_pragma=journal_size_limit(67108864)&_pragma=secure_delete(1)&_txlock=immediate"
@@ -56,8 +55,8 @@ func openFile(ctx context.Context, path, pragmas string) (*sql.DB, error) {
 	return db, nil
 }
 
-// Explain adds to an error of this driver what it means for the data in the file
-// and what to do; other errors it returns as they are.
+// Explain adds the consequence and the remedy to a SQLite error. It returns
+// other errors unchanged.
 func Explain(path string, err error) error { return explain(path, err) }
 
 // MayHaveCommitted says whether a transaction whose COMMIT failed with err may be

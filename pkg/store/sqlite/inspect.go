@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Inspection is what an operator should know of a database file.
+// Inspection describes the health of a database file.
 type Inspection struct {
 	// Version is that of the SQLite library in this program.
 	Version string
@@ -87,8 +87,9 @@ func View(ctx context.Context, path string, look func(*Store) error) error {
 	return errors.Join(look(s), c.close())
 }
 
-// view opens a file read-only. Without a WAL nobody has it open, and SQLite must be kept from
-// creating one, which would belong to whoever looks.
+// view opens a file read-only. If there is no WAL, no process has the file
+// open, and SQLite must not create one: it would be owned by the inspecting
+// user.
 func view(ctx context.Context, path string) (*conn, error) {
 	options := viewPragmas
 	if _, err := os.Stat(path + "-wal"); err != nil {

@@ -17,8 +17,9 @@ const (
 	leaveInstance statement = "UPDATE likectl_instances SET holder = '', until = ? WHERE holder = ?"
 )
 
-// LeaseInstance implements [store.Instances] by this machine's clock. Only one process has
-// the file open, but a start need not wait for what the one before held.
+// LeaseInstance implements [store.Instances] with the local clock. Only one
+// process has the file open, but after a restart it can take a new id without
+// waiting for the old lease.
 func (s *Store) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (id uint16, err error) {
 	if err := ask.Check(); err != nil {
 		return 0, err

@@ -89,8 +89,8 @@ func (c *conn) join(ctx context.Context, ask store.LeaseAsk, now, until int64) (
 	return (ask.Partitions + int(members) - 1) / int(members), err
 }
 
-// divide gives back what the member has over its part, the last ones first, or takes
-// free partitions up to it, and returns what it holds then.
+// divide brings the member to its fair share, by releasing its highest
+// partitions or taking free ones, and returns its leases.
 func (c *conn) divide(ctx context.Context, ask store.LeaseAsk, all []store.Progress, fair int, now time.Time, until int64) ([]store.Share, error) {
 	held := 0
 	for i := range all {

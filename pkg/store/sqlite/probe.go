@@ -8,8 +8,8 @@ import (
 
 var _ store.WriteProber = (*Store)(nil)
 
-// flip, done twice in a transaction, leaves the row as it was and its page written:
-// SQLite writes no page for a row that is set to what it has.
+// flip runs twice in a transaction to dirty a page without changing the row.
+// SQLite skips the write for an update that changes nothing.
 const flip statement = "UPDATE likectl_meta SET epoch = -epoch WHERE id = 1"
 
 // ProbeWrite implements [store.WriteProber] with a transaction of one page.

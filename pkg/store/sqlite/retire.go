@@ -11,8 +11,8 @@ import (
 const scanEdges statement = `SELECT counter, item_type, item_id, user_id, liked, clock, liked_at FROM edges
 	WHERE (counter, item_type, item_id, user_id) > (?, ?, ?, ?) ORDER BY counter, item_type, item_id, user_id LIMIT ?`
 
-// ScanEdges returns the registers behind an edge in key order, unlikes included, and where to go
-// on: the zero Edge after the last.
+// ScanEdges returns the registers after an edge in key order, including
+// unlikes, and the next position, which is the zero Edge at the end.
 func (s *Store) ScanEdges(ctx context.Context, after likes.Edge, limit int) (rs []store.SlotEdge, next likes.Edge, err error) {
 	err = s.read(ctx, "scan the edges", func(r *conn) error {
 		r.bind(edgeArgs(after, int64(limit))...)

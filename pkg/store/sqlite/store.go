@@ -204,9 +204,8 @@ func (s *Store) take(ctx context.Context, p pool, op string) (*conn, error) {
 	}
 }
 
-// write runs fn in a transaction of the writer. Once the transaction has begun,
-// the end of ctx no longer stops it: it is short, and half of its answers would
-// only turn a known outcome into an uncertain one.
+// write runs fn in a write transaction. Once begun it ignores cancellation,
+// which would only make the outcome of a short transaction uncertain.
 func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *conn) error) error {
 	c, err := s.take(ctx, s.writer, op)
 	if err != nil {

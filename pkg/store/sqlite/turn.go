@@ -15,8 +15,8 @@ var (
 	_ store.Sampler = (*Store)(nil)
 )
 
-// turns are those taken in this process, which is the only one that the file is
-// open in: a start forgets them, and the first turn comes early.
+// turns records job runs in memory, since only one process has the file open.
+// After a restart, each job's first run comes early.
 type turns struct {
 	mu    sync.Mutex
 	taken map[string]time.Time
@@ -37,8 +37,8 @@ func (s *Store) Turn(_ context.Context, name string, every time.Duration) (bool,
 	return true, nil
 }
 
-// The order is that of random numbers, of which only the first n are kept: it reads
-// all counters of the kind, a million in some tenths of a second.
+// sampleCounters sorts by random() and keeps the first n. It scans all counters
+// of the kind, which takes a few tenths of a second per million.
 const sampleCounters statement = `SELECT counter, item_type, item_id FROM counters WHERE counter = ? ORDER BY random() LIMIT ?`
 
 // Sample implements [store.Sampler].
