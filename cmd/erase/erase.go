@@ -151,7 +151,7 @@ The first user is then erased, with a receipt, and later writes for that id are
 refused. The second user can keep liking during the merge. If it is interrupted, run
 it again or run likectl erase resume; a server also resumes it at startup.
 
-At tier 3 it first waits a few seconds, until the first user's writes in the log have
+From tier 3 on it first waits a few seconds, until the first user's writes in the log have
 been applied.
 
 If a server is running on the data folder, use --admin.`,

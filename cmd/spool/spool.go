@@ -35,7 +35,7 @@ func NewCmd() *cobra.Command {
 		Use:   "spool",
 		Short: "Inspect writes that were accepted during an outage",
 		Long: `Inspect the operations that a server acknowledged with 202 "accepted" while the database
-(at tier 3, Kafka) was down. They are stored in DATA/spool/spool.db. The server applies
+(from tier 3 on, Kafka) was down. They are stored in DATA/spool/spool.db. The server applies
 them, oldest first, when the backend is back. These commands are safe while it runs.
 
 An operation that can never be applied, such as a like of an unregistered item, is
