@@ -41,6 +41,11 @@ cassandra:
   # ca_file is a PEM file of a private certificate authority. Empty: the system's.
   tls: false
   ca_file: ""
+  # PEM files of a client certificate and its private key. Empty: none.
+  cert_file: ""
+  key_file: ""
+  # The name in the nodes' certificates, or "*.DOMAIN". Empty: the node's address or a host in addrs.
+  server_name: ""
   # For one statement.
   timeout: 2s
   # Serve although commitlog_sync is periodic, where a crash loses edges that were counted.

@@ -18,7 +18,8 @@ shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetes
 shard_outages4() { long -run '^TestTier4' ./tiers/balancetest; }
 shard_simulations() { LIKECTL_RUNS=500 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
-shard_tiers() { long -skip "$simulations" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
+shard_tiers() { long -skip "$simulations|ThreeSecuredNodes" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
+shard_cassandra() { long -run ThreeSecuredNodes ./tiers/tier4; }
 shard_regions() { long -skip 'Flink|Datacenters' ./tiers/tier5; }
 shard_datacenters() { long -run Datacenters ./tiers/tier5; }
 shard_flink() { testcontainers/images/setup.sh likectl/flink:2.2 && long -run Flink ./tiers/tier5; }

@@ -37,14 +37,17 @@ type Certificate struct {
 	cert, key []byte
 }
 
-// NewCertificate makes one for this test.
-func NewCertificate(tb testing.TB) Certificate {
+// NewCertificate makes one for this test. With DNS names, it has those instead of the address.
+func NewCertificate(tb testing.TB, names ...string) Certificate {
 	tb.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(tb, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "likectl"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), IsCA: true, BasicConstraintsValid: true,
+	}
+	if len(names) > 0 {
+		template.DNSNames, template.IPAddresses = names, nil
 	}
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	require.NoError(tb, err)
@@ -75,6 +78,9 @@ func (c Certificate) handshake(ctx context.Context, addr string) error {
 	}
 	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
 	config.RootCAs.AppendCertsFromPEM(c.cert)
+	if names := pair.Leaf.DNSNames; len(names) > 0 {
+		config.ServerName = names[0]
+	}
 	conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return err

@@ -19,6 +19,9 @@ type Cassandra struct {
 	Password    Secret        `mapstructure:"password" doc:"password; prefer LIKECTL_CASSANDRA_PASSWORD"`
 	TLS         bool          `mapstructure:"tls" doc:"connect by TLS"`
 	CAFile      string        `mapstructure:"ca_file" doc:"PEM file of a private certificate authority; empty: the system's"`
+	CertFile    string        `mapstructure:"cert_file" doc:"PEM file of a client certificate; empty: none"`
+	KeyFile     string        `mapstructure:"key_file" doc:"PEM file of that certificate's private key"`
+	ServerName  string        `mapstructure:"server_name" doc:"name in the nodes' certificates, or *.DOMAIN; empty: the node's address or a host in addrs"`
 	Timeout     time.Duration `mapstructure:"timeout" doc:"time limit of one statement"`
 	AllowUnsafe bool          `mapstructure:"allow_unsafe" doc:"serve although commitlog_sync is periodic and a crash loses edges"`
 }
@@ -57,9 +60,10 @@ func (c Config) CassandraStore() (cassandra.Config, error) {
 	}
 	if k.TLS {
 		var err error
-		if out.TLS, err = tlsfiles.Client(k.CAFile, "", ""); err != nil {
+		if out.TLS, err = tlsfiles.Client(k.CAFile, k.CertFile, k.KeyFile); err != nil {
 			return out, fmt.Errorf("cassandra.%w", err)
 		}
+		out.TLS.ServerName = k.ServerName
 	}
 	return out, nil
 }
@@ -75,6 +79,8 @@ func (c Config) checkTier4(report func(ok bool, key, want string)) {
 	}
 	check("cassandra", cassandra.CheckNames(c.Cassandra.Keyspace, c.Cassandra.Datacenter))
 	report(c.Cassandra.CAFile == "" || c.Cassandra.TLS, "cassandra.ca_file", "has no effect without cassandra.tls")
+	report(c.Cassandra.TLS || c.Cassandra.CertFile+c.Cassandra.KeyFile+c.Cassandra.ServerName == "", "cassandra.tls",
+		"want true, or cert_file, key_file and server_name have no effect")
 	_, err := shard.ParseUserRanges(c.Filter.Users)
 	check("filter.users", err)
 	f := c.Filter // an edge takes 10 bits

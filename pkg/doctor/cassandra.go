@@ -29,7 +29,12 @@ func (r *Report) cassandra(ctx context.Context, cfg config.Config) {
 	case err != nil:
 		r.bad(Fail, check, err.Error(), "likes wait in the log and are not counted until it is up", "check cassandra.addrs, the network, and that the nodes run")
 	default:
-		r.ok(check, fmt.Sprintf("%v, version %s, %d nodes in %s", c, found.Version, found.Nodes, c.Datacenter), "edges are read and written at LOCAL_QUORUM")
+		if err := cassandra.CheckAccess(ctx, c); err != nil {
+			r.bad(Fail, check, err.Error(), "likes or erasures wait in the log and are not applied",
+				"grant SELECT and MODIFY on the keyspace, remove guardrails on timestamps, and check that a quorum of nodes is up and has disk space")
+		} else {
+			r.ok(check, fmt.Sprintf("%v, version %s, %d nodes in %s", c, found.Version, found.Nodes, c.Datacenter), "edges are read and written at LOCAL_QUORUM")
+		}
 		r.keyspace(c, found)
 	}
 }
@@ -51,8 +56,8 @@ func (r *Report) keyspace(c cassandra.Config, found cassandra.Found) {
 	case found.CommitLog == "":
 		r.bad(Warn, commitLog, "the node does not show commitlog_sync", "if it is periodic, a crash loses edges that were counted", "check that it is batch or group")
 	case !found.Durable():
-		r.bad(Warn, commitLog, "commitlog_sync is periodic, which cassandra.allow_unsafe accepts", "a crash loses edges that were counted",
-			"set it to batch or group on every node")
+		r.bad(Warn, commitLog, "commitlog_sync is "+found.CommitLog+", which cassandra.allow_unsafe accepts", "a crash loses edges that were counted",
+			"set it to batch (or group, except on ScyllaDB) on every node")
 	default:
 		r.ok(commitLog, "commitlog_sync is "+found.CommitLog+" on the node that answered", "an acknowledged write is on disk")
 	}

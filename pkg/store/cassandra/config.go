@@ -28,7 +28,7 @@ type Config struct {
 	// Stripes is over how many partitions an item's registers are spread. It never changes.
 	Stripes            int
 	Username, Password string
-	// TLS is nil for plain connections.
+	// TLS is nil for plain connections. Its ServerName may be "*.DOMAIN", for any host in a domain.
 	TLS *tls.Config
 	// Timeout bounds one statement.
 	Timeout time.Duration
@@ -93,7 +93,7 @@ func (c Config) cluster(keyspace string) (*gocql.ClusterConfig, error) {
 		cluster.Authenticator = gocql.PasswordAuthenticator{Username: c.Username, Password: c.Password}
 	}
 	if c.TLS != nil {
-		cluster.SslOpts = &gocql.SslOptions{Config: c.TLS, EnableHostVerification: true}
+		cluster.HostDialer = tlsDialer{c}
 	}
 	return cluster, nil
 }
@@ -150,7 +150,7 @@ func (c Config) open(cluster *gocql.ClusterConfig) (*gocql.Session, error) {
 	case has("authenticat", "password"):
 		return nil, likes.Errorf(likes.ErrInvalid, "%v: %w; check cassandra.username and cassandra.password (LIKECTL_CASSANDRA_PASSWORD)", c, err)
 	case has("x509", "tls:"):
-		return nil, likes.Errorf(likes.ErrInvalid, "%v: %w; check cassandra.tls and cassandra.ca_file", c, err)
+		return nil, likes.Errorf(likes.ErrInvalid, "%v: %w; check cassandra.tls, cassandra.ca_file, cassandra.server_name and cassandra.cert_file", c, err)
 	}
 	return nil, likes.Errorf(likes.ErrUnavailable, "connect to %v: %w", c, err)
 }

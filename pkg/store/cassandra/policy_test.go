@@ -16,3 +16,12 @@ func TestAnEmptyTokenRingHasNoHost(t *testing.T) {
 	policy.SetPartitioner("org.apache.cassandra.dht.Murmur3Partitioner")
 	require.Nil(t, policy.Pick(session.Query("").RoutingKey([]byte{1}))())
 }
+
+func TestGroupCommitIsDurableOnlyOnCassandra(t *testing.T) {
+	found, c := Found{CommitLog: "group", Replication: map[string]string{"here": "3"}}, Config{Datacenter: "here"}
+	require.NoError(t, found.Refusal(c))
+	found.scylla = true
+	require.ErrorContains(t, found.Refusal(c), "commitlog_sync: group")
+	found.CommitLog = "batch"
+	require.NoError(t, found.Refusal(c))
+}

@@ -45,6 +45,7 @@ type Found struct {
 	// RestrictsTimestamps: the node is a ScyllaDB that refuses timestamps far from its clock.
 	RestrictsTimestamps bool
 
+	scylla bool
 	byTime bool // the keyspace has latestTable
 }
 
@@ -65,8 +66,10 @@ func (f Found) Replicas(datacenter string) (n int, others []string) {
 }
 
 // Durable says whether the node writes its commit log to disk before it acknowledges, as far as
-// it tells.
-func (f Found) Durable() bool { return f.CommitLog != "periodic" }
+// it tells. ScyllaDB treats every mode but batch as periodic.
+func (f Found) Durable() bool {
+	return f.CommitLog != "periodic" && (!f.scylla || f.CommitLog == "batch")
+}
 
 // Refusal returns ErrInvalid, with what to do, if a server must not use what was found.
 func (f Found) Refusal(c Config) error {
@@ -82,8 +85,8 @@ func (f Found) Refusal(c Config) error {
 	case f.RestrictsTimestamps:
 		return likes.Errorf(likes.ErrInvalid, "%v refuses the timestamps that order likes; set restrict_future_timestamp: false on every node", c)
 	case !f.Durable() && !c.AllowUnsafe:
-		return likes.Errorf(likes.ErrInvalid, "%v has commitlog_sync: periodic, so a crash loses edges that were counted; "+
-			"set it to batch or group on every node, or accept the risk with cassandra.allow_unsafe", c)
+		return likes.Errorf(likes.ErrInvalid, "%v has commitlog_sync: %s, so a crash loses edges that were counted; "+
+			"set it to batch (or group, except on ScyllaDB) on every node, or accept the risk with cassandra.allow_unsafe", c, f.CommitLog)
 	}
 	return nil
 }
@@ -133,6 +136,7 @@ func inspect(ctx context.Context, s *gocql.Session, c Config) (f Found, err erro
 	setting := func(name string) (value string) {
 		for _, table := range []string{"system_views.settings", "system.config"} {
 			if query("SELECT value FROM "+table+" WHERE name = ?", name).Scan(&value) == nil {
+				f.scylla = table == "system.config"
 				break
 			}
 		}

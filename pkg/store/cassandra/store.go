@@ -20,12 +20,15 @@ const inFlight = 128
 
 // Store is the edges in one keyspace.
 type Store struct {
-	cfg     Config
-	session atomic.Pointer[gocql.Session]             // nil: not connected
-	policy  atomic.Pointer[gocql.HostSelectionPolicy] // of the session
-	byTime  atomic.Bool                               // the keyspace has latestTable
-	dialing sync.Mutex
-	closed  bool // under dialing
+	cfg      Config
+	session  atomic.Pointer[gocql.Session]             // nil: not connected
+	policy   atomic.Pointer[gocql.HostSelectionPolicy] // of the session
+	byTime   atomic.Bool                               // the keyspace has latestTable
+	health   atomic.Pointer[health]                    // nil: the nodes are not probed
+	unwatch  context.CancelFunc
+	watching sync.WaitGroup
+	dialing  sync.Mutex
+	closed   bool // under dialing
 }
 
 var _ store.Registers = (*Store)(nil)
@@ -41,6 +44,8 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	if err != nil {
 		c.logger().WarnContext(ctx, "cassandra is down: likes wait in the log until it is back", "error", err)
 	}
+	ctx, s.unwatch = context.WithCancel(context.WithoutCancel(ctx))
+	s.watching.Go(func() { s.watch(ctx) })
 	return s, nil
 }
 
@@ -52,6 +57,10 @@ func (s *Store) String() string { return s.cfg.String() }
 
 // Close closes the connections.
 func (s *Store) Close() error {
+	if s.unwatch != nil {
+		s.unwatch()
+		defer s.watching.Wait()
+	}
 	s.dialing.Lock()
 	defer s.dialing.Unlock()
 	s.closed = true
@@ -99,6 +108,7 @@ func (s *Store) dial(ctx context.Context, old *gocql.Session) error {
 	if err != nil {
 		return err
 	}
+	cluster.PoolConfig.HostSelectionPolicy = avoidHung{cluster.PoolConfig.HostSelectionPolicy, &s.health}
 	session, err := s.cfg.open(cluster)
 	if err != nil {
 		return err
@@ -118,18 +128,21 @@ func (s *Store) do(ctx context.Context, what string, kind error, n int, statemen
 	}
 	const pause = 100 * time.Millisecond
 	policy := retry.Policy{Retries: 3, Base: pause, Max: pause}
-	group, ctx := errgroup.WithContext(ctx)
-	var next atomic.Int64
-	work := func() (err error) {
-		for i := next.Add(1) - 1; err == nil && i < int64(n); i = next.Add(1) - 1 {
-			err = policy.Do(ctx, worthRepeating, func(ctx context.Context) error { return statement(ctx, on, int(i)) })
+	err := s.aroundHung(ctx, func(ctx context.Context) error {
+		group, ctx := errgroup.WithContext(ctx)
+		var next atomic.Int64
+		work := func() (err error) {
+			for i := next.Add(1) - 1; err == nil && i < int64(n); i = next.Add(1) - 1 {
+				err = policy.Do(ctx, worthRepeating, func(ctx context.Context) error { return statement(ctx, on, int(i)) })
+			}
+			return err
 		}
-		return err
-	}
-	for range min(n, inFlight) {
-		group.Go(work)
-	}
-	if err := group.Wait(); err != nil {
+		for range min(n, inFlight) {
+			group.Go(work)
+		}
+		return group.Wait()
+	})
+	if err != nil {
 		return likes.Errorf(kind, "%s in %v: %w", what, s, err)
 	}
 	return nil

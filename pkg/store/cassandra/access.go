@@ -1,0 +1,31 @@
+package cassandra
+
+import (
+	"context"
+	"errors"
+
+	"github.com/gocql/gocql"
+
+	"likectl/pkg/likes"
+)
+
+// CheckAccess reads and writes each table at the usual consistency and with the greatest timestamp
+// that likectl uses. It deletes a row that cannot exist, so no data changes.
+func CheckAccess(ctx context.Context, c Config) error {
+	on, err := c.connect(c.Keyspace)
+	if err != nil {
+		return err
+	}
+	defer on.Close()
+	const none = " WHERE counter = 0 AND item_type = 0 AND item_id = 0 AND user_id = 0"
+	rows := [][2]string{{"item_likes", none + " AND stripe = 0"}, {"user_likes", none}}
+	if c.ByTime {
+		rows = append(rows, [2]string{latestTable, none + " AND stripe = 1 AND liked_at = 0"}) // stripe 0 has filledRow
+	}
+	s := &Store{cfg: c}
+	s.session.Store(on)
+	return s.do(ctx, "read and write", likes.ErrUnavailable, len(rows), func(ctx context.Context, on *gocql.Session, i int) error {
+		table, where := rows[i][0], rows[i][1]
+		return errors.Join(on.Query("DELETE FROM "+table+forGood+where).WithContext(ctx).Exec(), on.Query("SELECT user_id FROM "+table+where).WithContext(ctx).Exec())
+	})
+}

@@ -1,0 +1,121 @@
+package cassandra
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gocql/gocql"
+
+	"likectl/pkg/retry"
+)
+
+// A node that hangs keeps its connections open, so the driver goes on choosing it, for retries too.
+// The store therefore probes every node, and avoids those that do not respond while others do.
+// The driver's speculative execution would instead double the load on a cluster that is only slow.
+
+const probeEvery, probeTimeout = 200 * time.Millisecond, 500 * time.Millisecond
+
+var errNodeHangs = errors.New("a node stopped responding")
+
+// health is the result of the last probes.
+type health struct {
+	hung []string // host ids
+	// valid ends when one more node hangs, which may hold up the statements under way.
+	valid context.Context
+}
+
+// onlyHost is the context key that sends a statement to one node.
+type onlyHost struct{}
+
+// avoidHung is a policy that leaves out the nodes that hang.
+type avoidHung struct {
+	gocql.HostSelectionPolicy
+	health *atomic.Pointer[health]
+}
+
+func (p avoidHung) Pick(q gocql.ExecutableQuery) gocql.NextHost {
+	if q == nil {
+		return p.HostSelectionPolicy.Pick(nil)
+	}
+	only, pinned := q.Context().Value(onlyHost{}).(string)
+	h := p.health.Load()
+	if !pinned && (h == nil || len(h.hung) == 0) {
+		return p.HostSelectionPolicy.Pick(q)
+	}
+	// Not by token: to find a statement's routing key, the driver may prepare it on the hung node.
+	next := p.HostSelectionPolicy.Pick(nil)
+	return func() gocql.SelectedHost {
+		for host := next(); host != nil; host = next() {
+			if id := host.Info().HostID(); id == only || !pinned && !slices.Contains(h.hung, id) {
+				return host
+			}
+		}
+		return nil
+	}
+}
+
+// watch probes the nodes until the context ends.
+func (s *Store) watch(ctx context.Context) {
+	var hung []string
+	for ctx.Err() == nil {
+		valid, interrupt := context.WithCancel(ctx)
+		s.health.Store(&health{hung, valid})
+		for worse := false; !worse && retry.Sleep(ctx, probeEvery) == nil; {
+			now := s.hungNodes(ctx)
+			worse, hung = slices.ContainsFunc(now, func(id string) bool { return !slices.Contains(hung, id) }), now
+			s.health.Store(&health{hung, valid})
+		}
+		if interrupt(); ctx.Err() == nil {
+			s.cfg.logger().WarnContext(ctx, "cassandra nodes do not respond; the others are used until they do", "host_ids", hung)
+		}
+	}
+}
+
+// hungNodes returns the nodes that fail a probe, unless all do.
+func (s *Store) hungNodes(ctx context.Context) (hung []string) {
+	on := s.session.Load()
+	if on == nil {
+		return nil
+	}
+	var all []string
+	next := (*s.policy.Load()).Pick(nil)
+	for host := next(); host != nil; host = next() {
+		all = append(all, host.Info().HostID())
+	}
+	if len(all) < 2 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	failed := make([]error, len(all))
+	var probes sync.WaitGroup
+	for i, id := range all {
+		probes.Go(func() {
+			failed[i] = on.Query("SELECT key FROM system.local WHERE key = 'local'").Consistency(gocql.One).WithContext(context.WithValue(ctx, onlyHost{}, id)).Exec()
+		})
+	}
+	probes.Wait()
+	for i, id := range all {
+		if failed[i] != nil && slices.Contains(failed, nil) {
+			hung = append(hung, id)
+		}
+	}
+	return hung
+}
+
+// aroundHung runs statements, and once more without waiting for their timeout if a node begins to hang meanwhile.
+func (s *Store) aroundHung(ctx context.Context, statements func(context.Context) error) error {
+	if h := s.health.Load(); h != nil {
+		first, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		defer context.AfterFunc(h.valid, func() { cancel(errNodeHangs) })() //nolint:contextcheck // it is the probes' signal
+		if err := statements(first); err == nil || !errors.Is(context.Cause(first), errNodeHangs) {
+			return err
+		}
+	}
+	return statements(ctx)
+}
