@@ -10,14 +10,15 @@ import (
 	"likectl/pkg/store"
 )
 
-// alive is for how long a commit is the store's sign of life. Under overload a ping waits in
-// line with everything else; an instance that called itself not ready for that would send its
-// load to the others, which have too much as well.
+// alive is how long a successful commit stands in for a ping. Under overload a
+// ping queues behind other work, and failing readiness for that would push load
+// onto instances that are just as busy.
 const alive = time.Second
 
-// watchStore adds tier 1's store, and the dependency "writes": a store that answers reads may
-// take no writes. Both learn from the outcome of every transaction, which it returns the hook
-// for; next, unless nil, is told as well.
+// watchStore adds health checks for tier 1's store: one for connectivity, and
+// one named "writes", since a store may be read-only. It returns a hook that
+// feeds them each transaction's outcome and then calls next, if that is not
+// nil.
 func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error, next flushed) (flushed, error) {
 	writes := probe.NewWrites(db.ProbeWrite)
 	err := errors.Join(t.watch(string(t.stores.Engine), withoutStore, func(ctx context.Context) error {
@@ -34,10 +35,9 @@ func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error
 	}, err
 }
 
-// guardDatabase puts a circuit breaker before a database that everything is written to, and
-// returns it with who is to be told of the outcome of every transaction. What is guarded
-// lacks its role and its policy; its probe, if it has one, is asked after the database has
-// shown that it takes writes.
+// guardDatabase adds a circuit breaker for a primary database, and returns it
+// with a callback for transaction outcomes. It fills in c's role and policy.
+// c.Probe, if set, runs after the write probe succeeds.
 func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guard *ladder.Backend, done func(error), err error) {
 	writes, then := probe.NewWrites(db.ProbeWrite), c.Probe
 	c.Role, c.Policy = ladder.Primary, ladder.CounterDBPolicy()
@@ -53,16 +53,16 @@ func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guar
 	}
 	guard, err = t.guard(c)
 	return guard, func(err error) {
-		// What the breaker has refused was never tried: counted as a failure, what is tried
-		// again and again would keep it open for good.
+		// Calls rejected by the breaker are not failures, or retries would keep it
+		// open forever.
 		if !ladder.Refused(err) {
 			writes.Done(err)
 		}
 	}, err
 }
 
-// told is a database whose own transactions somebody is told of: what became of one that
-// it did not take, as in a spool, says nothing about it.
+// told wraps a database and reports each transaction's outcome. It sits below
+// the spool, because a spooled write says nothing about the database's health.
 type told struct {
 	Store
 	done func(error)
@@ -80,11 +80,11 @@ func (d told) Add(ctx context.Context, adds []store.Add, dirty *int64, out []sto
 	return err
 }
 
-// flushed is told of a transaction of n mutations of a kind.
+// flushed is called after each transaction of n mutations.
 type flushed = func(kind string, n int, took time.Duration, err error)
 
-// watch adds a backend that the tier cannot do without. Tier 1 asks its store itself,
-// so that every error is the store's own: here is only what it is told of.
+// watch adds a health check for a vital backend. Tier 1's requests bypass the
+// breaker, so that callers see the store's own errors.
 func (t *Tier) watch(name, means string, probe func(context.Context) error) error {
 	policy := ladder.CounterDBPolicy()
 	policy.TripAfter = 1 // nothing but what is shown depends on it
@@ -107,14 +107,15 @@ func (t *Tier) guard(c ladder.BackendConfig) (*ladder.Backend, error) {
 	return b, err
 }
 
-// proven tells the guard of a backend that it has answered already, when it was opened.
-// Of one that never has, the first probe that is late opens the breaker; while everything
-// starts at once, that of a busy machine is, and the first likes would be spooled for it.
+// proven records a first success for a backend that has just been opened.
+// Otherwise one slow probe during a busy startup would open the breaker and
+// spool the first likes.
 func proven(ctx context.Context, b *ladder.Backend) {
 	_ = b.Do(ctx, func(context.Context) error { return nil }) // which does not fail
 }
 
-// saying returns a function that gives a text while something is so, and else none.
+// saying returns a function that returns text while so() is true, and ""
+// otherwise.
 func saying(so func() bool, text string) func() string {
 	return func() string {
 		if so() {
@@ -124,7 +125,7 @@ func saying(so func() bool, text string) func() string {
 	}
 }
 
-// What it means at tier 1 that its store is away.
+// The effects of an outage at tier 1.
 const (
 	withoutStore  = "requests that need the store get 503 and are not applied; acknowledged writes are safe"
 	withoutWrites = "likes and all other writes are answered 503 and not applied; reads work if the database is up; acknowledged writes are safe"

@@ -9,13 +9,13 @@ import (
 	"likectl/pkg/likes"
 )
 
-// A database that is away when an instance of tier 3 starts is opened when it is back. What
-// a start asks of the first one is asked of it then, before it counts as back.
+// From tier 3 on, an instance can start while a database is down. Startup steps
+// that need the first database are deferred, and run before it is marked as up.
 
-// errNotAnswered is why nothing is asked of the first database at a start.
+// errNotAnswered means that the first database was down at startup.
 var errNotAnswered = likes.Errorf(likes.ErrUnavailable, "the first database has not answered yet")
 
-// lateSteps are what is to be asked.
+// lateSteps holds the deferred startup steps.
 type lateSteps struct {
 	log *slog.Logger
 
@@ -30,7 +30,7 @@ func (l *lateSteps) add(step func(context.Context) error) {
 	l.steps = append(l.steps, step)
 }
 
-// do does those that are left, and is the probe of who waits for them.
+// do runs the remaining steps. It serves as the database's probe.
 func (l *lateSteps) do(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

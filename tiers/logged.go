@@ -56,12 +56,12 @@ func (t *Tier) startTier3(ctx context.Context, hooks Hooks) error {
 	return t.startInstance(b, Tier3(), hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // its flushes outlive the callers; Close ends them
 }
 
-// logBackends starts the clock and puts circuit breakers before the stores. done are to be told
-// the outcomes of each database's transactions.
+// logBackends starts the clock and adds circuit breakers to the stores. done
+// has one callback per database, for transaction outcomes.
 func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func(error), err error) {
 	s := t.stores
 	clk := t.followClock(ctx, clock.NewUnheld(), s.All, closeClockEvery)
-	// Every like waits for the clock: none is taken until it is known.
+	// No like is accepted until the clock has been synchronized.
 	if err = errNotAnswered; s.Answered() {
 		err = clk.Measure(ctx, s.All.Now)
 	}
@@ -117,8 +117,8 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 	return b
 }
 
-// guardDatabases puts a circuit breaker before each database, and returns who is to be told
-// of the transactions of each.
+// guardDatabases adds a circuit breaker to each database, and returns their
+// callbacks for transaction outcomes.
 func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 	s := t.stores
 	done := make([]func(error), len(s.Databases))
@@ -145,8 +145,8 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 	return done, nil
 }
 
-// withoutID says what an outage of the first database means while this instance has no id, and
-// nothing while it has one or needs none.
+// withoutID describes an outage of the first database for an instance that
+// needs an id and has none. Otherwise it returns "".
 func (t *Tier) withoutID() string {
 	if t.Held == nil || t.Held() > 0 {
 		return ""
@@ -245,7 +245,7 @@ func probed(h logtier.AggregatorHooks, done []func(error)) logtier.AggregatorHoo
 	return h
 }
 
-// loud logs what somebody has to be told.
+// loud adds logging to the hooks for events that need an operator.
 func (t *Tier) loud(h logtier.AggregatorHooks) logtier.AggregatorHooks {
 	letter, out := h.DeadLetter, h.OutOfLog
 	h.DeadLetter = func(cluster, partition int, offset int64, reason, err error) {

@@ -15,11 +15,10 @@ import (
 // proofEvery is the time between two questions how far the replica is.
 const proofEvery = 250 * time.Millisecond
 
-// followReplica returns a function that tells an instant such that the replica shows all
-// that was committed until then; the zero time if none is known. The only proof of that
-// is a place in the log that the primary had reached by then and the replica has
-// replayed, on the same timeline: the age of its last commit says nothing while nobody
-// writes. It is asked for until the tier closes.
+// followReplica polls the replica until the tier closes. The returned function
+// gives the time up to which the replica has all commits, or the zero time if
+// unknown. It compares WAL positions on one timeline, because the age of the
+// last replayed commit is meaningless on an idle primary.
 func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, primary *ladder.Backend) func() time.Time {
 	var asOf atomic.Pointer[time.Time]
 	t.opened.Go(ctx, "replica's place", func(ctx context.Context) {
@@ -83,7 +82,8 @@ func (t *Tier) guardReplica(replica *postgres.Replica) (err error) {
 // ReplicaLag returns how far the replica was behind when it was last probed.
 func (t *Tier) ReplicaLag() time.Duration { return time.Duration(t.behind.Load()) }
 
-// standby is a replica behind its circuit breaker: one that hangs costs nobody time.
+// standby is a replica behind a circuit breaker, so that a hung replica does
+// not delay requests.
 type standby struct {
 	replica *postgres.Replica
 	do      func(context.Context, func(context.Context) error) error

@@ -119,8 +119,9 @@ func (d roleDatabase) Dirty(ctx context.Context, age time.Duration, limit int) (
 // steps over it when it reads the row.
 const maxOutwait = 2 * time.Second
 
-// outwaiting is tier 2 beside a tier with a log, which orders operations by clock alone. It
-// answers only when the time has passed an operation's clock, so that the next one's is greater.
+// outwaiting wraps tier 2 while it runs alongside a log tier, which orders
+// operations only by clock. It delays each response until the operation's clock
+// has passed, so that the next operation gets a greater one.
 type outwaiting struct {
 	*tier2.Service
 	clock *clock.Clock

@@ -42,8 +42,8 @@ type Log interface {
 	Found() bool
 }
 
-// Stores are the opened backends of a tier. They stay the caller's to close, after the tier.
-// Those that the tier does not need ([config.Needs]) are nil.
+// Stores holds a tier's open backends. The caller closes them after the tier.
+// Backends that the tier does not need ([config.Needs]) are nil.
 type Stores struct {
 	Engine Engine
 	// All is Databases as one store. Slots says which of them has each slot, and Follow, unless
@@ -77,7 +77,8 @@ type Stores struct {
 // Answered says whether the first database has responded since it was opened.
 func (s *Stores) Answered() bool { return s.All.HashUser(1) != (store.UserHash{}) }
 
-// Ledgers returns the databases as those see them who compare them with a topic.
+// Ledgers returns the databases in the form needed to compare them with a
+// topic.
 func (s *Stores) Ledgers(topic string) fromlog.Stores {
 	l := fromlog.Stores{Topic: topic, Slots: s.Slots}
 	if s.Follow != nil {

@@ -1,5 +1,5 @@
-// Package tiers is the ladder: which architectures there are, what each one
-// promises, and how one is opened over its stores.
+// Package tiers defines each tier's guarantees, and assembles a tier from its
+// stores.
 package tiers
 
 import (
@@ -19,8 +19,7 @@ const (
 	SQLite Engine = "sqlite"
 )
 
-// Contract returns what tier 1 on an engine promises. Higher tiers join here
-// when they are built.
+// Contract returns the guarantees of tier 1 on the given engine.
 func Contract(engine Engine) likes.Contract {
 	c := likes.Contract{
 		Tier:             1,
@@ -73,9 +72,9 @@ func Tier2() likes.Contract {
 	}
 }
 
-// Tier3 returns what tier 3 promises. A count that is further behind the log than the bound
-// says that it is stale, and as of when it is. Memberships are behind by what the log is
-// behind where Redis is away, which the metrics tell.
+// Tier3 returns the guarantees of tier 3. A count that lags the log by more
+// than the bound is flagged as stale. While Redis is down, memberships lag as
+// much as the aggregators do.
 func Tier3() likes.Contract {
 	return likes.Contract{
 		Tier:           3,
@@ -106,7 +105,8 @@ func Tier3() likes.Contract {
 	}
 }
 
-// Tier4 returns what tier 4 promises: what tier 3 does, with the edges in Cassandra.
+// Tier4 returns the guarantees of tier 4, which is tier 3 with the edges in
+// Cassandra.
 func Tier4() likes.Contract {
 	c := Tier3()
 	c.Tier, c.Name = 4, "Kafka, Cassandra, a Bloom filter, and hot counters in shards"

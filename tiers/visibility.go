@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Visibility is what requests ask of a catalog.
+// Visibility is the part of the catalog that requests read.
 type Visibility interface {
 	visibility.Source
 	Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error
@@ -17,8 +17,8 @@ type Visibility interface {
 // database means for requests.
 func (t *Tier) UseGuard(g *visibility.Guard) { t.sight.Store(g) }
 
-// withoutSight says what it means that the database is away where nobody can say who may see an
-// item, and nothing where somebody can.
+// withoutSight describes a database outage that makes visibility undecidable.
+// It returns "" if visibility can still be decided.
 func (t *Tier) withoutSight() string {
 	g := t.sight.Load()
 	if g == nil || g.Unrestricted() || t.replica != nil && t.replica.Up() {

@@ -11,10 +11,10 @@ import (
 // MaxDiscard is how many entries can be named at once.
 const MaxDiscard = 10_000
 
-// Spool is where a server keeps operations while its database is away.
+// Spool holds the operations that a server accepted during an outage.
 type Spool interface {
-	// Discard removes entries that were moved aside, all if none is named, and
-	// returns how many there were.
+	// Discard deletes the given rejected entries, or all if ids is empty, and
+	// returns how many.
 	Discard(ctx context.Context, ids ...int64) (int, error)
 }
 
@@ -53,8 +53,8 @@ func (h *Handler) discard(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Discard removes entries that were moved aside from the server's spool, all if none
-// is named, and returns how many there were.
+// Discard deletes the given rejected entries from the server's spool, or all if
+// ids is empty, and returns how many.
 func (c *Client) Discard(ctx context.Context, ids ...int64) (int, error) {
 	var answer discardAnswer
 	err := c.call(ctx, http.MethodPost, pathDiscard, discardRequest{ids, len(ids) == 0}, &answer)

@@ -41,7 +41,8 @@ type membersAnswer struct {
 	Next  *edge    `json:"next,omitempty"`
 }
 
-// likedByRequest asks for the edges of the edge's user behind its item.
+// likedByRequest asks for a page of After's user's edges, starting after
+// After's item.
 type likedByRequest struct {
 	After edge `json:"after"`
 	Limit int  `json:"limit"`
@@ -96,8 +97,7 @@ func (h *Handler) estimate(w http.ResponseWriter, r *http.Request) {
 	h.answerOr(w, err, estimateAnswer{n})
 }
 
-// answerOr answers with the body, or with what a read's error means: the store
-// did not answer.
+// answerOr sends body, or an error response if the store failed.
 func (h *Handler) answerOr(w http.ResponseWriter, err error, body any) {
 	if err != nil {
 		h.refuse(w, http.StatusServiceUnavailable, "%v", err)

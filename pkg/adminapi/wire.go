@@ -63,7 +63,7 @@ type fault struct {
 	Detail string `json:"detail"`
 }
 
-// kinds are the errors that cross the wire as what they are.
+// kinds returns the error kinds that are preserved between server and client.
 func kinds() []error {
 	return []error{
 		likes.ErrInvalid, likes.ErrNotFound, likes.ErrErased, likes.ErrOverloaded, likes.ErrUnavailable,
@@ -192,8 +192,8 @@ type reconcileRequest struct {
 	PerSecond int   `json:"per_second"`
 }
 
-// event is one line of the answer to a reconcile; one member is set, in the
-// last line Summary, with an error if the walk did not reach its end.
+// event is one line of a streamed reconcile response, with one member set. The
+// last line has Summary, plus an error if the scan was cut short.
 type event struct {
 	Progress *progress          `json:"progress,omitempty"`
 	Found    *found             `json:"found,omitempty"`

@@ -1,17 +1,15 @@
-// Package cells is the cache that instances share as one instance asks it: behind the
-// guard that knows whether it is away, and with marks of its own.
+// Package cells is an instance's client for the shared cache. It adds a circuit
+// breaker and manages leases (marks).
 //
-// An empty cell takes a value only from whoever has marked it before the truth was read or
-// written ([store.Cells] says how, tiers/tier2 why). So whoever fills cells does three
-// things in this order:
+// Filling an empty entry requires a lease taken before the database access; see
+// [store.Cells] and tiers/tier2. The sequence is:
 //
-//	m := cache.Mark(ctx, &b) // b.Keys
-//	…                        // read or write the truth into b.Values
-//	cache.Put(ctx, m, &b)    // each with its mark, if that is sure to have come in time
+//	m := cache.Mark(ctx, &b) // lease b.Keys
+//	…                        // read or write the database into b.Values
+//	cache.Put(ctx, m, &b)    // fill, using only the confirmed leases
 //
-// A mark whose request failed is not sure: it may still be on its way, and one that arrives
-// after the truth was read must not count, or a late put beside it would fill the cell with
-// what is old by then.
+// An unconfirmed lease is never used. Its request could arrive after the
+// database access, and would then admit a stale value.
 package cells
 
 import (
@@ -27,7 +25,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Told hears of a round of marks or of puts (kind) to n cells, of which failed have failed.
+// Told is called after each round of leases or puts, with the numbers of
+// entries and failures.
 type Told func(kind string, n, failed int, took time.Duration)
 
 // The kinds of rounds.
@@ -36,7 +35,7 @@ const (
 	Puts  = "puts"
 )
 
-// Cache is what an instance asks. It is safe for concurrent use.
+// Cache is the client. It is safe for concurrent use.
 type Cache struct {
 	cells  store.Cells
 	guard  ladder.Guard
@@ -46,8 +45,8 @@ type Cache struct {
 	marked atomic.Uint64 // how many there have been
 }
 
-// New returns the cache of an instance. guard watches it, nil: it is always asked; told, if
-// it is not nil, is called after every round of marks or puts that was asked for.
+// New returns a client of c. The circuit breaker guard and the callback told
+// may be nil.
 func New(c store.Cells, guard ladder.Guard, told Told) *Cache {
 	cache := &Cache{cells: c, guard: ladder.OrTrusted(guard), told: told}
 	cache.gets = Shared(func(ctx context.Context, keys []store.CellKey, out []store.Cell) error {
@@ -68,11 +67,11 @@ func Shared[K comparable, V any](read coalesce.ReadFunc[K, V]) *coalesce.Reader[
 	return coalesce.New(concurrency, maxCells, read)
 }
 
-// Up says whether the cache is asked.
+// Up reports whether the circuit breaker is closed.
 func (c *Cache) Up() bool { return c.guard.Up() }
 
-// Get reads cells, in a round trip that begins after the call and may be that of others too;
-// all of them carry an error if the cache is away.
+// Get reads entries. The round trip may be shared with other calls, but always
+// starts after this one. If the cache is down, every entry has an error.
 func (c *Cache) Get(ctx context.Context, keys []store.CellKey) []store.Cell {
 	out := make([]store.Cell, len(keys))
 	if store.IsRepeated(ctx) { // in a shared round trip, the hint would be lost or apply to others
@@ -85,8 +84,8 @@ func (c *Cache) Get(ctx context.Context, keys []store.CellKey) []store.Cell {
 	return out
 }
 
-// Batch is cells, what they are to hold, and what became of that. Those that follow each
-// other can use one batch's memory. The zero value is empty.
+// Batch holds cache keys, their new values and the results. It can be reused,
+// and its zero value is empty.
 type Batch struct {
 	Keys   []store.CellKey
 	Values []store.CellValue // by the position of their keys
@@ -97,20 +96,20 @@ type Batch struct {
 // Reset empties the batch.
 func (b *Batch) Reset() { b.Keys, b.Values = b.Keys[:0], b.Values[:0] }
 
-// Add adds a cell and what it is to hold.
+// Add appends a key and its new value.
 func (b *Batch) Add(k store.CellKey, v store.CellValue) {
 	b.Keys, b.Values = append(b.Keys, k), append(b.Values, v)
 }
 
-// errs makes room for the answers of a round.
+// errs resizes b.Errs for a new round.
 func (b *Batch) errs() []error {
 	b.Errs = slices.Grow(b.Errs[:0], len(b.Keys))[:len(b.Keys)]
 	clear(b.Errs)
 	return b.Errs
 }
 
-// Marked is one mark, and where it is sure to have been placed by now. The zero value is
-// none: it goes with values for cells that are not empty.
+// Marked is a lease and the entries on which it was confirmed. The zero value
+// is no lease, which can only update existing entries.
 type Marked struct {
 	id store.MarkID
 	// not are the cells without a sure mark; nil: all have one.
@@ -120,7 +119,8 @@ type Marked struct {
 // Placed says whether there is a mark at all.
 func (m Marked) Placed() bool { return m.id != store.MarkID{} }
 
-// Mark puts a new mark into the cells that a batch names; none while the cache is away.
+// Mark takes a new lease on the batch's keys. It does nothing while the cache
+// is down.
 func (c *Cache) Mark(ctx context.Context, b *Batch) Marked {
 	if len(b.Keys) == 0 || !c.Up() {
 		return Marked{}
@@ -195,9 +195,9 @@ func (c *Cache) tell(kind string, n, failed int, began time.Time) {
 	}
 }
 
-// Ask runs a call that answers in errs behind a guard, and returns whether it was run and
-// how many of the answers are errors. The cache counts as away if all are: of a cluster,
-// one node may be. While it is away, every answer says so.
+// Ask runs call through the circuit breaker, and returns whether it ran and how
+// many of errs are set. It counts as a failure only if all are, because a
+// single cluster node may be down. An open breaker fails every entry.
 func Ask(ctx context.Context, guard ladder.Guard, errs []error, call func(context.Context)) (asked bool, failed int) {
 	err := guard.Do(ctx, func(ctx context.Context) error {
 		asked = true
@@ -222,7 +222,7 @@ func Ask(ctx context.Context, guard ladder.Guard, errs []error, call func(contex
 	return asked, failed
 }
 
-// Read is Ask for a call that answers in cells.
+// Read is like Ask, for a call that returns cache entries.
 func Read(ctx context.Context, guard ladder.Guard, out []store.Cell, call func(context.Context)) {
 	err := guard.Do(ctx, func(ctx context.Context) error {
 		call(ctx)

@@ -32,7 +32,7 @@ func Named(rows []store.Dirty) (counters, edges []store.CellKey) {
 	return counters, edges
 }
 
-// Cleaned returns the ids of the rows of whose cells none has failed.
+// Cleaned returns the ids of the rows that have no failed entry.
 func Cleaned(rows []store.Dirty, failed map[store.CellKey]bool) (ids []int64) {
 	for _, row := range rows {
 		ok := true

@@ -1,11 +1,11 @@
-// Package coalesce lets concurrent reads share a round trip. A few are under way at once, each
-// in its caller's goroutine; those that come beyond them become one read, which begins when one
-// of the few ends, or when it is full: waiting would gain nothing then, and a slow store would
-// be asked for less than it can do. No timer makes anybody wait.
+// Package coalesce merges concurrent reads into one round trip. A few reads run
+// directly, in their callers' goroutines. Further ones are merged into a batch,
+// which starts when a running read ends or the batch is full. An idle reader
+// adds no delay.
 //
-// Nobody joins a read that has begun, as with a single flight (pkg/near): an answer includes
-// every write that had ended before its call. And unlike a write in pkg/batch, a read that
-// nobody waits for any more is dropped.
+// Unlike single flight (pkg/near), a call never joins a read that has started,
+// so its result includes all earlier writes. Unlike a write in pkg/batch, a
+// read is cancelled once all its callers have left.
 package coalesce
 
 import (
@@ -18,12 +18,12 @@ import (
 	"likectl/pkg/likes"
 )
 
-// patience is how long a read waits for its turn at most: those before it may hang on their
-// connections, while the store is well.
+// patience limits a batch's wait for earlier reads, which may be stuck on bad
+// connections.
 const patience = 50 * time.Millisecond
 
-// ReadFunc answers keys[i] in out[i], or all with an error. It returns when its context ends:
-// that of a shared read does when all its callers have left.
+// ReadFunc stores the result for keys[i] in out[i], or fails as a whole. It
+// must honor its context, which ends when all callers have left.
 type ReadFunc[K comparable, V any] func(ctx context.Context, keys []K, out []V) error
 
 // Reader coalesces the calls of a ReadFunc. It is safe for concurrent use.
@@ -113,7 +113,7 @@ func (r *Reader[K, V]) leave(g *group[K, V]) {
 	}
 }
 
-// seal lets nobody join a group any more. The lock is held.
+// seal closes a group to new callers. The caller holds the lock.
 func (r *Reader[K, V]) seal(g *group[K, V]) {
 	if r.open == g {
 		r.open = nil

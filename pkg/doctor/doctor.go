@@ -1,7 +1,6 @@
-// Package doctor looks at everything that a server with a configuration would
-// stand on, and says what each thing means for the likes and what to do about
-// it. It changes nothing, and looks at what can be reached although something
-// else cannot.
+// Package doctor checks everything that a configured server depends on, and
+// explains each finding's consequence and remedy. It changes nothing, and
+// continues past unreachable backends.
 package doctor
 
 import (
@@ -28,10 +27,9 @@ const (
 type Finding struct {
 	Check string `json:"check"`
 	State State  `json:"state"`
-	// Found is what is there.
+	// Found is the observed state.
 	Found string `json:"found"`
-	// Means says what that does to the data or the service, Do what to do about
-	// it; Do is empty if nothing.
+	// Means is the effect on data or service. Do is the remedy, if one is needed.
 	Means string `json:"means"`
 	Do    string `json:"do,omitempty"`
 }

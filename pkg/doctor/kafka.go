@@ -12,16 +12,16 @@ import (
 )
 
 const (
-	// minRetention is how long an unattended log keeps what a database has not applied: a
-	// week has a weekend in it.
+	// minRetention keeps unapplied records for a week, so that they survive an
+	// unattended weekend.
 	minRetention = 7 * 24 * time.Hour
-	// spooling is what it means that the log cannot be written.
+	// spooling describes the effect of an unwritable log.
 	spooling = "servers spool likes on their own disks and answer 202; counts do not advance"
 	// eventBytes is more than an operation takes in a topic.
 	eventBytes = 320
 )
 
-// kafka checks the log of tier 3 and the topic of what could not be applied.
+// kafka checks the log and the dead-letter topic.
 func (r *Report) kafka(ctx context.Context, cfg config.Config) {
 	k := cfg.Kafka
 	for n, topic := range []string{k.Topic, k.DeadLetterTopic} {
@@ -117,7 +117,7 @@ func (r *Report) topic(k config.Kafka, check string, found *kafka.Inspection) {
 	r.settings(check, found)
 }
 
-// settings can lose what was acknowledged.
+// settings checks for topic settings that can lose acknowledged writes.
 func (r *Report) settings(check string, found *kafka.Inspection) {
 	isr := fmt.Sprint(found.MinISR)
 	switch {

@@ -25,8 +25,8 @@ const (
 	// A folder that holds only the secret needs next to nothing.
 	secretSpace = 1 << 20
 
-	// otherFiles are those that a server opens beside its connections: the admin
-	// listener's 64, the database's few, the runtime's.
+	// otherFiles is the allowance for descriptors other than API connections: 64
+	// for the admin listener, plus the database and the runtime.
 	otherFiles = 128
 )
 

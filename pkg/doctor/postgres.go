@@ -23,15 +23,14 @@ const (
 	// maxTransaction is longer than anything likectl does; an open transaction
 	// keeps every old version of every row that changes meanwhile.
 	maxTransaction = 15 * time.Minute
-	// maxAge is half of what is left to the server, which stops taking writes
-	// 2^31 transactions after the oldest row was frozen; autovacuum freezes at
-	// 200 million.
+	// maxAge is about half the transaction id age, 2^31, at which Postgres stops
+	// accepting writes. Autovacuum normally freezes at 200 million.
 	maxAge = 1_000_000_000
 	// Autovacuum begins at 20 % dead rows: twice as many say that it does not
 	// keep up. Below minDead it does not matter.
 	maxDeadShare = 0.4
 	minDead      = 100_000
-	// maxReplicaLag is how old what a standby shows may be before somebody should look.
+	// maxReplicaLag is the replica lag that triggers a warning.
 	maxReplicaLag = 10 * time.Second
 	// lookTimeout bounds everything asked of one server.
 	lookTimeout = 30 * time.Second
@@ -137,7 +136,7 @@ func (r *Report) sharedSecret(cfg config.Config, found *postgres.Inspection) {
 	}
 }
 
-// noDatabase is what it costs at a tier that a database is away.
+// noDatabase describes the effect of a database outage at a tier.
 func noDatabase(tier int) string {
 	switch tier {
 	case 1:

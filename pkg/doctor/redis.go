@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/store/redis"
 )
 
-// noRedis is what any trouble with the cache costs at a tier.
+// noRedis describes the effect of a cache outage at a tier.
 func noRedis(tier int) string {
 	if tier > 2 {
 		return "counts and memberships come from the databases, a little later than the log; nothing is lost"
@@ -20,8 +20,8 @@ func noRedis(tier int) string {
 	return "reads go to the database, which is exact but slower; nothing is lost"
 }
 
-// redis checks the cache of tier 2. Nothing in it is needed, so nothing about it
-// fails but what keeps a server from starting.
+// redis checks the cache. It holds no unique data, so only problems that
+// prevent startup are failures.
 func (r *Report) redis(ctx context.Context, cfg config.Config) {
 	const check = "redis"
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)

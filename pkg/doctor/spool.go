@@ -8,8 +8,9 @@ import (
 	"likectl/pkg/spool"
 )
 
-// spool warns of what is in the spool of a data folder, at any tier: a higher one may
-// have left it. A server may have it open.
+// spool warns about entries in a data folder's spool. It runs at every tier,
+// because a higher tier may have left them, and is safe while a server is
+// running.
 func (r *Report) spool(ctx context.Context, data string) {
 	const check = "spool"
 	st, err := spool.StatusIn(ctx, data)

@@ -1,14 +1,12 @@
-// Package erase takes users out of the counts, or merges them into others, and
-// proves it with receipts.
+// Package erase erases or merges users, and issues signed receipts.
 //
-// [store.People] says how a store does it: the erasure is recorded first, and from
-// then on nothing is applied for the user, whatever comes and from where. What the
-// user has is removed afterwards, in steps that each leave counters equal to edges.
-// So there is no moment at which somebody has to stop: an erasure that broke off is
-// incomplete, never wrong, and running it again goes on.
+// An erasure is recorded first, which blocks all further writes by the user
+// ([store.People]). The user's rows are then deleted in steps that each keep
+// counters equal to edges. The service keeps running, and an interrupted
+// erasure resumes when it is run again.
 //
-// The work here is paced, and its steps are short, so that other users, whose
-// items it locks for a moment, do not notice.
+// Steps are short and throttled, because they lock items that other users are
+// liking.
 package erase
 
 import (
@@ -34,22 +32,22 @@ const (
 	// MaxUsers is how many users can be named at once.
 	MaxUsers = 1_000_000
 
-	// stepTime is how long a step should hold its locks: little beside the flush
-	// that every like waits for anyway.
+	// stepTime is the target duration of a step. It is small next to the flush
+	// that every like waits for.
 	stepTime = 10 * time.Millisecond
 	// A step has at least minStep rows, since each ends with a flush of its own,
 	// and the first one firstStep.
 	minStep   = 50
 	firstStep = 200
-	// askEvery is the time between two looks at what a merge waits for, and patience how
-	// long none of it is applied until the work gives up.
+	// askEvery is the interval for polling a merge's backlog. The merge gives up
+	// if the backlog does not change for patience.
 	askEvery, patience = 200 * time.Millisecond, 90 * time.Second
 	// rest is how many times as long as a step others have the store to
 	// themselves after it: the rate alone would not leave them any of a slow one.
 	rest = 2
 )
 
-// Store is what the work asks of a store; [store.People] has it.
+// Store is the part of [store.People] that this package uses.
 type Store interface {
 	BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error
 	StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error)
@@ -62,10 +60,9 @@ type Store interface {
 type Config struct {
 	// Users are 1 to MaxUsers users, none of them twice.
 	Users []likes.UserID
-	// Into receives what the one user named has; 0: it is erased.
+	// Into, if not 0, merges the single user in Users into this user.
 	Into likes.UserID
-	// Begun: the erasures are recorded already and only to be gone on with,
-	// whatever they are into.
+	// Begun resumes erasures or merges that are already recorded.
 	Begun bool
 	// PerSecond bounds how many rows are removed in a second, 1 to MaxPerSecond.
 	PerSecond int
@@ -95,8 +92,8 @@ func (c Config) Validate() error {
 
 // Summary is what a run did.
 type Summary struct {
-	// Users whose erasure this run has brought to its end, and Already those whose
-	// had ended before.
+	// Users counts the erasures that this run finished, and Already the ones that
+	// had finished before.
 	Users, Already int64
 	// Removed are the rows that went away, or to the other user, during the run.
 	Removed store.Remains
@@ -131,13 +128,12 @@ func New(s Store, c Config, ended func(likes.UserID, store.Erasure) error) (*Wor
 // It may be called while the work runs.
 func (w *Work) Progress() (rows, users int64) { return w.rows.Load(), w.users.Load() }
 
-// Waits returns how many operations a merge waits for at the moment: those that were taken
-// before it and are not applied. It may be called while the work runs.
+// Waits returns the backlog that a merge is waiting for. It may be called
+// during Run.
 func (w *Work) Waits() int64 { return w.waits.Load() }
 
-// Run works until all users are erased, or until an error or the context's end,
-// and returns what it did so far in any case. No user gets anything applied from
-// the moment on that all are recorded, which is before the first row goes.
+// Run erases the users and returns a summary, even after an error. It records
+// all erasures, which blocks the users' writes, before it deletes any row.
 func (w *Work) Run(ctx context.Context) (Summary, error) {
 	if !w.config.Begun {
 		for from := 0; from < len(w.config.Users); from += store.MaxErase {
@@ -206,7 +202,7 @@ func (w *Work) user(ctx context.Context, u likes.UserID) error {
 	return w.ended(u, at)
 }
 
-// errStands says that what a merge waits for does not come.
+// errStands means that a merge's backlog is not shrinking.
 var errStands = errors.New("none of them was applied for so long")
 
 // wait steps a merge until all is applied that was taken of the user before it.
@@ -272,8 +268,8 @@ func (w *Work) count(before, now store.Erasure) int {
 	return int(n)
 }
 
-// Resume goes on with what is unfinished, whoever began it, until nothing is, and
-// calls ended for each user.
+// Resume finishes all unfinished erasures, from any process, and calls ended
+// for each user.
 func Resume(ctx context.Context, s Store, perSecond int, ended func(likes.UserID, store.Erasure) error) (Summary, error) {
 	var all Summary
 	for {

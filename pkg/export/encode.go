@@ -29,8 +29,8 @@ type row struct {
 // sink writes rows in one form.
 type sink interface {
 	add(rows []row) error
-	// close completes the form. Without it the output must not look complete,
-	// as far as the form knows an end.
+	// close writes the format's trailer, if any. Output without it must not look
+	// complete.
 	close() error
 }
 

@@ -48,8 +48,8 @@ func Create(path string) (*File, error) {
 		return nil, fmt.Errorf("create %s: %w", path, err)
 	}
 	if strings.HasSuffix(path, ".gz") {
-		// Lines of one item differ in little: the fastest level makes them a
-		// fifth, better ones hardly less.
+		// The rows are repetitive: the fastest level compresses them to a fifth,
+		// and higher levels gain little.
 		f.zip, err = gzip.NewWriterLevel(f.file, gzip.BestSpeed)
 		if err != nil {
 			return nil, errors.Join(err, f.Discard())
@@ -66,8 +66,8 @@ func (f *File) Write(p []byte) (int, error) {
 	return f.file.Write(p)
 }
 
-// Commit completes the file and gives it its name, in place of what had it. On an
-// error there is no new file.
+// Commit completes the file and renames it into place, replacing any existing
+// file. On error, no new file appears.
 func (f *File) Commit() error {
 	var err error
 	if f.zip != nil {

@@ -29,7 +29,7 @@ func ParseFormat(name string) (Format, error) {
 	}
 }
 
-// FormatOf returns the format that a file's name tells, CSV if it tells none.
+// FormatOf infers the format from a file's extension. The default is CSV.
 func FormatOf(path string) Format {
 	path = strings.TrimSuffix(path, ".gz")
 	switch {

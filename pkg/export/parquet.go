@@ -14,8 +14,8 @@ import (
 // compressed, until it is whole: some 3 MB.
 const rowsPerGroup = 1 << 17
 
-// likeRow is the schema of the file. Ids and times are neighbours of each other
-// in the order of the walk, which is what delta encoding is for.
+// likeRow is the file's schema. Adjacent rows have similar ids and times, which
+// suits delta encoding.
 type likeRow struct {
 	UserID   int64  `parquet:"user_id,delta,zstd"`
 	ItemID   int64  `parquet:"item_id,delta,zstd"`

@@ -208,8 +208,7 @@ func (p *pass) lostEvents(ctx context.Context, c int, ops []op, adds []store.Add
 	return lost, nil
 }
 
-// counters compares the counters of edges with these, those that the walk has not compared
-// yet.
+// counters audits the edges' counters, skipping any that were already audited.
 func (p *pass) counters(ctx context.Context, c int, writes []store.Write) error {
 	var keys []store.Key
 	p.mu.Lock()

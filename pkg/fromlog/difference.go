@@ -39,8 +39,7 @@ const (
 	Found State = iota
 	// Repaired: it is right now.
 	Repaired
-	// Overtaken: by the time that it was to be repaired, somebody had written something
-	// newer, so that it is right too.
+	// Overtaken: a newer write made the repair unnecessary.
 	Overtaken
 	// Refused: the database does not take it. Err says why.
 	Refused
@@ -60,7 +59,7 @@ func (s State) String() string {
 	}
 }
 
-// Difference is what a database does not have as the log says.
+// Difference is a mismatch between a database and the log.
 type Difference struct {
 	Kind  Kind
 	State State
@@ -77,6 +76,6 @@ type Difference struct {
 	Log, Stored likes.Register
 	// Event names an event.
 	Event likes.EventID
-	// Drift is that of a counter.
+	// Drift is set if a counter differs.
 	Drift store.Drift
 }

@@ -1,36 +1,32 @@
-// Package fromlog compares databases with the log that they are made from, and gives back
-// to them what they have lost of it.
+// Package fromlog compares databases with the log, and restores records that
+// they have lost.
 //
-// # What is compared
+// # Comparison
 //
-// A database says how far it has applied each partition of the log, in the same snapshot
-// in which it shows an edge. So what has to be there is known exactly, whoever writes
-// meanwhile: the register of an edge must not be older than a record of it below that
-// offset, a view or share below it must be remembered, and a counter of likes or saves must
-// equal its edges. What lies beyond the offset is on its way and is no difference.
+// An edge is read in the same snapshot as its partition's applied offset, so
+// the comparison is exact under concurrent writes. For each record below that
+// offset, the register must be at least as new, or the event must be stored.
+// Set counters must equal their edges.
 //
-// Three things are no difference either: an edge of a user who is erased, a record that
-// nobody can read (it is a dead letter), and a view or share that is older than these are
-// remembered, of which nobody can say whether it was counted.
+// The comparison skips unapplied records, erased users, dead letters, and
+// events whose ids have expired.
 //
-// # Repairs
+// # Repair
 //
-// A record that is missing is applied as a replay: it changes nothing where something newer
-// is stored, whoever has written that in between, and nothing of a user who is erased. Then
-// the counters of what was looked at are compared and repaired ([reconcile]): an edge that
-// was lost alone has left its count behind. All of it can be repeated.
+// A missing record is applied as a replay, so it never overwrites a newer write
+// or revives an erased user. The affected counters are then reconciled
+// ([reconcile]), since a lost edge may still be counted. Repairs are
+// idempotent.
 //
-// Or partitions are rewound ([Walk.Rewind]) and the aggregators that run apply them again.
-// That is the same for edges, needs nobody to compare them, and repairs no counter.
+// Alternatively, [Walk.Rewind] makes the aggregators apply the records again.
+// That restores edges without a comparison, but repairs no counters.
 //
 // # Order and memory
 //
-// Partitions are read in steps from their ends to their beginnings: the first record of an
-// edge that is met is then its newest, which is what a list of losses has to show and
-// what a repair has to apply, and losses of late, which are the likely ones, are found
-// first. A step is all that is held, with the edges of the partition that are listed
-// already (up to [maxListed], beyond which older records of one may list it again) and the
-// counters that are compared ([maxCompared], beyond which one may be compared again).
+// Partitions are read backwards in steps. This finds each edge's newest record
+// first, and recent losses, which are the most likely, early. Memory holds one
+// step, up to [maxListed] reported edges and up to [maxCompared] audited
+// counters. Beyond those limits, an edge or counter may be handled twice.
 package fromlog
 
 import (
@@ -57,25 +53,25 @@ const (
 
 	// step is how many offsets are looked at at a time: some 2 MB of operations.
 	step = 16_384
-	// asked is how many edges one statement looks for, and written how many one
-	// transaction replays.
+	// asked is the number of edges per query, and written the number per repair
+	// transaction.
 	asked, written = 1000, 500
 	// workers is how many partitions are read at once: while one waits for the log,
 	// others wait for their databases.
 	workers = 4
-	// maxListed and maxCompared bound what is remembered, at some 50 bytes each: of each
-	// of the workers, and of the walk.
+	// maxListed (per worker) and maxCompared (per scan) limit the deduplication
+	// sets, at about 50 bytes an entry.
 	maxListed, maxCompared = 100_000, 500_000
-	// slack is what clocks may differ in: an event this much younger than the oldest that
-	// are remembered may be forgotten all the same.
+	// slack allows for clock skew: an event this close to expiry may already have
+	// been deleted.
 	slack = time.Minute
 )
 
 // Log is the log with an order in time.
 type Log interface {
 	store.Log
-	// Since returns, for each partition, the offset of the first record whose time is
-	// t or later; of a partition that has none its end.
+	// Since returns each partition's first offset at or after t, or its end
+	// offset if there is no such record.
 	Since(ctx context.Context, t time.Time) ([]int64, error)
 }
 
@@ -88,12 +84,13 @@ type Database interface {
 	store.Auditor
 }
 
-// Stores are the log and what is made from it. They stay the caller's to close.
+// Stores holds the log and the databases built from it. The caller must close
+// them.
 type Stores struct {
 	Log Log
 	// Topic names the log, by which the databases keep its offsets.
 	Topic string
-	// Databases are those of Slots, in its order.
+	// Databases are indexed by the numbers in Slots.
 	Databases []Database
 	Slots     shard.Map
 	// Moved returns an error once Slots are not the databases' any more; nil: they always
@@ -111,12 +108,12 @@ func (s *Stores) moved() error {
 	return s.Moved()
 }
 
-// Config says what of the log is compared, and what is done.
+// Config selects the records to compare and the action to take.
 type Config struct {
 	// Since and Until bound the records by their times; zero: from the first that is kept,
 	// up to the ends of the log when the walk begins.
 	Since, Until time.Time
-	// Partitions are those to look at; none: all.
+	// Partitions limits the scan. Empty means all.
 	Partitions []int
 	// DryRun: differences are listed, and nothing is changed.
 	DryRun bool
@@ -157,19 +154,18 @@ type Summary struct {
 	Edges, Events, Counters int64
 	// Differences were found, and Repaired of them are right now.
 	Differences, Repaired int64
-	// Ahead is how many offsets lie beyond what some database had applied when the walk
-	// began: nothing is expected of these yet. Lost is how many were applied that the log no
-	// longer has at its end.
+	// Ahead counts the offsets that some database had not applied when the scan
+	// began. Lost counts applied offsets beyond the log's current end.
 	Ahead, Lost int64
-	// Erased is how many edges are of users who are erased, and Forgotten how many
-	// events nobody can know of any more.
+	// Erased counts skipped edges of erased users, and Forgotten skipped events
+	// whose ids have expired.
 	Erased, Forgotten int64
 	// Expired is how many records have left the log while the walk was on its way to them,
 	// and Gaps how many offsets have no record.
 	Expired, Gaps int64
 }
 
-// span is what is looked at of a partition.
+// span is the offset range to scan in one partition.
 type span struct {
 	partition int
 	from, to  int64
@@ -199,9 +195,9 @@ type Walk struct {
 	patience time.Duration // abandoned, but in tests
 }
 
-// New returns a walk that knows what it will look at. found is called for every
-// difference, after its repair, one at a time; its error ends the walk. The error is
-// ErrInvalid for a configuration out of range.
+// New plans a scan, or returns ErrInvalid for a bad configuration. found is
+// called for each difference after its repair, never concurrently. An error
+// from it stops the scan.
 func New(ctx context.Context, s Stores, c Config, found func(Difference) error) (*Walk, error) {
 	if err := c.Check(s.Log.Partitions()); err != nil {
 		return nil, err
@@ -213,8 +209,8 @@ func New(ctx context.Context, s Stores, c Config, found func(Difference) error) 
 	return w, nil
 }
 
-// plan finds out what there is to look at. Offsets are asked for before the ends of the
-// log, which they then do not exceed.
+// plan computes the spans. It reads the applied offsets before the log's ends,
+// so that they cannot be ahead of them.
 func (w *Walk) plan(ctx context.Context) error {
 	next, err := w.progress(ctx, w.Log.Partitions())
 	if err != nil {
@@ -265,8 +261,8 @@ func (w *Walk) plan(ctx context.Context) error {
 	return nil
 }
 
-// Left returns how many records before these ends, one of each partition, are not applied
-// by the databases that have slots of them. The log itself is not asked.
+// Left returns how many records below the given end offsets are still
+// unapplied. It queries only the databases.
 func (s *Stores) Left(ctx context.Context, ends []store.LogBounds) (left int64, err error) {
 	next, err := s.progress(ctx, len(ends))
 	if err != nil {
@@ -356,7 +352,7 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 	return w.sum, context.Cause(ctx)
 }
 
-// span compares what is to be looked at of a partition, the newest first.
+// span compares one partition's range, newest first.
 func (w *Walk) span(ctx context.Context, s *span) error {
 	p := &pass{Walk: w, span: s, listed: map[likes.Edge]struct{}{}}
 	for to := s.to; to > s.from; {

@@ -18,8 +18,8 @@ type op struct {
 	at     time.Time
 }
 
-// read reads the records from an offset to before another one, and divides them among the
-// databases: those that a database had applied when the walk began.
+// read reads the offsets [from, to) and groups the records by database. It
+// keeps only records that were applied when the scan began.
 func (p *pass) read(ctx context.Context, from, to int64) error {
 	for c := range p.ops {
 		p.ops[c] = p.ops[c][:0]
@@ -38,12 +38,12 @@ func (p *pass) read(ctx context.Context, from, to int64) error {
 	return nil
 }
 
-// empty is how often a reader may find nothing before the end that the log had: then there
-// is no record there. A copied topic has such places where its transactions ended.
+// empty is the number of empty reads after which an offset counts as a gap.
+// Mirrored topics have gaps at transaction markers.
 const empty = 4
 
-// towards reads on to an offset. A new leader may not know yet that its log reaches there:
-// what it does not give is no gap.
+// towards reads on towards an offset. A new leader's high watermark may lag,
+// which must not be mistaken for a gap.
 func towards(ctx context.Context, r store.LogReader, to int64) ([]store.Record, error) {
 	rs, end, err := r.Next(ctx)
 	if err == nil && len(rs) == 0 && end < to {

@@ -39,8 +39,8 @@ func (p *pass) repairEdges(ctx context.Context, c int, lost []lostEdge) error {
 // gone is the state of an edge whose user has been erased meanwhile: it is no difference.
 const gone State = 255
 
-// replay applies edges, which are in order. Those that the database refuses are found by
-// halves, so that one of them keeps no other from being repaired.
+// replay applies sorted edges. It bisects a rejected batch, so that one bad
+// edge does not block the others.
 func (p *pass) replay(ctx context.Context, c int, lost []lostEdge, states []State, errs []error) error {
 	writes, out := make([]store.Write, len(lost)), make([]store.Written, len(lost))
 	for i := range lost {

@@ -21,18 +21,17 @@ type Rewound struct {
 const (
 	// pollEvery is how often databases are asked how far they are.
 	pollEvery = 500 * time.Millisecond
-	// abandoned is how long nobody may hold any of what is to be applied until nobody
-	// is waited for: leases end in a minute at most.
+	// abandoned is how long to wait for an aggregator to take the rewound
+	// partitions. Leases last at most a minute.
 	abandoned = 90 * time.Second
 )
 
-// Rewinding returns the partitions that would be rewound: to the first record of the walk,
-// where it is already applied.
+// Rewinding returns the partitions that a rewind would move back to the start
+// of the scan.
 //
-// Views and shares are counted again once they are forgotten, and applying takes its time:
-// only the younger nine tenths of what is remembered are replayed. A walk from its first
-// record on begins there if that is later, and one that was told to begin before it is
-// ErrInvalid.
+// An event whose id has expired would count twice, so a rewind covers at most
+// nine tenths of the retention, leaving time to apply it. The default start is
+// clamped to that. An earlier explicit start is ErrInvalid.
 func (w *Walk) Rewinding(ctx context.Context) ([]Rewound, error) {
 	oldest := w.now().Add(-w.config.Remembered / 10 * 9)
 	least, err := w.Log.Since(ctx, oldest)
@@ -59,10 +58,9 @@ func (w *Walk) Rewinding(ctx context.Context) ([]Rewound, error) {
 	return all, nil
 }
 
-// Rewind has databases apply partitions again; each is told of. It is safe while
-// aggregators run: offset and lease change in one transaction, so a window under way is
-// either before it or refused. After an error those told of are rewound, and repeating it
-// is harmless.
+// Rewind moves the offsets back, and calls each after every partition. It is
+// idempotent, and safe while aggregators run: offset and lease change in one
+// transaction, which fences windows in progress.
 func (w *Walk) Rewind(ctx context.Context, all []Rewound, each func(Rewound) error) error {
 	for _, r := range all {
 		err := retry.Do(ctx, func() error { return w.Databases[r.Database].Rewind(ctx, w.Topic, r.Partition, r.To) })
@@ -76,9 +74,9 @@ func (w *Walk) Rewind(ctx context.Context, all []Rewound, each func(Rewound) err
 	return nil
 }
 
-// Await waits until what was rewound is applied again. done is set to how many records
-// that is so far. The error is ErrUnavailable if nobody applies anything: what was rewound
-// stays so, and is applied by whoever comes.
+// Await waits until the rewound records are applied again, and stores the
+// progress in done. It returns ErrUnavailable if no aggregator is running; the
+// next one to start will apply them.
 func (w *Walk) Await(ctx context.Context, all []Rewound, done *atomic.Int64) error {
 	idle := time.Now()
 	for {
@@ -101,8 +99,8 @@ func (w *Walk) Await(ctx context.Context, all []Rewound, done *atomic.Int64) err
 	}
 }
 
-// applied returns how many of the rewound records are applied again, of how many partitions
-// some are not, and whether somebody holds one of those.
+// applied returns the number of reapplied records, the number of unfinished
+// partitions, and whether any of those is leased.
 func (w *Walk) applied(ctx context.Context, all []Rewound) (sum int64, left int, held bool, err error) {
 	for c, db := range w.Databases {
 		var rows []store.Progress

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Seconds returns a time in whole seconds, rounded up: who waits for so long has
-// waited long enough.
+// Seconds rounds d up to whole seconds, so that a client does not retry too
+// early.
 func Seconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
 
 // policyName names a limit in headers: "like-60" is the one of likes in 60 s.

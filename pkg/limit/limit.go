@@ -72,8 +72,8 @@ func Check(limits []Limit) error {
 // interval is the time in which one call comes back.
 func (l Limit) interval() time.Duration { return l.Window / time.Duration(l.Max) }
 
-// Limiter holds the limits of one bucket and what its keys have used of them. It
-// is safe for concurrent use.
+// Limiter tracks usage per key for one named set of limits. It is safe for
+// concurrent use.
 type Limiter struct {
 	name    string
 	maxKeys int
@@ -111,10 +111,10 @@ func New(name string, maxKeys int, limits ...Limit) (*Limiter, error) {
 // Name returns the name of the bucket.
 func (l *Limiter) Name() string { return l.name }
 
-// SetLimits replaces the limits, or returns ErrInvalid and leaves them. The new
-// ones hold at once, and what a key has used stays used, call by call: with 5 of
-// 10 used, a limit of 3 is used up. A window that is new starts with what the
-// next longer one, or else the longest, has counted.
+// SetLimits replaces the limits immediately, or returns ErrInvalid. Usage
+// carries over as a number of calls: a key that used 5 of 10 has exhausted a
+// new limit of 3. A new window inherits the usage of the next longer one, or
+// else of the longest.
 func (l *Limiter) SetLimits(limits ...Limit) error {
 	if err := Check(limits); err != nil {
 		return likes.Errorf(likes.ErrInvalid, "%s: %w", l.name, err)
@@ -158,7 +158,7 @@ func (l *Limiter) nearest(length time.Duration) *window {
 	return longest
 }
 
-// Decision says whether a call may go on and how its key stands.
+// Decision says whether a call is allowed, and holds the key's remaining quota.
 type Decision struct {
 	Allowed bool
 	// RetryAfter is the time until the next call is allowed, if this one is not.
@@ -169,21 +169,22 @@ type Decision struct {
 	n       int
 }
 
-// standing is how a key stands with one limit.
+// standing is a key's remaining quota under one limit.
 type standing struct {
 	name      string
 	remaining int
 	reset     time.Duration // until all is back; if refused, until one is
 }
 
-// Take takes one call of the key from every limit, or from none if one of them
-// has none left: waiting for the minute costs nothing of the day.
+// Take charges one call to all of the key's limits, or to none if any is
+// exhausted. Calls rejected by a per-minute limit thus do not use up a daily
+// one.
 func (l *Limiter) Take(ctx context.Context, key string) (Decision, error) {
 	if l.shared != nil {
 		if d, ok := l.ask(ctx, key, false); ok {
 			if d.Allowed {
-				// So that the process knows what it has let pass if it has to
-				// decide alone. What it would say itself plays no part.
+				// Also charge the local limiter, ignoring its verdict, so that it is
+				// current if the store goes down.
 				_, err := l.take(ctx, key)
 				return d, err
 			}
@@ -226,8 +227,8 @@ func (l *Limiter) take(ctx context.Context, key string) (Decision, error) {
 	return l.decide(ctx, key, 1)
 }
 
-// Look returns what Take would decide, and takes nothing. Who needs one call of
-// several limiters or none looks at all of them before it takes.
+// Look returns the decision that Take would make, without charging. Use it to
+// check several limiters before charging any.
 func (l *Limiter) Look(ctx context.Context, key string) (Decision, error) {
 	if l.shared != nil {
 		if d, ok := l.ask(ctx, key, true); ok {
@@ -239,8 +240,7 @@ func (l *Limiter) Look(ctx context.Context, key string) (Decision, error) {
 	return l.decide(ctx, key, 0)
 }
 
-// decide takes a quantity of 1 from every limit, or decides about it with 0,
-// which looks only. The caller holds mu.
+// decide charges quantity, which is 1, or 0 to check only. The caller holds mu.
 func (l *Limiter) decide(ctx context.Context, key string, quantity int) (Decision, error) {
 	d := Decision{Allowed: true, policy: l.policy, n: len(l.windows)}
 	for i, w := range l.windows {

@@ -12,10 +12,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Store keeps what keys have used of limits where all instances see it.
+// Store holds rate-limit usage that all instances share.
 type Store interface {
-	// Take takes one call of the key from every limit, or from none if one of them
-	// has none left, in one atomic step.
+	// Take atomically charges one call to all of the key's limits, or to none if
+	// any is exhausted.
 	Take(ctx context.Context, r Request) (Usage, error)
 }
 
@@ -23,20 +23,20 @@ type Store interface {
 type Request struct {
 	// Bucket and Key say whose limits these are.
 	Bucket, Key string
-	// Limits have passed Check. Nobody changes them; new ones are another slice.
+	// Limits have passed Check, and are never modified.
 	Limits []Limit
-	// Look takes nothing and says what would be.
+	// Look checks the limits without charging.
 	Look bool
 }
 
-// Usage is how a key stands after a Request.
+// Usage is a key's remaining quota after a Request.
 type Usage struct {
 	Allowed bool
 	// Windows stand in the order of the request's limits.
 	Windows [MaxWindows]Standing
 }
 
-// Standing is how a key stands with one limit.
+// Standing is a key's remaining quota under one limit.
 type Standing struct {
 	Remaining int
 	Reset     time.Duration // until all is back
@@ -46,14 +46,14 @@ type Standing struct {
 // SharedConfig says how a Store is treated. Only Decided, Failed and Log may be
 // left out.
 type SharedConfig struct {
-	// Timeout is for an answer of the store. A request waits no longer than that.
+	// Timeout limits each call to the store.
 	Timeout time.Duration
 	// OpenFor is how long the store is left alone when it fails; then one decision
 	// finds out whether it is back.
 	OpenFor time.Duration
-	// Decided is told of every decision, and whether the store made it.
+	// Decided is called for every decision. shared is false for a local fallback.
 	Decided func(shared bool)
-	// Failed is told of every question that the store did not answer.
+	// Failed is called for every failed call to the store.
 	Failed func(error)
 	Log    *slog.Logger
 }
@@ -64,9 +64,8 @@ func DefaultShared() SharedConfig {
 	return SharedConfig{Timeout: 50 * time.Millisecond, OpenFor: 500 * time.Millisecond}
 }
 
-// The store is left alone after tripAfter failures within tripWithin, if they are
-// at least one question in tripShare: one shard that is away is then not waited
-// for by every request in three.
+// The breaker opens after tripAfter failures within tripWithin, if at least one
+// call in tripShare fails. It thus also opens when only one shard is down.
 const (
 	tripAfter  = 3
 	tripShare  = 10
@@ -75,14 +74,13 @@ const (
 	warnEvery = time.Minute
 )
 
-// errGone is that of a question whose asker has gone, which says nothing about the
-// store.
+// errGone marks a call that its caller cancelled. The breaker ignores it.
 var errGone = errors.New("the request has ended")
 
-// Shared makes limiters that count in a Store, so that all instances together
-// allow what a limit says. While the store is away or slow each instance decides
-// alone, on what it has itself let pass: no request fails for want of the store,
-// and N instances allow up to N times as much as long as it lasts.
+// Shared creates limiters that count in a Store, so that limits hold across
+// instances. While the store is down or slow, each instance falls back to its
+// local counts. No request fails, but N instances may allow up to N times the
+// limit.
 type Shared struct {
 	store   Store
 	cfg     SharedConfig
@@ -111,15 +109,13 @@ func NewShared(store Store, cfg SharedConfig) (*Shared, error) {
 	return s, nil
 }
 
-// New is [New] of a limiter that counts in the store. That of a nil Shared counts
-// in its process.
+// New is like [New], for a limiter that counts in the store. On a nil Shared it
+// returns a local limiter.
 //
-// SetLimits holds at once there too, for every key from its next call on. What a
-// lower limit leaves used is counted call by call, as in a process. After a raise
-// a key has the same share used, not as many calls: with 10 of 10 used, 100 of 100
-// are, and one is back 10 times as soon. So instances whose limits differ for a
-// while, as they do when a new configuration is rolled out, give nobody calls
-// back: together they hold everybody to the lower one.
+// After SetLimits lowers a limit, usage carries over as a number of calls.
+// After a raise it carries over as a fraction: 10 of 10 becomes 100 of 100, and
+// refills ten times as fast. Instances that disagree during a rollout therefore
+// enforce the lower limit.
 func (s *Shared) New(name string, maxKeys int, limits ...Limit) (*Limiter, error) {
 	l, err := New(name, maxKeys, limits...)
 	if err == nil {
@@ -156,8 +152,7 @@ func (s *Shared) failed(err error) {
 	}
 }
 
-// changed logs that the store is left alone, but not every time that one of its
-// parts is found to be away still.
+// changed logs when the breaker opens, at most once per warnEvery.
 func (s *Shared) changed(_ string, _, to gobreaker.State) {
 	if to != gobreaker.StateOpen {
 		return

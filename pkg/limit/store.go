@@ -8,11 +8,11 @@ import (
 	"github.com/throttled/throttled/v2"
 )
 
-// store keeps for every key of a window the theoretical arrival time of the
-// algorithm: the moment at which all that was used is back. The library's own
-// store cannot be carried over to another limit and keeps keys in boxes.
+// store holds each key's GCRA theoretical arrival time, which is when its quota
+// is full again. The library's store cannot be migrated to a new limit, and
+// boxes its keys.
 //
-// The limiter's mutex is held around every call.
+// Callers hold the limiter's mutex.
 type store struct {
 	keys  *simplelru.LRU[string, int64] // Unix nanoseconds
 	start time.Time
@@ -41,8 +41,8 @@ func (s *store) GetWithTime(_ context.Context, key string) (int64, time.Time, er
 	return at, s.now(), nil
 }
 
-// SetIfNotExistsWithTTL adds a key. None expires by itself: one whose time is
-// past counts as one that is not there, and makes room when room is needed.
+// SetIfNotExistsWithTTL adds a key. It ignores the TTL, because an expired key
+// behaves like a missing one and is eventually evicted.
 func (s *store) SetIfNotExistsWithTTL(_ context.Context, key string, at int64, _ time.Duration) (bool, error) {
 	if s.keys.Contains(key) {
 		return false, nil

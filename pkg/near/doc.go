@@ -1,36 +1,30 @@
-// Package near is the cache inside a process, in front of caches that are further
-// away: it answers what was read a moment ago without asking anybody, it lets many
-// callers that miss the same key ask once, and it remembers the last known value
-// of a key for the time when nobody can be asked.
+// Package near is an in-process cache in front of Redis. It serves recent
+// values, merges concurrent misses, and keeps the last known values for
+// outages.
 //
-// # What is kept
+// # Entries
 //
-// Per key a value and the instant as of which it was the newest to be had. It is
-// fresh, and may be an answer, for as long as [Config.Fresh]; after that it stays,
-// as the last known value, until keys that were not used lately make room. Values
-// have an order: an older one never takes a newer one's place, so a slow read
-// cannot undo what a write has put here meanwhile.
+// Each entry has a value and the time at which it was current. It is served for
+// [Config.Fresh], and then kept as the last known value until it is evicted. An
+// older value never replaces a newer one, so a slow read cannot undo a
+// concurrent write.
 //
-// # One flight for a key
+// # Single flight
 //
-// Callers that miss do so for batches of keys. [Flights] keeps for every key the
-// one call that is fetching it: a batch fetches the keys that nobody is fetching,
-// and waits for the others, unless their flight began so long ago that its answer would
-// not be fresh any more. 2,000 callers of one cold key are one fetch, whether
-// the key was ever cached or not, for the flight is there before the value is.
-// (golang.org/x/sync/singleflight knows single keys only: a batch of 50 would be
-// 50 fetches.)
+// [Flights] allows one fetch per key. A caller fetches the keys that are not in
+// flight as one batch, and waits for the others, unless their fetch is too old
+// to be fresh. golang.org/x/sync/singleflight handles only single keys, so it
+// would make 50 fetches for a page of 50.
 //
-// # Renewal
+// # Refresh-ahead
 //
-// A miss costs a request several times what a key costs in a large batch, and with many
-// keys nearly every page has one. So keys that are read again and again are fetched anew in the
-// background, shortly before they stop being fresh ([Cache.Renew]).
+// A miss costs several times as much as a key in a large batch, and nearly
+// every page would have one. Popular keys are therefore refreshed in the
+// background just before they expire ([Cache.Renew]).
 //
 // # Layout
 //
-// Entries live in shards, each under a mutex, because "the newer value stays" is a
-// comparison and a write in one step. They hold no pointers: with a library's linked
-// list, every garbage collection visited each entry. See bench_test.go for what an
-// entry and a lookup cost.
+// Entries are sharded, with a mutex per shard to make compare-and-replace
+// atomic. They hold no pointers, so the garbage collector does not scan them,
+// as it would a library's linked list. bench_test.go measures the costs.
 package near

@@ -16,19 +16,20 @@ type Flights[K comparable, V any] struct {
 	seats map[K]seat[V]
 }
 
-// NewFlights returns Flights that may be boarded for as long as a value that is near
-// would be fresh: what they bring was read when they had just begun.
+// NewFlights returns Flights whose fetches can be joined for the duration
+// fresh. A fetch's result is only as current as its start.
 func NewFlights[K comparable, V any](fresh time.Duration) *Flights[K, V] {
 	return &Flights[K, V]{fresh: fresh, seats: make(map[K]seat[V])}
 }
 
-// Answer is what was fetched for a key, or why it was not.
+// Answer is the result of fetching one key.
 type Answer[V any] struct {
 	Value V
 	Err   error
 }
 
-// Fetch answers the keys at some positions by one call of read, or none of them, with its error.
+// Fetch reads the keys at the given positions in one call. If that fails, they
+// all get its error.
 func Fetch[K comparable, V any](ctx context.Context, read func(context.Context, []K, []V) error, keys []K, at []int, out []Answer[V]) error {
 	values := make([]V, len(at))
 	if err := read(ctx, Pick(keys, at), values); err != nil {
@@ -62,10 +63,10 @@ type seat[V any] struct {
 	at     int
 }
 
-// Do answers every key, by position. Keys that nobody is fetching are fetched here
-// in one call of fetch, which answers keys[i] in out[i]; the others are awaited, but
-// not longer than the context lasts. The fetch runs in the caller's goroutine and is
-// not the caller's alone: it must end by a limit of its own, not when ctx does.
+// Do stores the result for keys[i] in out[i]. It passes the keys that are not
+// in flight to one call of fetch, and waits for the others until ctx ends.
+// fetch runs in the caller's goroutine, but other callers may depend on it, so
+// it must use its own timeout instead of ctx.
 func (f *Flights[K, V]) Do(ctx context.Context, keys []K, out []Answer[V], fetch func(keys []K, out []Answer[V])) {
 	seats, mine, own := f.board(keys)
 	if own != nil {
@@ -90,8 +91,8 @@ func (s seat[V]) wait(ctx context.Context) Answer[V] {
 	}
 }
 
-// board gives every key a seat, in a flight under way or in an own one, and
-// returns the keys of the own one, if there are any.
+// board assigns each key to a running fetch or to a new one, and returns the
+// new fetch with its keys.
 func (f *Flights[K, V]) board(keys []K) (seats []seat[V], mine []K, own *flight[V]) {
 	seats = make([]seat[V], len(keys))
 	now := time.Now()
@@ -113,7 +114,7 @@ func (f *Flights[K, V]) board(keys []K) (seats []seat[V], mine []K, own *flight[
 	return seats, mine, own
 }
 
-// fly fetches and lands, also when the fetch panics: nobody waits for ever.
+// fly runs the fetch and wakes its waiters, even if it panics.
 func (f *Flights[K, V]) fly(own *flight[V], keys []K, fetch func([]K, []Answer[V])) {
 	own.answers = make([]Answer[V], len(keys))
 	done := false

@@ -7,8 +7,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// FreshFor returns how long values may be answers: as long as is asked for, or the most
-// that a contract allows if that is 0. ErrInvalid if it is longer, or below 0.
+// FreshFor validates a TTL. Zero selects the maximum, most. A negative or
+// larger value is ErrInvalid.
 func FreshFor(asked, most time.Duration) (time.Duration, error) {
 	if asked < 0 || asked > most {
 		return 0, likes.Errorf(likes.ErrInvalid, "in-process cache entries are fresh for %v: want at most %v", asked, most)

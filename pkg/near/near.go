@@ -17,11 +17,11 @@ type Config struct {
 	// Entries is the largest number of keys kept, at least 1. It is rounded up to
 	// a multiple of the shards.
 	Entries int
-	// Fresh is how long a value may be an answer, more than 0.
+	// Fresh is the TTL. It must be positive.
 	Fresh time.Duration
 }
 
-// Validate returns ErrInvalid that names the first limit that is none.
+// Validate returns ErrInvalid for the first limit that is out of range.
 func (c Config) Validate() error {
 	switch {
 	case c.Entries < 1:
@@ -69,8 +69,9 @@ func New[K comparable, V any](cfg Config, older func(a, b V) bool) (*Cache[K, V]
 	return c, nil
 }
 
-// Pair returns two caches in so many bytes: that of counters with its entries, and one in
-// what these leave. The error is ErrInvalid where they leave nothing.
+// Pair divides a memory budget between a cache with the given number of entries
+// and a second cache, which gets the rest. It returns ErrInvalid if nothing is
+// left.
 func Pair[K1, K2 comparable, V1, V2 any](entries int, bytes int64, fresh time.Duration, older1 func(a, b V1) bool, older2 func(a, b V2) bool) (*Cache[K1, V1], *Cache[K2, V2], error) {
 	first := int64(entries) * int64(EntryBytes[K1, V1]())
 	if entries < 1 || bytes <= first {
@@ -96,7 +97,7 @@ func (c *Cache[K, V]) shard(key K) (*shard[K, V], uint32) {
 	return &c.shards[hash%shards], uint32(hash>>32) | 1
 }
 
-// Fresh returns the key's value if it may be an answer at an instant.
+// Fresh returns the key's value unless it has expired by now.
 func (c *Cache[K, V]) Fresh(key K, now time.Time) (V, bool) {
 	e, ok := c.get(key)
 	return e.value, ok && c.freshAt(e.at, now)
@@ -123,26 +124,25 @@ func (c *Cache[K, V]) get(key K) (e entry[V], ok bool) {
 	return e, ok
 }
 
-// Offer gives the cache a value that was, at an instant, what a cache further away
-// held. It returns what is known now: the value, or a newer one that was here.
+// Offer stores a value that was read from the shared cache at the given time,
+// unless a newer one is present. It returns the newer of the two.
 func (c *Cache[K, V]) Offer(key K, value V, at time.Time) V {
 	return c.put(key, value, at, false)
 }
 
-// Disputes says whether the last known value of the key is newer than one that a cache
-// further away held at an instant, and was not fresh any more. Then neither is an answer:
-// that cache is behind, or it has been repaired and what is here was never true, which no
-// Offer would ever take away. Only [Cache.Truth] decides.
+// Disputes reports whether an expired local value is newer than a value read
+// from the shared cache. Neither can be served then: the shared cache may be
+// behind, or it was repaired and the local value is wrong. Only [Cache.Truth]
+// resolves this.
 func (c *Cache[K, V]) Disputes(key K, value V, at time.Time) bool {
 	known, since, ok := c.Last(key)
 	return ok && at.Sub(since) >= c.fresh && c.older(value, known)
 }
 
-// Truth gives the cache a value that was the truth at an instant or after it, so
-// that it takes the place of whatever had come here before then, also where it looks
-// older (what is erased has no version any more). Against what came later the order of
-// values decides: of two calls that overlap, either may have seen the newer state. It
-// returns what is known now.
+// Truth stores a value that was read from the database at or after the given
+// time, and returns the resulting entry. It replaces any value stored before
+// that time, even one with a higher version, since erased data has no version.
+// Against a value stored later, the higher version wins.
 func (c *Cache[K, V]) Truth(key K, value V, at time.Time) V {
 	return c.put(key, value, at, true)
 }

@@ -43,8 +43,9 @@ func (c *Cache[K, V]) Use(key K, now time.Time) (value V, fresh bool) {
 	return value, fresh
 }
 
-// Renew calls fetch, until the context ends, for the used keys that are about to expire, if there
-// are at least so many. It is to offer the cache what it finds cheaply.
+// Renew calls fetch with recently used keys that are about to expire, whenever
+// their number reaches least, until the context ends. fetch should offer the
+// values that it can get cheaply.
 func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func([]K)) {
 	tick := time.NewTicker(max(c.fresh/20, minRenewalPause))
 	defer tick.Stop()

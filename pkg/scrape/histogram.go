@@ -83,8 +83,8 @@ func (r *Reading) without(name, label string) []string {
 	return names
 }
 
-// since returns what was observed after an older state. A count that went down
-// is that of a server that was started anew: all of it is new.
+// since returns the observations made after old. A lower count means that the
+// server restarted, so all of h is new.
 func (h histogram) since(old histogram) histogram {
 	if h.count < old.count {
 		return h
@@ -131,7 +131,7 @@ func isRead(route string) bool {
 	return method == "GET" || path == "/v1/counts" || path == "/v1/has_liked"
 }
 
-// plus adds what another one observed, with the same bounds.
+// plus adds a histogram with the same buckets.
 func (h histogram) plus(o histogram) histogram {
 	h.count, h.sum = h.count+o.count, h.sum+o.sum
 	for bound, n := range o.buckets {

@@ -24,7 +24,7 @@ const (
 	timeout = 10 * time.Second
 )
 
-// Reading is what a server's instruments showed at an instant.
+// Reading is a snapshot of a server's metrics.
 type Reading struct {
 	at       time.Time
 	families map[string]*dto.MetricFamily

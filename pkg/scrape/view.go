@@ -24,7 +24,8 @@ const (
 	told       = "likectl_cache_told_age_seconds"
 )
 
-// appends is the kind of what goes into a log: it is no transaction.
+// appends is the kind label of log appends, which are not counted as
+// transactions.
 const appends = "append"
 
 // Latency are quantiles in milliseconds, nil without requests.
@@ -37,8 +38,8 @@ type Latency struct {
 type View struct {
 	At      time.Time `json:"at"`
 	Seconds float64   `json:"seconds"`
-	// Likes are operations on edges that went into transactions, or into the log, Replays
-	// those of imports.
+	// Likes counts edge operations that were committed or logged. Replays counts
+	// imported ones.
 	Likes   float64 `json:"likes_per_s"`
 	Replays float64 `json:"replays_per_s"`
 	// Writes and Reads are requests to the API, whatever became of them.
@@ -49,8 +50,8 @@ type View struct {
 	// Errors are answers with a 5xx, Refused those with a 4xx.
 	Errors  float64 `json:"errors_per_s"`
 	Refused float64 `json:"refused_per_s"`
-	// Commits are durable transactions, those of windows of a log too, Batch the
-	// operations in one, nil without any.
+	// Commits counts durable transactions, including aggregator windows. Batch is
+	// their mean size, or nil if there were none.
 	Commits       float64  `json:"commits_per_s"`
 	Batch         *float64 `json:"operations_per_commit"`
 	CommitLatency Latency  `json:"commit"`
@@ -60,13 +61,13 @@ type View struct {
 	Queued float64 `json:"queued"`
 	// Mode is the mode of operation, 1 to 5; 0 of a server that does not say.
 	Mode int `json:"mode"`
-	// Away are the backends that are away, by name.
+	// Away lists the names of the backends that are down.
 	Away []string `json:"away"`
 	// Spooled is how many accepted operations are not applied yet.
 	Spooled float64 `json:"spooled"`
-	// Lag is how many records of the log the databases are behind that this server applies
-	// it to, LagSeconds the age of the oldest one, and Told how old what the cache was told
-	// may be. All are 0 below tier 3.
+	// Lag is this aggregator's backlog in records, LagSeconds the age of its
+	// oldest record, and Told the age of the oldest heartbeat. All are 0 below
+	// tier 3.
 	Lag        float64 `json:"log_lag_records"`
 	LagSeconds float64 `json:"log_lag_s"`
 	Told       float64 `json:"cache_told_age_s"`
@@ -110,7 +111,7 @@ func latency(h histogram) Latency {
 	return Latency{number(h.quantile(0.5) * milliseconds), number(h.quantile(0.99) * milliseconds)}
 }
 
-// number returns nil for what there is not.
+// number rounds f, or returns nil for NaN.
 func number(f float64) *float64 {
 	if math.IsNaN(f) {
 		return nil

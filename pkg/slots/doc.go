@@ -1,43 +1,40 @@
-// Package slots is the map that says which of several databases has each slot of
-// pkg/shard: how everybody follows it, and how slots move from one database to another while
-// likes, reads and aggregators go on.
+// Package slots tracks which database owns each slot (pkg/shard), and moves
+// slots between databases under traffic.
 //
-// # Who follows what
+// # The map
 //
-// Each database has a copy of the map; the greatest version is valid. Instances ask all
-// databases for theirs ([Follower]) and use the newest; they ask no database anything that
-// has not confirmed the map for [Lease], so rows that were moved away may be removed a while
-// after. Aggregators use the copy of the database that they apply the log to, read after
-// the lease of its partitions was got: whatever changes what a database applies takes these
-// leases away in the same transaction, so no window that was gathered by an old map commits.
+// Every database has a copy, and the highest version wins. Instances poll all
+// copies ([Follower]), and stop querying a database that has not confirmed the
+// map within [Lease]. That makes it safe to delete moved rows later.
+// Aggregators read their own database's copy after acquiring a lease. A map
+// change revokes those leases in the same transaction, so no window built from
+// an old map can commit.
 //
-// # How slots move
+// # Phases of a move
 //
-//	announce  all copies say that the slots are moving: imports and merges, which do not come
-//	          through the log, are refused from here on
-//	clear     leftovers of an earlier move are removed from the target
-//	copy      registers, of unlikes too, and the events of tallies; the offsets of the log
-//	          from before the first row are kept
-//	follow    the log from these offsets is applied to the copy, up to where the source is
-//	compare   each register of the source is compared; what differs is written again
-//	freeze    the source applies the log to the slots no longer, from offsets that its
-//	          transaction returns; its answers stand still
-//	drain     the log up to exactly there is applied to the copy
-//	verify    counters, and registers unless they are too many to stand still for, are equal;
-//	          tallies, whose old events nobody has, are set to the source's
-//	switch    the target applies the log from there, and its answers are given
+//   - announce: Mark the slots as moving, which rejects imports and merges,
+//     since they bypass the log.
+//   - clear: Delete leftovers of earlier moves from the target.
+//   - copy: Note the log offsets, then copy registers (including unlikes) and
+//     events.
+//   - follow: Apply the log to the copy until it catches up with the source.
+//   - compare: Check every register, and rewrite any that differ.
+//   - freeze: Stop applying the log at the source, and note its offsets.
+//   - drain: Apply the log to the copy up to exactly those offsets.
+//   - verify: Compare the counters, and the registers too if there are few
+//     enough. Tallies are copied from the source, because their old events have
+//     expired.
+//   - switch: The target takes over the log and the reads.
 //
-// A register or an event that is copied, replayed or written again any number of times is
-// the same: that is why all steps may be repeated, and why the copy may be taken while it
-// changes. Whoever dies in the middle is followed by the next call, from the step that the
-// record in the first database names. Until the switch, giving up leaves everything as it
-// was; after it, moving back is another move.
+// Copying a register or event is idempotent, so every phase can be repeated and
+// can run under writes. An interrupted move resumes from the phase recorded in
+// the first database. Aborting before the switch changes nothing; afterwards,
+// going back is a new move.
 //
-// # Why reads are right
+// # Consistency of reads
 //
-// The target has everything that the source has counted before anybody asks it, and the
-// source counts nothing more: so a count does not fall for an instance that changes over,
-// whichever is later than the other. Counts of the two carry epochs of different databases:
-// the target's is raised above the source's, so that no count of the source that some cache
-// still has, or gets, passes for a newer one.
+// The target has everything that the frozen source has counted before it serves
+// any read, so counts do not go back when an instance switches. The target's
+// epoch is raised above the source's, so that cached counts from the source
+// never look newer.
 package slots

@@ -11,8 +11,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// Lease is for how long a database's word about the map is good: a caller that has none so
-// young asks that database nothing. It is shorter than [CleanAfter] by more than a call takes.
+// Lease is how long a database's confirmation of the map is valid. Without one,
+// that database is not queried. It is shorter than [CleanAfter] by more than
+// the duration of a call.
 const (
 	Lease = 3 * time.Second
 	every = 500 * time.Millisecond
@@ -49,8 +50,8 @@ func New(dbs []store.SlotMaps, first store.SlotMap) *Follower {
 // Map returns the newest map. It is not to be changed.
 func (f *Follower) Map() *store.SlotMap { return f.now.Load() }
 
-// Sure returns ErrUnavailable unless the map, as far as it concerns a database, is surely
-// the newest.
+// Sure returns ErrUnavailable unless the database has confirmed the map within
+// [Lease].
 func (f *Follower) Sure(cluster int) error {
 	if f.dbs == nil {
 		return nil
@@ -66,15 +67,15 @@ func (f *Follower) Sure(cluster int) error {
 	return likes.Errorf(likes.ErrUnavailable, "database %d has not reported its slots for %v", cluster, Lease)
 }
 
-// Behind says whether a database has answered in an epoch that is newer than the map which
-// it was asked by: it may have given slots away since, and [Follower.Look] tells.
+// Behind reports whether e is newer than the epoch in which the database's map
+// was read. The database may have given up slots since; call [Follower.Look].
 func (f *Follower) Behind(cluster int, e likes.Epoch) bool {
 	return f.dbs != nil && int64(e) > f.epoch[cluster].Load()
 }
 
-// Tell has a function called with the map as it is, and with each newer one before
-// [Follower.Map] returns it, and with the epoch of a database whenever that is read. It must
-// not call the follower.
+// Tell registers a callback. It receives the current map, each newer map before
+// [Follower.Map] returns it, and every epoch read from a database. It must not
+// call the follower.
 func (f *Follower) Tell(fn func(m *store.SlotMap, cluster int, epoch likes.Epoch)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -126,8 +127,8 @@ func raise(v *atomic.Int64, to int64) {
 	}
 }
 
-// Run asks all databases again and again until the context ends. failed is told of the
-// first error of a database and of the next one after it has answered again.
+// Run polls all databases until the context ends. failed is called once at the
+// start of each outage.
 func (f *Follower) Run(ctx context.Context, failed func(cluster int, err error)) {
 	var each sync.WaitGroup
 	for c := range f.dbs {
@@ -172,9 +173,9 @@ func Newest(ctx context.Context, dbs []store.SlotMaps) (newest store.SlotMap, co
 	return *f.Map(), copies, err
 }
 
-// Begin gives databases that have no map the newest one, or the first one of all: that
-// which the follower began with. Of several who do so at once the first decides, in
-// database 0.
+// Begin installs the newest map, or else the follower's initial one, in
+// databases that have none. If processes race, the first to write database 0
+// wins.
 func (f *Follower) Begin(ctx context.Context) error {
 	copies, err := f.LookAll(ctx)
 	if err != nil {

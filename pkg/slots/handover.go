@@ -51,8 +51,8 @@ type hold struct {
 	next  []int64   // where the source stands
 }
 
-// freeze has the source stop applying the log to the partitions of the slots, or renews that
-// if it is time. The source does so for [store.FreezeLife], in case nobody comes back.
+// freeze pauses the slots' partitions at the source, or renews the pause when
+// it is due. It expires after [store.FreezeLife], in case this process dies.
 func (h *hold) freeze(ctx context.Context) error {
 	if !h.since.IsZero() && time.Since(h.since) < holdEvery {
 		return nil
@@ -80,8 +80,8 @@ func (h *hold) freeze(ctx context.Context) error {
 	return nil
 }
 
-// fence returns the partitions of the slots; to are the offsets that they go on from, nil
-// to leave them, and ahead says where nothing else is applied.
+// fence returns the slots' partitions with their new offsets; a nil to keeps
+// the offsets. For ahead, see [store.SlotOffset].
 func (r *Record) fence(to []int64, ahead func(partition int) bool) (all []store.SlotOffset) {
 	for _, p := range r.parts() {
 		f := store.SlotOffset{Partition: p, To: -1}
@@ -151,8 +151,8 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	return ended, err
 }
 
-// end tells all databases of a switch, the source first, which goes on with what it has
-// left under a new epoch, and removes the record.
+// end distributes the new map and deletes the move's record. The source goes
+// first, and resumes its remaining slots under a new epoch.
 func (m *Mover) end(ctx context.Context, r *Record, moved store.SlotMap) (Report, error) {
 	_, epoch, err := m.Databases[r.Target].SlotMap(ctx)
 	if err != nil {
@@ -173,7 +173,7 @@ func (m *Mover) end(ctx context.Context, r *Record, moved store.SlotMap) (Report
 	return report, try(ctx, func() error { return m.First.PutMove(ctx, nil) })
 }
 
-// thaw has the source go on where it is frozen, if it is.
+// thaw unfreezes the source, if it is frozen.
 func (m *Mover) thaw(ctx context.Context, r *Record) error {
 	newest, copies, err := Newest(ctx, m.maps())
 	if err != nil || !r.in(&copies[r.Source], store.SlotFrozen) {
@@ -187,7 +187,7 @@ func (m *Mover) thaw(ctx context.Context, r *Record) error {
 	})
 }
 
-// digest is what is compared of a slot.
+// digest holds a row count and a checksum per slot.
 type digest [shard.Slots]struct {
 	rows int64
 	sum  uint64
@@ -248,8 +248,8 @@ func (h *hold) verify(ctx context.Context) (report Report, err error) {
 	return report, nil
 }
 
-// counters digests the counters of a database that are not 0: one of 0 may be no row
-// elsewhere. tallies, if there is one, is given those that are sums of events.
+// counters digests a database's counters. It skips zeros, which may have no row
+// in the other database. tallies, if not nil, receives the tallies.
 func (h *hold) counters(ctx context.Context, db Database, d *digest, tallies func(context.Context, []store.Counted) error) error {
 	return walk(ctx, db.SlotCounters, &h.r.set, new(store.Key), h.freeze, func(rows []store.Counted) error {
 		for _, c := range rows {
@@ -281,9 +281,9 @@ type Cleaned struct {
 	Rows     int64
 }
 
-// Clean removes what databases have of slots that are not theirs, once nobody asks them for
-// it. ErrNotYet if a map was placed too shortly ago, or a move is under way. With dry it
-// removes nothing and says which slots would be looked for.
+// Clean deletes rows of slots that a database no longer owns. It returns
+// ErrNotYet during a move or within [CleanAfter] of a map change. With dry, it
+// only lists the slots.
 func (m *Mover) Clean(ctx context.Context, dry bool) (all []Cleaned, err error) {
 	release, err := m.First.LockMove(ctx)
 	if err != nil {

@@ -75,7 +75,7 @@ func (m *Mover) readPart(ctx context.Context, r *Record, partition int, to int64
 	return n, nil
 }
 
-// applied is what a batch of records asks for.
+// applied collects the mutations of a batch of records.
 type applied struct {
 	to        Database
 	ops, adds []likes.Mutation
@@ -83,8 +83,8 @@ type applied struct {
 	tally     fold.Tally
 }
 
-// take takes a record that is about one of the slots. One that cannot be read is set aside
-// by those who apply the log to the source.
+// take adds a record if it belongs to the moving slots. It skips unreadable
+// ones, which the source's aggregator dead-letters.
 func (a *applied) take(r *Record, rec *store.Record) {
 	item, err := event.ParseKey(rec.Key)
 	if err != nil || !r.set.Has(item) {
@@ -102,7 +102,7 @@ func (a *applied) take(r *Record, rec *store.Record) {
 	}
 }
 
-// apply writes what was taken: edges as replays, events so that each is remembered.
+// apply writes the collected edges as replays, and records the events.
 func (a *applied) apply(ctx context.Context) error {
 	writes := a.folder.Replay(a.ops)
 	for len(writes) > 0 {

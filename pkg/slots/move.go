@@ -17,17 +17,16 @@ import (
 )
 
 const (
-	// settle is how long after the announcement everybody knows of it: who follows the map
-	// stops what is refused from then on when its [Lease] has ended, and a call may take
-	// that long again.
+	// settle is the wait after announcing a move: one [Lease] for all instances
+	// to see it, and one for calls in progress to end.
 	settle = 2 * Lease
 	// step is how many rows a step looks at, and writeStep how many it writes.
 	step, writeStep = 4000, 1000
 	// keepEvery is the time between two records of how far a step has come.
 	keepEvery = 2 * time.Second
-	// near is how many records of the log the copy may be behind when the slots are frozen,
-	// and closeBy how long it may have taken it to come there: on a busy log there are more
-	// of them by then, which take about as long again. It is far below switchBefore.
+	// The slots are frozen once the copy is within near records of the source, or
+	// catching up takes less than closeBy. On a busy log the final catch-up takes
+	// about as long again, which is far below switchBefore.
 	near, closeBy = 500, 5 * time.Second
 	// rounds is how often it is tried to come so near.
 	rounds = 20
@@ -36,8 +35,8 @@ const (
 	// holdEvery is how often a freeze is renewed, and switchBefore how young it has to be
 	// for the switch: far below [store.FreezeLife].
 	holdEvery, switchBefore = store.FreezeLife / 6, store.FreezeLife / 2
-	// CleanAfter is how long after a switch rows may be removed: nobody asks their database
-	// for them any more.
+	// CleanAfter is the time after a switch by which no instance reads the old
+	// rows.
 	CleanAfter = 4 * Lease
 )
 
@@ -57,17 +56,18 @@ type Mover struct {
 	// Databases are all, by their numbers, and First keeps the record.
 	Databases []Database
 	First     store.SlotMover
-	// Log is what the databases are behind, and Topic its name; nil to clean up only.
+	// Log and Topic identify the databases' log. Log may be nil if only Clean is
+	// used.
 	Log   store.Log
 	Topic string
-	// MaxFrozen is the most edges that the two databases may have, whosever they are, for
-	// all registers of the slots to be compared once more while these are frozen: a million
-	// takes some 5 s. If there are more, the comparison before stands.
+	// MaxFrozen is the largest number of edges, over all slots of the two
+	// databases, for which registers are compared again during the freeze. A
+	// million take about 5 s.
 	MaxFrozen int64
-	// Settle is how long the announcement takes to be known; 0: as long as it takes those
-	// who follow it with a [Follower].
+	// Settle is the wait after the announcement. Zero selects the time that a
+	// [Follower] needs.
 	Settle time.Duration
-	// Say, if there is one, is told what is being done.
+	// Say, if not nil, receives progress reports.
 	Say func(phase Phase, r *Record)
 }
 
@@ -91,8 +91,8 @@ type Report struct {
 	Frozen time.Duration
 }
 
-// DifferenceError says that a copy is not equal to what it is of. The slots are where
-// they were.
+// DifferenceError reports that the copy differs from the source. The slots have
+// not moved.
 type DifferenceError struct{ Differences []Difference }
 
 // Difference is a slot of which something differs.
@@ -122,7 +122,7 @@ func (m *Mover) maps() []store.SlotMaps {
 	return all
 }
 
-// partitions are those of the log; whoever only looks and cleans up has none.
+// partitions returns the log's partition count, or 0 without a log.
 func (m *Mover) partitions() int {
 	if m.Log == nil {
 		return 0
@@ -208,8 +208,8 @@ func (m *Mover) Move(ctx context.Context, want Want) (done []Report, err error) 
 	}
 }
 
-// Abort gives up the move that is under way and has the slots where they were. It returns
-// what it has given up; nil if there was none. One that has switched is finished instead.
+// Abort cancels the current move and returns its record, or nil if there is
+// none. A move that has already switched is finished instead.
 func (m *Mover) Abort(ctx context.Context) (*Record, error) {
 	release, err := m.First.LockMove(ctx)
 	if err != nil {
@@ -306,7 +306,7 @@ func (m *Mover) enter(ctx context.Context, r *Record, p Phase) error {
 	return nil
 }
 
-// try repeats a step while a database is away for a moment. All steps may be repeated.
+// try retries a step through short outages. All steps are idempotent.
 func try(ctx context.Context, do func() error) error { return retry.Do(ctx, do) }
 
 // spread gives a map to all databases that have an older one. Those that are to be fenced
@@ -410,8 +410,8 @@ func (m *Mover) clear(ctx context.Context, r *Record) error {
 	return nil
 }
 
-// drop removes what a database has of slots, and returns how many rows, and about how many
-// edges it has looked at.
+// drop deletes the slots' rows from a database. It returns the rows deleted and
+// an estimate of the edges scanned.
 func drop(ctx context.Context, db Database, of shard.Set) (total, looked int64, err error) {
 	for at := (store.SlotCursor{}); at.Table != store.SlotEnd; {
 		var n int

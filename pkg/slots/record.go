@@ -40,8 +40,8 @@ type Record struct {
 	Edge  likes.Edge `json:"edge"`
 	Event store.Add  `json:"event"`
 	Edges bool       `json:"edges_done"`
-	// Rows is about how many edges the two databases have, whosever they are: what a walk
-	// over them takes.
+	// Rows estimates the edges in both databases, over all slots, which is the
+	// cost of a scan.
 	Rows   int64  `json:"rows"`
 	Copied Copied `json:"copied"`
 

@@ -16,9 +16,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// client posts spans to a collector. (OpenTelemetry's own, otlptracehttp, links
-// gRPC and its gateway: 9 MB of program for a POST.) It does not repeat a request:
-// the next one comes within seconds, and what a trace lacks nobody is charged for.
+// client posts spans to a collector. OpenTelemetry's otlptracehttp would add 9
+// MB of gRPC code to the binary. Failed requests are not retried, since losing
+// spans is harmless.
 type client struct {
 	url  string
 	http *http.Client
@@ -55,8 +55,8 @@ func (c *client) Stop(context.Context) error {
 	return nil
 }
 
-// UploadTraces implements [otlptrace.Client]. Its failures are logged here, since
-// whoever calls would print them.
+// UploadTraces implements [otlptrace.Client]. It logs failures itself, because
+// the SDK would print them.
 func (c *client) UploadTraces(ctx context.Context, spans []*tracepb.ResourceSpans) error {
 	// On the wire it is an ExportTraceServiceRequest: the same field with the
 	// same number (opentelemetry/proto/trace/v1/trace.proto says so).

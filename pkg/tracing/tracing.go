@@ -1,11 +1,10 @@
-// Package tracing sends what requests did, and for how long, to a collector of
-// traces, in OpenTelemetry's protocol over HTTP (OTLP/HTTP 1.x,
-// https://opentelemetry.io/docs/specs/otlp/#otlphttp). No span names an item or a
-// user.
+// Package tracing exports request traces over OTLP/HTTP
+// (https://opentelemetry.io/docs/specs/otlp/#otlphttp). No span identifies an
+// item or a user.
 //
-// Traces are an aid and never in the way: spans wait in a queue of 2,048, those
-// beyond it and those that the collector does not take are lost, and nobody waits.
-// Whoever wants none opens nothing: requests then do not know this package.
+// Tracing never blocks a request: spans are dropped if the queue of 2,048 is
+// full or the collector fails. When tracing is off, requests do not touch this
+// package.
 package tracing
 
 import (
@@ -58,8 +57,8 @@ type Tracing struct {
 	tracer   trace.Tracer
 }
 
-// Open returns what sends traces. It asks the collector nothing: one that comes
-// later gets what is traced then.
+// Open starts the exporter. It does not contact the collector, which may start
+// later.
 func Open(ctx context.Context, c Config) (*Tracing, error) {
 	if err := c.Check(); err != nil {
 		return nil, err
@@ -87,7 +86,7 @@ func Open(ctx context.Context, c Config) (*Tracing, error) {
 // Tracer makes the spans of requests.
 func (t *Tracing) Tracer() trace.Tracer { return t.tracer }
 
-// Close sends what waits and ends, or loses it when the context ends.
+// Close flushes queued spans, or drops them if the context ends first.
 func (t *Tracing) Close(ctx context.Context) error {
 	if err := t.provider.Shutdown(ctx); err != nil {
 		return fmt.Errorf("close traces: %w", err)
@@ -95,8 +94,8 @@ func (t *Tracing) Close(ctx context.Context) error {
 	return nil
 }
 
-// Waited adds to a traced call what it waited for: its turn, and the transaction of
-// a kind that it shared with others.
+// Waited adds spans for a call's time in the queue and in its shared
+// transaction.
 func (t *Tracing) Waited(ctx context.Context, kind string, queued time.Time, f batch.Flight) {
 	if !trace.SpanFromContext(ctx).IsRecording() {
 		return

@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Relation is a user for whom an item is decided otherwise than for a stranger.
+// Relation is a user whose access to an item differs from a stranger's.
 type Relation struct {
 	// At is the item's position in the question.
 	At   int
@@ -35,7 +35,8 @@ type Audience struct {
 	blocked, followers map[likes.UserID]bool
 }
 
-// Decide returns what a viewer gets, or false if the guard has to be asked about that viewer.
+// Decide returns the viewer's decision, or false if the caller must consult the
+// guard.
 func (a *Audience) Decide(viewer likes.UserID) (Decision, bool) {
 	f := a.facts
 	f.Blocked, f.Follows = a.blocked[viewer], a.followers[viewer]

@@ -25,8 +25,8 @@ type AuthorizerConfig struct {
 const maxAnswer = 64 << 10
 
 const (
-	// tripAfter failures in a row the authorizer is left alone for openFor, which
-	// is short: while it is, nobody sees anything.
+	// After tripAfter consecutive failures the breaker opens for openFor. That is
+	// short, because all requests fail meanwhile.
 	tripAfter = 5
 	openFor   = time.Second
 	// tokenEvery is how often the token is read again.
@@ -49,9 +49,8 @@ type Authorizer struct {
 	types   likes.ItemTypes
 }
 
-// OpenAuthorizer reads the token and returns an authorizer. It makes no call: one
-// that is away is an error of the calls that need it. Its error is ErrInvalid that
-// names the field.
+// OpenAuthorizer reads the token and returns an authorizer, without contacting
+// the service. It returns ErrInvalid for a bad field.
 func OpenAuthorizer(ctx context.Context, cfg AuthorizerConfig) (*Authorizer, error) {
 	service, err := outside.Open(ctx, outside.Config{
 		Endpoint: cfg.Endpoint, Name: "authorizer", MaxAnswer: maxAnswer, TripAfter: tripAfter, OpenFor: openFor,
@@ -107,7 +106,8 @@ func (a *Authorizer) Decide(ctx context.Context, viewer likes.UserID, items []li
 	return nil
 }
 
-// decisions makes decisions of an answer, one for each item that was asked about.
+// decisions validates a response, which must have one verdict per item, and
+// converts it.
 func decisions(vs []verdict, out []Decision) error {
 	if len(vs) != len(out) {
 		return fmt.Errorf("its response has %d decisions for %d items", len(vs), len(out))

@@ -6,27 +6,26 @@ import "likectl/pkg/likes"
 const (
 	// Anonymous is whoever sends no token.
 	Anonymous likes.UserID = 0
-	// Backend is a backend of the product that asks for no user in particular. It
-	// sees what there is: everything that is not deleted, but no hidden count, so
-	// that passing an answer on to users shows none.
+	// Backend is a service that acts for no user. It sees every item that is not
+	// deleted, but no hidden counts, so that it cannot leak them to users.
 	Backend likes.UserID = -1
 )
 
-// Decision is what a viewer gets of an item.
+// Decision is a viewer's access to an item.
 type Decision struct {
 	// Visible: the viewer may see the item, like it, and see who else does.
 	Visible bool
 	// CountsShown: and its numbers. Never without Visible.
 	CountsShown bool
-	// Stale: what it is made from cannot be read now, and this is what was last known.
+	// Stale means that the source is down and this is the last known decision.
 	Stale bool
 }
 
 // open is the decision where nothing restricts anybody.
 var open = Decision{Visible: true, CountsShown: true}
 
-// Decide says what the viewer gets of an item. Of an item without a row it is
-// everything, unless items must be registered or the viewer is blocked from it.
+// Decide computes a viewer's access to an item. An unregistered item is public,
+// unless registration is required or the viewer is blocked from it.
 func Decide(f Facts, viewer likes.UserID, registered bool) Decision {
 	owns := f.Known && viewer > 0 && viewer == f.Owner
 	d := Decision{Visible: visible(f, viewer, owns, registered)}

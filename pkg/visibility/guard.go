@@ -14,12 +14,12 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Source reads what decides, from the service's own tables.
+// Source reads visibility data from likectl's own tables.
 type Source interface {
-	// Facts reads what decides for the viewer, 0 for nobody, about 1 to
-	// [likes.MaxRead] items, by position.
+	// Facts loads the settings of 1 to [likes.MaxRead] items, and the viewer's
+	// relation to their owners. Viewer 0 is anonymous.
 	Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Facts) error
-	// Restricts says whether there is anything that keeps anybody from an item.
+	// Restricts reports whether any item may be restricted.
 	Restricts(ctx context.Context) (bool, error)
 }
 
@@ -29,7 +29,7 @@ type Pairs interface {
 	FactsEach(ctx context.Context, viewers []likes.UserID, items []likes.Item, out []Facts) error
 }
 
-// Config is what a guard decides from. Source or Authorizer is set.
+// Config configures a guard. Either Source or Authorizer must be set.
 type Config struct {
 	Source     Source
 	Authorizer *Authorizer
@@ -44,20 +44,20 @@ type Config struct {
 	//
 	// Deprecated: set Rows.
 	Pairs Pairs
-	// Registered: items that the source does not know are for nobody.
+	// Registered hides items that the source does not know.
 	Registered bool
 	// Cache is how long a change made through another process may take to apply in this one.
 	Cache time.Duration
 	// MaxEntries bounds the cached facts and decisions, about 150 bytes each.
 	MaxEntries int
-	// Stale is how old what was last known from a source may be that counts on while
-	// the source is away, at least Cache. An authorizer's decisions never do.
+	// Stale is the maximum age of cached data that is used while the source is
+	// down. It must be at least Cache. It does not apply to an authorizer.
 	Stale time.Duration
 	// Do runs every question to the source, such as behind a circuit breaker; nil: as
 	// it is.
 	Do func(context.Context, func(context.Context) error) error
-	// Standby is asked while the source is away, behind StandbyDo; nil: nobody is. It
-	// may be as old as it likes to be without the source.
+	// Standby, if not nil, is queried through StandbyDo while the source is down.
+	// Its lag is not limited.
 	Standby   Source
 	StandbyDo func(context.Context, func(context.Context) error) error
 }
@@ -79,18 +79,18 @@ type Guard struct {
 	// audiences is nil if there are no relations to read.
 	audiences func(context.Context, []likes.Item, []Audience) error
 	keep      time.Duration
-	// stale is how much longer than keep what is known counts while the source is away.
+	// stale is how long past keep a decision stays usable during an outage.
 	stale time.Duration
-	// rest is the instant until which the source is not asked where something stale
-	// answers as well: it was away just now.
+	// rest is the end of the backoff after a failure. Until then, stale decisions
+	// are used without querying the source.
 	rest atomic.Int64
 
 	listing *listing // nil: the source lists nothing
 
 	journal *journal.Follower // its start is the zero of the instants here, in nanoseconds
 
-	// until is the instant until which it is known that nothing restricts anybody;
-	// negative, that something does; 0: to be looked up.
+	// until is the expiry of the cached result of restricts. It is positive if
+	// nothing is restricted, negative if something is, and 0 if unknown.
 	until  atomic.Int64
 	mu     sync.Mutex // of until and rows together
 	rows   uint64     // changes of this process that may have changed that
@@ -183,8 +183,8 @@ func asking(source Source, registered bool) func(context.Context, likes.UserID, 
 
 func (g *Guard) now() int64 { return int64(g.journal.View().At) }
 
-// Open says that nothing restricts anybody, as far as is known without asking.
-// A nil guard is always open.
+// Open reports whether nothing is restricted, using only cached data. A nil
+// guard is always open.
 func (g *Guard) Open() bool {
 	if g == nil {
 		return true
@@ -193,9 +193,9 @@ func (g *Guard) Open() bool {
 	return until > 0 && g.now() < until
 }
 
-// restricted says whether anything restricts anybody, from memory while that is
-// fresh. Whoever needs it afresh at the same time shares one look-up. With an error it
-// is what was last known, or must be assumed.
+// restricted reports whether any item is restricted. The result is cached, and
+// concurrent refreshes share one query. On error it returns the last known or
+// the safe value.
 func (g *Guard) restricted(ctx context.Context) (restriction, error) {
 	switch {
 	case g.Open():

@@ -23,7 +23,7 @@ const (
 	wasUnrestricted
 )
 
-// all returns the decisions about n items without a look at any of them.
+// all returns decisions for n items when none is restricted.
 func (r restriction) all(n int) Decisions {
 	if r != wasUnrestricted {
 		return nil
@@ -33,19 +33,19 @@ func (r restriction) all(n int) Decisions {
 	return slices.Repeat(Decisions{stale}, n)
 }
 
-// failed notes that the source did not answer. For as long as a decision is remembered
-// it is not asked again by those for whom something stale will do.
+// failed starts a backoff of one cache period, during which stale decisions are
+// used without querying the source.
 func (g *Guard) failed() {
 	if g.stale > 0 {
 		g.rest.Store(g.now() + int64(g.keep))
 	}
 }
 
-// resting says that the source was away just now.
+// resting reports whether the backoff is active.
 func (g *Guard) resting() bool { return g.now() < g.rest.Load() }
 
-// lastRestricted returns what was last known of restrictions. Without that something
-// must be assumed to restrict.
+// lastRestricted returns the last known state. If that is unknown, it assumes
+// restrictions.
 func (g *Guard) lastRestricted() restriction {
 	if until := g.until.Load(); until > 0 && g.now() < until+int64(g.stale) {
 		return wasUnrestricted
@@ -53,16 +53,17 @@ func (g *Guard) lastRestricted() restriction {
 	return restricted
 }
 
-// Unrestricted says whether everybody would be let in if the source were away now: nothing
-// restricted anybody when that was last known, and that is not longer ago than Config.Stale.
+// Unrestricted reports whether requests would still be allowed if the source
+// went down now. That requires a check within Config.Stale that found no
+// restrictions.
 func (g *Guard) Unrestricted() bool { return g.lastRestricted() != restricted }
 
-// looksWhileStale is how often Watch looks in Config.Stale: an outage that meets an idle guard
-// finds that time shorter by this part.
+// looksWhileStale is the number of polls per Config.Stale. An idle guard thus
+// loses at most this fraction of its grace period.
 const looksWhileStale = 30
 
-// Watch keeps it known whether anything restricts anybody, until the context ends. Without it a
-// guard that nobody has asked lately has nothing to go on with when its source goes away.
+// Watch polls for restrictions until the context ends, so that an idle guard
+// has recent data when an outage begins.
 func (g *Guard) Watch(ctx context.Context) {
 	if g.listing != nil {
 		var lister sync.WaitGroup
@@ -134,5 +135,5 @@ func (g guarded) Restricts(ctx context.Context) (some bool, err error) {
 	return some, err
 }
 
-// straight asks without anything around it.
+// straight calls ask without a circuit breaker.
 func straight(ctx context.Context, ask func(context.Context) error) error { return ask(ctx) }

@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Level says for whom an item is meant.
+// Level is an item's audience.
 type Level uint8
 
 // The levels.
@@ -35,7 +35,7 @@ const (
 	Deleted
 )
 
-// Item is what is known about an item besides its likes.
+// Item holds an item's owner and visibility settings.
 type Item struct {
 	Item  likes.Item
 	Owner likes.UserID // 0: nobody
@@ -45,7 +45,7 @@ type Item struct {
 	HideCounts bool
 }
 
-// Facts are what a decision about one item for one viewer is made from.
+// Facts are the inputs of one decision about an item and a viewer.
 type Facts struct {
 	// Known is false for an item that was never registered; then of the other
 	// fields only Blocked may be set.

@@ -10,9 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Reads go to the database that commits, so they include every operation that
-// was answered before they began. That is more than any version token asks for:
-// the tokens in seen need no look.
+// Reads go to the primary, so they include every acknowledged write. Version
+// tokens are therefore always satisfied, and seen is ignored.
 
 // Counts implements [likes.Service].
 func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {

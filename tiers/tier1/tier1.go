@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/writepath"
 )
 
-// Store is what the tier asks of its one database.
+// Store is the database interface that tier 1 needs.
 type Store interface {
 	store.Edges
 	store.Tallies

@@ -12,24 +12,25 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// committer is the write path's store: the primary, with the cache told before and
-// after.
+// committer is the write path's store. It wraps each commit with cache leases
+// and updates.
 type committer struct{ s *Service }
 
 var _ writepath.Store = committer{}
 
-// Commit implements [writepath.Store]: marks, commit, puts, answer. Of the clocks of
-// issued writes it makes upper bounds of the time (see spooled.go).
+// Commit implements [writepath.Store]. It takes cache leases, commits, and
+// updates the cache. Clocks of issued writes are raised to an upper bound of
+// the true time; see spooled.go.
 //
-// A cache that is away costs its timeout once and then nothing: the transaction's
-// dirty row stays for whoever passes.
+// If the cache is down, the transaction's dirty row is left for a later pass.
 func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Written) error {
 	s := c.s
 	if tx.Replay {
 		return s.commitReplay(ctx, tx, out)
 	}
 	if s.spool != nil {
-		// For what was queued already when the commit before it broke.
+		// These writes may have been queued before an earlier commit became
+		// uncertain.
 		if err := s.doubts.outwait(ctx, len(tx.Writes), func(i int) likes.Edge { return tx.Writes[i].Edge }); err != nil {
 			return err
 		}
@@ -86,8 +87,8 @@ func (s *Service) correct(ctx context.Context, b *cells.Batch) bool {
 	return s.cache.Offer(ctx, b) && (len(edges.Keys) == 0 || s.cache.Drop(ctx, &edges) == 0)
 }
 
-// keepWritten puts what was written near, and into the batch as what the cells are to
-// hold now.
+// keepWritten stores the new values in the in-process cache, and adds them to
+// the batch for Redis.
 func (s *Service) keepWritten(b *cells.Batch, writes []store.Write, out []store.Written, began time.Time) {
 	var epoch likes.Epoch // of the transaction; a counter that was never written has none
 	for i := range out {
@@ -122,8 +123,8 @@ func liked(yes bool) int64 {
 	return 0
 }
 
-// commit runs a transaction of the primary. When it gets no answer, the primary
-// begins nothing of it after the returned instant.
+// commit runs a transaction on the primary. If its outcome is uncertain, it
+// cannot start after the returned time.
 func (s *Service) commit(ctx context.Context, tx func(context.Context) error) (until time.Time, err error) {
 	until, limited := ctx.Deadline()
 	if limited && s.spool != nil {
@@ -141,10 +142,10 @@ func (s *Service) commit(ctx context.Context, tx func(context.Context) error) (u
 	return until, err
 }
 
-// commitReplay commits writes with fixed clocks, which come without counts: what
-// the cells are to hold is read as a pass over the dirty rows would. Nothing is
-// marked, so an import fills no empty cell. Replays are not spooled: whoever sends
-// them keeps them.
+// commitReplay commits writes with fixed clocks. They return no counts, so the
+// cache is refreshed as in a pass over the dirty rows. It takes no leases, so
+// imports fill no empty entries. Replays are not spooled, because the sender
+// still has them.
 func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store.Written) error {
 	dirty := store.Dirty{Keys: make([]store.CellKey, len(tx.Writes))}
 	tx.Dirty = &dirty.ID
@@ -179,7 +180,8 @@ func (c committer) Add(ctx context.Context, adds []store.Add, _ *int64, out []st
 	return s.spoolAdds(ctx, adds, out)
 }
 
-// add commits events to the primary, with the cache told before and after.
+// add commits events to the primary, with cache leases before and updates
+// after.
 func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) error {
 	b := s.batches.Get().(*cells.Batch) //nolint:forcetypeassert // the pool holds nothing else
 	defer s.batches.Put(b)
@@ -211,7 +213,8 @@ func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) 
 	return nil
 }
 
-// Forget implements [writepath.Store]. No count changes, so the cache is not told.
+// Forget implements [writepath.Store]. No count changes, so the cache needs no
+// update.
 func (c committer) Forget(ctx context.Context, before time.Time, limit int) (n int, err error) {
 	err = c.s.ofPrimary.Do(ctx, func(ctx context.Context) error {
 		n, err = c.s.primary.Forget(ctx, before, limit)

@@ -9,7 +9,8 @@ import (
 
 var _ reconcile.Cache = (*Service)(nil)
 
-// Compare implements [reconcile.Cache]. While the cache is away there is nothing to compare.
+// Compare implements [reconcile.Cache]. It compares nothing while the cache is
+// down.
 func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (reconcile.Cached, error) {
 	if !s.cache.Up() {
 		return reconcile.Cached{Skipped: len(keys)}, nil

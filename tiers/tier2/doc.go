@@ -1,103 +1,90 @@
-// Package tier2 is the tier of one database with a shared cache in front of it and
-// several instances: counts and the state of edges written lately come from Redis,
-// the truth stays in Postgres, and what the cache says is at most two seconds old,
-// whatever fails. docs/tier-2.md says what the loss of each part costs.
+// Package tier2 puts a shared Redis cache in front of one database. Postgres
+// remains the source of truth, and a value served from Redis is at most two
+// seconds old, even under failures. docs/tier-2.md describes outages.
 //
 // # Problem
 //
-// Reads outnumber likes a hundred to one. The obvious cache (write the database, then
-// the cache; fill it on a miss) is wrong in ways that last as long as its entries
-// live, an hour here: a process dies between the two writes; a slow fill puts back
-// what a write has replaced; a key is evicted between a read and its fill; a replica
-// is promoted that has not seen the last writes; the database loses its own last
-// commits. In the model, the obvious protocol leaves up to 171 counts and 351 edges
-// of 3,000 runs wrong.
+// Reads outnumber likes a hundred to one. With plain cache-aside, an entry can
+// stay wrong until it expires, an hour later: a process dies between the
+// database and cache writes, a slow fill overwrites a newer value, a key is
+// evicted between a read and its fill, or Redis or Postgres fails over and
+// loses writes.
 //
 // # Flow
 //
-//	Apply   batch ─ marks ─ commit with a dirty row ─ puts ─ answer ─ row removed
-//	Counts  near ─ cells ─ lease, State, put
-//	Has     the user's set, or near ─ cells without a mark ─ primary; the spool lies over it
-//	pass    every 0.5 s, each instance: rows older than 0.3 s ─ State ─ puts ─ rows removed
+//	Apply   batch → leases → commit with a dirty row → update cache → respond → delete row
+//	Counts  in-process cache → Redis → lease, read the primary, fill
+//	Has     the user's set, or in-process cache → unleased entry → primary; then the spool
+//	pass    every 0.5 s on each instance: rows older than 0.3 s → update cache → delete rows
 //
-// A cell is the cached value of a counter or of an edge, with the marks of the
-// operations that are changing it in the same key, under one expiry
-// ([store.Cells]). A commit costs two more round trips per batch, to Redis; with the
-// cache away it costs none. A large batch places no marks: it offers its counts and drops
-// its edges, which also removes others' marks, so R2 holds. A read that misses costs four, and 2,000 of them at once
-// cost what one does (pkg/near). Concurrent reads of different counts share theirs
-// ([cells.Shared]).
+// A cache entry (cell) holds a count or an edge, plus the leases (marks) of
+// operations that are changing it; see [store.Cells]. A commit adds two Redis
+// round trips per batch. A large batch takes no leases: it offers its counts
+// and deletes its edges' entries, which revokes other leases and so preserves
+// R2. A miss costs four round trips, which concurrent reads share (pkg/near,
+// [cells.Shared]).
 //
 // # Rules
 //
-// Every rule is there because a run goes wrong without it. TestEveryRuleIsNeeded
-// takes each one away from the service and shows such a run; TestSimulation wants
-// none with all of them, under crashes between any two steps, stalls, lost answers,
-// requests that arrive seconds late, an instance cut off, evictions, FLUSHALL,
-// failovers to an older copy, a split, and a primary that loses commits.
+// TestEveryRuleIsNeeded shows a failure for each rule removed. TestSimulation
+// checks all of them under crashes, stalls, lost and delayed messages,
+// partitions, evictions, FLUSHALL and lossy failovers.
 //
-//	R1 Every transaction inserts a row that names what it changes. It is removed
-//	   after every put has been confirmed, by its id, not by what it names.
-//	R2 An empty cell takes a value only from a writer or reader whose own mark,
-//	   confirmed before it read or wrote the truth, is still in the cell. A mark
-//	   that may have arrived later does not count.
-//	R3 A present value only gives way to a newer one, by epoch and version.
-//	R4 A value, mark or lease of another replication id is a miss, and while an id is
-//	   young every time to live is short (pkg/store/redis).
-//	R5 A value of an older epoch than the newest that the instance has seen is a
-//	   miss. Each pass asks for the epoch.
-//	R6 An instance whose last complete pass began over 1.5 s ago does not read the
-//	   cache: nobody has told it what is wrong there.
-//	R7 Who misses a key may wait for a fetch under way only if that began less than
-//	   a second ago: it brings what was true then.
-//	R8 Of a spooled operation the clock steps over what other instances' clocks may
-//	   be ahead, and its acknowledgement and its replay wait until the time has
-//	   surely passed it.
-//	R9 An operation whose commit is uncertain is spooled, but acknowledged only when
-//	   the primary begins nothing of that commit any more. Until then its instance
-//	   writes nothing else to that edge.
+//   - R1: Every transaction inserts a dirty row that lists its changes. The row
+//     is deleted by id, after all its cache updates are confirmed.
+//   - R2: Filling an empty entry requires a lease that was confirmed before the
+//     database access and is still in the entry.
+//   - R3: A value is replaced only by a newer one, by epoch and version.
+//   - R4: Data from another Redis replication id is a miss, and TTLs are short
+//     while an id is new (pkg/store/redis).
+//   - R5: A value from an outdated epoch is a miss. Each pass reads the epoch.
+//   - R6: An instance bypasses the cache if its last complete pass began over
+//     1.5 s ago.
+//   - R7: A read may join a fetch in progress only if that began less than a
+//     second ago.
+//   - R8: A spooled operation's clock is advanced past any other instance's
+//     skew. Its acknowledgement and its replay wait until that time has passed.
+//   - R9: An operation with an uncertain commit is spooled, but acknowledged
+//     only after that commit's deadline. Until then its instance holds back
+//     other writes to the edge.
 //
-// That marks make an edge's cell say nothing is no rule in this sense: without it
-// answers are older, by the time from a commit to its put, and within the bound.
+// Ignoring a leased edge entry is not required for correctness. It only makes
+// results fresher.
 //
 // # Invariants
 //
-// Those of tier 1 hold in Postgres: I1 (answered means committed, except accepted
-// ones, which are in the spool), I2, I3, I6 and I8. Beside them:
+// Tier 1's I1, I2, I3, I6 and I8 hold in Postgres, except that Accepted writes
+// are in the spool. In addition:
 //
-//	C1 A count is the truth at an instant at most 3 s before the read began: 2 s of
-//	   the cache, 1 s near. So is a membership. Neither is ever a value that was not
-//	   true at some time.
-//	C2 With a version token a read includes its operation, on every instance, or
-//	   is ErrNotYet.
-//	C3 At rest, once the rows are gone, every cell that holds a value holds the truth.
-//	C4 The last acknowledged operation wins, accepted ones included. Of two that
-//	   overlap in time either may.
+//   - C1: A count or membership was exact at some instant at most 3 s before
+//     the read: 2 s in Redis plus 1 s in the process.
+//   - C2: A read with a version token includes that operation, on every
+//     instance, or fails with ErrNotYet.
+//   - C3: Once traffic stops and no dirty rows remain, every cached value is
+//     exact.
+//   - C4: The last acknowledged operation wins, including Accepted ones.
+//     Overlapping operations may take either order.
 //
-// # When something is away
+// # Outages and crashes
 //
-// The cache: nothing is marked or put, the rows stay, reads go to the primary. The
-// primary: issued operations go to the spool as replays with fixed clocks, are
-// answered Accepted, and are replayed when it is back; reads give the newest of what
-// a replica, the cache and this process last knew, marked stale; what nobody knows is
-// an error per item. Replays are refused: whoever sends them keeps them. The states
-// come from outside ([ladder.Guard]); an instance that cannot reach the primary behaves so
-// alone while the others go on.
+// Without Redis, dirty rows accumulate and reads go to the primary. Without the
+// primary, issued operations are spooled with fixed clocks and replays are
+// rejected. Reads then return the newest value from a replica or a cache,
+// flagged as stale, or a per-item error. Each instance detects outages for
+// itself ([ladder.Guard]).
 //
-// # What a crash loses
+// A crash of the process or of Redis loses nothing, and Postgres is as at tier
+// 1. Losing an instance's disk loses the operations in its spool.
 //
-// This process: nothing that was answered; its spool is replayed by its successor on
-// the same disk. Redis: nothing. Postgres: as at tier 1. A disk with operations in its
-// spool: those.
+// # Rejected designs
 //
-// # Rejected
-//
-// Each of these is a variant of the model or of the simulation, wrong in it:
-// rows only for batches whose cache write failed (a crash leaves no row); removing rows
-// by item (a row of a batch under way goes with them); a time to live cut to 2 s before the
-// commit instead of marks (a stalled fill outlives it); a fill that only compares versions
-// (an eviction between the write and the fill lets the older value in); trusting a
-// failed mark; recents that answer a repeated like without recording it (an older
-// operation that arrives later then wins). Marking while the commit is under way would
-// save a round trip, and R2 forbids it.
+//   - Writing a dirty row only after a cache failure: a crash leaves no row.
+//   - Deleting dirty rows by item: this also deletes rows of batches in
+//     progress.
+//   - A short TTL instead of leases: a stalled fill outlives it.
+//   - Comparing only versions on a fill: an eviction lets an older value in.
+//   - Answering a repeated like from the cache without recording it: a delayed
+//     older operation then wins.
+//   - Trusting an unconfirmed lease, or taking it during the commit: both break
+//     R2.
 package tier2

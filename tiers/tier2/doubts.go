@@ -11,9 +11,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// doubts are the edges of commits that got no answer and may still begin (R9). Such a commit
-// would win over whatever was written meanwhile, so later operations on these edges wait.
-// They are those of the last seconds' failed batches, no more. The zero value has none.
+// doubts tracks the edges of uncertain commits that may still start (R9). Such
+// a commit would overwrite later writes, so these must wait. It holds only the
+// last few seconds of failed batches. The zero value is empty.
 type doubts struct {
 	mu    sync.RWMutex
 	until map[likes.Edge]time.Time

@@ -20,8 +20,8 @@ func (s *Service) Kick() {
 	}
 }
 
-// drain passes over the dirty rows until the context ends. Every instance does so:
-// whoever has not looked lately does not read the cache.
+// drain scans the dirty rows until the context ends. Every instance does so,
+// because it may read the cache only after a recent pass (R6).
 func (s *Service) drain(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -64,14 +64,14 @@ func (s *Service) readSetRun(ctx context.Context) error {
 	})
 }
 
-// pass tells the cache of all rows that are old enough to have been forgotten by
-// their writers. It is complete without an error.
+// pass refreshes the cache from all dirty rows that their writers should have
+// deleted by now. A nil error means that the pass was complete.
 func (s *Service) pass(ctx context.Context) (total int, err error) {
 	if !s.cache.Up() { // what the pass would bring to the cache, no other can
 		return 0, likes.Errorf(likes.ErrUnavailable, "the cache is down")
 	}
-	// An instance that only reads hears of a new epoch here, and where there are no
-	// rows from nothing else.
+	// Without dirty rows, this is the only way for a read-only instance to learn
+	// of a new epoch.
 	someCell := []store.CellKey{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}}
 	if err := s.state(ctx, someCell, make([]store.CellValue, 1)); err != nil {
 		return 0, err
@@ -99,9 +99,9 @@ func (s *Service) pass(ctx context.Context) (total int, err error) {
 	}
 }
 
-// refresh offers to every cell of the rows what the primary has, without a mark, and
-// returns the ids of the rows whose cells all hold nothing older now. The error is
-// that of the others.
+// refresh offers the primary's current values to the rows' cache entries,
+// without leases. It returns the ids of the fully refreshed rows, and an error
+// if any remain.
 func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
 	counters, edges := cells.Named(rows)
 	keys, failed := slices.Concat(counters, edges), make(map[store.CellKey]bool)
@@ -126,7 +126,7 @@ func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int6
 	return cells.Cleaned(rows, failed), err
 }
 
-// state reads what cells are to hold.
+// state reads the current values for cache entries from the primary.
 func (s *Service) state(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
 	err := s.ofPrimary.Do(ctx, func(ctx context.Context) error { return s.primary.State(ctx, keys, out) })
 	if err != nil {
@@ -152,7 +152,8 @@ type cleaner struct {
 	wake chan struct{}
 }
 
-// add takes ids, 0 for none; those over the bound it leaves to the passes.
+// add queues row ids for deletion, ignoring 0. If the queue is full, a later
+// pass deletes them.
 func (c *cleaner) add(ids ...int64) {
 	c.mu.Lock()
 	for _, id := range ids {
@@ -175,8 +176,8 @@ func (c *cleaner) take() []int64 {
 	return ids
 }
 
-// clean removes the rows of confirmed batches until the context ends. A removal that
-// fails costs a look of the next pass.
+// clean deletes the dirty rows of confirmed batches until the context ends.
+// After a failure, the next pass handles them.
 func (s *Service) clean(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

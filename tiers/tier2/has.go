@@ -11,8 +11,9 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// Has implements [likes.Service]: from this process or the user's set, from the cells of edges written
-// lately, from the primary. What this instance has spooled lies over all of them.
+// Has implements [likes.Service]. It tries the in-process cache or the user's
+// set, then recently written entries in Redis, then the primary. Newer
+// operations in this instance's spool override the result.
 func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
 	return s.PageHas(ctx, []likes.Counter{c}, user, items, seen)
 }
@@ -94,8 +95,8 @@ func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int)
 	return all, err
 }
 
-// edgeOf answers with what was fetched, or with something newer that has been
-// written here meanwhile or waits in the spool.
+// edgeOf returns the fetched state, or a newer one from the in-process cache or
+// the spool.
 func (s *Service) edgeOf(e likes.Edge, a near.Answer[edge], from *Reads) likes.Membership {
 	if a.Err != nil {
 		if m, ok := s.latest(e); ok {
@@ -114,8 +115,8 @@ func (s *Service) edgeOf(e likes.Edge, a near.Answer[edge], from *Reads) likes.M
 	return s.overlay(e, a.Value).answer()
 }
 
-// clockOfToken returns the clock that the edge must have reached, 0 for none, and
-// whether all tokens that name it are of a history that is over.
+// clockOfToken returns the minimum clock that the version tokens require of an
+// edge, or 0, and whether all of the edge's tokens are from an outdated epoch.
 func (s *Service) clockOfToken(seen []likes.Version, e likes.Edge) (after likes.Clock, lost bool) {
 	lost = true
 	for _, v := range seen {
@@ -143,8 +144,8 @@ func (s *Service) latest(e likes.Edge) (edge, bool) {
 	return v, true
 }
 
-// overlay returns the value, or the newest operation in this instance's spool if
-// that is newer: who has been told "accepted" sees it here.
+// overlay returns v, or a newer spooled operation, so that users see their own
+// Accepted writes.
 func (s *Service) overlay(e likes.Edge, v edge) edge {
 	if m, ok := s.latest(e); ok && m.Version > v.Version {
 		return m
@@ -152,11 +153,9 @@ func (s *Service) overlay(e likes.Edge, v edge) edge {
 	return v
 }
 
-// fetchEdges asks the cells, of which one says what the edge is only if no operation
-// has marked it, and for the others the primary. Readers never fill cells of edges, so
-// a page of items nearly always has one that nobody has written lately: pages ask the
-// primary alone, which knows them all in one query (of the 780,755 memberships of a
-// mixed run cells knew 136).
+// fetchEdges reads unleased entries from Redis, and the rest from the primary.
+// Pages skip Redis: only writers fill edge entries, so a page would nearly
+// always need the query anyway.
 func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.Answer[edge], from *Reads) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
@@ -191,13 +190,14 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 	}
 }
 
-// believesEdge says whether a cell that was read at an instant says what its edge is.
+// believesEdge reports whether an edge's cache entry, read at the given time,
+// is usable.
 func (s *Service) believesEdge(e likes.Edge, v store.Cell, at time.Time) bool {
 	return v.Err == nil && v.Present && !v.Marked && s.current(v.CellValue) && !s.edges.Disputes(e, edge{CellValue: v.CellValue}, at)
 }
 
-// registers reads edges of one user from the primary. The epoch is the one known
-// before the answer, so it is not newer than the answer's own.
+// registers reads one user's edges from the primary. It labels them with the
+// epoch known before the query, which cannot be too new.
 func (s *Service) registers(ctx context.Context, keys []likes.Edge, of []int) ([]edge, error) {
 	rows := make([]likes.Register, len(of))
 	epoch := likes.Epoch(s.epoch.Load())
@@ -255,8 +255,8 @@ func (s *Service) edgeAfter(ctx context.Context, e likes.Edge, after likes.Clock
 	return s.overlay(e, s.edges.Truth(e, values[0], began)).answer()
 }
 
-// lastEdges answers with the last known states while the primary is away. What
-// nobody knows is an error, not "no".
+// lastEdges returns the last known states while the primary is down. An unknown
+// edge is an error, never "not liked".
 func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []int, cause error, out []near.Answer[edge]) {
 	ctx, cancel := s.afterwards(ctx)
 	defer cancel()

@@ -22,17 +22,16 @@ type Hooks struct {
 	Spooled, Replayed func(n int, err error)
 }
 
-// The kinds of what Hooks tell.
+// The values of the kind argument in Hooks.
 const (
 	Counters = "counters"
 	Edges    = "edges"
 )
 
-// Reads says where the answers of a call came from.
+// Reads counts a call's results by source.
 type Reads struct {
-	// Near: this process. Shared: an answer that another call was fetching or has
-	// fetched, or that this one fetched. Of the fetched ones, Hit: the cache; Miss:
-	// the primary; Stale: the last known value; Failed: none.
+	// The sources are the in-process cache (Near), Redis (Hit), the primary
+	// (Miss), and the last known value (Stale). Failed results had no source.
 	Near, Hit, Miss, Stale, Failed int
 }
 

@@ -8,16 +8,15 @@ import (
 	"likectl/pkg/store"
 )
 
-// Primary is the database that has the last word. It must be told to keep the log
-// of dirty cells (postgres.Config.Cached): without its rows the cache is wrong
-// after every fault.
+// Primary is the source of truth. It must write dirty rows
+// (postgres.Config.Cached), or any fault would leave the cache wrong.
 type Primary interface {
 	store.Edges
 	store.Tallies
 	store.DirtyLog
 }
 
-// Replica answers reads while the primary is away; the methods are those of
+// Replica serves reads while the primary is down. Its methods behave as in
 // [store.Edges].
 type Replica interface {
 	listing.Store

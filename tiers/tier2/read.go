@@ -57,8 +57,8 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 	return out
 }
 
-// countOf answers with what was fetched, or with something newer that has been
-// written here meanwhile.
+// countOf returns the fetched count, or a newer one that this process has
+// written meanwhile.
 func (s *Service) countOf(k store.Key, a near.Answer[count], now time.Time, from *Reads) likes.Count {
 	if a.Err != nil {
 		from.Failed++
@@ -80,8 +80,8 @@ func (s *Service) countOf(k store.Key, a near.Answer[count], now time.Time, from
 	return a.Value.answer(source)
 }
 
-// fetchCounts asks the cache, and for what it does not have the primary. Others may be
-// waiting for it too, so it ends by its own limit.
+// fetchCounts reads from Redis and falls back to the primary. It has its own
+// timeout, because other callers may share the fetch.
 func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.Answer[count]) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
@@ -94,7 +94,7 @@ func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.
 	}
 }
 
-// cached answers what the cache knows, and returns the positions of the others.
+// cached fills in cache hits and returns the indexes of the misses.
 func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) []int {
 	began, asOf := time.Now(), s.clock.Time()
 	missing := make([]int, 0, len(keys))
@@ -153,7 +153,8 @@ func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error
 	return nil
 }
 
-// believesCount says whether a cell that was read at an instant says what its count is.
+// believesCount reports whether a count's cache entry, read at the given time,
+// is usable.
 func (s *Service) believesCount(k store.Key, v store.Cell, at time.Time) bool {
 	return v.Err == nil && v.Present && s.current(v.CellValue) && !s.counts.Disputes(k, count{CellValue: v.CellValue}, at)
 }
@@ -211,9 +212,8 @@ func errNotYet(v likes.Version) error {
 	return likes.Errorf(likes.ErrNotYet, "the operation with clock %d on %v is acknowledged and not applied yet; it will be", int64(v.Clock), v.Edge.Item)
 }
 
-// lastCounts answers with the last known values while the primary is away: the
-// newest of what a replica, the cache and this process have. What nobody knows is an
-// error, not 0.
+// lastCounts returns the newest value from the replica or the caches while the
+// primary is down. An unknown count is an error, never 0.
 func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []int, cause error, out []near.Answer[count]) {
 	ctx, cancel := s.afterwards(ctx)
 	defer cancel()
@@ -246,8 +246,8 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []in
 	}
 }
 
-// afterwards returns a context for what is asked when the primary has used up the time
-// of a read.
+// afterwards returns a fresh context for fallback reads after the primary has
+// timed out.
 func (s *Service) afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 }

@@ -7,45 +7,42 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// timing is when the protocol does what. Tests change it to see that each number
-// is needed; everybody else has the standard.
+// timing holds the protocol's intervals and timeouts. Only tests change them,
+// to show that each is needed.
 type timing struct {
-	// drainEvery is the time between the beginnings of two passes, drainAge the age
-	// from which a pass takes a row: long enough for the writer's own puts, which
-	// take a millisecond, and its removal of the row, so that a pass finds next to
-	// nothing; short, since both are part of how old a wrong value gets.
+	// drainEvery is the interval between passes, and drainAge the minimum age of
+	// the rows that a pass handles. That age lets writers clean up their own rows
+	// first. Both are short, because they add to staleness.
 	drainEvery, drainAge time.Duration
-	// blind is how long after the beginning of its last complete pass an instance
-	// still reads the cache: three passes, the middle one of which may fail. A value
-	// is wrong for at most blind + drainAge, and by what a node is late.
+	// blind is how long an instance trusts the cache after the start of its last
+	// complete pass. It spans three passes, so one may fail. A value is wrong for
+	// at most blind + drainAge, plus any delay at a Redis node.
 	blind time.Duration
 	// cleanEvery is how long the rows of confirmed batches are gathered before one
 	// statement removes them. Below drainAge, or every pass would find them.
 	cleanEvery time.Duration
-	// recoverEvery is the time between two looks at a spool that is not empty.
+	// recoverEvery is the interval between attempts to replay the spool.
 	recoverEvery time.Duration
-	// readTimeout ends what a read waits for the primary; then the last known value
-	// is the answer. Readers that wait for one another's fetch wait as long.
+	// readTimeout limits the wait for the primary, or for a shared fetch. After
+	// it, the last known value is returned.
 	readTimeout time.Duration
-	// spoolReserve is the part of a flush's time that is left for the spool when
-	// the commit gets no answer: an fsync, and its callers' wait for the clock.
+	// spoolReserve is the part of a flush's timeout that is reserved for
+	// spooling: an fsync and the wait for the clock.
 	spoolReserve time.Duration
-	// nearFresh is how long a value in this process is an answer, and a fetch under way may
-	// be waited for by those who come later: what it brings was read when it had just
-	// begun. board, if it is not 0, is the latter: tests show that it must not be longer.
+	// nearFresh is the TTL of the in-process cache, and the maximum age of a
+	// fetch that a read may join (R7). Tests override the latter with board.
 	nearFresh, board time.Duration
-	// clockError bounds the error of the clocks of operations that the primary
-	// takes: a quarter of a second of round trip would exceed it, a network within
-	// a region has a thousandth. spoolMargin is how far operations that are spooled step
-	// over the time: twice that, and the microseconds by which clocks of a batch differ.
+	// clockError is the maximum clock error of an instance that writes to the
+	// primary. It would take a round trip of 250 ms to exceed it. spoolMargin is
+	// how far spooled clocks are advanced: twice clockError, plus the spread
+	// within a batch.
 	clockError, spoolMargin time.Duration
-	// spoolWait is the longest wait for a clock. The error of one that has lost its
-	// reference grows by 0.2 ms a second (pkg/clock), so an instance spools for more
-	// than an hour without it, and then refuses.
+	// spoolWait is the longest wait for a clock to pass. Without its reference,
+	// the clock's error grows by 0.2 ms a second, so an instance can spool for
+	// over an hour before it rejects writes.
 	spoolWait time.Duration
-	// closeBehind is how old at most what the replica surely shows may be for listings
-	// to be read from it: below the contract's EdgeStaleness, beside which it is the
-	// one part.
+	// closeBehind is the maximum replica lag for serving listings. It must be
+	// below the contract's EdgeStaleness.
 	closeBehind time.Duration
 	// minRenewal is the fewest counts that are renewed together.
 	minRenewal int
@@ -67,11 +64,10 @@ func standard() timing {
 }
 
 const (
-	// drainRows is how many rows a step of a pass takes, stateKeys how many cells it
-	// reads and writes at a time: some 3 ms of either store, far below the cache's
-	// timeout, or a pass that has much to do would never get through.
-	// A row names up to a thousand edges, and a step holds all of its rows' cells in
-	// memory: some 25 MB.
+	// drainRows is the number of rows per step of a pass. A row lists up to a
+	// thousand edges, so a step needs up to 25 MB. stateKeys is the number of
+	// entries per round trip. That takes about 3 ms, far below the cache's
+	// timeout, so a large pass still completes.
 	drainRows, stateKeys = 100, 256
 	// fewEdges is up to how many memberships are looked up in the cache first.
 	fewEdges = 4

@@ -13,28 +13,27 @@ import (
 	"likectl/pkg/writepath"
 )
 
-// While the primary is away, writes are kept in the spool, as replays: their clocks
-// are fixed when they are acknowledged, and the order of clocks has to be the order
-// of acknowledgements, also among operations that other instances send to the
-// primary before, after and meanwhile. With e the greatest error of this instance's
-// clock and E that of every instance that the primary listens to (clockError):
+// While the primary is down, writes are spooled as replays with fixed clocks.
+// Clock order must match acknowledgement order, even against instances that
+// still reach the primary. Let t be the true time, e this instance's maximum
+// clock error, and E the maximum for any instance (clockError):
 //
-//	issued by the primary   clock = estimate + e, between the time t and t + 2E
-//	spooled                 clock = estimate + e + 2E, acknowledged once estimate − e > clock
+//	sent to the primary  clock = estimate + e, which is between t and t + 2E
+//	spooled              clock = estimate + e + 2E, acknowledged once estimate − e > clock
 //
-// So a spooled operation is later than every one that was acknowledged before it
-// began: those are at most 2E ahead of the time; and what is issued after it was
-// acknowledged is later: by then the time has passed its clock. An instance that does
-// not know its error, or whose wait would be too long, does not spool.
+// A spooled operation thus follows every earlier acknowledged one, whose clock
+// is at most 2E ahead. It precedes every later one, because its clock has
+// passed before it is acknowledged. An instance does not spool if its error is
+// unknown or too large.
 //
-// Only the acknowledgement waits, not the lane. What this instance is asked for the same edge
-// meanwhile comes after the operation all the same: see overSpool and [doubts].
+// Only the acknowledgement waits, not the lane. Later writes to the same edge
+// on this instance still stay in order; see overSpool and [doubts].
 //
-// An edge's stored clock may be ahead of all that (imports, tokens of other regions):
-// the operation steps over what the cache, the near cache, the spool and the client's
-// token know of it.
+// An edge's stored clock may be further ahead, after an import or a write in
+// another region. The operation is therefore also advanced past any clock in
+// the caches, the spool and the client's token.
 
-// spoolable says whether an error means that the primary is away.
+// spoolable reports whether err means that the primary is down.
 func spoolable(err error) bool {
 	return errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)
 }
@@ -64,9 +63,9 @@ func (s *Service) raise(ctx context.Context, writes []store.Write) error {
 	return nil
 }
 
-// overSpool makes writes later than what the spool has of their edges, whose replay would win
-// otherwise, and returns how long it is until the time has passed that: its sender has not
-// waited for the answer, and has changed their mind.
+// overSpool advances writes past spooled operations on the same edges, whose
+// replay would otherwise win. It returns the wait until those clocks have
+// passed, which matters if a client did not wait for its earlier response.
 func (s *Service) overSpool(writes []store.Write) (wait time.Duration) {
 	if s.spool.Len() == 0 {
 		return 0
@@ -79,8 +78,8 @@ func (s *Service) overSpool(writes []store.Write) (wait time.Duration) {
 	return wait
 }
 
-// ahead returns how long it is until the time has surely passed a clock; 0 for one that is too
-// far ahead to wait for: an imported one, or that of a primary with a faster clock.
+// ahead returns the wait until c has certainly passed. It returns 0 if c is too
+// far ahead to wait for, as after an import or a change of primary.
 func (s *Service) ahead(c likes.Clock) time.Duration {
 	if wait, _ := s.clock.Until(c); wait <= s.timing.spoolWait {
 		return wait
@@ -88,8 +87,7 @@ func (s *Service) ahead(c likes.Clock) time.Duration {
 	return 0
 }
 
-// spoolAfter spools what the primary did not take, if the error says that it is
-// away.
+// spoolAfter spools the writes if err means that the primary is down.
 func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Write, out []store.Written, until time.Time) error {
 	if s.spool == nil || !spoolable(err) {
 		return err
@@ -115,9 +113,9 @@ func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Writ
 	return nil
 }
 
-// spoolWrites keeps issued writes in the spool and answers them as accepted. A
-// statement that the primary was sent and did not answer may still begin until an
-// instant: it is an issued write, so after that it would win over what came later.
+// spoolWrites spools issued writes and marks them as accepted. After an
+// uncertain commit, the acknowledgement waits for that commit's deadline, since
+// it could otherwise overwrite later writes.
 func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []store.Written, until time.Time) (err error) {
 	kept := len(writes)
 	defer func() { s.spooled(kept, err) }()
@@ -200,17 +198,16 @@ func (s *Service) spooled(n int, err error) {
 	}
 }
 
-// replaySpool replays the spool, oldest first, whenever the primary is there, until the
-// context ends. What is issued meanwhile goes to the primary at once: its clocks are
-// later than those of its edges in the spool.
+// replaySpool replays the spool, oldest first, whenever the primary is up,
+// until the context ends. New writes need not wait, because their clocks are
+// later than the spooled ones.
 func (s *Service) replaySpool(ctx context.Context) {
 	if s.spool != nil {
 		spool.Replay(ctx, s.spool, s.timing.recoverEvery, s.ofPrimary.Up, s.replay, s.hooks.Replayed)
 	}
 }
 
-// replay applies what was spooled to the primary, or fails: nothing goes back into
-// the spool that it comes from.
+// replay applies spooled operations to the primary. It never spools them again.
 func (s *Service) replay(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	out := make([]likes.Result, len(ms))
 	var events, ops []likes.Mutation
@@ -223,8 +220,7 @@ func (s *Service) replay(ctx context.Context, ms []likes.Mutation) []likes.Resul
 			ops, opAt, wait = append(ops, m), append(opAt, i), max(wait, s.ahead(m.Fixed))
 		}
 	}
-	// What is issued over a stored clock inherits it and does not wait, so none is stored
-	// before its time.
+	// Never store a future clock: later writes would inherit it without waiting.
 	if err := behind(ctx, wait); err != nil {
 		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}

@@ -24,7 +24,7 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// Deps is what an instance stands on. Everything stays the caller's to close.
+// Deps holds an instance's dependencies. The caller must close them.
 type Deps struct {
 	Primary Primary
 	Cells   store.Cells
@@ -37,28 +37,27 @@ type Deps struct {
 	//
 	// Deprecated: set SetCache and SetSource.
 	Sets store.UserSets
-	// Spool, if there is one, takes writes while the primary is away.
+	// Spool, if not nil, accepts writes while the primary is down.
 	Spool spool.Queue
-	// Replica, if there is one, answers reads while the primary is away.
+	// Replica, if not nil, serves reads while the primary is down.
 	Replica Replica
-	// ReplicaAsOf returns an instant such that the replica shows all that was committed
-	// until then, the zero time if none is known. Listings without a version token are
-	// read from it as long as that is a moment ago. Nil: never.
+	// ReplicaAsOf, if not nil, returns the time up to which the replica has all
+	// commits, or the zero time if unknown. While that is recent, listings
+	// without a version token use the replica.
 	ReplicaAsOf func() time.Time
-	// PrimaryGuard and CacheGuard watch the two; nil: they are always asked.
+	// PrimaryGuard and CacheGuard are optional circuit breakers.
 	PrimaryGuard, CacheGuard ladder.Guard
 }
 
 // Config bounds an instance.
 type Config struct {
 	Writes writepath.Config
-	// NearCounters is the largest number of counters cached in this process, and
-	// NearBytes the most memory of what is, some bookkeeping included: what the
-	// counters leave is for edges.
+	// NearCounters limits the counters in the in-process cache. NearBytes limits
+	// its memory, including overhead; edges get the space that counters leave.
 	NearCounters int
 	NearBytes    int64
-	// NearFresh is how long what is cached in this process is an answer: at most a
-	// second, which it is if 0.
+	// NearFresh is the TTL of the in-process cache. Its default and maximum are
+	// one second.
 	NearFresh time.Duration
 }
 
@@ -166,7 +165,7 @@ const markBytes = 8
 // its mark, the version of the count that first includes it: so a reader with the
 // token knows of a cached count whether it is new enough.
 func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
-	// Here the wait is the caller's alone; in the lane it would be everybody's.
+	// Wait here, because waiting in the lane would block other callers.
 	if err := s.doubts.outwait(ctx, len(ms), func(i int) likes.Edge { return ms[i].Edge }); err != nil {
 		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}
@@ -194,10 +193,9 @@ func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserI
 	return listing.LikedBy(ctx, guarded{s}, c, user, cur, limit)
 }
 
-// guarded lists from the replica while that is close behind and nobody carries a
-// version token, since listings are the reads that cost the primary most; else from the
-// primary while it is there; and then from the replica, however far behind:
-// [likes.Contract] bounds nothing while the primary is away.
+// guarded routes listings, which are the most expensive reads. It prefers a
+// fresh replica unless there is a version token, then the primary, then a stale
+// replica. [likes.Contract] sets no bound while the primary is down.
 type guarded struct{ s *Service }
 
 func (g guarded) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error) {
@@ -234,7 +232,7 @@ func (s *Service) closeBehind() bool {
 	return s.replica != nil && s.replicaAsOf != nil && time.Since(s.replicaAsOf()) <= s.timing.closeBehind
 }
 
-// Lag is what has been acknowledged and is not everywhere yet.
+// Lag describes acknowledged writes that have not fully propagated.
 type Lag struct {
 	// Dirty is how many transactions the cache may not know, counted up to some
 	// thousands, the oldest since Oldest.
@@ -248,8 +246,8 @@ type Lag struct {
 	Pass  time.Duration
 }
 
-// Lag asks the primary. With nothing dirty, nothing spooled and no traffic, every
-// answer is the truth as soon as what is near has been there for its second.
+// Lag queries the primary. With no dirty rows, an empty spool and no traffic,
+// all reads are exact once the in-process cache has expired.
 func (s *Service) Lag(ctx context.Context) (Lag, error) {
 	l := Lag{Pass: s.sincePass(), Blind: !s.watching()}
 	if s.spool != nil {
@@ -270,8 +268,8 @@ func (s *Service) sincePass() time.Duration {
 	return time.Since(s.started) - time.Duration(s.seen.Load())
 }
 
-// watching says whether the cache may be read: somebody who looked at the dirty
-// rows a moment ago would know of what is wrong in it.
+// watching reports whether the last pass is recent enough to trust the cache
+// (R6).
 func (s *Service) watching() bool { return s.sincePass() <= s.timing.blind }
 
 // newEpoch notes an epoch that a primary has answered in.

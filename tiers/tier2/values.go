@@ -57,7 +57,7 @@ func (e edge) answer() likes.Membership {
 	return m
 }
 
-// floor is what a version token asks of the count of its item.
+// floor is the minimum version that tokens require of an item's count.
 type floor struct {
 	// asked: there is a token.
 	asked bool
@@ -68,7 +68,7 @@ type floor struct {
 	edges []likes.Version
 }
 
-// floorOf returns what the tokens ask of an item's count.
+// floorOf derives an item's floor from the tokens.
 func floorOf(seen []likes.Version, k store.Key) (f floor) {
 	for _, v := range seen {
 		if store.KeyOf(v.Edge) != k {

@@ -6,7 +6,7 @@ import (
 	"likectl/tiers/internal/logtier"
 )
 
-// What the tier runs on.
+// The tier's dependencies.
 type (
 	// Backends are the stores that instances and aggregators share.
 	Backends = logtier.Backends
@@ -20,7 +20,7 @@ type (
 type (
 	// Service is an instance.
 	Service = logtier.Service
-	// Own is what an instance does not share with others.
+	// Own holds an instance's private resources.
 	Own = logtier.Own
 	// Config bounds an instance.
 	Config = logtier.Config
@@ -28,7 +28,7 @@ type (
 	Hooks = logtier.Hooks
 	// Reads says where the results of a call came from.
 	Reads = logtier.Reads
-	// Lag is what has been acknowledged and is not everywhere yet.
+	// Lag describes acknowledged writes that have not fully propagated.
 	Lag = logtier.Lag
 )
 

@@ -12,9 +12,9 @@ import (
 
 // Divergence is how two regions' counts of likes and saves differ in a sample.
 type Divergence struct {
-	// Compared is the size of the sample. Diverged is how many of those counters differed and then
-	// changed in neither region, which likes on their way do not explain. Likes is the sum of
-	// these differences.
+	// Compared is the sample size. Diverged counts the counters that differed and
+	// then stayed unchanged in both regions, which rules out likes in transit.
+	// Likes is the sum of their differences.
 	Compared, Diverged int
 	Likes              int64
 }

@@ -62,8 +62,8 @@ func (c *Changes) Committed(writes []store.Write) {
 	}
 }
 
-// Publisher writes what is derived from a region's counts and never read to answer a request: the
-// global counter store with its audit trail, and the sketches of hot items.
+// Publisher writes derived data that requests never read: the global counter
+// store with its audit trail, and the sketches of hot items.
 type Publisher struct {
 	Own      *Stores
 	Changes  *Changes

@@ -27,8 +27,9 @@ type Stores struct {
 	Databases []Database
 	Slots     shard.Map
 
-	// Registers and Log are nil in what a server knows of another region. Flush writes committed
-	// edges to the registers, and returns the offsets below which those have everything.
+	// Registers and Log are nil in a server's view of a remote region. Flush
+	// writes committed edges to Registers, and returns the offsets up to which
+	// Registers is complete.
 	Registers store.Registers
 	Log       store.Log
 	Flush     func(context.Context) ([]int64, error)

@@ -1,32 +1,28 @@
-// Package redis keeps the cells of a shared cache ([store.Cells]) in Redis 7 or
-// Redis Cluster, by go-redis. Nothing is ever only here: whatever is lost costs a
-// read of the database. docs/redis.md has the table of keys.
+// Package redis implements the shared cache ([store.Cells]) on Redis 7 or Redis
+// Cluster, using go-redis. Everything in it can be reloaded from the database.
+// docs/redis.md lists the keys.
 //
-// # One key per cell
+// # One key per entry
 //
-// A cell is one hash: field v is its value, and each mark is a field beside it.
-// So value and marks expire together and are evicted together, and no call
-// has to span the slots of a cluster. See [store.Cells]
-// for what the marks are for and codec.go for the text of a value.
+// An entry is a hash, with its value in field v and one field per lease (mark).
+// Value and leases thus expire and are evicted together, and no command spans
+// cluster slots. codec.go has the value format.
 //
 //	Get   INFO replication, then HGET (counters) or HGETALL (edges)
-//	Mark  HSET and PEXPIRE NX, in case the cell is new
+//	Mark  HSET, and PEXPIRE NX in case the entry is new
 //	Put   put.lua: compare and set
 //
-// # One round trip per node and call
+// # One round trip per node
 //
-// The driver's cluster client knows which node has which slot. Keys are grouped
-// by that here and sent as one pipeline to each node, because the driver's own
-// pipelines send what was refused again and again, which is for the caller to
-// decide: there is a database to ask instead. Only a script is repeated, if a node
-// does not know it or refuses it for several keys; put.lua
-// does no harm twice. What is answered MOVED, or not at all, fails for the caller
-// and has the state of the cluster read again at once, so that the next call is
-// right.
+// Keys are grouped by node and sent as one pipeline each. The driver's cluster
+// pipelines would keep retrying, whereas callers prefer to fall back to the
+// database. Only the idempotent script is retried, if a node lacks it or
+// rejects multiple keys. MOVED or a timeout fails the call and reloads the
+// cluster state for the next one.
 //
-// # What does not count as a value
+// # Misses
 //
-// A value of another replication id (history.go says why), one that cannot be
-// read, and a key of another type are misses. The latter two are removed as they are
-// met, so that they can be filled again.
+// A value from another replication id is a miss; see history.go. So are
+// malformed values and keys of the wrong type, which are deleted so that they
+// can be refilled.
 package redis

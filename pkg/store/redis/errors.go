@@ -22,7 +22,7 @@ type nodeError struct {
 func (e *nodeError) Error() string { return e.name + ": " + e.err.Error() }
 func (e *nodeError) Unwrap() error { return e.err }
 
-// errReplica is what a write to a node that is no master is refused with here.
+// errReplica is the error for a write to a replica.
 var errReplica = errors.New("it is a replica; redis.addrs must lead to the primary")
 
 // errNoHistory: without the id, values that a failover has set back cannot be told from good ones.
@@ -40,7 +40,8 @@ func unsent(err error) bool {
 	return errors.As(err, &op) && op.Op == "dial" || errors.Is(err, driver.ErrPoolTimeout) || errors.Is(err, errReplica)
 }
 
-// answered says whether an error is of the key itself, and the node right to ask.
+// answered reports whether err concerns only the key, meaning that the node is
+// healthy and owns it.
 func answered(err error) bool {
 	return wrongType(err) || errors.Is(err, driver.Nil) || strings.HasPrefix(err.Error(), "OOM ")
 }

@@ -24,7 +24,7 @@ type Inspection struct {
 	Nodes []NodeHealth
 }
 
-// NodeHealth is one master. What the user may not see is "" or 0.
+// NodeHealth describes one master. Values that the user may not read are zero.
 type NodeHealth struct {
 	Addr, Version string
 	// Old: the version is refused.
@@ -33,15 +33,14 @@ type NodeHealth struct {
 	Replicas int
 	// Memory is in use, of at most MaxMemory bytes; 0: all the machine has.
 	Memory, MaxMemory int64
-	// Policy is maxmemory-policy. Every policy that evicts is right for cells: one
-	// that is gone is read again. Under noeviction a full server drops what it
-	// should replace and takes nothing new, and the database answers instead.
+	// Policy is maxmemory-policy. Any evicting policy is safe. Under noeviction,
+	// a full server deletes outdated entries and accepts no new ones, so reads
+	// fall back to the database.
 	Policy string
 	// Evicted keys since the server's start.
 	Evicted int64
-	// StaleReads is cluster-allow-reads-when-down: a master that is cut off from the
-	// others goes on answering reads, although another one has its place. Counts
-	// then are older than promised for those who still reach it.
+	// StaleReads is cluster-allow-reads-when-down. It lets a partitioned master
+	// keep serving reads after its replacement, which breaks the staleness bound.
 	StaleReads bool
 	// Offset is the server's clock less this process's, give or take OffsetError.
 	Offset, OffsetError time.Duration

@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// recentPrefix is before the names of recents, so that they and the cells of edges, which
-// nobody may fill blindly, never mix.
+// recentPrefix separates recents from edge entries, which may only be filled
+// under a lease.
 const recentPrefix = "r:"
 
 // recents are cells that are noted instead of offered.
@@ -39,18 +39,18 @@ func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
 	r.unlink(ctx, len(keys), r.names(r.prefix, keys), out)
 }
 
-// appliedSuffix ends the name of the field beside a beat's that says how far the log is
-// applied: MICROS:APPLIED, the first of which are those of the beat that it belongs to. A
-// field of its own, since processes that do not know it read the beat all the same; and
-// one whose beat another process has replaced says nothing of that one.
+// appliedSuffix names the companion field of a heartbeat, with the value
+// MICROS:APPLIED. It is separate so that older versions can still read the
+// heartbeat. MICROS must match the heartbeat's, in case such a version has
+// replaced that.
 const appliedSuffix = ":applied"
 
 // setsSuffix ends the name of a field like that for MICROS:RUN; see [store.Beat.SetRun].
 const setsSuffix = ":sets"
 
-// beatScript keeps of each field the greater number of microseconds. ARGV: by fours a
-// field, MICROS:EPOCH, and the values of the two beside it. Microseconds since 1970 are
-// below 2^53, so Lua's numbers hold them.
+// beatScript keeps the newer heartbeat in each field. ARGV has groups of four:
+// the field, MICROS:EPOCH, and the two companion values. Unix microseconds are
+// below 2^53, so Lua numbers are exact.
 var beatScript = driver.NewScript(`
 for i = 1, #ARGV, 4 do
   local old = redis.call('HGET', KEYS[1], ARGV[i])
@@ -91,8 +91,8 @@ func (s *Store) Beat(ctx context.Context, beats []store.Beat) error {
 	return nil
 }
 
-// Beats implements [store.Beats]. What cannot be read is left out: without a sign of life
-// nobody believes the cache.
+// Beats implements [store.Beats]. It skips malformed heartbeats, which is safe
+// because readers then bypass the cache.
 func (s *Store) Beats(ctx context.Context) ([]store.Beat, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()

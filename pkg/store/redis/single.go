@@ -25,7 +25,7 @@ type singleHook struct {
 
 const slots = 16384
 
-// errNoSlots is what a node says of its cluster that belongs to none yet.
+// errNoSlots is the error for a cluster whose slots are unassigned.
 var errNoSlots = errors.New("no node of the cluster has any slots: it was not created yet (redis-cli --cluster create), or its masters are down")
 
 var errNoCluster = errors.New("no cluster, but several addresses are configured: want the address of one Redis, of nodes of one Redis Cluster, or of sentinels together with redis.sentinel.master")
@@ -86,8 +86,8 @@ func allSlots(addr string) []driver.ClusterSlot {
 	return []driver.ClusterSlot{{Start: 0, End: slots - 1, Nodes: []driver.ClusterNode{{Addr: addr}}}}
 }
 
-// driverLog takes what the driver would write to standard error. What matters of it
-// comes back as errors.
+// driverLog redirects the driver's messages from standard error to the debug
+// log. Important failures are also returned as errors.
 type driverLog struct{ log *slog.Logger }
 
 // Printf logs a message of the driver.

@@ -25,11 +25,11 @@ type Store struct {
 	cfg       Config
 	dialer    *dialer
 	sentinels sentinels
-	// base is the context of commands that are used again. The driver keeps one in
-	// every command; what bounds a call is what the pipeline is sent with.
+	// base is the context stored in reused commands. Deadlines come from the
+	// pipeline's context.
 	base context.Context
 	sha  string
-	// nodes are by address those that were ever a master.
+	// nodes holds every past and present master, by address.
 	nodes map[string]*node
 	mu    sync.Mutex
 
@@ -41,10 +41,9 @@ type Store struct {
 
 var _ store.Cells = (*Store)(nil)
 
-// Open returns the cells of the configured Redis. It fails on what only somebody
-// can mend: a bad configuration, credentials that are refused, a server that is too
-// old. A Redis that is away is no error but a warning: calls fail until it is there,
-// and whoever caches goes on without.
+// Open connects to Redis. It fails only on problems that need an operator: bad
+// configuration, rejected credentials or an old server. If Redis is down it
+// logs a warning, and calls fail until Redis is up.
 func Open(ctx context.Context, c Config) (*Store, error) {
 	if err := c.Check(); err != nil {
 		return nil, err
@@ -107,8 +106,8 @@ func (s *Store) start(ctx context.Context) error {
 	})
 }
 
-// each runs f on every master at once, within the timeout, and joins what fails. That
-// there is none is a failure: nobody has any slots.
+// each runs f on all masters concurrently, with the timeout, and joins the
+// errors. Having no masters is an error.
 func (s *Store) each(ctx context.Context, f func(context.Context, *driver.Client) error) error {
 	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout) // connections may have to be opened first
 	defer cancel()
@@ -139,8 +138,8 @@ func (s *Store) Close() error {
 // String names the server, without user and password.
 func (s *Store) String() string { return "redis " + strings.Join(s.cfg.Addrs, ",") }
 
-// Client returns the client for what else is shared in this Redis. Keys of others
-// do not begin with the prefix and c: or e:.
+// Client returns the underlying client for other shared data. Such keys must
+// not start with the prefix followed by c: or e:.
 func (s *Store) Client() driver.UniversalClient { return s.client }
 
 // Ping asks every master whether it still is one. The error names those that are
@@ -164,8 +163,8 @@ func (s *Store) Ping(ctx context.Context) error {
 	return nil
 }
 
-// Now reads the clock of one server, in a cluster that of the master of a certain
-// slot: another machine's after a failover.
+// Now reads one server's clock. In a cluster it uses the master of a fixed
+// slot, so the clock changes on failover.
 func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()

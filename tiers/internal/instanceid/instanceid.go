@@ -21,17 +21,16 @@ const (
 	// tenureEvery is the time between two renewals, tenureAgain that between two tries
 	// after one that failed.
 	tenureEvery, tenureAgain = 20 * time.Second, 2 * time.Second
-	// A lease is as long as its holder is old, within these bounds. Long, since an
-	// instance issues clocks for as long as it holds the id while the database is away:
-	// the most is more than its clock is sure for (pkg/clock's error reaches a second in
-	// 83 minutes). Not at once, since the ids of processes that die are nobody's until
-	// their leases have ended: one that dies after each start would use up 512 of them.
+	// The lease TTL equals the process's age, within these bounds. A long lease
+	// lets an instance keep writing through a database outage; the maximum
+	// exceeds the 83 minutes after which its clock is too uncertain anyway. A
+	// short first lease keeps a crash loop from using up all 512 ids.
 	tenureLeast, tenureMost = 10 * time.Minute, 90 * time.Minute
 	// tenureRest is how long an id is left alone after that. A clock is ahead of the time
 	// by the error of its estimate, a second at most.
 	tenureRest = time.Minute
-	// tenureDrift is the part of a lease by which this machine's clock and the database's
-	// may run apart: five times what pkg/clock reckons with, for both of them.
+	// tenureDrift allows for clock drift of one part in 500 between this machine
+	// and the database. That is five times the combined bound in pkg/clock.
 	tenureDrift = 500
 	// leaveTimeout ends the return of an id; without it the lease ends by itself.
 	leaveTimeout = 2 * time.Second
@@ -71,7 +70,7 @@ func Hold(ctx context.Context, opened *lifecycle.Stack, ids store.Instances, clk
 	opened.Go(ctx, "instance id's renewal", func(ctx context.Context) { n.keep(ctx, err) })
 }
 
-// life is how long a lease is to last.
+// life returns the TTL for the next lease.
 func (n *tenant) life() time.Duration { return min(max(time.Since(n.born), tenureLeast), tenureMost) }
 
 // lease takes or renews the id.

@@ -9,11 +9,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// How old a count is has two parts. It was read at some instant, of a database or of the
-// cache, which has been told up to some instant; and the database has applied the log up
-// to some other one, which may be minutes before. Aggregators say which, in their signs of
-// life. While there are none, an instance looks for itself where the log ends: a count's
-// offset at or behind that end has all of it.
+// A count's age has two parts: when it was read from the database or cached,
+// and how far the database had applied the log by then. Aggregators report the
+// latter in their heartbeats. Without heartbeats, an instance polls the log's
+// end offsets itself: a count at or past such an offset includes everything
+// acknowledged before that poll.
 
 // unsure is how wrong a clock is taken to be that has not been compared with the reference.
 const unsure = time.Minute
@@ -34,9 +34,10 @@ func (s *Service) bound() int64 {
 	return s.Clock.Time().Add(e - s.contract.CountStaleness).UnixMicro()
 }
 
-// sight is what was known before a count was read of how old it would be.
+// sight is captured before a read, and bounds how stale its result can be.
 type sight struct {
-	// at is when the database was read, or up to when the cache had been told.
+	// at is when the database was read, or the time up to which the cache was
+	// current.
 	at      int64
 	applied *progress
 }
@@ -58,8 +59,8 @@ func (s *Service) sightOfCell(cluster, group int) sight {
 	return sight{s.told(cluster, group).UnixMicro(), s.progressOf(cluster, group)}
 }
 
-// asOf returns an instant such that a count includes whatever the log had acknowledged
-// before it, 0 if none is known.
+// asOf returns the time up to which a count includes all acknowledged records,
+// or 0 if unknown.
 func (s *Service) asOf(before sight, group int, v store.CellValue) (at int64) {
 	if s.Stripes == 0 {
 		at = s.ends.before(group, v.Version)
@@ -70,11 +71,11 @@ func (s *Service) asOf(before sight, group int, v store.CellValue) (at int64) {
 	return min(at, before.at)
 }
 
-// maxEnds is how many looks at the log's end are remembered: for longer than the
-// contract's staleness.
+// maxEnds is the number of polls kept. They must span more than the contract's
+// staleness.
 const maxEnds = 16
 
-// ends are where the partitions ended at the last looks, the newest first.
+// ends holds the partitions' end offsets from recent polls, newest first.
 type ends struct{ looks atomic.Pointer[[]endsAt] }
 
 // endsAt is where the partitions ended after an instant.
@@ -83,7 +84,7 @@ type endsAt struct {
 	end []int64
 }
 
-// add notes a look. One goroutine calls it.
+// add records a poll. Only one goroutine may call it.
 func (e *ends) add(at int64, bounds []store.LogBounds) {
 	look := endsAt{at, make([]int64, len(bounds))}
 	for p, b := range bounds {
@@ -96,8 +97,8 @@ func (e *ends) add(at int64, bounds []store.LogBounds) {
 	e.looks.Store(&looks)
 }
 
-// before returns the newest known instant before which nothing was acknowledged that is
-// at an offset or behind it, 0 if none is.
+// before returns the latest known time at which the partition ended at or below
+// offset, or 0 if there is none.
 func (e *ends) before(partition int, offset int64) int64 {
 	looks := e.looks.Load()
 	if looks == nil {
@@ -111,8 +112,8 @@ func (e *ends) before(partition int, offset int64) int64 {
 	return 0
 }
 
-// watchLog looks where the log ends while aggregators do not say how far it is applied,
-// until the context ends.
+// watchLog polls the log's end offsets while heartbeats are missing, until the
+// context ends.
 func (s *Service) watchLog(ctx context.Context) {
 	timer := time.NewTimer(s.timing.watchEvery)
 	defer timer.Stop()
@@ -130,8 +131,8 @@ func (s *Service) watchLog(ctx context.Context) {
 	}
 }
 
-// lookAtLog notes where the log ends. If it cannot be asked, counts are as old as they
-// are known to be.
+// lookAtLog polls the log's end offsets. If that fails, counts keep their last
+// known age.
 func (s *Service) lookAtLog(ctx context.Context) {
 	if _, sure := s.Clock.Bound(); !sure {
 		return
@@ -172,7 +173,7 @@ func (s *Service) pollProgress(ctx context.Context) {
 	})
 }
 
-// untold says whether nobody has told lately how far some partition is applied.
+// untold reports whether any partition lacks a recent report of its progress.
 func (s *Service) untold() bool {
 	late := s.Clock.Time().Add(-s.timing.blind).UnixMicro()
 	home := &s.slots.Map().Home
@@ -190,8 +191,9 @@ func (s *Service) untold() bool {
 	return false
 }
 
-// late says whether what a database has of some groups is further behind the log than
-// the contract allows for lists. Nothing is asked while signs of life say that it is not.
+// late reports whether a database lags the log, for any of the groups, by more
+// than the contract allows for lists. It makes no query while heartbeats show
+// that it is current.
 func (s *Service) late(ctx context.Context, cluster int, groups []int) bool {
 	bound, epoch := s.bound(), s.beats[cluster].epoch.Load()
 	groups = slices.DeleteFunc(groups, func(g int) bool {

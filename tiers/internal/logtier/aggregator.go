@@ -19,8 +19,8 @@ import (
 type AggregatorConfig struct {
 	// Member names this process among the aggregators. No two that run have one name.
 	Member string
-	// Life is how long a process that has died keeps its partitions from the others.
-	// Leases are renewed four times as often, and twice a second at least.
+	// Life is the lease TTL. Leases are renewed four times per TTL, and at least
+	// twice a second.
 	Life time.Duration
 	// Lanes is how many windows a database has under way at once. Partitions are
 	// divided among them.
@@ -55,46 +55,48 @@ const (
 	// maxHeld is how many events of a partition are held decoded and wait for a window:
 	// some 130 bytes each.
 	maxHeld = 1024
-	// chunk is how many records a reader decodes between two looks at the lock.
+	// chunk is how many records a reader decodes per lock acquisition.
 	chunk = 256
-	// commitTimeout ends a window that gets no answer. A guard ends it sooner.
+	// commitTimeout limits a window's commit. A circuit breaker may time out
+	// sooner.
 	commitTimeout = 10 * time.Second
 	// closeTimeout ends the return of leases; without it they end by themselves.
 	closeTimeout = 2 * time.Second
-	// beatEvery is the least time between two signs of life of a busy lane: an eighth of
-	// the age up to which they are believed.
+	// beatEvery is the minimum interval between a busy lane's heartbeats. It is
+	// an eighth of their validity.
 	beatEvery = 250 * time.Millisecond
-	// leaseEvery is the most time between two renewals, however long leases are: idle lanes
-	// and the sweeper give signs of life when they are renewed.
+	// leaseEvery is the maximum interval between lease renewals, because idle
+	// lanes and the sweeper send their heartbeats on renewal.
 	leaseEvery = 2 * beatEvery
-	// retryFrom and retryMost are the pauses between tries of what failed.
+	// retryFrom and retryMost are the first and the maximum retry delay.
 	retryFrom, retryMost = 20 * time.Millisecond, time.Second
 	// putKeys is how many cells are read or written at a time: far below a cache's
 	// timeout.
 	putKeys = 512
-	// maxUnpublished is how many counters of a partition may wait for a cache that is
-	// away. They are in every window's transaction; beyond it the epoch is raised
-	// instead, which makes every cell of the database one of a history that is over.
+	// maxUnpublished limits the counters per partition that wait for the cache to
+	// recover, since every window stores the list. Beyond it, the epoch is raised
+	// instead, which invalidates all of the database's cache entries.
 	maxUnpublished = 1024
 )
 
-// omit takes rules away, so that tests can see that each is needed.
+// omit disables protocol rules, so that tests can show that each is needed.
 type omit struct {
 	redo, unite bool
 	lease       bool // signs of life do not need the lease
 	applied     bool // they say of the log that it is applied up to now
 }
 
-// Aggregator applies the log to the databases and tells the cache. Any number run at
-// once: each partition of each database has one holder at a time.
+// Aggregator applies the log to the databases and updates the cache. Any number
+// may run: leases give each partition of each database one holder at a time.
 type Aggregator struct {
 	appliers []*applier
 	stop     context.CancelFunc
 	workers  sync.WaitGroup
 }
 
-// StartAggregator starts an aggregator that runs until Close. What cannot be applied is
-// appended to dead. Backends.Recents is only told what changed outside the log.
+// StartAggregator starts an aggregator that runs until Close. Records that
+// cannot be applied go to dead. It updates Backends.Recents only for changes
+// that bypass the log.
 func StartAggregator(b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks) (*Aggregator, error) {
 	return startAggregator(b, dead, cfg, hooks, omit{})
 }
@@ -124,10 +126,9 @@ func startAggregator(b Backends, dead store.Log, cfg AggregatorConfig, hooks Agg
 	return a, nil
 }
 
-// watchLog looks where the log ends until the context ends, for signs of life that say how
-// far it is applied. What readers are told of its end does not do: their questions wait for
-// records, and a leader that is new may not know yet up to where the log is acknowledged,
-// which it does not keep from them.
+// watchLog polls the log's end offsets for the heartbeats, until the context
+// ends. The offsets in fetch responses are not good enough: fetches block, and
+// a new leader may report an outdated high watermark in them.
 func (a *Aggregator) watchLog(ctx context.Context, b Backends, every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -156,10 +157,9 @@ func (a *Aggregator) watchLog(ctx context.Context, b Backends, every time.Durati
 	}
 }
 
-// Close ends the work after the windows under way and gives the partitions back, so that
-// others need not wait for the leases to end. At a database that is away they end by
-// themselves, which is no error. The error is another one of giving them back, or the
-// context's.
+// Close finishes the current windows and releases the leases, so that others
+// can take over immediately. If a database is down, its leases are left to
+// expire, and that is not an error.
 func (a *Aggregator) Close(ctx context.Context) error {
 	a.stop()
 	done := make(chan struct{})
@@ -184,15 +184,15 @@ func (a *Aggregator) Close(ctx context.Context) error {
 // Behind is how far the partitions of a database that this process holds are behind the
 // log.
 type Behind struct {
-	// Held is how many these are, Records how many records of the log are not applied,
-	// as of the readers' last looks.
+	// Held is the number of leased partitions, and Records their backlog as of
+	// the last fetch.
 	Held    int
 	Records int64
 	// Oldest is the age of the oldest record that is read and not applied.
 	Oldest time.Duration
 }
 
-// Behind answers for each database.
+// Behind returns the backlog of each database.
 func (a *Aggregator) Behind() []Behind {
 	out := make([]Behind, len(a.appliers))
 	for i, p := range a.appliers {
@@ -231,11 +231,11 @@ type applier struct {
 	looked  []bool          // of each partition: see replaced
 }
 
-// grant is a share as the last answer of the ledger had it.
+// grant is a lease as the ledger last reported it.
 type grant struct {
 	store.Share
-	// asked is an instant, by the reference clock, before the ledger answered: the share
-	// was surely held at it or later. Zero if the clock is not known.
+	// asked is the reference time just before the lease request, so the lease was
+	// held at or after it. It is zero if the clock is not synchronized.
 	asked time.Time
 	// history is the database's epoch then or later.
 	history likes.Epoch
@@ -244,7 +244,7 @@ type grant struct {
 	owned *owned
 }
 
-// owned are the slots of a database, and those of them in whose partitions nothing moves.
+// owned holds a database's slots, and the subset that is frozen for a move.
 type owned struct{ home, frozen shard.Set }
 
 func ownedIn(m *store.SlotMap, cluster int) (o owned) {
@@ -271,8 +271,8 @@ func newApplier(n int, c Cluster, b Backends, dead store.Log, cfg AggregatorConf
 	return p
 }
 
-// now returns an instant that has surely passed by the reference clock, zero if its
-// error is not known: then nothing can be said about how old anything is.
+// now returns a lower bound of the reference time, or zero if the clock is not
+// synchronized.
 func (p *applier) now() time.Time {
 	e, ok := p.backs.Clock.Bound()
 	if !ok {
@@ -295,7 +295,7 @@ func (p *applier) keepLeases(ctx context.Context) {
 	}
 }
 
-// lease asks the ledger what this process holds and tells the lanes.
+// lease renews this process's leases and passes them to the lanes.
 func (p *applier) lease(ctx context.Context) error {
 	select {
 	case p.leasing <- struct{}{}:
@@ -342,8 +342,9 @@ func (p *applier) in(set *shard.Set, partition int) bool {
 	return set.In(p.layout.GroupOf(partition), p.layout.Groups())
 }
 
-// blind says whether the log has been out of reach for longer than a lease: others may
-// reach it, and what is away for a moment, as at an election, moves no partition.
+// blind reports whether the log has been unreachable for longer than a lease,
+// so that other aggregators should take over. A brief outage, such as a leader
+// election, moves no partition.
 func (p *applier) blind() bool {
 	if ladder.OrTrusted(p.backs.LogGuard).Up() {
 		p.blindAt = time.Time{}
@@ -353,7 +354,7 @@ func (p *applier) blind() bool {
 	return !p.blindAt.IsZero() && time.Since(p.blindAt) > p.cfg.Life
 }
 
-// ended tells all intakes where the log ended after an instant.
+// ended passes the log's end offsets, read after at, to all intakes.
 func (p *applier) ended(at time.Time, bounds []store.LogBounds) {
 	for _, in := range p.all() {
 		if in.partition < len(bounds) {
@@ -410,7 +411,7 @@ func (p *applier) behind() (b Behind) {
 	return b
 }
 
-// wake lets a goroutine go on that waits for its channel of one.
+// wake signals a channel of capacity 1 without blocking.
 func wake(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

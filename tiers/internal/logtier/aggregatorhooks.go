@@ -16,30 +16,30 @@ type AggregatorHooks struct {
 	Window func(cluster int, w WindowStats, took time.Duration, err error)
 	// Published is called after every offer of n counters to the cache.
 	Published func(cluster, n, failed int, took time.Duration)
-	// Beaten is called after every sign of life for n partitions.
+	// Beaten is called after each heartbeat for n partitions.
 	Beaten func(cluster, n int, err error)
 	// Drained is called after every pass over the rows of changes that did not come
 	// through the log; without an error it was complete.
 	Drained func(cluster, rows int, took time.Duration, err error)
-	// ReadFailed is called after every failed look at the log. It is repeated.
+	// ReadFailed is called after each failed read of the log, which is then
+	// retried.
 	ReadFailed func(cluster, partition int, err error)
 	// DeadLetter is called for every record that is set aside, and for every failed try
 	// to do so, which is repeated.
 	DeadLetter func(cluster, partition int, offset int64, reason, err error)
-	// OutOfLog is called when records that were to be applied are not in the log: then
-	// data may be lost, and somebody has to be told.
+	// OutOfLog is called when unapplied records are missing from the log. Data
+	// may be lost, so an operator should be alerted.
 	OutOfLog func(cluster int, what *store.OutOfLogError)
-	// Regained is called when a database that had forgotten that it has some slots has them
-	// again: it has lost commits, or an older backup was put back, and somebody has to see
-	// whether all is there.
+	// Regained is called when slots are reassigned to a database that forgot them
+	// in a failover or restore. An operator should check their data.
 	Regained func(cluster int, slots shard.Set)
 }
 
 // WindowStats says what was in a window.
 type WindowStats struct {
-	// Events is how many records it applied, Writes and Adds how many edges and events
-	// of tallies those were about, Applied how many of these were new, Partitions of how
-	// many partitions.
+	// Events counts the records, which folded into Writes edges and Adds tally
+	// events. Applied counts the new ones among those. Partitions counts the
+	// partitions involved.
 	Events, Writes, Adds, Applied, Partitions int
 }
 

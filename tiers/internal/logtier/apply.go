@@ -18,8 +18,8 @@ type operation struct {
 	issued         bool // else it is a replay: it came with its clock
 	known          known
 
-	// count is that of its item with it, changed and obsolete say what it does to its
-	// edge, as far as anybody knows: obsolete, that it is not newer.
+	// count is the item's count including this operation. changed and obsolete
+	// are its expected effect on the edge; obsolete means that it is not newer.
 	count             int64
 	changed, obsolete bool
 	// first: nothing was known of its edge, although the database had answered.
@@ -34,7 +34,7 @@ type operation struct {
 	sent bool
 }
 
-// call is what one Apply needs besides its answers; calls reuse it.
+// call holds the reusable buffers of one Apply.
 type call struct {
 	ops     []operation
 	edges   []likes.Edge
@@ -51,13 +51,13 @@ type call struct {
 	events    map[eventOf]struct{}
 }
 
-// eventOf is what an Add is counted by.
+// eventOf is the deduplication key of an Add.
 type eventOf struct {
 	store.Key
 	likes.EventID
 }
 
-// size returns a slice of so many elements, in the memory of one before.
+// size returns a slice of length n, reusing s if it is large enough.
 func size[T any](s []T, n int) []T {
 	if cap(s) < n {
 		return make([]T, n)
@@ -65,9 +65,9 @@ func size[T any](s []T, n int) []T {
 	return s[:n]
 }
 
-// Apply implements [likes.Service]. An operation is answered when the log has it and the
-// time has surely passed its clock, so that every later one, on any instance, gets a
-// greater clock.
+// Apply implements [likes.Service]. An operation is acknowledged once it is in
+// the log and its clock has certainly passed (commit wait). Any later
+// operation, on any instance, then gets a greater clock.
 func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	out := make([]likes.Result, len(ms))
 	err := likes.CheckApply(len(ms))
@@ -105,12 +105,13 @@ func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 	return out
 }
 
-// stages are what operations go through. Those that fail leave the call with an answer.
+// stages is the write pipeline. An operation that fails a stage gets its result
+// and skips the rest.
 var stages = [...]func(*Service, context.Context, *call, []likes.Result){
 	(*Service).learn, (*Service).order, (*Service).keep, (*Service).outwait, (*Service).tell,
 }
 
-// answered tells of the issued operations that were acknowledged.
+// answered reports acknowledged issued operations to the hooks.
 func (s *Service) answered(ms []likes.Mutation, out []likes.Result) {
 	if s.hooks.Answered == nil {
 		return
@@ -126,7 +127,8 @@ func (s *Service) answered(ms []likes.Mutation, out []likes.Result) {
 	}
 }
 
-// refuse answers an operation with an error; it is not in the call any more.
+// refuse fails each operation for which of returns an error, and removes it
+// from the call.
 func (c *call) refuse(of func(*operation) error, out []likes.Result) {
 	left := c.ops[:0]
 	for i := range c.ops {
@@ -139,9 +141,9 @@ func (c *call) refuse(of func(*operation) error, out []likes.Result) {
 	c.ops = left
 }
 
-// learn finds out what is known of each operation's edge and count. It shapes the answer
-// and never suppresses the operation: what is not known in time is not known. Those of
-// erased users end here; whom it does not know to be erased, the databases do.
+// learn reads each operation's edge and count, on a best-effort basis, to build
+// the response. It rejects operations of users known to be erased; the
+// databases drop any that it misses.
 func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 	n := len(c.ops)
 	c.edges, c.lanes, c.known = size(c.edges, n), size(c.lanes, n), size(c.known, n)
@@ -183,8 +185,8 @@ func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 	}, out)
 }
 
-// within returns a context of at most so long, and of half of what is left of the
-// caller's: the rest of the call needs time too.
+// within returns a context limited to most, and to half of the caller's
+// remaining time, leaving the rest for later stages.
 func (s *Service) within(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
 	if until, ok := ctx.Deadline(); ok {
 		most = min(most, time.Until(until)/2)
@@ -240,8 +242,8 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 			}
 		}
 		if o.Op == likes.Add {
-			// An event that came before looks new, unless it came in this call: only its
-			// database knows, and counts it once.
+			// Only duplicates within this call can be detected here. The database
+			// detects the others.
 			id := eventOf{key, o.Event}
 			if _, again := c.events[id]; !again {
 				count++
@@ -272,8 +274,8 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 	}, out)
 }
 
-// orderOne gives an operation on an edge its clock, later than all that is known of the
-// edge, and says what it changes. A like of what is liked keeps when that began.
+// orderOne gives an operation a clock later than any known for its edge, and
+// predicts its effect. A repeated like keeps the original LikedAt.
 func (s *Service) orderOne(o *operation, clock likes.Clock, stored likes.Register) error {
 	now, liked := s.newest(o, stored), o.Op == likes.Set
 	if o.issued {
@@ -295,9 +297,8 @@ func (s *Service) orderOne(o *operation, clock likes.Clock, stored likes.Registe
 	return nil
 }
 
-// newest returns the newest state of an edge that is known: what the database has, or an
-// operation of the same call before this one, what is recent, here or for all, and what
-// is in the spool.
+// newest returns an edge's newest known state, from the database, earlier
+// operations in this call, local and shared recents, and the spool.
 func (s *Service) newest(o *operation, stored likes.Register) likes.Register {
 	now := stored
 	if o.known.recent > now.Clock {
@@ -312,10 +313,10 @@ func (s *Service) newest(o *operation, stored likes.Register) likes.Register {
 	return now
 }
 
-// outwait returns when the time has surely passed all clocks. A clock that stepped over
-// one far ahead of the time, of an import or of another region, would keep it waiting too
-// long: such an operation is in order once its database has it, for then every instance
-// steps over it.
+// outwait waits until all clocks have certainly passed. If a clock is far in
+// the future, after an import or a write in another region, it instead waits
+// until the database has the operation. From then on every instance orders its
+// writes after it.
 func (s *Service) outwait(ctx context.Context, c *call, out []likes.Result) {
 	newest, ahead := likes.Clock(0), false
 	far := likes.ClockAt(s.Clock.Time().Add(s.timing.waitMost), 0)
@@ -373,7 +374,7 @@ func (s *Service) edgeAt(ctx context.Context, e likes.Edge) (store.EdgeAt, error
 	return at[0], err
 }
 
-// result answers an operation that is durable.
+// result builds the result of a durable operation.
 func (s *Service) result(o *operation, bound int64) likes.Result {
 	r := likes.Result{Outcome: likes.Accepted, Version: likes.Version{Edge: o.Edge}}
 	if o.Op != likes.Add { // events have no order

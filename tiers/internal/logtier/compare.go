@@ -10,11 +10,12 @@ import (
 
 var _ reconcile.Cache = (*Service)(nil)
 
-// Compare implements [reconcile.Cache]. While the cache is away there is nothing to
-// compare; while a database is, those of the others are compared all the same.
+// Compare implements [reconcile.Cache]. It compares nothing while the cache is
+// down, and skips databases that are down.
 //
-// A repair changes a count and not its offset, which is the version of a cached one. Its
-// dirty row empties the cell; this is for cells of which no row is left.
+// A repair changes a count but not its version, which is an offset. Its dirty
+// row normally evicts the entry. Compare catches entries for which no row
+// remains.
 func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (reconcile.Cached, error) {
 	if !s.CacheGuard.Up() {
 		return reconcile.Cached{Skipped: len(keys)}, nil

@@ -10,10 +10,10 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// sweeper tells the cache of what changed in the database outside the log: repairs,
-// imports, erasures. Their rows name cells, and these are emptied and not written: the
-// offset that labels a count would not say that it is newer. Whoever holds the
-// partition after the log's last does so, for it to be one process; two would do no harm.
+// sweeper evicts cache entries after changes that bypass the log: repairs,
+// imports and erasures. It cannot update them, because their version, an
+// offset, has not advanced. A lease on one extra partition elects a single
+// sweeper, although two would be harmless.
 type sweeper struct {
 	*applier
 	wake chan struct{}
@@ -23,8 +23,8 @@ type sweeper struct {
 // dirtyRows is how many rows a step takes: each names up to a thousand edges.
 const dirtyRows = 100
 
-// grant says whether the dirty rows are this process' to look after, and that it is time
-// to look.
+// grant records whether this process holds the sweeper's lease, and if so
+// triggers a scan.
 func (s *sweeper) grant(held bool) {
 	s.mu.Lock()
 	s.held = held
@@ -66,7 +66,7 @@ func (s *sweeper) run(ctx context.Context) {
 		if err != nil || asked.IsZero() {
 			continue
 		}
-		// Complete: whatever was committed before it began, by whomever, is known.
+		// The cache now reflects everything committed before this scan began.
 		err = s.ofCache.Do(ctx, func(ctx context.Context) error {
 			return s.backs.Beats.Beat(ctx, []store.Beat{{Cluster: s.n, Partition: s.parts, At: asked, Epoch: epoch, SetRun: run}})
 		})
@@ -99,8 +99,8 @@ func (s *sweeper) pass(ctx context.Context) (total int, err error) {
 	}
 }
 
-// empty drops the cells of rows, and returns the ids of those of which no cell is left.
-// The error is that of the others.
+// empty evicts the rows' cache entries. It returns the ids of the completed
+// rows, and an error if any remain.
 func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
 	counters, edges := cells.Named(rows)
 	failed := map[store.CellKey]bool{}

@@ -31,7 +31,7 @@ func (g *gate) leave() {
 	}
 }
 
-// close lets nobody in any more. It may be called again.
+// close rejects new calls. It is idempotent.
 func (g *gate) close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -12,9 +12,9 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// Has implements [likes.Service]: the newest, by clock, of what is recent, what a database
-// has, what a token says, and what this instance has spooled. An operation that is in the
-// log and not in a database yet is recent.
+// Has implements [likes.Service]. It returns the state with the highest clock
+// among recents, database, version tokens and spool. Recents cover operations
+// that are in the log but not yet applied.
 func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
 	return s.PageHas(ctx, []likes.Counter{c}, user, items, seen)
 }
@@ -61,7 +61,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	return out
 }
 
-// answerEdge answers with what was fetched, or with something newer.
+// answerEdge returns the fetched state, or a newer one known locally.
 func (s *Service) answerEdge(ctx context.Context, e likes.Edge, a near.Answer[edge], seen []likes.Version, from *Reads) likes.Membership {
 	if v, _, ok := s.edges.Last(e); ok && a.Err == nil && a.Value.Version < v.Version && !a.Value.erased {
 		v.stale = a.Value.stale
@@ -81,8 +81,8 @@ func (s *Service) answerEdge(ctx context.Context, e likes.Edge, a near.Answer[ed
 	return m
 }
 
-// checked is overlaid, and asks the database where the spool or a token knows of an operation
-// that it should have had long ago: its user may be erased.
+// checked is like overlaid, but queries the database if a spooled operation or
+// token should have been applied long ago, since its user may be erased.
 func (s *Service) checked(ctx context.Context, e likes.Edge, v edge, seen []likes.Version) likes.Membership {
 	m := s.overlaid(e, v, seen)
 	if m.Err != nil || int64(m.Clock) <= v.Version || !m.Clock.Time().Before(s.Clock.Time().Add(-s.timing.doubt)) {
@@ -96,8 +96,8 @@ func (s *Service) checked(ctx context.Context, e likes.Edge, v edge, seen []like
 	return m
 }
 
-// overlaid answers with the newest of a value, the spool and the tokens of an edge. A
-// token that is newer still and does not say what its operation asked for is ErrNotYet.
+// overlaid returns the newest of v, the spool and the edge's tokens. It returns
+// ErrNotYet if a newer token does not include its requested state.
 func (s *Service) overlaid(e likes.Edge, v edge, seen []likes.Version) likes.Membership {
 	if w, ok := s.waiting(e); ok && w.Version > v.Version {
 		w.stale = true
@@ -121,8 +121,8 @@ func (s *Service) overlaid(e likes.Edge, v edge, seen []likes.Version) likes.Mem
 	return m
 }
 
-// fetchEdges asks the databases and, at the same time, what is recent. Others may be
-// waiting for it too, so it ends by its own limit.
+// fetchEdges reads the databases and recents concurrently. It has its own
+// timeout, because other callers may share the fetch.
 func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.Answer[edge]) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
@@ -178,9 +178,9 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 	})
 }
 
-// doubt asks a database about edges that have been newer here, or in the cache, for longer
-// than an operation takes to get there. The log is far behind; or the database refuses the
-// operation, since its user is erased, or the log has lost it, and what is known here is wrong.
+// doubt rechecks cached edges that the database should have received by now.
+// Either the log is lagging, or the cached state is wrong because the user is
+// erased or the log lost the record.
 func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of []int, out []near.Answer[edge], began time.Time) {
 	edges, parts, rows := make([]likes.Edge, len(of)), make([]int, len(of)), make([]store.EdgeAt, len(of))
 	seen := make([]sight, len(of))
@@ -220,8 +220,8 @@ func (s *Service) registers(ctx context.Context, cluster int, keys []likes.Edge,
 	}
 }
 
-// lastEdge answers while a database is away with what is recent, or was last known here.
-// What nobody knows is an error, not "no".
+// lastEdge returns the recent or last known state while a database is down. An
+// unknown edge is an error, never "not liked".
 func lastEdge(e likes.Edge, recent edge, set usersets.Set, cause error) near.Answer[edge] {
 	if set != "" && !recent.erased {
 		if stored := edgeOf(set.Register(e)); stored.Version > recent.Version {

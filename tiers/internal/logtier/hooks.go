@@ -25,12 +25,12 @@ type Hooks struct {
 	// Spooled is called after every batch of n operations that was given to the spool
 	// instead of the log, Replayed after every n that left it.
 	Spooled, Replayed func(n int, err error)
-	// Watched is called after every look at the signs of life, with the age of the oldest
-	// that is needed.
+	// Watched is called after each poll of the heartbeats, with the age of the
+	// oldest relevant one.
 	Watched func(age time.Duration, err error)
 }
 
-// The kinds of what Hooks tell.
+// The values of the kind argument in Hooks.
 const (
 	Snapshots = "snapshot"
 	Appends   = "append"
@@ -38,9 +38,9 @@ const (
 	Edges     = "edges"
 )
 
-// Reads says where the answers of a call came from: Near: this process. Of the fetched
-// ones, Hit: the cache; Miss: a database; Failed: none. Stale are those, of wherever, that
-// are the last known value, or further behind the log than the contract allows.
+// Reads counts a call's results by source: the in-process cache (Near), Redis
+// (Hit), a database (Miss), or none (Failed). Stale counts results from any
+// source that are older than the contract allows.
 type Reads struct{ Near, Hit, Miss, Stale, Failed int }
 
 // count counts where a count came from, of a kind if it is not stale, and returns it.

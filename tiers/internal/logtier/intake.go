@@ -24,9 +24,8 @@ type held struct {
 	first    bool // see [event.Event.First]
 }
 
-// intake reads a partition and holds what no window has committed. One goroutine
-// reads; the lane takes. What is of no concern to the database is passed by without
-// being decoded.
+// intake reads one partition and buffers its uncommitted records for a lane. It
+// skips records for other databases without decoding them.
 type intake struct {
 	p         *applier
 	owned     *owned
@@ -41,8 +40,9 @@ type intake struct {
 	end    int64 // of the log, as of the last look
 	lost   *store.OutOfLogError
 
-	// seen is the newest append among the records that are read. Whatever was acknowledged
-	// before asked is before askedEnd. told is the newest instant that applied has returned.
+	// seen is the newest append time read so far. Every record acknowledged
+	// before the time asked is below the offset askedEnd. told is the latest
+	// result of applied.
 	seen, asked, told time.Time
 	askedEnd          int64
 }
@@ -79,7 +79,8 @@ func (in *intake) read(ctx context.Context) {
 	}
 }
 
-// follow takes what a reader gives until the log no longer has it or the context ends.
+// follow buffers records from r until the offset is out of range or the context
+// ends.
 func (in *intake) follow(ctx context.Context, r store.LogReader, wait *pause) error {
 	for {
 		rs, end, err := r.Next(ctx)
@@ -133,8 +134,8 @@ func (in *intake) take(ctx context.Context, rs []store.Record) error {
 	return in.push(ctx, events, rs[len(rs)-1].Offset+1)
 }
 
-// decode returns what a record asks for, whether it is of these slots and so this database's
-// to do, or why it can never be done. Of what is another's it reads the key alone.
+// decode parses a record and reports whether it belongs to the given slots. For
+// other slots it parses only the key. Errors are permanent.
 func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (e event.Event, mine bool, reason error) {
 	item, err := parseKey(r.Key)
 	if err == nil && !of.Has(item) {
@@ -173,8 +174,8 @@ func (p *applier) forgotten(m likes.Mutation, r *store.Record) bool {
 	return m.Op == likes.Add && mirrored(r) && time.Since(r.Time) > p.cfg.Remembered
 }
 
-// noted notes when the newest of records was appended, by the appender's clock: not later
-// than now, whatever that clock says.
+// noted records the newest append time, capped at now in case the producer's
+// clock is ahead.
 func (in *intake) noted(rs []store.Record) {
 	newest, now := time.Time{}, in.p.now()
 	for i := range rs {
@@ -190,11 +191,13 @@ func (in *intake) noted(rs []store.Record) {
 	in.mu.Unlock()
 }
 
-// applied returns an instant such that whatever the log had acknowledged before it is
-// committed, or of no concern to the database; zero if none is known. A record is
-// appended after the instant that it carries, and what was acknowledged before that is
-// before it in the partition: so the first one that waits tells, or if none does the
-// newest that was read; and so does a look at the log's end behind which nothing waits.
+// applied returns the time up to which all of this database's acknowledged
+// records are committed, or zero if unknown.
+//
+// A record is appended after its timestamp, so everything acknowledged before
+// that time precedes it. The first pending record therefore gives a bound, or,
+// if none is pending, the newest one read. So does a poll of the log's end with
+// nothing pending below it.
 func (in *intake) applied() time.Time {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -285,7 +288,8 @@ func (in *intake) first() (held, bool) {
 	return in.events[0], true
 }
 
-// commit drops what was committed or set aside: all records before an offset.
+// commit drops the records below an offset, which are committed or
+// dead-lettered.
 func (in *intake) commit(to int64) {
 	in.mu.Lock()
 	n := 0
@@ -326,7 +330,7 @@ func (in *intake) ended(at time.Time, end int64) {
 	in.asked, in.askedEnd = at, end
 }
 
-// skip passes by what has expired unread.
+// skip advances past records that expired unread.
 func (in *intake) skip(first int64) {
 	in.mu.Lock()
 	in.upTo = max(in.upTo, first)

@@ -44,8 +44,8 @@ func (s *Service) recordOf(m *likes.Mutation, first bool) record {
 	return record{partition: s.partition(m.Edge), key: b[:n:n], value: b[n:]}
 }
 
-// keep makes operations durable: in the log, or else in the spool. What the log may have
-// taken, and the spool too, is the same operation with the same clock.
+// keep makes operations durable in the log, or else in the spool. An operation
+// may end up in both, which is safe because it has the same clock.
 func (s *Service) keep(ctx context.Context, c *call, out []likes.Result) {
 	for i := range c.ops {
 		c.ops[i].record = s.recordOf(&c.ops[i].Mutation, c.ops[i].first)
@@ -72,8 +72,8 @@ func (s *Service) keep(ctx context.Context, c *call, out []likes.Result) {
 	s.spool(ctx, c, out)
 }
 
-// persist appends operations to the log, and again what it did not take: for a moment,
-// since a partition whose leader has gone has another one in a moment.
+// persist appends operations and briefly retries failures, to ride out a leader
+// election.
 func (s *Service) persist(ctx context.Context, c *call, tries int) {
 	if s.own.Spool != nil {
 		if until, ok := ctx.Deadline(); ok { // leave time for the spool
@@ -136,9 +136,9 @@ func (s *Service) append(ctx context.Context, c *call) (left int) {
 	return left
 }
 
-// flush appends a batch of records to the log, each to its partition. They carry an instant
-// that has surely passed: who reads them knows that what was acknowledged before it is
-// before them.
+// flush appends a batch of records to their partitions. Their timestamp is
+// certainly in the past, so readers know that everything acknowledged before it
+// precedes them.
 func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) error {
 	began, now := time.Now(), time.UnixMicro(s.passed())
 	var at [shard.Slots]int16 // where a partition's part is, from 1 on

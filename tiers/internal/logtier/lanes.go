@@ -12,9 +12,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// lane applies some of the partitions to one database, a window at a time. What arrives
-// while one is being committed is the next. Everything of a share but its intake is
-// touched by the lane's goroutine alone, between windows.
+// lane applies a subset of the partitions to one database, one window at a
+// time. Records that arrive during a commit form the next window. Only the
+// lane's goroutine touches its shares, except for their intakes.
 type lane struct {
 	*applier
 	ready chan struct{} // an intake has something, or the grants are new
@@ -27,7 +27,8 @@ type lane struct {
 	of     []*share // the same by number, and some that are no longer held
 	from   int      // where the next window begins to take
 	most   int      // events in the next window: less after one that was refused
-	// passing: shares move past what is not this database's even without an event.
+	// passing allows a window without events, to advance offsets past other
+	// databases' records.
 	passing bool
 	epoch   likes.Epoch // the database's newest that is known
 	over    bool        // another one was before it, and the ledger is to say what is left
@@ -55,7 +56,7 @@ type share struct {
 	// left are counters that the cache may not know.
 	left map[store.Key]struct{}
 	new  bool // its left were left by the holder before
-	// told is the last instant of which the cache was told that it knows everything.
+	// told is the time in the last heartbeat, up to which the cache was current.
 	told time.Time
 	// setRun is [store.Beat.SetRun]; 0: a new run has to begin.
 	setRun int64
@@ -83,7 +84,7 @@ func newLane(p *applier) *lane {
 	return &lane{applier: p, ready: make(chan struct{}, 1), most: p.cfg.MaxEvents, of: make([]*share, p.parts), spare: spare{notFirst: map[likes.Edge]bool{}}}
 }
 
-// grant gives the lane the ledger's last answer.
+// grant passes the latest leases to the lane.
 func (l *lane) grant(gs []grant) {
 	l.mu.Lock()
 	l.granted, l.fresh = gs, true
@@ -124,7 +125,7 @@ func (l *lane) run(ctx context.Context) {
 	}
 }
 
-// nextDue is when the lane has something to do that nobody wakes it for.
+// nextDue returns the time of the lane's next scheduled work.
 func (l *lane) nextDue() time.Time {
 	due, window := l.leftDue, later(l.due, l.lingers)
 	if !window.IsZero() && (due.IsZero() || window.Before(due)) {
@@ -133,7 +134,7 @@ func (l *lane) nextDue() time.Time {
 	return due
 }
 
-// adopt takes up what the ledger has granted, and lays down what it has not.
+// adopt starts newly leased partitions and drops lost ones.
 func (l *lane) adopt(ctx context.Context) {
 	l.mu.Lock()
 	granted, fresh := l.granted, l.fresh
@@ -156,9 +157,8 @@ func (l *lane) adopt(ctx context.Context) {
 	clear(l.shares[len(kept):])
 	l.shares = kept
 	for i, s := range l.shares {
-		// An answer may be older than the last window, but is never ahead of it, unless a
-		// window that was given up has landed since: its counts are nowhere else yet, and
-		// until they are told no sign of life may be given.
+		// The ledger is ahead only if an abandoned window committed after all. Its
+		// counts must be published before the next heartbeat.
 		if g, ok := find(granted, s.partition); ok && g.Next > s.next {
 			l.settle(ctx, i, g, false)
 		}
@@ -175,8 +175,8 @@ func (l *lane) adopt(ctx context.Context) {
 	}
 }
 
-// history notes the database's epoch. With a new one offsets may have gone back, which a
-// share would not be told of that has nothing to commit.
+// history records the database's epoch. A new epoch may mean that offsets were
+// rewound, which an idle share would not otherwise notice.
 func (l *lane) history(e likes.Epoch) {
 	l.over = l.over || l.epoch != 0 && e > l.epoch
 	l.epoch = max(l.epoch, e)
@@ -246,13 +246,12 @@ func (l *lane) recover(ctx context.Context) {
 	}
 }
 
-// resync asks the ledger where the shares are, until it answers: after a window whose fate
-// is not known or that was fenced, since one before that could not be fenced rightly, and
-// when another history of the database has begun.
+// resync reloads the offsets from the ledger, retrying until it succeeds. It
+// runs after an uncertain or fenced window, and when the database's epoch
+// changes.
 //
-// Who was fenced has been wrong about a share, and takes all of them anew: from where the
-// ledger has them, with what is unpublished there told to the cache before the next window.
-// Which one it was is not worth a guess: they are read again in a moment.
+// After fencing it resets all shares, which is cheaper than finding the wrong
+// one. Their unpublished counters are published before the next window.
 func (l *lane) resync(ctx context.Context, fenced bool) {
 	for again := true; again; again = l.over { // an answer may be older than the history that came with it
 		l.over = true
@@ -280,8 +279,8 @@ func (l *lane) resync(ctx context.Context, fenced bool) {
 	}
 }
 
-// settle has the i-th share as the ledger has it: anew, if what was read of it is not to
-// be believed.
+// settle aligns share i with the ledger. With anew, it also discards the
+// buffered records.
 func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
 	s := l.shares[i]
 	switch {
@@ -300,8 +299,8 @@ func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
 	l.shares[i].leave(slices.Collect(maps.Keys(s.left))) // what this process has not told is untold still
 }
 
-// leave notes counters that the cache may not know. Those of slots that have gone to
-// another database are that one's to tell.
+// leave marks counters as unpublished. It skips slots that have moved, which
+// their new database publishes.
 func (s *share) leave(keys []store.Key) {
 	for _, k := range keys {
 		if s.owned.home.Has(k.Item) {

@@ -10,20 +10,21 @@ import (
 	"likectl/pkg/store"
 )
 
-// lookBack is how many records a step back over the log looks at. Stripes share it, down to
-// leastBack each: every record costs two reads of the edges' store when a partition is taken over.
+// lookBack is the number of records per step of a backward scan. It is divided
+// among the stripes, down to leastBack each, because every record costs two
+// edge reads on a takeover.
 const lookBack, leastBack = 512, 32
 
 // mostEmpty is how many steps in a row may have nothing of the slots that are looked at.
 const mostEmpty = 64
 
-// goesOn returns from where the log is applied again to some slots, of which what was applied
-// up to an offset may not be all there, or not what is there now. When the log has lost its
-// end, that is not its new one: instances go on at the offsets that were lost, and what they
-// have appended before anybody looked is below it and not applied. The database knows what it
-// has, so the log is looked at from there backwards, until a whole step has nothing that is
-// missing: one record that is there says little, since spools append again what was applied.
-// A step that is all of other slots says nothing.
+// goesOn returns the offset from which to reapply a partition after truncation
+// or data loss. The log's new end would be wrong, because instances may already
+// have reused the lost offsets.
+//
+// It scans backwards and compares records with the database, until a whole step
+// has none missing. A single match proves little, since spools append
+// duplicates. Steps with only other databases' records are ignored.
 func (p *applier) goesOn(ctx context.Context, of *shard.Set, partition int, next int64, log store.LogBounds) (int64, error) {
 	first := min(log.End, next)
 	for to, empty := first, 0; to > log.First && empty < mostEmpty; {
@@ -50,10 +51,10 @@ func (p *applier) goesOn(ctx context.Context, of *shard.Set, partition int, next
 	return first, nil
 }
 
-// replaced says whether the log has lost records that were applied, and others are in their
-// place: by its length that cannot be seen once it is as long as it was. The first time that
-// this process reads a partition it looks whether the database has what is before its offset.
-// Later it would have seen the loss itself.
+// replaced reports whether the log was truncated and has since regrown past the
+// applied offset. It checks that the database has the records before that
+// offset. This is needed only on a process's first read of a partition; later
+// it would observe the truncation.
 func (in *intake) replaced(ctx context.Context) bool {
 	next := in.at()
 	if next == 0 || in.p.hasLooked(in.partition, false) {
@@ -92,13 +93,12 @@ func (p *applier) hasLooked(partition int, now bool) bool {
 	return was
 }
 
-// missing returns the offset of the first record, from an offset to before another one, that
-// the database would still apply; the latter if there is none. own says whether any of the
-// records could have told.
+// missing returns the offset of the first unapplied record in the range, or the
+// range's end. own reports whether any record in the range was conclusive.
 func (p *applier) missing(ctx context.Context, of *shard.Set, partition int, from, to int64) (first int64, own bool, err error) {
 	var edges, events []held
-	// Of older events nobody knows whether they were lost or forgotten: what is before them is
-	// not applied again.
+	// Older events may have expired from the database, so reapplying them could
+	// count them twice.
 	old := p.backs.Clock.Time().Add(-p.cfg.Remembered / 10 * 9)
 	err = p.each(ctx, partition, from, to, func(r *store.Record) {
 		e, mine, _ := p.decode(of, partition, r)

@@ -15,9 +15,9 @@ type People interface {
 	store.Merges
 }
 
-// Merges are the erasures of a tier with a log. A merge is announced first, so that
-// instances take nothing more of the user, and begins when all is applied that they had
-// taken: what comes later is dropped, and the other user would not get it.
+// Merges implements erasures for log tiers. A merge is announced first, which
+// stops new writes by the user, and begins once the earlier ones are applied.
+// Otherwise they would be dropped instead of moved.
 type Merges struct {
 	People
 	// Ends returns where the log ends, Spooled how many operations wait in this machine's
@@ -33,7 +33,7 @@ type Merges struct {
 	waits map[likes.UserID]*awaited
 }
 
-// awaited is what a merge waits for.
+// awaited is the log position that a merge waits for.
 type awaited struct {
 	since time.Time
 	ends  []store.LogBounds // nil: not known yet
@@ -47,8 +47,8 @@ func (a *Merges) BeginErase(ctx context.Context, users []likes.UserID, into like
 	return a.AnnounceMerge(ctx, users[0], into)
 }
 
-// StepErase implements [erase.Store]. Until a merge may begin it says what that waits for.
-// All that is remembered here can be lost: whoever goes on waits for a little more.
+// StepErase implements [erase.Store]. Until a merge can begin, it reports the
+// backlog. Losing the in-memory state only makes the merge wait longer.
 func (a *Merges) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	at, there, err := a.Erasure(ctx, user)
 	if err != nil {
@@ -71,7 +71,7 @@ func (a *Merges) wait(ctx context.Context, user, into likes.UserID) (int64, erro
 	defer a.mu.Unlock()
 	w := a.waits[user]
 	if w == nil {
-		// Whoever has announced it may have died before all databases knew.
+		// The announcing process may have crashed before reaching all databases.
 		if err := a.AnnounceMerge(ctx, user, into); err != nil {
 			return 0, err
 		}

@@ -19,8 +19,8 @@ type unpublished struct {
 	share *share
 }
 
-// publish updates the cache with what a window has changed. Until that has succeeded the counters
-// are left, here and in the ledger.
+// publish writes a window's changed counts to the cache. Until that succeeds
+// they stay on the unpublished list, in memory and in the ledger.
 func (l *lane) publish(ctx context.Context, done store.Committed) {
 	l.cells, l.values, l.owners = l.cells[:0], l.values[:0], l.owners[:0]
 	for _, c := range done.Changed {
@@ -35,7 +35,8 @@ func (l *lane) publish(ctx context.Context, done store.Committed) {
 	l.offer(ctx)
 }
 
-// add adds a cache entry to the next offer. Those of one counter and share follow each other.
+// add queues a cache entry for publishing. Entries of one counter and share
+// must be adjacent.
 func (l *lane) add(of unpublished, k store.Key, v store.CellValue) {
 	l.cells, l.values, l.owners = append(l.cells, store.CellOf(k)), append(l.values, v), append(l.owners, of)
 }
@@ -133,10 +134,10 @@ func (l *lane) offer(ctx context.Context) bool {
 	return false
 }
 
-// outdate ends the cache's history for this database when a share has too many counters
-// left: a rewind by one record raises the epoch, which makes every cell one of an epoch
-// that is over. Nobody believes the cache by then, since the share's beats have
-// stopped, and the next one carries the new epoch.
+// outdate invalidates the database's cache entries when a share has too many
+// unpublished counters. It rewinds by one record, which raises the epoch.
+// Readers already bypass the cache, because heartbeats have stopped, and the
+// next heartbeat carries the new epoch.
 func (l *lane) outdate(ctx context.Context) {
 	for _, s := range l.shares {
 		if len(s.left) <= maxUnpublished || s.next == 0 {
@@ -153,12 +154,11 @@ func (l *lane) outdate(ctx context.Context) {
 	}
 }
 
-// beat gives signs of life for the shares of which the cache knows everything: of
-// everything that was committed before an instant at which this process surely held the
-// share. An idle share's instant is that of the last lease; a process that has lost its
-// lease, and does not know what its successor commits, gets no newer one. How far the log
-// is applied is true whoever holds the share: what it has committed stays so while the
-// epoch is the same.
+// beat sends heartbeats for the fully published shares. Each carries a time at
+// which this process certainly held the lease; for an idle share, the last
+// renewal. A process that has lost its lease therefore cannot vouch for its
+// successor's commits. The applied time needs no lease, because commits are
+// permanent within an epoch.
 func (l *lane) beat(ctx context.Context) {
 	l.beats = l.beats[:0]
 	for _, s := range l.shares {

@@ -11,13 +11,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// Counts implements [likes.Service]: from this process, from the cache, from a database,
-// in this order. With a version token the own operation is in the count: a count of the
-// log up to some offset, with that operation added if it is not in there yet. Where
-// others unlike meanwhile, such a count may be one that never was.
+// Counts implements [likes.Service]. It tries the in-process cache, then Redis,
+// then a database. If a version token's operation is not applied yet, its
+// effect is added to the count. With concurrent unlikes, that sum may be a
+// value that the count never had.
 //
-// A count that is further behind the log than the contract allows is a count all the same,
-// and says that it is stale.
+// A count that lags the log by more than the contract allows is flagged as
+// stale.
 func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
 	return s.PageCounts(ctx, []likes.Counter{c}, items, seen)
 }
@@ -72,8 +72,8 @@ func (s *Service) tokensOf(seen []likes.Version, k store.Key) (own []token) {
 	return own
 }
 
-// answerCount answers with what was fetched, or with something newer that has come
-// meanwhile.
+// answerCount returns the fetched count, or a newer one from the in-process
+// cache.
 func (s *Service) answerCount(k store.Key, a near.Answer[count], bound int64, from *Reads) likes.Count {
 	if a.Err != nil {
 		from.Failed++
@@ -84,16 +84,16 @@ func (s *Service) answerCount(k store.Key, a near.Answer[count], bound int64, fr
 		source, kind = likes.FromStore, &from.Miss
 	}
 	c := a.Value.answer(source, bound)
-	// One that is newer is no older than what was fetched, whenever it came here.
+	// A higher version is at least as fresh as the fetched one, whenever it was
+	// cached.
 	if v, _, ok := s.counts.Last(k); ok && a.Value.Before(v.CellValue) {
 		c = v.answer(likes.FromCache, bound)
 	}
 	return from.count(kind, c)
 }
 
-// fetchCounts asks the cache, and for what it does not have the databases, leaving leases
-// in the cells so that the values may be put there. Others may be waiting for it too, so
-// it ends by its own limit.
+// fetchCounts reads from Redis and fills misses from the databases, under cache
+// leases. It has its own timeout, because other callers may share the fetch.
 func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.Answer[count]) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
@@ -122,9 +122,9 @@ type view struct {
 	sight
 }
 
-// cached answers what the cache knows, and returns the positions of the others: it is not
-// asked about partitions of which nobody tells it, and does not know what is older than an
-// answer before.
+// cached fills in cache hits and returns the indexes of the misses. Partitions
+// without a fresh heartbeat, and values older than one already served, count as
+// misses.
 func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) (missing []int) {
 	ask, at := make([]store.CellKey, 0, len(keys)), make([]int, 0, len(keys))
 	up, began := s.cache.Up(), time.Now()
@@ -171,8 +171,8 @@ func (s *Service) older(k store.Key, v store.CellValue) bool {
 	return ok && v.Before(last.CellValue)
 }
 
-// fill reads counts from a database and puts them into the cache, where that was asked
-// before: into an empty cell only while the own lease is still there.
+// fill reads counts from a database and offers them to the cache. An empty
+// entry is filled only if this call still holds its lease.
 func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out []count) error {
 	parts, before := make([]int, len(keys)), make([]sight, len(keys))
 	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
@@ -237,7 +237,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	return from.count(&from.Miss, c.answer(likes.FromStore, s.bound()))
 }
 
-// cachedAbove reads the cache, whose value answers if it is past the tokens' offsets.
+// cachedAbove returns the cached count if it is past the tokens' offsets.
 func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (count, bool) {
 	cluster, part := s.cluster(k.Item), s.group(k.Item)
 	if s.Stripes > 0 || !s.cache.Up() || !s.believed(cluster, part) {
@@ -252,9 +252,8 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (co
 	return c, s.past(own, c.CellValue)
 }
 
-// overlay returns what the operations of tokens add to the count of their edges' snapshot:
-// what each asked for less what the edge is there, while that is older. Of several on one
-// edge the newest counts.
+// overlay returns the change in count from token operations that the snapshot
+// lacks. Only the newest token per edge counts.
 func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 	newest := make(map[likes.Edge]likes.Clock, len(own))
 	for i := range own {
@@ -275,8 +274,8 @@ func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 	return n, nil
 }
 
-// lastCounts answers with the last known values while a database is away: the newest of
-// what the cache and this process have. What nobody knows is an error, not 0.
+// lastCounts returns the newest cached values while a database is down. An
+// unknown count is an error, never 0.
 func (s *Service) lastCounts(ctx context.Context, keys []store.Key, of []int, cause error, out []near.Answer[count]) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()

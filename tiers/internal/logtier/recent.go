@@ -11,14 +11,14 @@ import (
 	"likectl/pkg/store"
 )
 
-// known is what is known of an edge and its item before an operation.
+// known is the state of an edge and its item before an operation.
 type known struct {
 	store.EdgeAt
 	recent likes.Clock // the clock of the newest operation that instances have told of
 	liked  bool        // what that asked for
 	asOf   int64       // of the count, as a [count]'s
 	err    error       // the database did not say
-	// refused: it was not asked, to protect it.
+	// refused means that the read was shed to protect the database.
 	refused bool
 }
 
@@ -30,9 +30,8 @@ type snapshots struct {
 	seen  []sight
 }
 
-// readSnapshots reads edges and the counts of their items, as [Service.snapshot] does,
-// and asks beside it what is recent. A database that is away is an answer: the
-// operation goes into the log all the same.
+// readSnapshots calls [Service.snapshot] and reads recents concurrently. A
+// database outage is not an error, because the operation can still be appended.
 func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edge, out []known) error {
 	m, n := &s.snapshots[lane], len(edges)
 	m.cells, m.parts, m.at, m.seen = size(m.cells, n), size(m.parts, n), size(m.at, n), size(m.seen, n)
@@ -69,8 +68,9 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 	return nil
 }
 
-// snapshot is edgesAt, except that under load rows may have NoCount, and a count from the cache
-// stands in. That is read first: an edge that the database lacks afterwards is not in it.
+// snapshot is like edgesAt, but under load it may use cached counts for rows
+// with NoCount. It reads the cache first, so that a cached count cannot include
+// an edge that the database lacks.
 func (s *Service) snapshot(ctx context.Context, cluster int, edges []likes.Edge, parts []int, out []store.EdgeAt) (map[store.Key]count, error) {
 	if _, ok := s.Clusters[cluster].Database.(store.EdgeQuerier); !ok || len(edges) < s.timing.minCached {
 		return nil, s.edgesAt(ctx, cluster, edges, parts, out)
@@ -112,20 +112,20 @@ func (s *Service) cachedCounts(ctx context.Context, edges []likes.Edge) map[stor
 	return counts
 }
 
-// recent asks what instances have told of edges. Nobody knows, if the cache does not
-// answer.
+// recent reads the edges' recent operations from the cache. A cache failure
+// counts as a miss.
 func (s *Service) recent(ctx context.Context, edges []likes.Edge, out []store.Cell) {
 	cells.Read(ctx, s.CacheGuard, out, func(ctx context.Context) { s.Recents.Get(ctx, edges, out) })
 }
 
-// note is what instances tell each other of an operation.
+// note is a recent operation, shared with other instances through the cache.
 type note struct {
 	edge  likes.Edge
 	value store.CellValue
 }
 
-// tell notes operations that are durable as recent, best effort: what is not noted is in
-// the databases a moment later.
+// tell adds durable operations to recents. This is best effort, since they
+// reach the databases shortly anyway.
 func (s *Service) tell(ctx context.Context, c *call, _ []likes.Result) {
 	c.notes, c.lanes = c.notes[:0], c.lanes[:0]
 	now := time.Now()

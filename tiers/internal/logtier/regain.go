@@ -8,11 +8,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// regain gives slots back to a database that has lost them: with its last commits, or since
-// an older backup was put back. A move gives them to their new home before anybody else
-// hears of it, so a newer map that has them there can only have been forgotten there; and
-// then nobody counts them. newest is the map that was known before the database's copy was
-// read. The error is why the leases that were read are over.
+// regain restores slots to a database that forgot them in a failover or
+// restore, leaving them uncounted. A move updates the new owner's map first, so
+// an owner with an older map must have lost commits. newest is the map known
+// before the database's copy was read. An error means that the current leases
+// are no longer valid.
 func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.SlotMap) error {
 	lost, was := newest.Home.Of(p.n), has.Home.Of(p.n)
 	for s := range lost {

@@ -7,37 +7,36 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// timing is when the protocol does what. Tests change it to see that each number is
-// needed; everybody else has the standard.
+// timing holds the protocol's intervals and timeouts. Only tests change them,
+// to show that each is needed.
 type timing struct {
-	// watchEvery is the time between two looks at the signs of life, blind the age from
-	// which they are believed no longer: eight times what aggregators leave between two.
-	// With nearFresh it is the staleness that the contract names.
+	// watchEvery is the interval for polling heartbeats. blind is the age at
+	// which a heartbeat expires: eight heartbeat intervals. blind plus nearFresh
+	// is the contract's staleness.
 	watchEvery, blind time.Duration
-	// nearFresh is how long a value in this process is an answer, and a fetch under way may
-	// be waited for by those who come later: what it brings was read when it had just begun.
+	// nearFresh is the TTL of the in-process cache, and the maximum age of a
+	// fetch that a read may join.
 	nearFresh time.Duration
-	// readTimeout ends what a read waits for a database; then the last known value is the
-	// answer.
+	// readTimeout limits the wait for a database. After it, the last known value
+	// is returned.
 	readTimeout time.Duration
-	// learn ends what an operation waits for its snapshot. A database that hangs must not
-	// hold up what the log would take: the answer is then without a count.
+	// learn limits a write's wait for its snapshot, so that a hung database does
+	// not block appends. After it, the response has no count.
 	learn time.Duration
-	// waitMost is the longest wait for a clock. An instance whose clock is less sure takes
-	// no operations; pkg/clock's error grows by 0.2 ms a second without its reference, so
-	// that is after more than an hour. askEvery is the time between two looks whether a
-	// database has an operation whose clock is further ahead than that.
+	// waitMost is the longest commit wait. An instance with a larger clock error
+	// rejects writes, which takes over an hour without the reference clock.
+	// askEvery is the interval for polling the database about an operation whose
+	// clock is further ahead.
 	waitMost, askEvery time.Duration
-	// tries is how often an operation is appended that the log does not take, if there is
-	// a spool, lastTries if not; the first pause is retryFrom, and each one after it twice
-	// as long. A partition's new leader takes a second or more: with a spool an answer
-	// without a count is better than that wait.
+	// tries is the number of append attempts with a spool, and lastTries without
+	// one. The delay starts at retryFrom and doubles. A leader election takes a
+	// second or more, so spooling is better than waiting.
 	tries, lastTries int
 	retryFrom        time.Duration
-	// spoolReserve is the part of an operation's time that is left for the spool when the
-	// log does not answer: an fsync, and the wait for the clock.
+	// spoolReserve is the part of a write's timeout that is reserved for
+	// spooling: an fsync and the commit wait.
 	spoolReserve time.Duration
-	// recoverEvery is the time between two looks at a spool that is not empty.
+	// recoverEvery is the interval between attempts to replay the spool.
 	recoverEvery time.Duration
 	// doubt is for how long an operation may be recent, and not in its database, without a
 	// question why: longer than the log is behind without a fault, shorter than the
@@ -66,7 +65,8 @@ const (
 	// noteLanes is how many rounds of notes are under way at once: with two, one is
 	// gathered while the other is on its way.
 	noteLanes = 2
-	// logged is how long after its clock the log surely has an operation that it takes.
+	// logged is the maximum delay between an operation's clock and its arrival in
+	// the log.
 	logged = 10 * time.Second
 	// maxDirty is as far as dirty rows are counted for Lag.
 	maxDirty = 1000

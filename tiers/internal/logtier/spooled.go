@@ -42,8 +42,8 @@ func (s *Service) spool(ctx context.Context, c *call, out []likes.Result) {
 	}, out)
 }
 
-// replaySpool appends what is in the spool to the log, oldest first, whenever that is
-// there, until the context ends.
+// replaySpool appends spooled operations to the log, oldest first, whenever it
+// is up, until the context ends.
 func (s *Service) replaySpool(ctx context.Context) {
 	if s.own.Spool != nil {
 		spool.Replay(ctx, s.own.Spool, s.timing.recoverEvery, s.LogGuard.Up, s.relog, s.hooks.Replayed)
@@ -86,7 +86,7 @@ func errNotYet(v likes.Version) error {
 	return likes.Errorf(likes.ErrNotYet, "the operation with clock %d on %v is acknowledged and not applied yet; it will be", int64(v.Clock), v.Edge.Item)
 }
 
-// notYet is the error of a read with a token that could not ask.
+// notYet wraps the failure of a read with a version token as ErrNotYet.
 func notYet(err error) error {
 	if errors.Is(err, likes.ErrNotYet) {
 		return err

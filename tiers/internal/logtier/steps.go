@@ -9,9 +9,9 @@ import (
 	"likectl/pkg/near"
 )
 
-// steps remembers the clocks that this instance has given in stepping over one that was
-// ahead of the time: an operation that has seen the same as another one, which nobody
-// knows of yet, must not get the same clock.
+// steps remembers the clocks that this instance assigned to get past a future
+// clock. Two concurrent operations that see the same stored clock must still
+// get different ones.
 type steps struct {
 	newest atomic.Int64 // of all edges
 	mu     sync.Mutex
@@ -27,8 +27,8 @@ func newSteps() (*steps, error) {
 	return &steps{last: last}, err
 }
 
-// clock returns a clock for an operation on an edge: this one, of the present, if it is
-// later than what was seen and no step's, or else the least of the instance that is.
+// clock returns present, if that is later than seen and clear of earlier steps.
+// Otherwise it returns this instance's lowest clock that is.
 func (s *steps) clock(e likes.Edge, present, seen likes.Clock, instance uint16) likes.Clock {
 	if present > seen && int64(present) > s.newest.Load() {
 		return present

@@ -29,8 +29,7 @@ type edge struct {
 func olderCount(a, b count) bool { return a.Before(b.CellValue) }
 func olderEdge(a, b edge) bool   { return a.Version < b.Version }
 
-// answer answers with a count, which says that it is stale if it is as of an instant
-// before a bound.
+// answer converts c to a result, flagged as stale if it is older than bound.
 func (c count) answer(source likes.Source, bound int64) likes.Count {
 	if c.stale || c.asOf < bound {
 		source = likes.FromStale
@@ -76,9 +75,9 @@ func (e edge) register() likes.Register {
 	return r
 }
 
-// A mark of this tier is a byte that says so and what the operation asked for, and behind
-// it, if the log has it, the partition, the offset and a checksum of the topic's name. Marks
-// without the checksum, of earlier versions, are all of tier 3.
+// A mark starts with a byte that holds its kind and the requested state. A
+// logged operation adds the partition, the offset and a checksum of the topic
+// name. Older marks have no checksum, and all come from tier 3.
 const (
 	markLiked = 1 << 0
 	markKind  = 1 << 7
@@ -104,13 +103,14 @@ func (s *Service) mark(liked bool, partition int, offset int64) likes.Mark {
 	return likes.Mark(b[:])
 }
 
-// token is what a version says of its operation.
+// token is a decoded version.
 type token struct {
 	likes.Version
-	// says: it is of this tier, and liked is what the operation asked for.
+	// says means that the token is from this tier, so liked holds the requested
+	// state.
 	says, liked bool
-	// offset is where the item's partition has it; the greatest there is if that is not
-	// known, since no count is past it.
+	// offset is the record's offset. If unknown it is the maximum, which no count
+	// has passed.
 	offset int64
 }
 
@@ -132,8 +132,8 @@ func (s *Service) tokenOf(v likes.Version) token {
 	return t
 }
 
-// lost says whether a token is of a history of its database that is over, and nothing
-// else knows of its operation: that of another tier, which had no log.
+// lost reports whether the token can never be satisfied: it is from an outdated
+// epoch of a tier without a log.
 func (t token) lost(now likes.Epoch) bool { return !t.says && t.Epoch != 0 && t.Epoch < now }
 
 // past says whether a count includes the operations of all tokens. With stripes its version

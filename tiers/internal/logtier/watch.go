@@ -9,14 +9,14 @@ import (
 	"likectl/pkg/store"
 )
 
-// beats are the last signs of life of those who tell the cache of one database's changes:
-// for each partition, and behind them for changes that do not come through the log.
+// beats holds one database's latest heartbeats: one per partition, then one for
+// changes that bypass the log.
 type beats struct {
 	at      []atomic.Int64 // microseconds since 1970
 	epoch   atomic.Int64   // the newest that was told, or read
 	applied []atomic.Pointer[progress]
-	// polled is what the database itself has said while there were no heartbeats. It says nothing
-	// about the cache.
+	// polled is the progress read from the database while heartbeats were
+	// missing. It says nothing about the cache.
 	polled []atomic.Pointer[progress]
 	// forSets are the newest heartbeats with a SetRun. Only watch uses them.
 	forSets []store.Beat
@@ -38,7 +38,7 @@ func (of *beats) note(b store.Beat) {
 	}
 }
 
-// watch looks for signs of life until the context ends.
+// watch polls the heartbeats until the context ends.
 func (s *Service) watch(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -77,7 +77,7 @@ func (s *Service) look(ctx context.Context) {
 	}
 }
 
-// oldest returns the age of the oldest sign of life that reads need.
+// oldest returns the age of the oldest heartbeat that reads depend on.
 func (s *Service) oldest() time.Duration {
 	first, home := s.Clock.Time(), &s.slots.Map().Home
 	for c := range s.beats {
@@ -99,7 +99,7 @@ func raise(v *atomic.Int64, to int64) {
 	}
 }
 
-// told returns up to when the cache has been told of a group's changes, all kinds.
+// told returns the time up to which the cache has all of a group's changes.
 func (s *Service) told(cluster, group int) time.Time {
 	of := &s.beats[cluster]
 	at := of.at[s.parts].Load()

@@ -14,12 +14,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// window commits what waits, if anything does, and publishes what it changed. It says
-// whether it did.
+// window commits the pending records, publishes the changed counts, and reports
+// whether there was any work.
 //
-// A record that comes twice, or after a newer one of its edge, is in a window like any
-// other: the database compares clocks. What is counted once is decided there too, by the
-// offsets in the same transaction, so nothing here has to be remembered over a crash.
+// Duplicate and reordered records need no special handling, because the
+// database compares clocks and stores the offsets in the same transaction. No
+// state here has to survive a crash.
 func (l *lane) window(ctx context.Context) bool {
 	if time.Now().Before(l.due) {
 		return false
@@ -92,9 +92,9 @@ func (l *lane) commit(ctx context.Context, step func(context.Context) error) err
 	return l.guard.Do(ctx, step)
 }
 
-// gather makes a window of what waits: up to so many events, from another share first
-// each time. Shares also move past what is not this database's, but that alone only
-// makes a window when leases are renewed.
+// gather builds a window from pending records, starting with a different share
+// each time for fairness. Offsets also advance past other databases' records,
+// but that alone triggers a window only at lease renewal.
 func (l *lane) gather() (w store.Window, stats WindowStats) {
 	l.ops, l.adds = l.ops[:0], l.adds[:0]
 	clear(l.notFirst)
@@ -143,7 +143,7 @@ func (l *lane) touches(k store.Key, partition int) {
 	}
 }
 
-// failed does what the failure of a window of so many events asks for.
+// failed handles a failed window of the given size.
 func (l *lane) failed(ctx context.Context, err error, events int) {
 	if events > 1 && !ladder.Refused(err) && (errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)) {
 		l.most = events / 2 // it may have been more than the database does in the time of a statement
@@ -161,10 +161,9 @@ func (l *lane) failed(ctx context.Context, err error, events int) {
 	}
 }
 
-// refused divides a window that holds something that the database does not take, until
-// it is found, and sets that aside as the log has it. Each one found costs a longer pause:
-// if the database takes nothing at all, the log is not emptied into the dead letters in a
-// moment.
+// refused bisects a rejected window to find the bad record, and dead-letters
+// it. The pause grows with each one, so that a database that rejects everything
+// does not quickly dead-letter the whole log.
 func (l *lane) refused(ctx context.Context, reason error, events int) {
 	if events > 1 {
 		l.most, l.due = events/2, time.Now() // at once
@@ -186,9 +185,9 @@ func (l *lane) refused(ctx context.Context, reason error, events int) {
 	}
 }
 
-// original reads the record of an event again: what is held of it is what is applied, and
-// of a record that is set aside its id and what a later version may know count too. It
-// tries until it has it; if the log does not have it any more, the event is written anew.
+// original rereads an event's raw record for the dead-letter topic, since the
+// parsed form lacks its id and unknown fields. It retries until it succeeds. If
+// the record has expired, it re-encodes the event.
 func (l *lane) original(ctx context.Context, partition int, e held) (store.Record, error) {
 	for wait := pause(0); ; {
 		r, err := l.reread(ctx, partition, e.offset)

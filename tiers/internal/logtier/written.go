@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// written is what a call's operations come to for those who follow what is written.
+// written holds a call's operations in the form that write observers expect.
 type written struct {
 	writes []store.Write
 	done   []store.Written
@@ -17,9 +17,8 @@ type written struct {
 
 var writtens = sync.Pool{New: func() any { return new(written) }}
 
-// TellWritten tells who follows what is written, lane by lane, of operations that the log
-// has as a write path tells of its transactions: those on edges, in key order. A counter
-// is always told of in the same lane.
+// TellWritten reports logged edge operations to an observer in the same way as
+// a write path: per lane and in key order. A counter always uses the same lane.
 func TellWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrote func(lane int, writes []store.Write, done []store.Written)) {
 	w := writtens.Get().(*written) //nolint:forcetypeassert // nothing else is in there
 	defer writtens.Put(w)

@@ -87,8 +87,8 @@ func (s *Store) auditUncounted(ctx context.Context, after store.Key, limit int) 
 	return a, err
 }
 
-// firstStripe says whether a stripe has its item's least user. Of the stripes in which a scan
-// meets an item, that one stands for it.
+// firstStripe reports whether a stripe has its item's lowest user id. A scan
+// meets an item once per stripe, and handles it only in that one.
 func (l *Ledger) firstStripe(ctx context.Context, k store.Key) (bool, error) {
 	whole, stripe := k.Whole()
 	rs, _, err := l.byItem(ctx, whole, 0, 1)

@@ -29,7 +29,7 @@ type Filter interface {
 	AbsentLately(e likes.Edge) bool
 }
 
-// Observer follows what a ledger applies.
+// Observer is notified of a ledger's leases and commits.
 type Observer interface {
 	// Leased is told which partitions this process holds.
 	Leased(shares []store.Share)
@@ -46,8 +46,8 @@ type Config struct {
 	Guard    ladder.Guard
 	Filter   Filter
 	Observer Observer
-	// Looked is told, for a kind of request, how many edges the filter answered and how many were
-	// read from the registers.
+	// Looked receives, per kind of request, the numbers of edges resolved by the
+	// Bloom filter and read from the registers.
 	Looked func(kind string, filtered, read int)
 }
 

@@ -31,7 +31,8 @@ type lookup struct {
 	likes.Edge
 	partition int
 	out       *store.EdgeAt
-	// seen is the newest reading of its register, if read says that there is one.
+	// seen is the latest value read from the registers. It is valid if read is
+	// set.
 	seen likes.Register
 	read bool
 }
@@ -75,8 +76,8 @@ func (l *Ledger) absent(e likes.Edge, below int64) bool {
 	return l.cfg.Filter != nil && l.cfg.Filter.Absent(e, below)
 }
 
-// snapshot answers lookups from the database and what was read of their registers, and returns
-// those that the registers have to confirm.
+// snapshot resolves lookups from the database and the registers read so far. It
+// returns the lookups that need another read to confirm them.
 func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (unsure []*lookup, err error) {
 	var keys set[store.Key]
 	var parts set[int]
@@ -103,8 +104,8 @@ func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (un
 	return unsure, nil
 }
 
-// reread reads registers, and returns the counters of those that are newer than what was seen, or
-// had not been read.
+// reread reads the registers again, and returns the counters whose registers
+// changed or were read for the first time.
 func (l *Ledger) reread(ctx context.Context, some []*lookup) (moved map[store.Key]bool, err error) {
 	edges := make([]likes.Edge, len(some))
 	for i, e := range some {
@@ -124,8 +125,8 @@ func (l *Ledger) reread(ctx context.Context, some []*lookup) (moved map[store.Ke
 	return moved, nil
 }
 
-// Registers is that of [store.Edges], except that it may lack a window that was committed a moment
-// ago, and what the filter has not read yet.
+// Registers is like [store.Edges.Registers], but may miss the latest window,
+// and records that the Bloom filter has not consumed yet.
 func (l *Ledger) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
 	var at []int
 	var ask []likes.Item
@@ -145,7 +146,7 @@ func (l *Ledger) Registers(ctx context.Context, c likes.Counter, user likes.User
 	return err
 }
 
-// Likers is that of [store.Edges].
+// Likers behaves like [store.Edges.Likers].
 func (l *Ledger) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) (page []likes.Member, err error) {
 	for more := true; more && len(page) < limit && err == nil; {
 		var rs []store.SlotEdge
@@ -156,7 +157,7 @@ func (l *Ledger) Likers(ctx context.Context, c likes.Counter, item likes.Item, a
 	return page[:min(len(page), limit)], err
 }
 
-// LikedBy is that of [store.Edges].
+// LikedBy behaves like [store.Edges.LikedBy].
 func (l *Ledger) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) (page []likes.Member, err error) {
 	for more := true; more && len(page) < limit && err == nil; {
 		var rs []store.SlotEdge

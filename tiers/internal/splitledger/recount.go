@@ -22,8 +22,8 @@ const (
 	pauseMost, pauseEdges = 500 * time.Millisecond, 20_000
 )
 
-// recounted is a counter beside its registers. Unless it is stable the two may differ for no
-// reason.
+// recounted compares a counter with its registers. A difference is meaningful
+// only if stable is set.
 type recounted struct {
 	store.Drift
 	version int64

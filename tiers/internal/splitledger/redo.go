@@ -104,13 +104,15 @@ func (l *Ledger) partitions() []int {
 	return all
 }
 
-// position is where a partition stands within a lease. Its redo record changes only with it.
+// position is a partition's lease epoch and offset. The redo record changes
+// only when the position does.
 type position struct{ epoch, next int64 }
 
-// progress is what this process knows of the redo record of a partition that it holds.
+// progress tracks the redo record of a leased partition.
 type progress struct {
-	// leased is the position at the last renewal; written and cleared are those whose record is
-	// known to be in the registers, and removed.
+	// leased is the position at the last renewal. written is the last one whose
+	// redo record reached the registers, and cleared the last one whose record
+	// was deleted.
 	leased, written, cleared position
 }
 

@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/store/clusters"
 )
 
-// Store is all ledgers of a tier as one store, for what works beside the service: import, export,
-// erasure and reconcile. Whatever concerns no edges is the databases' own.
+// Store presents a tier's ledgers as one store, for import, export, erasure and
+// reconciliation. Calls that involve no edges go straight to the databases.
 type Store struct {
 	clusters.DB
 	ledgers []*Ledger
@@ -28,7 +28,7 @@ type Store struct {
 	erasures map[likes.UserID]*erasure
 }
 
-// Join returns the store over ledgers, one for each of the databases that all stands for.
+// Join returns a Store over ledgers, which has one entry per database in all.
 func Join(all clusters.DB, ledgers []*Ledger, slots shard.Map, log store.Log) *Store {
 	return &Store{DB: all, ledgers: ledgers, slots: slots, log: log, cfg: ledgers[0].cfg, erasures: map[likes.UserID]*erasure{}}
 }
@@ -109,9 +109,10 @@ func (s *Store) await(ctx context.Context, ends []store.LogBounds, most time.Dur
 	}
 }
 
-// Commit implements [store.Edges] for replays, by way of the log: only aggregators write edges. It
-// returns when they are applied. What it says of them is as of before, so it is exact unless the
-// same edges are written meanwhile.
+// Commit implements [store.Edges] for replays. Only aggregators write edges, so
+// it appends them to the log and waits until they are applied. The results come
+// from a read before the append, and are exact unless the edges are written
+// concurrently.
 func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
 	if !c.Replay {
 		return likes.Errorf(likes.ErrInvalid, "at this tier only a running server takes new likes; nothing was applied")
