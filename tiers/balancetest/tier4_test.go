@@ -2,6 +2,7 @@ package balancetest_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -15,11 +16,13 @@ import (
 	"likectl/tiers/tiertest"
 )
 
+const stripes4 = 4
+
 // newWorld4 is tier 3's world with the edges in a keyspace of this Cassandra.
 func newWorld4(t *testing.T, bin string, cassandra *containers.Cassandra) world3 {
 	t.Helper()
 	w := newWorld3(t, bin, shared3(t))
-	w.env = append(w.env, "LIKECTL_TIER=4", "LIKECTL_KAFKA_STRIPES=4", "LIKECTL_CASSANDRA_REPLICATION=1",
+	w.env = append(w.env, "LIKECTL_TIER=4", fmt.Sprint("LIKECTL_KAFKA_STRIPES=", stripes4), "LIKECTL_CASSANDRA_REPLICATION=1",
 		"LIKECTL_CASSANDRA_ADDRS="+cassandra.Addr(), "LIKECTL_CASSANDRA_KEYSPACE=likes_"+tiertest.NameOf(t),
 		// Items are promoted and folded all the time.
 		"LIKECTL_HOT_THRESHOLD=10", "LIKECTL_HOT_WINDOW=1s", "LIKECTL_HOT_FOLD_BELOW=9", "LIKECTL_HOT_FOLD_AFTER=1ms")
@@ -30,7 +33,7 @@ func newWorld4(t *testing.T, bin string, cassandra *containers.Cassandra) world3
 func start4(t *testing.T, w world3) *fleet3 {
 	t.Helper()
 	f := w.start(t)
-	f.fleet.Contract = tiers.Tier4()
+	f.fleet.Contract, f.fleet.Stripes = tiers.Tier4(), stripes4
 	return f
 }
 
@@ -78,6 +81,7 @@ func TestTier4Kills(t *testing.T) {
 	tiertest.Crash(t, tiertest.CrashTarget{
 		Binary: w.bin, Args: w.args, ArgsOf: func(n int) []string { return []string{"--data", data[n]} }, Env: w.env, ServiceToken: w.service,
 		Servers: len(data), Kills: longtest.Pick(2, 20), Between: 500, Staleness: tiers.Tier4().CountStaleness, Applied: w.applied, Settled: w.settled,
+		Stripes: stripes4,
 	})
 }
 

@@ -190,7 +190,7 @@ func harness(change func(*config.Config)) tiertest.Harness {
 	return tiertest.Harness{Open: func(tb testing.TB, instances int) *tiertest.Cluster {
 		cfg := newConfig(tb)
 		change(&cfg)
-		c, all := &tiertest.Cluster{}, make([]*process, instances)
+		c, all := &tiertest.Cluster{Stripes: cfg.Kafka.Stripes}, make([]*process, instances)
 		for n := range all {
 			all[n] = start(tb, cfg, tiers.Options{Serve: true})
 			c.Services, c.Auditor = append(c.Services, all[n].Service), all[n].Auditor

@@ -58,6 +58,19 @@ func TestCheckCountsBesideAWriteThatIsAppliedLater(t *testing.T) {
 	require.Error(t, check(unlike(2, 30, 31), false, -1))
 }
 
+// One user likes and then another unlikes, so the count is 1, 2, 1. If only the like's stripe lags, it reads 0.
+func TestEachStripeIsWithinTheStaleness(t *testing.T) {
+	history := func(stripe int, read Event) []Event {
+		late := like(2, 98, 99)
+		late.Stripe = stripe
+		return []Event{like(1, 1, 2), late, unlike(1, 102, 103), read}
+	}
+	require.NoError(t, CheckCounts(history(1, reads(0, 105, 106)), 10))
+	require.Error(t, CheckCounts(history(0, reads(0, 105, 106)), 10), "one stripe is applied in order")
+	require.Error(t, CheckCounts(history(1, reads(0, 113, 114)), 10), "the like is older than the bound")
+	require.Error(t, CheckCounts(history(1, reads(2, 115, 116)), 10), "the unlike is older than the bound")
+}
+
 func TestCheckCounts(t *testing.T) {
 	tests := []struct {
 		name      string

@@ -71,7 +71,7 @@ func concurrent(e *env, seed uint64, ops int) error {
 			}
 		}
 	}
-	return errors.Join(errors.Join(failed...), Judge(h.Events(), e.contract))
+	return errors.Join(errors.Join(failed...), Judge(inStripes(h.Events(), e.Stripes), e.contract))
 }
 
 // Judge runs all checks of histories, as strict as the contract, and keeps a

@@ -52,6 +52,8 @@ type CrashTarget struct {
 	Between int
 	// Staleness is the contract's bound for counts and memberships.
 	Staleness time.Duration
+	// Stripes is kafka.stripes from tier 4 on.
+	Stripes int
 	// Applied is as [Fleet.Applied]; here counts may be later by the lag too.
 	Applied func(ctx context.Context) error
 	// Settled returns once every server shows all that was acknowledged; nothing is in
@@ -318,7 +320,7 @@ func (c *crashRun) audit(t *testing.T) (lost, wrong int) {
 
 // judge holds the whole history to the checks.
 func (c *crashRun) judge(dog *watchdog) error {
-	events := c.h.Events()
+	events := inStripes(c.h.Events(), c.target.Stripes)
 	dog.allow(events, c.target.Staleness, KindHas, KindCount)
 	c.report.Events = len(events)
 	for _, e := range events {

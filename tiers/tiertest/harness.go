@@ -28,6 +28,8 @@ type Harness struct {
 type Cluster struct {
 	// Services are the instances, at least one.
 	Services []likes.Service
+	// Stripes is kafka.stripes from tier 4 on.
+	Stripes int
 
 	// Settle returns when every answer shows all that was acknowledged before:
 	// the staleness has passed, the lag is zero. Nil: that is so at once.

@@ -44,6 +44,8 @@ type Event struct {
 	Stale bool `json:",omitempty"`
 	// Late is what a read may be older than the bound: a stall or a lag that was measured.
 	Late time.Duration `json:",omitempty"`
+	// Stripe is the part of its item's log that a write is in. Each is counted on its own.
+	Stripe int `json:",omitempty"`
 	// Exact: Changed is the exact outcome of the write.
 	Exact   bool `json:",omitempty"`
 	Changed bool `json:",omitempty"`

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/shard"
 )
 
 // CheckCounts returns an error unless every count that was read, or came with an
@@ -27,6 +28,8 @@ import (
 // That a fitting instant exists follows from the extremes alone: both bounds move
 // by one edge at a time, so between an instant where the count is too high for
 // the bounds and one where it is too low there is one where it fits.
+//
+// With stripes a count is a sum, and each stripe has its own instant within the same staleness.
 func CheckCounts(events []Event, staleness time.Duration) error {
 	type target struct {
 		counter likes.Counter
@@ -47,10 +50,13 @@ func CheckCounts(events []Event, staleness time.Duration) error {
 	}
 	var errs []error
 	for t, rs := range reads {
-		b := newBounds(writes[t])
+		stripes := boundsByStripe(writes[t])
 		for _, r := range rs {
-			lo, hi := b.within(r.since(staleness), r.Return)
-			lo, hi = lo+min(r.Own, 0), hi+max(r.Own, 0)
+			lo, hi := min(r.Own, 0), max(r.Own, 0)
+			for _, b := range stripes {
+				low, top := b.within(r.since(staleness), r.Return)
+				lo, hi = lo+low, hi+top
+			}
 			if r.N < 0 || r.N < lo || r.N > hi {
 				errs = append(errs, fmt.Errorf("%v item %d:%d: client %d read %d from %v to %v, when only %d to %d can have been true",
 					t.counter, t.item.Type, t.item.ID, r.Client, r.N, time.Duration(r.Call), time.Duration(r.Return), max(lo, 0), hi))
@@ -99,11 +105,27 @@ type step struct {
 	low, top int64
 }
 
-func newBounds(writes map[likes.Edge][]Event) bounds {
-	steps := []step{{at: math.MinInt64}} // nobody likes it
-	for _, es := range writes {
-		steps = append(steps, stepsOf(es)...)
+// inStripes notes each event's stripe, for a tier that has so many.
+func inStripes(events []Event, stripes int) []Event {
+	for i := range events {
+		events[i].Stripe = shard.Stripe(events[i].Edge.User, max(1, stripes))
 	}
+	return events
+}
+
+func boundsByStripe(writes map[likes.Edge][]Event) (all []bounds) {
+	steps := map[int][]step{}
+	for _, es := range writes {
+		steps[es[0].Stripe] = append(steps[es[0].Stripe], stepsOf(es)...)
+	}
+	for _, of := range steps {
+		all = append(all, newBounds(of))
+	}
+	return all
+}
+
+func newBounds(steps []step) bounds {
+	steps = append([]step{{at: math.MinInt64}}, steps...) // nobody likes it
 	// At one instant bounds first widen, then narrow: calls are closed intervals.
 	slices.SortStableFunc(steps, func(a, b step) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.low-a.top, b.low-b.top))

@@ -52,7 +52,7 @@ func CheckEdges(events []Event, staleness time.Duration) error {
 // staleness before the call to the return: see [CheckCounts], of which this is the case
 // of one edge.
 func checkStaleReads(g likes.Edge, writes, events []Event, staleness time.Duration) (errs []error) {
-	b := newBounds(map[likes.Edge][]Event{g: writes})
+	b := newBounds(stepsOf(writes))
 	for _, e := range events {
 		if e.Kind != KindHas {
 			continue

@@ -49,6 +49,8 @@ type Fleet struct {
 	ServiceToken string
 	// Contract bounds what may be read.
 	Contract likes.Contract
+	// Stripes is kafka.stripes from tier 4 on.
+	Stripes int
 	// Settled returns once everything accepted is applied and every cache has been
 	// told.
 	Settled func(ctx context.Context) error
@@ -200,7 +202,7 @@ func (r *outageRun) end(t *testing.T, mayLose bool) (OutageReport, error) {
 	for _, url := range r.fleet.Instances {
 		require.NoError(t, r.until(ctx, func() error { return r.audit(ctx, url, mayLose) }), url)
 	}
-	events := r.h.Events()
+	events := inStripes(r.h.Events(), r.fleet.Stripes)
 	r.dog.allow(events, r.fleet.Contract.CountStaleness, KindHas)
 	r.report.Events, r.report.Stalls = len(events), len(r.dog.stalls)
 	r.report.Staleness = Staleness(events, r.fleet.Contract.CountStaleness+time.Second)
