@@ -35,6 +35,9 @@ func printReceipt(w io.Writer, output cli.Output, r erase.Receipt) error {
 		{"backups_expire_at", stamp(r.BackupsExpireAt)},
 		{"signature", r.Signature},
 	}
+	if r.Remains != "" {
+		rows = append(rows, []string{"remains", r.Remains})
+	}
 	if r.Edges+r.Tombstones+r.Relations == 0 {
 		rows = append(rows, []string{"note", "there was nothing of this user: check the id; all writes for it are refused from now on"})
 	}

@@ -50,6 +50,8 @@ type Receipt struct {
 	BackupsExpireAt time.Time `json:"backups_expire_at"`
 	// Store is the kind of store that the user was erased from.
 	Store string `json:"store"`
+	// Remains names traces of the user that no date in the receipt covers.
+	Remains string `json:"remains,omitempty"`
 	// Signature is HMAC-SHA-256 over the other fields, in base64url, under a key
 	// derived from the secret of the instances on the store.
 	Signature string `json:"signature"`
@@ -70,7 +72,7 @@ func ReadReceipt(r io.Reader) (Receipt, error) {
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return out, likes.Errorf(likes.ErrInvalid, "it is not a receipt: more follows after it")
 	}
-	if err := checkNames(text); err != nil {
+	if err := checkNames(text, out); err != nil {
 		return out, likes.Errorf(likes.ErrInvalid, "it is not a receipt: %w", err)
 	}
 	return out, nil
@@ -80,8 +82,8 @@ func ReadReceipt(r io.Reader) (Receipt, error) {
 // its exact name, with a value. encoding/json takes the last of several, whatever
 // their case, and passes by null: a reader that takes the first would be shown
 // what nobody has signed.
-func checkNames(text []byte) error {
-	whole, err := json.Marshal(Receipt{})
+func checkNames(text []byte, r Receipt) error {
+	whole, err := json.Marshal(Receipt{Remains: r.Remains})
 	if err != nil {
 		return err
 	}
@@ -118,9 +120,13 @@ func checkNames(text []byte) error {
 // a line. The texts are quoted, so that none can be two lines.
 func (r Receipt) signed() []byte {
 	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) } // every digit that is shown
-	return fmt.Appendf(nil, "%d\n%q\n%s\n%s\n%t\n%d\n%d\n%d\n%s\n%s\n%q\n", r.Version, r.UserHash,
+	text := fmt.Appendf(nil, "%d\n%q\n%s\n%s\n%t\n%d\n%d\n%d\n%s\n%s\n%q\n", r.Version, r.UserHash,
 		at(r.BegunAt), at(r.FinishedAt), r.Merged, r.Edges, r.Tombstones, r.Relations,
 		at(r.LogExpiresAt), at(r.BackupsExpireAt), r.Store)
+	if r.Remains != "" {
+		text = fmt.Appendf(text, "%q\n", r.Remains)
+	}
+	return text
 }
 
 // ReceiptConfig says what receipts are to say besides what was erased.
@@ -129,6 +135,8 @@ type ReceiptConfig struct {
 	Secret []byte
 	// Store is the kind of store.
 	Store string
+	// Cassandra: the edges are in Cassandra, whose tombstones outlive an erasure.
+	Cassandra bool
 	// LogRetention and BackupRetention are how long logs and backups are kept,
 	// more than 0.
 	LogRetention, BackupRetention time.Duration
@@ -162,6 +170,9 @@ func (s *signer) receipt(e store.Erasure) Receipt {
 		Edges: e.Edges, Tombstones: e.Tombstones, Relations: e.Relations,
 		LogExpiresAt: finished.Add(s.config.LogRetention), BackupsExpireAt: finished.Add(s.config.BackupRetention),
 		Store: s.config.Store,
+	}
+	if s.config.Cassandra {
+		r.Remains = "Cassandra tombstones with the user's numeric id and the items, until they are compacted"
 	}
 	r.Signature = s.sign(r)
 	return r

@@ -117,7 +117,7 @@ func (l *Local) compare(r Receipt, e store.Erasure, begun bool) []Finding {
 	if r.UserHash != want.UserHash {
 		return []Finding{{"receipt", "the receipt is that of another user"}}
 	}
-	want.LogExpiresAt, want.BackupsExpireAt, want.Store = r.LogExpiresAt, r.BackupsExpireAt, r.Store
+	want.LogExpiresAt, want.BackupsExpireAt, want.Store, want.Remains = r.LogExpiresAt, r.BackupsExpireAt, r.Store, r.Remains
 	if string(r.signed()) != string(want.signed()) {
 		return []Finding{{"receipt", "the receipt does not match the store's record of this erasure"}}
 	}

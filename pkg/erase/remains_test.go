@@ -1,0 +1,25 @@
+package erase
+
+import (
+	"bytes"
+	"encoding/json"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/store"
+)
+
+func TestAReceiptSignsCassandrasTombstones(t *testing.T) {
+	s, err := newSigner(ReceiptConfig{Secret: make([]byte, secretSize), Store: "postgres", Cassandra: true, LogRetention: time.Hour, BackupRetention: time.Hour})
+	require.NoError(t, err)
+	text, err := json.Marshal(s.receipt(store.Erasure{Begun: time.Now(), Finished: time.Now()}))
+	require.NoError(t, err)
+	r, err := ReadReceipt(bytes.NewReader(text))
+	require.NoError(t, err)
+	require.Contains(t, r.Remains, "tombstones")
+	require.True(t, s.good(r))
+	r.Remains = ""
+	require.False(t, s.good(r))
+}
