@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"likectl/cmd/cli"
@@ -25,7 +24,7 @@ func (t *Tier) checkCounters(ctx context.Context, cfg config.Config, register bo
 	if err != nil {
 		return err
 	}
-	for _, row := range stored {
+	for _, row := range slices.Concat(stored, added) {
 		likes.DeclareCounter(likes.Counter(row.N[0]), row.Bytes) //nolint:gosec // as it was stored
 	}
 	if !register || len(added) == 0 {
@@ -35,28 +34,47 @@ func (t *Tier) checkCounters(ctx context.Context, cfg config.Config, register bo
 }
 
 // NewCounters returns the configured counters that are not among the rows of a store or a backup.
-// It refuses those that contradict a row.
+// That includes renamed ones. It refuses those that contradict a row.
 func NewCounters(cfg config.Config, stored []tables.Row, where string) (added []tables.Row, err error) {
 	for name, c := range cfg.Counters {
 		row := tables.Row{N: [9]int64{int64(c.Stored())}, Bytes: name}
 		for _, other := range stored {
-			if was := likes.Counter(other.N[0]); other != row && (other.Bytes == name || was.ID() == c.ID) { //nolint:gosec // as it was stored
+			switch was := likes.Counter(other.N[0]); {
+			case other == row, was == c.Stored() && likes.FoldCounterName(other.Bytes) == likes.FoldCounterName(c.RenamedFrom):
+			case was == c.Stored():
+				return nil, cli.Usagef("counters.%s contradicts %s, where the id %d is %s; nothing was changed; "+
+					"to rename that counter add renamed_from: %[4]q, and give a new counter an id that was never used", name, where, c.ID, other.Bytes)
+			case other.Bytes == name, was.ID() == c.ID:
 				return nil, cli.Usagef("counters.%s contradicts %s, where %s is a %s with the id %d; nothing was changed; "+
-					"keep a counter's name, id and kind, and give a new one a name and an id that were never used",
+					"keep a counter's id and kind, and give a new one a name and an id that were never used",
 					name, where, other.Bytes, map[bool]string{true: "set", false: "tally"}[was.IsSet()], was.ID())
 			}
 		}
-		if !slices.Contains(stored, row) {
+		if c.Stored().IsConfigured() && !slices.Contains(stored, row) {
 			added = append(added, row)
 		}
 	}
 	return added, nil
 }
 
+// apiCounters leaves out the tallies of starting totals, so that no request can add to them.
 func apiCounters(cfg config.Config) (all []httpapi.Counter) {
-	for _, name := range slices.Sorted(maps.Keys(cfg.Counters)) {
-		c := cfg.Counters[name]
-		all = append(all, httpapi.Counter{Name: name, Counter: c.Stored(), Group: c.Group})
+	starts := map[string]likes.Counter{}
+	var names []string
+	for name, c := range cfg.Counters {
+		if c.AddsTo != "" {
+			name, starts[c.AddsTo] = c.AddsTo, c.Stored()
+		}
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		c, configured := cfg.Counters[name]
+		counter := c.Stored()
+		if !configured {
+			counter, _ = likes.ParseCounter(name) // likes or saves
+		}
+		all = append(all, httpapi.Counter{Name: name, Counter: counter, Group: c.Group, Weight: c.Weight, StartingTotals: starts[name]})
 	}
 	return all
 }

@@ -66,7 +66,7 @@ func (t *Tier) openIDs(cfg config.Config) error {
 	}
 	dictionary, err := ids.Start(c)
 	if err == nil {
-		t.ids.Resolver = dictionary
+		t.ids.Resolver = t.ids.Normalizing(dictionary)
 		t.opened.Push("text ids", dictionary.Close)
 	}
 	return err
@@ -100,7 +100,7 @@ func (t *Tier) checkIDs(ctx context.Context, starting bool) error {
 			return cli.Usagef("the store has integer ids for %v, but ids.%[1]v is text; nothing was changed; set it to integer, or export the likes and import them into a new store", kind)
 		}
 	}
-	return nil
+	return t.checkNormalization(ctx, p.IDs)
 }
 
 func hasNames(ctx context.Context, db tables.Store, kind ids.Kind) (bool, error) {

@@ -1,7 +1,7 @@
 package imports
 
 import (
-	"io"
+	"bufio"
 	"log/slog"
 	"net/http"
 	"path/filepath"
@@ -40,9 +40,11 @@ func serve(t *testing.T, file, data string) (admin string, call func(method, pat
 		response, err := http.DefaultClient.Do(r)
 		require.NoError(t, err)
 		defer func() { require.NoError(t, response.Body.Close()) }()
-		text, err := io.ReadAll(response.Body)
-		require.NoError(t, err)
-		return string(text)
+		lines := bufio.NewScanner(response.Body) // a stream does not end
+		for !strings.Contains(lines.Text(), "{") {
+			require.True(t, lines.Scan(), lines.Err())
+		}
+		return lines.Text()
 	}
 }
 

@@ -83,7 +83,7 @@ func (d *decoder) action() (likes.Op, error) {
 }
 
 func (d *decoder) counter(parse func(string) (likes.Counter, error)) (likes.Counter, error) {
-	name, err := d.text("a counter in quotes")
+	name, err := d.anyText("a counter in quotes")
 	if err != nil {
 		return 0, err
 	}
@@ -160,9 +160,14 @@ func (d *decoder) counts() (body countsBody, err error) {
 			})
 		case fCounterTypes:
 			err = d.each(maxCounterTypes, func() error {
-				c, err := d.counter(likes.ParseCounter)
-				body.counters = append(body.counters, c)
-				return err
+				name, err := d.anyText("a counter in quotes")
+				if err != nil {
+					return err
+				}
+				if body.counters, err = d.counters.expand(body.counters, name); err != nil {
+					return d.fail("%w", err)
+				}
+				return nil
 			})
 		case fUserID:
 			err = d.user(&body.user)

@@ -162,6 +162,9 @@ func (a *API) userTotals(ctx context.Context, c *call) error {
 		return err
 	}
 	for _, sums := range []map[likes.Counter]int64{t.Received, t.ReceivedHidden} {
+		for _, counter := range a.cfg.Counters {
+			sums[counter.Counter] += sums[counter.StartingTotals]
+		}
 		for _, n := range sums {
 			if !a.possible(n) {
 				return errImpossible

@@ -9,12 +9,16 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Counter is a configured counter.
+// Counter is a configured counter, or the settings of likes or saves.
 type Counter struct {
 	Name    string
 	Counter likes.Counter
 	// Group names sets that exclude each other; it may be empty.
 	Group string
+	// Weight is what each user adds to the score of the group.
+	Weight int
+	// StartingTotals is a tally that is added to the count of this set, or 0.
+	StartingTotals likes.Counter
 }
 
 // Audience says who may list the users of a counter. A service that acts for no user always may.
@@ -52,7 +56,9 @@ func parseViewCounter(name string) (likes.Counter, error) {
 func (cs counters) all() []likes.Counter {
 	all := append(make([]likes.Counter, 0, 4+len(cs)), likes.Likes, likes.Saves, likes.Views, likes.Shares)
 	for _, c := range cs {
-		all = append(all, c.Counter)
+		if c.Counter.IsConfigured() {
+			all = append(all, c.Counter)
+		}
 	}
 	return all
 }

@@ -14,7 +14,7 @@ import (
 // JSON (RFC 8259):
 //
 //   - No duplicate members, unknown members or trailing data.
-//   - Strings are plain ASCII without escapes, except for text ids.
+//   - Strings are plain ASCII without escapes, except for text ids and counters.
 //   - Ids are strings or bare digits. A sign, fraction, exponent or leading
 //     zero is rejected, never rounded.
 //
@@ -125,24 +125,39 @@ func (d *decoder) textID(kind ids.Kind) (int64, error) {
 		}
 		return d.parsed(d.names.parse(kind, strconv.FormatInt(n, 10)))
 	}
-	start, escaped := d.i, false
-	for d.i++; d.i < len(d.b) && d.b[d.i] != '"'; d.i++ {
+	text, err := d.anyText("an id in quotes")
+	if err != nil {
+		return 0, err
+	}
+	if d.list == fItems || d.list == fItemIDs {
+		return d.parsed(d.names.parseInPage(string(text)))
+	}
+	return d.parsed(d.names.parse(kind, string(text)))
+}
+
+// anyText reads a string that may have escapes and any characters.
+func (d *decoder) anyText(name string) ([]byte, error) {
+	if err := d.expect('"', name); err != nil {
+		return nil, err
+	}
+	start, escaped := d.i-1, false
+	for ; d.i < len(d.b) && d.b[d.i] != '"'; d.i++ {
 		if d.b[d.i] == '\\' {
 			d.i, escaped = d.i+1, true
 		}
 	}
 	if d.i >= len(d.b) {
-		return 0, d.wrong("the end of a string")
+		return nil, d.wrong("the end of a string")
 	}
 	d.i++
 	if !escaped {
-		return d.parsed(d.names.parse(kind, string(d.b[start+1:d.i-1])))
+		return d.b[start+1 : d.i-1], nil
 	}
 	var text string
 	if err := json.Unmarshal(d.b[start:d.i], &text); err != nil {
-		return 0, d.fail("%w", err)
+		return nil, d.fail("%w", err)
 	}
-	return d.parsed(d.names.parse(kind, text))
+	return []byte(text), nil
 }
 
 func (d *decoder) integer() (int64, error) {

@@ -263,7 +263,10 @@ func (h *hub) read(ctx context.Context, r *round, viewers []string) {
 	}
 	for c, readings := range byCounter {
 		for part := range slices.Chunk(readings, likes.MaxRead) {
-			for i, n := range cfg.Service.Counts(ctx, c, itemsOf(part), nil) {
+			items := itemsOf(part)
+			counts := cfg.Service.Counts(ctx, c, items, nil)
+			h.api.addStartingTotals(ctx, c, items, counts)
+			for i, n := range counts {
 				if n.Err == nil && !h.api.possible(n.N) {
 					n = likes.Count{Err: errImpossible}
 				}

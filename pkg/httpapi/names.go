@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strconv"
 
 	"likectl/pkg/ids"
@@ -28,12 +30,36 @@ func (n *names) parse(kind ids.Kind, text string) (int64, error) {
 	if err := ids.Check(text); err != nil {
 		return 0, err
 	}
+	return n.handle(kind, text), nil
+}
+
+// maxEchoed is the longest invalid id that gets an error of its own. Most web servers allow no longer URL.
+const maxEchoed = 8 << 10
+
+// parseInPage is parse for one of several items that are read. An id that is too long, such as a
+// percent-encoded URL, fails alone; see [names.missing].
+func (n *names) parseInPage(text string) (int64, error) {
+	if n.isText(ids.Items) && len(text) > ids.MaxLength && len(text) <= maxEchoed {
+		return n.handle(ids.Items, text), nil
+	}
+	return n.parse(ids.Items, text)
+}
+
+// checkLength returns the error that [names.parseInPage] has put off.
+func checkLength(text string) error {
+	if len(text) > ids.MaxLength {
+		return ids.Check(text)
+	}
+	return nil
+}
+
+func (n *names) handle(kind ids.Kind, text string) int64 {
 	handle := ids.Handle(text)
 	for n.known[kind][handle] != "" && n.known[kind][handle] != text {
 		handle++
 	}
 	n.remember(kind, handle, text)
-	return handle, nil
+	return handle
 }
 
 func (n *names) remember(kind ids.Kind, id int64, text string) {
@@ -47,10 +73,10 @@ func (n *names) isHandle(kind ids.Kind, id int64) bool {
 	return id >= ids.FirstHandle && n.text.Of(kind)
 }
 
-// missing returns an error if it is not known whether an id has a key.
+// missing returns an error if it is not known whether an id has a key, or if it cannot have one.
 func (n *names) missing(kind ids.Kind, id int64) error {
-	if n.failed != nil && n.isHandle(kind, id) {
-		return n.failed
+	if n.isHandle(kind, id) {
+		return cmp.Or(checkLength(n.known[kind][id]), n.failed)
 	}
 	return nil
 }
@@ -78,6 +104,15 @@ func (c *call) appendItem(b []byte, id likes.ItemID) []byte {
 // appendItemKey appends "type:id", the key of batch answers.
 func (c *call) appendItemKey(b []byte, item likes.Item) []byte {
 	return c.names.appendID(b, c.api.cfg.Types.Name(item.Type), ids.Items, int64(item.ID))
+}
+
+// spellings returns the items under which a page is answered; call it before they are resolved.
+// Two spellings of an id get the same key, and each needs an answer of its own.
+func (n *names) spellings(items []likes.Item) []likes.Item {
+	if n.text.Normalizes() {
+		return slices.Clone(items)
+	}
+	return items
 }
 
 // resolve replaces the handles of those ids that have keys.

@@ -51,7 +51,7 @@ func newDocument(cfg *Config, contract likes.Contract) (document, error) {
 		`["post", "reel", "comment"]`, `["`+strings.Join(names, `","`)+`"]`,
 		`: "post"`, `: "`+names[0]+`"`,
 		`"post:`, `"`+names[0]+`:`,
-		`"enum": ["likes", "saves", "views", "shares"]`, enum(counters(cfg.Counters).all()),
+		`"enum": ["likes", "saves", "views", "shares"]`, enum(counters(cfg.Counters).all(), counters(cfg.Counters).scored()...),
 		`"enum": ["likes", "saves"]`, enum(counters(cfg.Counters).sets()),
 		`"enum": ["views"]`, enum(slices.DeleteFunc(counters(cfg.Counters).all(), func(c likes.Counter) bool { return c.IsSet() || c == likes.Shares })),
 	).Replace(openAPI)
@@ -85,10 +85,13 @@ func documentOf(body []byte) document {
 	return document{body: body, etag: fmt.Sprintf(`W/"%x"`, sum[:8])}
 }
 
-func enum(cs []likes.Counter) string {
+func enum(cs []likes.Counter, more ...string) string {
 	b := []byte(`"enum": [`)
 	for _, c := range cs {
 		b = appendString(separate(b), c.String())
+	}
+	for _, name := range more {
+		b = appendString(separate(b), name)
 	}
 	return string(b) + "]"
 }

@@ -162,7 +162,7 @@ func (q *query) items(types *likes.ItemTypes) ([]likes.Item, error) {
 		if text {
 			s, _ = unescape(s) // parseQuery has checked the escapes
 		}
-		id, err := q.ids.parse(ids.Items, s)
+		id, err := q.ids.parseInPage(s)
 		if err != nil {
 			return nil, likes.Errorf(likes.ErrInvalid, "item_ids[%d]: %w", len(items), err)
 		}
@@ -208,15 +208,14 @@ func (q *query) counters() ([]likes.Counter, error) {
 		return nil, nil
 	}
 	var cs []likes.Counter
-	for name := range strings.SplitSeq(s, ",") {
-		if len(cs) == maxCounterTypes {
+	for i, name := range strings.SplitN(s, ",", maxCounterTypes+1) {
+		if i == maxCounterTypes {
 			return nil, likes.Errorf(likes.ErrInvalid, "counter_types: more than %d entries", maxCounterTypes)
 		}
-		c, err := q.configured.parse(likes.ParseCounter, []byte(name))
-		if err != nil {
-			return nil, likes.Errorf(likes.ErrInvalid, "counter_types[%d]: %w", len(cs), err)
+		var err error
+		if cs, err = q.configured.expand(cs, []byte(name)); err != nil {
+			return nil, likes.Errorf(likes.ErrInvalid, "counter_types[%d]: %w", i, err)
 		}
-		cs = append(cs, c)
 	}
 	return cs, nil
 }

@@ -84,6 +84,7 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 			return err
 		}
 		items := unique(body.items)
+		asked := c.names.spellings(items)
 		if viewer, err = c.find(ctx, viewer, items); err != nil {
 			return err
 		}
@@ -102,13 +103,13 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 			}
 		}
 		b, err := appendKeyed(ctx, c, `{"counts":{`, len(items),
-			func(b []byte, i int) []byte { return c.appendItemKey(b, items[i]) },
+			func(b []byte, i int) []byte { return c.appendItemKey(b, asked[i]) },
 			totals.append, totals.err)
 		if err != nil {
 			return err
 		}
 		if reactions {
-			b = c.appendReactions(b, items, &totals, mine)
+			b = c.appendReactions(b, asked, &totals, mine)
 		}
 		b = totals.appendOrigin(b, c)
 		b = strconv.AppendInt(append(b, `,"took_ms":`...), time.Since(start).Milliseconds(), 10)
@@ -141,10 +142,11 @@ func (a *API) countsInput(c *call) (countsBody, error) {
 
 // totals are the counts of items in several counters.
 type totals struct {
-	counters []likes.Counter
-	counts   [][]likes.Count // by counter, then by item
-	look     visibility.Decisions
-	failed   map[int]error // of items, apart from their counts
+	configured counters
+	counters   []likes.Counter
+	counts     [][]likes.Count // by counter, then by item
+	look       visibility.Decisions
+	failed     map[int]error // of items, apart from their counts
 }
 
 func (t *totals) fail(item int, err error) {
@@ -158,7 +160,7 @@ func (t *totals) fail(item int, err error) {
 func (c *call) totals(
 	ctx context.Context, counters []likes.Counter, items []likes.Item, look visibility.Decisions, seen []likes.Version,
 ) totals {
-	t := totals{counters: counters, counts: make([][]likes.Count, len(counters)), look: look}
+	t := totals{configured: c.api.cfg.Counters, counters: counters, counts: make([][]likes.Count, len(counters)), look: look}
 	shown, at := those(look, items, countsShown)
 	w := c.waiter(seen)
 	defer w.stop()
@@ -174,6 +176,7 @@ func (c *call) totals(
 		}
 	}
 	for i := range counters {
+		c.api.addStartingTotals(ctx, counters[i], shown, counts[i*len(shown):])
 		t.counts[i] = spread(len(items), at, counts[i*len(shown):][:len(shown)], likes.Count{Err: likes.ErrNotFound})
 	}
 	for i, item := range items {
@@ -216,6 +219,7 @@ func (t *totals) append(b []byte, item int) []byte {
 		b = append(append(append(b, open, '"'), counter.String()...), `":`...)
 		b = strconv.AppendInt(b, t.counts[i][item].N, 10)
 	}
+	b = t.configured.appendScores(b, t.counters, func(i int) int64 { return t.counts[i][item].N })
 	return append(b, '}')
 }
 
@@ -260,6 +264,7 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 		body.counter = likes.Likes
 	}
 	items := unique(body.items)
+	asked := c.names.spellings(items)
 	if user, err = c.find(ctx, user, items); err == nil {
 		err = c.names.missing(ids.Users, int64(user))
 	}
@@ -275,7 +280,7 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 		members[i].Err = err
 	}
 	b, err := appendKeyed(ctx, c, `{"liked":{`, len(items),
-		func(b []byte, i int) []byte { return c.appendItem(b, items[i].ID) },
+		func(b []byte, i int) []byte { return c.appendItem(b, asked[i].ID) },
 		func(b []byte, i int) []byte { return strconv.AppendBool(b, members[i].Liked) },
 		func(i int) error { return cmp.Or(c.names.missing(ids.Items, int64(items[i].ID)), members[i].Err) })
 	if err != nil {

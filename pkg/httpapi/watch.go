@@ -88,7 +88,7 @@ func (f *feed) message(ctx context.Context, r *round, due bool) []byte {
 		}
 		value, old, err := f.appendCounts(scratch[:0], one, look[i])
 		to := &counts
-		if err = cmp.Or(one.err, failed[i], err); err != nil {
+		if err = cmp.Or(checkLength(t.text), one.err, failed[i], err); err != nil {
 			value, to = appendEntryError(scratch[:0], err), &errs
 		}
 		if stale = stale || old; !bytes.Equal(value, f.sent[i]) {
@@ -129,6 +129,7 @@ func (f *feed) appendCounts(b []byte, one *reading, d visibility.Decision) (_ []
 		b = strconv.AppendInt(append(appendString(separate(b), c.String()), ':'), n.N, 10)
 		stale, err = stale || n.Source == likes.FromStale, cmp.Or(err, n.Err)
 	}
+	b = counters(f.api.cfg.Counters).appendScores(b, f.counters, func(i int) int64 { return one.counts[f.counters[i]].N })
 	return append(b, '}'), stale, err
 }
 
@@ -162,7 +163,7 @@ func (f *feed) look(ctx context.Context, r *round) (look []visibility.Decision, 
 	for j, i := range at {
 		known[ids.Items][int64(items[j].ID)] = f.topics[i].text
 	}
-	ctx, cancel := context.WithTimeout(ids.WithKnown(ctx, &known), f.api.cfg.Limits.RequestTimeout)
+	ctx, cancel := context.WithTimeout(f.api.cfg.IDs.WithKnown(ctx, &known), f.api.cfg.Limits.RequestTimeout)
 	defer cancel()
 	decisions, err := f.api.cfg.Guard.Look(ctx, viewer, items)
 	for j, i := range at {

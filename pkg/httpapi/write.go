@@ -30,6 +30,7 @@ func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch
 	c.limitNewItems(ctx, ws)
 	c.createIDs(ctx, ws) // last, so that a refused write stores nothing
 	c.apply(ctx, ws)
+	c.api.addStartingTotalsToResults(ctx, ws)
 }
 
 // writeOne is write for a request with one mutation.

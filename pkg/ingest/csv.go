@@ -53,7 +53,7 @@ func (d *delimited) at(err error) *LineError { return &LineError{Line: d.line, E
 func (d *delimited) next(r *record) error {
 	for {
 		line, err := d.lines.next()
-		d.line = d.lines.n
+		d.line, d.row = d.lines.n, nil
 		switch {
 		case errors.Is(err, ErrLineTooLong):
 			return d.at(err)

@@ -92,6 +92,7 @@ func TestExportsAreRefusedWithAdviceBeforeAnyRow(t *testing.T) {
 	require.NoError(t, errors.Join(files.WriteHeader(&tar.Header{Name: "likes.csv"}), files.Close(), zipped.Close()))
 	const keyed = `{"k1":{"user_id":"u1","item_id":"/x"},"k2":{"user_id":"u2","item_id":"/x"}}`
 	for want, e := range map[string]export{
+		"counter is missing":                                {text: "user_id,item_id,counter\nu1,/x,\n", mapping: "counter:1=upvote"},
 		"it is a tar archive":                               {text: archive.String()},
 		"it is a SQLite database":                           {text: "SQLite format 3\x00\x10"},
 		"line 3: it is a second header":                     {text: "user_id,item_id\nu1,/x\nitem_id,user_id\n/y,u2\n"},
@@ -157,7 +158,7 @@ func TestATableOfTextUsersIsNotReadAsWholeLines(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []string{"u1"}, got.Texts)
 	}
-	_, err := ReadTextUsers(strings.NewReader("Leavers\nuser_id\nu1\n"), Layout{}, 9, true)
+	_, err := ReadTextUsers(strings.NewReader("Leavers\nuser_id,why\nu1,spam\n"), Layout{}, 9, true)
 	require.ErrorContains(t, err, "may be a header")
 	got, err := ReadTextUsers(strings.NewReader("email|5f7c\n\"a;b\"\n\"id\"\n"), Layout{}, 9, false)
 	require.NoError(t, err)

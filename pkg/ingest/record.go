@@ -120,6 +120,9 @@ func findType(types likes.ItemTypes, names []string, name string) (kind likes.It
 }
 
 func (r *Reader) counter(name []byte) (likes.Counter, error) {
+	if isNull(name) && r.config.Counter == 0 && r.schema.rules.mappings[counter] != nil { // a missing vote is not a like
+		return 0, errors.New("counter is missing; give such rows one with --counter, or leave them out with --where COLUMN!=")
+	}
 	if isNull(name) {
 		return max(r.config.Counter, likes.Likes), nil
 	}

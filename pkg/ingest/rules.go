@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
 	"likectl/pkg/likes"
 )
 
@@ -79,7 +81,7 @@ func (r *Rules) Map(text string) error {
 
 // foldValue also reads 2.0 as 2, which is how pandas writes an integer column that has nulls.
 func foldValue(value []byte) string {
-	if value = bytes.TrimSpace(value); isNull(value) {
+	if value = bytes.TrimSpace(norm.NFKC.Bytes(value)); isNull(value) {
 		return ""
 	}
 	if isNumber(bytes.TrimPrefix(value, []byte("-"))) {

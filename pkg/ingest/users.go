@@ -2,6 +2,7 @@ package ingest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -92,13 +93,10 @@ func nextUser(t table, doubt *doubts, text bool) (likes.UserID, string, error) {
 	if errors.Is(err, errOpenQuote) { // numbers in the quoted text must not be taken for users
 		return 0, "", refuse(t.at(errOpenQuote))
 	}
-	if err != nil {
-		return 0, "", err
-	}
-	if d, ok := t.(*delimited); ok && d.loose {
+	if d, ok := t.(*delimited); ok && d.loose && err == nil {
 		err = doubt.check(d)
-	} else if ok && text && len(d.fields) == 1 {
-		err = doubt.checkText(d)
+	} else if ok && text && len(d.fields) == 1 { // a row that is too wide may be a header too
+		err = cmp.Or(doubt.checkText(d), err)
 	}
 	if err != nil {
 		return 0, "", err

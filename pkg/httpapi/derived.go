@@ -1,0 +1,96 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+
+	"likectl/pkg/likes"
+)
+
+// Scores and starting totals are added to responses only. The stored count of a set remains the
+// number of its edges, which is what reconciliation checks.
+
+// expand appends the counter of a name in counter_types, or the counters of a group's score.
+func (cs counters) expand(list []likes.Counter, name []byte) ([]likes.Counter, error) {
+	before := len(list)
+	for _, c := range cs {
+		if c.Weight != 0 && c.Group == string(name) {
+			list = append(list, c.Counter)
+		}
+	}
+	if len(list) > before {
+		return list, nil
+	}
+	c, err := cs.parse(likes.ParseCounter, name)
+	return append(list, c), err
+}
+
+// scored returns the names of the groups that have a score.
+func (cs counters) scored() (groups []string) {
+	for _, c := range cs {
+		if c.Weight != 0 && !slices.Contains(groups, c.Group) {
+			groups = append(groups, c.Group)
+		}
+	}
+	return groups
+}
+
+// appendScores appends the score of each group whose counters have all been read. count(i) is the
+// count of read[i].
+func (cs counters) appendScores(b []byte, read []likes.Counter, count func(int) int64) []byte {
+groups:
+	for _, group := range cs.scored() {
+		var score int64
+		for _, c := range cs {
+			if c.Group != group || c.Weight == 0 {
+				continue
+			}
+			i := slices.Index(read, c.Counter)
+			if i < 0 {
+				continue groups
+			}
+			score += int64(c.Weight) * count(i)
+		}
+		b = strconv.AppendInt(append(appendString(separate(b), group), ':'), score, 10)
+	}
+	return b
+}
+
+// addStartingTotals adds to the counts of up to [likes.MaxRead] items their starting totals, if the counter has any.
+func (a *API) addStartingTotals(ctx context.Context, counter likes.Counter, items []likes.Item, counts []likes.Count) {
+	for _, c := range a.cfg.Counters {
+		if c.Counter != counter || c.StartingTotals == 0 || len(items) == 0 {
+			continue
+		}
+		for i, start := range a.cfg.Service.Counts(ctx, c.StartingTotals, items, nil) {
+			counts[i].N, counts[i].Err = counts[i].N+start.N, cmp.Or(counts[i].Err, start.Err)
+		}
+	}
+}
+
+// addStartingTotalsToResults does the same for the counts that writes return.
+func (a *API) addStartingTotalsToResults(ctx context.Context, ws []write) {
+	for _, c := range a.cfg.Counters {
+		if c.StartingTotals == 0 {
+			continue
+		}
+		var counted []*write
+		for _, w := range remaining(ws) {
+			if w.Edge.Counter == c.Counter && w.result.Outcome != likes.Accepted {
+				counted = append(counted, w)
+			}
+		}
+		for part := range slices.Chunk(counted, likes.MaxRead) {
+			items, counts := make([]likes.Item, len(part)), make([]likes.Count, len(part))
+			for i, w := range part {
+				items[i], counts[i] = w.Edge.Item, w.result.Count
+			}
+			a.addStartingTotals(ctx, c.Counter, items, counts)
+			for i, w := range part {
+				w.result.Count = counts[i]
+			}
+		}
+	}
+}
