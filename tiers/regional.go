@@ -80,6 +80,8 @@ func (o observers) Committed(writes []store.Write) {
 func (t *Tier) followHome() {
 	if t.LocalErasures = t.Erasures; t.cfg.Region != t.cfg.Home() {
 		t.Catalog, t.Erasures = tier5.CatalogCopy{Catalog: t.Catalog, Home: t.cfg.Home()}, tier5.ErasuresCopy{Store: t.Erasures, Home: t.cfg.Home()}
+	} else if len(t.stores.Peers) > 0 {
+		t.Erasures = tier5.HomeErasures{Store: t.Erasures, Peers: t.stores.Peers}
 	}
 }
 

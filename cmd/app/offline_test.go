@@ -19,6 +19,7 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
+	"likectl/tiers"
 )
 
 // stoppedRegions returns the configuration of a stopped tier 5 in which only the spool of the
@@ -126,4 +127,55 @@ func TestOwnersFixTheKindOfUserIDs(t *testing.T) {
 	cfg.IDs.Users = "text"
 	_, err = OpenForImport(t.Context(), cfg, false)
 	require.ErrorContains(t, err, "the store has integer ids for users")
+}
+
+func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
+	const idle = likes.UserID(7) // has no edges
+	ctx := t.Context()
+	cfg, ann := stoppedRegions(t)
+	home, err := OpenExisting(ctx, cfg)
+	require.NoError(t, err)
+	require.Eventually(t, func() bool {
+		counts, err := home.peers[0].stores.Load().Counts(ctx, []store.Key{{Counter: cfg.Counters["heart"].Stored(), Item: likes.Item{Type: 1, ID: 1}}})
+		return err == nil && counts[0].N == 1
+	}, time.Minute, 20*time.Millisecond)
+	// An earlier release let a command that knew only the home region erase.
+	alone := cfg
+	alone.Regions = cfg.Regions[:1]
+	require.NoError(t, home.editProfile(ctx, func(p *profile) { p.Regions = alone.RegionNames() }))
+	require.NoError(t, home.Close(ctx))
+	home, err = OpenExisting(ctx, alone)
+	require.NoError(t, err)
+	eraseUser(t, home.Erasures, ann)
+	eraseUser(t, home.Erasures, idle)
+	require.NoError(t, home.Close(ctx))
+
+	home, err = openTier(ctx, cfg, tiers.Options{Log: Quiet()}, false) // the other region is not running
+	require.NoError(t, err)
+	receipts, err := home.Receipts(cfg)
+	require.NoError(t, err)
+	_, err = receipts.Receipt(ctx, ann)
+	require.ErrorIs(t, err, likes.ErrNotYet)
+	require.NoError(t, home.Close(ctx))
+
+	home, err = OpenExisting(ctx, cfg)
+	require.NoError(t, err)
+	eraseUser(t, home.Erasures, ann)
+	eraseUser(t, home.Erasures, idle)
+	require.NoError(t, home.Close(ctx))
+	requireGone(t, cfg, ann)
+}
+
+func TestAnErasureCoversTheCountersOfOtherProcesses(t *testing.T) {
+	ctx, tier := t.Context(), serveText(t, "4", nil)[0].tier()
+	edge := likes.Edge{Counter: likes.ConfiguredCounter(61, false), Item: likes.Item{Type: 1, ID: 1}, User: 1}
+	added := []tables.Row{{N: [9]int64{int64(edge.Counter)}, Bytes: "newer"}}
+	require.NoError(t, tier.tables()[0].Write(ctx, tables.Batch{Table: tables.CounterTypes, Put: added}))
+	require.NoError(t, tier.Service.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge, Fixed: likes.ClockAt(time.Now(), 1)}})[0].Err)
+	require.NoError(t, tier.Barrier(ctx))
+
+	has, err := tier.Erasures.Remains(ctx, edge.User)
+	require.NoError(t, err)
+	require.EqualValues(t, 1, has.Edges)
+	require.EqualValues(t, 1, eraseUser(t, tier.Erasures, edge.User).Removed.Edges)
 }

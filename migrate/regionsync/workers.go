@@ -97,6 +97,19 @@ func every(ctx context.Context, pause time.Duration, step func()) {
 	}
 }
 
+// hourly skips a step until compareEvery has passed since its last success.
+func hourly(step func(context.Context) error) func(context.Context) error {
+	var done time.Time
+	return func(ctx context.Context) (err error) {
+		if time.Since(done) > compareEvery {
+			if err = step(ctx); err == nil {
+				done = time.Now()
+			}
+		}
+		return err
+	}
+}
+
 // repeat runs a step until the context ends, and logs when it begins to fail.
 func (w *Workers) repeat(ctx context.Context, pause time.Duration, failure string, step func(context.Context) error) {
 	failing := false
@@ -119,15 +132,7 @@ func (w *Workers) lead(ctx context.Context) {
 	}
 	repeat(publishEvery, "the estimates of hot items lack earlier likers", w.Publisher.Seed)
 	if w.Publisher.Global != nil && !w.Publisher.AuditOnly {
-		scanned := time.Time{}
-		repeat(divergeEvery, "the scan that completes the global counter store has failed; it starts again", func(ctx context.Context) (err error) {
-			if time.Since(scanned) > compareEvery {
-				if err = w.Publisher.Scan(ctx); err == nil {
-					scanned = time.Now()
-				}
-			}
-			return err
-		})
+		repeat(divergeEvery, "the scan that completes the global counter store has failed; it starts again", hourly(w.Publisher.Scan))
 	}
 	repeat(stepEvery, "heartbeat not sent; other regions will report that the mirror lags", func(ctx context.Context) error {
 		return mirror.Beat(ctx, w.Own.Region, w.Probes)
@@ -139,6 +144,7 @@ func (w *Workers) lead(ctx context.Context) {
 	var copied atomic.Int64 // when the last complete copy began
 	copied.Store(time.Now().UnixNano())
 	if w.Home != nil {
+		repeat(divergePause, "erasures were not compared with those of the home region; it is tried again", hourly(w.eraseMissed))
 		f := &follower{own: w.Own, home: w.Home, erasures: w.Erasures}
 		repeat(stepEvery, "changes of items, blocks, follows and erasures are not arriving from the home region; likes go on", func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, stepTimeout)

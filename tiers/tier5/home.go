@@ -40,7 +40,7 @@ func (h *HomeStore) StepErase(ctx context.Context, user likes.UserID, limit int)
 	}
 	var pending []string
 	if !at.Begun.IsZero() && at.Finished.IsZero() {
-		pending = h.pending(ctx, user)
+		pending = pendingIn(ctx, h.peers, user)
 	}
 	switch waited := h.waited(user, len(pending) > 0); {
 	case len(pending) == 0:
@@ -54,9 +54,9 @@ func (h *HomeStore) StepErase(ctx context.Context, user likes.UserID, limit int)
 	}
 }
 
-// pending describes the regions that are not known to have finished an erasure.
-func (h *HomeStore) pending(ctx context.Context, user likes.UserID) (pending []string) {
-	for _, p := range h.peers {
+// pendingIn describes the regions that are not known to have finished an erasure.
+func pendingIn(ctx context.Context, peers []*Peer, user likes.UserID) (pending []string) {
+	for _, p := range peers {
 		var there store.Erasure
 		err := p.ask(ctx, func(ctx context.Context, s *Stores) (err error) {
 			there, _, err = s.Databases[0].Erasure(ctx, user) // the first database finishes last
@@ -82,6 +82,34 @@ func (h *HomeStore) waited(user likes.UserID, waits bool) time.Duration {
 		h.since[user] = time.Now()
 	}
 	return time.Since(h.since[user])
+}
+
+// HomeErasures is the erasures in the home region. It reports one as finished only if every region
+// confirms it, so that neither a receipt nor a check overlooks a region that missed it.
+type HomeErasures struct {
+	erase.Store
+	Peers []*Peer
+}
+
+// Erasure implements [erase.Store].
+func (h HomeErasures) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, bool, error) {
+	at, begun, err := h.Store.Erasure(ctx, user)
+	return h.confirmed(ctx, user, at), begun, err
+}
+
+// StepErase implements [erase.Store].
+func (h HomeErasures) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
+	at, err := h.Store.StepErase(ctx, user, limit)
+	return h.confirmed(ctx, user, at), err
+}
+
+func (h HomeErasures) confirmed(ctx context.Context, user likes.UserID, at store.Erasure) store.Erasure {
+	if !at.Finished.IsZero() {
+		if at.Waits = int64(len(pendingIn(ctx, h.Peers, user))); at.Waits > 0 {
+			at.Finished = time.Time{}
+		}
+	}
+	return at
 }
 
 func notHome(what, home string) error {

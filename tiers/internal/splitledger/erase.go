@@ -2,12 +2,14 @@ package splitledger
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 // An erasure goes through the log too. Once its floor is recorded and the log applied up to its
@@ -26,9 +28,10 @@ type erasure struct {
 	// ends of the log have to be applied before anything else is done; nil: not read yet, empty:
 	// they are applied.
 	ends []store.LogBounds
-	// counter is the position in likes.SetCounters, and through the last item of it that was sent.
-	counter int
-	through likes.Item
+	// counter is the position in counters, and through the last item of it that was sent.
+	counters []likes.Counter
+	counter  int
+	through  likes.Item
 }
 
 // StepErase implements [store.People].
@@ -74,11 +77,14 @@ func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit i
 		if err := s.BeginErase(ctx, []likes.UserID{user}, into); err != nil {
 			return false, 0, err
 		}
+		if e.counters, err = s.setCounters(ctx); err != nil {
+			return false, 0, err
+		}
 		if e.ends, err = s.log.Bounds(ctx); err != nil {
 			return false, 0, err
 		}
 	}
-	for counters := likes.SetCounters(); ; {
+	for counters := e.counters; ; {
 		if waits, err = s.catchUp(ctx, e); err != nil || waits > 0 || e.counter == len(counters) || limit == 0 {
 			return e.counter == len(counters), waits, err
 		}
@@ -108,7 +114,7 @@ func (s *Store) catchUp(ctx context.Context, e *erasure) (waits int64, err error
 		return waits, err
 	}
 	if _, err = s.Flush(ctx); err == nil && e.through != (likes.Item{}) {
-		err = s.drop(ctx, likes.SetCounters()[e.counter], e.user, e.through)
+		err = s.drop(ctx, e.counters[e.counter], e.user, e.through)
 	}
 	if err == nil {
 		e.ends = e.ends[:0]
@@ -157,8 +163,12 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 
 // Remains implements [store.People], of no single snapshot.
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
+	counters, err := s.setCounters(ctx)
+	if err != nil {
+		return store.Remains{}, err
+	}
 	rest, err := s.DB.Remains(ctx, user)
-	for _, c := range likes.SetCounters() {
+	for _, c := range counters {
 		for after, more := (likes.Item{}), true; more && err == nil; {
 			var rs []store.SlotEdge
 			rs, err = s.ledgers[0].byUser(ctx, c, user, after, store.MaxErase)
@@ -169,4 +179,21 @@ func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, 
 		}
 	}
 	return rest, err
+}
+
+// setCounters returns the counters that have edges, including those that only other processes
+// are configured with.
+func (s *Store) setCounters(ctx context.Context) ([]likes.Counter, error) {
+	counters := likes.SetCounters()
+	db, ok := s.ledgers[0].Database.(interface{ Tables() tables.Store })
+	if !ok {
+		return counters, nil
+	}
+	rows, err := db.Tables().Scan(ctx, tables.CounterTypes, nil, tables.Page)
+	for _, row := range rows {
+		if c := likes.Counter(row.N[0]); c.IsSet() && !slices.Contains(counters, c) {
+			counters = append(counters, c)
+		}
+	}
+	return counters, err
 }
