@@ -156,6 +156,12 @@ func (p planner) checkPostgres(ctx context.Context, cfg config.Config, side migr
 	if err := migrate.CheckTarget(ctx, p.t.tables()[0], db.Tables()); err != nil {
 		return err
 	}
+	if indexed, err := db.IndexedByTime(ctx); err != nil {
+		return err
+	} else if cfg.Lists.LatestLikers && !indexed {
+		p.Fail("target index", "the target database lacks the index for lists.latest_likers, which the service uses", "the target cannot be opened",
+			"set lists.latest_likers in the target's configuration, and run `"+schemaUp(cfg)+"`")
+	}
 	// In a closed database the list of instances is outdated, and has this one.
 	if note, err := db.Tables().Note(ctx, tables.Closed); err != nil {
 		return err

@@ -43,38 +43,18 @@ type Erasures struct {
 // OpenErasures opens the store that the configuration names, or asks the running
 // server at a URL.
 func OpenErasures(ctx context.Context, cfg config.Config, admin string) (*Erasures, error) {
-	if admin != "" {
-		// That the server answers is found out before anything is asked of it.
-		client, _, err := AskServer(ctx, cfg, admin)
-		if err != nil {
-			return nil, err
-		}
-		codec, err := client.IDs(ctx)
-		if err != nil {
-			client.Close()
-			return nil, err
-		}
-		return &Erasures{client, "the server at " + admin, codec, func(context.Context) error { client.Close(); return nil }}, nil
-	}
-	tier, err := OpenExisting(ctx, cfg)
+	in, err := OpenInstallation(ctx, cfg, admin)
 	if err != nil {
 		return nil, err
 	}
-	registry, err := erasuresOf(ctx, tier, cfg)
-	if err == nil {
-		err = tier.checkIDs(ctx, false)
+	e := &Erasures{Name: in.Name, Close: in.Close}
+	if e.Registry, err = in.Registry(ctx); err == nil {
+		e.IDs, err = in.IDs(ctx)
 	}
 	if err != nil {
-		return nil, errors.Join(err, tier.Close(context.WithoutCancel(ctx)))
+		return nil, errors.Join(err, in.Close(context.WithoutCancel(ctx)))
 	}
-	return &Erasures{registry, tier.Backend, tier.ids, tier.Close}, nil
-}
-
-func erasuresOf(ctx context.Context, t *Tier, cfg config.Config) (*erase.Local, error) {
-	if err := t.requireSecret(ctx, cfg); err != nil {
-		return nil, err
-	}
-	return t.Receipts(cfg)
+	return e, nil
 }
 
 // requireSecret loads the secret for a command that signs with it, which must be

@@ -166,6 +166,9 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 	if checkStore(cfg, true) != nil {
 		return invalid("the configuration does not name the backends of tier %d; give one that does with --target FILE (configs/tier%[1]d.yaml is an example)", side.Tier)
 	}
+	if err := cfg.Validate(); err != nil && side.Needs().Registers { // lower tiers do not check its keys
+		return invalid("the configuration does not suit tier %d: %v", side.Tier, err)
+	}
 	side.Fingerprint = fingerprint(cfg)
 	if side.Embedded { // its backends are in this process
 		return nil

@@ -115,40 +115,14 @@ func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Sum
 	}
 	var p backup.Progress
 	defer progress.Start(errOut, "rows", p.Sample).Stop()
-	err = stream(ctx, o, func(r io.Reader) (err error) {
+	err = app.With(ctx, o.config, o.admin, func(in *app.Installation) error {
+		r, err := in.Backup(ctx, o.noWait)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = r.Close() }() // it was only read
 		sum, err = backup.Check(io.TeeReader(r, out), &p)
 		return err
 	})
 	return sum, err
-}
-
-// stream lends a backup from the server, or from stores that it opens.
-func stream(ctx context.Context, o options, read func(io.Reader) error) error {
-	if o.admin != "" {
-		client, _, err := app.AskServer(ctx, o.config, o.admin)
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		body, err := client.Backup(ctx, o.noWait)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = body.Close() }()
-		return read(body)
-	}
-	tier, err := app.OpenExisting(ctx, o.config)
-	if err != nil {
-		return err
-	}
-	r, w := io.Pipe()
-	written := make(chan struct{})
-	go func() {
-		defer close(written)
-		_ = w.CloseWithError(tier.Backup(ctx, w, o.noWait))
-	}()
-	err = read(r)
-	_ = r.Close()
-	<-written
-	return errors.Join(err, tier.Close(context.WithoutCancel(ctx)))
 }

@@ -4,6 +4,7 @@ package export
 import (
 	"context"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -29,6 +30,8 @@ type Options struct {
 	UserName string
 	// Pseudonymise puts pseudonyms in place of user ids.
 	Pseudonymise Pseudonymise
+	// NoWait leaves out acknowledged operations that still wait in the log or the spool.
+	NoWait bool
 	// Admin is the URL of a running server's admin listener; empty: the command
 	// opens the stores itself.
 	Admin  string
@@ -76,6 +79,7 @@ While a server runs on the data folder, export through it with --admin.
 	set.StringVar(&format, "format", "", "form of the output {csv|jsonl|parquet}; default: what the file's name ends with, else csv")
 	set.StringVar(&counter, "counter", "", "only this counter's edges: likes, saves or a configured set; default: all")
 	set.StringVar(&user, "user", "", "only the edges of the user with this `ID`")
+	set.BoolVar(&o.NoWait, "no-wait", false, "do not wait for acknowledged likes that are still in the log or the spool")
 	set.StringVar(&o.Admin, "admin", "", "export from the running server with this admin listener, such as http://127.0.0.1:9090")
 	for flag, values := range map[string][]string{
 		"format": export.Formats(), "counter": {likes.Likes.String(), likes.Saves.String()},
@@ -103,6 +107,9 @@ While a server runs on the data folder, export through it with --admin.
 		}
 		if o.Path == "" {
 			return cli.Usagef("--out is empty, want a file, or - for standard output")
+		}
+		if o.Path == "json" || slices.Contains(export.Formats(), o.Path) { // other commands take a format with -o
+			cmd.PrintErrf("note: -o names the file, so this writes %s into a file named %s; choose the format with --format {csv|jsonl|parquet}\n", o.Format, o.Path)
 		}
 		if o.Pseudonymise, err = pseudonymise(o); err != nil {
 			return err

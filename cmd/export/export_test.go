@@ -20,7 +20,6 @@ import (
 	"likectl/cmd/imports"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
-	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/writepath"
 	containers "likectl/testcontainers"
@@ -114,11 +113,14 @@ func TestInterruptedLeavesNoFile(t *testing.T) {
 	cfg.Data = filepath.Join(dir, "data")
 	tier, err := app.OpenTier(t.Context(), cfg, app.Quiet(), writepath.Hooks{})
 	require.NoError(t, err)
+	require.NoError(t, tier.Close(t.Context()))
+	in, err := app.OpenInstallation(t.Context(), cfg, "")
+	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for path, want := range map[string]string{filepath.Join(dir, "x.csv"): "no file was written", "-": "up to 0 lines"} {
 		o := Options{Path: path, Format: "csv"}
-		sum, err := exportTo(ctx, io.Discard, io.Discard, o, &source{types: likes.DefaultItemTypes(), walker: tier.Walker, ids: tier.IDs})
+		sum, err := exportTo(ctx, io.Discard, io.Discard, o, in)
 		err = explain(ctx, o, sum, err)
 		require.ErrorContains(t, err, want)
 		require.Equal(t, cli.Interrupted, cli.CodeOf(err))
@@ -126,7 +128,7 @@ func TestInterruptedLeavesNoFile(t *testing.T) {
 	left, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Len(t, left, 1, "the data folder")
-	require.NoError(t, tier.Close(t.Context()))
+	require.NoError(t, in.Close(t.Context()))
 }
 
 // withSecret returns a data folder of a server.

@@ -13,45 +13,26 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
-	"likectl/pkg/store"
 )
-
-// source is whose edges are exported.
-type source struct {
-	types  likes.ItemTypes
-	walker store.Walker
-	rest   store.Transfer
-	ids    func(context.Context) (ids.Codec, error)
-	close  func(context.Context) error
-}
-
-func open(ctx context.Context, o Options) (*source, error) {
-	if o.Admin != "" {
-		client, types, err := app.AskServer(ctx, o.Config, o.Admin)
-		if err != nil {
-			return nil, err
-		}
-		return &source{types, client, client, client.IDs, func(context.Context) error { client.Close(); return nil }}, nil
-	}
-	types, err := o.Config.ItemTypes()
-	if err != nil {
-		return nil, err
-	}
-	tier, err := app.OpenExisting(ctx, o.Config)
-	if err != nil {
-		return nil, err
-	}
-	return &source{types, tier.Walker, tier.Transfer(), tier.IDs, tier.Close}, nil
-}
 
 // run exports and says how much.
 func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
-	s, err := open(ctx, o)
+	s, err := app.OpenInstallation(ctx, o.Config, o.Admin)
 	if err != nil {
 		return fmt.Errorf("nothing was exported: %w", err)
 	}
-	defer func() { err = errors.Join(err, s.close(context.WithoutCancel(ctx))) }()
+	defer func() { err = errors.Join(err, s.Close(context.WithoutCancel(ctx))) }()
 	began := time.Now()
+	if !o.NoWait {
+		switch err := s.Barrier(ctx); {
+		case ctx.Err() != nil:
+			return explain(ctx, o, export.Summary{}, ctx.Err())
+		case errors.Is(err, errors.ErrUnsupported):
+			_, _ = fmt.Fprintln(errOut, "warning: the server is of an earlier release; likes that still wait in its log or spool are not exported")
+		case err != nil:
+			return fmt.Errorf("nothing was exported: %w; --no-wait exports without them", err)
+		}
+	}
 	sum, err := exportTo(ctx, out, errOut, o, s)
 	if err != nil {
 		return explain(ctx, o, sum, err)
@@ -62,12 +43,12 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	}
 	_, err = fmt.Fprintf(errOut, "exported %s and %s%s to %s in %.3f s\n%s",
 		cli.Count(sum.ByCounter[likes.Likes], "like"), cli.Count(sum.ByCounter[likes.Saves], "save"), more, o.name(), time.Since(began).Seconds(),
-		omitted(ctx, s.rest))
+		omitted(ctx, s.Transfer))
 	return err
 }
 
 // exportTo writes to a file that appears when it is complete, or to out.
-func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *source) (export.Summary, error) {
+func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *app.Installation) (export.Summary, error) {
 	if o.Path == "-" {
 		return write(ctx, out, errOut, o, s)
 	}
@@ -82,8 +63,8 @@ func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *source) 
 	return sum, file.Commit()
 }
 
-func write(ctx context.Context, out, errOut io.Writer, o Options, s *source) (export.Summary, error) {
-	codec, err := s.ids(ctx)
+func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Installation) (export.Summary, error) {
+	codec, err := s.IDs(ctx)
 	if err == nil && (o.User != 0 || o.UserName != "") {
 		o.User, err = app.Key(ctx, codec, ids.Users, ids.Fresh, o.User, o.UserName)
 	}
@@ -94,8 +75,8 @@ func write(ctx context.Context, out, errOut io.Writer, o Options, s *source) (ex
 	if err != nil {
 		return export.Summary{}, err
 	}
-	work, err := export.New(s.walker, out, export.Config{
-		Counter: o.Counter, User: o.User, Format: o.Format, Types: s.types, Pseudonyms: pseudonyms, IDs: codec,
+	work, err := export.New(s.Walker, out, export.Config{
+		Counter: o.Counter, User: o.User, Format: o.Format, Types: s.Types, Pseudonyms: pseudonyms, IDs: codec,
 	})
 	if err != nil {
 		return export.Summary{}, err

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -15,8 +14,8 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/pkg/config"
-	"likectl/pkg/hot"
+	"likectl/pkg/adminapi"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -38,16 +37,21 @@ promote and fold do it by hand. A count is exact either way.`,
 	flags := app.AddStoreFlags(cmd)
 	admin := cmd.PersistentFlags().String("admin", "", "URL of a running server's admin listener, instead of opening the stores")
 	cli.OutputFlag(cmd, &output)
-	with := func(ctx context.Context, do func(hot.Shards, likes.ItemTypes) error) error {
+	with := func(ctx context.Context, do func(*app.Installation) error) error {
 		cfg, err := flags.LoadFor(*admin)
 		if err != nil {
 			return err
 		}
-		return open(ctx, cfg, *admin, do)
+		return app.With(ctx, cfg, *admin, func(in *app.Installation) error {
+			if in.Shards == nil {
+				return cli.Usagef("tiers 1 to 3 keep every counter in one row; give the configuration of a tier 4 service with -c, or a running server with --admin URL")
+			}
+			return do(in)
+		})
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return with(cmd.Context(), func(s hot.Shards, types likes.ItemTypes) error {
-			return list(cmd.Context(), cmd.OutOrStdout(), s, types, output)
+		return with(cmd.Context(), func(in *app.Installation) error {
+			return list(cmd.Context(), cmd.OutOrStdout(), in, output)
 		})
 	}
 	listCmd := &cobra.Command{
@@ -59,20 +63,24 @@ promote and fold do it by hand. A count is exact either way.`,
 	for _, sub := range []struct {
 		use, short string
 		sharded    bool
+		mode       ids.Mode
 	}{
-		{"promote TYPE:ID", "Shard a counter now, ahead of expected traffic; it is folded after hot.fold_after without any", true},
-		{"fold TYPE:ID", "Join a counter's shards now; it is promoted again if it is still hot", false},
+		{"promote TYPE:ID", "Shard a counter now, ahead of expected traffic; it is folded after hot.fold_after without any", true, ids.Create},
+		{"fold TYPE:ID", "Join a counter's shards now; it is promoted again if it is still hot", false, ids.Fresh},
 	} {
 		c := &cobra.Command{Use: sub.use, Short: sub.short, Args: cobra.ExactArgs(1)}
 		c.Example = "  likectl hot " + c.Name() + " post:123 -c configs/tier4.yaml"
 		counter := c.Flags().String("counter", likes.Likes.String(), "likes or saves")
 		c.RunE = func(c *cobra.Command, args []string) error {
-			return with(c.Context(), func(s hot.Shards, types likes.ItemTypes) error {
-				k, err := cli.ParseKey(types, *counter, args[0])
-				if err != nil {
+			return with(c.Context(), func(in *app.Installation) (err error) {
+				var k store.Key
+				if k.Counter, err = likes.ParseSetCounter(*counter); err != nil {
+					return cli.WithCode(cli.Usage, err)
+				}
+				if k.Item, err = in.Item(c.Context(), sub.mode, args[0]); err != nil {
 					return err
 				}
-				changed, err := s.Reshard(c.Context(), k, sub.sharded)
+				changed, err := in.Shards.Reshard(c.Context(), k, sub.sharded)
 				if err == nil {
 					_, err = fmt.Fprintf(c.OutOrStdout(), "%s of %s: %s\n", k.Counter, args[0], outcome(sub.sharded, changed))
 				}
@@ -82,32 +90,6 @@ promote and fold do it by hand. A count is exact either way.`,
 		cmd.AddCommand(c)
 	}
 	return cmd
-}
-
-// open calls do with the hot counters of the configured stores, or of the server at a URL.
-func open(ctx context.Context, cfg config.Config, admin string, do func(hot.Shards, likes.ItemTypes) error) error {
-	if admin != "" {
-		client, types, err := app.AskServer(ctx, cfg, admin)
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		return do(client, types)
-	}
-	types, err := cfg.ItemTypes()
-	if err != nil {
-		return err
-	}
-	tier, err := app.OpenExisting(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	if tier.Shards == nil {
-		err = cli.Usagef("tiers 1 to 3 keep every counter in one row; give the configuration of a tier 4 service with -c, or a running server with --admin URL")
-	} else {
-		err = do(tier.Shards, types)
-	}
-	return errors.Join(err, tier.Close(context.WithoutCancel(ctx)))
 }
 
 func outcome(sharded, changed bool) string {
@@ -135,15 +117,16 @@ type row struct {
 }
 
 // list prints the sharded counters, the busiest first.
-func list(ctx context.Context, w io.Writer, shards hot.Shards, types likes.ItemTypes, output cli.Output) error {
-	all, err := shards.Sharded(ctx)
-	if err != nil {
+func list(ctx context.Context, w io.Writer, in *app.Installation, output cli.Output) error {
+	codec, idsErr := in.IDs(ctx)
+	all, err := in.Shards.Sharded(ctx)
+	if err := cmp.Or(idsErr, err); err != nil {
 		return err
 	}
 	slices.SortStableFunc(all, func(a, b store.Shape) int { return cmp.Compare(b.Rate, a.Rate) })
 	rows, table := []row{}, [][]string{{"ITEM", "COUNTER", "COUNT", "SHARDS", "CAUSE", "WRITES/S", "LAST BUSY"}}
 	for _, s := range all {
-		r := row{s.Counter.String(), types.Name(s.Item.Type), fmt.Sprint(s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
+		r := row{s.Counter.String(), in.Types.Name(s.Item.Type), adminapi.ItemName(ctx, codec, s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
 		rows, table = append(rows, r), append(table, []string{
 			r.ItemType + ":" + r.ItemID, r.Counter, fmt.Sprint(r.Count), fmt.Sprint(r.Shards), r.Cause, fmt.Sprint(r.PerSecond), r.BusyAt.Format(time.RFC3339),
 		})

@@ -24,7 +24,7 @@ func NewCmd() *cobra.Command {
 		Use:   "key --user ID | --item ID | --number KEY",
 		Short: "Translate between a text id and its stored number",
 		Long: `Print the number under which a text id is stored, or the text id of a number. Commands
-that look at the stores, such as reconcile, hot and top, show and take these numbers.
+that look at the stores, such as reconcile and spool, show and take these numbers.
 
 If a server is running on the data folder, use --admin.`,
 		Example: `  likectl key --item https://example.com/a --admin http://127.0.0.1:9090
@@ -45,8 +45,12 @@ If a server is running on the data folder, use --admin.`,
 		if err != nil {
 			return err
 		}
-		return app.WithItems(cmd.Context(), cfg, admin, func(items app.Items) error {
-			answer, err := translate(cmd.Context(), items.IDs, user, item, key)
+		return app.With(cmd.Context(), cfg, admin, func(in *app.Installation) error {
+			codec, err := in.IDs(cmd.Context())
+			if err != nil {
+				return err
+			}
+			answer, err := translate(cmd.Context(), codec, user, item, key)
 			if errors.Is(err, likes.ErrInvalid) {
 				return cli.WithCode(cli.Usage, err)
 			}

@@ -9,7 +9,6 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -63,7 +62,7 @@ If a server is running on the data folder, use --admin.`,
 		if err != nil {
 			return err
 		}
-		if err := app.WithItems(cmd.Context(), cfg, admin, func(items app.Items) error { return r.merge(cmd.Context(), items) }); err != nil {
+		if err := app.With(cmd.Context(), cfg, admin, func(in *app.Installation) error { return r.merge(cmd.Context(), in) }); err != nil {
 			return err
 		}
 		return r.print(cmd.OutOrStdout(), output)
@@ -71,19 +70,19 @@ If a server is running on the data folder, use --admin.`,
 	return cmd
 }
 
-func (r *report) merge(ctx context.Context, items app.Items) (err error) {
+func (r *report) merge(ctx context.Context, in *app.Installation) (err error) {
 	request := itemmerge.Request{DryRun: r.DryRun}
 	// Both are checked before either gets a key.
 	for _, mode := range []ids.Mode{ids.Fresh, ids.Create} {
 		if err != nil || mode == ids.Create && r.DryRun {
 			break
 		}
-		if request.From, err = parse(ctx, items, mode, r.From); err == nil {
-			request.Into, err = parse(ctx, items, mode, r.Into)
+		if request.From, err = in.Item(ctx, mode, r.From); err == nil {
+			request.Into, err = in.Item(ctx, mode, r.Into)
 		}
 	}
 	if err == nil {
-		r.Counters, err = items.Merge(ctx, request)
+		r.Counters, err = in.MergeItems(ctx, request)
 	}
 	const again = "the first item may be deleted and partly moved; run the command again to finish"
 	switch {
@@ -98,19 +97,6 @@ func (r *report) merge(ctx context.Context, items app.Items) (err error) {
 	default:
 		return fmt.Errorf("%w; %s", err, again)
 	}
-}
-
-func parse(ctx context.Context, items app.Items, mode ids.Mode, text string) (likes.Item, error) {
-	name, id, _ := strings.Cut(text, ":")
-	t, known := items.Types.Type(name)
-	if !known {
-		return likes.Item{}, likes.Errorf(likes.ErrInvalid, "%q is not an item: want TYPE:ID with one of the types %s", text, strings.Join(items.Types.Names(), ", "))
-	}
-	keys, err := items.IDs.Parse(ctx, ids.Items, mode, id)
-	if err != nil {
-		return likes.Item{}, err
-	}
-	return likes.Item{Type: t, ID: likes.ItemID(keys[0])}, nil
 }
 
 func (r *report) print(w io.Writer, output cli.Output) error {

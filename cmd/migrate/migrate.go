@@ -44,8 +44,9 @@ func NewCmd() *cobra.Command {
   run       all of these in one go
 
 The running instances do the work and need no restart. These commands set the
-goal and wait for it, so interrupting one is harmless: run it again. Nothing is
-changed without --execute.
+goal and wait for it. Interrupting one does not stop the instances: an interrupted
+run still finishes, and cannot be rolled back after that. To stop, use pause or
+rollback. Nothing is changed without --execute.
 
 -c names the configuration that the service runs with now, and --target the new
 one. Every instance must have that file at the same path. An embedded service
@@ -172,7 +173,7 @@ func wait(ctx context.Context, notes io.Writer, service *app.Migrations, s migra
 			_, _ = fmt.Fprintln(notes, said) // the result is what counts
 		}
 		if retry.Sleep(ctx, pollEvery) != nil {
-			return s, cli.WithCode(cli.Interrupted, errors.New("interrupted; running instances continue the migration: "+
+			return s, cli.WithCode(cli.Interrupted, errors.New("interrupted; running instances continue the migration, and after `run` or `finish` go past the point of rollback: "+
 				"run the command again to wait for it, or `likectl migrate pause --execute` to suspend it"))
 		}
 		next, err := service.Do(ctx, migrate.Request{Action: migrate.ActionStatus})

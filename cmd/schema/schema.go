@@ -61,6 +61,20 @@ func NewCmd() *cobra.Command {
 		"  likectl schema up -c configs/tier1.yaml\n  likectl schema up --data likectl-data", Up, true)
 	sub("status", "List the migrations and when each was applied",
 		"  likectl schema status -c configs/tier1.yaml --output json", Status, false)
+	cmd.AddCommand(&cobra.Command{
+		Use: "rename-type OLD NEW", Short: "Rename an item type in the store, keeping its likes", Args: cobra.ExactArgs(2),
+		Example: "  likectl schema rename-type post article -c configs/tier1.yaml",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cfg, err := flags.Load()
+			if err == nil {
+				err = app.RenameItemType(cmd.Context(), cfg, args[0], args[1])
+			}
+			if err == nil {
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "renamed %s to %s; put the new name into items.types and restart the servers\n", args[0], args[1])
+			}
+			return err
+		},
+	})
 	return cmd
 }
 

@@ -55,6 +55,9 @@ Run it at the peak of your load. During an outage it gives no advice, and exits 
 		if err != nil {
 			return err
 		}
+		if !set.Changed("admin") {
+			url = "http://" + cfg.AdminListen
+		}
 		o, err := observe(cmd.Context(), url, *window)
 		if err != nil {
 			return err

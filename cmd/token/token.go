@@ -2,6 +2,7 @@
 package token
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
@@ -62,7 +64,7 @@ until it expires. The only way to revoke it is to replace the secret.`,
   curl -H "Authorization: Bearer $(likectl token --user 42)" 'localhost:8080/v1/has_liked?item_ids=1&item_type=post'`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			o, err := f.options(cmd.Flags().Changed)
+			o, err := f.options(cmd.Context(), cmd.Flags().Changed)
 			if err != nil {
 				return err
 			}
@@ -83,7 +85,7 @@ until it expires. The only way to revoke it is to replace the secret.`,
 }
 
 // options parses what was typed.
-func (f *flags) options(given func(string) bool) (Options, error) {
+func (f *flags) options(ctx context.Context, given func(string) bool) (Options, error) {
 	if !given("user") {
 		return Options{}, cli.Usagef("--user is missing: give the id of the token's user")
 	}
@@ -107,7 +109,7 @@ func (f *flags) options(given func(string) bool) (Options, error) {
 	}
 	o := Options{Scope: scope, TTL: time.Duration(f.ttl), Data: cfg.Data, Create: f.create, Auth: cfg.Auth}
 	user, err := likes.ParseID(f.user)
-	if o.User = likes.UserID(user); cfg.IDs.Text().Users {
+	if o.User = likes.UserID(user); cfg.IDs.Text().Users || cfg.Postgres.DSN == "" && app.HasTextUsers(ctx, cfg.Data) {
 		o.Name, err = f.user, ids.Check(f.user)
 	} else if err != nil {
 		err = fmt.Errorf("%w; for text ids, give the server's file with -c or set LIKECTL_IDS_USERS=text", err)

@@ -75,7 +75,7 @@ Latencies are interpolated from histogram buckets, up to a maximum of 5 s.`,
 	set.StringVar(&o.Admin, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener")
 	set.DurationVar(&o.Interval, "interval", time.Second, "refresh interval, 100ms to 1h")
 	set.BoolVar(&o.Once, "once", false, "print one view after one interval, then exit")
-	set.StringVarP(&file, "config", "c", "", "configuration file that names the data folder")
+	set.StringVarP(&file, "config", "c", "", "configuration file that names the admin listener and the data folder")
 	set.StringVar(&data, "data", config.Default().Data, "the server's data folder, with its secret")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -91,6 +91,9 @@ Latencies are interpolated from histogram buckets, up to a maximum of 5 s.`,
 		}
 		if o.Config, err = config.Load(file, overrides); err != nil {
 			return cli.WithCode(cli.Usage, err)
+		}
+		if !set.Changed("admin") {
+			o.Admin = "http://" + o.Config.AdminListen
 		}
 		o.Terminal = progress.IsTerminal(cmd.OutOrStdout())
 		return run(cmd.Context(), cmd.OutOrStdout(), o)

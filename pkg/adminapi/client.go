@@ -196,6 +196,8 @@ func transport(err error) error {
 // noRoute is how the API refuses what it does not have: it is not the admin listener.
 const noRoute = "no_such_route"
 
+var errNoRoute = errors.New("this is not a likectl admin listener; set --admin to the admin address that the server prints at startup, not to its API")
+
 // refused makes an error of an answer that is not 200.
 func (c *Client) refused(path string, response *http.Response) error {
 	var p problem
@@ -203,9 +205,7 @@ func (c *Client) refused(path string, response *http.Response) error {
 		p.Error, p.Detail = noRoute, "this is not a likectl admin listener"
 	}
 	if response.StatusCode == http.StatusNotFound && p.Error == noRoute {
-		return fmt.Errorf("%s%s: %s: this is not a likectl admin listener; set --admin to the admin address that the server prints at startup, not to "+
-			"its API",
-			c.base, path, response.Status)
+		return fmt.Errorf("%s%s: %s: %w", c.base, path, response.Status, errNoRoute)
 	}
 	text := fmt.Sprintf("%s%s: %s: %s", c.base, path, response.Status, p.Detail)
 	switch status := response.StatusCode; {

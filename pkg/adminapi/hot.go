@@ -1,12 +1,14 @@
 package adminapi
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
 	"strconv"
 
 	"likectl/pkg/hot"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -51,7 +53,7 @@ func (h *Handler) hot(w http.ResponseWriter, r *http.Request) {
 			name = strconv.Itoa(int(rate.Item.Type))
 		}
 		answer.Items = append(answer.Items, HotItem{
-			Counter: rate.Counter.String(), ItemType: name, ItemID: strconv.FormatInt(int64(rate.Item.ID), 10),
+			Counter: rate.Counter.String(), ItemType: name, ItemID: ItemName(r.Context(), h.config.IDs, rate.Item.ID),
 			PerSecond: rate.PerSecond, Error: rate.Error,
 		})
 	}
@@ -66,4 +68,13 @@ func (c *Client) Hot(ctx context.Context, n int) ([]HotItem, error) {
 	query := url.Values{"n": {strconv.Itoa(n)}}
 	err := c.call(ctx, http.MethodGet, pathHot+"?"+query.Encode(), nil, &answer)
 	return answer.Items, err
+}
+
+// ItemName returns an item's id for display: its text if that can be read, or else its number.
+func ItemName(ctx context.Context, codec ids.Codec, id likes.ItemID) string {
+	var texts map[int64]string
+	if codec.Items {
+		texts, _ = codec.Texts(ctx, []int64{int64(id)}) // operators need the list during an outage too
+	}
+	return cmp.Or(texts[int64(id)], strconv.FormatInt(int64(id), 10))
 }

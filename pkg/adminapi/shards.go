@@ -26,6 +26,7 @@ type shardedCounter struct {
 	Cause     string         `json:"cause"`
 	PerSecond int64          `json:"per_second"`
 	BusyAt    time.Time      `json:"busy_at"`
+	ItemName  string         `json:"item_name,omitempty"`
 }
 
 func (c shardedCounter) key() store.Key {
@@ -50,7 +51,7 @@ func (h *Handler) shards(w http.ResponseWriter, r *http.Request) {
 		var all []store.Shape
 		all, err = h.config.Shards.Sharded(r.Context())
 		for _, s := range all {
-			answer.Counters = append(answer.Counters, shardedCounter{s.Counter, s.Item.Type, s.Item.ID, s.N, s.Shards, s.Cause, s.Rate, s.BusyAt})
+			answer.Counters = append(answer.Counters, shardedCounter{s.Counter, s.Item.Type, s.Item.ID, s.N, s.Shards, s.Cause, s.Rate, s.BusyAt, ItemName(r.Context(), h.config.IDs, s.Item.ID)})
 		}
 	case !h.read(w, r, &request):
 		return

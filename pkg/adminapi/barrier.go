@@ -1,0 +1,33 @@
+package adminapi
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+)
+
+const pathBarrier = "/admin/v1/barrier"
+
+// WithBarrier adds the call that waits until all acknowledged operations are applied.
+func (h *Handler) WithBarrier(wait func(context.Context) error) *Handler {
+	h.mux.HandleFunc("POST "+pathBarrier, func(w http.ResponseWriter, r *http.Request) {
+		if !h.read(w, r, &struct{}{}) {
+			return
+		}
+		control := http.NewResponseController(w) // a backlog may outlast the listener's timeouts
+		_, _ = control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{})
+		h.answerOr(w, wait(r.Context()), struct{}{})
+	})
+	return h
+}
+
+// Barrier returns once the server's stores have every operation that it had acknowledged. For a
+// server of an earlier release the error is [errors.ErrUnsupported].
+func (c *Client) Barrier(ctx context.Context) error {
+	err := c.call(ctx, http.MethodPost, pathBarrier, struct{}{}, &struct{}{})
+	if errors.Is(err, errNoRoute) {
+		return errors.ErrUnsupported
+	}
+	return err
+}
