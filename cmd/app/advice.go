@@ -3,15 +3,15 @@ package app
 import (
 	"errors"
 	"fmt"
-	"os"
 
 	"likectl/cmd/cli"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 )
 
 // schemaUp returns the command that makes the schema for a configuration.
-func schemaUp(cfg config.Config) string { return command("likectl schema up", cfg) }
+func schemaUp(cfg config.Config) string { return sides.Command("likectl schema up", cfg) }
 
 // Unreached adds to the error of a database that did not answer what that means
 // for the likes, and the command that looks closer. One that does not go with the
@@ -28,17 +28,5 @@ func Unreached(cfg config.Config, err error) error {
 		key = "postgres.clusters"
 	}
 	return fmt.Errorf("%w; no like is lost, and nothing was changed; check that the server is running, and check %s and the password (there, in "+
-		"PGPASSWORD or ~/.pgpass): `%s`", err, key, command("likectl doctor", cfg))
-}
-
-// command returns a command with what names the same database again.
-func command(name string, cfg config.Config) string {
-	switch {
-	case cfg.File() != "":
-		return fmt.Sprintf("%s -c %s", name, cfg.File())
-	case os.Getenv("LIKECTL_POSTGRES_DSN") != "":
-		return name
-	default:
-		return name + " --dsn DSN"
-	}
+		"PGPASSWORD or ~/.pgpass): `%s`", err, key, sides.Command("likectl doctor", cfg))
 }

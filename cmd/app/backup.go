@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"likectl/migrate/backup"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -77,10 +78,10 @@ func (t *Tier) settledSlots(ctx context.Context) (shard.Map, error) {
 
 // OpenForRestore opens a store to restore a backup into. An embedded one may be new.
 func OpenForRestore(ctx context.Context, cfg config.Config) (*Tier, backup.Target, error) {
-	t := &Tier{log: Quiet(), local: new(local), side: sideOf(cfg), evenIfClosed: true}
+	t := &Tier{log: Quiet(), local: new(local), side: sides.Of(cfg), evenIfClosed: true}
 	err := t.open(ctx, cfg, tiers.Options{Log: t.log}, false)
 	if err == nil {
-		err = refuseRunning(ctx, t.registry())
+		err = sides.RefuseRunning(ctx, t.registry())
 	}
 	if err == nil { // the backup brings its own; text ids that are in use still show in the dictionary
 		err = t.editProfile(ctx, func(p *profile) { p.IDs = ids.Text{} })

@@ -10,6 +10,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/backup"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
@@ -80,8 +81,8 @@ func (t *Tier) logEnds(ctx context.Context) (topic string, ends []store.LogBound
 	}
 	switch {
 	case t.cfg.Needs().Log && len(t.cfg.Kafka.Addrs) > 0:
-		ends, err = topicEnds(ctx, t.cfg.Kafka.Store())
-		if errors.Is(err, errNoTopic) && !logged { // no server has started yet
+		ends, err = sides.TopicEnds(ctx, t.cfg.Kafka.Store())
+		if errors.Is(err, sides.ErrNoTopic) && !logged { // no server has started yet
 			err = nil
 		}
 	case t.shared == nil:

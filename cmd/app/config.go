@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"likectl/cmd/cli"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 )
@@ -61,9 +62,9 @@ func (f *StoreFlags) Load() (config.Config, error) {
 	cfg, err := f.LoadAny()
 	if err == nil {
 		tier := f.overrides["tier"]
-		err = checkStore(cfg, f.File != "" || tier != nil && tier.Changed)
+		err = sides.CheckBackends(cfg, f.File != "" || tier != nil && tier.Changed)
 	}
-	return cfg, err
+	return cfg, asUsage(err)
 }
 
 // LoadFor is Load for a command that asks the running server at a URL instead,
@@ -78,50 +79,6 @@ func (f *StoreFlags) LoadFor(admin string) (config.Config, error) {
 		}
 	}
 	return f.LoadAny()
-}
-
-// checkStore refuses to guess between the embedded store and a real one: whoever
-// names a file or a tier means the store in it.
-func checkStore(cfg config.Config, explicit bool) error {
-	switch {
-	case cfg.Needs().Regions && len(cfg.Regions) == 0:
-		return cli.Usagef("tier 5 needs regions: list them in a file given with -c; configs/tier5.yaml shows how; " +
-			"or add --embedded (embedded: true in the file) to run three in this process")
-	case cfg.Needs().Regions && cfg.Region == "":
-		return cli.Usagef("name the region of this process with --region or LIKECTL_REGION: one of %v", cfg.RegionNames())
-	case cfg.Needs().Log:
-		return checkLog(cfg)
-	case explicit && !cfg.Embedded && cfg.Postgres.DSN == "":
-		return cli.Usagef("tier %d needs a Postgres: set postgres.dsn in a file given with -c, LIKECTL_POSTGRES_DSN or --dsn; "+
-			"or add --embedded (embedded: true in the file) to use SQLite in %s", cfg.Tier, cfg.Data)
-	case cfg.Needs().Cache && !cfg.Embedded && len(cfg.Redis.Addrs) == 0:
-		return cli.Usagef("tier %d needs a Redis: set redis.addrs in a file given with -c, or LIKECTL_REDIS_ADDRS; "+
-			"or add --embedded (embedded: true in the file) to run all of it in this process", cfg.Tier)
-	default:
-		return nil
-	}
-}
-
-// checkLog says which backend a tier with a log lacks.
-func checkLog(cfg config.Config) error {
-	missing := func(what, key, variable string) error {
-		return cli.Usagef("tier %d needs a %s: set %s in a file given with -c, or %s; configs/tier%[1]d.yaml shows all of it; "+
-			"or add --embedded (embedded: true in the file) to run all of it in this process", cfg.Tier, what, key, variable)
-	}
-	switch {
-	case cfg.Embedded:
-		return nil
-	case cfg.Postgres.DSN == "":
-		return missing("Postgres", "postgres.dsn or postgres.clusters", "LIKECTL_POSTGRES_DSN")
-	case len(cfg.Redis.Addrs) == 0:
-		return missing("Redis", "redis.addrs", "LIKECTL_REDIS_ADDRS")
-	case len(cfg.Kafka.Addrs) == 0:
-		return missing("Kafka", "kafka.addrs", "LIKECTL_KAFKA_ADDRS")
-	case cfg.Needs().Registers && len(cfg.Cassandra.Addrs) == 0:
-		return missing("Cassandra", "cassandra.addrs", "LIKECTL_CASSANDRA_ADDRS")
-	default:
-		return nil
-	}
 }
 
 // LoadAny returns the configuration, whatever it says about stores.

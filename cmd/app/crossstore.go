@@ -4,16 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"time"
 
 	"likectl/migrate"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
-	"likectl/pkg/likes"
-	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/tables"
 	"likectl/tiers"
 )
@@ -28,7 +23,7 @@ func (h *host) crossStore(r *migrate.Record) (migrate.Move, error) {
 		return nil, fmt.Errorf("%v is not open", r.Side(r.Serving().Other()))
 	}
 	return migrate.NewCrossStore(r, serving.tables()[0], standby, func(ctx context.Context, f func(tables.Store) error) error {
-		cfg, err := sideConfig(h.s.cfg, r, r.Side(migrate.Target))
+		cfg, err := sides.Config(h.s.cfg, r, r.Side(migrate.Target))
 		if err != nil {
 			return err
 		}
@@ -68,7 +63,7 @@ func (t *Tier) forwardRecord(ctx context.Context, own config.Config) (err error)
 	if !t.record.Mixed() || side.Embedded == t.side.Embedded {
 		return nil
 	}
-	cfg, err := loadSide(own, side)
+	cfg, err := sides.Load(own, side)
 	if err != nil {
 		return err
 	}
@@ -81,114 +76,4 @@ func (t *Tier) forwardRecord(ctx context.Context, own config.Config) (err error)
 		return err
 	}
 	return migrate.HandOver(ctx, t.record, next.registry())
-}
-
-// throughServer refuses to steer a move between SQLite and Postgres through the record in Postgres,
-// which stops being current when SQLite takes over.
-func throughServer(cfg config.Config, c migrate.Control) migrate.Control {
-	plan := c.Plan
-	c.Plan = func(ctx context.Context, from migrate.Side, q migrate.Request) (*migrate.Plan, error) {
-		p, err := plan(ctx, from, q)
-		if err == nil && q.Execute && migrate.CrossesStores(p.Route) {
-			err = errNeedsAdmin(cfg)
-		}
-		return p, err
-	}
-	return c
-}
-
-func errNeedsAdmin(cfg config.Config) error {
-	return invalid("a move between SQLite and Postgres is run through the server: add --admin http://%s", cfg.AdminListen)
-}
-
-// checkOtherStore checks the store that a move between SQLite and Postgres fills.
-func (p planner) checkOtherStore(ctx context.Context, side migrate.Side) error {
-	cfg, err := loadSide(p.own, side)
-	if err != nil {
-		return invalid("%v", err)
-	}
-	if n := len(cfg.Postgres.DSNs()); n > 1 {
-		p.Fail("databases", fmt.Sprintf("the target names %d databases", n), "a migration fills one",
-			"migrate with one database, then add others with `likectl slots move`; or use likectl backup and likectl restore")
-		return nil
-	}
-	if running, err := p.reg.Peers(ctx, aliveFor); err != nil {
-		return err
-	} else if len(running) > 1 {
-		p.Fail("instances", fmt.Sprintf("%d instances are running", len(running)), "SQLite serves one process", "stop all but one")
-	}
-	name, advice := datadir.DatabaseIn(cfg.Data), "move that file and migration.json out of the data folder"
-	if side.Embedded {
-		err = p.checkSQLite(ctx, name, recordIn(cfg.Data))
-	} else {
-		name, advice = "the target database", "name a new database, and run `"+schemaUp(cfg)+"`"
-		err = p.checkPostgres(ctx, cfg, side)
-	}
-	if err != nil {
-		p.Fail("target store", fmt.Sprintf("%s: %v", name, err), "the service cannot be copied into it", advice)
-	}
-	return nil
-}
-
-func (p planner) checkSQLite(ctx context.Context, path, record string) error {
-	file, err := migrate.OpenFile(record)
-	if err != nil {
-		return err
-	}
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return p.checkRegistry(ctx, file)
-	}
-	db, err := sqlite.Open(ctx, path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(migrate.CheckTarget(ctx, p.t.tables()[0], db.Tables()), p.checkRegistry(ctx, file), db.Close())
-}
-
-func (p planner) checkPostgres(ctx context.Context, cfg config.Config, side migrate.Side) error {
-	c := cfg.Postgres.Store(cfg.Postgres.DSN)
-	c.Passive, c.Writer, c.SchemaUp = true, side.Writer(true), schemaUp(cfg)
-	db, err := postgres.Open(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = db.Close() }() // it was only read
-	if err := migrate.CheckTarget(ctx, p.t.tables()[0], db.Tables()); err != nil {
-		return err
-	}
-	if indexed, err := db.IndexedByTime(ctx); err != nil {
-		return err
-	} else if cfg.Lists.LatestLikers && !indexed {
-		p.Fail("target index", "the target database lacks the index for lists.latest_likers, which the service uses", "the target cannot be opened",
-			"set lists.latest_likers in the target's configuration, and run `"+schemaUp(cfg)+"`")
-	}
-	// In a closed database the list of instances is outdated, and has this one.
-	if note, err := db.Tables().Note(ctx, tables.Closed); err != nil {
-		return err
-	} else if note == "" {
-		return errors.Join(refuseRunning(ctx, db), p.checkRegistry(ctx, db))
-	}
-	return p.checkRegistry(ctx, db)
-}
-
-// checkRegistry refuses a record that would pass for newer than this service's.
-func (p planner) checkRegistry(ctx context.Context, reg migrate.Registry) error {
-	ours, err1 := migrate.Load(ctx, p.reg)
-	theirs, err2 := migrate.Load(ctx, reg)
-	if err := errors.Join(err1, err2); err != nil || theirs.Sequence <= ours.Sequence {
-		return err
-	}
-	return errors.New("it has the record of another service's migration")
-}
-
-// aliveFor is how long after its last heartbeat an instance counts as running.
-const aliveFor = 20 * time.Second
-
-// refuseRunning refuses a store that a server is using, which would keep the old user hash key.
-func refuseRunning(ctx context.Context, reg migrate.Registry) error {
-	running, err := reg.Peers(ctx, aliveFor)
-	if err == nil && len(running) > 0 {
-		err = likes.Errorf(likes.ErrInvalid, "a server is running on it (%s); stop it first, or if it was killed wait %v", running[0].Name, aliveFor)
-	}
-	return err
 }

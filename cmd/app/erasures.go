@@ -142,3 +142,46 @@ func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, i
 	}
 	return e.Store.BeginErase(ctx, users, into)
 }
+
+// migratingErasures are a stack's erasures, whichever migration is under way. While the edges are
+// in two places, the steps are tier 4's, which erase in both.
+type migratingErasures struct {
+	erase.Store
+	h *host
+}
+
+// BeginErase implements [erase.Store].
+func (e migratingErasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
+	if r := e.h.record(); into != 0 && r.Active() {
+		return errMergeInMigration
+	}
+	return e.Store.BeginErase(ctx, users, into)
+}
+
+// StepErase implements [erase.Store].
+func (e migratingErasures) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
+	s, err := e.both()
+	if err != nil {
+		return store.Erasure{}, err
+	}
+	return s.StepErase(ctx, user, limit)
+}
+
+// Remains implements [erase.Store].
+func (e migratingErasures) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
+	s, err := e.both()
+	if err != nil {
+		return store.Remains{}, err
+	}
+	return s.Remains(ctx, user)
+}
+
+func (e migratingErasures) both() (erase.Store, error) {
+	if r := e.h.record(); !r.BothOpen() || !r.Copies() || r.Exclusive() {
+		return e.Store, nil
+	}
+	if t := e.h.striped.Load(); t != nil {
+		return t.Erasures, nil
+	}
+	return nil, likes.Errorf(likes.ErrUnavailable, "this instance has not opened both tiers of the migration yet; the erasure goes on when it has")
+}

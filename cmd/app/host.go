@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"likectl/migrate"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/retry"
 	"likectl/pkg/spool"
@@ -56,17 +57,17 @@ func (h *host) Describe() migrate.Member {
 // Follow implements [migrate.Host].
 func (h *host) Follow(ctx context.Context, r migrate.Record) error {
 	h.followed.Store(&r)
-	sides := []migrate.Side{r.Side(r.Serving())}
+	wanted := []migrate.Side{r.Side(r.Serving())}
 	if r.BothOpen() {
-		sides = append(sides, r.Side(r.Serving().Other()))
+		wanted = append(wanted, r.Side(r.Serving().Other()))
 	}
-	h.keep(ctx, sides)
-	serving, err := h.open(ctx, &r, sides[0])
+	h.keep(ctx, wanted)
+	serving, err := h.open(ctx, &r, wanted[0])
 	if err != nil {
 		return err
 	}
 	if db := h.local.db; db != nil {
-		if err := db.SetCached(ctx, slices.ContainsFunc(sides, func(s migrate.Side) bool { return s.Needs().Cache && (r.Mixed() || s == sides[0]) })); err != nil {
+		if err := db.SetCached(ctx, slices.ContainsFunc(wanted, func(s migrate.Side) bool { return s.Needs().Cache && (r.Mixed() || s == wanted[0]) })); err != nil {
 			return err
 		}
 	}
@@ -77,17 +78,29 @@ func (h *host) Follow(ctx context.Context, r migrate.Record) error {
 	if err := h.serve(ctx, serving); err != nil {
 		return err
 	}
-	h.keep(ctx, sides)
-	if !sides[0].Embedded {
+	h.keep(ctx, wanted)
+	if !wanted[0].Embedded {
 		text, _ := json.Marshal(r)
 		_ = os.WriteFile(hintIn(h.s.cfg.Data), text, 0o600) // the folder of tier 1 may be read-only
 	}
 	if r.BothOpen() {
-		_, err = h.open(ctx, &r, sides[1])
+		_, err = h.open(ctx, &r, wanted[1])
 	} else if serving.tier.placed && h.s.tokens != nil { // a command may lack the servers' ids and counters
 		err = serving.tier.recordProfile(ctx)
 	}
 	return err
+}
+
+// Move implements [migrate.Host].
+func (h *host) Move(r migrate.Record) (migrate.Move, error) {
+	if r.Exclusive() {
+		return h.crossStore(&r)
+	}
+	open := make([]*sides.Tier, len(h.stacks))
+	for i, s := range h.stacks {
+		open[i] = s.tier.asSide()
+	}
+	return h.serving.Load().tier.asSide().Move(h.s.cfg, &r, open), nil
 }
 
 func (h *host) record() *migrate.Record { return h.followed.Load() }
@@ -122,9 +135,9 @@ func (h *host) serve(ctx context.Context, to *stack) error {
 }
 
 // keep closes the stacks that are of none of the sides and do not serve.
-func (h *host) keep(ctx context.Context, sides []migrate.Side) {
+func (h *host) keep(ctx context.Context, wanted []migrate.Side) {
 	h.stacks = slices.DeleteFunc(h.stacks, func(s *stack) bool {
-		if s == h.serving.Load() || slices.ContainsFunc(sides, s.tier.side.Same) {
+		if s == h.serving.Load() || slices.ContainsFunc(wanted, s.tier.side.Same) {
 			return false
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.s.cfg.Stop)
@@ -177,14 +190,14 @@ func (h *host) add(s *stack) {
 }
 
 func (h *host) openSide(ctx context.Context, r *migrate.Record, side migrate.Side) (*stack, error) {
-	cfg, err := sideConfig(h.s.cfg, r, side)
+	cfg, err := sides.Config(h.s.cfg, r, side)
 	if err == nil {
-		err = checkStore(cfg, !side.Embedded)
+		err = sides.CheckBackends(cfg, !side.Embedded)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if r.Step == migrate.Copying && side.Fingerprint != "" && side.Fingerprint != fingerprint(cfg) {
+	if r.Step == migrate.Copying && side.Fingerprint != "" && side.Fingerprint != sides.Fingerprint(cfg) {
 		return nil, errors.New("its configuration here names other Redis or Kafka servers than where the migration was started")
 	}
 	t := &Tier{log: h.s.log, local: h.local, side: side, placed: true}

@@ -3,11 +3,11 @@ package app
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
@@ -100,26 +100,6 @@ func (t *Tier) findLog(ctx context.Context, cfg config.Config) (*kafka.Log, erro
 	return log, err
 }
 
-var errNoTopic = errors.New("set kafka.topic and kafka.addrs as the servers have them")
-
-// topicEnds returns where a topic ends, however many partitions it has.
-func topicEnds(ctx context.Context, c kafka.Config) ([]store.LogBounds, error) {
-	found, err := kafka.Inspect(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	if found.Missing {
-		return nil, fmt.Errorf("there is no topic %q: %w", c.Topic, errNoTopic)
-	}
-	c.Partitions = found.Partitions
-	log, err := kafka.Open(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	ends, err := log.Bounds(ctx)
-	return ends, errors.Join(err, log.Close())
-}
-
 // logEnds returns where the data folder's log ends; nil if it has none.
 func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, error) {
 	dir := filepath.Join(l.dir.Path(), logFolder)
@@ -137,5 +117,5 @@ func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, e
 		defer broker.Close()
 		c.Addrs = []string{broker.Addr()}
 	}
-	return topicEnds(ctx, c)
+	return sides.TopicEnds(ctx, c)
 }

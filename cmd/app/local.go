@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"likectl/migrate"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/lifecycle"
@@ -48,7 +49,7 @@ func (l *local) openFolder(ctx context.Context, cfg config.Config) (err error) {
 		l.opened.Push("data folder", func(context.Context) error { return l.dir.Close() })
 	}
 	if l.registry == nil {
-		if l.registry, err = migrate.OpenFile(recordIn(l.dir.Path())); err != nil {
+		if l.registry, err = migrate.OpenFile(sides.RecordIn(l.dir.Path())); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"likectl/migrate"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/telemetry"
@@ -44,13 +45,13 @@ func OpenMigrations(ctx context.Context, cfg config.Config, admin string, work b
 	if err != nil {
 		return nil, err
 	}
-	c := control(cfg, t.registry(), t)
+	c := sides.Control(cfg, t.registry(), t.asSide())
 	status, err := c.Do(ctx, migrate.Request{Action: migrate.ActionStatus})
 	if err == nil && work && len(status.Instances) > 0 && status.Record.Active() && migrate.CrossesStores(status.Record.Route) {
-		err = asUsage(errNeedsAdmin(cfg))
+		err = asUsage(sides.NeedsAdmin(cfg))
 	}
 	if err == nil && (!work || len(status.Instances) > 0) {
-		return &Migrations{throughServer(cfg, c).Do, t.Close, false}, nil
+		return &Migrations{sides.ThroughServer(cfg, c).Do, t.Close, false}, nil
 	}
 	if err := errors.Join(err, t.Close(ctx)); err != nil {
 		return nil, err
@@ -97,5 +98,5 @@ func (s *Server) migrate(ctx context.Context, q migrate.Request) (migrate.Status
 	if q.Execute {
 		defer s.node.Wake()
 	}
-	return control(s.cfg, registry{&s.host}, s.host.serving.Load().tier).Do(ctx, q)
+	return sides.Control(s.cfg, registry{&s.host}, s.tier().asSide()).Do(ctx, q)
 }

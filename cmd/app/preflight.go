@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 )
 
@@ -13,7 +14,7 @@ func (f *StoreFlags) Preflight(ctx context.Context, e *config.Explained) {
 		return
 	}
 	tier := f.overrides["tier"]
-	if err := checkStore(e.Config, f.File != "" || tier != nil && tier.Changed); err != nil {
+	if err := sides.CheckBackends(e.Config, f.File != "" || tier != nil && tier.Changed); err != nil {
 		e.Problems = append(e.Problems, config.Problem{Key: "tier", Text: err.Error()})
 	}
 	e.Problems = append(e.Problems, e.Config.Preflight(ctx)...)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -56,7 +57,7 @@ func (t *Tier) editProfile(ctx context.Context, edit func(*profile)) error {
 func (t *Tier) recordProfile(ctx context.Context) error {
 	return t.editProfile(ctx, func(p *profile) {
 		// A tier without a log keeps the topic, which may still have unapplied records.
-		*p = profile{t.cfg.Tier, cmp.Or(sideOf(t.cfg).Topic, p.Topic), t.cfg.RegionNames(), t.cfg.IDs.Text(), t.cfg.Counters}
+		*p = profile{t.cfg.Tier, cmp.Or(sides.Of(t.cfg).Topic, p.Topic), t.cfg.RegionNames(), t.cfg.IDs.Text(), t.cfg.Counters}
 	})
 }
 
@@ -121,7 +122,7 @@ func (t *Tier) followProfile(ctx context.Context) error {
 	}
 	for _, at := range placements {
 		if !t.record.Exists() || at.Topic == t.side.Topic {
-			cfg.Tier, cfg.Embedded, cfg.Cassandra.Keyspace = max(cfg.Tier, regionTier), true, at.Keyspace
+			cfg.Tier, cfg.Embedded, cfg.Cassandra.Keyspace = max(cfg.Tier, sides.RegionTier), true, at.Keyspace
 			cfg.Kafka.Topic, cfg.Kafka.Partitions, cfg.Kafka.Stripes = at.Topic, at.Partitions, at.Stripes
 		}
 	}
@@ -132,7 +133,7 @@ func (t *Tier) followProfile(ctx context.Context) error {
 		cfg.Tier, cfg.Embedded = p.Tier, true
 		cfg.Region, err = t.member(ctx)
 	}
-	if err == nil && fingerprint(cfg) != fingerprint(t.cfg) {
+	if err == nil && sides.Fingerprint(cfg) != sides.Fingerprint(t.cfg) {
 		return &reopenError{cfg}
 	}
 	return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/limits"
@@ -26,7 +27,7 @@ func (t *Tier) openCache(ctx context.Context, cfg config.Config) error {
 	c.Logger, c.Prefix = t.log, c.Prefix+t.side.CachePrefix()
 	cells, err := redis.Open(ctx, c)
 	if err != nil {
-		return fmt.Errorf("%w; check redis.addrs, redis.username and redis.password (LIKECTL_REDIS_PASSWORD): `%s`", err, command("likectl doctor", cfg))
+		return fmt.Errorf("%w; check redis.addrs, redis.username and redis.password (LIKECTL_REDIS_PASSWORD): `%s`", err, sides.Command("likectl doctor", cfg))
 	}
 	t.opened.Push("redis", func(context.Context) error { return cells.Close() })
 	t.stores.Cache = cells

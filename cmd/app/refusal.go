@@ -7,6 +7,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
@@ -38,7 +39,7 @@ func Refusal(ctx context.Context, cfg config.Config) error {
 }
 
 func embeddedRefusal(ctx context.Context, cfg config.Config) error {
-	record, err := migrate.OpenFile(recordIn(cfg.Data))
+	record, err := migrate.OpenFile(sides.RecordIn(cfg.Data))
 	if err != nil {
 		return err
 	}
@@ -85,8 +86,8 @@ func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, 
 	if err != nil {
 		return err
 	}
-	if record.Exists() && !names(cfg, &record, record.Side(record.Serving())) {
-		moved, err := movedConfig(cfg, &record, true)
+	if record.Exists() && !sides.Matches(cfg, &record, record.Side(record.Serving())) {
+		moved, err := sides.MovedConfig(cfg, &record, true)
 		if err != nil || moved.Postgres.DSN != cfg.Postgres.DSN { // then these databases are not served
 			return err
 		}

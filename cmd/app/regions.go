@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"likectl/migrate/regionsync"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/global"
 	"likectl/pkg/lifecycle"
@@ -45,7 +46,7 @@ func OpenRegion(ctx context.Context, cfg config.Config, whole bool) (*Region, er
 }
 
 func openRegion(ctx context.Context, cfg config.Config, whole bool, log *slog.Logger) (*Region, error) {
-	t := &Tier{log: log, local: new(local), side: sideOf(cfg)}
+	t := &Tier{log: log, local: new(local), side: sides.Of(cfg)}
 	err := t.openDatabases(ctx, cfg, false)
 	if err == nil && whole {
 		err = errors.Join(t.openLog(ctx, cfg), t.openProbes(ctx, cfg))

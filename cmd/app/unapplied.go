@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"likectl/cmd/cli"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 )
 
@@ -37,7 +38,7 @@ func (t *Tier) warnUnapplied(ctx context.Context, cfg config.Config) {
 func serveAt(tier int, cfg config.Config) string {
 	name := fmt.Sprintf("likectl serve --tier %d", tier)
 	if cfg.Postgres.DSN != "" || cfg.File() != "" {
-		name = command(name, cfg)
+		name = sides.Command(name, cfg)
 	}
 	if cfg.Postgres.DSN == "" {
 		name += " --embedded"

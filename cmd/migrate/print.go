@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate"
+	"likectl/migrate/sides"
 	"likectl/pkg/doctor"
 )
 
@@ -144,7 +144,7 @@ func advice(r *migrate.Record) string {
 	case !r.Arrived() || r.Step == migrate.RolledBack || r.Returning:
 		return ""
 	case r.Step == migrate.Finished:
-		return " No restart is needed; " + app.RestartAdvice(r.Side(migrate.Target)) + "."
+		return " No restart is needed; " + sides.RestartAdvice(r.Side(migrate.Target)) + "."
 	case r.Verified != nil && r.Verified.Left() > 0:
 		return " Next: `likectl migrate verify --repair --execute`, or `rollback`."
 	case r.Step == migrate.Prepared:

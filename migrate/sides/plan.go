@@ -1,4 +1,4 @@
-package app
+package sides
 
 import (
 	"cmp"
@@ -16,13 +16,14 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 )
 
-// control returns the control of the migrations of the service that a tier belongs to. own is the
+// Control returns the control of the migrations of the service that a tier belongs to. own is the
 // configuration that the process was given.
-func control(own config.Config, reg migrate.Registry, t *Tier) migrate.Control {
-	return migrate.Control{Registry: reg, Current: t.side, Plan: func(ctx context.Context, from migrate.Side, q migrate.Request) (*migrate.Plan, error) {
+func Control(own config.Config, reg migrate.Registry, t *Tier) migrate.Control {
+	return migrate.Control{Registry: reg, Current: t.Side, Plan: func(ctx context.Context, from migrate.Side, q migrate.Request) (*migrate.Plan, error) {
 		p := planner{own: own, t: t, reg: reg, Plan: &migrate.Plan{MaxRate: cmp.Or(q.MaxRate, migrate.DefaultMaxRate)}}
 		return p.Plan, p.run(ctx, from, q)
 	}}
@@ -42,7 +43,7 @@ func invalid(format string, args ...any) error {
 
 func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) error {
 	// The configuration in use may have changed since the record was written.
-	now := sideOf(p.t.cfg)
+	now := Of(p.t.Config)
 	from.File, from.Topic, from.Fingerprint = now.File, now.Topic, ""
 	to, err := p.target(from, q)
 	if err != nil {
@@ -88,7 +89,7 @@ const regionsAdvice = "no data moves between tiers 4 and 5: a service of tier 4 
 // target returns the side that a request names.
 func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, error) {
 	to := migrate.Side{Tier: q.To, Embedded: from.Embedded, File: from.File}
-	if config.NeedsOf(q.To).Regions || p.t.cfg.Needs().Regions {
+	if config.NeedsOf(q.To).Regions || p.t.Config.Needs().Regions {
 		return to, invalid(regionsAdvice)
 	}
 	if q.Target != "" {
@@ -97,7 +98,7 @@ func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, err
 			return to, invalid(regionsAdvice)
 		}
 		if err == nil {
-			err = checkStore(cfg, true)
+			err = CheckBackends(cfg, true)
 		}
 		if err != nil {
 			return to, invalid("--target: %v", err)
@@ -105,11 +106,11 @@ func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, err
 		if q.To != 0 && q.To != cfg.Tier {
 			return to, invalid("--to is %d, but %s configures tier %d", q.To, q.Target, cfg.Tier)
 		}
-		to = sideOf(cfg)
+		to = Of(cfg)
 		to.Topic = ""
 	}
-	if to.Tier < 1 || to.Tier > regionTier {
-		return to, invalid("name the tier to move to with --to, 1 to %d, or its configuration with --target", regionTier)
+	if to.Tier < 1 || to.Tier > RegionTier {
+		return to, invalid("name the tier to move to with --to, 1 to %d, or its configuration with --target", RegionTier)
 	}
 	return to, nil
 }
@@ -122,7 +123,7 @@ func (p planner) nameTopics(q migrate.Request) error {
 		if !side.Needs().Log {
 			continue
 		}
-		cfg, err := loadSide(p.own, *side)
+		cfg, err := Load(p.own, *side)
 		if err != nil {
 			return invalid("%v", err)
 		}
@@ -143,7 +144,7 @@ func (p planner) nameTopics(q migrate.Request) error {
 // avoidRetiredTopics keeps a side from the topic of an earlier stay at its tier. The edges of that
 // time have been dropped, so the tier would take the topic for damaged. An embedded side gets a new one.
 func (p planner) avoidRetiredTopics(ctx context.Context) error {
-	r, err := migrate.Load(ctx, p.t.registry())
+	r, err := migrate.Load(ctx, p.reg)
 	for i := 1; i < len(p.Route); i++ {
 		side := &p.Route[i]
 		for n := 2; side.Embedded && slices.Contains(r.Retired, side.Topic); n++ {
@@ -159,17 +160,17 @@ func (p planner) avoidRetiredTopics(ctx context.Context) error {
 
 // checkSide completes a side of the route and checks its backends.
 func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migrate.Side) error {
-	cfg, err := loadSide(p.own, *side)
+	cfg, err := Load(p.own, *side)
 	if err != nil {
 		return invalid("%v", err)
 	}
-	if checkStore(cfg, true) != nil {
+	if CheckBackends(cfg, true) != nil {
 		return invalid("the configuration does not name the backends of tier %d; give one that does with --target FILE (configs/tier%[1]d.yaml is an example)", side.Tier)
 	}
 	if err := cfg.Validate(); err != nil && side.Needs().Registers { // lower tiers do not check its keys
 		return invalid("the configuration does not suit tier %d: %v", side.Tier, err)
 	}
-	side.Fingerprint = fingerprint(cfg)
+	side.Fingerprint = Fingerprint(cfg)
 	if side.Embedded { // its backends are in this process
 		return nil
 	}
@@ -220,16 +221,16 @@ func (p planner) checkKeyspace(ctx context.Context, cfg config.Config) error {
 
 // checkDatabase demands that two sides on Postgres have the same databases.
 func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error {
-	if p.t.shared == nil || from.Embedded || to.Embedded {
+	if p.t.Side.Embedded || from.Embedded || to.Embedded {
 		return nil
 	}
-	cfg, err := loadSide(p.own, to)
+	cfg, err := Load(p.own, to)
 	if err != nil {
 		return invalid("%v", err)
 	}
-	want := len(p.t.postgres)
+	want := len(p.t.Postgres)
 	if !to.Needs().Log {
-		if want = 1; p.t.stores.Follow != nil && p.t.stores.Follow.Map().Home.Clusters() > 1 {
+		if want = 1; p.t.Stores.Follow != nil && p.t.Stores.Follow.Map().Home.Clusters() > 1 {
 			p.Fail("databases", "the slots are spread over several databases", fmt.Sprintf("tier %d has only one", to.Tier),
 				"move all slots to database 0 with `likectl slots move`")
 		}
@@ -240,13 +241,13 @@ func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error
 	}
 	for i, dsn := range cfg.Postgres.DSNs()[:want] {
 		c := cfg.Postgres.Store(dsn)
-		c.AllowUnsafe, c.Passive, c.Cached, c.Writer, c.SchemaUp = true, true, true, to.Writer(true), schemaUp(cfg)
+		c.AllowUnsafe, c.Passive, c.Cached, c.Writer, c.SchemaUp = true, true, true, to.Writer(true), Command("likectl schema up", cfg)
 		db, err := postgres.Open(ctx, c)
 		if err != nil {
 			p.Fail("target database", err.Error(), "the target cannot be opened", "name the database that the service uses now")
 			return nil
 		}
-		if db.HashUser(1) != p.t.postgres[i].HashUser(1) || i == 0 && p.isCopy(ctx, db) {
+		if db.HashUser(1) != p.t.Postgres[i].HashUser(1) || i == 0 && p.isCopy(ctx, db) {
 			p.Fail("target database", fmt.Sprintf("%v is not the service's database", db), "tiers on Postgres share their database; likes would be missing in another",
 				"name the database that the service uses now; to change databases, use likectl backup and likectl restore")
 		}
@@ -266,13 +267,13 @@ func (p planner) isCopy(ctx context.Context, db *postgres.Store) bool {
 // checkTopic demands a topic that holds nothing but what these databases have applied.
 func (p planner) checkTopic(ctx context.Context, cfg config.Config) error {
 	c := cfg.Kafka.Store()
-	ends, err := topicEnds(ctx, c)
-	if errors.Is(err, errNoTopic) {
+	ends, err := TopicEnds(ctx, c)
+	if errors.Is(err, ErrNoTopic) {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	ledgers := p.t.stores.Ledgers(c.Topic)
+	ledgers := p.t.Stores.Ledgers(c.Topic)
 	ledgers.Stripes = cfg.Layout().Stripes
 	left, err := ledgers.Left(ctx, ends)
 	if left > 0 {
@@ -285,8 +286,8 @@ func (p planner) checkTopic(ctx context.Context, cfg config.Config) error {
 // checkOlder looks for instances that know nothing of migrations. The sessions of this program's
 // own checks look alike, but end at once.
 func (p planner) checkOlder(ctx context.Context) error {
-	for began := time.Now(); p.t.shared != nil; {
-		n, err := p.t.shared.UnnamedSessions(ctx)
+	for began := time.Now(); !p.t.Side.Embedded; {
+		n, err := p.t.Postgres[0].UnnamedSessions(ctx)
 		if err != nil || n == 0 {
 			return err
 		}
@@ -300,4 +301,25 @@ func (p planner) checkOlder(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// ErrNoTopic says that the brokers do not have a topic.
+var ErrNoTopic = errors.New("set kafka.topic and kafka.addrs as the servers have them")
+
+// TopicEnds returns where a topic ends, however many partitions it has.
+func TopicEnds(ctx context.Context, c kafka.Config) ([]store.LogBounds, error) {
+	found, err := kafka.Inspect(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if found.Missing {
+		return nil, fmt.Errorf("there is no topic %q: %w", c.Topic, ErrNoTopic)
+	}
+	c.Partitions = found.Partitions
+	log, err := kafka.Open(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := log.Bounds(ctx)
+	return ends, errors.Join(err, log.Close())
 }

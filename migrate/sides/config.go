@@ -1,0 +1,189 @@
+// Package sides connects migrations with configurations and open tiers. It derives the configuration
+// of each side, checks a migration before it starts, and builds the moves between open tiers.
+package sides
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+)
+
+// RecordIn returns the path of an embedded service's record.
+func RecordIn(data string) string { return filepath.Join(data, "migration.json") }
+
+// Matches reports whether a configuration is that of a side.
+func Matches(cfg config.Config, r *migrate.Record, side migrate.Side) bool {
+	own := Of(cfg)
+	return own.Tier == side.Tier && own.Embedded == side.Embedded && (own.Topic == side.Topic || !r.Active() && !slices.Contains(r.Retired, own.Topic))
+}
+
+// RegionTier is what a region of tier 5 is to a migration: it has the same data in the same stores.
+const RegionTier = 4
+
+// Of describes a configuration.
+func Of(cfg config.Config) migrate.Side {
+	side := migrate.Side{Tier: min(cfg.Tier, RegionTier), Embedded: cfg.Postgres.DSN == ""}
+	if cfg.Needs().Log {
+		side.Topic = cfg.Kafka.Topic
+	}
+	if cfg.File() != "" {
+		side.File, _ = filepath.Abs(cfg.File())
+	}
+	return side
+}
+
+// Fingerprint identifies the backends that all instances must agree on. The databases are left
+// out, since each may reach them by its own address.
+func Fingerprint(cfg config.Config) string {
+	parts := []any{cfg.Tier}
+	if cfg.Needs().Cache {
+		parts = append(parts, slices.Sorted(slices.Values(cfg.Redis.Addrs)))
+	}
+	if cfg.Needs().Log {
+		parts = append(parts, slices.Sorted(slices.Values(cfg.Kafka.Addrs)), cfg.Kafka.Topic, cfg.Kafka.Partitions)
+	}
+	if cfg.Needs().Registers {
+		parts = append(parts, cfg.Kafka.Stripes, cfg.Cassandra.Keyspace)
+	}
+	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, parts...)))
+}
+
+// Config returns the configuration with which an instance opens a side.
+func Config(own config.Config, r *migrate.Record, side migrate.Side) (config.Config, error) {
+	if Matches(own, r, side) && (side.Fingerprint == "" || side.Fingerprint == Fingerprint(own) || !r.Active()) {
+		return own, nil
+	}
+	return Load(own, side)
+}
+
+// Load returns a side's backends with what belongs to this process.
+func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
+	if own.Needs().Regions {
+		if side.Tier != RegionTier {
+			return own, errors.New("tier 5 is reached from tier 4")
+		}
+		own.Kafka.Topic = side.Topic
+		return own, nil
+	}
+	if cfg = own; side.File != "" && side.File != Of(own).File { // own has what flags have set
+		if cfg, err = config.Load(side.File, nil); err != nil {
+			return cfg, err
+		}
+	}
+	// A tier without a log says nothing about who applies one.
+	aggregates := own.Has(config.RoleAggregator) || !own.Needs().Log && (side.File == "" || cfg.Has(config.RoleAggregator))
+	cfg.Roles = slices.DeleteFunc(slices.Clone(own.Roles), func(role string) bool { return role == config.RoleAggregator })
+	if aggregates {
+		cfg.Roles = append(cfg.Roles, config.RoleAggregator)
+	}
+	cfg.Tier, cfg.Data, cfg.Items, cfg.HTTP = side.Tier, own.Data, own.Items, own.HTTP
+	cfg.IDs, cfg.Counters, cfg.Lists = own.IDs, own.Counters, own.Lists
+	cfg.Write.Lanes = min(cfg.Write.Lanes, own.Write.Lanes) // what counts writes by lane stays
+	if cfg.Embedded = side.Embedded; cfg.Embedded {
+		cfg.Postgres.DSN, cfg.Postgres.Clusters = "", nil
+	}
+	if side.Topic != "" {
+		cfg.Kafka.Topic = side.Topic
+	}
+	return cfg, nil
+}
+
+// MovedConfig returns the configuration to open instead of one from before a migration.
+func MovedConfig(own config.Config, r *migrate.Record, serve bool) (config.Config, error) {
+	side := r.Side(r.Serving())
+	cfg, err := Load(own, side)
+	if err == nil && serve {
+		err = CheckBackends(cfg, true)
+	}
+	if err != nil && !serve && Of(own).Embedded == side.Embedded && !side.Needs().Registers {
+		side.File = "" // commands need little more than the database
+		return Load(own, side)
+	}
+	if err != nil {
+		return cfg, likes.Errorf(likes.ErrInvalid, "this service has been migrated to %v, but the configuration is that of %v; nothing was changed; %s (%w)",
+			side, Of(own), RestartAdvice(side), err)
+	}
+	return cfg, nil
+}
+
+// RestartAdvice says how to start the instances of a side.
+func RestartAdvice(side migrate.Side) string {
+	switch {
+	case side.File != "":
+		if side.Embedded {
+			return fmt.Sprintf("start likectl with `-c %s --tier %d --embedded` from now on", side.File, side.Tier)
+		}
+		advice := fmt.Sprintf("start likectl with `-c %s --tier %d` from now on", side.File, side.Tier)
+		if side.Topic != "" {
+			advice += fmt.Sprintf(" (kafka.topic is %s)", side.Topic)
+		}
+		return advice
+	case side.Embedded:
+		return fmt.Sprintf("start likectl with `--tier %d --embedded` from now on", side.Tier)
+	default:
+		return fmt.Sprintf("set `tier: %d` and its backends in the configuration", side.Tier)
+	}
+}
+
+// CheckBackends refuses to guess between the embedded store and a real one: whoever
+// names a file or a tier means the store in it.
+func CheckBackends(cfg config.Config, explicit bool) error {
+	switch {
+	case cfg.Needs().Regions && len(cfg.Regions) == 0:
+		return likes.Errorf(likes.ErrInvalid, "tier 5 needs regions: list them in a file given with -c; configs/tier5.yaml shows how; "+
+			"or add --embedded (embedded: true in the file) to run three in this process")
+	case cfg.Needs().Regions && cfg.Region == "":
+		return likes.Errorf(likes.ErrInvalid, "name the region of this process with --region or LIKECTL_REGION: one of %v", cfg.RegionNames())
+	case cfg.Needs().Log:
+		return checkLog(cfg)
+	case explicit && !cfg.Embedded && cfg.Postgres.DSN == "":
+		return likes.Errorf(likes.ErrInvalid, "tier %d needs a Postgres: set postgres.dsn in a file given with -c, LIKECTL_POSTGRES_DSN or --dsn; "+
+			"or add --embedded (embedded: true in the file) to use SQLite in %s", cfg.Tier, cfg.Data)
+	case cfg.Needs().Cache && !cfg.Embedded && len(cfg.Redis.Addrs) == 0:
+		return likes.Errorf(likes.ErrInvalid, "tier %d needs a Redis: set redis.addrs in a file given with -c, or LIKECTL_REDIS_ADDRS; "+
+			"or add --embedded (embedded: true in the file) to run all of it in this process", cfg.Tier)
+	default:
+		return nil
+	}
+}
+
+// checkLog says which backend a tier with a log lacks.
+func checkLog(cfg config.Config) error {
+	missing := func(what, key, variable string) error {
+		return likes.Errorf(likes.ErrInvalid, "tier %d needs a %s: set %s in a file given with -c, or %s; configs/tier%[1]d.yaml shows all of it; "+
+			"or add --embedded (embedded: true in the file) to run all of it in this process", cfg.Tier, what, key, variable)
+	}
+	switch {
+	case cfg.Embedded:
+		return nil
+	case cfg.Postgres.DSN == "":
+		return missing("Postgres", "postgres.dsn or postgres.clusters", "LIKECTL_POSTGRES_DSN")
+	case len(cfg.Redis.Addrs) == 0:
+		return missing("Redis", "redis.addrs", "LIKECTL_REDIS_ADDRS")
+	case len(cfg.Kafka.Addrs) == 0:
+		return missing("Kafka", "kafka.addrs", "LIKECTL_KAFKA_ADDRS")
+	case cfg.Needs().Registers && len(cfg.Cassandra.Addrs) == 0:
+		return missing("Cassandra", "cassandra.addrs", "LIKECTL_CASSANDRA_ADDRS")
+	default:
+		return nil
+	}
+}
+
+// Command returns a command line with the flags that name the same store.
+func Command(name string, cfg config.Config) string {
+	switch {
+	case cfg.File() != "":
+		return fmt.Sprintf("%s -c %s", name, cfg.File())
+	case os.Getenv("LIKECTL_POSTGRES_DSN") != "":
+		return name
+	default:
+		return name + " --dsn DSN"
+	}
+}

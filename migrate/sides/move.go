@@ -1,0 +1,96 @@
+package sides
+
+import (
+	"context"
+	"slices"
+
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/tables"
+	"likectl/tiers"
+)
+
+// Tier is an open side.
+type Tier struct {
+	*tiers.Tier
+	Side   migrate.Side
+	Config config.Config
+	Stores *tiers.Stores
+	// Postgres are the databases, unless the side is embedded.
+	Postgres []*postgres.Store
+}
+
+// database has the methods that moves need beyond those of [tiers.Database].
+type database interface {
+	Tables() tables.Store
+	ScanEdges(ctx context.Context, after likes.Edge, limit int) (rs []store.SlotEdge, next likes.Edge, err error)
+	DropEdges(context.Context) error
+	DropEdgeCounts(context.Context) error
+}
+
+func (t *Tier) database(i int) database {
+	return t.Stores.Databases[i].(database) //nolint:forcetypeassert // both SQL stores are one
+}
+
+// Move returns the record's move between two sides that share the databases of t, which serves.
+// In the first and the last step only one of them is open.
+func (t *Tier) Move(own config.Config, r *migrate.Record, open []*Tier) migrate.Move {
+	allow := func(ctx context.Context) error { return t.allowTopic(ctx, r.Side(migrate.Target).Topic) }
+	var ends [2]migrate.Logged
+	for end, side := range []migrate.Side{r.Side(migrate.Source), r.Side(migrate.Target)} {
+		if i := slices.IndexFunc(open, func(o *Tier) bool { return o.Side.Same(side) }); i >= 0 && side.Needs().Log {
+			ends[end] = logged{open[i]}
+		}
+	}
+	if r.Copies() {
+		return &migrate.Relayed{Ends: ends, Allow: allow, Drop: func(ctx context.Context, _ *migrate.Job, e migrate.End) error {
+			return t.dropEdges(ctx, own, r, r.Side(e))
+		}}
+	}
+	return migrate.InPlace{Auditor: t.Auditor, Logs: [2]migrate.Log{ends[0], ends[1]}, Allow: allow}
+}
+
+// allowTopic lets the tier's databases be opened for another topic, if that is not "".
+func (t *Tier) allowTopic(ctx context.Context, topic string) error {
+	for _, db := range t.Postgres {
+		if topic == "" {
+			break
+		}
+		if err := db.AllowTopic(ctx, topic); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropEdges deletes the edges and counts of a side that shares the tier's databases and is closed.
+// Left where they are, they would outlive erasures and spoil a later move back.
+func (t *Tier) dropEdges(ctx context.Context, own config.Config, r *migrate.Record, side migrate.Side) error {
+	if side.Needs().Registers && !side.Embedded {
+		cfg, err := Config(own, r, side)
+		if err != nil {
+			return err
+		}
+		c, err := cfg.CassandraStore()
+		if err == nil {
+			err = cassandra.Truncate(ctx, c)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for i := range t.Stores.Databases {
+		drop := t.database(i).DropEdges
+		if side.Needs().Registers {
+			drop = t.database(i).DropEdgeCounts
+		}
+		if err := drop(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
