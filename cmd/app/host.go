@@ -14,6 +14,8 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
+	"likectl/pkg/journal"
+	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/spool"
 	"likectl/tiers"
@@ -121,6 +123,8 @@ func (h *host) serve(ctx context.Context, to *stack) error {
 	}
 	if from != nil {
 		_ = from.workers.Close(ctx, h.s.log) // which logs it
+		to.forgetCatalog()
+		defer to.forgetCatalog() // for the requests in flight
 	}
 	if err := h.swap(ctx, to); err != nil {
 		return err
@@ -132,6 +136,13 @@ func (h *host) serve(ctx context.Context, to *stack) error {
 		to.health.Stopping()
 	}
 	return to.startWorkers(ctx)
+}
+
+// forgetCatalog drops the cached visibility and text ids of a standby, which has not seen the
+// changes made through the other stack.
+func (s *stack) forgetCatalog() {
+	s.tier.journal.Touch(journal.All)
+	s.visibility.ForgetItem(likes.Item{}) // also drops "nothing is restricted"
 }
 
 // keep closes the stacks that are of none of the sides and do not serve.

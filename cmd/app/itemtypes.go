@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 	"likectl/tiers"
 )
@@ -36,4 +38,26 @@ func RenameItemType(ctx context.Context, cfg config.Config, from, to string) (er
 	default:
 		return t.tables()[0].Write(ctx, tables.Batch{Table: tables.ItemTypes, Put: []tables.Row{{N: [9]int64{int64(stored[from])}, Bytes: to}}})
 	}
+}
+
+// checkTypes refuses item types that contradict what the store's numbers stand
+// for. They are a mistake of the configuration.
+func checkTypes(ctx context.Context, cfg config.Config, known store.ItemTypes, register bool) error {
+	types := make(map[string]likes.ItemType, len(cfg.Items.Types))
+	for name, n := range cfg.Items.Types {
+		types[name] = likes.ItemType(n) //nolint:gosec // validated
+	}
+	var err error
+	if register {
+		err = known.RegisterItemTypes(ctx, types)
+	} else {
+		var registered map[string]likes.ItemType
+		if registered, err = known.ItemTypes(ctx); err == nil {
+			_, err = store.NewItemTypes(registered, types)
+		}
+	}
+	if errors.Is(err, likes.ErrInvalid) {
+		err = cli.Usagef("%w; or, to rename a type and keep its likes, run `likectl schema rename-type OLD NEW`", err)
+	}
+	return err
 }

@@ -175,7 +175,9 @@ func (s *Server) adminListener(ctx context.Context) http.Handler {
 		mux.HandleFunc(path, s.host.serveAdmin)
 	}
 	mux.HandleFunc("GET /{$}", adminIndex)
-	mux.Handle(adminapi.PathMigrate, adminapi.Migrate(adminapi.Config{Authorize: adminapi.AdminOnly(s.tokens), Log: s.log}, s.migrate))
+	admins := adminapi.Config{Authorize: adminapi.AdminOnly(s.tokens), Log: s.log}
+	mux.Handle(adminapi.PathMigrate, adminapi.Migrate(admins, s.migrate))
+	mux.Handle(adminapi.PathBarrier, adminapi.Barrier(admins, func(ctx context.Context) error { return s.tier().Barrier(ctx) }))
 	mux.Handle("GET /metrics", s.metrics.Handler())
 	s.startDashboard(ctx).Register(mux)
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)

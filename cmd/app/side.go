@@ -69,10 +69,3 @@ func (t *Tier) warnMoved(own config.Config) {
 func (t *Tier) asSide() *sides.Tier {
 	return &sides.Tier{Tier: t.Tier, Side: t.side, Config: t.cfg, Stores: &t.stores, Postgres: t.postgres}
 }
-
-func sideOf(cfg config.Config) migrate.Side { return sides.Of(cfg) }
-
-func movedConfig(own config.Config, r *migrate.Record, serve bool) (config.Config, error) {
-	cfg, err := sides.MovedConfig(own, r, serve)
-	return cfg, asUsage(err)
-}

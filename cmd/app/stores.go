@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"log/slog"
 
-	"likectl/cmd/cli"
 	"likectl/migrate"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
@@ -79,7 +79,7 @@ func openTier(ctx context.Context, cfg config.Config, o tiers.Options, register 
 func openServing(ctx context.Context, own config.Config, o tiers.Options, register, forMigrate bool) (*Tier, error) {
 	const tries = 8 // the record may change meanwhile, or lead to another database with its own
 	for cfg, try := own, 1; ; try++ {
-		t := &Tier{log: o.Log, local: new(local), side: sideOf(cfg), forMigrate: forMigrate}
+		t := &Tier{log: o.Log, local: new(local), side: sides.Of(cfg), forMigrate: forMigrate}
 		err := t.open(ctx, cfg, o, register)
 		if err == nil {
 			return t, nil
@@ -93,8 +93,8 @@ func openServing(ctx context.Context, own config.Config, o tiers.Options, regist
 		if !errors.As(err, &moved) || try == tries {
 			return nil, err
 		}
-		if cfg, err = movedConfig(own, &moved.record, o.Serve); err != nil {
-			return nil, err
+		if cfg, err = sides.MovedConfig(own, &moved.record, o.Serve); err != nil {
+			return nil, asUsage(err)
 		}
 	}
 }
@@ -250,28 +250,6 @@ func within(ctx context.Context, closeStore func() error) error {
 	case <-ctx.Done():
 		return fmt.Errorf("connections not closed in time: %w", ctx.Err())
 	}
-}
-
-// checkTypes refuses item types that contradict what the store's numbers stand
-// for. They are a mistake of the configuration.
-func checkTypes(ctx context.Context, cfg config.Config, known store.ItemTypes, register bool) error {
-	types := make(map[string]likes.ItemType, len(cfg.Items.Types))
-	for name, n := range cfg.Items.Types {
-		types[name] = likes.ItemType(n) //nolint:gosec // validated
-	}
-	var err error
-	if register {
-		err = known.RegisterItemTypes(ctx, types)
-	} else {
-		var registered map[string]likes.ItemType
-		if registered, err = known.ItemTypes(ctx); err == nil {
-			_, err = store.NewItemTypes(registered, types)
-		}
-	}
-	if errors.Is(err, likes.ErrInvalid) {
-		err = cli.WithCode(cli.Usage, err)
-	}
-	return err
 }
 
 // hashing returns what logs call a user.

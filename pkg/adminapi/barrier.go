@@ -7,11 +7,14 @@ import (
 	"time"
 )
 
-const pathBarrier = "/admin/v1/barrier"
+// PathBarrier is the path that [Barrier] serves.
+const PathBarrier = "/admin/v1/barrier"
 
-// WithBarrier adds the call that waits until all acknowledged operations are applied.
-func (h *Handler) WithBarrier(wait func(context.Context) error) *Handler {
-	h.mux.HandleFunc("POST "+pathBarrier, func(w http.ResponseWriter, r *http.Request) {
+// Barrier returns the call that waits until all acknowledged operations are applied. It needs only
+// Authorize and Log of the configuration.
+func Barrier(c Config, wait func(context.Context) error) http.Handler {
+	h := &Handler{config: c, mux: http.NewServeMux()}
+	h.mux.HandleFunc("POST "+PathBarrier, func(w http.ResponseWriter, r *http.Request) {
 		if !h.read(w, r, &struct{}{}) {
 			return
 		}
@@ -25,7 +28,7 @@ func (h *Handler) WithBarrier(wait func(context.Context) error) *Handler {
 // Barrier returns once the server's stores have every operation that it had acknowledged. For a
 // server of an earlier release the error is [errors.ErrUnsupported].
 func (c *Client) Barrier(ctx context.Context) error {
-	err := c.call(ctx, http.MethodPost, pathBarrier, struct{}{}, &struct{}{})
+	err := c.call(ctx, http.MethodPost, PathBarrier, struct{}{}, &struct{}{})
 	if errors.Is(err, errNoRoute) {
 		return errors.ErrUnsupported
 	}

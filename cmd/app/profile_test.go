@@ -1,0 +1,52 @@
+package app
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/cmd/cli"
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/postgres"
+	containers "likectl/testcontainers"
+)
+
+func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) {
+	ctx, dsn := t.Context(), containers.StartPostgres(t).Database(t)
+	_, err := postgres.SchemaUpPartitioned(ctx, dsn, 2)
+	require.NoError(t, err)
+
+	t.Run("the index of a migration's target", func(t *testing.T) {
+		target := filepath.Join(t.TempDir(), "target.yaml")
+		require.NoError(t, os.WriteFile(target, fmt.Appendf(nil, "postgres: {dsn: %q}", dsn), 0o600))
+		s := serveText(t, "1", map[string]any{"lists.latest_likers": true})[0]
+		status, err := s.migrate(ctx, migrate.Request{Action: migrate.ActionPlan, Target: target})
+		require.NoError(t, err)
+		require.False(t, status.Plan.Feasible())
+		require.Contains(t, fmt.Sprint(status.Plan.Findings), "lacks the index for lists.latest_likers")
+	})
+
+	cfg := byFolder(t.TempDir())
+	cfg.Postgres.DSN = config.Secret(dsn)
+	tier, err := OpenExisting(ctx, cfg)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, tier.Close(ctx)) }()
+	require.NoError(t, tier.Barrier(ctx))
+
+	t.Run("the log", func(t *testing.T) {
+		require.NoError(t, tier.editProfile(ctx, func(p *profile) { p.Tier = 3 }))
+		require.Equal(t, cli.Usage, cli.CodeOf(tier.Barrier(ctx)))
+		require.ErrorContains(t, tier.Erasures.BeginErase(ctx, []likes.UserID{1}, 2), "does not name its log")
+	})
+	t.Run("the regions", func(t *testing.T) {
+		require.NoError(t, tier.editProfile(ctx, func(p *profile) { p.Tier, p.Regions = 5, []string{"a", "b"} }))
+		require.ErrorContains(t, tier.Erasures.BeginErase(ctx, []likes.UserID{1}, 0), "one region of tier 5")
+		_, err := OpenExisting(ctx, cfg)
+		require.Equal(t, cli.Usage, cli.CodeOf(err))
+	})
+}
