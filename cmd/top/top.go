@@ -49,7 +49,7 @@ func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command 
 		Long: `Show live metrics of a running server. On a terminal the view is redrawn; otherwise one
 line is printed per interval.
 
-  LIKES/S     likes, unlikes, saves and unsaves committed (at tier 3, appended to the log);
+  LIKES/S     likes, unlikes, saves and unsaves committed (from tier 3 on, appended to the log);
               REPLAYS/S counts imported ones
   WRITES/S    write requests, with their P50 and P99 latency
   READS/S     read requests, with their P50 and P99 latency
@@ -57,7 +57,7 @@ line is printed per interval.
   COMMITS/S   transactions; BATCH is operations per transaction, QUEUED those waiting
   SPOOLED     operations acknowledged with 202 that wait on this server's disk;
               see likectl spool status
-  LAG         at tier 3, the age in seconds of the oldest log record that this server
+  LAG         from tier 3 on, the age in seconds of the oldest log record that this server
               has yet to apply
   MODE        1 is normal; 2 to 5 are degraded, see likectl ready.
               AWAY lists the backends that are down
