@@ -29,6 +29,9 @@ type striped struct {
 
 // startTier4 starts what the roles ask for, or the write path of a command.
 func (t *Tier) startTier4(ctx context.Context, o Options) error {
+	if err := t.cfg.Layout().Check(); err != nil { // a migration's target has not been validated for this tier
+		return err
+	}
 	if !o.Serve {
 		return t.startCommand(ctx, o.Hooks)
 	}
@@ -113,6 +116,7 @@ func (t *Tier) newFilter() *edgefilter.Filter {
 func (t *Tier) split(b *logtier.Backends, c splitledger.Config, hooks Hooks) *striped {
 	h := t.cfg.Hot
 	c.Topic, c.Layout, c.Registers = b.Topic, t.cfg.Layout(), t.stores.Registers
+	b.ReadTimeout = t.cfg.Cassandra.Timeout
 	s := &striped{stripes: c.Layout.Stripes}
 	for i, db := range t.stores.Databases {
 		if t.cfg.Has(config.RoleAggregator) && c.Guard != nil { // a command runs no detector

@@ -2,6 +2,7 @@ package logtier
 
 import (
 	"context"
+	"time"
 
 	"likectl/pkg/clock"
 	"likectl/pkg/ladder"
@@ -59,6 +60,8 @@ type Backends struct {
 	Feed usersets.Feed
 	// LogGuard and CacheGuard watch the two; nil: they are always asked.
 	LogGuard, CacheGuard ladder.Guard
+	// ReadTimeout raises the time limit of a read, for a store that is configured with a longer one.
+	ReadTimeout time.Duration
 }
 
 func (b *Backends) logLayout() shard.Layout {

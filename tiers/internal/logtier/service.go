@@ -105,6 +105,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	if err != nil {
 		return nil, err
 	}
+	t.readTimeout = max(t.readTimeout, b.ReadTimeout)
 	s := &Service{Backends: b, slots: b.follower(), own: own, contract: contract, hooks: hooks, timing: t, parts: b.Log.Partitions(), calls: newGate()}
 	s.layout = b.logLayout()
 	binary.BigEndian.PutUint32(s.topicSum[:], crc32.ChecksumIEEE([]byte(b.Topic+own.RegionName)))
