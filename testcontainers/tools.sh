@@ -7,16 +7,25 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 home=${LIKECTL_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/likectl-tools}
 declare -A version=([golangci-lint]=v2.15.0 [apidiff]=v0.0.0-20261211212107-2c960c75c82f [schemathesis]=4.32.5 [promtool]=debian
-  [prometheus]=debian [kube-apiserver]=1.34.3)
+  [prometheus]=debian [openapi-python-client]=0.29.1 [kube-apiserver]=1.34.3 [docker-compose]=5.5.1)
+
+python_packages() { # FOLDER PACKAGE...
+  python3 -c 'import ensurepip, venv' 2>/dev/null || testcontainers/images/apt.sh python3 python3-venv
+  python3 -m venv --clear "$1"
+  "$1/bin/pip" install --quiet --disable-pip-version-check "${@:2}"
+}
+conda_packages() { # FOLDER PACKAGE...: only nightly shards need these
+  command -v micromamba >/dev/null || { echo "install micromamba, to get ${*:2} from conda-forge" >&2; exit 1; }
+  micromamba create -q -y -p "$1" -c conda-forge "${@:2}"
+}
 
 fetch() { # TOOL FOLDER
   case $1 in
     golangci-lint) GOBIN=$2/bin go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@${version[$1]}" ;;
     apidiff) GOBIN=$2/bin go install "golang.org/x/exp/cmd/apidiff@${version[$1]}" ;;
-    schemathesis)
-      python3 -c 'import ensurepip, venv' 2>/dev/null || testcontainers/images/apt.sh python3 python3-venv
-      python3 -m venv --clear "$2"
-      "$2/bin/pip" install --quiet --disable-pip-version-check "schemathesis==${version[$1]}" ;;
+    schemathesis) python_packages "$2" "$1==${version[$1]}" ;;
+    openapi-python-client) python_packages "$2" "$1==${version[$1]}" PyJWT==2.15.1 ;; # the manual signs tokens with PyJWT
+    docker-compose) conda_packages "$2" "$1=${version[$1]}" ;;
     promtool | prometheus) # taken out of Debian's package, which would start a server if it were installed
       local work; work=$(mktemp -d)
       chmod 755 "$work" # for apt's own user
@@ -24,13 +33,12 @@ fetch() { # TOOL FOLDER
       install -D "$work/usr/bin/$1" "$2/bin/$1"
       rm -rf "$work" ;;
     kube-apiserver) # with etcd, kubectl and helm beside it
-      command -v micromamba >/dev/null || { echo "install micromamba: Kubernetes and Helm come from conda-forge" >&2; exit 1; }
-      micromamba create -q -y -p "$2" -c conda-forge kubernetes-{server,client}="${version[$1]}" kubernetes-helm=4.2.0 etcd=3.4.16 ;;
+      conda_packages "$2" kubernetes-{server,client}="${version[$1]}" kubernetes-helm=4.2.0 etcd=3.4.16 ;;
   esac
 }
 
 if [ "${1:-}" = --path ]; then echo "$home/$2-${version[$2]}/bin/$2"; exit; fi
-[ $# -gt 0 ] || set -- $(printf '%s\n' "${!version[@]}" | grep -vx kube-apiserver)
+[ $# -gt 0 ] || set -- $(printf '%s\n' "${!version[@]}" | grep -vxE 'kube-apiserver|docker-compose')
 mkdir -p "$home"
 exec 9>"$home/lock"
 for tool; do

@@ -1,9 +1,6 @@
-import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { type Browser, expect, type Page } from "@playwright/test";
-import { likectl, type Server, test } from "./server";
+import { type Browser, expect, type Page, type Route } from "@playwright/test";
+import { likectl, type Server, site, test } from "./server";
 
 const text = { LIKECTL_IDS_USERS: "text", LIKECTL_IDS_ITEMS: "text" };
 const like = (page: Page, n: number) => page.getByRole("button", { name: /^Like/ }).nth(n);
@@ -82,15 +79,18 @@ test("rapid clicks and errors end right", async ({ browser, serve }) => {
   await shows(two, 1, 2, true);
 
   await one.route("**/v1/like*", (route) => route.fulfill({ status: 429, json: { error: "rate_limited" } }));
-  await like(one, 0).click();
+  await Promise.all([one.waitForResponse("**/v1/reactions"), like(one, 0).click()]);
   await expect(one.getByRole("status").first()).toHaveText("Too many clicks. Try again shortly.");
   await shows(one, 0, 0, false);
 
   // The like is applied, but every response is lost.
   await one.route("**/v1/like*", (route) => route.fetch().then(() => route.abort()));
+  const reread = new Promise<Route>((resolve) => one.route("**/v1/reactions", resolve, { times: 1 }));
   await like(one, 0).click();
   await expect(one.getByRole("status").first()).toHaveText("Not saved. Try again.");
+  await (await reread).continue();
   await shows(one, 0, 1, true);
+  await expect(one.getByRole("status").first()).toBeEmpty();
 });
 
 test("one script tag on another origin, with votes that exclude each other", async ({ page, serve }, info) => {
@@ -102,9 +102,7 @@ test("one script tag on another origin, with votes that exclude each other", asy
   const html = `<!doctype html><script src="${server.url}/like-button.js"></script>
     <like-button item-type="post" item-id="1" counter="up" label="Like up"></like-button>
     <like-button item-type="post" item-id="1" counter="down" label="Like down"></like-button>`;
-  const site = createServer((_, response) => response.setHeader("Content-Type", "text/html").end(html));
-  await once(site.listen(0, "127.0.0.1").unref(), "listening");
-  await page.goto(`http://127.0.0.1:${(site.address() as AddressInfo).port}`);
+  await page.goto(await site(() => html));
   await like(page, 0).click();
   await expect(page.getByRole("status").first()).toHaveText("Sign in first.");
 

@@ -1,21 +1,27 @@
-import { backoff, type Client, type Counts, type Item, LikeError } from "./client";
+import type { Client } from "./client.js";
+import { asError, backoff, type Counts, type Item, LikeError } from "./protocol.js";
 
 /** How long live counts may lack a write: the longest lag that a tier allows. */
 const lag = 3000;
 const attempts = 3;
 
 export interface View {
-  readonly counter: string;
+  readonly counterName: string;
   render(): void;
-  failed(error: LikeError): void;
 }
 
 /** What an entry needs of its page. */
 export interface Host {
   readonly client: Client;
   readonly groups: Record<string, string>;
+  readonly signedIn: boolean;
   load(entry: Entry): void;
   wrote(entry: Entry): void;
+}
+
+/** Lays live counts over older ones. They may lack a counter that was only just added to the page. */
+function merge(older: Counts, live: Counts | undefined): Counts {
+  return live && (live.hidden || older.hidden) ? { ...live } : { ...older, ...live };
 }
 
 /** One item, shared by its buttons: what the server has confirmed, and what the visitor has clicked since. */
@@ -32,6 +38,8 @@ export class Entry {
   #live: Counts | undefined;
   #held: ReturnType<typeof setTimeout> | undefined;
   #sending = false;
+  /** The last click, if it failed and its message is still true. */
+  #failure: { counter: string; on: boolean; error: LikeError } | undefined;
 
   constructor(
     readonly item: Item,
@@ -53,11 +61,20 @@ export class Entry {
     return Math.max(0, n + Number(this.isOn(counter)) - Number(this.#mine.has(counter)));
   }
 
-  loaded(counts: Counts, mine: string[]) {
-    this.#counts = { ...(this.#held ? counts : (this.#live ?? counts)) };
+  failure(counter: string): LikeError | undefined {
+    return this.#failure?.counter === counter ? this.#failure.error : undefined;
+  }
+
+  /** Takes the result of a read. `mine` is undefined for a visitor who is signed out. */
+  loaded(counts: Counts, mine: string[] | undefined) {
+    this.#counts = merge(counts, this.#held ? undefined : this.#live);
     this.#mine = new Set(mine);
+    if (mine && this.#failure) {
+      const { counter, on, error } = this.#failure;
+      if (this.#mine.has(counter) === on || error.status === 401 || error.status === 404) this.#failure = undefined;
+    }
     this.state = "ready";
-    this.#render();
+    this.render();
   }
 
   /** Takes live counts, or undefined when the stream is lost. */
@@ -70,14 +87,15 @@ export class Entry {
   unavailable() {
     this.state = "unavailable";
     this.#live = undefined;
-    this.#render();
+    this.render();
   }
 
   toggle(counter: string) {
     const on = !this.isOn(counter);
     if (on) for (const rival of this.#rivals(counter)) this.#wanted.set(rival, false);
     this.#wanted.set(counter, on);
-    this.#render();
+    this.#failure = undefined;
+    this.render();
     if (!this.#sending) void this.#send();
   }
 
@@ -107,23 +125,34 @@ export class Entry {
       try {
         await this.#write(...next);
       } catch (cause) {
-        const error = cause instanceof LikeError ? cause : new LikeError(0, "token", String(cause));
-        for (const view of this.views) if (view.counter === next[0]) view.failed(error);
+        this.#fail(...next, asError(cause));
         doubt = true;
         break;
       }
-      this.#render();
+      this.render();
     }
     this.#wanted.clear();
     this.#sending = false;
     this.writes++;
     this.hold();
-    this.#render();
+    this.render();
     if (doubt) this.host.load(this); // it may have been applied all the same
+  }
+
+  #fail(counter: string, on: boolean, error: LikeError) {
+    this.#failure = { counter, on, error };
+    if (error.status !== 429 || !error.retryAfter) return;
+    setTimeout(() => {
+      if (this.#failure?.error === error) this.#failure = undefined;
+      this.render();
+    }, error.retryAfter * 1000);
   }
 
   async #write(counter: string, on: boolean, attempt = 1): Promise<void> {
     try {
+      if (!this.host.signedIn && !(await this.host.client.token())) {
+        throw new LikeError(401, "unauthorized", "there is no token");
+      }
       const { count } = await this.host.client.set(this.item, on, counter);
       if (on) for (const rival of this.#rivals(counter)) this.#confirm(rival, false);
       this.#confirm(counter, on);
@@ -144,11 +173,11 @@ export class Entry {
   }
 
   #showLive() {
-    if (this.#live) this.#counts = { ...this.#live };
-    this.#render();
+    this.#counts = merge(this.#counts, this.#live);
+    this.render();
   }
 
-  #render() {
+  render() {
     for (const view of this.views) view.render();
   }
 }

@@ -1,19 +1,18 @@
-import { LikeButton } from "./button";
-import { Client, LikeError, type Token } from "./client";
-import { Page } from "./page";
+// The entry point of /like-button.js, which pages load as a classic script or as a module.
+import { Client, configure, LikeError, type Token } from "./index.js";
 
-const script = document.currentScript as HTMLScriptElement | null;
-const home = new URL(".", script?.src || location.href).href;
-
-/** Sets the visitor's token, and the API's address if the script was not loaded from there. */
-function configure(options: { token?: Token; url?: string }): Client {
-  const client = new Client(options.url ?? home, options.token);
-  LikeButton.use(new Page(client));
-  return client;
-}
+// A module has no currentScript, and import.meta is a syntax error in a classic script. A stack trace works in both.
+const current = document.currentScript as HTMLScriptElement | null;
+const source = current?.src || new Error().stack?.match(/https?:\/\/\S+(?=:\d+:\d+)/)?.[0];
+const script = current ?? [...document.scripts].find(({ src }) => src === source);
+const home = script?.dataset.url ?? new URL(".", source ?? location.href).href;
 
 if (!customElements.get("like-button")) {
-  configure({ token: script?.dataset.token, url: script?.dataset.url });
-  customElements.define("like-button", LikeButton);
-  Object.assign(globalThis, { likectl: { Client, LikeError, configure } });
+  const likectl = {
+    Client,
+    LikeError,
+    configure: ({ token, url = home }: { token?: Token; url?: string }) => configure({ token, url }),
+  };
+  Object.assign(globalThis, { likectl });
+  likectl.configure({ token: script?.dataset.token });
 }

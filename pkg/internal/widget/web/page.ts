@@ -1,5 +1,8 @@
-import { backoff, type Client, type Item, keyOf, LikeError, maxItems, type Update } from "./client";
-import { Entry, type Host, type View } from "./entry";
+import { Client } from "./client.js";
+import { Entry, type Host, type View } from "./entry.js";
+import { Mistakes } from "./mistakes.js";
+import { asError, backoff, type Item, keyOf, LikeError, maxItems, type Reactions, type Update } from "./protocol.js";
+import { Stream } from "./stream.js";
 
 /** How long buttons are gathered into one request. */
 const gather = 20;
@@ -8,6 +11,9 @@ const gather = 20;
 export class Page implements Host {
   groups: Record<string, string> = {};
   signedIn = false;
+  /** Why the page shows public counts although it was given a token. */
+  tokenError: LikeError | undefined;
+  readonly mistakes = new Mistakes();
 
   readonly #entries = new Map<string, Entry>();
   readonly #due = new Set<Entry>();
@@ -15,10 +21,21 @@ export class Page implements Host {
   readonly #windows = new BroadcastChannel("likectl");
   #timer: ReturnType<typeof setTimeout> | undefined;
   #failures = 0;
-  #watched = "";
-  #unwatch: (() => void) | undefined;
+  /** The counters that the server has accepted. An unknown one would end the stream. */
+  readonly #accepted = new Set<string>();
+  #watched = new Set<Entry>();
+  readonly #stream: Stream;
 
   constructor(readonly client: Client) {
+    this.#stream = new Stream(client, {
+      update: (update) => this.#update(update),
+      lost: () => {
+        for (const entry of this.#watched) entry.live(undefined);
+      },
+      opened: () => {
+        if (this.#stream.tokenRefused !== Boolean(this.tokenError)) this.#loadAll();
+      },
+    });
     this.#windows.onmessage = ({ data }: MessageEvent<{ item: Item; version?: string }>) => {
       const entry = this.#entries.get(keyOf(data.item));
       if (!entry) return;
@@ -47,6 +64,39 @@ export class Page implements Host {
 
   wrote({ item }: Entry) {
     this.#windows.postMessage({ item, version: this.client.version(item) });
+    if (!this.signedIn) this.#loadAll(); // the token function has a valid token by now
+  }
+
+  close() {
+    this.#entries.clear();
+    this.#stream.close();
+    this.#windows.onmessage = null; // it stays open for a write in flight
+  }
+
+  /** Makes a request as the visitor, or without a token if theirs is refused or cannot be had. */
+  async orPublic<T>(request: (client: Client) => Promise<T>): Promise<T> {
+    try {
+      const answer = await request(this.client);
+      this.tokenError = undefined;
+      return answer;
+    } catch (cause) {
+      const error = asError(cause);
+      if (error.status !== 401 && error.code !== "token") throw error;
+      if (this.tokenError?.code !== error.code) this.tokenError = error;
+      return request(new Client(this.client.url));
+    }
+  }
+
+  #loadAll() {
+    for (const entry of this.#entries.values()) this.load(entry);
+  }
+
+  /** The counters that the entries show, without those that the server refuses. */
+  #counters(entries: Entry[]): string[] {
+    const valid = entries.flatMap(({ item, views }) =>
+      [...views].filter((v) => !this.mistakes.of(item, v.counterName)),
+    );
+    return [...new Set(valid.map((view) => view.counterName))].sort();
   }
 
   #schedule(ms: number) {
@@ -56,34 +106,32 @@ export class Page implements Host {
   #flush() {
     this.#timer = undefined;
     for (const [key, entry] of this.#entries) if (entry.views.size === 0 && !entry.sending) this.#entries.delete(key);
-    const all = [...this.#entries.values()];
-    const counters = [...new Set(all.flatMap((entry) => [...entry.views].map((view) => view.counter)))].sort();
-    const due = [...this.#due].filter((entry) => entry.views.size > 0);
+    const due = [...this.#due].filter((entry) => this.#counters([entry]).length > 0);
     this.#due.clear();
-    for (let i = 0; i < due.length; i += maxItems) void this.#read(due.slice(i, i + maxItems), counters);
-    this.#watch(counters.length > 0 ? all.slice(-maxItems) : [], counters);
+    for (let i = 0; i < due.length; i += maxItems) void this.#read(due.slice(i, i + maxItems));
+    if (due.length === 0) this.#watch();
   }
 
-  async #read(entries: Entry[], counters: string[]) {
+  async #read(entries: Entry[]) {
+    const [items, counters] = [entries.map((entry) => entry.item), this.#counters(entries)];
     const writes = entries.map((entry) => entry.writes);
-    let again: Entry[] = [];
+    let again = entries;
     try {
-      const items = entries.map((entry) => entry.item);
-      const answer = await this.client.reactions(items, counters);
+      const answer = await this.orPublic((client) => client.reactions(items, counters));
       this.groups = answer.groups;
-      this.signedIn = answer.mine !== undefined;
-      entries.forEach((entry, i) => {
-        const key = keyOf(entry.item);
-        const counts = answer.counts[key];
-        if (answer.errors?.[key]?.error === "not_found") entry.unavailable();
-        else if (counts && !entry.sending && entry.writes === writes[i]) entry.loaded(counts, answer.mine?.[key] ?? []);
-        else again.push(entry);
-      });
-    } catch (error) {
-      if (error instanceof LikeError && !error.temporary && error.status !== 429) {
-        console.error("likectl:", error.message);
-        for (const entry of entries) entry.unavailable();
-      } else again = entries;
+      this.#setSignedIn(answer.mine !== undefined);
+      for (const counter of counters) this.#accepted.add(counter);
+      again = entries.filter((entry, i) => entry.sending || entry.writes !== writes[i] || !this.#take(entry, answer));
+      if (this.tokenError?.temporary) again = entries;
+      this.#watch();
+    } catch (cause) {
+      const error = asError(cause);
+      if (error.status === 400) {
+        this.#refuse(error, items, counters);
+        for (const entry of entries) this.load(entry);
+        return;
+      }
+      if (!error.temporary) console.error("likectl:", error.message);
     }
     this.#failures = again.length > 0 ? this.#failures + 1 : 0;
     if (again.length === 0) return;
@@ -92,24 +140,47 @@ export class Page implements Host {
     }, backoff(this.#failures));
   }
 
-  #watch(entries: Entry[], counters: string[]) {
-    const items = entries.map((entry) => entry.item);
-    const watched = JSON.stringify([items, counters]);
-    if (watched === this.#watched) return;
-    this.#watched = watched;
-    const lost = () => {
-      for (const entry of this.#entries.values()) entry.live(undefined);
-    };
-    this.#unwatch?.();
-    lost();
-    if (items.length > 0) this.#unwatch = this.client.watch(items, counters, (u) => this.#update(u), lost);
+  #setSignedIn(signedIn: boolean) {
+    if (signedIn === this.signedIn) return;
+    this.signedIn = signedIn;
+    if (this.#watched.size === 0) return;
+    this.#loadAll();
+    if (signedIn || !this.#stream.tokenRefused) this.#stream.renew();
+  }
+
+  /** Gives an entry its part of a response. Returns false if it must be read again. */
+  #take(entry: Entry, { counts, errors, mine }: Reactions): boolean {
+    const key = keyOf(entry.item);
+    const error = errors?.[key];
+    if (error?.error === "not_found") entry.unavailable();
+    else if (error?.error === "invalid") this.#refuse(new LikeError(400, error.error, error.detail), [entry.item], []);
+    else if (counts[key]) entry.loaded(counts[key], mine && (mine[key] ?? []));
+    else return false;
+    return true;
+  }
+
+  #refuse(error: LikeError, items: Item[], counters: string[]) {
+    this.mistakes.add(error, items, counters);
+    for (const entry of this.#entries.values()) entry.render();
+  }
+
+  #watch() {
+    const shown = [...this.#entries.values()].filter((entry) => this.#counters([entry]).length > 0);
+    const loaded = shown.filter((entry) => entry.state !== "loading").slice(-maxItems);
+    const counters = this.#counters(loaded).filter((counter) => this.#accepted.has(counter));
+    const before = this.#watched;
+    this.#watched = new Set(loaded);
+    for (const entry of before) if (!this.#watched.has(entry)) entry.live(undefined);
+    const items = loaded.map((entry) => entry.item);
+    if (shown.length === 0) this.#stream.close();
+    else if (counters.length > 0) this.#stream.watch(items, counters);
   }
 
   #update({ counts, errors }: Update) {
-    for (const [key, values] of Object.entries(counts)) this.#entries.get(key)?.live(values);
-    for (const [key, { error }] of Object.entries(errors ?? {})) {
-      if (error === "not_found") this.#entries.get(key)?.unavailable();
-      else this.#entries.get(key)?.live(undefined);
+    for (const entry of this.#watched) {
+      const key = keyOf(entry.item);
+      if (errors?.[key]?.error === "not_found") entry.unavailable();
+      else if (errors?.[key] || counts[key]) entry.live(counts[key]);
     }
   }
 }

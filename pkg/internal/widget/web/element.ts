@@ -1,0 +1,144 @@
+import type { Entry, View } from "./entry.js";
+import type { Page } from "./page.js";
+import type { LikeError } from "./protocol.js";
+
+/** Server-side rendering imports this module without a DOM. */
+const Base: typeof HTMLElement = globalThis.HTMLElement ?? Object;
+
+const compact = new Intl.NumberFormat(undefined, { notation: "compact", roundingMode: "trunc" });
+const commonStyle = `
+:host { display: inline-flex; align-items: center; gap: .5em; vertical-align: middle }
+:host([hidden]) { display: none }
+[part=count] { font-variant-numeric: tabular-nums }
+[part=count]:empty { display: none }
+`;
+
+/** Returns a function that builds a style sheet on its first call. */
+export function sheet(css: string): () => CSSStyleSheet {
+  let built: CSSStyleSheet | undefined;
+  return () => {
+    if (!built) {
+      built = new CSSStyleSheet();
+      built.replaceSync(commonStyle + css);
+    }
+    return built;
+  };
+}
+
+export function part<K extends keyof HTMLElementTagNameMap>(tag: K, name: string): HTMLElementTagNameMap[K] {
+  const element = document.createElement(tag);
+  element.part.add(name);
+  return element;
+}
+
+/**
+ * Gives an element a property for each attribute, because React and Vue assign properties. It takes the properties'
+ * defaults, where false stands for a boolean attribute, and returns the attributes' names.
+ */
+export function reflect(type: { prototype: HTMLElement }, defaults: Record<string, string | false>): string[] {
+  return Object.entries<string | false>({ itemType: "", itemId: "", ...defaults }).map(([property, fallback]) => {
+    const name = property.replace(/[A-Z]/, "-$&").toLowerCase();
+    Object.defineProperty(type.prototype, property, {
+      get(this: HTMLElement) {
+        return fallback === false ? this.hasAttribute(name) : (this.getAttribute(name) ?? fallback);
+      },
+      set(this: HTMLElement, value: unknown) {
+        if (value === undefined || value === null || value === false) this.removeAttribute(name);
+        else this.setAttribute(name, fallback === false ? "" : String(value));
+      },
+    });
+    return name;
+  });
+}
+
+/** An element that shows one live count of an item. Ids and labels are only ever set as text. */
+export abstract class ItemElement extends Base implements View {
+  static readonly #connected = new Set<ItemElement>();
+  protected static page: Page | undefined;
+
+  /** Moves all elements to a page, such as that of a visitor who has just signed in. */
+  static use(page: Page) {
+    ItemElement.page?.close();
+    ItemElement.page = page;
+    for (const element of ItemElement.#connected) element.#attach();
+  }
+
+  declare itemType: string;
+  declare itemId: string;
+  declare counter: string;
+
+  protected readonly number = part("span", "count");
+  protected entry: Entry | undefined;
+  /** The errors that were dispatched, and whether their message is to be shown. */
+  readonly #reported = new WeakMap<LikeError, boolean>();
+
+  constructor(style: CSSStyleSheet) {
+    super();
+    this.attachShadow({ mode: "open", delegatesFocus: true }).adoptedStyleSheets = [style];
+  }
+
+  /** The counter as responses spell it: in lower case, and without an emoji's variation selector. */
+  get counterName(): string {
+    return this.counter.toLowerCase().replaceAll("\ufe0f", "");
+  }
+
+  connectedCallback() {
+    // A property that was assigned before this script had loaded hides its accessor.
+    for (const [property, value] of Object.entries(this)) {
+      if (!(property in Object.getPrototypeOf(this))) continue;
+      Reflect.deleteProperty(this, property);
+      Reflect.set(this, property, value);
+    }
+    ItemElement.#connected.add(this);
+    this.#attach();
+  }
+
+  disconnectedCallback() {
+    ItemElement.#connected.delete(this);
+    this.#detach();
+  }
+
+  attributeChangedCallback(_name: string, before: string | null, now: string | null) {
+    if (before !== now && ItemElement.#connected.has(this)) this.#attach();
+  }
+
+  render() {
+    // A listener may attach the element anew, so the state is read after the events.
+    this.report(ItemElement.page?.tokenError);
+    this.report(this.#error);
+    const [count, error] = [this.entry?.count(this.counterName), this.#error];
+    this.number.textContent = count === undefined ? "" : compact.format(count);
+    this.show(count, error && this.#reported.get(error) ? error : undefined);
+  }
+
+  protected abstract show(count: number | undefined, error: LikeError | undefined): void;
+
+  /** Why the server refuses this element's attributes. */
+  protected get mistake(): LikeError | undefined {
+    return this.entry && ItemElement.page?.mistakes.of(this.entry.item, this.counterName);
+  }
+
+  /** Dispatches `like-error`, once for each error. */
+  protected report(error: LikeError | undefined) {
+    if (!error || this.#reported.has(error)) return;
+    this.#reported.set(error, false);
+    const event = new CustomEvent("like-error", { detail: error, bubbles: true, composed: true, cancelable: true });
+    this.#reported.set(error, this.dispatchEvent(event));
+  }
+
+  get #error(): LikeError | undefined {
+    return this.mistake ?? this.entry?.failure(this.counterName);
+  }
+
+  #attach() {
+    this.#detach();
+    const item = { type: this.itemType, id: this.itemId };
+    if (item.type && item.id) this.entry = ItemElement.page?.add(item, this);
+    this.render();
+  }
+
+  #detach() {
+    if (this.entry) ItemElement.page?.remove(this.entry, this);
+    this.entry = undefined;
+  }
+}

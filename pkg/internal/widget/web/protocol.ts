@@ -1,0 +1,65 @@
+export interface Item {
+  type: string;
+  id: string;
+}
+
+/** A bearer token, or a function that is asked before each request. Without one the visitor is signed out. */
+export type Token = string | undefined | (() => string | undefined | Promise<string | undefined>);
+
+/** An item's counts by counter, or `hidden`. */
+export type Counts = Record<string, number | true>;
+
+/** Counts and errors by `type:id`. */
+export interface Update {
+  counts: Record<string, Counts>;
+  errors?: Record<string, { error: string; detail: string }>;
+}
+
+export interface Reactions extends Update {
+  mine?: Record<string, string[]>;
+  groups: Record<string, string>;
+}
+
+export interface Written {
+  count?: number;
+  hidden?: true;
+}
+
+export class LikeError extends Error {
+  constructor(
+    /** The HTTP status, or 0 without a response. */
+    readonly status: number,
+    readonly code: string,
+    detail: string,
+    /** Seconds until a retry can help. */
+    readonly retryAfter?: number,
+  ) {
+    super(detail);
+  }
+
+  /** Whether repeating the request may help. Repeating a like or an unlike is always safe. */
+  get temporary(): boolean {
+    return this.status === 0 || this.status >= 500;
+  }
+}
+
+export const keyOf = (item: Item) => `${item.type}:${item.id}`;
+
+/** The most items in one request or stream. */
+export const maxItems = 500;
+
+export const wire = (item: Item) => ({ item_type: item.type, item_id: item.id });
+export const query = (items: Item[], counters?: string[]) => ({ items: items.map(wire), counter_types: counters });
+
+/** Returns a random pause that doubles with each failure, up to 30 seconds. */
+export const backoff = (failures: number) => Math.min(250 * 2 ** failures, 30_000) * (0.5 + Math.random() / 2);
+
+/** Turns whatever a request threw into a LikeError. Only the page's token function throws anything else. */
+export const asError = (cause: unknown) =>
+  cause instanceof LikeError ? cause : new LikeError(0, "token", String(cause));
+
+export function headersWith(token: string | undefined): Headers {
+  const headers = new Headers({ "Content-Type": "application/json" });
+  if (token) headers.set("Authorization", `Bearer ${token}`);
+  return headers;
+}

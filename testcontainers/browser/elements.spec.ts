@@ -1,0 +1,132 @@
+import { expect, type Page } from "@playwright/test";
+import { test as base, likectl, site } from "./server";
+
+interface Api {
+  script: string;
+  token(...flags: string[]): Promise<string>;
+  /** Likes a post as a new user. */
+  like(id: number): Promise<void>;
+  /** Opens a page of another origin, which collects the codes of `like-error` in `errors`. */
+  open(html: string): Promise<unknown>;
+}
+
+const test = base.extend<{ api: Api }>({
+  api: async ({ page, serve }, use) => {
+    const server = await serve([], {
+      LIKECTL_HTTP_CORS_ORIGINS: "*",
+      LIKECTL_AUTH_LEEWAY: "1ms",
+      LIKECTL_LIVE_INTERVAL: "100ms",
+      LIKECTL_IDS_USERS: "text",
+    });
+    const token = (...flags: string[]) => likectl("token", "--user", "7", "--data", server.data, ...flags);
+    const headers = { Authorization: `Bearer ${await token("--scope", "service")}` };
+    const head = `<!doctype html><script>errors = []; addEventListener("like-error", (e) => errors.push(e.detail.code))</script>`;
+    await use({
+      script: `${server.url}/like-button.js`,
+      token,
+      like: async (id) => {
+        const data = { item_type: "post", item_id: id, user_id: crypto.randomUUID() };
+        await expect(await page.request.post(`${server.url}/v1/like`, { headers, data })).toBeOK();
+      },
+      open: async (html) => page.goto(await site(() => head + html)),
+    });
+  },
+});
+
+const tag = (id: number | string, more = "") =>
+  `<like-button ${more} item-type="post" item-id="${id}">\n</like-button>`;
+const last = (page: Page) => page.getByRole("button").last();
+const shows = (page: Page, count: number) => expect(last(page)).toHaveAccessibleName(`Like ${count}`);
+
+test("every way of loading the script works", async ({ page, api }) => {
+  const token = await api.token();
+  const configure = `likectl.configure({ token: "${token}" })`;
+  const ways = [
+    `<script src="${api.script}"></script><script>${configure}</script>`,
+    `<script src="${api.script}" defer></script><script type="module">${configure}</script>`,
+    `<script src="${api.script}" type="module" data-token="${token}"></script>`,
+    `<script type="module">import "${api.script}"; ${configure}</script>`,
+  ];
+  for (const [i, scripts] of ways.entries()) {
+    const early = `<script>Object.assign(b, { itemId: ${i + 1}, counter: "Saves", label: undefined })</script>`;
+    await api.open(tag(99, `id="b" label="Old"`) + early + scripts);
+    await expect(page.locator("svg")).toBeVisible();
+    const [response] = await Promise.all([page.waitForResponse("**/v1/like"), last(page).click()]);
+    expect(response.request().postDataJSON()).toEqual({ item_type: "post", item_id: `${i + 1}`, counter: "saves" });
+    expect(response.status()).toBe(200);
+    await shows(page, 1);
+  }
+  await page.evaluate(`b.firstChild.data = "Save"`);
+  await expect(page.locator("svg")).toBeHidden();
+});
+
+test("an expired token leaves live public counts, until there is a new one", async ({ page, api }) => {
+  const token = await api.token("--ttl", "2s");
+  await api.open(`${tag(1)}<script src="${api.script}" data-token="${token}"></script>`);
+  for (const count of [1, 2]) {
+    if (count === 2) await page.reload(); // now it has expired before the page loads
+    await expect.poll(() => page.evaluate("errors")).toEqual(["token_expired"]);
+    await api.like(1);
+    await shows(page, count);
+  }
+
+  const refused = page.waitForResponse("**/v1/stream");
+  await page.evaluate(`token = "${token}"; void likectl.configure({ token: () => token })`);
+  await last(page).click();
+  await expect(page.getByRole("status")).toHaveText("Sign in first.");
+  await refused;
+  await api.like(1);
+  await shows(page, 3);
+  await page.evaluate(`token = "${await api.token()}"`);
+  await expect(page.getByRole("status")).toBeEmpty();
+});
+
+test("a mistake disables only its own button", async ({ page, api }) => {
+  const wrong = [tag(1, `id="b" counter="lieks"`), tag(2, `item-type="psot"`), tag("x")];
+  await api.open(`${wrong.join("")}${tag(1)}<script src="${api.script}"></script>`);
+  await shows(page, 0);
+  for (const [i, reason] of [/lieks/, /psot/, /item_id/].entries()) {
+    await expect(page.getByRole("button").nth(i)).toBeDisabled();
+    await expect(page.getByRole("status").nth(i)).toHaveAttribute("title", reason);
+  }
+  expect(await page.evaluate("errors")).toEqual(["invalid", "invalid", "invalid"]);
+  await api.like(1);
+  await shows(page, 1);
+  await page.evaluate(`b.counter = "likes"`);
+  await expect(page.getByRole("button").first()).toBeEnabled();
+  await expect(page.getByRole("status").first()).toBeEmpty();
+});
+
+test("a virtual list keeps one WebSocket, and uses events without any", async ({ page, api }) => {
+  let sockets = 0;
+  page.on("websocket", () => sockets++);
+  const scrollTo = async (id: number) => {
+    await Promise.all([page.waitForResponse("**/v1/reactions"), page.evaluate(`list.innerHTML = \`${tag(id)}\``)]);
+  };
+  const isLive = async (id: number) => {
+    await shows(page, 0);
+    await api.like(id);
+    await shows(page, 1);
+  };
+  await api.open(`<div id="list"></div><script src="${api.script}"></script>`);
+  for (let id = 1; id <= 40; id++) await scrollTo(id);
+  await isLive(40);
+  expect(sockets).toBe(1);
+
+  await page.routeWebSocket("**/v1/ws", (socket) => socket.close());
+  await page.reload();
+  for (const id of [41, 42]) {
+    await scrollTo(id);
+    await isLive(id);
+  }
+});
+
+test("a view counts once, when its element comes on screen", async ({ page, api }) => {
+  const views = (id: number, more = "") => `<like-views ${more} item-type="post" item-id="${id}"></like-views>`;
+  const gap = `<div style="height: 200vh"></div>`;
+  await api.open(`${views(1)}${views(1)}${views(2, "readonly")}${gap}${views(3)}<script src="${api.script}"></script>`);
+  const counts = page.locator("[part=count]");
+  await expect(counts).toHaveText(["1", "1", "0", "0"]);
+  await counts.last().scrollIntoViewIfNeeded();
+  await expect(counts).toHaveText(["1", "1", "0", "1"]);
+});
