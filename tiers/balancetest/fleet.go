@@ -101,7 +101,7 @@ func NewBalancer(tb testing.TB, repeats Repeats, servers []*tiertest.Server) *Ba
 	b := &Balancer{status: freeAddr(tb)}
 	config = replace(tb, config, "bind :8404", "bind "+b.status, 1)
 	for i, s := range servers {
-		config = replace(tb, config, fmt.Sprintf("likectl-%d:8080", i+1), host(tb, s.URL), 2)
+		config = replace(tb, config, fmt.Sprintf("likectl-%d:8080", i+1), host(tb, s.URL), 3)
 	}
 	if repeats == NoRepeat {
 		config = replace(tb, config, "retry-on conn-failure empty-response", "retry-on conn-failure", 1)

@@ -48,7 +48,8 @@ spec:
           ports: [{name: http, containerPort: 8080}]
           startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 150}
           livenessProbe: {httpGet: {path: /healthz, port: http}, timeoutSeconds: 5, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2, timeoutSeconds: 2}
+          # When writes fail they fail in every pod, and reads must go on.
+          readinessProbe: {httpGet: {path: "/readyz?exclude=writes&exclude=spool", port: http}, periodSeconds: 2, timeoutSeconds: 2}
           {{- else }}
           # Its only listener is on loopback, which an HTTP probe cannot reach.
           readinessProbe: {exec: {command: [/likectl, ready]}, periodSeconds: 5, timeoutSeconds: 5}
