@@ -14,6 +14,7 @@ interface Sharded {
   item_id: string;
   per_second: number;
   shards: number;
+  item_name?: string;
 }
 
 const counters = ["", "likes", "views", "shares", "saves"];
@@ -39,7 +40,7 @@ async function list(tier: number, headers: HeadersInit): Promise<HTMLElement> {
     const { item_types } = await get<{ item_types: Record<string, number> }>("/admin/v1/item_types", headers);
     for (const s of (await get<{ counters?: Sharded[] }>("/admin/v1/shards", headers)).counters ?? []) {
       const type = Object.keys(item_types).find((t) => item_types[t] === s.item_type) ?? s.item_type;
-      const key = name(counters[s.counter], type, s.item_id);
+      const key = name(counters[s.counter], type, s.item_name ?? s.item_id);
       rows.set(key, { rate: rows.get(key)?.rate ?? 0, shards: s.shards });
     }
   }
