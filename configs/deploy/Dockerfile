@@ -5,14 +5,14 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -o /out/likectl ./cmd/likectl && mkdir /out/data && cp -r configs /out/configs
+RUN CGO_ENABLED=0 go build -trimpath -o /out/likectl ./cmd/likectl && cp -r configs /out/configs && mkdir -m 1777 /out/tmp && mkdir /data
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
-COPY --from=build /out/likectl /likectl
-COPY --from=build /out/configs /configs
+# /tmp is for `restore` and `import`, which keep piped input there.
+COPY --from=build /out /
 # The secret that signs tokens, the spool, the embedded database: keep it.
-COPY --from=build --chown=65532:65532 /out/data /data
+COPY --from=build --chown=65532:65532 /data /data
 VOLUME /data
 USER 65532:65532
 ENV LIKECTL_DATA=/data LIKECTL_LISTEN=0.0.0.0:8080

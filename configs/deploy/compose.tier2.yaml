@@ -45,8 +45,8 @@ services:
     networks: [likectl]
     healthcheck: &answers
       test: [CMD, pg_isready, -h, 127.0.0.1]
-      interval: 1s
-      start_period: 30s
+      interval: 3s
+      start_period: 5m
 
   # A like is acknowledged when it is on both disks. To promote the replica, with POSTGRES_PASSWORD set:
   #   export COMPOSE_FILE=configs/deploy/compose.tier2.yaml
@@ -162,7 +162,8 @@ configs:
 
 networks:
   likectl:
-    ipam: {config: [{subnet: 172.30.7.0/24}]}
+    # Dynamic addresses come from the upper half, away from the fixed ones of Redis.
+    ipam: {config: [{subnet: 172.30.7.0/24, ip_range: 172.30.7.128/25}]}
 
 volumes:
   postgres:

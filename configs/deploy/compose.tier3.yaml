@@ -37,9 +37,9 @@ x-likectl: &likectl
     kafka: {condition: service_healthy}
   healthcheck:
     test: [CMD, /likectl, ready]
-    interval: 2s
+    interval: 10s
     timeout: 5s
-    start_period: 30s
+    start_period: 5m
   deploy: {resources: {limits: {cpus: "2", memory: 512M}}}
 
 x-postgres: &postgres
@@ -53,8 +53,8 @@ x-postgres: &postgres
   stop_grace_period: 60s
   healthcheck:
     test: [CMD, pg_isready, -h, 127.0.0.1]
-    interval: 1s
-    start_period: 30s
+    interval: 3s
+    start_period: 5m
   deploy: {resources: {limits: {cpus: "2", memory: 1G}}}
 
 x-redis: &redis
@@ -65,7 +65,7 @@ x-redis: &redis
     --appendonly yes --protected-mode no --maxmemory 256mb --maxmemory-policy allkeys-lfu
   healthcheck:
     test: [CMD, redis-cli, ping]
-    interval: 1s
+    interval: 10s
     start_period: 10s
   deploy: {resources: {limits: {cpus: "1", memory: 400M}}}
 
@@ -100,8 +100,8 @@ services:
     stop_grace_period: 60s
     healthcheck:
       test: [CMD, bash, -c, "</dev/tcp/127.0.0.1/9092"]
-      interval: 1s
-      start_period: 60s
+      interval: 3s
+      start_period: 5m
     deploy: {resources: {limits: {cpus: "2", memory: 1G}}}
 
   postgres-0: {<<: *postgres, volumes: ["postgres-0:/var/lib/postgresql/data"]}
@@ -167,7 +167,7 @@ services:
     depends_on: [likectl-1, likectl-2, likectl-3]
     healthcheck:
       test: [CMD, bash, -c, "</dev/tcp/127.0.0.1/8404"]
-      interval: 2s
+      interval: 10s
       start_period: 10s
     deploy: {resources: {limits: {cpus: "1", memory: 256M}}}
 
@@ -212,7 +212,8 @@ configs:
 
 networks:
   likectl:
-    ipam: {config: [{subnet: 172.30.8.0/24}]}
+    # Dynamic addresses come from the upper half, away from the fixed ones of Redis.
+    ipam: {config: [{subnet: 172.30.8.0/24, ip_range: 172.30.8.128/25}]}
 
 volumes:
   kafka:

@@ -27,8 +27,8 @@ services:
     stop_grace_period: 60s
     healthcheck:
       test: [CMD, bash, -c, "</dev/tcp/127.0.0.1/9042"]
-      interval: 2s
-      start_period: 180s
+      interval: 3s
+      start_period: 5m
     deploy: {resources: {limits: {cpus: "2", memory: 2G}}}
 
   schema:

@@ -22,7 +22,7 @@ x-server: &server
   restart: unless-stopped
   stop_grace_period: 30s
   depends_on: {join: {condition: service_completed_successfully}}
-  healthcheck: {test: [CMD, /likectl, ready], interval: 2s, timeout: 5s, start_period: 30s}
+  healthcheck: {test: [CMD, /likectl, ready], interval: 10s, timeout: 5s, start_period: 5m}
 
 x-postgres: &postgres
   image: postgres:15
@@ -30,7 +30,7 @@ x-postgres: &postgres
   environment:
     POSTGRES_PASSWORD: ${POSTGRES_PASSWORD}
     POSTGRES_DB: likectl
-  healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1], interval: 1s, start_period: 30s}
+  healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1], interval: 3s, start_period: 5m}
 
 x-redis: &redis
   image: redis:7
@@ -40,7 +40,7 @@ x-redis: &redis
 x-kafka: &kafka
   image: apache/kafka:4.1.2
   restart: unless-stopped
-  healthcheck: {test: [CMD, bash, -c, "</dev/tcp/127.0.0.1/9092"], interval: 1s, start_period: 60s}
+  healthcheck: {test: [CMD, bash, -c, "</dev/tcp/127.0.0.1/9092"], interval: 3s, start_period: 5m}
 
 x-broker: &broker
   KAFKA_NODE_ID: 1
@@ -82,7 +82,7 @@ services:
     restart: unless-stopped
     environment: {MAX_HEAP_SIZE: 1G, HEAP_NEWSIZE: 200M}
     volumes: ["cassandra:/var/lib/cassandra"]
-    healthcheck: {test: [CMD, bash, -c, "</dev/tcp/127.0.0.1/9042"], interval: 2s, start_period: 3m}
+    healthcheck: {test: [CMD, bash, -c, "</dev/tcp/127.0.0.1/9042"], interval: 3s, start_period: 5m}
 
   # All regions sign with one secret.
   secret:

@@ -40,6 +40,7 @@ imagePullSecrets: {{ toJson $values.imagePullSecrets }}
 nodeSelector: {{ toJson $values.nodeSelector }}
 tolerations: {{ toJson $values.tolerations }}
 volumes:
+  - {name: likectl-tmp, emptyDir: {}}
   - name: config
     secret: {secretName: {{ last . }}, defaultMode: 0440}
   - name: secret
@@ -64,6 +65,9 @@ envFrom: [{secretRef: {name: {{ quote . }}}}]
 volumeMounts:
   - {name: config, mountPath: /etc/likectl, readOnly: true}
   - {name: data, mountPath: /data}
+  {{- if not (contains `"mountPath":"/tmp"` (toJson .Values.extraVolumeMounts)) }}
+  - {name: likectl-tmp, mountPath: /tmp}
+  {{- end }}
   - {name: secret, mountPath: /data/secret, subPath: secret, readOnly: true}
   {{- range .Values.extraVolumeMounts }}
   - {{ toJson . }}
