@@ -44,6 +44,9 @@ redis:
   # state of an edge that was written.
   counter_ttl: 1h
   recent_ttl: 24h
+  # Keep all counts of an item in one key. With reactions this saves most of the memory.
+  # Change it only with all instances stopped, and flush Redis.
+  key_per_item: false
 
 # The in-process cache in front of Redis.
 near:

@@ -20,6 +20,7 @@ type Redis struct {
 	Timeout    time.Duration `mapstructure:"timeout" doc:"limit of one round trip; then the read goes to the database"`
 	CounterTTL time.Duration `mapstructure:"counter_ttl" doc:"how long a count is kept without being written, give or take a tenth"`
 	RecentTTL  time.Duration `mapstructure:"recent_ttl" doc:"how long the state of an edge that was written is kept"`
+	KeyPerItem bool          `mapstructure:"key_per_item" doc:"keep all counts of an item in one key, which saves memory; change it only with all instances stopped, and flush Redis"`
 	Sentinel   Sentinel      `mapstructure:"sentinel" doc:"finding the master through Redis Sentinel"`
 }
 

@@ -44,7 +44,12 @@ func (b *batch[T]) split(ctx context.Context, s *Store, prefix string, keys []st
 type namer func(b []byte, i int) []byte
 
 func (s *Store) names(prefix string, keys []store.CellKey) namer {
-	return func(b []byte, i int) []byte { return appendKey(b, prefix, keys[i]) }
+	return func(b []byte, i int) []byte {
+		if s.sharedCounter(keys[i]) != 0 {
+			return appendItemKey(b, prefix, keys[i].Item)
+		}
+		return appendKey(b, prefix, keys[i])
+	}
 }
 
 // splitNamed is split for any keys.

@@ -41,6 +41,8 @@ type Config struct {
 	// CounterTTL is how long a count is kept that is not written, give or take a
 	// tenth, and RecentTTL the same of an edge's state. At least [youngTTL].
 	CounterTTL, RecentTTL time.Duration
+	// KeyPerItem keeps all counts of an item in one key. All users of a prefix must agree on it.
+	KeyPerItem bool
 	// Logger gets warnings; nil discards them.
 	Logger *slog.Logger
 }

@@ -34,7 +34,9 @@ func (s *Store) Mislabel(label string) {
 }
 
 // Key is the name of a cell in Redis.
-func (s *Store) Key(k store.CellKey) string { return string(appendKey(nil, s.cfg.Prefix, k)) }
+func (s *Store) Key(k store.CellKey) string {
+	return string(s.names(s.cfg.Prefix, []store.CellKey{k})(nil, 0))
+}
 
 // TTL is what a value is kept for.
 func TTL(long time.Duration, young bool) time.Duration { return ttl(long, young) }

@@ -8,25 +8,34 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
-// getCell reads one cell, by one of two commands.
+// getCell reads one cell, by one of three commands.
 type getCell struct {
-	key     string
-	edge    bool
+	key  string
+	edge bool
+	// shared is the counter in an item's hash, which the command of first reads for all its counters.
+	shared  likes.Counter
+	first   *getCell
 	counter *driver.StringCmd
 	fields  *driver.StringSliceCmd
+	item    *driver.MapStringStringCmd // unlike fields, it also reads the tracker's RESP 3
 }
 
 func (s *Store) newGet() *getCell {
 	c := new(getCell)
 	c.counter = driver.NewStringCmd(s.base, "hget", &c.key, valueField)
 	c.fields = driver.NewStringSliceCmd(s.base, "hgetall", &c.key)
+	c.item = driver.NewMapStringStringCmd(s.base, "hgetall", &c.key)
 	return c
 }
 
 func (c *getCell) cmd() driver.Cmder {
+	if c.shared != 0 {
+		return c.item
+	}
 	if c.edge {
 		return c.fields
 	}
@@ -45,7 +54,9 @@ func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKe
 	b := s.gets.Get().(*batch[getCell]) //nolint:forcetypeassert // nothing else is in there
 	defer s.gets.Put(b)
 	b.split(limited, s, prefix, keys,
-		func(c *getCell, i int, key string) { c.key, c.edge = key, keys[i].User != 0 },
+		func(c *getCell, i int, key string) {
+			c.key, c.edge, c.shared = key, keys[i].User != 0, s.sharedCounter(keys[i])
+		},
 		func(i int, err error) { out[i].Err = readErr("cluster", err) })
 	b.run(func(g *group[getCell]) {
 		if store.IsRepeated(ctx) {
@@ -56,13 +67,15 @@ func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKe
 	})
 }
 
-// readInHistory sends a command for each key of a group. It returns the history of the answers,
+// readInHistory sends the command, if any, of each key of a group. It returns the history of the answers,
 // nil if the node is not a master.
 func readInHistory[T any](ctx context.Context, s *Store, g *group[T], command func(n int) driver.Cmder) (h *history, err error) {
 	info := driver.NewStringCmd(ctx, "info", "replication")
 	g.cmds = append(g.cmds, info)
 	for n := range g.at {
-		g.cmds = append(g.cmds, command(n))
+		if c := command(n); c != nil {
+			g.cmds = append(g.cmds, c)
+		}
 	}
 	g.exec(ctx)
 	if info.Err() == nil {
@@ -82,7 +95,17 @@ func (s *Store) readFailed(ctx context.Context, n *node, err error, errs *shared
 
 // get reads the cells of one node.
 func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
-	h, infoErr := readInHistory(ctx, s, g, func(n int) driver.Cmder { return g.cells[n].cmd() })
+	items := map[string]*getCell{}
+	h, infoErr := readInHistory(ctx, s, g, func(n int) driver.Cmder {
+		c := g.cells[n]
+		if c.shared != 0 {
+			if c.first = items[c.key]; c.first != nil {
+				return nil
+			}
+			c.first, items[c.key] = c, c
+		}
+		return c.cmd()
+	})
 	var errs shared
 	var spoilt []string
 	for n, i := range g.at {
@@ -103,6 +126,14 @@ func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
 // read returns what the cell holds in a history, nothing if that is nil. It is
 // not ok if the key has to be removed.
 func (c *getCell) read(h *history) (cell store.Cell, ok bool, err error) {
+	if c.shared != 0 {
+		fields, err := c.first.item.Result()
+		if err != nil {
+			return cell, !wrongType(err), unlessMissing(err)
+		}
+		cell, ok = parseItem(fields, c.shared, h)
+		return cell, ok, nil
+	}
 	text, found := "", false
 	if c.edge {
 		fields, err := c.fields.Result()

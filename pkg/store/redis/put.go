@@ -19,8 +19,8 @@ const keysPerScript = 64
 // putCell offers one value.
 type putCell struct {
 	key, text string
-	ttl       int64 // milliseconds
-	unlike    bool
+	ttl       int64  // milliseconds
+	kind      string // "u" for an unlike, the field of a shared counter, or empty
 	long      time.Duration
 	err       error
 }
@@ -55,7 +55,9 @@ func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []
 	b.split(ctx, s, prefix, keys,
 		func(c *putCell, i int, key string) {
 			c.key, c.long = key, s.cfg.RecentTTL
-			c.unlike = keys[i].User != 0 && values[i].N == 0
+			if c.kind = counterField(s.sharedCounter(keys[i])); keys[i].User != 0 && values[i].N == 0 {
+				c.kind = "u"
+			}
 			if keys[i].User == 0 {
 				c.long = s.cfg.CounterTTL
 			}
@@ -129,7 +131,7 @@ func (s *Store) putCommand(ctx context.Context, mode *putMode, cells []*putCell)
 	}
 	args = append(args, &mode.field, &mode.label, &mode.how)
 	for _, c := range cells {
-		args = append(args, &c.text, &c.ttl, &c.unlike)
+		args = append(args, &c.text, &c.ttl, &c.kind)
 	}
 	return driver.NewIntCmd(ctx, args...)
 }

@@ -1,14 +1,15 @@
 -- Offers a value to each of the cache entries KEYS, and removes a lease from them.
 -- ARGV: 1 field of the lease, empty without one; 2 label of the history; 3 'note' to fill an
 -- empty entry without a lease, and to renew the expiry of one that is written. Then for each
--- key: the text of the value, milliseconds to keep an entry that was empty, '1' for an unlike.
+-- key: the text of the value, milliseconds to keep an entry that was empty, and 'u' for an unlike
+-- or the counter's field in an item's hash (items.go).
 -- Values and leases with another label do not exist. Doing all of it twice is the same as once.
 local mark, label, note = ARGV[1], ARGV[2], ARGV[3] == 'note'
 local call, try, sub = redis.call, redis.pcall, string.sub
 
 -- A full Redis that evicts nothing refuses new values but not removals.
-local function set(cell, new)
-  local r = try('HSET', cell, 'v', new)
+local function set(cell, new, field)
+  local r = try('HSET', cell, field or 'v', new)
   return not (type(r) == 'table' and r.err)
 end
 
@@ -52,16 +53,53 @@ local function put(cell, new, ttl, unlike)
   return true
 end
 
+local function short(hex) return string.match(hex, '^0*(.+)') end
+local function before(a, b) return #a < #b or #a == #b and a < b end
+
+-- putShared is put for a count in its item's hash.
+local function putShared(cell, new, ttl, counter)
+  local fields, item = try('HGETALL', cell), {}
+  if not fields or fields.err then return false end
+  if #fields == 0 then return true end
+  for i = 1, #fields, 2 do item[fields[i]] = fields[i + 1] end
+  local header, version = label .. short(sub(new, 13, 28)), short(sub(new, 29, 44))
+  local text = version .. ':' .. sub(new, 45)
+
+  if not item.h or sub(item.h, 1, 12) ~= label or before(item.h, header) then
+    if not set(cell, header, 'h') then return false end
+    call('PEXPIRE', cell, ttl)
+    for i = 1, #fields, 2 do -- only the leases of this history stay
+      if fields[i] ~= 'h' and fields[i + 1] ~= label then call('HDEL', cell, fields[i]) end
+    end
+    item.h, item[counter] = header, nil
+  end
+  if item.h == header and item[counter] then
+    return not before(string.match(item[counter], '^[^:]*'), version) or set(cell, text, counter)
+  end
+  if item.h == header and mark ~= '' and item[mark .. counter] == label then
+    return set(cell, text, counter) and call('PEXPIRE', cell, ttl, 'LT') -- ttl is short after a failover
+  end
+  for i = 1, #fields, 2 do
+    if sub(fields[i], 18) == counter then call('HDEL', cell, fields[i]) end
+  end
+  return true
+end
+
 -- Removals come last: after its first write, a script is no longer held to maxmemory.
-local kept = {}
+local kept, counters = {}, {}
 for i, cell in ipairs(KEYS) do
-  kept[i] = put(cell, ARGV[3 * i + 1], ARGV[3 * i + 2], ARGV[3 * i + 3] == '1')
+  local new, ttl, kind = ARGV[3 * i + 1], ARGV[3 * i + 2], ARGV[3 * i + 3]
+  if kind == '' or kind == 'u' then
+    kept[i], counters[i] = put(cell, new, ttl, kind == 'u'), ''
+  else
+    kept[i], counters[i] = putShared(cell, new, ttl, kind), kind
+  end
 end
 for i, cell in ipairs(KEYS) do
   if not kept[i] then
     call('DEL', cell)
   elseif mark ~= '' then
-    call('HDEL', cell, mark)
+    call('HDEL', cell, mark .. counters[i])
   end
 end
 return 1

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"hash/maphash"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -43,6 +44,8 @@ type tracker struct {
 	seed   maphash.Seed
 	// counts are by the hash of their names. One with no key is being read.
 	counts map[uint64]trackedCount
+	// shared are the values of getCell.shared that have been read. Each is added to the hash.
+	shared []uint64
 }
 
 type trackedCount struct {
@@ -65,7 +68,7 @@ func (s *Store) getTracked(ctx context.Context, g *group[getCell], keys []store.
 	counter := func(i int) store.Key { return store.KeyOf(keys[i]) }
 	unknown := 0
 	for n, i := range g.at {
-		if name := t.hash(g.cells[n].key); keys[i].User == 0 {
+		if name := t.nameOf(g.cells[n]); keys[i].User == 0 {
 			if c := t.counts[name]; c.key == counter(i) {
 				out[i] = store.Cell{CellValue: c.CellValue, Present: true}
 				continue
@@ -84,7 +87,7 @@ func (s *Store) getTracked(ctx context.Context, g *group[getCell], keys []store.
 	s.get(ctx, g, out)
 	for n, i := range g.at {
 		// A change may have been reported after this reply, among the later ones.
-		name := t.hash(g.cells[n].key)
+		name := t.nameOf(g.cells[n])
 		if _, unchanged := t.counts[name]; unchanged && out[i].Present {
 			t.counts[name] = trackedCount{counter(i), out[i].CellValue}
 		}
@@ -157,9 +160,19 @@ func (t *tracker) HandlePushNotification(_ context.Context, _ push.NotificationH
 	}
 	for _, key := range keys {
 		name, _ := key.(string)
-		delete(t.counts, t.hash(name))
+		for _, counter := range t.shared {
+			delete(t.counts, t.hash(name)+counter)
+		}
 	}
 	return nil
+}
+
+func (t *tracker) nameOf(c *getCell) uint64 {
+	counter := uint64(c.shared) //nolint:gosec // not negative
+	if !slices.Contains(t.shared, counter) {
+		t.shared = append(t.shared, counter)
+	}
+	return t.hash(c.key) + counter
 }
 
 func (t *tracker) hash(name string) uint64 { return maphash.String(t.seed, name) }

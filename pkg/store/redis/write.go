@@ -41,7 +41,9 @@ func (s *Store) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey,
 	defer s.marks.Put(b)
 	field := markField(id)
 	b.split(ctx, s, s.cfg.Prefix, keys,
-		func(c *markCell, _ int, key string) { c.key, c.field = key, field },
+		func(c *markCell, i int, key string) {
+			c.key, c.field = key, field+counterField(s.sharedCounter(keys[i]))
+		},
 		func(i int, err error) { out[i] = writeErr("mark", "cluster", err) })
 	b.run(func(g *group[markCell]) { s.mark(ctx, g, out) })
 }

@@ -1,0 +1,58 @@
+package redis
+
+import (
+	"strconv"
+	"strings"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// With Config.KeyPerItem, the counts of an item share the hash i:TYPE:ID, since most of an entry's
+// memory is its key and expiry. Its fields, with values in hexadecimal:
+//
+//	h                 the label and the epoch of all its counts
+//	COUNTER           VERSION:COUNT
+//	m LEASE COUNTER   the label
+//
+// Each count keeps its own version and leases. The shards of a hot counter keep their own keys.
+
+const headerField = "h"
+
+// sharedCounter returns the counter of a cell that is in its item's hash, and otherwise 0.
+func (s *Store) sharedCounter(k store.CellKey) likes.Counter {
+	if _, stripe := store.KeyOf(k).Whole(); !s.cfg.KeyPerItem || k.User != 0 || stripe >= 0 {
+		return 0
+	}
+	return k.Counter
+}
+
+// counterField returns the field of a shared counter, "" for 0.
+func counterField(c likes.Counter) string {
+	if c == 0 {
+		return ""
+	}
+	return strconv.Itoa(int(c))
+}
+
+func appendItemKey(b []byte, prefix string, item likes.Item) []byte {
+	b = strconv.AppendInt(append(append(b, prefix...), "i:"...), int64(item.Type), 10)
+	return strconv.AppendInt(append(b, ':'), int64(item.ID), 10)
+}
+
+// parseItem returns one count from an item's hash. It is not ok if the
+// key has to be removed.
+func parseItem(fields map[string]string, c likes.Counter, h *history) (cell store.Cell, ok bool) {
+	header, text := fields[headerField], fields[counterField(c)]
+	if text == "" || h == nil || !strings.HasPrefix(header, h.label) {
+		return cell, true
+	}
+	first, second, _ := strings.Cut(text, ":")
+	epoch, err1 := strconv.ParseUint(header[labelLen:], 16, 63)
+	version, err2 := strconv.ParseUint(first, 16, 63)
+	n, err3 := strconv.ParseUint(second, 16, 64)
+	if err1 != nil || err2 != nil || err3 != nil {
+		return cell, false
+	}
+	return store.Cell{CellValue: store.CellValue{Epoch: likes.Epoch(epoch), Version: int64(version), N: int64(n)}, Present: true}, true //nolint:gosec // two's complement
+}
