@@ -158,7 +158,7 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 		}
 		switch {
 		case a.Err != nil:
-			*a = lastEdge(keys[i], recent, lastSet(), a.Err)
+			*a = s.lastEdge(keys[i], recent, lastSet(), a.Err)
 		case recent.Version > a.Value.Version:
 			if a.Value = recent; likes.Clock(recent.Version).Time().Before(past) {
 				c := s.cluster(keys[i].Item)
@@ -215,22 +215,32 @@ func (s *Service) registers(ctx context.Context, cluster int, keys []likes.Edge,
 	err := s.on(ctx, cluster, func(ctx context.Context, db Database) error {
 		return store.ReadRegisters(ctx, db, near.Pick(keys, of), rows)
 	})
+	filter, filtered := s.Clusters[cluster].Database.(interface{ AbsentLately(likes.Edge) bool })
 	for n, i := range of {
-		out[i] = near.Answer[edge]{Value: edgeOf(rows[n]), Err: err}
+		if out[i] = (near.Answer[edge]{Value: edgeOf(rows[n]), Err: err}); err != nil && filtered && filter.AbsentLately(keys[i]) {
+			out[i] = near.Answer[edge]{} // the rest of the page needed the store, but this edge does not
+		}
 	}
 }
 
 // lastEdge returns the recent or last known state while a database is down. An
 // unknown edge is an error, never "not liked".
-func lastEdge(e likes.Edge, recent edge, set usersets.Set, cause error) near.Answer[edge] {
+func (s *Service) lastEdge(e likes.Edge, recent edge, set usersets.Set, cause error) near.Answer[edge] {
 	if set != "" && !recent.erased {
 		if stored := edgeOf(set.Register(e)); stored.Version > recent.Version {
 			recent = stored
 		}
 	}
-	if recent.Version == 0 {
+	if recent.Version == 0 || recent.N == 0 && s.mayBeOvertaken(e, recent) {
 		return near.Answer[edge]{Err: likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while its database is down: %w", e.Item, cause)}
 	}
 	recent.stale = true
 	return near.Answer[edge]{Value: recent}
+}
+
+// mayBeOvertaken reports whether a write from another region, which never appears among the
+// recents, may have been counted since an operation.
+func (s *Service) mayBeOvertaken(e likes.Edge, v edge) bool {
+	applied := s.beats[s.cluster(e.Item)].applied[s.partition(e)].Load()
+	return s.own.RegionName != "" && (applied == nil || likes.Clock(v.Version).Time().Add(s.timing.doubt).UnixMicro() < applied.at)
 }

@@ -82,7 +82,7 @@ var small = logtier.Config{
 	NearCounters: 1000, NearBytes: 1 << 20,
 }
 
-func onBench(t *testing.T, spools bool, do func(t *testing.T, b *bench)) {
+func onBench(t *testing.T, spools bool, do func(t *testing.T, b *bench), changes ...func(*logtier.Backends, *logtier.Own)) {
 	t.Helper()
 	simtest.Bubble(t, func(t *testing.T) {
 		w := newWorld(1, "none", intact, 1)
@@ -93,6 +93,9 @@ func onBench(t *testing.T, spools bool, do func(t *testing.T, b *bench)) {
 			Clusters: []logtier.Cluster{{Database: ledger{k, w.dbs[0]}, Sets: ledger{k, w.dbs[0]}}}, SetCache: simtest.Sets{Node: k.Node}, CacheGuard: ladder.Trusted{}, LogGuard: ladder.Trusted{},
 		}
 		own := logtier.Own{}
+		for _, change := range changes {
+			change(&back, &own)
+		}
 		if spools {
 			b.spool = &simtest.Spool{}
 			b.spool.Use(k.Node)

@@ -72,6 +72,11 @@ func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, 
 	return nil
 }
 
+// AbsentLately reports whether the filter knows that an edge did not exist a moment ago.
+func (l *Ledger) AbsentLately(e likes.Edge) bool {
+	return l.cfg.Filter != nil && l.cfg.Filter.AbsentLately(e)
+}
+
 func (l *Ledger) absent(e likes.Edge, below int64) bool {
 	return l.cfg.Filter != nil && l.cfg.Filter.Absent(e, below)
 }
@@ -131,7 +136,7 @@ func (l *Ledger) Registers(ctx context.Context, c likes.Counter, user likes.User
 	var at []int
 	var ask []likes.Item
 	for i, item := range items {
-		if out[i] = (likes.Register{}); l.cfg.Filter == nil || !l.cfg.Filter.AbsentLately(likes.Edge{Counter: c, Item: item, User: user}) {
+		if out[i] = (likes.Register{}); !l.AbsentLately(likes.Edge{Counter: c, Item: item, User: user}) {
 			at, ask = append(at, i), append(ask, item)
 		}
 	}

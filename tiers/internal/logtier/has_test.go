@@ -1,0 +1,45 @@
+package logtier_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/tiers/internal/logtier"
+)
+
+func TestHas_AnUnlikeIsNoAnswerOnceAnotherRegionMayHaveLiked(t *testing.T) {
+	t.Parallel()
+	onBench(t, false, func(t *testing.T, b *bench) {
+		old, waiting := edgeOf(1, 7), edgeOf(2, 7)
+		b.do(likes.Clear, old)
+		<-time.After(5 * time.Second)
+		b.store(old, likes.Register{Liked: true, Clock: b.clock.Now()})
+		b.tell()
+		b.do(likes.Clear, waiting)
+		b.databaseAway(time.Minute)
+		<-time.After(5 * time.Second)
+		got := b.Has(t.Context(), likes.Likes, 7, []likes.Item{old.Item, waiting.Item}, nil)
+		require.ErrorIs(t, got[0].Err, likes.ErrUnavailable)
+		require.NoError(t, got[1].Err)
+	}, func(_ *logtier.Backends, own *logtier.Own) { own.RegionName = "west" })
+}
+
+// onlyFirstItem is a database with a filter that knows one item.
+type onlyFirstItem struct{ logtier.Database }
+
+func (onlyFirstItem) AbsentLately(e likes.Edge) bool { return e.Item.ID != 1 }
+
+func TestHas_OneUnknownEdgeDoesNotFailThePage(t *testing.T) {
+	t.Parallel()
+	onBench(t, false, func(t *testing.T, b *bench) {
+		b.databaseAway(time.Minute)
+		got := b.Has(t.Context(), likes.Likes, 7, []likes.Item{edgeOf(1, 7).Item, edgeOf(2, 7).Item}, nil)
+		require.ErrorIs(t, got[0].Err, likes.ErrUnavailable)
+		require.Zero(t, got[1])
+	}, func(b *logtier.Backends, _ *logtier.Own) {
+		b.Clusters[0].Database = onlyFirstItem{b.Clusters[0].Database}
+	})
+}
