@@ -17,28 +17,34 @@ import (
 // container and over its socket: statements are prepared, no network is between.
 func (d *Postgres) Pgbench(ctx context.Context, s Scheme, t runner.Traffic, clients int, length time.Duration) (runner.Sample, error) {
 	return d.Round(ctx, s, func(name string) (runner.Sample, int64, error) {
-		if err := d.Copy(ctx, "/tmp/like.sql", []byte(pick(t)+s.like)); err != nil {
-			return runner.Sample{}, 0, err
-		}
-		// The time to connect is part of pgbench's duration, and not of its rate.
-		seconds := int(math.Ceil(length.Seconds())) + clients/connectsPerSecond
-		_, port, _ := strings.Cut(d.Addr(), ":")
-		command := fmt.Sprintf("pgbench -U postgres -h /var/run/postgresql -p %s -n -M prepared -f /tmp/like.sql -c %d -j %d -T %d %s && times",
-			port, clients, min(clients, 2), seconds, name)
-		m := runner.NewMeter(false, map[string]int{runner.Database: d.PID})
-		text, err := d.Exec(ctx, "sh", "-c", command)
-		if err != nil {
-			return runner.Sample{}, 0, err
-		}
-		out, err := parsePgbench(text)
-		if err != nil {
-			return out, 0, err
-		}
-		used := out.CPU[runner.Client]
-		out.CPU = m.PerLike(out.Done)
-		out.CPU[runner.Client] = used
-		return out, 0, nil
+		out, err := d.RunScript(ctx, name, pick(t)+s.like, clients, length)
+		return out, 0, err
 	})
+}
+
+// RunScript runs a pgbench script on a database.
+func (d *Postgres) RunScript(ctx context.Context, name, script string, clients int, length time.Duration) (runner.Sample, error) {
+	if err := d.Copy(ctx, "/tmp/script.sql", []byte(script)); err != nil {
+		return runner.Sample{}, err
+	}
+	// The time to connect is part of pgbench's duration, and not of its rate.
+	seconds := int(math.Ceil(length.Seconds())) + clients/connectsPerSecond
+	_, port, _ := strings.Cut(d.Addr(), ":")
+	command := fmt.Sprintf("pgbench -U postgres -h /var/run/postgresql -p %s -n -M prepared -f /tmp/script.sql -c %d -j %d -T %d %s && times",
+		port, clients, min(clients, 2), seconds, name)
+	m := runner.NewMeter(false, map[string]int{runner.Database: d.PID})
+	text, err := d.Exec(ctx, "sh", "-c", command)
+	if err != nil {
+		return runner.Sample{}, err
+	}
+	out, err := parsePgbench(text)
+	if err != nil {
+		return out, err
+	}
+	used := out.CPU[runner.Client]
+	out.CPU = m.PerLike(out.Done)
+	out.CPU[runner.Client] = used
+	return out, nil
 }
 
 // connectsPerSecond is how many sessions Postgres opens in a second at least, on a

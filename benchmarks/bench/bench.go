@@ -15,6 +15,7 @@ import (
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/scrape"
@@ -38,6 +39,13 @@ type Config struct {
 	ItemType   string
 	ItemNumber likes.ItemType
 	Version    string
+	// IDs are the server's kinds of ids.
+	IDs ids.Codec
+	// Product stores owners, private items, blocks and follows first. Requests then carry UserTokens.
+	Product    bool
+	UserTokens []string
+	// cataloged: an earlier run has stored them.
+	cataloged bool
 
 	Mix        workload.Mix
 	Population workload.Population
@@ -82,6 +90,8 @@ func (c *Config) Validate() error {
 		return errors.New("the URL must be http://HOST:PORT")
 	case c.Population.Users < 1 || c.Population.Items < 1:
 		return fmt.Errorf("%d users and %d items, want 1 or more", c.Population.Users, c.Population.Items)
+	case c.Product && c.Population.Users > maxSignedIn:
+		return fmt.Errorf("%d users, want at most %d in the product set-up, where each has a token", c.Population.Users, maxSignedIn)
 	case c.Preload < 0:
 		return fmt.Errorf("a preload of %d edges, want 0 or more", c.Preload)
 	case c.Preload > c.Population.Users*c.Population.Items:
@@ -98,7 +108,7 @@ func (c *Config) Load() load.Config {
 	if c.URL.Port() == "" {
 		address = net.JoinHostPort(c.URL.Hostname(), "80")
 	}
-	target := workload.Target{Host: c.URL.Host, Token: c.Token, ItemType: c.ItemType}
+	target := workload.Target{Host: c.URL.Host, Token: c.Token, ItemType: c.ItemType, Naming: c.Naming(), UserTokens: c.UserTokens}
 	return load.Config{
 		Network: "tcp", Address: address, Connections: c.Connections, Rate: c.Rate, Poisson: c.Poisson, Burst: c.Mix.Burst,
 		Warmup: c.Warmup, Duration: c.Duration, Timeout: c.Timeout, Seed: c.Seed, Kinds: workload.Kinds, Tick: c.Tick,
@@ -118,6 +128,15 @@ func Run(ctx context.Context, c Config) (r result.Run, err error) {
 			Name: c.Mix.Name, Seed: c.Seed, Users: c.Population.Users, Items: c.Population.Items, Preloaded: c.Preload,
 			Connections: c.Connections, Poisson: c.Poisson, Warmup: c.Warmup.Seconds(), Duration: c.Duration.Seconds(),
 		},
+	}
+	if c.Product {
+		r.Workload.Name += " (product)"
+	}
+	if c.Product && !c.cataloged {
+		c.phase("catalog")
+		if err := c.loadCatalog(ctx); err != nil {
+			return r, err
+		}
 	}
 	if c.Preload > 0 {
 		c.phase("preload")

@@ -68,7 +68,7 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 			if err != nil {
 				return "", err
 			}
-			c.Preload = 0 // once is enough
+			c.Preload, c.cataloged = 0, true // once is enough
 			missed = s.Within(&r)
 			out.Runs = append(out.Runs, r)
 			s.Tried(&r, missed)
@@ -89,7 +89,7 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 		if err != nil {
 			return out, fmt.Errorf("at %.0f a second: %w", rate, err)
 		}
-		c.Preload = 0
+		c.Preload, c.cataloged = 0, true
 		if missed == "" {
 			out.Knee = rate
 		} else {

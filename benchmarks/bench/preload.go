@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -46,6 +47,9 @@ func (c *Config) preloadBatch(ctx context.Context, first, n int64) error {
 	for i := range ms {
 		ms[i] = likes.Mutation{Op: likes.Set, Edge: c.edge(first + int64(i)), Fixed: likes.Clock(1+first+int64(i)) << 12}
 	}
+	if err := c.resolve(ctx, ms); err != nil {
+		return err
+	}
 	for range maxTries {
 		left := ms[:0]
 		var last error
@@ -66,6 +70,23 @@ func (c *Config) preloadBatch(ctx context.Context, first, n int64) error {
 		}
 	}
 	return fmt.Errorf("%d edges were refused %d times", len(ms), maxTries)
+}
+
+// resolve replaces the numbers of users and items by their keys in the store.
+func (c *Config) resolve(ctx context.Context, ms []likes.Mutation) error {
+	users, items := make([]string, len(ms)), make([]string, len(ms))
+	for i, m := range ms {
+		users[i], items[i] = c.Naming().User(int64(m.Edge.User)), c.Naming().Item(int64(m.Edge.Item.ID))
+	}
+	userKeys, err := c.IDs.Parse(ctx, ids.Users, ids.Create, users...)
+	if err != nil {
+		return err
+	}
+	itemKeys, err := c.IDs.Parse(ctx, ids.Items, ids.Create, items...)
+	for i := range itemKeys {
+		ms[i].Edge.User, ms[i].Edge.Item.ID = likes.UserID(userKeys[i]), likes.ItemID(itemKeys[i])
+	}
+	return err
 }
 
 // maxTries is how often a batch is sent to a server that is overloaded.

@@ -13,7 +13,7 @@ import (
 func (r *Run) Text(out io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s on %s (likectl %s), %s\n", r.Workload.Name, r.Target.URL, r.Target.Version, r.Started.Format("2006-01-02 15:04:05 MST"))
-	fmt.Fprintf(&b, "%d connections, %s users, %s items, %s edges before; warm-up %gs, measured %.1fs\n",
+	fmt.Fprintf(&b, "%d connections, %s users, %s items, %s likes preloaded; warm-up %gs, measured %.1fs\n",
 		r.Workload.Connections, group(r.Workload.Users), group(r.Workload.Items), group(r.Workload.Preloaded), r.Workload.Warmup, r.Seconds)
 	wanted := "as fast as possible"
 	if r.Wanted > 0 {

@@ -39,6 +39,9 @@ func (s *system) check(ctx context.Context) error {
 	if err := s.drain(ctx); err != nil {
 		return err
 	}
+	if s.audit != nil {
+		return s.audit(ctx)
+	}
 	var all runner.Account
 	for _, pg := range s.pg {
 		audit := func() (runner.Account, error) { return pg.Audit(ctx, s.name, baseline.Registers()) }

@@ -3,15 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
-	"maps"
 	"math"
-	"slices"
 	"strconv"
-	"sync"
 	"time"
-
-	"github.com/jackc/pgx/v5"
-	"golang.org/x/sync/errgroup"
 
 	"likectl/benchmarks/runner"
 	"likectl/pkg/retry"
@@ -23,11 +17,8 @@ var (
 	readLimit  = [...]float64{1: 20, 5, 3, 2, 1}
 )
 
-// Names in Sample.Extra.
-const (
-	knee      = "knee_per_s"
-	countedIn = "counted_p99_ms"
-)
+// knee is a name in Sample.Extra.
+const knee = "knee_per_s"
 
 // comfortable is the part of its knee at which a system is run.
 const comfortable = 0.7
@@ -36,15 +27,11 @@ const comfortable = 0.7
 func (l *lab) latency(systems []*system) part {
 	p := part{name: "open loop", rounds: 1, timeout: time.Minute, about: `Poisson arrivals; latency counts from when a request was due, and includes the generator's own lateness.
 For *spread* and single counts (*count*), the knee is the highest rate whose P99 meets the tier's limit, found in four short
-runs by bisection below the closed-loop rate. The row is a run at 70 % of it, or at the lowest rate if there is no knee.
-For *batch* the knee is the closed-loop rate, and *counted* is the time from a response until Postgres has the like in its count.`}
+runs by bisection below the closed-loop rate. The row is a run at 70 % of it, or at the lowest rate if there is no knee.`}
 	for _, s := range systems {
 		name := tierName(s.tier) + openLoop
 		p.add(name, count, s, s.countLatency)
 		p.add(name, runner.Spread, s, s.likeLatency)
-		if s.tier >= 3 {
-			p.add(name, batch, s, s.countingLag)
-		}
 	}
 	return p
 }
@@ -103,92 +90,4 @@ func belowKnee(ctx context.Context, send func(context.Context, runner.Load) (run
 	got, err := send(ctx, l)
 	got.Set(knee, found)
 	return got, err
-}
-
-// countingLag sends batches whose first like is of a new item, and polls for the counts of those items.
-func (s *system) countingLag(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
-	fastest, err := s.fastest(ctx, batch)
-	if err != nil {
-		return got, err
-	}
-	watch := lagWatch{last: 2*runner.SpreadItems + s.edges, answered: map[int64]time.Time{}}
-	l := runner.Load{Connections: batches, Duration: d, Rate: comfortable * fastest / pageSize, Script: func(int) runner.Script { return watch.script(s) }}
-	sending, sent := context.WithCancel(ctx)
-	var both errgroup.Group
-	both.Go(func() (err error) {
-		defer sent()
-		got, err = s.write(ctx, l)
-		return err
-	})
-	both.Go(func() error {
-		for last := false; !last; {
-			last = retry.Sleep(sending, 10*time.Millisecond) != nil
-			if err := watch.poll(ctx, s); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err := both.Wait(); err != nil {
-		return got, err
-	}
-	slices.Sort(watch.lags)
-	got.Set("counted_p50_ms", watch.lags[len(watch.lags)/2])
-	got.Set(countedIn, watch.lags[len(watch.lags)*99/100])
-	return got, nil
-}
-
-// lagWatch follows marker items from the response to their like until they have a count.
-type lagWatch struct {
-	mu       sync.Mutex
-	last     int64
-	answered map[int64]time.Time
-	lags     []float64 // in milliseconds
-}
-
-func (w *lagWatch) script(s *system) runner.Script {
-	pick, marker := runner.NewPicker(runner.Spread), int64(0)
-	script := s.likes(pageSize, func() (item, user int64) {
-		if item, user = pick.Like(); marker == 0 {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			w.last++
-			item, marker = w.last, w.last
-		}
-		return item, user
-	})
-	return runner.Script{
-		Next: func(b []byte) ([]byte, int64) {
-			marker = 0
-			return script.Next(b)
-		},
-		Good: func(status int, body []byte) bool {
-			good := script.Good(status, body)
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			if good && len(w.answered) < 200 { // more would make polling a load of its own
-				w.answered[marker] = time.Now()
-			}
-			return good
-		},
-	}
-}
-
-func (w *lagWatch) poll(ctx context.Context, s *system) error {
-	table := "counters"
-	if s.tier >= 4 {
-		table = "edge_counts"
-	}
-	w.mu.Lock()
-	waiting := slices.Collect(maps.Keys(w.answered))
-	w.mu.Unlock()
-	rows, _ := s.pools[0].Query(ctx, "select item_id from "+table+" where counter = 1 and item_type = 1 and item_id = any($1)", waiting)
-	counted, err := pgx.CollectRows(rows, pgx.RowTo[int64])
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, item := range counted {
-		w.lags = append(w.lags, time.Since(w.answered[item]).Seconds()*1000)
-		delete(w.answered, item)
-	}
-	return err
 }

@@ -62,7 +62,7 @@ likes as the tier counts in the length of a run.`, singles, batches)}
 func (l *lab) otherLoads(systems []*system) part {
 	p := part{name: "other loads", rounds: fewRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop. *hot*: single likes of one item. *has*: has_liked for 50 items, with the tokens of %s users who have 20 to 200
-likes each; from tier 4 on for 10 s, in which each user's likes are read once. *healthz* is the route that does nothing.
+likes each.
 *pgbench* inserts the like and updates the counter in one transaction.`, runner.Digits(activeUsers))}
 	// These numbers of clients are the best that benchmarks/peers finds.
 	p.add(pgbench, runner.Hot, l, l.pgbench(runner.Hot, 4))
@@ -71,9 +71,6 @@ likes each; from tier 4 on for 10 s, in which each user's likes are read once. *
 		name := tierName(s.tier)
 		p.add(name, has, s, s.has)
 		p.add(name, runner.Hot, s, s.flatOut(runner.Hot))
-		if s.tier == 1 {
-			p.add(name, healthz, s, s.healthz)
-		}
 		if s.tier >= 4 {
 			p.add(name, runner.Spread, s, s.flatOut(runner.Spread))
 			p.add(name, batch, s, s.flatOut(batch))
@@ -88,10 +85,14 @@ func (l *lab) pgbench(load runner.Traffic, clients int) measure {
 		if err != nil {
 			return runner.Sample{}, err
 		}
-		s, err := pg.Pgbench(ctx, baseline.TwoStatements(), load, clients, d)
-		s.CPU, s.Extra = map[string]float64{database: s.CPU[runner.Database], runner.Own: s.CPU[runner.Client]}, nil
-		return s, err
+		return byProcess(pg.Pgbench(ctx, baseline.TwoStatements(), load, clients, d))
 	}
+}
+
+// byProcess renames the CPU times of a run of pgbench.
+func byProcess(s runner.Sample, err error) (runner.Sample, error) {
+	s.CPU, s.Extra = map[string]float64{database: s.CPU[runner.Database], runner.Own: s.CPU[runner.Client]}, nil
+	return s, err
 }
 
 func (l *lab) durableRedis(ctx context.Context, d time.Duration) (runner.Sample, error) {

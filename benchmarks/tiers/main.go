@@ -1,12 +1,12 @@
 // Command tiers measures all five tiers beside each other and beside plain Postgres and Redis,
-// on real servers on this machine, and judges the results by the targets L1 to L14.
+// on real servers on this machine, and judges the results by their goals.
 //
 //	make bench-tiers                                            # everything but the optional parts
-//	go run ./benchmarks/tiers -only 'tier [12], (page|has)'     # some cases
+//	go run ./benchmarks/tiers -only 'tier 2 product, feed'      # one case
 //	go run ./benchmarks/tiers -only 'tier 3, batch' -profile p  # with CPU profiles
 //	go run ./benchmarks/tiers -list                             # the names of the cases
 //
-// Servers that a case does not need are frozen, except in the parts "likes" and "size". A case that
+// Servers that a case does not need are frozen, except where cases are compared directly. A case that
 // fails is reported as missing. After writes, counts are compared with edges, and edges with
 // what was acknowledged: one difference, and nothing is published.
 package main

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	dto "github.com/prometheus/client_model/go"
@@ -68,9 +69,6 @@ func (s *system) profiled(ctx context.Context, load runner.Traffic, d time.Durat
 			if err != nil {
 				return err
 			}
-			if s.tier >= 3 && s.aggregator == nil {
-				name = "alone"
-			}
 			return os.WriteFile(fmt.Sprintf("%s/%s-%s-%s-%s.pprof", s.profile, s.name, load, name, time.Now().Format("150405")), profile, 0o644)
 		})
 	}
@@ -79,18 +77,25 @@ func (s *system) profiled(ctx context.Context, load runner.Traffic, d time.Durat
 }
 
 func get(ctx context.Context, url string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	return send(ctx, http.MethodGet, url, "", "")
+}
+
+func send(ctx context.Context, method, url, token, body string) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	req.Header.Set("Accept-Encoding", "identity") // compressing would cost the measured process time
+	if token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("GET %s: %s", url, resp.Status)
+		return nil, fmt.Errorf("%s %.100s: %s", method, url, resp.Status)
 	}
 	return io.ReadAll(resp.Body)
 }

@@ -40,7 +40,6 @@ const (
 	pgbench     = "pgbench"
 	redisAlways = "Redis always"
 	openLoop    = " open loop"
-	alone       = " API alone"
 )
 
 func tierName(tier int) string { return fmt.Sprint("tier ", tier) }
@@ -51,23 +50,10 @@ func (l *lab) parts() []part {
 	for i, tier := range tiers {
 		systems[i] = l.system(fmt.Sprint("tier", tier), tier, population)
 	}
-	return append([]part{
-		l.pages(systems), l.likes(systems), l.otherLoads(systems), l.latency(systems), l.space(systems[0], systems[1]),
-		l.accept(systems), // the last on these systems: it leaves their logs unapplied
+	return slices.Concat(l.sites(), []part{
+		l.pages(systems), l.likes(systems), l.otherLoads(systems), l.latency(systems), l.space(systems[0]),
 		l.scaleOut(), l.imports(), l.shards(), l.moves(),
-	}, l.size()...)
-}
-
-// accept is what the API takes when no aggregator competes for the cores.
-func (l *lab) accept(systems []*system) part {
-	p := part{name: "API alone", rounds: fewRounds, timeout: time.Minute, about: "The load *batch*, with `--roles api` and no aggregator. " +
-		"From tier 3 on these likes stay in Kafka, so their counts are not checked."}
-	for _, s := range slices.Delete(slices.Clone(systems), 1, 2) {
-		p.add(tierName(s.tier)+alone, batch, apiAlone{s}, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-			return s.flatOut(batch)(ctx, max(time.Second, d*2/3))
-		})
-	}
-	return p
+	}, l.size())
 }
 
 // selected returns the parts with the cases that -only asks for.

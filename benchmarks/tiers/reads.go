@@ -27,9 +27,7 @@ const pageWarmup = 8 * time.Second
 // steady measures reads in a closed loop after a warm-up. asked is the answers that came from a database, by the metrics.
 func (s *system) steady(ctx context.Context, load runner.Traffic, l runner.Load, asked func(metrics) float64) (got runner.Sample, err error) {
 	warm := l
-	if warm.Duration = warmup; load == page {
-		warm.Duration = pageWarmup
-	}
+	warm.Duration = pageWarmup
 	if _, err := s.read(ctx, warm); err != nil {
 		return got, err
 	}
@@ -43,10 +41,6 @@ func (s *system) steady(ctx context.Context, load runner.Traffic, l runner.Load,
 		got.Set(withoutDatabase, 100*(1-misses/float64(got.Done)))
 	}
 	return got, err
-}
-
-func (s *system) healthz(ctx context.Context, d time.Duration) (runner.Sample, error) {
-	return s.steady(ctx, healthz, runner.Load{Connections: singles, Duration: d, Script: runner.Get(s.api.Addr, "/healthz", "")}, countMisses)
 }
 
 // pages measures pages of counts with warm caches.
@@ -78,15 +72,6 @@ func (s *system) has(ctx context.Context, d time.Duration) (runner.Sample, error
 			return s.pageRequest(b, "/v1/has_liked", s.tokens[pick.IntN(activeUsers)], distinct(pick)), pageSize
 		}}
 	}}
-	if s.tier >= 4 {
-		// A user's sets are short-lived at first. The later ones end together, so a shorter run could miss their reads.
-		const atFirst, laterLife = 9 * time.Second, 10 * time.Second
-		l.Duration = atFirst
-		if _, err := s.read(ctx, l); err != nil {
-			return runner.Sample{}, err
-		}
-		l.Duration = max(d, laterLife)
-	}
 	return s.steady(ctx, has, l, func(m metrics) float64 { return m.sum("likectl_cache_reads_total", "edges", "miss") })
 }
 

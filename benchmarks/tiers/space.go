@@ -3,37 +3,42 @@ package main
 import (
 	"context"
 	"errors"
+	"net/http"
 	"strconv"
 	"time"
 
 	"likectl/benchmarks/baseline"
 	"likectl/benchmarks/runner"
-	"likectl/pkg/config"
 	"likectl/pkg/retry"
 )
 
 const (
 	edgeBytes   runner.Traffic = "edges"
-	cacheBytes  runner.Traffic = "cached counts"
+	cacheBytes  runner.Traffic = "cached items"
 	perMillion                 = "MB_per_million"
 	spaceSuffix                = " space"
 )
 
-// space is what edges take in Postgres and counts in Redis.
-func (l *lab) space(tier1, tier2 *system) part {
-	p := part{name: "space", rounds: 1, timeout: time.Minute, about: "Edges in Postgres with their indexes, after the runs above. " +
-		"Cached counts by the growth of Redis's used_memory while 100,000 counts are read into it, multiplied by ten."}
+// space is what edges take in Postgres.
+func (l *lab) space(tier1 *system) part {
+	p := part{name: "space", rounds: 1, timeout: time.Minute, about: "Edges in Postgres with their indexes, after the runs above."}
 	p.add(tierName(1)+spaceSuffix, edgeBytes, tier1, func(ctx context.Context, _ time.Duration) (got runner.Sample, _ error) {
 		var bytes float64
 		err := tier1.pools[0].QueryRow(ctx, "select pg_total_relation_size('edges')").Scan(&bytes)
 		got.Set(perMillion, bytes/float64(tier1.edges))
 		return got, err
 	})
-	p.add(tierName(2)+spaceSuffix, cacheBytes, tier2, tier2.cacheSize)
 	return p
 }
 
-func (s *system) cacheSize(ctx context.Context, _ time.Duration) (got runner.Sample, err error) {
+// itemSpace is what the four counts of an item take in Redis.
+func (l *lab) itemSpace(s *site) part {
+	p := part{name: "space in Redis", rounds: 1, timeout: 10 * time.Minute, about: "The growth of used_memory while four counts of every item are read, with `redis.key_per_item`."}
+	p.add(s.title(), cacheBytes, s, s.cacheSize)
+	return p
+}
+
+func (s *site) cacheSize(ctx context.Context, _ time.Duration) (got runner.Sample, err error) {
 	c := baseline.RedisClient(s.redis.Addr(), 1)
 	defer func() { err = errors.Join(err, c.Close()) }()
 	used := func() (float64, error) {
@@ -51,13 +56,19 @@ func (s *system) cacheSize(ctx context.Context, _ time.Duration) (got runner.Sam
 	}
 	// Redis has all counts once a pass misses none, although the in-process cache has expired.
 	err = eventually(ctx, "Redis has all counts", 0, func() (bool, error) {
-		if err := retry.Sleep(ctx, config.Default().Near.Fresh); err != nil {
+		if err := retry.Sleep(ctx, renewal); err != nil {
 			return false, err
 		}
-		misses, err := s.readAllCounts(ctx)
+		misses, err := s.increase(ctx, countMisses, func() (err error) {
+			for first := int64(1); first <= s.of.Items && err == nil; first += pageSize {
+				items := consecutive(first)
+				err = s.call(ctx, http.MethodGet, string(s.appendPath(nil, feed, items[:])), s.Token, "", nil)
+			}
+			return err
+		})
 		return misses == 0, err
 	})
 	after, failed := used()
-	got.Set(perMillion, (after-before)/runner.SpreadItems)
+	got.Set(perMillion, (after-before)/float64(s.of.Items))
 	return got, errors.Join(err, failed)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,8 +31,11 @@ type system struct {
 	tier int
 	// config is the path of its configuration, "" until its schema is made.
 	config string
-	// more is further configuration.
-	more string
+	// more is further configuration; redisMore and limits go into their sections.
+	more, redisMore, limits string
+	// A site fills itself once it is entered, and has its own audit and likes.
+	entered, audit func(context.Context) error
+	script         func(int) runner.Script
 	// large systems have a Cassandra for long runs.
 	large bool
 
@@ -75,7 +79,14 @@ func (l *lab) system(name string, tier int, preload iter.Seq[likes.Edge]) *syste
 }
 
 // Enter starts the backends, the API and, from tier 3 on, an aggregator beside it.
-func (s *system) Enter(ctx context.Context) (err error) {
+func (s *system) Enter(ctx context.Context) error {
+	if err := s.start(ctx); err != nil || s.entered == nil {
+		return err
+	}
+	return s.entered(ctx)
+}
+
+func (s *system) start(ctx context.Context) (err error) {
 	if err := s.prepare(ctx, s.tier); err != nil {
 		return err
 	}
@@ -213,7 +224,7 @@ func (s *system) startBackends(ctx context.Context, tier int) (err error) {
 
 // configure writes the configuration of a tier on the system's backends, and makes its schema.
 func (s *system) configure(ctx context.Context, tier int, topic string) (path string, err error) {
-	text := fmt.Sprintf("tier: %d\nlimits: {enabled: false}\nlog: {level: warn}\n%s\n", tier, s.more)
+	text := fmt.Sprintf("tier: %d\nlimits: {%s}\nlog: {level: warn}\n%s\n", tier, cmp.Or(s.limits, "enabled: false"), s.more)
 	clusters := make([]string, len(s.pg))
 	for i, pg := range s.pg {
 		clusters[i] = fmt.Sprintf("{dsn: %q, slots: %d-%d}", pg.DSN(s.name), 256*i/len(s.pg), 256*(i+1)/len(s.pg)-1)
@@ -229,7 +240,7 @@ func (s *system) configure(ctx context.Context, tier int, topic string) (path st
 		text += fmt.Sprintf("postgres: {dsn: %q}\n", s.pg[0].DSN(s.name))
 	}
 	if tier >= 2 && tier < 5 {
-		text += fmt.Sprintf("redis: {addrs: [%q]}\n", s.redis.Addr())
+		text += fmt.Sprintf("redis: {addrs: [%q]%s}\n", s.redis.Addr(), s.redisMore)
 	}
 	if tier == 3 || tier == 4 {
 		text += fmt.Sprintf("kafka: {addrs: [%q], %s}\n", s.kafka.Addr(), kafka)

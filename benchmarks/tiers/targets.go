@@ -32,6 +32,7 @@ func (v *verdicts) of(system string, load runner.Traffic) *runner.Case {
 // judge holds what was measured against the targets.
 func judge(cases []*runner.Case, o options) []runner.Target {
 	v := &verdicts{runner.Judge{Cases: cases}}
+	v.sites()
 	v.loads()
 	v.log(o)
 	v.imports(o)
@@ -40,7 +41,6 @@ func judge(cases []*runner.Case, o options) []runner.Target {
 		v.latency("a like", writeLimit[tier], v.of(name, runner.Spread))
 		v.latency("a count", readLimit[tier], v.of(name, count))
 	}
-	v.Absolute(in("MB", atMost("L14", "Redis memory for a million cached counts", 100)), v.of(tierName(2)+spaceSuffix, cacheBytes), runner.Extra(perMillion))
 	for _, tier := range sizedTiers {
 		few, many := sized(tier, o.scaled(fewEdges)), sized(tier, o.scaled(manyEdges))
 		v.Ratio(atMost("size", "all CPU per like", 1.3), v.of(many, batch), v.of(few, batch), servers)
@@ -49,54 +49,57 @@ func judge(cases []*runner.Case, o options) []runner.Target {
 	return v.Targets
 }
 
-// loads is L1 to L6.
+func (v *verdicts) sites() {
+	for _, tier := range siteTiers {
+		of := func(setup string, load runner.Traffic) *runner.Case { return v.of(siteName(tier, setup), load) }
+		for _, load := range []runner.Traffic{like, page, feed} {
+			v.Ratio(atLeast(deleted, "rate after one deletion", 0.9), of(deleted, load), of(bare, load), runner.Rate)
+			v.Ratio(atLeast(product, "rate with all features", 0.6), of(product, load), of(bare, load), runner.Rate)
+		}
+		v.Ratio(atLeast("feed", "rate over one plain query", map[bool]float64{true: 1, false: 4}[tier == 1]), of(product, feed), of(plain, feed), runner.Rate)
+		v.Ratio(atMost("half load", "P99 of a like", 1.5), of(product, halfOf(tier)), v.of(siteName(1, product), halfOf(tier)), runner.P99)
+		v.Absolute(in("ms", atMost("half load", "time until a like is counted", 250)), of(product, halfOf(tier)), runner.Extra(countedWithin))
+		v.Absolute(in("MB", atMost("memory", "Redis for a million items with four counters", 200)), of(product, cacheBytes), runner.Extra(perMillion))
+	}
+}
+
 func (v *verdicts) loads() {
 	overTier1 := func(t runner.Target, tier int, load runner.Traffic, of runner.Measure) {
 		v.Ratio(t, v.of(tierName(tier), load), v.of(tierName(1), load), of)
 	}
-	v.Ratio(atLeast("L1", "rate of single likes over the route that does nothing", 0.75), v.of(tierName(1), runner.Hot), v.of(tierName(1), healthz), runner.Rate)
-	v.Ratio(atLeast("L2", "rate of batches over durable Redis", 1.5), v.of(tierName(1), batch), v.of(redisAlways, runner.Spread), runner.Rate)
+	v.Ratio(atLeast("batches", "rate of batches over durable Redis", 1.5), v.of(tierName(1), batch), v.of(redisAlways, runner.Spread), runner.Rate)
 	for _, tier := range tiers[1:] {
-		overTier1(atLeast("L3", "rate of warm pages", 2.5), tier, page, runner.Rate)
+		overTier1(atLeast("pages", "rate of warm pages", 2.5), tier, page, runner.Rate)
 	}
 	for _, tier := range tiers[1:] {
-		overTier1(atLeast("L4", "rate of has_liked", 1.5), tier, has, runner.Rate)
-		v.Absolute(in("%", atLeast("L4", "answers without a database", 90)), v.of(tierName(tier), has), runner.Extra(withoutDatabase))
+		overTier1(atLeast("has_liked", "rate of has_liked", 1.5), tier, has, runner.Rate)
+		v.Absolute(in("%", atLeast("has_liked", "answers without a database", 90)), v.of(tierName(tier), has), runner.Extra(withoutDatabase))
 	}
 	for _, load := range []runner.Traffic{runner.Spread, batch} {
-		overTier1(atMost("L5", "all CPU per like", 1.3), 2, load, servers)
-	}
-	for _, load := range []runner.Traffic{runner.Spread, batch} {
-		overTier1(atMost("L6", "Postgres CPU per like", 0.8), 3, load, runner.CPU(database))
+		overTier1(atMost("cache", "all CPU per like", 1.3), 2, load, servers)
 	}
 }
 
-// log is L7 and L8.
 func (v *verdicts) log(o options) {
-	for _, tier := range tiers[2:] {
-		v.Ratio(atLeast("L7", "rate at which batches are accepted", 1.5), v.of(tierName(tier)+alone, batch), v.of(tierName(1)+alone, batch), runner.Rate)
-		v.Absolute(in("ms", atMost("L7", "P99 from append to count at 70 % of the knee", 250)), v.of(tierName(tier)+openLoop, batch), runner.Extra(countedIn))
-	}
 	what := fmt.Sprintf("rate at which likes are applied, %g of a core for each database", o.quota)
-	v.Ratio(atLeast("L8", what, 1.8), v.of(scaledOut(2), batch), v.of(scaledOut(1), batch), runner.Rate)
-	v.Ratio(atLeast("L8", what, 3.2), v.of(scaledOut(4), batch), v.of(scaledOut(1), batch), runner.Rate)
+	v.Ratio(atLeast("scale-out", what, 1.8), v.of(scaledOut(2), batch), v.of(scaledOut(1), batch), runner.Rate)
+	v.Ratio(atLeast("scale-out", what, 3.2), v.of(scaledOut(4), batch), v.of(scaledOut(1), batch), runner.Rate)
 }
 
-// imports is L12.
 func (v *verdicts) imports(o options) {
 	few, many := lines(o.scaled(fewLines)), lines(o.scaled(manyLines))
 	for _, into := range []string{intoEmbedded, intoPostgres} {
-		v.Ratio(atMost("L12", "time for ten times the lines", 12), v.of(into, many), v.of(into, few), runner.Extra(seconds))
+		v.Ratio(atMost("import", "time for ten times the lines", 12), v.of(into, many), v.of(into, few), runner.Extra(seconds))
 	}
-	v.Ratio(atLeast("L12", "rate over COPY", 0.4), v.of(intoPostgres, many), v.of(byCopy, many), runner.Rate)
+	v.Ratio(atLeast("import", "rate over COPY", 0.4), v.of(intoPostgres, many), v.of(byCopy, many), runner.Rate)
 }
 
-// latency is a line of L13. Without a knee it is missed, whatever the P99 at the lowest rate.
+// latency judges a P99. Without a knee it is missed, whatever the P99 at the lowest rate.
 func (v *verdicts) latency(of string, limit float64, c *runner.Case) {
 	if c == nil {
 		return
 	}
-	t, found := in("ms", atMost("L13", "P99 of "+of+" at 70 % of the knee", limit)), c.Median(runner.Extra(knee))
+	t, found := in("ms", atMost("latency", "P99 of "+of+" at 70 % of the knee", limit)), c.Median(runner.Extra(knee))
 	if t.Note = "knee at " + runner.Digits(found) + "/s"; found == 0 {
 		t.Note = "no knee, at " + runner.Digits(c.Median(runner.Rate)) + "/s"
 	}

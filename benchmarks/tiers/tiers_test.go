@@ -36,7 +36,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 		r.Cases = append(r.Cases, p.cases...)
 	}
 	r.Cases[0].Missing = []string{"round 1: no server"}
-	for _, p := range parts[:3] {
+	for _, p := range parts[:14] {
 		for _, c := range p.cases {
 			c.Samples = []runner.Sample{{Rate: 1000, CPU: map[string]float64{api: 10, database: 20}}}
 		}
@@ -46,7 +46,10 @@ func TestEveryTargetIsReported(t *testing.T) {
 	for _, target := range r.Targets {
 		lines[target.ID]++
 	}
-	require.Equal(t, map[string]int{"L1": 1, "L2": 1, "L3": 4, "L4": 8, "L5": 2, "L6": 2, "L7": 6, "L8": 2, "L12": 3, "L13": 10, "L14": 1, "size": 6}, lines)
+	require.Equal(t, map[string]int{
+		"deleted": 12, "product": 12, "feed": 4, "half load": 4, "memory": 1,
+		"batches": 1, "pages": 4, "has_liked": 8, "cache": 2, "scale-out": 2, "import": 3, "latency": 10, "size": 6,
+	}, lines)
 	text := markdown(&r, parts, o)
 	for _, want := range []string{"| met |", "**missed**", "**missing**", "round 1: no server", "| tier 3, hot | 1,000 | 10 | 20 | 30 |"} {
 		require.Contains(t, text, want)
@@ -73,4 +76,22 @@ func TestTier4IsMeasuredAndChecked(t *testing.T) {
 	require.NoError(t, s.pg[0].Do(t.Context(), s.name, "update edge_counts set count = count + 15 - 2 * item_id where item_id in (7, 8)"))
 	s.unchecked = true
 	require.ErrorIs(t, s.Leave(t.Context()), runner.ErrWrong)
+}
+
+func TestAProductIsImportedServedAndRecounted(t *testing.T) {
+	longtest.Only(t, "benchmarks")
+	o := testOptions("")
+	o.scale = 0.05
+	l := newLab(o)
+	defer func() { require.NoError(t, l.Close()) }()
+	require.NoError(t, l.open(t.Context()))
+	for _, tier := range siteTiers {
+		s := l.site(tier, product)
+		require.NoError(t, s.Enter(t.Context()))
+		_, err := s.reads(feed)(t.Context(), time.Second)
+		require.NoError(t, err)
+		require.NoError(t, s.check(t.Context()))
+		s.sent[reaction{user: s.of.Users + 1, item: 1}] = true
+		require.ErrorIs(t, s.Leave(t.Context()), runner.ErrWrong)
+	}
 }

@@ -10,11 +10,10 @@ import (
 
 // The loads besides runner.Hot and runner.Spread.
 const (
-	batch   runner.Traffic = "batch"
-	page    runner.Traffic = "page"
-	has     runner.Traffic = "has"
-	count   runner.Traffic = "count"
-	healthz runner.Traffic = "healthz"
+	batch runner.Traffic = "batch"
+	page  runner.Traffic = "page"
+	has   runner.Traffic = "has"
+	count runner.Traffic = "count"
 )
 
 const (
@@ -33,6 +32,9 @@ func (s *system) writes(load runner.Traffic, d time.Duration) (l runner.Load, si
 	l, size = runner.Load{Connections: singles, Duration: d}, 1
 	if load == batch {
 		l.Connections, size = batches, pageSize
+	}
+	if l.Script = s.script; l.Script != nil {
+		return l, size
 	}
 	l.Script = func(int) runner.Script {
 		pick := runner.NewPicker(runner.Spread)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"likectl/benchmarks/load"
+	"likectl/pkg/ids"
 )
 
 // Target is where requests go and in whose name.
@@ -13,6 +14,9 @@ type Target struct {
 	// Host is the Host header, Token a service token, ItemType the type of all
 	// items.
 	Host, Token, ItemType string
+	Naming
+	// UserTokens are by user, from 1. They are set in the product set-up, where users sign in.
+	UserTokens []string
 }
 
 // source makes the requests of one connection.
@@ -23,7 +27,8 @@ type source struct {
 	pick   picker
 	recent recent
 	body   []byte
-	liked  bool // what the write in flight asks for
+	user   int64 // of the request being made; 0: the service
+	liked  bool  // what the write in flight asks for
 }
 
 var _ load.Source = (*source)(nil)
@@ -42,15 +47,25 @@ func NewSource(t Target, mix Mix, of Population, seed uint64, connection int) lo
 // Next implements [load.Source].
 func (s *source) Next(b []byte) ([]byte, load.Kind) {
 	kind := s.kind()
+	s.user = s.pick.user()
 	switch kind {
+	case Feed:
+		b = append(append(append(b, "GET /v1/reactions?item_type="...), s.target.ItemType...), "&item_ids="...)
+		for i := range FeedSize {
+			b = s.target.Append(comma(b, i), ids.Items, s.pick.item())
+		}
+		return s.head(s.named(b, "&user_id=", ""), nil), kind
 	case Write:
 		return s.write(b), kind
 	case Batch:
+		s.user = 0
 		return s.batch(b), kind
 	case Count:
 		b = append(b, "GET /v1/count?item_type="...)
 		b = append(append(b, s.target.ItemType...), "&item_id="...)
-		return s.head(strconv.AppendInt(b, s.pick.item(), 10), nil), kind
+		e := s.allowed(edge{s.user, s.pick.item()})
+		s.user = e.user
+		return s.head(s.target.Append(b, ids.Items, e.item), nil), kind
 	case Counts:
 		s.body = append(s.body[:0], `{"items":[`...)
 		for i := range page {
@@ -60,12 +75,11 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 		s.body = append(s.body, `]}`...)
 		return s.head(append(b, "POST /v1/counts"...), s.body), kind
 	default:
-		s.body = append(s.body[:0], `{"user_id":"`...)
-		s.body = append(strconv.AppendInt(s.body, s.pick.user(), 10), `","item_type":"`...)
+		s.body = append(s.named(append(s.body[:0], '{'), `"user_id":"`, `",`), `"item_type":"`...)
 		s.body = append(append(s.body, s.target.ItemType...), `","item_ids":[`...)
 		for i := range page {
 			s.body = append(comma(s.body, i), '"')
-			s.body = append(strconv.AppendInt(s.body, s.pick.item(), 10), '"')
+			s.body = append(s.target.Append(s.body, ids.Items, s.pick.item()), '"')
 		}
 		s.body = append(s.body, `]}`...)
 		return s.head(append(b, "POST /v1/has_liked"...), s.body), Has
@@ -95,21 +109,28 @@ func (s *source) edge() (e edge, liked bool) {
 			return e, true
 		}
 	}
-	e = edge{s.pick.user(), s.pick.liked()}
+	e = s.allowed(edge{s.pick.user(), s.pick.liked()})
 	s.recent.add(e)
 	return e, true
+}
+
+// allowed replaces a user who may not see the item by its owner.
+func (s *source) allowed(e edge) edge {
+	if s.target.UserTokens != nil && !s.pick.of.Sees(e.user, e.item) {
+		e.user = s.pick.of.Owner(e.item)
+	}
+	return e
 }
 
 func (s *source) write(b []byte) []byte {
 	var e edge
 	e, s.liked = s.edge()
+	s.user = e.user
 	method := "POST /v1/like"
 	if !s.liked {
 		method = "DELETE /v1/like"
 	}
-	s.body = s.item(s.body[:0], e.item)
-	s.body = append(s.body, `,"user_id":"`...)
-	s.body = append(strconv.AppendInt(s.body, e.user, 10), `"}`...)
+	s.body = append(s.named(s.item(s.body[:0], e.item), `,"user_id":"`, `"`), '}')
 	return s.head(append(b, method...), s.body)
 }
 
@@ -119,7 +140,7 @@ func (s *source) batch(b []byte) []byte {
 		e, liked := s.edge()
 		s.body = s.item(comma(s.body, i), e.item)
 		s.body = append(s.body, `,"user_id":"`...)
-		s.body = append(strconv.AppendInt(s.body, e.user, 10), `","action":"`...)
+		s.body = append(s.target.Append(s.body, ids.Users, e.user), `","action":"`...)
 		if !liked {
 			s.body = append(s.body, "un"...)
 		}
@@ -129,10 +150,18 @@ func (s *source) batch(b []byte) []byte {
 	return s.head(append(b, "POST /v1/likes:batch"...), s.body)
 }
 
+// named appends the request's user between two texts, unless the token is the user's own.
+func (s *source) named(b []byte, before, after string) []byte {
+	if s.target.UserTokens != nil {
+		return b
+	}
+	return append(s.target.Append(append(b, before...), ids.Users, s.user), after...)
+}
+
 // item opens an object that names an item.
 func (s *source) item(b []byte, id int64) []byte {
 	b = append(b, `{"item_id":"`...)
-	b = append(strconv.AppendInt(b, id, 10), `","item_type":"`...)
+	b = append(s.target.Append(b, ids.Items, id), `","item_type":"`...)
 	return append(append(b, s.target.ItemType...), '"')
 }
 
@@ -146,7 +175,11 @@ func comma(b []byte, i int) []byte {
 // head ends the request line and appends the headers and the body.
 func (s *source) head(b, body []byte) []byte {
 	b = append(append(b, " HTTP/1.1\r\nHost: "...), s.target.Host...)
-	b = append(append(b, "\r\nAuthorization: Bearer "...), s.target.Token...)
+	token := s.target.Token
+	if s.target.UserTokens != nil && s.user != 0 {
+		token = s.target.UserTokens[s.user]
+	}
+	b = append(append(b, "\r\nAuthorization: Bearer "...), token...)
 	if body != nil {
 		b = append(b, "\r\nContent-Type: application/json\r\nContent-Length: "...)
 		b = strconv.AppendInt(b, int64(len(body)), 10)
@@ -165,7 +198,7 @@ func (s *source) Answered(k load.Kind, status int, body []byte) string {
 	switch {
 	case status != 200:
 		return "status"
-	case bytes.Contains(body, entryErrors):
+	case bytes.Contains(body, entryErrors) && (s.target.UserTokens == nil || !Reads(k) || !OnlyHidden(body)):
 		return "entry"
 	case k == Write && !bytes.Contains(body, userLiked[number(s.liked)]):
 		return "answer"
@@ -179,4 +212,11 @@ func number(b bool) int {
 		return 1
 	}
 	return 0
+}
+
+// OnlyHidden reports whether all errors of a page are for items that the user may not see.
+func OnlyHidden(body []byte) bool {
+	_, errs, _ := bytes.Cut(body, []byte(`rrors":{`)) // a search that begins with a rare letter is faster
+	errs, _, _ = bytes.Cut(errs, []byte("}}"))
+	return bytes.Count(errs, []byte(`"error":`)) == bytes.Count(errs, []byte(`"not_found"`))
 }

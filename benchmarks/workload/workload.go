@@ -23,6 +23,7 @@ const (
 	Count                   // one count
 	Counts                  // a page of counts
 	Has                     // which items of a page the user likes
+	Feed                    // all counts of a page, with the user's own reactions
 	kinds
 )
 
@@ -31,7 +32,7 @@ const Kinds = int(kinds)
 
 // KindName returns what a kind is called in results and in --expect.
 func KindName(k load.Kind) string {
-	return [...]string{Write: "write", Batch: "batch", Count: "count", Counts: "counts", Has: "has"}[k]
+	return [...]string{Write: "write", Batch: "batch", Count: "count", Counts: "counts", Has: "has", Feed: "feed"}[k]
 }
 
 // KindNames returns all of them, in the order of the kinds.
@@ -64,6 +65,9 @@ type Mix struct {
 // page is the number of items in a page of reads and in a batch of writes.
 const page = 50
 
+// FeedSize is the number of items in a feed.
+const FeedSize = 20
+
 // mixes are the workloads that there are.
 func mixes() []Mix {
 	popular := Mix{Hot: 0.5, HotItems: 0.001, Liked: 0.2, Unlike: 0.10, Repeat: 0.05}
@@ -92,6 +96,7 @@ func mixes() []Mix {
 		with("count", "single counts, half of them for a thousandth of the items", only(Count)),
 		with("counts", "counts of pages of 50", only(Counts)),
 		with("has", "has_liked for pages of 50", only(Has)),
+		with("feed", "/v1/reactions for pages of 20, as the like button sends them", only(Feed)),
 	}
 }
 
@@ -125,4 +130,4 @@ func Named(name string) (Mix, error) {
 }
 
 // Reads says whether a kind changes nothing.
-func Reads(k load.Kind) bool { return slices.Contains([]load.Kind{Count, Counts, Has}, k) }
+func Reads(k load.Kind) bool { return slices.Contains([]load.Kind{Count, Counts, Has, Feed}, k) }

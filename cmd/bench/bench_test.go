@@ -3,10 +3,12 @@ package bench
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,6 +17,8 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 )
@@ -205,5 +209,42 @@ func TestAReportHasTheFormatOfItsFile(t *testing.T) {
 		got, err := os.ReadFile(file)
 		require.NoError(t, err)
 		require.Equal(t, want, string(got), test)
+	}
+}
+
+func TestARunFollowsItsFileAndLeavesOtherLikesAlone(t *testing.T) {
+	for _, kind := range []string{"integer", "text"} {
+		cfg, err := config.Load("", map[string]any{"ids.users": kind, "ids.items": kind, "limits.enabled": false})
+		require.NoError(t, err)
+		api, url, data := serveWith(t, cfg)
+		file := filepath.Join(t.TempDir(), "staging.yaml")
+		text := fmt.Sprintf("listen: %s\nadmin_listen: %s\ndata: %s\n", api, url, data)
+		require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(text, "http://", "")), 0o600))
+		cfg.Data = data
+		admin, _, err := app.AskServer(t.Context(), cfg, url)
+		require.NoError(t, err)
+		t.Cleanup(admin.Close)
+		codec, err := admin.IDs(t.Context())
+		require.NoError(t, err)
+		user, err := codec.Parse(t.Context(), ids.Users, ids.Create, "1")
+		require.NoError(t, err)
+		item, err := codec.Parse(t.Context(), ids.Items, ids.Create, "1")
+		require.NoError(t, err)
+		own := likes.Edge{Counter: likes.Likes, User: likes.UserID(user[0]), Item: likes.Item{Type: 1, ID: likes.ItemID(item[0])}}
+		require.NoError(t, admin.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: own, Fixed: 1}})[0].Err)
+		before, err := admin.LikedBy(t.Context(), likes.Likes, own.User, likes.Item{}, 10)
+		require.NoError(t, err)
+
+		for _, more := range []string{"toggles --users 1", "write --product --users 40", "feed --product --users 40"} {
+			cmd, said := NewCmd(), new(bytes.Buffer)
+			cmd.SetArgs(append([]string{"run", "-c", file}, strings.Fields("--rate 0 --duration 300ms --warmup 0s --connections 1 --items 50 --preload 50 --workload "+more)...))
+			cmd.SetOut(io.Discard)
+			cmd.SetErr(said)
+			require.NoError(t, cmd.ExecuteContext(t.Context()), "%s ids, %s", kind, more)
+			require.Contains(t, said.String(), "already has likes")
+		}
+		after, err := admin.LikedBy(t.Context(), likes.Likes, own.User, likes.Item{}, 10)
+		require.NoError(t, err)
+		require.Equal(t, before, after)
 	}
 }

@@ -23,15 +23,16 @@ type flags struct {
 	duration, warmup, timeout      time.Duration
 	users, items, preload          int64
 	seed                           uint64
-	poisson, unchecked             bool
+	poisson, unchecked, product    bool
 	watch                          []string
 	stores                         *app.StoreFlags
+	given                          func(flag string) bool
 }
 
 func (f *flags) add(cmd *cobra.Command) {
 	defaults := config.Default()
 	set := cmd.Flags()
-	set.StringVar(&f.url, "url", "http://"+defaults.Listen, "`URL` of the API")
+	set.StringVar(&f.url, "url", "http://"+defaults.Listen, "`URL` of the API; with -c, that of the file")
 	set.StringVar(&f.admin, "admin", "http://"+defaults.AdminListen, "`URL` of the server's admin listener, for the preload, the check and its metrics")
 	set.StringVar(&f.workload, "workload", "default", "workload to send; see the list above")
 	set.IntVar(&f.connections, "connections", 64, "connections, 1 to 100000")
@@ -44,9 +45,10 @@ func (f *flags) add(cmd *cobra.Command) {
 	set.Int64Var(&f.preload, "preload", 0, "number of likes that must exist before the run; missing ones are created")
 	set.Uint64Var(&f.seed, "seed", 1, "seed of the random generator")
 	set.BoolVar(&f.poisson, "poisson", true, "send at random (Poisson) intervals; false: at even intervals")
+	set.BoolVar(&f.product, "product", false, "use signed-in users, owners, private items, blocks and follows")
 	set.BoolVar(&f.unchecked, "no-check", false, "skip the final comparison of counts with likes")
 	set.StringArrayVar(&f.watch, "watch", nil, "`NAME=PID` of a process whose CPU time is recorded, children included; repeatable")
-	f.stores = app.AddStoreFlags(cmd)
+	f.stores, f.given = app.AddStoreFlags(cmd), set.Changed
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("workload", cobra.FixedCompletions(workload.Names(), cobra.ShellCompDirectiveNoFileComp)))
 }
 
@@ -61,7 +63,7 @@ func (f *flags) config() (c bench.Config, err error) {
 	c.Population = workload.Population{Users: f.users, Items: f.items}
 	c.Preload, c.ItemType, c.Connections, c.Seed = f.preload, f.itemType, f.connections, f.seed
 	c.Duration, c.Warmup, c.Timeout = f.duration, f.warmup, f.timeout
-	c.Poisson, c.Unchecked = f.poisson, f.unchecked
+	c.Poisson, c.Unchecked, c.Product = f.poisson, f.unchecked, f.product
 	if c.Watch, err = watched(f.watch); err != nil {
 		return c, err
 	}
@@ -99,6 +101,14 @@ func (f *flags) server(o *Options) (err error) {
 	if o.Admin, err = adminapi.BaseURL(f.admin); err != nil {
 		return cli.Usagef("--admin: %w", err)
 	}
-	o.Config, err = f.stores.LoadFor(o.Admin)
-	return err
+	if o.Config, err = f.stores.LoadFor(o.Admin); err != nil {
+		return err
+	}
+	if !f.given("admin") {
+		o.Admin = "http://" + o.Config.AdminListen
+	}
+	if !f.given("url") {
+		o.Bench.URL.Host = o.Config.Listen
+	}
+	return nil
 }

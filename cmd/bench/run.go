@@ -60,12 +60,17 @@ generator itself was the bottleneck. A missed --expect bound also exits with 3.
 With the -c file of a server on Postgres, or LIKECTL_POSTGRES_DSN, the result includes
 WAL bytes and flushes.
 
-The run writes test likes, so do not use a server with production data. Tokens are
-signed with the secret in the data folder.
+The run adds likes by test users and leaves other users' likes alone. Counts include
+the test likes, so do not use a server with production data. Tokens are signed with
+the secret in the data folder. Text ids are UUIDs.
+
+--product first stores test items with owners, some private or for followers, and blocks
+and follows. Each request then carries its user's token, so raise the server's limits.ip.
 
 Workloads:
 ` + workload.Describe(),
-		Example: `  likectl bench run --workload write --rate 5000 --duration 30s
+		Example: `  likectl bench run --product --workload feed --users 20000 --items 30000 --preload 60000
+  likectl bench run --workload write --rate 5000 --duration 30s
   likectl bench run --preload 1000000 --rate 2000 --expect 'write.p99<=50ms' --expect 'counts.p99<=20ms'
   likectl bench run --workload hot --rate 0 --connections 256 --out hot.json`,
 		Args: cobra.NoArgs,
@@ -185,7 +190,7 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 		admin.Close()
 		return c, nil, cli.Usagef("--item-type %s: the server at %s has no such item type", c.ItemType, o.Admin)
 	}
-	if c.Token, err = app.MintToken(o.Config, auth.Service, tokenTime(c, runs)); err != nil {
+	if err := prepare(ctx, errOut, &c, o.Config, admin, tokenTime(c, runs)); err != nil {
 		admin.Close()
 		return c, nil, fmt.Errorf("nothing was sent: %w", err)
 	}
@@ -229,6 +234,8 @@ func (p *phases) begin(name string) {
 	p.done.Store(0)
 	p.total.Store(0)
 	switch name {
+	case "catalog":
+		p.bar = p.start("rows")
 	case "preload":
 		p.bar = p.start("likes")
 	case "check":

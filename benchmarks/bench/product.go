@@ -1,0 +1,69 @@
+package bench
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+
+	"likectl/benchmarks/workload"
+	"likectl/pkg/likes"
+)
+
+// maxSignedIn tokens take about 300 MB.
+const maxSignedIn = 1_000_000
+
+// Naming keeps a run from changing the likes of real users, or the visibility of real items.
+func (c *Config) Naming() workload.Naming {
+	return workload.Naming{Text: c.IDs.Text, OwnUsers: true, OwnItems: c.Product}
+}
+
+// Writes reports whether the run adds likes.
+func (c *Config) Writes() bool {
+	return c.Preload > 0 || c.Mix.Weights[workload.Write]+c.Mix.Weights[workload.Batch] > 0
+}
+
+// loadCatalog stores the items, blocks and follows of the product set-up.
+func (c *Config) loadCatalog(ctx context.Context) error {
+	var done int64
+	for _, kind := range workload.CatalogKinds {
+		var ops []map[string]string
+		for row := range c.Population.Catalog(kind, c.Naming(), c.ItemType) {
+			if ops = append(ops, row); len(ops) < likes.MaxApply {
+				continue
+			}
+			if err := c.postBatch(ctx, kind, ops); err != nil {
+				return err
+			}
+			ops, done = nil, done+likes.MaxApply
+			c.progress(done, 0)
+		}
+		if err := c.postBatch(ctx, kind, ops); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Config) postBatch(ctx context.Context, kind string, ops []map[string]string) error {
+	body, err := json.Marshal(map[string]any{"ops": ops})
+	if err != nil || len(ops) == 0 {
+		return err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URL.JoinPath("v1", kind+":batch").String(), bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Close, req.Header = true, http.Header{"Authorization": {"Bearer " + c.Token}, "Content-Type": {"application/json"}}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if text, _ := io.ReadAll(io.LimitReader(resp.Body, 1000)); resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("store %s: %s: %s", kind, resp.Status, text)
+	}
+	return nil
+}

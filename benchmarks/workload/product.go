@@ -1,0 +1,88 @@
+package workload
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"iter"
+	"strconv"
+
+	"likectl/pkg/ids"
+)
+
+// ownIDs is where the benchmark's own integer ids begin, far above those of any product.
+const ownIDs = 9_000_000_000_000_000_000
+
+// Naming gives the numbered users and items their ids. Text ids are UUIDs.
+type Naming struct {
+	Text ids.Text
+	// OwnUsers and OwnItems keep integer ids apart from those that a store may already have.
+	OwnUsers, OwnItems bool
+}
+
+// Append appends the id of a user or an item.
+func (n Naming) Append(b []byte, kind ids.Kind, number int64) []byte {
+	if !n.Text.Of(kind) {
+		if kind == ids.Users && n.OwnUsers || kind == ids.Items && n.OwnItems {
+			number += ownIDs
+		}
+		return strconv.AppendInt(b, number, 10)
+	}
+	var raw [8]byte
+	binary.BigEndian.PutUint64(raw[:], uint64(number)*0x9e3779b97f4a7c15) //nolint:gosec // scatters the numbers, one to one
+	b = append(hex.AppendEncode(b, raw[:4]), "-be0c-4a11-8e57-1ce5"...)
+	return hex.AppendEncode(b, raw[4:])
+}
+
+// User returns a user's id.
+func (n Naming) User(number int64) string { return string(n.Append(nil, ids.Users, number)) }
+
+// Item returns an item's id.
+func (n Naming) Item(number int64) string { return string(n.Append(nil, ids.Items, number)) }
+
+// In the product set-up every item has an owner. One item in 50 is private, and one is for
+// followers. Every 20th user blocks the one before, and every user follows the next two.
+const restrictedEvery, blockerEvery, followees = 50, 20, 2
+
+// Owner returns an item's owner in the product set-up.
+func (p Population) Owner(item int64) int64 { return 1 + item*7919%p.Users }
+
+// Level returns an item's visibility in the product set-up.
+func Level(item int64) string {
+	switch item % restrictedEvery {
+	case 0:
+		return "private"
+	case restrictedEvery / 2:
+		return "followers"
+	default:
+		return "public"
+	}
+}
+
+// Sees reports whether a user may see an item in the product set-up.
+func (p Population) Sees(user, item int64) bool {
+	owner, level := p.Owner(item), Level(item)
+	blocked := max(user, owner)%blockerEvery == 0 && max(user, owner)-min(user, owner) == 1
+	return user == owner || !blocked && (level == "public" || level == "followers" && user < owner && owner <= user+followees)
+}
+
+// CatalogKinds are the kinds of [Population.Catalog], as `likectl import --kind` and the batch routes name them.
+var CatalogKinds = []string{"items", "blocks", "follows"}
+
+// Catalog returns the product set-up's rows of one kind, by the API's field names.
+func (p Population) Catalog(kind string, n Naming, itemType string) iter.Seq[map[string]string] {
+	type row = map[string]string
+	return func(yield func(row) bool) {
+		more := true
+		for item := int64(1); kind == "items" && more && item <= p.Items; item++ {
+			more = yield(row{"item_id": n.Item(item), "item_type": itemType, "owner_id": n.User(p.Owner(item)), "visibility": Level(item)})
+		}
+		for user := int64(blockerEvery); kind == "blocks" && more && user <= p.Users; user += blockerEvery {
+			more = yield(row{"blocker_id": n.User(user), "blocked_id": n.User(user - 1)})
+		}
+		for user := int64(1); kind == "follows" && more && user <= p.Users; user++ {
+			for other := user + 1; more && other <= min(user+followees, p.Users); other++ {
+				more = yield(row{"follower_id": n.User(user), "followee_id": n.User(other)})
+			}
+		}
+	}
+}
