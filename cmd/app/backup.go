@@ -83,7 +83,11 @@ func OpenForRestore(ctx context.Context, cfg config.Config) (*Tier, backup.Targe
 	if err == nil {
 		err = sides.RefuseRunning(ctx, t.registry())
 	}
-	if err == nil { // the backup brings its own; text ids that are in use still show in the dictionary
+	var used *tables.Table
+	if err == nil {
+		used, err = tables.FirstUsed(ctx, t.tables()[0])
+	}
+	if err == nil && used == nil { // the backup decides the kinds of ids
 		err = t.editProfile(ctx, func(p *profile) { p.IDs = ids.Text{} })
 	}
 	if err != nil {
