@@ -43,6 +43,6 @@ func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Ed
 // row makes every stored clock unique; tiers that order by clock alone lease it (package instanceid).
 func instanceID() uint16 {
 	var b [2]byte
-	_, _ = rand.Read(b[:]) // never fails (crypto/rand)
-	return binary.BigEndian.Uint16(b[:]) & 0x1ff
+	_, _ = rand.Read(b[:])                             // never fails (crypto/rand)
+	return max(1, binary.BigEndian.Uint16(b[:])&0x1ff) // 0 marks an imported clock
 }

@@ -63,7 +63,7 @@ type Reader struct {
 	types     likes.ItemTypes
 	typeNames []string
 	times     *times
-	future    time.Time
+	start     time.Time
 	ranks     *ranks // nil while surveying
 	fields    record
 	texts     [2]string  // the last row's text ids, by kind
@@ -89,11 +89,10 @@ func OpenRows(rows Rows, c ReaderConfig) (*Reader, error) {
 }
 
 func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error)) (r *Reader, err error) {
-	const clockSkew = time.Minute
 	r = &Reader{
 		schema: &schema{Columns: c.Layout.Columns, hasType: c.ItemType != "", types: c.Types, text: c.Text, table: c.Table},
 		config: c, types: c.Types, typeNames: c.Types.Names(), totals: make(map[store.Key]int64),
-		times: newTimes(c.Zone, c.TimeFormat), future: time.Now().Add(clockSkew),
+		times: newTimes(c.Zone, c.TimeFormat), start: time.Now(),
 	}
 	if c.Rules != nil {
 		r.schema.rules = Rules{slices.Clone(c.Rules.conditions), c.Rules.mappings}
@@ -254,17 +253,18 @@ func (r *Reader) date(m *likes.Mutation) error {
 	if at.IsZero() {
 		at = r.config.DefaultTime
 	}
-	m.Fixed = clockOf(at)
+	const clockSkew = time.Minute
+	m.Fixed = clockBefore(r.start, at)
 	switch {
 	case at.IsZero():
 		r.found.Undated++
 		at, m.Fixed = likes.Undated(), undatedLike
-	case at.After(r.future):
+	case at.After(r.start.Add(clockSkew)):
 		r.found.Future++
 	case at.After(r.found.Latest):
 		r.found.Latest = at
 	}
-	if m.Op == likes.Set {
+	if m.Op == likes.Set || at.After(r.start) { // pkg/rules recognizes a future row by this
 		m.LikedAt = at
 	}
 	return nil
