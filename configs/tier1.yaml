@@ -45,6 +45,14 @@ counters: {}
 #   downvote: {id: 11, kind: set, group: vote}
 #   plays: {id: 12, kind: tally}
 
+# Who may list the users of a counter. One that is not named here is open to every signed-in user.
+likers:
+  # Only services (not a default). Add downvotes here: [saves, downvote].
+  service: [saves]
+  # The item's owner too.
+  owner: []
+  everyone: []
+
 lists:
   # Index each item's likers by time, for order=latest on items with more than 10,000
   # likers. It makes likes more expensive. With Postgres or Cassandra, run schema up.
@@ -197,6 +205,8 @@ limits:
   # Of a user, or of a client address without a token.
   view: [{limit: 600, window: 1m}]
   share: [{limit: 100, window: 1m}]
+  # Views and shares of text ids that the store does not have yet. Empty: not limited.
+  new_item: [{limit: 600, window: 1h}]
   # All requests of a client address, except those with a service token.
   ip: [{limit: 60000, window: 1m}]
   # Requests of the subject of a service token. Empty: not limited.

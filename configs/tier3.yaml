@@ -11,6 +11,9 @@
 
 tier: 3
 
+# Only services may list who saved an item (not a default).
+likers: {service: [saves]}
+
 # What this instance does: serve requests, apply the log, reconcile counters.
 roles: [api, aggregator, reconciler]
 

@@ -10,6 +10,9 @@
 
 tier: 4
 
+# Only services may list who saved an item (not a default).
+likers: {service: [saves]}
+
 postgres:
   # Counts, views, items and erasures (not a default). Or clusters, as at tier 3.
   dsn: postgres://likectl@127.0.0.1:5432/likectl

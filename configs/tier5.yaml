@@ -13,6 +13,9 @@
 
 tier: 5
 
+# Only services may list who saved an item (not a default).
+likers: {service: [saves]}
+
 # The region of this process (no default). Set it with --region or LIKECTL_REGION.
 region: ""
 

@@ -138,6 +138,7 @@ func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, e
 	if t.Erasures = t.People; cfg.Needs().Log {
 		t.Erasures = t.merges()
 	}
+	t.Erasures = t.Rules().UserMerges(t.Erasures)
 	t.followHome()
 	return t, nil
 }

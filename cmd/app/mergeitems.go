@@ -5,19 +5,49 @@ import (
 	"fmt"
 
 	"likectl/pkg/itemmerge"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 
 // MergeItems merges one item into another.
 func (t *Tier) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge.Moved, error) {
-	settle := t.cfg.Visibility.Cache + t.Service.Contract().EdgeStaleness
-	return itemmerge.Stores{Edges: t.Store, Catalog: t.Catalog, Apply: t.Service.Apply, SetTotal: t.setTotalEverywhere, Settle: settle}.Merge(ctx, r)
+	if awayFromHome(t.cfg) && !r.DryRun {
+		return nil, likes.Errorf(likes.ErrInvalid, "items are merged in the home region, %s", t.cfg.Home())
+	}
+	return t.itemMerges().Merge(ctx, r)
+}
+
+func (t *Tier) itemMerges() itemmerge.Stores {
+	recorder := t.stores.Databases[0].(itemmerge.Recorder) //nolint:forcetypeassert // both SQL stores are one
+	return itemmerge.Stores{
+		Edges: t.Store, Catalog: t.Catalog, Apply: t.Service.Apply, SetTotal: t.setTotalEverywhere,
+		Settle: t.cfg.Visibility.Cache + t.Service.Contract().EdgeStaleness, Barrier: t.Barrier,
+		Records: &itemmerge.Records{Recorder: recorder, Databases: t.tables()},
+		Groups:  t.Rules().Groups, Registered: t.cfg.Items.Registered,
+	}
+}
+
+// resumeItemMerges finishes interrupted merges, since nobody may run their command again.
+func (t *Tier) resumeItemMerges(ctx context.Context) {
+	for !awayFromHome(t.cfg) {
+		merges, err := t.itemMerges().Records.Unfinished(ctx)
+		for _, r := range merges {
+			if _, failed := t.MergeItems(ctx, r); failed != nil && ctx.Err() == nil {
+				t.log.Warn("an interrupted merge of items is still unfinished; retrying", "from", r.From, "into", r.Into, "error", failed)
+				err = failed
+			}
+		}
+		if err == nil || retry.Sleep(ctx, resumeEvery) != nil {
+			return
+		}
+	}
 }
 
 // setTotalEverywhere sets a starting total in every region: the mirror does not carry them.
 func (t *Tier) setTotalEverywhere(ctx context.Context, total store.StartingTotal) error {
 	totals := []store.StartingTotal{total}
-	if _, err := t.Transfer().SetStartingTotals(ctx, totals); err != nil {
+	if _, err := (transfer{t}).setTotals(ctx, totals); err != nil {
 		return err
 	}
 	for _, p := range t.stores.Peers {

@@ -40,7 +40,7 @@ func rates(all config.Config, store limit.Store, metrics *telemetry.Metrics, log
 	return httpapi.Rates{
 		IP: limiters["ip"], Service: limiters["service"],
 		Like: limiters["like"], Unlike: limiters["unlike"], Save: limiters["save"], Unsave: limiters["unsave"],
-		View: limiters["view"], Share: limiters["share"],
+		View: limiters["view"], Share: limiters["share"], NewItem: limiters["new_item"],
 		Proxies: proxies, Refused: metrics.RateLimited,
 	}, nil
 }

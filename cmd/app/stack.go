@@ -83,6 +83,7 @@ const spoolEvery = 200 * time.Millisecond
 func (s *stack) startWorkers(ctx context.Context) error {
 	if s.erasures != nil {
 		s.resumeErasures(ctx, s.erasures)
+		s.workers.Go(ctx, "item merges", s.tier.resumeItemMerges)
 	}
 	if waiting := s.tier.local.spool; waiting != nil {
 		s.workers.Go(ctx, "spool's erasures", func(ctx context.Context) { waiting.ForgetErased(ctx, s.tier.People, s.log) })
@@ -159,7 +160,7 @@ func (s *stack) apiHandler(ctx context.Context, guard *visibility.Guard) (*httpa
 			MaxInFlight: s.cfg.HTTP.MaxInFlight, MaxWait: s.cfg.HTTP.MaxWait,
 		},
 		IDs: s.tier.ids, Counters: apiCounters(s.cfg), ByTime: byTime, Live: httpapi.Live(s.cfg.Live), Demo: page,
-		Rates: rates,
+		Rates: rates, Writer: s.tier.Writer(), Likers: audiences(s.cfg),
 		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),
 		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},
 		Gzip:     s.cfg.HTTP.Gzip,
@@ -172,7 +173,8 @@ func (s *stack) apiHandler(ctx context.Context, guard *visibility.Guard) (*httpa
 func (s *stack) adminHandler() http.Handler {
 	mux := httpapi.NewAdmin(s.health)
 	config := adminapi.Config{
-		Service: s.tier.Service, Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Shards: s.tier.Shards, Erasures: s.erasures, Types: s.cfg.Items.Types,
+		Service: ruledService{s.tier.Service, s.tier.Writer()}, Votes: s.tier.Conflicts(),
+		Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Shards: s.tier.Shards, Erasures: s.erasures, Types: s.cfg.Items.Types,
 		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log, Transfer: s.tier.Transfer(),
 		IDs: s.tier.ids, MergeItems: s.tier.MergeItems,
 		Cache: s.tier.Cache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled,

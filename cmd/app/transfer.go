@@ -32,9 +32,23 @@ func (x transfer) Contents(ctx context.Context) (store.Contents, error) {
 	return db.Contents(ctx)
 }
 
-// SetStartingTotals writes past the tier's write path, as a repair does, and like a
-// repair it then corrects the cache.
+// SetStartingTotals also passes the totals of merged items on, within this region.
 func (x transfer) SetStartingTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
+	changed, err := x.setTotals(ctx, totals)
+	if err != nil {
+		return changed, err
+	}
+	merges := x.t.itemMerges()
+	merges.SetTotal = func(ctx context.Context, total store.StartingTotal) error {
+		_, err := x.setTotals(ctx, []store.StartingTotal{total})
+		return err
+	}
+	return changed, merges.ForwardTotals(ctx, totals)
+}
+
+// setTotals writes past the tier's write path, as a repair does, and like a
+// repair it then corrects the cache.
+func (x transfer) setTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
 	db, err := x.database()
 	if err != nil {
 		return nil, err

@@ -74,6 +74,7 @@ The exit code is 1 if anything failed, else 0.`,
 // Run checks, prints and judges.
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	report := doctor.Run(ctx, o.Config, o.Instances)
+	report.CheckLikers(o.Config)
 	if err := app.Refusal(ctx, o.Config); err != nil {
 		report.Findings = append(report.Findings, doctor.Finding{
 			Check: "tier", State: doctor.Fail, Found: err.Error(), Means: "the service does not start",

@@ -70,7 +70,7 @@ func open(ctx context.Context, o Options) (t *target, err error) {
 		if err != nil {
 			return fmt.Errorf("nothing was imported: %w", err)
 		}
-		t.name, t.apply, t.totals, t.close = tier.Backend, tier.Service.Apply, tier.Transfer().SetStartingTotals, tier.Close
+		t.name, t.apply, t.totals, t.close = tier.Backend, tier.Writer().Apply, tier.Transfer().SetStartingTotals, tier.Close
 		t.catalog = tier
 		t.ids, err = tier.IDs(ctx)
 		return err

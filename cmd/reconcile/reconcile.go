@@ -57,6 +57,8 @@ too low). likectl changes likes and counters in one transaction, so a difference
 that something else wrote to the tables. A long list ends with the ten largest. With
 --admin, the report also gives the time of that server's last clean run.
 
+If a user has several counters of an exclusive group on an item, the latest stays.
+
 From tier 2 on, counts are served from a cache. Only --item with --admin checks the
 cache too, and evicts wrong entries. The report says when the cache was not checked.
 

@@ -56,7 +56,7 @@ func open(ctx context.Context, o Options) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &target{name: tier.Backend, types: types, walk: walkHere(tier.Auditor, o.Config.Needs().Cache), close: tier.Close}, nil
+	return &target{name: tier.Backend, types: types, walk: walkHere(tier.Auditor, tier.Conflicts(), o.Config.Needs().Cache), close: tier.Close}, nil
 }
 
 func openAdmin(ctx context.Context, o Options) (*target, error) {
@@ -77,8 +77,9 @@ func openAdmin(ctx context.Context, o Options) (*target, error) {
 }
 
 // walkHere walks in this process, and skips the cache of a tier that has one.
-func walkHere(a store.Auditor, cached bool) walker {
+func walkHere(a store.Auditor, votes reconcile.Votes, cached bool) walker {
 	return func(ctx context.Context, c reconcile.Config, at *position, found func(reconcile.Found) error) (reconcile.Summary, error) {
+		c.Votes = votes
 		walk, err := reconcile.New(a, c, found)
 		if err != nil {
 			return reconcile.Summary{}, err
@@ -139,6 +140,8 @@ func verdict(o Options, sum reconcile.Summary, err error) error {
 			"%d of %s differ from their likes; nothing was changed, repair them with --all", left, cli.Count(sum.Checked, "counter")))
 	case left > 0:
 		return fmt.Errorf("%s differ again after three repairs: another program is changing counters or edges", cli.Count(left, "counter"))
+	case o.DryRun && sum.ExtraVotes > 0:
+		return cli.WithCode(cli.Difference, errors.New("some users have two votes of one group; nothing was changed, keep the latest with --all"))
 	case o.DryRun && sum.Cache.Left() > 0:
 		return cli.WithCode(cli.Difference, fmt.Errorf(
 			"the cache has %s; nothing was changed, repair it without --dry-run", cli.Count(sum.Cache.Left(), "wrong count")))

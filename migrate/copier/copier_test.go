@@ -126,6 +126,7 @@ func copyUnderWrites(t *testing.T, from, to database) {
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	require.NoError(t, from.RegisterItemTypes(ctx, map[string]likes.ItemType{"post": 1}))
 	require.NoError(t, from.Tables().Write(ctx,
+		tables.Batch{Table: tables.ItemMerges, Put: []tables.Row{{N: [9]int64{1, 7, 2, 8, 1}}}},
 		tables.Batch{Table: tables.CounterTypes, Put: []tables.Row{{N: [9]int64{138}, Bytes: "heart"}}},
 		tables.Batch{Table: tables.TextIDs, Put: []tables.Row{{N: [9]int64{1005, 1}, Bytes: "erased below"}, {N: [9]int64{1 << 61, 2}, Bytes: `é"'\`}}}))
 	require.NoError(t, like(ctx, from, true, 500, 100, 2*tables.Page+1))

@@ -42,7 +42,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 		h.refuse(w, http.StatusConflict, "a reconcile is running already; wait for it to end")
 		return
 	}
-	c.RightAt, c.Cache = h.rightAt, h.config.Cache
+	c.RightAt, c.Cache, c.Votes = h.rightAt, h.config.Cache, h.config.Votes
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	events := make(chan event)

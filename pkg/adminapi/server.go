@@ -34,6 +34,8 @@ type Config struct {
 	Transfer store.Transfer
 	// Cache is compared by reconciles; nil: there is none.
 	Cache reconcile.Cache
+	// Votes is checked by reconciles; nil: it is not.
+	Votes reconcile.Votes
 	// Erasures are those of the store.
 	Erasures erase.Registry
 	// Spool is this server's; nil: it has none.

@@ -28,6 +28,7 @@ type Config struct {
 	Global  Global   `mapstructure:"global" doc:"at tier 5: the global counter store"`
 
 	IDs      IDs      `mapstructure:"ids" doc:"whether ids are integers or text"`
+	Likers   Likers   `mapstructure:"likers" doc:"who may list the users of each counter"`
 	Counters Counters `mapstructure:"counters" doc:"counters besides likes, saves, views and shares, by name"`
 	Lists    Lists    `mapstructure:"lists" doc:"the order of lists"`
 	Live     Live     `mapstructure:"live" doc:"live counts over /v1/stream and /v1/ws"`
@@ -142,6 +143,7 @@ type Limits struct {
 	Unsave  []Limit `mapstructure:"unsave" doc:"unsaves of a user"`
 	View    []Limit `mapstructure:"view" doc:"views of a user, or of an address without a token"`
 	Share   []Limit `mapstructure:"share" doc:"shares of a user"`
+	NewItem []Limit `mapstructure:"new_item" doc:"views and shares of text ids that the store does not have yet, by user or address"`
 	IP      []Limit `mapstructure:"ip" doc:"requests of a client address, except those with a service token"`
 	Service []Limit `mapstructure:"service" doc:"requests of the subject of a service token; empty: not limited"`
 }
@@ -233,6 +235,7 @@ func Default() Config {
 		Items:       Items{Types: map[string]int{"post": 1, "reel": 2, "comment": 3}},
 		IDs:         IDs{Users: integerIDs, Items: integerIDs},
 		Counters:    Counters{},
+		Likers:      Likers{Everyone: []string{}, Owner: []string{}, Service: []string{}},
 		Live:        Live{Interval: 500 * time.Millisecond, MaxWatchers: 10_000, MaxItems: 20_000, WriteTimeout: 10 * time.Second},
 		Roles:       roles(),
 		Regions:     []Region{},
@@ -268,7 +271,7 @@ func Default() Config {
 		Limits: Limits{
 			Enabled: true, Shared: true, TrustedProxies: []string{}, MaxKeys: 1 << 16,
 			Like: perMinute(100), Unlike: perMinute(100), Save: perMinute(100), Unsave: perMinute(100),
-			View: perMinute(600), Share: perMinute(100),
+			View: perMinute(600), Share: perMinute(100), NewItem: []Limit{{Limit: 600, Window: time.Hour}},
 			// Many users share an address: a company's, a carrier's. This one is
 			// against a single client that takes all of the service.
 			IP: perMinute(60_000), Service: []Limit{},

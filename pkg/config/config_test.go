@@ -81,7 +81,7 @@ func TestTheExampleIsTheDefaultsPlusADatabase(t *testing.T) {
 	require.NoError(t, err)
 	want := Default()
 	want.Postgres.DSN = got.Postgres.DSN
-	want.file = example
+	want.file, want.Likers.Service = example, []string{"saves"}
 	require.Equal(t, want, got)
 	require.NotEmpty(t, got.Postgres.DSN)
 }
@@ -101,6 +101,7 @@ func TestTheExampleOfTier3IsTheDefaultsPlusItsStores(t *testing.T) {
 	require.NoError(t, err)
 	want := Default()
 	want.Tier, want.Postgres.DSN, want.Postgres.Clusters, want.file = 3, got.Postgres.Clusters[0].DSN, got.Postgres.Clusters, example3
+	want.Likers.Service = []string{"saves"}
 	want.Redis.Addrs, want.Kafka.Addrs = []string{"127.0.0.1:6379"}, []string{"127.0.0.1:9092"}
 	require.Equal(t, want, got)
 	require.Len(t, got.Postgres.DSNs(), 2)
@@ -402,7 +403,7 @@ func TestLimits(t *testing.T) {
 	require.Equal(t, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("::1/128")}, proxies)
 	buckets := got.Limits.Buckets()
 	require.Equal(t, []limit.Limit{{Max: 30, Window: time.Minute}, {Max: 1000, Window: 24 * time.Hour}}, buckets["like"])
-	require.Len(t, buckets, 7, "services are not limited")
+	require.Len(t, buckets, 8, "services are not limited")
 
 	for _, bucket := range []string{"like", "unlike", "save", "unsave", "view", "share", "ip", "service"} {
 		for _, bad := range []string{"{limit: 0, window: 1m}", "{limit: -1, window: 1m}", "{limit: 1, window: 0s}", "{limit: 1, window: 60}", "{limit: 1, window: -1m}"} {

@@ -22,6 +22,7 @@ func (l *Limits) buckets() []bucket {
 		{"unsave", &l.Unsave},
 		{"view", &l.View},
 		{"share", &l.Share},
+		{"new_item", &l.NewItem},
 		{"ip", &l.IP},
 		{"service", &l.Service},
 	}
@@ -31,7 +32,7 @@ func (l *Limits) buckets() []bucket {
 // switched off, too: a mistake must not wait for the switch.
 func (l *Limits) check(report func(ok bool, key, want string)) {
 	for _, b := range l.buckets() {
-		if b.name == "service" && len(*b.limits) == 0 {
+		if (b.name == "service" || b.name == "new_item") && len(*b.limits) == 0 {
 			continue // not limited, which the key says
 		}
 		if err := limit.Check(limits(*b.limits)); err != nil {

@@ -225,6 +225,7 @@ func (c Config) problems() (bad []Problem) {
 	check(c.StopDelay >= 0 && c.StopDelay <= maxStopDelay, "stop_delay", fmt.Sprintf("want 0s to %v", maxStopDelay))
 	c.Telemetry.check(check)
 	c.checkFeatures(check)
+	c.checkLikers(check)
 	c.checkTier2(check)
 	c.checkTier3(check)
 	c.checkTier4(check)

@@ -1,16 +1,21 @@
 // Package itemmerge merges one item into another: the second gets the union of their likers, and
-// the sum of their tallies. Every step can be repeated, so an interrupted merge is run again.
+// the sum of their tallies.
+//
+// A merge is recorded before it changes anything, and every step can be repeated, so anybody can
+// finish an interrupted one. The record stays, and directs later imports to the second item. The
+// first keeps its tombstones, which tell those imports what is outdated.
 package itemmerge
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
+	"likectl/pkg/rules"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
 )
@@ -37,30 +42,103 @@ type Stores struct {
 	// Apply applies replays, and SetTotal stores a starting total.
 	Apply    func(context.Context, []likes.Mutation) []likes.Result
 	SetTotal func(context.Context, store.StartingTotal) error
-	// Settle is how long writes may still reach the stores after an item was deleted.
+	// Settle is how long servers may still accept writes for an item after it was deleted.
 	Settle time.Duration
+	// Barrier returns when all acknowledged operations are applied; nil: they always are.
+	Barrier func(context.Context) error
+	Records *Records
+	Groups  rules.Groups
+	// Registered says that an item without a row in the catalog does not exist.
+	Registered bool
 }
 
-// Merge deletes the first item, so that it gets no more likes, and then moves what it has.
+// Merge deletes the first item, so that it gets no more likes, and then moves its counters.
 // ErrInvalid says that nothing was changed.
 func (s Stores) Merge(ctx context.Context, r Request) (all []Moved, err error) {
-	if err := s.check(ctx, r); err != nil {
+	if r.Into, err = s.check(ctx, r); err != nil {
 		return nil, err
 	}
 	if !r.DryRun {
-		if _, _, err := s.Catalog.PutItem(ctx, store.ItemChange{Item: r.From, State: visibility.Deleted}); err != nil {
+		if err := s.begin(ctx, r); err != nil {
 			return nil, err
 		}
-		if err := retry.Sleep(ctx, s.Settle); err != nil {
-			return nil, err
+	}
+	// The target may itself be merged meanwhile. Then the path grows, and the likes move on.
+	for done := []likes.Item(nil); ; {
+		path, err := s.follow(ctx, r.From, r.Into)
+		if err != nil {
+			return all, err
 		}
+		if slices.Equal(path, done) {
+			return all, s.Records.put(ctx, r.From, record{into: r.Into, finished: true})
+		}
+		moved, err := s.move(ctx, path, r.DryRun)
+		if done == nil {
+			all = moved
+		}
+		if done = path; err != nil || r.DryRun {
+			return all, err
+		}
+	}
+}
+
+// begin records the merge and closes the first item.
+func (s Stores) begin(ctx context.Context, r Request) error {
+	if err := s.barrier(ctx); err != nil { // if it refuses, it should do so before anything changes
+		return err
+	}
+	for _, item := range []likes.Item{r.From, r.Into} {
+		if err := s.forgetIfRestored(ctx, item); err != nil {
+			return err
+		}
+	}
+	if err := s.Records.put(ctx, r.From, record{into: r.Into}); err != nil {
+		return err
+	}
+	// Of two opposite merges that have both passed the check, at least one now sees the other.
+	if _, err := s.follow(ctx, r.From, r.Into); errors.Is(err, errCircle) {
+		return errors.Join(err, s.Records.put(ctx, r.From, record{}))
+	} else if err != nil {
+		return err
+	}
+	if _, _, err := s.Catalog.PutItem(ctx, store.ItemChange{Item: r.From, State: visibility.Deleted}); err != nil {
+		return err
+	}
+	return retry.Sleep(ctx, s.Settle)
+}
+
+// forgetIfRestored drops the merge of an item that is in use again. The item has kept its tallies,
+// so the earlier target gives them up: another merge would count them twice.
+func (s Stores) forgetIfRestored(ctx context.Context, item likes.Item) error {
+	old, err := s.state(ctx, item)
+	if err != nil || !old.restored() {
+		return err
+	}
+	path, err := s.follow(ctx, old.into)
+	if err != nil {
+		return err
+	}
+	for _, c := range slices.DeleteFunc(likes.Counters(), likes.Counter.IsSet) {
+		if err := s.setTotal(ctx, c, item, old.into, 0); err != nil {
+			return err
+		}
+		if err := s.carryTally(ctx, c, path); err != nil {
+			return err
+		}
+	}
+	return s.Records.put(ctx, item, record{})
+}
+
+func (s Stores) move(ctx context.Context, path []likes.Item, dryRun bool) (all []Moved, err error) {
+	if err := s.barrier(ctx); err != nil {
+		return nil, err
 	}
 	for _, c := range likes.Counters() {
 		moved, move := Moved{Counter: c.String()}, s.moveLikers
 		if c.IsTally() {
-			move = s.addTally
+			move = s.moveTally
 		}
-		if err := move(ctx, c, r, &moved); err != nil {
+		if err := move(ctx, c, path, dryRun, &moved); err != nil {
 			return all, fmt.Errorf("merge the %v: %w", c, err)
 		}
 		all = append(all, moved)
@@ -68,94 +146,9 @@ func (s Stores) Merge(ctx context.Context, r Request) (all []Moved, err error) {
 	return all, nil
 }
 
-func (s Stores) check(ctx context.Context, r Request) error {
-	if r.From.Validate() != nil || r.Into.Validate() != nil || r.From == r.Into {
-		return likes.Errorf(likes.ErrInvalid, "a merge needs two different items")
-	}
-	var facts [1]visibility.Facts
-	if err := s.Catalog.Facts(ctx, visibility.Anonymous, []likes.Item{r.Into}, facts[:]); err != nil {
-		return err
-	}
-	if facts[0].State == visibility.Deleted {
-		return likes.Errorf(likes.ErrInvalid, "the item to merge into is deleted, or has itself been merged; restore it with PUT /v1/items if it is the right one")
-	}
-	return nil
-}
-
-// addTally records the first item's tally as a starting total of the second, which counts once.
-func (s Stores) addTally(ctx context.Context, c likes.Counter, r Request, moved *Moved) error {
-	return retry.Do(ctx, func() error {
-		var from [1]store.CountRow
-		err := s.Edges.Counts(ctx, c, []likes.Item{r.From}, from[:])
-		if moved.Added = from[0].N; err != nil || r.DryRun || moved.Added == 0 {
-			return err
-		}
-		return s.SetTotal(ctx, store.StartingTotal{Key: store.Key{Counter: c, Item: r.Into}, N: moved.Added, From: r.From})
-	})
-}
-
-func (s Stores) moveLikers(ctx context.Context, c likes.Counter, r Request, moved *Moved) error {
-	for after := likes.UserID(0); ; {
-		var page []likes.Member
-		var registers [][2]likes.Register
-		err := retry.Do(ctx, func() (err error) {
-			if page, err = s.Edges.Likers(ctx, c, r.From, after, likes.MaxApply); err == nil {
-				registers, err = s.registers(ctx, page, r)
-			}
-			return err
-		})
-		if err != nil || len(page) == 0 {
-			return err
-		}
-		var sets, clears []likes.Mutation
-		for i, m := range page {
-			from, into := registers[i][0], registers[i][1]
-			if !from.Liked {
-				continue
-			}
-			if into.Liked {
-				moved.Both++
-			} else {
-				moved.Added++
-			}
-			union := into.Union(from)
-			sets = append(sets, likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: c, Item: r.Into, User: m.Edge.User}, Fixed: union.Clock, LikedAt: union.LikedAt})
-			clears = append(clears, likes.Mutation{Op: likes.Clear, Edge: m.Edge, Fixed: from.Clock.Next()})
-		}
-		// A like is removed only once its copy is durable.
-		for _, ms := range [][]likes.Mutation{sets, clears} {
-			if err := s.replay(ctx, ms, r.DryRun); err != nil {
-				return err
-			}
-		}
-		after = page[len(page)-1].Edge.User
-	}
-}
-
-// registers reads each liker's edges to both items.
-func (s Stores) registers(ctx context.Context, page []likes.Member, r Request) ([][2]likes.Register, error) {
-	const readers = 2 // it leaves the other connections to the service
-	out := make([][2]likes.Register, len(page))
-	reads, ctx := errgroup.WithContext(ctx)
-	reads.SetLimit(readers)
-	for i, m := range page {
-		reads.Go(func() error {
-			return s.Edges.Registers(ctx, m.Edge.Counter, m.Edge.User, []likes.Item{r.From, r.Into}, out[i][:])
-		})
-	}
-	return out, reads.Wait()
-}
-
-func (s Stores) replay(ctx context.Context, ms []likes.Mutation, dryRun bool) error {
-	if dryRun || len(ms) == 0 {
+func (s Stores) barrier(ctx context.Context) error {
+	if s.Barrier == nil {
 		return nil
 	}
-	return retry.Do(ctx, func() error {
-		for _, result := range s.Apply(ctx, ms) {
-			if result.Err != nil {
-				return result.Err
-			}
-		}
-		return nil
-	})
+	return s.Barrier(ctx)
 }

@@ -51,6 +51,12 @@ const (
 	repairs = 3
 )
 
+// Votes finds and clears votes that a later one of their group should have replaced, as
+// rules.Conflicts does.
+type Votes interface {
+	Resolve(ctx context.Context, items []likes.Item, dryRun bool, pace func(context.Context, int) error) (int64, error)
+}
+
 // Config says what to walk over and what to do.
 type Config struct {
 	// Keys are the counters to check; none: all of them.
@@ -60,6 +66,8 @@ type Config struct {
 	// between an erasure and the pass over its dirty row, and that walk must raise no
 	// false alarm.
 	Cache Cache
+	// Votes is checked after the counters, for the items of Keys; nil: it is not.
+	Votes Votes
 	// DryRun: differences are listed, not repaired.
 	DryRun bool
 	// PerSecond bounds how many counters are compared in a second, 1 to
@@ -107,6 +115,8 @@ type Summary struct {
 	Checked, Drifted, Repaired int64
 	// Busy is the number of counters that changed too fast to be compared ([store.Audit]).
 	Busy int64 `json:",omitempty"`
+	// ExtraVotes is the number of votes beside a later one of their group. Only a dry run leaves them.
+	ExtraVotes int64 `json:",omitempty"`
 	// Magnitude is the sum of the differences, each without its sign.
 	Magnitude int64
 	// Cache is what was found there; zero without one.
@@ -155,7 +165,9 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 			}
 		}
 		if audit.Next == (store.Key{}) {
-			err := w.compareCache(ctx)
+			if err = w.compareCache(ctx); err == nil {
+				err = w.checkVotes(ctx, pacer)
+			}
 			return w.sum, err
 		}
 		if err := pacer.Wait(ctx, audit.Checked); err != nil {
@@ -164,7 +176,23 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 	}
 }
 
-// compareCache ends a walk. A cache that is away fails none: the summary says what was
+func (w *Walk) checkVotes(ctx context.Context, pacer *pace.Pacer) (err error) {
+	if w.config.Votes == nil {
+		return nil
+	}
+	var items []likes.Item
+	for _, k := range w.config.Keys {
+		if !slices.Contains(items, k.Item) {
+			items = append(items, k.Item)
+		}
+	}
+	if w.sum.ExtraVotes, err = w.config.Votes.Resolve(ctx, items, w.config.DryRun, pacer.Wait); err != nil {
+		return fmt.Errorf("check exclusive groups: %w", err)
+	}
+	return nil
+}
+
+// compareCache does not fail while the cache is down: the summary says what was
 // skipped, and what is left.
 func (w *Walk) compareCache(ctx context.Context) (err error) {
 	switch c := w.config; {

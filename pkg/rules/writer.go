@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"likectl/pkg/likes"
 )
@@ -32,7 +33,6 @@ type Writer struct {
 // Edges reads stored edges; store.Edges documents the methods.
 type Edges interface {
 	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
-	Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error)
 	LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error)
 }
 
@@ -47,12 +47,15 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	}
 	// ms[i] becomes all[first[i]:first[i+1]].
 	results, first, all := make([]likes.Result, len(ms)), make([]int, len(ms)+1), make([]likes.Mutation, 0, len(ms))
+	now := time.Now()
 	for i, m := range ms {
 		switch path := merged[m.Edge.Item]; {
 		case w.checksUser(m) && w.Erased(ctx, m.Edge.User):
 			results[i].Err = likes.ErasedError(m.Edge.User)
 		case path != nil && isReplay(m):
 			all, results[i].Err = w.appendRedirected(ctx, all, m, path)
+		case w.Edges != nil && isReplay(m) && m.LikedAt.After(now):
+			all, results[i].Err = w.appendPostdated(ctx, all, m)
 		default:
 			all = w.Groups.appendExclusive(all, m)
 		}
@@ -115,6 +118,18 @@ func (w *Writer) appendRedirected(ctx context.Context, all []likes.Mutation, m l
 		}
 	}
 	return all, nil
+}
+
+// appendPostdated appends a row dated in the future, unless the user has written the edge. Its clock
+// is the time of the import, so a second import would otherwise undo what the user did in between.
+func (w *Writer) appendPostdated(ctx context.Context, all []likes.Mutation, m likes.Mutation) ([]likes.Mutation, error) {
+	var stored [1]likes.Register
+	err := w.Edges.Registers(ctx, m.Edge.Counter, m.Edge.User, []likes.Item{m.Edge.Item}, stored[:])
+	// An imported clock names no instance, and one less than it names the last.
+	if by := stored[0].Clock.Instance(); err != nil || by != 0 && by != likes.MaxInstance {
+		return all, err
+	}
+	return w.Groups.appendExclusive(all, m), nil
 }
 
 // combine returns the result of a mutation from its own and those of the mutations it entailed.

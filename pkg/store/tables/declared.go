@@ -33,6 +33,9 @@ var (
 	Events = Declare(Table{Name: "tally_events", Home: BySlot, Regions: Seeded, Keys: 4, Columns: []Column{
 		col("event_id", UUID), col("counter", Small), itemType, itemID, col("at", Time),
 	}})
+	ItemMerges = Declare(Table{Name: "item_merges", Merge: itemMerge, Keys: 2, Columns: []Column{
+		itemType, itemID, col("into_type", Small), col("into_id", Int), col("finished", Bool),
+	}})
 )
 
 // Local returns the names of the tables that belong to one database, and are never copied or backed up.

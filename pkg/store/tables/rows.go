@@ -56,6 +56,8 @@ func IsMerge(erasure Row) bool { return erasure.N[merged] != 0 }
 // IsFinished says whether an erasure has removed everything.
 func IsFinished(erasure Row) bool { return erasure.N[finishedAt] != 0 }
 
+func itemMerge(r Row) (isMerge, finished bool) { return true, r.N[4] != 0 }
+
 func userMerge(erasure Row) (isMerge, finished bool) { return IsMerge(erasure), IsFinished(erasure) }
 
 // JoinErasures combines two databases' records of one erasure. It is finished only if both are.

@@ -1,0 +1,35 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+
+	"likectl/pkg/likes"
+)
+
+// Likers says who may list the users of each counter. One that it does not name is open to everyone.
+type Likers struct {
+	Everyone []string `mapstructure:"everyone" doc:"counters whose users every signed-in user may list; naming one silences doctor's warning"`
+	Owner    []string `mapstructure:"owner" doc:"counters whose users only the item's owner and services may list"`
+	Service  []string `mapstructure:"service" doc:"counters whose users only services may list"`
+}
+
+// Set returns the built-in or configured set counter of a name, or 0.
+func (cs Counters) Set(name string) likes.Counter {
+	if c, ok := cs[name]; ok && c.Stored().IsSet() {
+		return c.Stored()
+	}
+	return builtInSets[name]
+}
+
+func (c Config) checkLikers(check func(ok bool, key, want string)) {
+	var named []string
+	for i, names := range [][]string{c.Likers.Everyone, c.Likers.Owner, c.Likers.Service} {
+		key := "likers." + [...]string{"everyone", "owner", "service"}[i]
+		for _, name := range names {
+			check(c.Counters.Set(name) != 0, key, fmt.Sprintf("%q is unknown; want likes, saves or a configured set", name))
+			check(!slices.Contains(named, name), key, fmt.Sprintf("%q is named twice", name))
+			named = append(named, name)
+		}
+	}
+}

@@ -1,0 +1,24 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+
+	"likectl/pkg/config"
+)
+
+// CheckLikers warns of lists that are open only by default: those of saves and of votes. It is not
+// part of [Run], which also decides whether a migration can start.
+func (r *Report) CheckLikers(cfg config.Config) {
+	open, decided := []string{"saves"}, slices.Concat(cfg.Likers.Everyone, cfg.Likers.Owner, cfg.Likers.Service)
+	for name, c := range cfg.Counters {
+		if c.Group != "" {
+			open = append(open, name)
+		}
+	}
+	open = slices.DeleteFunc(open, func(name string) bool { return slices.Contains(decided, name) })
+	if slices.Sort(open); len(open) > 0 {
+		r.bad(Warn, "likers", "no setting for "+strings.Join(slices.Compact(open), ", "), "every signed-in user can list the users of these counters",
+			"name each in likers.service, likers.owner or likers.everyone")
+	}
+}

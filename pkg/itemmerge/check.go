@@ -1,0 +1,62 @@
+package itemmerge
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/visibility"
+)
+
+var (
+	errMergedElsewhere = likes.Errorf(likes.ErrInvalid, "the first item is already merged into another one; merge that one instead")
+	errCircle          = likes.Errorf(likes.ErrInvalid, "another merge of these items runs in the opposite direction")
+)
+
+// check refuses a merge, or returns its direct target: the recorded one if it is a repeat.
+func (s Stores) check(ctx context.Context, r Request) (into likes.Item, err error) {
+	refuse := func(why string) (likes.Item, error) { return likes.Item{}, likes.Errorf(likes.ErrInvalid, "%s", why) }
+	if r.From.Validate() != nil || r.Into.Validate() != nil || r.From == r.Into {
+		return refuse("a merge needs two different items")
+	}
+	source, err := s.state(ctx, r.From)
+	if err != nil {
+		return into, err
+	}
+	if source.merged() {
+		if source.into != r.Into {
+			if path, err := s.follow(ctx, r.From); err != nil {
+				return into, err
+			} else if !slices.Contains(path, r.Into) {
+				return into, errMergedElsewhere
+			}
+		}
+		return source.into, nil
+	}
+	switch target, err := s.state(ctx, r.Into); {
+	case err != nil:
+		return into, err
+	case target.State == visibility.Deleted || target.merged():
+		return refuse("the item to merge into is deleted, or has itself been merged; restore it with PUT /v1/items if it is the right one")
+	case s.Registered && !target.Known:
+		return refuse("the item to merge into is not registered; check its id, or register it with PUT /v1/items")
+	case exposes(source.Facts, target.Facts):
+		return refuse("the merge would show the first item's likes to users who may not see them; " +
+			"first give both items the same owner, visibility, state and counts with PUT /v1/items")
+	}
+	return r.Into, nil
+}
+
+// exposes reports whether somebody who cannot see the likes of one item can see those of another.
+func exposes(from, into visibility.Facts) bool {
+	switch {
+	case into.State == visibility.Hidden:
+		return false
+	case from.State == visibility.Hidden:
+		return true
+	case from.Level <= visibility.Public && !from.HideCounts:
+		return false
+	default:
+		return into.Owner != from.Owner || into.Level < from.Level || from.HideCounts && !into.HideCounts
+	}
+}

@@ -1,0 +1,166 @@
+package itemmerge
+
+import (
+	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/rules"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+)
+
+// ForwardTotals passes imported totals of merged items on to the items that replaced them.
+func (s Stores) ForwardTotals(ctx context.Context, totals []store.StartingTotal) error {
+	paths, err := s.Merged(ctx, tables.Map(totals, func(t store.StartingTotal) likes.Item { return t.Item }))
+	for _, t := range totals {
+		if path := paths[t.Item]; path != nil && err == nil {
+			err = s.carryTally(ctx, t.Counter, path)
+		}
+	}
+	return err
+}
+
+// carryTally stores each item's tally as a starting total of the next item on a path.
+// An item has one such total from each source, so a repeat adds nothing.
+func (s Stores) carryTally(ctx context.Context, c likes.Counter, path []likes.Item) error {
+	for i, into := range path[1:] {
+		n, err := s.tally(ctx, c, path[i])
+		if err == nil {
+			err = s.setTotal(ctx, c, path[i], into, n)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s Stores) tally(ctx context.Context, c likes.Counter, item likes.Item) (int64, error) {
+	var count [1]store.CountRow
+	err := retry.Do(ctx, func() error { return s.Edges.Counts(ctx, c, []likes.Item{item}, count[:]) })
+	return count[0].N, err
+}
+
+func (s Stores) setTotal(ctx context.Context, c likes.Counter, from, into likes.Item, n int64) error {
+	return retry.Do(ctx, func() error {
+		return s.SetTotal(ctx, store.StartingTotal{Key: store.Key{Counter: c, Item: into}, N: n, From: from})
+	})
+}
+
+func (s Stores) moveTally(ctx context.Context, c likes.Counter, path []likes.Item, dryRun bool, moved *Moved) (err error) {
+	if moved.Added, err = s.tally(ctx, c, path[0]); err != nil || dryRun || moved.Added == 0 {
+		return err
+	}
+	return s.carryTally(ctx, c, path)
+}
+
+// moveLikers empties every item of a path into the last. It checks the result, because a user who
+// is being merged cannot be written to, and that merge puts the like under another user.
+func (s Stores) moveLikers(ctx context.Context, c likes.Counter, path []likes.Item, dryRun bool, moved *Moved) error {
+	last := len(path) - 1
+	for _, from := range path[:last] {
+		err := retry.Do(ctx, func() error {
+			if found, err := s.movePages(ctx, c, Request{from, path[last], dryRun}, moved); err != nil || !found || dryRun {
+				return err
+			}
+			if err := s.barrier(ctx); err != nil {
+				return err
+			}
+			left, err := s.Edges.Likers(ctx, c, from, 0, 1)
+			if moved = new(Moved); err == nil && len(left) > 0 { // they have been counted
+				err = likes.Errorf(likes.ErrUnavailable, "the first item still has likes, perhaps of a user whom `likectl erase resume` has to finish")
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s Stores) movePages(ctx context.Context, c likes.Counter, r Request, moved *Moved) (found bool, err error) {
+	for after := likes.UserID(0); ; found = true {
+		var page []liker
+		err := retry.Do(ctx, func() (err error) { page, err = s.read(ctx, c, r, after); return err })
+		if err != nil || len(page) == 0 {
+			return found, err
+		}
+		var copies, removals []likes.Mutation
+		for _, l := range page {
+			if after = l.user; !l.from.Liked {
+				continue
+			}
+			if l.into.Liked || l.outvoted() {
+				moved.Both++
+			} else {
+				moved.Added++
+			}
+			copies, removals = l.appendCopy(copies, r.Into), append(removals, l.from.Undo(l.user, r.From))
+		}
+		if r.DryRun {
+			continue
+		}
+		// A like is removed only once its copy is durable.
+		for _, ms := range [][]likes.Mutation{copies, removals} {
+			if err := rules.Replay(ctx, s.Apply, ms); err != nil {
+				return found, err
+			}
+		}
+	}
+}
+
+// liker is a user's edges to both items.
+type liker struct {
+	user likes.UserID
+	from rules.Vote
+	into likes.Register
+	// rivals are the user's other votes of the group on the second item.
+	rivals []rules.Vote
+}
+
+func (l liker) outvoted() bool {
+	return slices.ContainsFunc(l.rivals, func(v rules.Vote) bool { return v.Beats(l.from) })
+}
+
+// appendCopy appends the replays that give the second item the like, unless it has a later vote.
+func (l liker) appendCopy(ms []likes.Mutation, into likes.Item) []likes.Mutation {
+	if l.outvoted() {
+		return ms
+	}
+	for _, v := range l.rivals {
+		ms = append(ms, v.Undo(l.user, into))
+	}
+	union := l.into.Union(l.from.Register)
+	return append(ms, likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: l.from.Counter, Item: into, User: l.user}, Fixed: union.Clock, LikedAt: union.LikedAt})
+}
+
+// read returns the next page of the first item's likers.
+func (s Stores) read(ctx context.Context, c likes.Counter, r Request, after likes.UserID) ([]liker, error) {
+	members, err := s.Edges.Likers(ctx, c, r.From, after, likes.MaxApply)
+	if err != nil {
+		return nil, err
+	}
+	const readers = 2 // it leaves the other connections to the service
+	page := make([]liker, len(members))
+	reads, ctx := errgroup.WithContext(ctx)
+	reads.SetLimit(readers)
+	for i, m := range members {
+		reads.Go(func() error {
+			var both [2]likes.Register
+			if err := s.Edges.Registers(ctx, c, m.Edge.User, []likes.Item{r.From, r.Into}, both[:]); err != nil {
+				return err
+			}
+			rivals, err := rules.Votes(ctx, s.Edges, s.Groups[c], m.Edge.User, r.Into)
+			if err == nil {
+				page[i] = liker{m.Edge.User, rules.Vote{Counter: c, Register: both[0]}, both[1], rivals[0]}
+			}
+			return err
+		})
+	}
+	return page, reads.Wait()
+}

@@ -1,0 +1,76 @@
+package rules
+
+import (
+	"context"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// scan reads the liked edges of one counter, ordered by item and user.
+type scan struct {
+	walker store.Walker
+	pace   func(context.Context, int) error
+	only   likes.Item // zero: all items
+	next   likes.Edge // zero: there are no more pages
+	page   []likes.Edge
+}
+
+// fill reads on until the page has an edge or the scan has ended. It drops the counter from the
+// edges, so that those of different scans compare.
+func (s *scan) fill(ctx context.Context) error {
+	counter := s.next.Counter
+	inside := func(e likes.Edge) bool { return e.Counter == counter && (s.only == likes.Item{} || e.Item == s.only) }
+	for len(s.page) == 0 && s.next != (likes.Edge{}) {
+		var page store.EdgePage
+		err := retry.Do(ctx, func() (err error) { page, err = s.walker.WalkEdges(ctx, s.next, likes.MaxPage); return err })
+		if err != nil {
+			return err
+		}
+		for _, m := range page.Members {
+			if inside(m.Edge) {
+				s.page = append(s.page, likes.Edge{Item: m.Edge.Item, User: m.Edge.User})
+			}
+		}
+		if s.next = page.Next; !inside(s.next) {
+			s.next = likes.Edge{}
+		}
+		if err := s.pace(ctx, len(s.page)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachShared calls f for each item and user that several scans have.
+func eachShared(ctx context.Context, scans []*scan, f func(likes.Edge) error) error {
+	for {
+		var least likes.Edge
+		open, having := 0, 0
+		for _, s := range scans {
+			if err := s.fill(ctx); err != nil {
+				return err
+			}
+			if len(s.page) > 0 {
+				if open++; open == 1 || s.page[0].Compare(least) < 0 {
+					least = s.page[0]
+				}
+			}
+		}
+		if open < 2 {
+			return nil
+		}
+		for _, s := range scans {
+			if len(s.page) > 0 && s.page[0] == least {
+				s.page = s.page[1:]
+				having++
+			}
+		}
+		if having > 1 {
+			if err := f(least); err != nil {
+				return err
+			}
+		}
+	}
+}
