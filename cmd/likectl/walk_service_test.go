@@ -1,0 +1,127 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/porttest"
+)
+
+const walkConfig = `
+embedded: true
+ids: {users: text, items: text}
+counters:
+  up: {id: 10, kind: set, group: vote}
+  down: {id: 11, kind: set, group: vote}
+limits: {enabled: false}
+near: {fresh: 20ms}
+visibility: {cache: 20ms}
+redis: {timeout: 5s}
+kafka: {partitions: 2, stripes: 2, timeout: 30s}
+`
+
+// service is an embedded installation that is driven through the real program.
+type service struct {
+	t          *testing.T
+	dir, data  string
+	tier       int
+	api, admin string
+	token      string    // of a service
+	server     *exec.Cmd // nil: stopped
+}
+
+func newService(t *testing.T, tier int) *service {
+	s := &service{t: t, dir: t.TempDir(), data: "data", tier: tier, api: porttest.MustAddr(t), admin: porttest.MustAddr(t)}
+	s.writeFile("walk.yaml", walkConfig)
+	t.Cleanup(func() { s.stop(os.Kill) })
+	return s
+}
+
+func (s *service) writeFile(name, text string) {
+	require.NoError(s.t, os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600))
+}
+
+func (s *service) command(args ...string) *exec.Cmd {
+	s.t.Log("tier", s.tier, args)
+	cmd := exec.CommandContext(s.t.Context(), "likectl", append(args, "-c", "walk.yaml", "--data", s.data)...)
+	cmd.Dir, cmd.Env = s.dir, append(os.Environ(), fmt.Sprint("LIKECTL_TIER=", s.tier))
+	return cmd
+}
+
+// begin starts a command, through the server if one runs, and returns a function that waits for it.
+func (s *service) begin(args ...string) func() (string, error) {
+	if s.server != nil {
+		args = append(args, "--admin", "http://"+s.admin)
+	}
+	var out, errOut bytes.Buffer
+	cmd := s.command(args...)
+	cmd.Stdout, cmd.Stderr = &out, &errOut
+	require.NoError(s.t, cmd.Start())
+	return func() (string, error) {
+		if err := cmd.Wait(); err != nil {
+			return "", fmt.Errorf("%v: %w: %s%s", args, err, &out, &errOut)
+		}
+		return out.String(), nil
+	}
+}
+
+func (s *service) must(out string, err error) string {
+	s.t.Helper()
+	require.NoError(s.t, err)
+	return out
+}
+
+func (s *service) run(args ...string) string {
+	s.t.Helper()
+	return s.must(s.begin(args...)())
+}
+
+func (s *service) start(flags ...string) {
+	if s.server != nil {
+		return
+	}
+	s.server = s.command(append([]string{"serve", "--listen", s.api, "--admin-listen", s.admin}, flags...)...)
+	s.server.Stderr = s.t.Output()
+	require.NoError(s.t, s.server.Start())
+	s.until(`"mode":1,`, "GET", "/readyz", "")
+	if s.token == "" {
+		out, err := s.command("token", "--user", "backend", "--scope", "service").Output()
+		s.token = strings.TrimSpace(s.must(string(out), err))
+	}
+}
+
+func (s *service) stop(signal os.Signal) {
+	if s.server != nil {
+		s.t.Log("server:", signal)
+		_, _ = s.server.Process.Signal(signal), s.server.Wait() // a killed process has no good exit code
+		s.server = nil
+	}
+}
+
+// until repeats an idempotent request until its status or body has a text.
+func (s *service) until(want, method, path, body string) {
+	s.t.Helper()
+	require.EventuallyWithT(s.t, func(t *assert.CollectT) {
+		r, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.api+path, strings.NewReader(body))
+		require.NoError(t, err)
+		r.Close = true
+		r.Header.Set("Authorization", "Bearer "+s.token)
+		response, err := http.DefaultClient.Do(r)
+		require.NoError(t, err)
+		defer func() { _ = response.Body.Close() }()
+		text, err := io.ReadAll(response.Body)
+		require.NoError(t, err)
+		require.Contains(t, response.Status+" "+string(text), want, "%s %s %s", method, path, body)
+	}, time.Minute, 10*time.Millisecond)
+}

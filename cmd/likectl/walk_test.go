@@ -1,0 +1,260 @@
+package main
+
+import (
+	"encoding/csv"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
+)
+
+// TestWalk runs commands in a seeded random order, each after some traffic, on a server that is
+// running, stopped, killed, or has left a backlog in its log. The store must then equal the model.
+// To cover a new feature, add a step.
+func TestWalk(t *testing.T) {
+	steps := []func(*walk){
+		(*walk).importRows, (*walk).importAgain, (*walk).mergeItems, (*walk).mergeUsers, (*walk).erase, (*walk).hideItem,
+		(*walk).backUpAndRestore, (*walk).migrate, (*walk).reconcile, (*walk).overlap, (*walk).crashDuringMerge,
+	}
+	for _, tier := range longtest.Pick([]int{1, 3}, []int{1, 2, 3, 4}) {
+		t.Run(fmt.Sprint("from tier ", tier), func(t *testing.T) {
+			t.Parallel()
+			t.Logf("LIKECTL_SEED=%d", longtest.Seed())
+			w := &walk{service: newService(t, tier), model: newModel(), random: rand.New(rand.NewPCG(longtest.Seed(), uint64(tier)))}
+			for range 3 {
+				w.users, w.items = append(w.users, w.name("user")), append(w.items, w.name("/item"))
+			}
+			for range longtest.Pick(1, 5) {
+				for _, i := range w.random.Perm(len(steps)) {
+					w.prepare()
+					steps[i](w)
+					w.checkExport()
+				}
+			}
+			w.checkCounts()
+		})
+	}
+}
+
+type walk struct {
+	*service
+	model  *model
+	random *rand.Rand
+	// users and items are in use. The former ones are erased, merged or private.
+	users, formerUsers, items, formerItems []string
+	imported                               []string
+	names                                  int
+}
+
+func (w *walk) name(prefix string) string {
+	w.names++
+	return fmt.Sprint(prefix, w.names)
+}
+
+func (w *walk) pick(names ...string) string { return names[w.random.IntN(len(names))] }
+
+// retire replaces one of the names by a new one. It returns the old name and one that stays.
+func (w *walk) retire(names []string, former *[]string, prefix string) (old, other string) {
+	order := w.random.Perm(len(names))
+	old, names[order[0]] = names[order[0]], w.name(prefix)
+	*former = append(*former, old)
+	return old, names[order[1]]
+}
+
+func (w *walk) retireUser() (old, other string) { return w.retire(w.users, &w.formerUsers, "user") }
+func (w *walk) retireItem() (old, other string) { return w.retire(w.items, &w.formerItems, "/item") }
+
+func (w *walk) randomEdge() edge {
+	mostly := func(current, former []string) string {
+		if len(former) > 0 && w.random.IntN(4) == 0 {
+			return w.pick(former...)
+		}
+		return w.pick(current...)
+	}
+	return edge{mostly(w.users, w.formerUsers), mostly(w.items, w.formerItems), w.pick("likes", "saves", "up", "down", "up", "down")}
+}
+
+// prepare sends traffic, and leaves the server in a random state.
+func (w *walk) prepare() {
+	w.checkCounts()
+	state := w.pick("running", "running", "stopped", "killed", "backlog")
+	if state == "backlog" && w.tier >= 3 {
+		w.stop(os.Interrupt)
+		w.start("--roles", "api")
+	}
+	w.traffic(w.randomEdge)
+	switch state {
+	case "stopped":
+		w.stop(os.Interrupt)
+	case "killed", "backlog":
+		w.stop(os.Kill)
+	}
+}
+
+func (w *walk) traffic(next func() edge) {
+	const acknowledged = `{"status":"`
+	for range 20 {
+		e := next()
+		liked := w.model.since[e] == 0
+		method := map[bool]string{true: "POST", false: "DELETE"}[liked]
+		body := fmt.Sprintf(`{"item_type":"post","item_id":%q,"user_id":%q,"counter":%q}`, e.item, e.user, e.counter)
+		if refusal := w.model.refusal(e); refusal != "" {
+			w.until(`"error":"`+refusal, method, "/v1/like", body)
+			continue
+		}
+		w.until(acknowledged, method, "/v1/like", body)
+		w.model.write(e, liked)
+	}
+	item := w.pick(w.items...)
+	w.until(acknowledged, "POST", "/v1/view", fmt.Sprintf(`{"item_type":"post","item_id":%q,"event_id":"%v"}`, item, likes.NewEventID(time.Now())))
+	w.model.views[item]++
+}
+
+func countOf(item string) string {
+	return "/v1/count?counter_types=likes,views,saves,up,down&item_type=post&item_id=" + item
+}
+
+func (w *walk) checkCounts() {
+	w.start()
+	for _, item := range slices.Concat(w.items, w.formerItems) {
+		if w.model.merged[item] == "" {
+			w.until(w.model.counts(item), "GET", countOf(item), "")
+		}
+	}
+	for _, item := range w.formerItems {
+		w.until("404 Not Found", "GET", countOf(item)+"&user_id="+w.users[0], "")
+	}
+}
+
+func (w *walk) checkExport() {
+	if w.server != nil {
+		w.checkCounts()
+	}
+	rows, err := csv.NewReader(strings.NewReader(w.run("export"))).ReadAll()
+	require.NoError(w.t, err)
+	got := make([]string, 0, len(rows))
+	for _, row := range rows[1:] {
+		got = append(got, fmt.Sprint(edge{row[0], row[2], row[4]}))
+	}
+	slices.Sort(got)
+	require.Equal(w.t, w.model.edges(), got)
+}
+
+func (w *walk) importRows() {
+	rows, at := make([]string, 30), time.Now()
+	for i := range rows {
+		e, action := w.randomEdge(), w.pick("like", "like", "unlike")
+		at = at.Add(2 * time.Microsecond)
+		rows[i] = fmt.Sprintf("%s,post,%s,%s,%s,%s\n", e.user, e.item, e.counter, action, at.Format(time.RFC3339Nano))
+		w.model.write(e, action == "like")
+	}
+	w.random.Shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })
+	file := w.name("rows") + ".csv"
+	w.writeFile(file, "user_id,item_type,item_id,counter,action,liked_at\n"+strings.Join(rows, ""))
+	w.run("import", file)
+	w.imported = append(w.imported, file)
+}
+
+// importAgain must change nothing, whatever has happened since.
+func (w *walk) importAgain() {
+	if len(w.imported) == 0 {
+		w.importRows()
+	}
+	w.run("import", w.pick(w.imported...))
+}
+
+func (w *walk) beginItemMerge(from, into string) func() (string, error) {
+	return w.begin("merge-items", "--from", "post:"+from, "--into", "post:"+into)
+}
+
+func (w *walk) mergeItems() {
+	from, into := w.retireItem()
+	w.must(w.beginItemMerge(from, into)())
+	w.model.mergeItems(from, into)
+	if i := slices.IndexFunc(w.formerItems, func(item string) bool { return w.model.merged[item] == from }); i >= 0 {
+		w.must(w.beginItemMerge(w.formerItems[i], into)()) // it is there already
+	}
+}
+
+func (w *walk) mergeUsers() {
+	from, into := w.retireUser()
+	w.run("merge-users", "--from", from, "--into", into)
+	w.model.mergeUsers(from, into)
+}
+
+func (w *walk) erase() {
+	user, _ := w.retireUser()
+	w.run("erase", "--user", user)
+	w.run("erase", "verify", "--user", user)
+	w.model.erase(user)
+}
+
+func (w *walk) hideItem() {
+	w.start()
+	item, public := w.retireItem()
+	w.until("200 OK", "PUT", "/v1/items", fmt.Sprintf(`{"item_type":"post","item_id":%q,"owner_id":"owner","visibility":"private"}`, item))
+	w.model.private[item] = true
+	_, err := w.beginItemMerge(item, public)()
+	require.ErrorContains(w.t, err, "users who may not see them")
+}
+
+func (w *walk) backUpAndRestore() {
+	file := w.name("backup")
+	w.run("backup", "-o", file)
+	w.stop(os.Kill)
+	w.data, w.token = w.name("data"), ""
+	w.run("restore", file)
+}
+
+func (w *walk) migrate() {
+	w.start()
+	to := w.tier + 1
+	if w.tier == 4 || w.tier > 1 && w.random.IntN(2) == 0 {
+		to = w.tier - 1
+	}
+	wait := w.begin("migrate", "run", "--to", fmt.Sprint(to), "--execute")
+	w.traffic(w.randomEdge)
+	w.must(wait())
+	w.tier = to
+}
+
+// reconcile exits with 4 if it finds a wrong count or two votes.
+func (w *walk) reconcile() { w.run("reconcile", "--dry-run") }
+
+// overlap runs commands at once whose result does not depend on their order.
+func (w *walk) overlap() {
+	w.start()
+	from, into := w.retireItem()
+	user, _ := w.retireUser()
+	merge, repeat, erase := w.beginItemMerge(from, into), w.beginItemMerge(from, into), w.begin("erase", "--user", user)
+	w.traffic(func() edge { return edge{w.name("passer-by"), into, "likes"} })
+	w.must(merge())
+	w.must(repeat())
+	w.must(erase())
+	w.model.mergeItems(from, into)
+	w.model.erase(user)
+}
+
+// crashDuringMerge leaves the rest of a merge to the next server.
+func (w *walk) crashDuringMerge() {
+	w.start()
+	from, into := w.retireItem()
+	wait := w.beginItemMerge(from, into)
+	w.until("404 Not Found", "GET", countOf(from), "")
+	w.stop(os.Kill)
+	_, _ = wait() // it may have finished
+	w.model.mergeItems(from, into)
+	w.start()
+	require.Eventually(w.t, func() bool { // a backup is refused until then
+		_, err := w.begin("backup", "-o", w.name("backup"))()
+		return err == nil
+	}, time.Minute, 200*time.Millisecond)
+}
