@@ -94,6 +94,8 @@ func TestExportsAreRefusedWithAdviceBeforeAnyRow(t *testing.T) {
 	for want, e := range map[string]export{
 		"counter is missing":                                {text: "user_id,item_id,counter\nu1,/x,\n", mapping: "counter:1=upvote"},
 		"it is a tar archive":                               {text: archive.String()},
+		"--map counter:1=upvote,-1=downvote":                {text: signedVotes, columns: "action=vote"},
+		"--map counter:like=upvote,dislike=downvote":        {text: dislikes, columns: "action=status"},
 		"it is a SQLite database":                           {text: "SQLite format 3\x00\x10"},
 		"line 3: it is a second header":                     {text: "user_id,item_id\nu1,/x\nitem_id,user_id\n/y,u2\n"},
 		"add --columns counter=COLUMN":                      {text: signedVotes, mapping: "counter:1=upvote"},

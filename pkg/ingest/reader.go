@@ -136,6 +136,8 @@ func Survey(src io.Reader, c ReaderConfig, skip bool) (ReaderConfig, error) {
 			}
 		case errors.Is(r.final(err), ErrRefused):
 			return c, r.final(err)
+		case errors.Is(err, errVotes) && !skip:
+			return c, err
 		case errors.As(err, &bad) && (skip || undecided != nil):
 		case r.times.order == AnyTime:
 			return c, undecided
