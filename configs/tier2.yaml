@@ -7,6 +7,9 @@
 
 tier: 2
 
+# Only services may list who saved an item (not a default).
+likers: {service: [saves]}
+
 postgres:
   # Connection string (not a default). Several hosts, as in
   # postgres://likectl@db1,db2/likectl, are tried for the one that takes writes.

@@ -91,6 +91,7 @@ func TestTheExampleOfTier2IsTheDefaultsPlusItsStores(t *testing.T) {
 	require.NoError(t, err)
 	want := Default()
 	want.Tier, want.Postgres.DSN, want.Redis.Addrs, want.file = 2, got.Postgres.DSN, []string{"127.0.0.1:6379"}, example2
+	want.Likers.Service = []string{"saves"}
 	want.Postgres.Partitions, want.Visibility.Stale = 16, time.Hour
 	require.Equal(t, want, got)
 	require.NotEmpty(t, got.Postgres.DSN)
