@@ -187,6 +187,9 @@ func (b *Backend) moved(_ string, from, to gobreaker.State) {
 		if last := b.last.Load(); last != nil {
 			cause = *last
 		}
+		if errors.Is(cause, likes.ErrUncertain) { // true of that call, but not of those refused from now on
+			cause = likes.Errorf(likes.ErrUnavailable, "%s", cause.Error())
+		}
 		b.state.Store(&state{since: now, cause: cause, err: &refusal{likes.Errorf(likes.ErrUnavailable, "%s is down since %s: %s: %w",
 			b.cfg.Name, now.UTC().Format(time.RFC3339), b.cfg.Means, cause)}})
 		b.opened.Add(1)

@@ -274,3 +274,12 @@ func BenchmarkBackend_Do(b *testing.B) {
 		}
 	})
 }
+
+func TestBackend_ARefusalIsNeverUncertain(t *testing.T) {
+	b := newBackend(t, "postgres", ladder.Primary, ends(errAway))
+	for b.Up() {
+		require.ErrorIs(t, b.Do(t.Context(), ends(likes.ErrUncertain)), likes.ErrUncertain)
+	}
+	require.ErrorIs(t, b.Err(), likes.ErrUnavailable)
+	require.NotErrorIs(t, b.Err(), likes.ErrUncertain)
+}
