@@ -15,7 +15,12 @@ func appendString(b []byte, s string) []byte {
 
 func appendEscaped(b []byte, s string) []byte {
 	const hex = "0123456789abcdef"
-	for _, r := range s {
+	plain := 0
+	for plain < len(s) && s[plain] >= ' ' && s[plain] < 0x7f && s[plain] != '"' && s[plain] != '\\' {
+		plain++
+	}
+	b = append(b, s[:plain]...)
+	for _, r := range s[plain:] {
 		switch {
 		case r == '"' || r == '\\':
 			b = append(b, '\\', byte(r))

@@ -70,7 +70,7 @@ func parseQuery(raw string, names ...string) (query, error) {
 }
 
 func unescape(s string) (string, error) {
-	if !strings.ContainsAny(s, "%+") {
+	if strings.IndexByte(s, '%') < 0 && strings.IndexByte(s, '+') < 0 {
 		return s, nil
 	}
 	return url.QueryUnescape(s)
@@ -158,6 +158,9 @@ func (q *query) items(types *likes.ItemTypes) ([]likes.Item, error) {
 		return nil, likes.Errorf(likes.ErrInvalid, "item_ids: want 1 to %d ids", likes.MaxRead)
 	}
 	items := make([]likes.Item, 0, n)
+	if text && q.ids.known[ids.Items] == nil {
+		q.ids.known[ids.Items] = make(map[int64]string, 2*n) // a handle and a key each
+	}
 	for s := range strings.SplitSeq(list, ",") {
 		if text {
 			s, _ = unescape(s) // parseQuery has checked the escapes

@@ -65,12 +65,12 @@ func visible(d visibility.Decision) bool     { return d.Visible }
 func countsShown(d visibility.Decision) bool { return d.CountsShown }
 
 // those returns the entries whose decision is as wanted, and their positions; all
-// of them and nil if nothing is restricted.
+// of them and nil if all are.
 func those[T any](look visibility.Decisions, all []T, want func(visibility.Decision) bool) (some []T, at []int) {
-	if look == nil {
+	if !slices.ContainsFunc(look, func(d visibility.Decision) bool { return !want(d) }) {
 		return all, nil
 	}
-	at = make([]int, 0, len(all))
+	some, at = make([]T, 0, len(all)), make([]int, 0, len(all))
 	for i := range all {
 		if want(look[i]) {
 			some, at = append(some, all[i]), append(at, i)

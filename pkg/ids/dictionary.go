@@ -108,11 +108,15 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 	if secret == [16]byte{} && len(names) > 0 {
 		return keys, likes.Errorf(likes.ErrUnavailable, "text ids need the first database, which has not answered yet")
 	}
+	// Hashing comes first, so that the lookups' waits for memory overlap.
+	sums, text := make([]digest, len(names)), make([]byte, 0, 128)
+	for i, name := range names {
+		text = append(text[:0], name.Text...)
+		sums[i].first, sums[i].second = siphash.Hash128(binary.LittleEndian.Uint64(secret[:])+uint64(name.Kind), binary.LittleEndian.Uint64(secret[8:]), text)
+	}
 	var open []search
 	d.mu.RLock()
-	for i, name := range names {
-		var sum digest
-		sum.first, sum.second = siphash.Hash128(binary.LittleEndian.Uint64(secret[:])+uint64(name.Kind), binary.LittleEndian.Uint64(secret[8:]), []byte(name.Text))
+	for i, sum := range sums {
 		e, _ := d.cache.Get(sum)
 		if keys[i] = max(e.key, 0); !d.current(e, &view, mode) {
 			open = append(open, search{i, sum})

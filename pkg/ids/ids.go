@@ -65,16 +65,25 @@ func Check(text string) error {
 	switch {
 	case text == "" || len(text) > MaxLength:
 		return likes.Errorf(likes.ErrInvalid, "an id has %d bytes, want 1 to %d", len(text), MaxLength)
-	case strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f || r == utf8.RuneError }):
+	case hasControl(text):
 		return likes.Errorf(likes.ErrInvalid, "%.40q is not an id: want UTF-8 without control characters or U+FFFD", text)
 	}
 	return nil
 }
 
+func hasControl(text string) bool {
+	for _, r := range text {
+		if r < ' ' || r == 0x7f || r == utf8.RuneError {
+			return true
+		}
+	}
+	return false
+}
+
 // Handle returns a number that stands in for a text id whose key is not known. Nothing is ever
 // stored under it, so reading it finds what an unused id has.
 func Handle(text string) int64 {
-	sum := sha256.Sum256([]byte(text))
+	sum := sha256.Sum256(append(make([]byte, 0, 128), text...)) // on the stack for most ids
 	return FirstHandle + int64(binary.LittleEndian.Uint64(sum[:])>>3)
 }
 

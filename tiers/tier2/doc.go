@@ -18,7 +18,7 @@
 //	pass    every 0.5 s on each instance: rows older than 0.3 s → update cache → delete rows
 //
 // A cache entry (cell) holds a count or an edge, plus the leases (marks) of
-// operations that are changing it; see [store.Cells]. A commit adds two Redis
+// operations that are changing it; see [store.Cells]. A commit adds three Redis
 // round trips per batch. A large batch takes no leases: it offers its counts
 // and deletes its edges' entries, which revokes other leases and so preserves
 // R2. A miss costs four round trips, which concurrent reads share (pkg/near,
