@@ -32,7 +32,7 @@ func (h *Handler) WithBackup(write func(ctx context.Context, w io.Writer, noWait
 		}
 		defer running.Unlock()
 		// The server's timeouts are for short calls.
-		out := patientWriter{w, http.NewResponseController(w)}
+		out := deadlineWriter{w, http.NewResponseController(w)}
 		_ = out.control.SetReadDeadline(time.Time{})
 		w.Header().Set("Content-Type", "application/zstd")
 		if _, err := out.Write(nil); err != nil {
@@ -45,13 +45,13 @@ func (h *Handler) WithBackup(write func(ctx context.Context, w io.Writer, noWait
 	return h
 }
 
-// patientWriter gives each write its own deadline.
-type patientWriter struct {
+// deadlineWriter gives each write its own deadline.
+type deadlineWriter struct {
 	w       io.Writer
 	control *http.ResponseController
 }
 
-func (p patientWriter) Write(b []byte) (int, error) {
+func (p deadlineWriter) Write(b []byte) (int, error) {
 	_ = p.control.SetWriteDeadline(time.Now().Add(backupStall))
 	n, err := p.w.Write(b)
 	if err == nil {

@@ -25,7 +25,7 @@ const (
 	// lets an instance keep writing through a database outage; the maximum
 	// exceeds the 83 minutes after which its clock is too uncertain anyway. A
 	// short first lease keeps a crash loop from using up all 512 ids.
-	tenureLeast, tenureMost = 10 * time.Minute, 90 * time.Minute
+	minLeaseTTL, maxLeaseTTL = 10 * time.Minute, 90 * time.Minute
 	// tenureRest is how long an id is left alone after that. A clock is ahead of the time
 	// by the error of its estimate, a second at most.
 	tenureRest = time.Minute
@@ -71,7 +71,7 @@ func Hold(ctx context.Context, opened *lifecycle.Stack, ids store.Instances, clk
 }
 
 // life returns the TTL for the next lease.
-func (n *tenant) life() time.Duration { return min(max(time.Since(n.born), tenureLeast), tenureMost) }
+func (n *tenant) life() time.Duration { return min(max(time.Since(n.born), minLeaseTTL), maxLeaseTTL) }
 
 // lease takes or renews the id.
 func (n *tenant) lease(ctx context.Context) error {

@@ -91,16 +91,16 @@ func TestAnInstanceHoldsItsIDForAsLongAsItMayAndNoLonger(t *testing.T) {
 		ids.set(false)
 		time.Sleep(tenureAgain)
 		synctest.Wait()
-		require.Greater(t, clk.Held(), tenureLeast-time.Minute)
+		require.Greater(t, clk.Held(), minLeaseTTL-time.Minute)
 		mine := ids.owner(clk.Instance())
 		require.NotEmpty(t, mine)
 
 		// It is its own for longer the longer it has lived, up to a bound.
 		time.Sleep(4 * time.Hour)
 		synctest.Wait()
-		require.Equal(t, tenureMost, ids.lives[len(ids.lives)-1])
-		require.Equal(t, tenureLeast, ids.lives[0])
-		require.Greater(t, clk.Held(), tenureMost-time.Minute)
+		require.Equal(t, maxLeaseTTL, ids.lives[len(ids.lives)-1])
+		require.Equal(t, minLeaseTTL, ids.lives[0])
+		require.Greater(t, clk.Held(), maxLeaseTTL-time.Minute)
 		first := clk.Instance()
 
 		// While the database is away: no longer than the database has it so.
@@ -110,7 +110,7 @@ func TestAnInstanceHoldsItsIDForAsLongAsItMayAndNoLonger(t *testing.T) {
 			require.Equal(t, mine, ids.owner(first), "after %v", time.Since(away))
 			time.Sleep(time.Second)
 		}
-		require.Greater(t, time.Since(away), tenureMost*9/10)
+		require.Greater(t, time.Since(away), maxLeaseTTL*9/10)
 		time.Sleep(10 * time.Minute)
 		require.Zero(t, clk.Held())
 		synctest.Wait()
