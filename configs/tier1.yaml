@@ -138,7 +138,9 @@ events:
 
 # Erasing users: likectl erase, purge and merge-users.
 erase:
-  # Rows per second at which a server resumes an interrupted erasure. Commands have
+  # Let service tokens erase users with DELETE /v1/users/{id}. That cannot be undone.
+  api: false
+  # Rows per second at which a server erases in the background. Commands have
   # --max-rate.
   max_rate: 5000
   # How long you keep archived WAL and request logs, and backups. likectl deletes

@@ -11,9 +11,11 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/erase"
+	"likectl/pkg/httpapi"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
+	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 )
@@ -27,6 +29,7 @@ func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
 func (t *Tier) receipts(cfg config.Config, of erase.Store) (*erase.Local, error) {
 	return erase.NewLocal(of, erase.ReceiptConfig{
 		Secret: t.Secret, Store: string(t.stores.Engine), LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
+		Cassandra: cfg.Needs().Registers && !cfg.Embedded,
 	})
 }
 
@@ -79,32 +82,77 @@ func (t *Tier) requireSecret(ctx context.Context, cfg config.Config) error {
 	return err
 }
 
-// resumeEvery is the time between two tries while the store is away.
+// eraseFunc returns the API's way to erase a user, or nil unless erase.api is set.
+func (s *stack) eraseFunc() httpapi.EraseFunc {
+	if !s.cfg.Erase.API {
+		return nil
+	}
+	registry := s.erasuresWithSpool()
+	return func(ctx context.Context, user likes.UserID) (erase.Receipt, error) {
+		err := registry.BeginErase(ctx, []likes.UserID{user}, 0)
+		select { // it may be recorded despite an error
+		case s.erasureBegun <- struct{}{}:
+		default:
+		}
+		if errors.Is(err, likes.ErrUnavailable) {
+			err = likes.Errorf(likes.ErrUncertain, "begin an erasure: %w", err)
+		}
+		if err != nil {
+			return erase.Receipt{}, err
+		}
+		receipt, err := registry.Receipt(ctx, user)
+		if err != nil { // whatever the cause, the erasure is recorded
+			err = likes.ErrNotYet
+		}
+		return receipt, err
+	}
+}
+
+// erasuresWithSpool returns the erasures, which also clear this instance's spool if it has one.
+func (s *stack) erasuresWithSpool() erase.Registry {
+	if waiting := s.tier.stores.Spool; waiting != nil {
+		return spool.Erasures{Registry: s.erasures, Spool: waiting}
+	}
+	return s.erasures
+}
+
+// resumeEvery is the retry interval while the store is down.
 const resumeEvery = 10 * time.Second
 
-// resumeErasures goes on in the background with what broke off: nobody may ever
-// run the command again. Several instances that start at once share the work. While the
-// store is away it is waited for.
+// finishErasures runs all unfinished erasures, and waits out outages. Instances that do so
+// at the same time share the work.
+func (s *stack) finishErasures(ctx context.Context, erasures erase.Store) {
+	resume := func() (erase.Summary, error) {
+		return erase.Resume(ctx, erasures, s.cfg.Erase.MaxRate, func(_ likes.UserID, e store.Erasure) error {
+			s.log.Info("finished an erasure", "user_hash", e.User.String(), "merged", e.Merged)
+			return nil
+		})
+	}
+	sum, err := resume()
+	for retry.Temporary(err) && retry.Sleep(ctx, resumeEvery) == nil {
+		sum, err = resume()
+	}
+	switch {
+	case err != nil && ctx.Err() == nil:
+		s.log.Error("some erasures are unfinished; writes for their users are refused; `likectl erase resume` finishes them", "error", err)
+	case sum.Users > 0:
+		s.log.Info("no erasure is left unfinished", "users", sum.Users, "rows", sum.Rows())
+	}
+}
+
+// resumeErasures finishes erasures in the background: interrupted ones at startup, and then
+// each one that the API begins.
 func (s *stack) resumeErasures(ctx context.Context, erasures erase.Store) {
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		resume := func() (erase.Summary, error) {
-			return erase.Resume(ctx, erasures, s.cfg.Erase.MaxRate, func(_ likes.UserID, e store.Erasure) error {
-				s.log.Info("finished an interrupted erasure", "user_hash", e.User.String(), "merged", e.Merged)
-				return nil
-			})
-		}
-		sum, err := resume()
-		for err != nil && errors.Is(err, likes.ErrUnavailable) && retry.Sleep(ctx, resumeEvery) == nil {
-			sum, err = resume()
-		}
-		switch {
-		case err != nil && ctx.Err() == nil:
-			s.log.Error("some erasures are unfinished; writes for their users are refused; `likectl erase resume` finishes them", "error", err)
-		case sum.Users > 0:
-			s.log.Info("no erasure is left unfinished", "users", sum.Users, "rows", sum.Rows())
+		for ctx.Err() == nil {
+			s.finishErasures(ctx, erasures)
+			select {
+			case <-s.erasureBegun:
+			case <-ctx.Done():
+			}
 		}
 	}()
 	s.workers.Push("erasures", func(ctx context.Context) error {

@@ -52,7 +52,7 @@ func TestServer_FinishesErasuresThatBrokeOff(t *testing.T) {
 	}
 	cfg.Erase.MaxRate = 1 // for 300 rows: it is stopped long before
 	serve(nil)
-	require.NotContains(t, log.String(), "finished an interrupted erasure")
+	require.NotContains(t, log.String(), "finished an erasure")
 	withTier(func(tier *app.Tier) {
 		left, err := tier.People.Remains(t.Context(), user)
 		require.NoError(t, err)

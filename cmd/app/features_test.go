@@ -18,12 +18,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/erase"
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
-	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 )
 
@@ -107,7 +105,7 @@ func TestFeaturesAtEveryTier(t *testing.T) {
 			if setup == "2" || setup == "3" || setup == "4" {
 				longtest.Only(t, "suites")
 			}
-			servers := serveText(t, setup, map[string]any{"lists.latest_likers": true, "counters": map[string]any{
+			servers := serveText(t, setup, map[string]any{"erase.api": true, "lists.latest_likers": true, "counters": map[string]any{
 				"up": map[string]any{"id": 10, "kind": "set", "group": "vote"}, "down": map[string]any{"id": 11, "kind": "set", "group": "vote"},
 				"plays": map[string]any{"id": 12, "kind": "tally"},
 			}})
@@ -227,11 +225,15 @@ func checkErase(home, far caller) {
 	far.as(user).write("POST", "/v1/like", post("left"))
 	far.as(user).write("POST", "/v1/like", post("left", `"counter":"up"`))
 	home.until(`{"likes":1,"up":1}`, "GET", page, "")
-	work, err := erase.New(home.s.tier().Erasures, erase.Config{Users: []likes.UserID{likes.UserID(home.key(ids.Users, user))}, PerSecond: 1000},
-		func(likes.UserID, store.Erasure) error { return nil })
-	require.NoError(home.t, err)
-	_, err = work.Run(home.t.Context())
-	require.NoError(home.t, err)
+	account := "/v1/users/" + url.PathEscape(user)
+	require.Contains(home.t, home.as(user).call("DELETE", account, ""), "403 ")
+	if far.s.cfg.Region != home.s.cfg.Region {
+		require.Contains(home.t, far.as("backend").call("DELETE", account, ""), "home region")
+	}
+	home.until(`"status":"eras`, "DELETE", account, "")
+	home.until(`{"likes":0,"up":0}`, "GET", page, "") // one request is enough
+	receipt := home.until(`200 {"status":"erased"`, "DELETE", account, "")
+	home.until(receipt, "DELETE", account, "") // which must not store the name again
 	for _, c := range []caller{home, far} {
 		c.until(`{"likes":0,"up":0}`, "GET", page, "")
 		c.as(user).until(`"error":"erased"`, "POST", "/v1/like", post("left"))

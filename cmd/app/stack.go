@@ -28,6 +28,8 @@ type stack struct {
 	erasures *erase.Local
 	api      *httpapi.API // nil: the instance does not have that role
 	admin    http.Handler
+
+	erasureBegun chan struct{} // wakes the worker that finishes erasures
 	// visibility is nil if api is.
 	visibility *visibility.Guard
 
@@ -38,7 +40,7 @@ type stack struct {
 
 // newStack puts the handlers over a tier, whose secret is loaded, and takes it over.
 func (s *Server) newStack(ctx context.Context, t *Tier) (_ *stack, err error) {
-	st := &stack{Server: s, tier: t}
+	st := &stack{Server: s, tier: t, erasureBegun: make(chan struct{}, 1)}
 	st.opened.Push("tier", t.Close)
 	defer func() {
 		if err != nil {
@@ -165,6 +167,7 @@ func (s *stack) apiHandler(ctx context.Context, guard *visibility.Guard) (*httpa
 		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},
 		Gzip:     s.cfg.HTTP.Gzip,
 		BasePath: s.cfg.HTTP.BasePath,
+		Erase:    s.eraseFunc(),
 		Observer: s.metrics, Tracer: s.tracer, UserHash: s.tier.UserHash, Logger: s.log,
 	})
 }
@@ -174,13 +177,13 @@ func (s *stack) adminHandler() http.Handler {
 	mux := httpapi.NewAdmin(s.health)
 	config := adminapi.Config{
 		Service: ruledService{s.tier.Service, s.tier.Writer()}, Votes: s.tier.Conflicts(),
-		Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Shards: s.tier.Shards, Erasures: s.erasures, Types: s.cfg.Items.Types,
+		Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Shards: s.tier.Shards, Erasures: s.erasuresWithSpool(), Types: s.cfg.Items.Types,
 		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log, Transfer: s.tier.Transfer(),
 		IDs: s.tier.ids, MergeItems: s.tier.MergeItems,
 		Cache: s.tier.Cache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled,
 	}
 	if waiting := s.tier.stores.Spool; waiting != nil {
-		config.Spool, config.Erasures = waiting, spool.Erasures{Registry: s.erasures, Spool: waiting}
+		config.Spool = waiting
 	}
 	mux.Handle("/admin/v1/", adminapi.New(config).WithCatalog(s).WithBackup(s.tier.Backups(s.tier.cfg)))
 	return mux

@@ -98,7 +98,8 @@ type Events struct {
 
 // Erase says how erasures run and what their receipts say.
 type Erase struct {
-	MaxRate         int           `mapstructure:"max_rate" doc:"rows per second at which a server resumes an interrupted erasure"`
+	API             bool          `mapstructure:"api" doc:"let service tokens erase users with DELETE /v1/users/{id}"`
+	MaxRate         int           `mapstructure:"max_rate" doc:"rows per second at which a server erases in the background"`
 	LogRetention    time.Duration `mapstructure:"log_retention" doc:"how long archived logs of the database and logs of requests are kept; named on receipts"`
 	BackupRetention time.Duration `mapstructure:"backup_retention" doc:"how long backups are kept; named on receipts"`
 }

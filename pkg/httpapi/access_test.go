@@ -104,6 +104,7 @@ func TestAccess(t *testing.T) {
 		{"POST", "/v1/items:batch", "", `{"ops":[{"item_id":"2","item_type":"post","owner_id":"7"}]}`, above, nil, map[string]string{"service": `"changed":1`}},
 		{"POST", "/v1/blocks:batch", "", `{"ops":[{"blocker_id":"7","blocked_id":"8"}]}`, above, nil, map[string]string{"service": `"changed":1`}},
 		{"POST", "/v1/follows:batch", "", `{"ops":[{"follower_id":"9","followee_id":"7"}]}`, above, nil, map[string]string{"service": `"changed":1`}},
+		{"DELETE", "/v1/users/101", "", "", above, map[string][]likes.UserID{"service": {userB}, "admin": {userB}}, nil},
 		{"GET", "/v1/users/105/totals", "", "", above, nil, map[string]string{"service": `"received":{"likes":2,`}},
 		{"POST", "/v1/likes:batch", "", op, above, map[string][]likes.UserID{"service": {7, userB}, "admin": {7, userB}}, nil},
 		{"GET", "/openapi.json", "", "", all(200), nil, nil},

@@ -63,7 +63,7 @@ func DefaultLimits() Limits {
 	return Limits{MaxBody: 1 << 20, RequestTimeout: 5 * time.Second, MinVersionWait: 200 * time.Millisecond, MaxInFlight: 1024, MaxWait: time.Second}
 }
 
-// Config is what the API is made of. Only Guard, Catalog, ByTime, Demo, Observer, Abuse, OwnerOf,
+// Config is what the API is made of. Only Guard, Catalog, ByTime, Erase, Demo, Observer, Abuse, OwnerOf,
 // Tracer and UserHash may be nil.
 type Config struct {
 	Service likes.Service
@@ -84,6 +84,8 @@ type Config struct {
 	Writer *rules.Writer
 	// ByTime lists the latest likers; without it they are found by reading all.
 	ByTime pages.ByTime
+	// Erase lets service tokens erase users. If it is nil, they get 403.
+	Erase EraseFunc
 	// Live is [DefaultLive] if it is zero.
 	Live Live
 	// Demo is served at /demo, if it is set.
@@ -235,6 +237,7 @@ func (a *API) catalogRoutes() []route {
 		{"POST", "/v1/blocks:batch", service, jsonBody, a.catalogBatch(bulk.Blocks)},
 		{"POST", "/v1/follows:batch", service, jsonBody, a.catalogBatch(bulk.Follows)},
 		{"GET", "/v1/users/{id}/totals", service, noBody, a.userTotals},
+		{"DELETE", "/v1/users/{id}", service, noBody, a.eraseUser},
 	}
 }
 

@@ -101,6 +101,7 @@ func TestLog_NamesUsersByTheirHashOnly(t *testing.T) {
 			{"POST /v1/blocks:batch", "", `{"ops":[{"blocker_id":"7","blocked_id":"8"}]`, ""},
 			{"POST /v1/follows:batch", "", `{"ops":[{"follower_id":"9","followee_id":"7"}]`, ""},
 			{"GET /v1/users/{id}/totals", "", "", ""},
+			{"DELETE /v1/users/{id}", "", "", ""},
 			{"POST /v1/likes:batch", "", `{"ops":[{` + item + `,"action":"like"` + named + `}]`, ""},
 		} {
 			covered[r.route] = true
