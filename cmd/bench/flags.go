@@ -34,7 +34,7 @@ func (f *flags) add(cmd *cobra.Command) {
 	set := cmd.Flags()
 	set.StringVar(&f.url, "url", "http://"+defaults.Listen, "`URL` of the API; with -c, that of the file")
 	set.StringVar(&f.admin, "admin", "http://"+defaults.AdminListen, "`URL` of the server's admin listener, for the preload, the check and its metrics")
-	set.StringVar(&f.workload, "workload", "default", "workload to send; see the list above")
+	set.StringVar(&f.workload, "workload", "default", "workload to send; likectl bench run --help lists them")
 	set.IntVar(&f.connections, "connections", 64, "connections, 1 to 100000")
 	set.DurationVar(&f.duration, "duration", 10*time.Second, "how long to measure")
 	set.DurationVar(&f.warmup, "warmup", 2*time.Second, "how long to send before measuring")
