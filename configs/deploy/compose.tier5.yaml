@@ -126,7 +126,7 @@ services:
   mirror-eu-west: {<<: *mirror, command: [/opt/kafka/bin/connect-mirror-maker.sh, /mirror/eu-west.properties]}
   mirror-config:
     <<: *likectl
-    user: root
+    user: "0" # the image has no user names
     command: [regions, mirror-config, -c, /tier5.yaml, --dir, /mirror]
     volumes: ["mirror:/mirror"]
     depends_on: {schema-us-west: {condition: service_completed_successfully}}
