@@ -15,9 +15,10 @@ const (
 	maxChanges = 100_000
 
 	// A row is new if its writer had not begun or not ended in the previous snapshot, $1. The upper
-	// bound skips rows that a dump has brought from another cluster.
+	// bound skips rows that a dump has brought from another cluster. Crash recovery can reuse
+	// transaction ids under the same postmaster; it shows in the time of the statistics' reset.
 	journalSQL = `
-select pg_current_snapshot()::text, ` + startedSQL + `, array(
+select pg_current_snapshot()::text, concat(` + startedSQL + `, ' ', (select extract(epoch from stats_reset) from pg_stat_bgwriter)), array(
 	select unnest(buckets) from likectl_journal
 	where writer >= pg_snapshot_xmax($1::text::pg_snapshot) and writer < pg_snapshot_xmax(pg_current_snapshot())
 	union all
@@ -39,7 +40,7 @@ select count(*) from gone`
 // journalPosition is a snapshot of one run of a server.
 type journalPosition struct {
 	snapshot *string
-	server   int64
+	server   string
 	at       time.Time // before the snapshot
 }
 

@@ -1,6 +1,8 @@
 package postgres_test
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -59,4 +61,17 @@ func TestSetGeneration_ChangesWhenAnEarlierReleaseRemovesDirtyRows(t *testing.T)
 	require.Equal(t, first, generation())
 	require.NoError(t, r.Exec(ctx, "delete from cache_dirty"))
 	require.Equal(t, first+1, generation())
+}
+
+func TestJournal_ReportsEverythingAfterCrashRecovery(t *testing.T) {
+	t.Parallel()
+	r, ctx := newRaw(t, containers.StartPostgres(t)), t.Context()
+	read := r.FollowJournal()
+	_, err := read(ctx)
+	require.NoError(t, err)
+	require.Error(t, r.Exec(ctx, fmt.Sprintf("copy (select) to program 'kill -9 %d'", r.conn.PgConn().PID())))
+	require.Eventually(t, func() bool {
+		changed, _ := read(ctx)
+		return slices.Contains(changed, journal.All)
+	}, time.Minute, 50*time.Millisecond)
 }
