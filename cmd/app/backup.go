@@ -95,6 +95,3 @@ func OpenForRestore(ctx context.Context, cfg config.Config) (*Tier, backup.Targe
 	}
 	return t, backup.Target{Databases: t.tables(), Registers: t.stores.Registers, Slots: t.stores.Slots, ItemTypes: t.stores.All, Apply: t.Service.Apply}, nil
 }
-
-// Backups returns [Tier.Backup].
-func (t *Tier) Backups(config.Config) func(context.Context, io.Writer, bool) error { return t.Backup }

@@ -185,6 +185,6 @@ func (s *stack) adminHandler() http.Handler {
 	if waiting := s.tier.stores.Spool; waiting != nil {
 		config.Spool = waiting
 	}
-	mux.Handle("/admin/v1/", adminapi.New(config).WithCatalog(s).WithBackup(s.tier.Backups(s.tier.cfg)))
+	mux.Handle("/admin/v1/", adminapi.New(config).WithCatalog(s).WithBackup(s.tier.Backup))
 	return mux
 }
