@@ -40,6 +40,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		kind = &from.Hit
 	}
 	now := time.Now()
+	s.edges.Prefetch(len(page), func(i int) likes.Edge { return page[i] })
 	for i, e := range page {
 		after, lost := s.clockOfToken(seen, e)
 		v, ok := s.inMemory(e, set, epoch, now)

@@ -40,6 +40,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		kind = &from.Hit
 	}
 	now := time.Now()
+	s.edges.Prefetch(len(page), func(i int) likes.Edge { return page[i] })
 	for i, e := range page {
 		if v, ok := s.inMemory(e, set, now); ok {
 			if m := s.checked(ctx, e, v, seen); m.Err == nil {
