@@ -61,7 +61,7 @@ func (l *lab) openPlain(ctx context.Context) (*baseline.Postgres, error) {
 	}
 	statements = append(statements, "insert into reactions values "+strings.Join(rows, ","), plainCountsSQL, "vacuum analyze")
 	if err := pg.Do(ctx, "postgres", statements...); err != nil {
-		return nil, errors.Join(err, pg.Close())
+		return nil, errors.Join(err, pg.Close()) //nolint:contextcheck // removal has its own time limit
 	}
 	return pg, nil
 }

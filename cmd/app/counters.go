@@ -60,7 +60,7 @@ func NewCounters(cfg config.Config, stored []tables.Row, where string) (added []
 // apiCounters leaves out the tallies of starting totals, so that no request can add to them.
 func apiCounters(cfg config.Config) (all []httpapi.Counter) {
 	starts := map[string]likes.Counter{}
-	var names []string
+	names := make([]string, 0, len(cfg.Counters))
 	for name, c := range cfg.Counters {
 		if c.AddsTo != "" {
 			name, starts[c.AddsTo] = c.AddsTo, c.Stored()

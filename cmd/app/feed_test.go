@@ -57,7 +57,7 @@ func (l *statementLog) forward(from io.Reader, to io.Writer) {
 		if _, err := io.ReadFull(from, message); err != nil {
 			return
 		}
-		message = append(message, make([]byte, binary.BigEndian.Uint32(message[head-4:])-4)...)
+		message = slices.Concat(message, make([]byte, binary.BigEndian.Uint32(message[head-4:])-4))
 		if _, err := io.ReadFull(from, message[head:]); err != nil {
 			return
 		}

@@ -117,7 +117,9 @@ func (s Source) stamp(ctx context.Context, first tables.Reader) (st stamp, err e
 	st.itemTypes = map[string]likes.ItemType{}
 	st.slots, err = s.Slots(ctx)
 	atomic := s.Registers == nil && len(s.Databases) == 1 // then a merge of users moves each like in one transaction
-	for _, t := range tables.Where(func(t *tables.Table) bool { return t == tables.ItemTypes || t.Merge != nil && (!atomic || t != tables.Erasures) }) {
+	for _, t := range tables.Where(func(t *tables.Table) bool {
+		return t == tables.ItemTypes || t.Merge != nil && (!atomic || t != tables.Erasures)
+	}) {
 		err = cmp.Or(err, tables.Walk(ctx, first, t, func(rows []tables.Row) error {
 			for _, r := range rows {
 				if t == tables.ItemTypes {

@@ -31,7 +31,7 @@ func (p primary) SetGeneration(context.Context) (int64, error) { return 1 + p.ol
 
 func withSets(d *tier2.Deps, _ *batch.Config) {
 	p, _ := d.Primary.(countedPrimary)
-	d.SetSource, d.SetCache = p, simtest.Sets{Node: p.primary.Node}
+	d.SetSource, d.SetCache = p, simtest.Sets{Node: p.Node}
 }
 
 // page returns which of 50 items from one on user 7 likes.
