@@ -96,7 +96,7 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Erasures
 		rows, _ := work.Progress()
 		s := progress.Sample{Done: rows, Total: left.Edges + left.Tombstones + left.Relations}
 		if n := work.Waits(); n > 0 {
-			s.Waits = cli.Count(n, "operation") + " accepted before the merge, to be applied"
+			s.Waits = cli.Count(n, "operation") + " accepted before the merge, to be applied by a server with the aggregator role"
 		}
 		return s
 	})
