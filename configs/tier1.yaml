@@ -322,7 +322,7 @@ visibility:
   # How long another instance may take to see a change of an item, block or follow.
   # At most 1m.
   cache: 1s
-  # Cached items, viewers and decisions, at most 250 bytes each.
+  # Cached items, viewers and decisions, about 250 bytes each.
   max_entries: 262144
   # From tier 2 on: how long the last known visibility is used while the database is
   # down. Items that were not restricted are served for this long; restricted ones, and

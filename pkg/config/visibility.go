@@ -10,7 +10,7 @@ import (
 // Visibility says how who may see an item is found out.
 type Visibility struct {
 	Cache      time.Duration `mapstructure:"cache" doc:"how long another instance may take to see a change of an item, block or follow"`
-	MaxEntries int           `mapstructure:"max_entries" doc:"cached items, viewers and decisions, at most 250 bytes each"`
+	MaxEntries int           `mapstructure:"max_entries" doc:"cached items, viewers and decisions, about 250 bytes each"`
 	Stale      time.Duration `mapstructure:"stale" doc:"how old a decision may be that counts on while the database is down; without one, requests are answered 503"`
 	Authorizer Authorizer    `mapstructure:"authorizer" doc:"a service of yours that decides instead of likectl's own tables"`
 }
@@ -23,7 +23,7 @@ type Authorizer struct {
 	TokenFile   string        `mapstructure:"token_file" doc:"file with a bearer token for the calls; empty: none"`
 }
 
-// defaultVisibility decides from the tables here. 262,144 entries are at most 65 MB.
+// defaultVisibility decides from the tables here. 262,144 entries are about 65 MB.
 func defaultVisibility() Visibility {
 	return Visibility{
 		Cache: time.Second, MaxEntries: 1 << 18, Stale: 5 * time.Minute,

@@ -259,6 +259,6 @@ func TestFacts_MemoryIsBounded(t *testing.T) {
 	for n := range 10 * entries {
 		require.False(t, visible(t, g, likes.UserID(10+n), post(10+n)))
 	}
-	require.Less(t, heap()-before, 250*entries)
+	require.Less(t, heap()-before, 2*250*entries, "maps grow by doubling")
 	runtime.KeepAlive(g)
 }

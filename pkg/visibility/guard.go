@@ -48,7 +48,7 @@ type Config struct {
 	Registered bool
 	// Cache is how long a change made through another process may take to apply in this one.
 	Cache time.Duration
-	// MaxEntries bounds the cached facts and decisions, at most 250 bytes each.
+	// MaxEntries bounds the cached facts and decisions, about 250 bytes each.
 	MaxEntries int
 	// Stale is the maximum age of cached data that is used while the source is
 	// down. It must be at least Cache. It does not apply to an authorizer.
