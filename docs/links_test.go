@@ -76,7 +76,7 @@ func files(t *testing.T, patterns ...string) (found []string) {
 		if err != nil {
 			return nil //nolint:nilerr // other tests create and remove directories meanwhile
 		}
-		if d.IsDir() && file != "." && (strings.HasPrefix(d.Name(), ".") || file == "node_modules") {
+		if d.IsDir() && file != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "node_modules") {
 			return fs.SkipDir
 		}
 		for _, pattern := range patterns {

@@ -271,11 +271,9 @@ func TestEveryDocumentedCodeHasItsKind(t *testing.T) {
 			Responses map[string]struct {
 				Content map[string]struct {
 					Schema struct {
-						AllOf []struct {
-							Properties struct {
-								Status struct{ Const int }
-								Error  struct{ Enum []string }
-							}
+						Properties struct {
+							Status struct{ Const int }
+							Error  struct{ Enum []string }
 						}
 					}
 				}
@@ -285,21 +283,20 @@ func TestEveryDocumentedCodeHasItsKind(t *testing.T) {
 	require.NoError(t, json.NewDecoder(response.Body).Decode(&doc))
 	c, found := f.open(), map[string]bool{}
 	for _, documented := range doc.Components.Responses {
-		for _, part := range documented.Content["application/problem+json"].Schema.AllOf {
-			for _, code := range part.Properties.Error.Enum {
-				f.answer(func(w http.ResponseWriter, _ *http.Request) {
-					w.WriteHeader(part.Properties.Status.Const)
-					_, _ = io.WriteString(w, `{"type":"urn:likectl:error:`+code+`","error":"`+code+`","detail":"so","request_id":"r1","retry_after":2}`)
-				})
-				found[code] = true
-				err := one(t, c, like(1, post(1))).Err
-				require.Contains(t, want, code, "a new code")
-				require.ErrorIs(t, err, want[code], code)
-				e, ok := errors.AsType[*client.Error](err)
-				require.True(t, ok)
-				require.Equal(t, part.Properties.Status.Const, e.Status)
-				require.Equal(t, []any{code, "so", "r1", 2 * time.Second}, []any{e.Code, e.Detail, e.RequestID, e.RetryAfter})
-			}
+		part := documented.Content["application/problem+json"].Schema
+		for _, code := range part.Properties.Error.Enum {
+			f.answer(func(w http.ResponseWriter, _ *http.Request) {
+				w.WriteHeader(part.Properties.Status.Const)
+				_, _ = io.WriteString(w, `{"type":"urn:likectl:error:`+code+`","error":"`+code+`","detail":"so","request_id":"r1","retry_after":2}`)
+			})
+			found[code] = true
+			err := one(t, c, like(1, post(1))).Err
+			require.Contains(t, want, code, "a new code")
+			require.ErrorIs(t, err, want[code], code)
+			e, ok := errors.AsType[*client.Error](err)
+			require.True(t, ok)
+			require.Equal(t, part.Properties.Status.Const, e.Status)
+			require.Equal(t, []any{code, "so", "r1", 2 * time.Second}, []any{e.Code, e.Detail, e.RequestID, e.RetryAfter})
 		}
 	}
 	require.Len(t, found, len(want))

@@ -106,7 +106,7 @@ func TestMinVersion_AReadGivesUpAfterItsTime(t *testing.T) {
 		require.Equal(t, "version_not_reached", a.body["error"])
 		require.Equal(t, "1", a.header.Get("Retry-After"))
 		require.Equal(t, f.api.cfg.Limits.MinVersionWait, time.Since(began))
-		require.LessOrEqual(t, len(s.asked), 13, "it does not ask all the time")
+		require.LessOrEqual(t, len(s.asked), 2*12, "at most 12 reads of the page's two counters")
 	})
 }
 

@@ -52,7 +52,7 @@ func (r Relation) Give(rows []Row, into int64) []Row {
 
 // CountRelations returns the SQL expression for the number of rows in [Relations] that name a user.
 func CountRelations(user string) string {
-	var counts []string //nolint:prealloc // a few, built once
+	var counts []string            //nolint:prealloc // a few, built once
 	counted := map[*Table]string{} // a row that names the user twice counts once
 	for _, r := range Relations() {
 		counts = append(counts, fmt.Sprintf("(select count(*) from %s where %s%s)", r.Table.Name, r.Match(user), counted[r.Table]))
