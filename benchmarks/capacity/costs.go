@@ -35,9 +35,12 @@ type Cost struct {
 }
 
 // Costs are those of a like, and then of each kind of read.
-type Costs [4]Cost
+type Costs [len(kinds)]Cost
 
-var kinds = [4]string{"write", "count", "counts", "has"}
+var kinds = [...]string{"write", "count", "counts", "has", "feed"}
+
+// feed is the position of that kind.
+const feed = 4
 
 // The share of a saturated machine's rate at which P99 passes its goal. See benchmarks/results/knees.md.
 const (
@@ -45,32 +48,34 @@ const (
 	readKnee  = 0.73
 )
 
-// shipped returns a tier's costs on the machine of docs/performance.md. Those of tiers 1 and 2 are
-// from benchmarks/results/knees.md, and likes at tiers 3 and 4 from the load "spread" of `make bench-tiers`.
+// shipped returns a tier's costs on the machine of docs/performance.md. Likes, pages and feeds are those of
+// benchmarks/results/product.md. Single counts and has_liked are from knees.md, without signed-in users.
 func shipped(tier int) Costs {
 	const measured = "measured"
 	type cpu = map[string]float64
-	cpus := [4]cpu{
-		{api: 57, postgres: 52, generator: 22},
+	cpus := [len(kinds)]cpu{
+		{api: 94, postgres: 58, generator: 38},
 		{api: 56, postgres: 16, generator: 22},
-		{api: 134, postgres: 143, generator: 38},
+		{api: 278, postgres: 200, generator: 56},
 		{api: 155, postgres: 216, generator: 50},
+		{api: 484, postgres: 571, generator: 82},
 	}
 	if tier >= 2 {
-		cpus = [4]cpu{
-			{api: 72, postgres: 56, redis: 15, generator: 23},
+		cpus = [len(kinds)]cpu{
+			{api: 122, postgres: 49, redis: 53, generator: 35},
 			{api: 50, redis: 7, generator: 20},
-			{api: 150, postgres: 1, redis: 25, generator: 34},
+			{api: 167, postgres: 7, redis: 4, generator: 48},
 			{api: 348, postgres: 229, redis: 2, generator: 59},
+			{api: 311, postgres: 10, redis: 28, generator: 57},
 		}
 	}
 	read := measured
 	if tier >= 3 {
-		cpus[0] = cpu{api: 92, aggregator: 14, postgres: 55, redis: 22, kafka: 55, generator: cpus[0][generator]}
+		cpus[0] = cpu{api: 234, aggregator: 41, postgres: 70, redis: 96, kafka: 120, generator: 70}
 		read = "extrapolated from tier 2"
 	}
 	if tier >= 4 {
-		cpus[0] = cpu{api: 105, aggregator: 143, postgres: 57, redis: 21, kafka: 102, cassandra: 729, generator: cpus[0][generator]}
+		cpus[0] = cpu{api: 284, aggregator: 172, postgres: 132, redis: 99, kafka: 216, cassandra: 707, generator: 113}
 		cpus[3][cassandra], cpus[3][postgres] = cpus[3][postgres], 0
 	}
 	costs := Costs{{kinds[0], cpus[0], measured}}
@@ -86,14 +91,14 @@ func shipped(tier int) Costs {
 // Measured are a user's own costs of one tier.
 type Measured struct {
 	tier int
-	cpu  [4]map[string]float64 // as in Costs; nil where there was no run
+	cpu  [len(kinds)]map[string]float64 // as in Costs; nil where there was no run
 }
 
 // FromRuns takes the costs of each kind of request from its fastest usable run. The tier is the
 // lowest that has all the watched processes.
 func FromRuns(runs []result.Run) (*Measured, error) {
 	m := &Measured{}
-	var fastest [4]float64
+	var fastest [len(kinds)]float64
 	for i := range runs {
 		r := &runs[i]
 		// A machine at its limit makes the generator late, which does not change what a request costs.
@@ -115,7 +120,7 @@ func FromRuns(runs []result.Run) (*Measured, error) {
 			}
 		}
 	}
-	if fastest == [4]float64{} {
+	if fastest == [len(kinds)]float64{} {
 		return nil, errors.New("there is no valid run of single likes or of reads")
 	}
 	return m, nil
@@ -148,7 +153,7 @@ func (m *Measured) costs(tier int) Costs {
 			continue
 		}
 		c := &costs[i]
-		c.Basis = "your run"
+		c.Basis = yourRun
 		for _, part := range Parts {
 			if _, ok := cpu[part]; !ok && c.CPU[part] > 0 {
 				c.Basis += "; " + part + " as shipped"
@@ -159,13 +164,24 @@ func (m *Measured) costs(tier int) Costs {
 	return costs
 }
 
-// cores returns how many cores of a part have their knee at these rates. Reads are mixed as in the
-// default workload.
+const yourRun = "your run"
+
+func (c Cost) own() bool { return strings.HasPrefix(c.Basis, yourRun) }
+
+// cores returns how many cores of a part have their knee at these rates.
 func (c *Costs) cores(part string, likes, reads float64) float64 {
+	return (likes*c[0].CPU[part]/writeKnee + reads*c.read(part)/readKnee) / 1e6
+}
+
+// read is the cost of a feed. If the user has measured only other reads, it is their mix in the default workload.
+func (c *Costs) read(part string) float64 {
+	if c[feed].own() || !slices.ContainsFunc(c[1:feed], Cost.own) {
+		return c[feed].CPU[part]
+	}
 	mix, _ := workload.Named("default") // it exists
 	var cpu, weight float64
 	for i, k := range []int{int(workload.Count), int(workload.Counts), int(workload.Has)} {
 		cpu, weight = cpu+mix.Weights[k]*c[i+1].CPU[part], weight+mix.Weights[k]
 	}
-	return (likes*c[0].CPU[part]/writeKnee + reads*cpu/weight/readKnee) / 1e6
+	return cpu / weight
 }
