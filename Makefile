@@ -77,7 +77,7 @@ bench-peers: ## tier 1 beside plain Postgres, Redis and PocketBase, 20 minutes; 
 	go run ./benchmarks/peers $(if $(SHORT),,-full)
 
 .PHONY: bench-tiers
-bench-tiers: ## all five tiers beside each other and their peers, judged by the targets; 30 to 40 minutes
+bench-tiers: ## all five tiers beside each other and their peers, with a product's traffic first; about an hour
 	go run ./benchmarks/tiers
 
 .PHONY: bench-size
