@@ -2,6 +2,7 @@ package app
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -177,8 +178,8 @@ func TestFeedStatements(t *testing.T) {
 			})
 			for _, counters := range [][]string{r.counters[:1], r.counters} {
 				n := 0
-				// Items and blocks, follows, counts, and the user's edges or, at tier 4, the check before they are read.
-				settles(fmt.Sprint("a cold feed of ", counters), 4, func() int {
+				// Items and blocks, follows, counts, and the user's edges unless Cassandra has them.
+				settles(fmt.Sprint("a cold feed of ", counters), cmp.Or(map[string]int{"4": 3}[tier], 4), func() int {
 					n++
 					user := fmt.Sprint("cold", len(counters), "-", n, "-")
 					path, keys := r.newPage(user)
