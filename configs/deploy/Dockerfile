@@ -5,7 +5,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -o /out/likectl ./cmd/likectl && cp -r configs /out/configs && mkdir -m 1777 /out/tmp && mkdir /data
+RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /out/likectl ./cmd/likectl && cp -r configs /out/configs && mkdir -m 1777 /out/tmp && mkdir /data
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
