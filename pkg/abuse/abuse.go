@@ -29,7 +29,7 @@ type LimitError struct {
 // Error names the limit.
 func (e *LimitError) Error() string { return "the velocity limit " + e.Limit + " is used up" }
 
-// Why an attempt is refused, in metrics.
+// Rejection reasons, used as metric labels.
 const (
 	reasonList        = "list"
 	reasonUserOwner   = "user_owner"
@@ -57,8 +57,8 @@ type Attempt struct {
 	Device Device
 }
 
-// OwnerFunc returns the owners of items by position, 0 for an item without one
-// and for one that the caller must not know of. Its error is one of pkg/likes.
+// OwnerFunc returns each item's owner, or 0 if the item has none or is hidden from the caller. Its errors are those of
+// pkg/likes.
 type OwnerFunc func(ctx context.Context, items []likes.Item) ([]likes.UserID, error)
 
 // Config holds the abuse rules. Only Refresh and Log are required.
@@ -69,7 +69,7 @@ type Config struct {
 	List       string
 	SlowFactor int
 	Scorer     Scorer
-	// Batch says that entries of batches are checked too, but for the scorer.
+	// Batch applies the rules, except the scorer, to batch entries too.
 	Batch bool
 	// Refresh is how often the files are read again.
 	Refresh time.Duration
@@ -93,24 +93,24 @@ type Hooks struct {
 	Read func(file string, err error)
 }
 
-// Empty says that nothing is configured: no guard is needed.
+// Empty reports whether no rule is configured, so that no guard is needed.
 func (c Config) Empty() bool {
 	return c.List == "" && c.Scorer.URL == "" && c.Velocity.empty()
 }
 
-// Guard decides about attempts. It is safe for concurrent use.
+// Guard allows or rejects attempts. It is safe for concurrent use.
 type Guard struct {
 	cfg    Config
-	scorer *scorer // nil: none
+	scorer *scorer // may be nil
 	list   atomic.Pointer[list]
-	file   *reload.File // of the list; nil: none
+	file   *reload.File // the reputation list; may be nil
 
-	mu      sync.Mutex // looking at all limits of an attempt and taking of them is one step
+	mu      sync.Mutex // makes checking and charging an attempt's limits atomic
 	buckets buckets
 }
 
-// Open returns a guard that keeps up with its files until Close, or ErrInvalid
-// that names the value, or the file and line, that is wrong.
+// Open returns a guard that reloads its files until Close. An ErrInvalid names the bad value, or the bad file and
+// line.
 func Open(ctx context.Context, cfg Config) (*Guard, error) {
 	if cfg.Refresh <= 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "files are read every %v, want more than 0", cfg.Refresh)
@@ -141,7 +141,7 @@ func Open(ctx context.Context, cfg Config) (*Guard, error) {
 	return g, nil
 }
 
-// read returns the hook of one file's readings.
+// read returns the callback for one file's reloads.
 func (c *Config) read(file string) func(error) {
 	if c.Hooks.Read == nil {
 		return nil
@@ -149,7 +149,7 @@ func (c *Config) read(file string) func(error) {
 	return func(err error) { c.Hooks.Read(file, err) }
 }
 
-// useList puts a list in force.
+// useList replaces the active list.
 func (g *Guard) useList(doc []byte) error {
 	l, err := parseList(doc, g.cfg.TextUsers)
 	if err != nil {
@@ -161,7 +161,7 @@ func (g *Guard) useList(doc []byte) error {
 	return nil
 }
 
-// Close ends the reading of files and the connections to the scorer.
+// Close stops reloading files and closes the connections to the scorer.
 func (g *Guard) Close(context.Context) error {
 	g.file.Close()
 	if g.scorer != nil {

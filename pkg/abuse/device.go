@@ -41,7 +41,7 @@ func (d Device) String() string {
 	return devicePrefix + hex.EncodeToString(d[:])
 }
 
-// listedDevice reads a device in a list: its hash, or else its name.
+// listedDevice parses a listed device, given by its hash or its name.
 func listedDevice(text string) (d Device, err error) {
 	digits, hashed := strings.CutPrefix(text, devicePrefix)
 	if !hashed {

@@ -13,8 +13,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// maxList bounds the file of a list, in bytes: about 700,000 lines of users, and
-// some 60 MB of memory.
+// maxList limits a list file's size in bytes. It allows about 700,000 users, which take 60 MB of memory.
 const maxList = 16 << 20
 
 // standing is a reputation. Higher values are worse.
@@ -49,7 +48,7 @@ func (l *list) of(a Attempt) standing {
 	return s
 }
 
-// listed returns the attempt with its user as the list has it.
+// listed converts the attempt's user id to the form that the list uses.
 func (l *list) listed(ctx context.Context, a Attempt) Attempt {
 	if l.textUsers {
 		a.Edge.User = likes.UserID(ids.Handle(ids.Format(ctx, ids.Users, int64(a.Edge.User))))
@@ -132,8 +131,7 @@ func put[K comparable](m map[K]standing, key K, s standing) error {
 	return nil
 }
 
-// parseNet reads an address or a network in its one form: client addresses are
-// compared as IPv4 where they can be.
+// parseNet parses an address or network. It converts IPv4-mapped addresses to IPv4, as is done for client addresses.
 func parseNet(text string) (netip.Prefix, error) {
 	net, err := netip.ParsePrefix(text)
 	if addr, bad := netip.ParseAddr(text); bad == nil && addr.Zone() == "" {

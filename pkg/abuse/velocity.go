@@ -9,15 +9,15 @@ import (
 	"likectl/pkg/limit"
 )
 
-// Velocity are limits of likes; an empty list limits nothing.
+// Velocity holds rate limits on likes. An empty list means no limit.
 type Velocity struct {
 	// UserOwner limits one user's likes on one owner's items.
 	UserOwner []limit.Limit
 	// Item limits all users' likes on one item.
 	Item []limit.Limit
-	// IP is from one client address, IPv6 by its /64.
+	// IP limits the likes from one client address, or one IPv6 /64.
 	IP []limit.Limit
-	// Device is from one device.
+	// Device limits the likes from one device.
 	Device []limit.Limit
 	// MaxKeys is how many keys each limit remembers: see limit.New.
 	MaxKeys int
@@ -81,9 +81,9 @@ type key struct {
 
 // keys returns the limiter keys that an attempt is charged to.
 func (b *buckets) keys(ctx context.Context, a Attempt, owner likes.UserID, slow bool) []key {
-	const most = 8 // four limits, and as many for who is slowed
+	const most = 8 // four limits, and four more for slowed clients
 	keys := make([]key, 0, most)
-	counter := byte(a.Edge.Counter) // likes and saves are counted apart
+	counter := byte(a.Edge.Counter) // likes and saves are counted separately
 	add := func(b *bucket, text []byte) {
 		k := key{b.name, b.all, string(text)}
 		if keys = append(keys, k); slow {

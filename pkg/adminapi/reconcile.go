@@ -11,14 +11,13 @@ import (
 )
 
 const (
-	// heartbeat is how often a walk says where it is.
+	// heartbeat is the interval between progress reports.
 	heartbeat = time.Second
 	// sendTimeout is how long a client may take to read a line.
 	sendTimeout = 30 * time.Second
 )
 
-// reconcile walks and answers as it goes, one JSON object a line. A client that
-// goes away ends the walk: nobody would learn of the rest.
+// reconcile streams a scan's findings as JSON lines. The scan stops if the client disconnects.
 func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 	var request reconcileRequest
 	if !h.read(w, r, &request) {
@@ -57,7 +56,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 			return ctx.Err()
 		}
 	})
-	if err != nil { // not after the validation above
+	if err != nil { // cannot happen after the validation above
 		<-h.walking
 		h.refuse(w, http.StatusBadRequest, "%v", err)
 		return
@@ -65,7 +64,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 	go func() {
 		defer close(events)
 		sum, err := h.run(ctx, walk, c)
-		<-h.walking // before the client learns of the end and may begin another
+		<-h.walking // release first: the client may start another scan as soon as this one ends
 		select {
 		case events <- event{Summary: &sum, Error: newFault(err)}:
 		case <-ctx.Done():
@@ -74,11 +73,11 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 	h.stream(w, walk, events)
 	cancel()
 	for range events {
-		// until the walk has ended
+		// drain until the scan has ended
 	}
 }
 
-// run walks, tells of the end, and remembers a walk that left all counters right.
+// run performs the scan and sends its summary. It records the time of a scan that left all counters correct.
 func (h *Handler) run(ctx context.Context, walk *reconcile.Walk, c reconcile.Config) (reconcile.Summary, error) {
 	began := time.Now().UTC()
 	sum, err := walk.Run(ctx)
@@ -95,8 +94,8 @@ func (h *Handler) run(ctx context.Context, walk *reconcile.Walk, c reconcile.Con
 // client does not read them.
 func (h *Handler) stream(w http.ResponseWriter, walk *reconcile.Walk, events <-chan event) {
 	w.Header().Set("Content-Type", "application/x-ndjson")
-	// The server's timeouts are for short calls. Their only error is that the
-	// connection has none.
+	// Override the server's timeouts, which suit short calls. That fails only if the connection does not support
+	// deadlines.
 	rc, enc := http.NewResponseController(w), json.NewEncoder(w)
 	_ = rc.SetReadDeadline(time.Time{})
 	tick := time.NewTicker(heartbeat)

@@ -3,9 +3,9 @@
 //
 //	GET  /admin/v1/item_types  the configured item types and their numbers
 //	POST /admin/v1/replay      apply a batch of replays
-//	POST /admin/v1/reconcile   compare counters with edges; answers as it goes
+//	POST /admin/v1/reconcile   compare counters with edges; streams its findings
 //	POST /admin/v1/walk        a page of all liked edges, in key order
-//	POST /admin/v1/liked_by    a page of one user's
+//	POST /admin/v1/liked_by    a page of one user's edges
 //	POST /admin/v1/estimate    about how many there are
 //	GET  /admin/v1/contents    what the store holds besides likes and saves
 //	POST /admin/v1/starting_totals  set starting totals of views and shares
@@ -13,13 +13,11 @@
 //	POST /admin/v1/texts       the text ids of keys
 //	POST /admin/v1/merge_items  merge one item into another
 //	GET  /admin/v1/hot         the items that are written most often; n=1 to 100
-//	POST /admin/v1/spool/discard  remove operations that were moved aside in the spool
+//	POST /admin/v1/spool/discard  remove rejected operations from the spool
 //	POST /admin/v1/erasures/…  begin, step, record, unfinished, remains, receipt and
 //	                           verify: see [likectl/pkg/erase.Registry]
 //
-// Every call needs an admin token. It must also name a loopback host: a page
-// in an administrator's browser can make a name of its own point to 127.0.0.1
-// (DNS rebinding), but then the Host header tells.
+// Every call needs an admin token. Its Host header must be loopback, to prevent DNS rebinding.
 package adminapi
 
 import (
@@ -43,8 +41,7 @@ const (
 	pathErasures  = "/admin/v1/erasures/"
 	pathDiscard   = "/admin/v1/spool/discard"
 
-	// maxBody bounds requests: likes.MaxApply replays of about 170 bytes, twice
-	// over, and then some.
+	// maxBody limits a request body. It is over twice the size of likes.MaxApply replays of 170 bytes.
 	maxBody = 1 << 20
 )
 
@@ -53,7 +50,7 @@ type problem struct {
 	Title  string `json:"title"`
 	Status int    `json:"status"`
 	Detail string `json:"detail"`
-	// Error is a member of the API's problems only.
+	// Error is set only in responses from the public API.
 	Error string `json:"error,omitempty"`
 }
 
@@ -109,7 +106,7 @@ type replay struct {
 	Item    int64         `json:"item_id,string"`
 	User    int64         `json:"user_id,string"`
 	Clock   int64         `json:"clock,string"`
-	// LikedAt is in microseconds since 1970; absent: at the clock.
+	// LikedAt is in Unix microseconds. It defaults to the clock's time.
 	LikedAt *int64 `json:"liked_at,string,omitempty"`
 }
 
@@ -138,7 +135,7 @@ func newReplay(m likes.Mutation) replay {
 	return r
 }
 
-// mutation returns what the replay says, or ErrInvalid.
+// mutation converts the replay, or returns ErrInvalid.
 func (r *replay) mutation() (likes.Mutation, error) {
 	m := likes.Mutation{Fixed: likes.Clock(r.Clock), Edge: likes.Edge{
 		Counter: r.Counter, User: likes.UserID(r.User),

@@ -22,7 +22,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Gate lets a bounded number in. It is safe for concurrent use.
+// Gate limits the number of concurrent requests. It is safe for concurrent use.
 type Gate struct {
 	limit   int
 	maxWait time.Duration
@@ -35,11 +35,11 @@ type Gate struct {
 // waiter is a queued request.
 type waiter struct {
 	since time.Time
-	turn  chan struct{} // closed when he is in
+	turn  chan struct{} // closed when the request is admitted
 }
 
-// New returns a gate for so many at once, beyond which others wait for at most
-// maxWait. It returns ErrInvalid if one is not more than 0.
+// New returns a gate with a concurrency limit. Further requests wait for at most maxWait. Both values must be
+// positive, or it returns ErrInvalid.
 func New(limit int, maxWait time.Duration) (*Gate, error) {
 	switch {
 	case limit < 1:
@@ -73,7 +73,7 @@ func (g *Gate) Enter(ctx context.Context) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	select {
-	case <-turn: // just now
+	case <-turn: // admitted just as the wait ended
 		return nil
 	default:
 	}
@@ -81,7 +81,7 @@ func (g *Gate) Enter(ctx context.Context) error {
 	return likes.Errorf(likes.ErrOverloaded, "%d requests are in flight and %d are queued; nothing was applied", g.in, g.line.Len())
 }
 
-// Leave makes room for the next one.
+// Leave frees the caller's slot.
 func (g *Gate) Leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -94,10 +94,10 @@ func (g *Gate) Leave() {
 		next = g.line.Back()
 	}
 	w, _ := g.line.Remove(next).(*waiter)
-	close(w.turn) // it takes the place of who leaves
+	close(w.turn) // hand the slot directly to the waiter
 }
 
-// Waiting returns how many wait.
+// Waiting returns the number of queued requests.
 func (g *Gate) Waiting() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -26,8 +26,7 @@ const (
 	// maxRead is the longest token that is accepted. Providers list a user's groups in it.
 	maxRead = 64 << 10
 
-	// maxLeeway bounds the tolerated clock difference: more would keep expired
-	// tokens alive rather than forgive a clock.
+	// maxLeeway limits the tolerated clock skew. More would only keep expired tokens valid.
 	maxLeeway = 5 * time.Minute
 
 	// MaxTTL is the maximum lifetime of a minted token.
@@ -38,8 +37,7 @@ const (
 type Config struct {
 	// Secret is the signing key, SecretSize bytes.
 	Secret []byte
-	// Issuer and Audience are what iss must be and aud must contain; both are
-	// also written into minted tokens.
+	// Issuer and Audience are the required iss and aud claims. Minted tokens carry both.
 	Issuer, Audience string
 	// Leeway is the clock difference tolerated in exp, nbf and iat, 0 to 5 min.
 	Leeway time.Duration
@@ -49,16 +47,16 @@ type Config struct {
 	TextUsers bool
 }
 
-// Default returns the configuration for a secret unless anything else is said.
+// Default returns the default configuration for a secret.
 func Default(secret []byte) Config {
 	return Config{Secret: secret, Issuer: "likectl", Audience: "likectl", Leeway: 30 * time.Second, CacheSize: 50_000}
 }
 
-// Identity is what a verified token says about the caller.
+// Identity is the caller named by a verified token.
 type Identity struct {
 	User  likes.UserID
 	Scope Scope
-	// Name is the user's id where ids are text. User is then its [ids.Handle], not its key.
+	// Name is the user's text id, if ids are text. User then holds a temporary [ids.Handle] instead of the stored key.
 	Name string
 }
 
@@ -70,7 +68,7 @@ type Authority struct {
 	now    func() time.Time
 
 	state atomic.Pointer[state]
-	keys  *keeper // of an authority that was opened, else nil
+	keys  *keeper // nil unless created by Open
 }
 
 // state pairs a key ring with the cache of tokens that it has verified.
@@ -81,8 +79,7 @@ type state struct {
 	cache *cache
 }
 
-// New returns an authority whose one key is the secret, or ErrInvalid that names
-// what is out of range.
+// New returns an authority that uses only the secret. It returns ErrInvalid for a bad configuration.
 func New(cfg Config) (*Authority, error) {
 	switch {
 	case len(cfg.Secret) != SecretSize:
@@ -99,7 +96,7 @@ func New(cfg Config) (*Authority, error) {
 	cfg.Secret = slices.Clone(cfg.Secret)
 	a := &Authority{cfg: cfg, now: time.Now}
 	a.parser = jwt.NewParser(
-		// A first refusal before a key is looked for; the key then wants its one.
+		// Reject unknown algorithms early. The key's own algorithm is checked later.
 		jwt.WithValidMethods([]string{jwt.SigningMethodHS256.Alg(), EdDSA, ES256, RS256}),
 		// The cache is keyed by the token's text, so allow only one encoding.
 		jwt.WithStrictDecoding(),
@@ -109,7 +106,7 @@ func New(cfg Config) (*Authority, error) {
 	p := a.policy(&Source{Issuer: cfg.Issuer, Audience: cfg.Audience, Scopes: scopes[:], ScopeClaim: "scope"})
 	p.exact = true
 	a.secret = &key{method: jwt.SigningMethodHS256, verify: cfg.Secret, policy: p}
-	a.state.Store(&state{newRing(nil, []*key{a.secret}), newCache(cfg.CacheSize)}) // one key clashes with none
+	a.state.Store(&state{newRing(nil, []*key{a.secret}), newCache(cfg.CacheSize)}) // a single key cannot clash
 	return a, nil
 }
 
@@ -119,8 +116,7 @@ func (a *Authority) policy(s *Source) *policy {
 	return p
 }
 
-// The reasons why a token is not accepted. The texts are fit for the caller:
-// they say nothing about the key.
+// Token errors. Their messages reveal nothing about the key, so clients may see them.
 var (
 	// ErrExpired: the token was good once; a new one is needed.
 	ErrExpired = errors.New("token has expired")
@@ -170,8 +166,7 @@ func (a *Authority) verify(s *state, token string) (issuer string, id Identity, 
 	return c.iss, id, nil
 }
 
-// reason names the claim that failed, once the signature was good. The library
-// checks the signature first, so claims of forged tokens are never talked about.
+// reason names the invalid claim. The library checks the signature first, so a forged token never gets this detail.
 func reason(err error) error {
 	switch {
 	case errors.Is(err, jwt.ErrTokenExpired):

@@ -76,5 +76,5 @@ func (c *claims) GetAudience() (jwt.ClaimStrings, error) { return c.aud, nil }
 // GetIssuer returns iss.
 func (c *claims) GetIssuer() (string, error) { return c.iss, nil }
 
-// GetSubject returns nothing: which claim names the user is the key's to say.
+// GetSubject returns "", because the key's policy decides which claim names the user.
 func (c *claims) GetSubject() (string, error) { return "", nil }

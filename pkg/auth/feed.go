@@ -23,18 +23,18 @@ type feed struct {
 	source *Source
 	policy *policy
 	pause  time.Duration
-	wake   chan struct{} // asks for a reading; of capacity 1
+	wake   chan struct{} // requests a reload; capacity 1
 	// failed and complaint record whether the last reload failed, and the logged
 	// message.
 	failed    bool
 	complaint string
-	// keys are in force; loaded says that they have been read at least once.
+	// keys are the active keys. loaded is set after the first successful read.
 	keys   []*key
 	loaded bool
 
 	mu      sync.Mutex
-	begun   time.Time     // of the last reading
-	reading chan struct{} // closed at its end; nil if none is under way
+	begun   time.Time     // start of the last reload
+	reading chan struct{} // closed when the current reload ends; nil if there is none
 }
 
 // load reads a file for the first time.
@@ -57,8 +57,7 @@ func (f *feed) read(ctx context.Context) (keys []*key, bad []error, err error) {
 	if f.source.URL != "" {
 		doc, err = fetch(ctx, f.source.URL)
 	} else {
-		// All of it each time, which costs less than to trust the resolution of
-		// its modification time.
+		// Always read the whole file. That is cheap, and modification times are too coarse to trust.
 		doc, err = bounded.ReadFile(f.source.File, maxDocument)
 	}
 	return f.parse(doc, err)
@@ -124,7 +123,7 @@ func (f *feed) ask(now time.Time) <-chan struct{} {
 		return nil
 	}
 	f.begun, f.reading = now, make(chan struct{})
-	f.wake <- struct{}{} // does not block: begin has taken what was in it
+	f.wake <- struct{}{} // never blocks, because begin has drained the channel
 	return f.reading
 }
 
@@ -152,8 +151,8 @@ func (f *feed) end(reading chan struct{}) {
 	close(reading)
 }
 
-// Inspect reads a source once, as a server does. It returns the ids of the keys that are
-// accepted, and why others that are meant for this source are not.
+// Inspect reads a source once, as a server does. It returns the ids of the accepted keys, and the reason for each
+// rejected key.
 func (s *Source) Inspect(ctx context.Context) (ids []string, rejected []error, err error) {
 	keys, rejected, err := (&feed{source: s, policy: newPolicy(s, 0, time.Now)}).read(ctx)
 	return kids(keys), rejected, err

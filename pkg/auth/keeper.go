@@ -16,9 +16,8 @@ import (
 // secret.
 type Keys struct {
 	Sources []Source
-	// FileEvery and URLEvery are how often files and URLs are read again. A key
-	// that is gone from its source is accepted for no longer than that, its
-	// remembered tokens included, provided that the source can be read.
+	// FileEvery and URLEvery are the reload intervals. If the source is readable, a removed key and its cached tokens
+	// stop working within one interval.
 	FileEvery, URLEvery time.Duration
 	// Log receives key changes and failures.
 	Log *slog.Logger
@@ -34,16 +33,16 @@ const (
 	awaitMax = 2 * time.Second
 )
 
-// keeper keeps an authority's ring in step with the sources.
+// keeper reloads an authority's keys from their sources.
 type keeper struct {
 	a     *Authority
 	cfg   Keys
 	feeds []*feed
 	stop  context.CancelFunc
 	ended sync.WaitGroup
-	done  <-chan struct{} // closed when the feeds are no longer followed
+	done  <-chan struct{} // closed when reloading stops
 
-	mu sync.Mutex // one change of the ring at a time, and the feeds' keys
+	mu sync.Mutex // guards changes to the ring and to the feeds' keys
 }
 
 // Open returns an authority for the secret and the public keys. A bad key file
@@ -114,8 +113,7 @@ func (k *keeper) load(pause time.Duration) error {
 	return errors.Join(bad...)
 }
 
-// publish puts the feeds' keys in force. Keys of earlier sources win. The caller
-// holds mu or is alone.
+// publish activates the feeds' keys. Earlier sources take precedence. The caller must hold mu, except during startup.
 func (k *keeper) publish(clash func(*feed, *key)) {
 	sets := make([][]*key, 0, 1+len(k.feeds))
 	sets = append(sets, []*key{k.a.secret})
@@ -137,7 +135,7 @@ func (k *keeper) publish(clash func(*feed, *key)) {
 	k.a.state.Store(&state{r, remembered})
 }
 
-// follow reads a source again and again until the context ends.
+// follow reloads a source periodically until the context ends.
 func (k *keeper) follow(ctx context.Context, f *feed) {
 	every := k.cfg.FileEvery
 	if f.source.URL != "" {
@@ -243,13 +241,13 @@ func (k *keeper) await(issuer string) bool {
 		case <-read:
 		case <-k.done:
 		case <-limit.C:
-			return true // one of several may have answered
+			return true // another of the issuer's URLs may have responded
 		}
 	}
 	return true
 }
 
-// Close ends the reading of keys. Tokens are verified with the last ones.
+// Close stops reloading. Verification continues with the current keys.
 func (a *Authority) Close(context.Context) error {
 	if a.keys == nil {
 		return nil

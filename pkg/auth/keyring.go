@@ -16,7 +16,7 @@ import (
 type key struct {
 	kid    string
 	method jwt.SigningMethod
-	verify any // as the method wants it
+	verify any // the key, in the type that the signing method requires
 	policy *policy
 }
 
@@ -62,7 +62,7 @@ func (r ring) keeps(earlier ring) bool {
 	return true
 }
 
-// The reasons for which no key is found.
+// Key lookup errors.
 var (
 	errHeader    = errors.New("its header is not what is read here")
 	errNoKey     = errors.New("there is no key for its iss and kid")
@@ -90,9 +90,8 @@ func (r ring) find(t *jwt.Token) (any, error) {
 	return k.verify, nil
 }
 
-// header checks the first part of a token and returns its kid. Where a header
-// says where to find a key, or brings one (jku, jwk, x5u, x5c), it is not
-// listened to: some issuers always send them, nothing here reads them.
+// header validates a token's header and returns its kid. It ignores embedded keys and key URLs (jku, jwk, x5u, x5c),
+// which some issuers always send.
 func header(token string) (kid string, err error) {
 	part, _, _ := strings.Cut(token, ".")
 	b, err := base64.RawURLEncoding.Strict().DecodeString(part)

@@ -19,16 +19,14 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// The sizes of RSA keys: the least of RFC 7518 (3.3), and a greatest so that a
-// provider cannot make every check slow.
+// RSA key size limits. The minimum is from RFC 7518 (3.3). The maximum stops a provider from making verification slow.
 const (
 	minRSA = 2048
 	maxRSA = 8192
 )
 
-// parseKeys returns the keys in a document: PEM, a JWK, a JWKS, or PEM by key id. A key of a set
-// that is meant for something else is passed over; one that ought to be good and
-// is not is named in bad. The error says that the document itself is not read.
+// parseKeys parses PEM, a JWK, a JWKS, or PEM by key id. It skips keys for other purposes, and lists malformed keys in
+// bad. An error means that the whole document is unreadable.
 func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err error) {
 	doc = bytes.TrimSpace(bytes.TrimPrefix(doc, []byte("\ufeff")))
 	if !bytes.HasPrefix(doc, []byte("{")) {
@@ -55,7 +53,7 @@ func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err 
 	for i, raw := range set {
 		k, err := parseJWK(raw, s, p)
 		switch {
-		case err == nil && k == nil: // for something else
+		case err == nil && k == nil: // a key for another purpose
 		case err == nil && slices.ContainsFunc(keys, func(o *key) bool { return o.kid == k.kid }):
 			bad = append(bad, fmt.Errorf("key %d: there is one before it with the kid %.80q", i, k.kid))
 		case err != nil:
@@ -120,7 +118,7 @@ func parsePEM(doc []byte, kid, alg string, p *policy) (_ *key, err error) {
 	return newKey(kid, alg, public, p)
 }
 
-// newKey returns the key if it is one of the algorithm and strong enough.
+// newKey checks that a key matches the algorithm and is strong enough.
 func newKey(kid, alg string, public any, p *policy) (*key, error) {
 	k := &key{kid: kid, verify: public, policy: p}
 	switch public := public.(type) {

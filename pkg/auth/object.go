@@ -22,7 +22,7 @@ func object(b []byte) (map[string]json.RawMessage, error) {
 		if err != nil {
 			return nil, fmt.Errorf("it is not a JSON object: %w", err)
 		}
-		name, _ := token.(string) // the decoder lets nothing else stand here
+		name, _ := token.(string) // the decoder guarantees a string here
 		if _, twice := members[name]; twice {
 			return nil, fmt.Errorf("it has the member %.40q twice", name)
 		}
@@ -49,7 +49,7 @@ func holder(members map[string]json.RawMessage, path string) (map[string]json.Ra
 	}
 	for i := len(path) - 1; i > 0; i-- {
 		if raw, ok := members[path[:i]]; ok && path[i] == '.' {
-			inner, _ := object(raw) // what is no object holds nothing
+			inner, _ := object(raw) // nil if it is not an object
 			return holder(inner, path[i+1:])
 		}
 	}

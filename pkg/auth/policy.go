@@ -17,11 +17,11 @@ import (
 // share it.
 type policy struct {
 	issuer string
-	times  *jwt.Validator // exp, nbf, iat, and the iss and aud that are wanted
+	times  *jwt.Validator // validates exp, nbf, iat, iss and aud
 	now    func() time.Time
 	// user is the claim with the user id.
 	user string
-	// audience must be in audienceClaim, unless that is "" and times checks aud.
+	// audienceClaim must contain audience. If it is empty, times checks the aud claim instead.
 	audience, audienceClaim string
 	// scope is the claim with the scopes, or "": then each token has grants[0].
 	scope string
@@ -29,7 +29,7 @@ type policy struct {
 	names map[string]Scope
 	// grants are the scopes that the key may give.
 	grants []Scope
-	// exact wants the claim to be one known name and nothing else.
+	// exact requires the claim to be exactly one known scope name.
 	exact bool
 	// textUsers takes the user as a text id.
 	textUsers bool
@@ -86,7 +86,7 @@ func (p *policy) identity(c *claims) (Identity, error) {
 	}
 	id, err := p.userOf(name)
 	if err != nil {
-		return Identity{}, fmt.Errorf("%w: %s: %s", ErrToken, p.user, err.Error()) // not ErrInvalid: that is the request's fault
+		return Identity{}, fmt.Errorf("%w: %s: %s", ErrToken, p.user, err.Error()) // do not wrap ErrInvalid, which would blame the request instead of the token
 	}
 	if id.Scope, err = p.scopeOf(c); err != nil {
 		return Identity{}, fmt.Errorf("%w: %s", ErrToken, err.Error())

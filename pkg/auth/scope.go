@@ -19,7 +19,7 @@ const (
 	Admin
 )
 
-// scopes are all of them.
+// scopes lists every scope.
 var scopes = [...]Scope{User, Service, Admin}
 
 // String returns the scope's name in the claim.

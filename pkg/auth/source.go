@@ -20,27 +20,25 @@ const (
 // Source describes where to load an issuer's public keys, and which claims its
 // tokens must have.
 type Source struct {
-	// Name is what errors and logs call the source, such as "auth.keys[0]".
+	// Name identifies the source in errors and logs, such as "auth.keys[0]".
 	Name string
-	// File holds one public key or certificate in PEM, a JWK, a JWKS, or a JSON object of
-	// certificates by key id, as Firebase publishes; URL returns one of the last two. One
-	// of the two is set.
+	// Exactly one of File and URL is set. Both accept a JWKS, or a JSON object of certificates by key id as Firebase
+	// publishes. A file may also hold one JWK, or one PEM key or certificate.
 	File, URL string
-	// Alg is the algorithm of the keys. Keys in a set that are for others, or not
-	// for signatures, are passed over.
+	// Alg is the signature algorithm. Keys for other algorithms or uses are skipped.
 	Alg string
 	// KID is the default id for a key without one. In a key set, it selects that
 	// key only.
 	KID string
-	// Issuer and Audience are what iss must be and aud must contain.
+	// Issuer and Audience are the required iss and aud claims.
 	Issuer, Audience string
 	// AudienceClaim is the claim that must contain Audience, for providers that name the
 	// application in client_id or azp. Empty: aud.
 	AudienceClaim string
 	// Scopes lists the scopes that the keys may grant. It must not be empty.
 	Scopes []Scope
-	// ScopeClaim is the claim with the scope: a text of words, or a list. Empty:
-	// every token has the one scope in Scopes.
+	// ScopeClaim names the claim that holds the scope, as a space-separated string or a list. If it is empty, every
+	// token gets the only scope in Scopes.
 	ScopeClaim string
 	// ScopeValues overrides the claim value for a scope, which defaults to the
 	// scope's name.
@@ -77,7 +75,7 @@ func (s *Source) Check() error {
 	if err := s.checkValues(); err != nil {
 		return err
 	}
-	if s.URL != "" { // over https: whoever can change the answer makes the tokens
+	if s.URL != "" { // require HTTPS, since an attacker who alters the response could forge tokens
 		if err := outside.CheckURL(s.URL); err != nil {
 			return likes.Errorf(likes.ErrInvalid, "jwks_url: %w", err)
 		}
@@ -85,7 +83,7 @@ func (s *Source) Check() error {
 	return nil
 }
 
-// checkValues wants one word for each scope, and no word for two.
+// checkValues requires a distinct, single-word value for each scope.
 func (s *Source) checkValues() error {
 	used := make(map[string]Scope)
 	for _, scope := range scopes {

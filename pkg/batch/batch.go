@@ -5,8 +5,7 @@
 // many operations as wait for it anyway. (The alternative, a flush every few
 // milliseconds, makes a quiet service slow and a busy one no faster.)
 //
-// Operations are spread over lanes; each lane has one flush in flight. Whoever
-// maps the same key to the same lane gets the operations on it applied in the
+// Operations are spread over lanes; each lane has one flush in flight. Operations in the same lane are applied in the
 // order they were submitted.
 //
 // An operation is in exactly one of these states:
@@ -17,10 +16,7 @@
 //	held      flushed, and not to be answered yet ([Batcher.Hold])
 //	done      answered by the flush function
 //
-// A caller that leaves before "done" gets likes.ErrUncertain. Its operation is
-// not taken back: whoever has asked for something and went away must find it
-// either done or not done, and taking it out of a queue could not be told from
-// having been too late.
+// A caller that leaves before "done" gets likes.ErrUncertain. Its operation is not cancelled.
 package batch
 
 import (
@@ -53,15 +49,14 @@ type Config struct {
 	// has just served many calls and has no full batch waiting. It lets batches
 	// grow when a flush is much faster than the callers' other work.
 	Linger func(calls int) time.Duration
-	// Observe, if set, is called by Do before it returns, once for every flush
-	// that answered operations of it: with its context, when they were queued,
-	// and the flush. Flushes that the caller did not wait for are left out.
+	// Observe, if set, is called by Do once for each flush that completed some of its operations. It receives Do's
+	// context, the time of queueing and the flush. Flushes that end after Do has returned are not reported.
 	Observe func(ctx context.Context, queued time.Time, f Flight)
 }
 
 // Flight is a flush that has ended.
 type Flight struct {
-	// Lane flushed Ops operations, those of other calls included.
+	// Lane is the lane's number. Ops is the batch size, including other callers' operations.
 	Lane, Ops    int
 	Began, Ended time.Time
 	Err          error
@@ -164,14 +159,14 @@ func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []
 	b.calls.Put(c)
 }
 
-// lead has a caller flush its lone operation, and says whether it did. The flush ends by
-// the caller's deadline, so that one with little time had better wait for the lane's.
+// lead tries to flush a single operation in the caller's goroutine, and reports whether it did. That flush ends at the
+// caller's deadline, so a caller with little time left uses the queue instead.
 func (b *Batcher[Op, Res]) lead(ctx context.Context, lane int, c *call[Op, Res]) bool {
 	end, ends := ctx.Deadline()
 	return b.cfg.Lead && ends && time.Until(end) > b.cfg.FlushTimeout/2 && b.lanes[lane].lead(c, end)
 }
 
-// observe tells Observe of the flushes that the call's finished entries were in.
+// observe calls Observe for the flushes of the call's finished entries.
 func (b *Batcher[Op, Res]) observe(ctx context.Context, queued time.Time, c *call[Op, Res]) {
 	if b.cfg.Observe == nil {
 		return

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/retry"
 )
 
-// call is one Do. Its entries live on the heap and not in the caller's slice,
-// because a lane may still write to them after the caller has left.
+// call is the state of one Do. It owns its entries, because a lane may still write to them after the caller has
+// returned.
 type call[Op, Res any] struct {
 	entries []entry[Op, Res]
 	pending atomic.Int32
@@ -21,8 +21,8 @@ type entry[Op, Res any] struct {
 	call   *call[Op, Res]
 	op     Op
 	answer Answer[Res]
-	due    time.Time   // until then the answer is held; zero: it is not
-	flight *Flight     // that answered it; nil unless flushes are observed
+	due    time.Time   // the result is held until this time, if set
+	flight *Flight     // the flush that completed it; nil unless Observe is set
 	queued bool        // only the submitting goroutine looks at it
 	done   atomic.Bool // answer, due and flight may be read
 }

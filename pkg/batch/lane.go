@@ -14,19 +14,18 @@ type lane[Op, Res any] struct {
 	id      int
 	wake    chan struct{} // buffered: at least one entry was queued
 
-	turn  chan struct{} // whoever has put something in takes a batch, and answers it
+	turn  chan struct{} // a lock, held while a batch is flushed
 	taken []*entry[Op, Res]
 	ops   []Op
 	out   []Res
-	due   time.Time // until when the answers of the present flush are held
+	due   time.Time // the current flush's results are held until this time
 
 	mu     sync.Mutex
 	queue  []*entry[Op, Res]
 	closed bool
 }
 
-// lead flushes a call's lone operation by an instant, if the lane has nothing to do, and says
-// whether it did.
+// lead flushes a call's single operation if the lane is idle, and reports whether it did.
 func (l *lane[Op, Res]) lead(c *call[Op, Res], by time.Time) bool {
 	select {
 	case l.turn <- struct{}{}:
@@ -105,7 +104,7 @@ func (l *lane[Op, Res]) run() {
 		select {
 		case <-l.wake:
 		case <-l.batcher.stop:
-			// Nothing is queued after closed was set, which was before stop.
+			// closed was set before stop, so nothing more can be queued.
 			if l.next() == 0 {
 				return
 			}
@@ -151,7 +150,7 @@ func (l *lane[Op, Res]) next() (calls int) {
 	return calls
 }
 
-// deadline is when a flush that begins now ends.
+// deadline returns the deadline for a flush that starts now.
 func (l *lane[Op, Res]) deadline() time.Time { return time.Now().Add(l.batcher.cfg.FlushTimeout) }
 
 // take moves up to MaxBatch entries from the head of the queue to taken.

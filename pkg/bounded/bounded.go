@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// ReadAll reads at most so many bytes; more are an error.
+// ReadAll reads until EOF, and fails if the input exceeds the limit.
 func ReadAll(r io.Reader, most int64) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(r, most+1))
 	if err == nil && int64(len(b)) > most {
@@ -19,7 +19,7 @@ func ReadAll(r io.Reader, most int64) ([]byte, error) {
 	return b, err
 }
 
-// ReadFile reads a regular file of at most so many bytes.
+// ReadFile reads a regular file, and fails if it exceeds the limit.
 func ReadFile(name string, most int64) ([]byte, error) {
 	// O_NONBLOCK avoids blocking on a named pipe. The file type is checked after
 	// opening, because the path could be replaced in between.

@@ -29,7 +29,7 @@ import (
 // entries and failures.
 type Told func(kind string, n, failed int, took time.Duration)
 
-// The kinds of rounds.
+// The kinds of cache request reported to [Told].
 const (
 	Marks = "marks"
 	Puts  = "puts"
@@ -41,8 +41,8 @@ type Cache struct {
 	guard  ladder.Guard
 	told   Told
 	gets   *coalesce.Reader[store.CellKey, store.Cell]
-	prefix [8]byte       // what all mark ids of this instance begin with
-	marked atomic.Uint64 // how many there have been
+	prefix [8]byte       // random prefix of this instance's lease ids
+	marked atomic.Uint64 // number of leases taken
 }
 
 // New returns a client of c. The circuit breaker guard and the callback told
@@ -51,17 +51,16 @@ func New(c store.Cells, guard ladder.Guard, told Told) *Cache {
 	cache := &Cache{cells: c, guard: ladder.OrTrusted(guard), told: told}
 	cache.gets = Shared(func(ctx context.Context, keys []store.CellKey, out []store.Cell) error {
 		Read(ctx, cache.guard, out, func(ctx context.Context) { c.Get(ctx, keys, out) })
-		return nil // each cell has its own error
+		return nil // errors are reported per entry
 	})
 	_, _ = rand.Read(cache.prefix[:]) // never fails (crypto/rand)
 	return cache
 }
 
-// Shared lets concurrent calls of a function that reads or fills cells share its round trips.
-// One costs as much as some 50 cells in it.
+// Shared merges concurrent cache reads or fills into one round trip, which costs as much as about 50 entries.
 func Shared[K comparable, V any](read coalesce.ReadFunc[K, V]) *coalesce.Reader[K, V] {
 	const (
-		concurrency = 2   // the server works on one while the other is on its way
+		concurrency = 2   // Redis serves one request while the other is in transit
 		maxCells    = 256 // some 3 ms of puts, far below the cache's timeout
 	)
 	return coalesce.New(concurrency, maxCells, read)
@@ -88,8 +87,8 @@ func (c *Cache) Get(ctx context.Context, keys []store.CellKey) []store.Cell {
 // and its zero value is empty.
 type Batch struct {
 	Keys   []store.CellKey
-	Values []store.CellValue // by the position of their keys
-	// Errs are by the position of the keys, of the last round.
+	Values []store.CellValue // parallel to Keys
+	// Errs holds each key's error from the last request.
 	Errs []error
 }
 
@@ -112,11 +111,11 @@ func (b *Batch) errs() []error {
 // is no lease, which can only update existing entries.
 type Marked struct {
 	id store.MarkID
-	// not are the cells without a sure mark; nil: all have one.
+	// not holds the entries whose lease is unconfirmed. It is nil if all are confirmed.
 	not map[store.CellKey]struct{}
 }
 
-// Placed says whether there is a mark at all.
+// Placed reports whether a lease was taken.
 func (m Marked) Placed() bool { return m.id != store.MarkID{} }
 
 // Mark takes a new lease on the batch's keys. It does nothing while the cache
@@ -140,16 +139,15 @@ func (c *Cache) Mark(ctx context.Context, b *Batch) Marked {
 	return m
 }
 
-// nextMark returns a mark that nobody has used: 64 random bits of this instance, and a
-// number.
+// nextMark returns a unique lease id: the instance's random prefix and a sequence number.
 func (c *Cache) nextMark() (id store.MarkID) {
 	copy(id[:], c.prefix[:])
 	binary.BigEndian.PutUint64(id[8:], c.marked.Add(1))
 	return id
 }
 
-// Put offers a batch's values to its cells, where the mark is sure with it, else without,
-// and says whether no cell holds anything older now.
+// Put writes a batch to the cache, using the lease where it was confirmed. It reports whether all entries are now free
+// of older values.
 func (c *Cache) Put(ctx context.Context, m Marked, b *Batch) bool {
 	if m.not == nil {
 		return c.put(ctx, m.id, b)
@@ -166,8 +164,8 @@ func (c *Cache) Put(ctx context.Context, m Marked, b *Batch) bool {
 	return c.put(ctx, store.MarkID{}, &unsure) && ok
 }
 
-// Offer is Put without a mark: no empty cell takes a value. b.Errs says of each cell whether
-// it may hold something older.
+// Offer is like Put without a lease, so it only updates existing entries. An entry with an error in b.Errs may still
+// be stale.
 func (c *Cache) Offer(ctx context.Context, b *Batch) bool { return c.put(ctx, store.MarkID{}, b) }
 
 func (c *Cache) put(ctx context.Context, id store.MarkID, b *Batch) bool {
@@ -182,7 +180,7 @@ func (c *Cache) put(ctx context.Context, id store.MarkID, b *Batch) bool {
 	return failed == 0
 }
 
-// Drop empties the cells of a batch, and returns how many may not be empty: see b.Errs.
+// Drop deletes a batch's entries and returns the number of failures; see b.Errs.
 func (c *Cache) Drop(ctx context.Context, b *Batch) (failed int) {
 	errs := b.errs()
 	_, failed = Ask(ctx, c.guard, errs, func(ctx context.Context) { c.cells.Drop(ctx, b.Keys, errs) })

@@ -5,13 +5,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// counterOf returns the cell of the counter that a cell's edge belongs to, or its own.
+// counterOf returns the counter's cache key, given the key of an edge or a counter.
 func counterOf(k store.CellKey) store.CellKey {
 	return store.CellKey{Counter: k.Counter, Item: k.Item}
 }
 
-// Named returns the cells that rows of a [store.DirtyLog] are about, without repeats: the
-// counter of every key, and the edges.
+// Named returns the distinct cache keys of the edges and counters in rows of a [store.DirtyLog].
 func Named(rows []store.Dirty) (counters, edges []store.CellKey) {
 	known := make(map[likes.Edge]struct{})
 	add := func(to []store.CellKey, k store.CellKey) []store.CellKey {

@@ -104,14 +104,14 @@ func (c *Client) checkType(t likes.ItemType) error {
 	return likes.Errorf(likes.ErrInvalid, "item_type %d: the server has no type with that number", t)
 }
 
-// inRows puts mutations that must keep their order into a row, as positions.
+// inRows groups the indexes of mutations that must be sent in order.
 func inRows(ms []likes.Mutation, at []int) [][]int {
 	var rows [][]int
 	by := make(map[likes.Edge]int, len(at))
 	for _, i := range at {
 		key := ms[i].Edge
 		if ms[i].Op == likes.Add {
-			key.User = 0 // the tally's events are counted one after the other
+			key.User = 0 // events of one tally are sent sequentially
 		}
 		n, ok := by[key]
 		if !ok {
@@ -160,7 +160,7 @@ func route(m likes.Mutation) (method, path string) {
 
 func (c *Client) entryOf(m likes.Mutation) entry {
 	e := entry{ItemID: c.itemID(m.Edge.Item), ItemType: c.types.Name(m.Edge.Item.Type)}
-	if c.cfg.User == 0 { // with a user's token it would be refused
+	if c.cfg.User == 0 { // the API rejects user_id with a user token
 		e.UserID = c.userID(m.Edge.User)
 	}
 	if m.Edge.Counter.IsConfigured() {

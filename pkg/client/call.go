@@ -27,7 +27,7 @@ type request struct {
 	// header names the header that the tokens go into.
 	header string
 	tokens []string
-	// write: if it arrives, something may be applied.
+	// write is set if the request can change data.
 	write bool
 	// public: no token is sent.
 	public bool
@@ -38,7 +38,7 @@ func (q *request) String() string {
 	return q.method + " " + path
 }
 
-// unsent returns the error of a request that never left.
+// unsent returns the error for a request that was never sent.
 func (q *request) unsent(err error) error {
 	return likes.Errorf(likes.ErrUnavailable, "%v: not sent, nothing was applied: %w", q, err)
 }

@@ -13,27 +13,25 @@ import (
 
 // Config holds the server's address and the caller's credentials.
 type Config struct {
-	// URL is where the API is, such as http://127.0.0.1:8080. A path is kept, for
-	// gateways that have one in front of /v1.
+	// URL is the API's base URL, such as http://127.0.0.1:8080. It may include a gateway's path prefix.
 	URL string
 	// Token is called before each request, so tokens may be short-lived. If it is
 	// nil, the client can only read counts and record views.
 	Token func(context.Context) (string, error)
-	// User is whose token that is: calls for other users are ErrInvalid. 0: a
-	// service's, which may act for every user.
+	// User is the token's user; calls for other users return ErrInvalid. Use 0 with a service token, which may act for
+	// any user.
 	User likes.UserID
-	// HTTP sends the requests, without following redirects; nil: a client of its
-	// own with MaxConns connections.
+	// HTTP sends the requests. Redirects are never followed. If it is nil, a client with MaxConns connections is
+	// created.
 	HTTP *http.Client
 	// MaxConns limits the connections. Further calls wait for a free one.
 	MaxConns int
-	// Timeout bounds each request, in addition to the context's deadline. It is
-	// longer than a server takes to give up (http.request_timeout).
+	// Timeout bounds each request, in addition to the context's deadline. It should exceed the server's
+	// http.request_timeout.
 	Timeout time.Duration
 }
 
-// Default returns the configuration of a client unless something else is wanted:
-// a service's token, 64 connections, 10 s for a request.
+// Default returns a configuration for a service token, with 64 connections and a timeout of 10 s.
 func Default(baseURL string, token func(context.Context) (string, error)) Config {
 	return Config{URL: baseURL, Token: token, MaxConns: 64, Timeout: 10 * time.Second}
 }
@@ -53,9 +51,9 @@ type Client struct {
 	types    likes.ItemTypes
 	text     ids.Text
 	counters map[string]likes.Counter
-	names    Names // nil: ids are digits
+	names    Names // nil with integer ids
 	latest   bool
-	// after are the tokens of the versions that writes are later than.
+	// after holds the version tokens that writes must be ordered after.
 	after []string
 }
 
@@ -116,8 +114,8 @@ func newHTTP(cfg Config) *http.Client {
 		client.Transport = &http.Transport{
 			Proxy:           http.ProxyFromEnvironment,
 			MaxConnsPerHost: cfg.MaxConns, MaxIdleConns: cfg.MaxConns, MaxIdleConnsPerHost: cfg.MaxConns,
-			// Less than a server keeps them (http.idle_timeout), so that seldom a
-			// request meets a connection that is just being closed.
+			// Shorter than the server's http.idle_timeout, so that requests rarely use a connection that is being
+			// closed.
 			IdleConnTimeout:   30 * time.Second,
 			ForceAttemptHTTP2: true,
 		}
@@ -159,8 +157,8 @@ func (c *Client) After(seen ...likes.Version) (*Client, error) {
 	return &later, nil
 }
 
-// As returns a client over the same connections for another caller: a user with
-// the user's own token, or 0 with a service's. A gateway makes one per request.
+// As returns a client that shares c's connections but acts for another user, or for a service if the user is 0. A
+// gateway creates one per request.
 func (c *Client) As(user likes.UserID, token func(context.Context) (string, error)) (*Client, error) {
 	if user < 0 {
 		return nil, errCaller(user)

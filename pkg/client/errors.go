@@ -12,14 +12,13 @@ import (
 	"likectl/pkg/likes"
 )
 
-// ErrHidden is the error of a count or a list of likers that is for the item's
-// owner alone.
+// ErrHidden means that only the item's owner may see its counts or likers.
 var ErrHidden = errors.New("hidden")
 
 // Error is an error response from the API. It wraps an error kind from
 // pkg/likes, which tells whether anything was applied.
 type Error struct {
-	// Status of HTTP; 0 for an entry of a batch.
+	// Status is the HTTP status, or 0 for a batch entry.
 	Status int
 	// Code is the stable error name, such as rate_limited. It is empty if the
 	// response did not come from likectl.
@@ -28,8 +27,7 @@ type Error struct {
 	Detail string
 	// RequestID names the request in the server's log; empty for an entry.
 	RequestID string
-	// RetryAfter is how long to wait before another try; 0: unknown, or a try as
-	// it is will not help.
+	// RetryAfter is the suggested delay before a retry. It is 0 if unknown, or if retrying will not help.
 	RetryAfter time.Duration
 
 	kind  error
@@ -100,11 +98,10 @@ func (p *problem) err(q *request, status int) error {
 	}
 }
 
-// kindOf returns the kind of an error by its code. A code of a later version is
-// judged by its status: 4xx is the caller's, and likectl applies nothing then.
+// kindOf maps an error code to its kind. Unknown codes are classified by status: after a 4xx, nothing was applied.
 func kindOf(code string, status int, write bool) error {
 	switch code {
-	case "invalid", "refused": // the latter of a batch's entry too, which has no status
+	case "invalid", "refused": // listed explicitly, because batch entries have no status
 		return likes.ErrInvalid
 	case "not_found":
 		return likes.ErrNotFound
@@ -129,8 +126,7 @@ func kindOf(code string, status int, write bool) error {
 	}
 }
 
-// headerSeconds returns Retry-After where it is a number. The other form, a date,
-// is of a clock that may not be this one.
+// headerSeconds parses a numeric Retry-After. It ignores the date form, since the server's clock may differ from ours.
 func headerSeconds(h http.Header) int64 {
 	n, err := strconv.ParseInt(h.Get("Retry-After"), 10, 64)
 	if err != nil {

@@ -15,8 +15,8 @@ type Names interface {
 	ID(kind ids.Kind, text string) int64
 }
 
-// Table is [Names] that numbers texts as it meets them. It never forgets one, so a long-running
-// program makes one for each task. The zero Table is ready for use.
+// Table implements [Names] by numbering each text on first use. It never forgets one, so a long-running program makes
+// one for each task. The zero Table is ready for use.
 type Table struct {
 	mu      sync.Mutex
 	numbers map[string]int64
@@ -50,8 +50,7 @@ func (t *Table) User(text string) likes.UserID { return likes.UserID(t.ID(ids.Us
 // Item returns the number of an item.
 func (t *Table) Item(text string) likes.ItemID { return likes.ItemID(t.ID(ids.Items, text)) }
 
-// WithNames returns a client over the same connections that translates the ids which the server
-// has as text.
+// WithNames returns a client for a server with text ids. It shares c's connections.
 func (c *Client) WithNames(names Names) *Client {
 	other := *c
 	other.names = names

@@ -118,8 +118,7 @@ type hasAnswer struct {
 	Errors map[string]problem `json:"errors"`
 }
 
-// Has implements [likes.Service]: a request for each type of the items, and more
-// with more versions than a request takes.
+// Has implements [likes.Service]. It sends one request per item type, or more if the versions do not fit in one.
 func (c *Client) Has(ctx context.Context, counter likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
 	out := make([]likes.Membership, len(items))
 	err := likes.CheckHas(counter, user, items)

@@ -7,7 +7,7 @@ import (
 // maxTokens is how many version tokens the API takes in one request.
 const maxTokens = 16
 
-// tokenOf returns the token in a version, "" if it names no state.
+// tokenOf returns a version's token, or "" if it has none.
 func tokenOf(v likes.Version) (string, error) {
 	if v.Mark == "" && v.Clock == 0 {
 		return "", nil
@@ -15,7 +15,7 @@ func tokenOf(v likes.Version) (string, error) {
 	if v.Mark == "" || v.Clock != 0 {
 		return "", errVersion(v)
 	}
-	for _, c := range []byte(v.Mark) { // a comma would make two of it
+	for _, c := range []byte(v.Mark) { // a comma would split the token in the header
 		if (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '-' && c != '_' {
 			return "", errVersion(v)
 		}

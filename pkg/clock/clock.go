@@ -25,7 +25,7 @@ const driftPPM = 200
 // Reference reads the cluster's reference clock once.
 type Reference func(ctx context.Context) (time.Time, error)
 
-// Clock issues the clocks of one instance. It is safe for concurrent use.
+// Clock issues one instance's timestamps. It is safe for concurrent use.
 type Clock struct {
 	started time.Time // has the monotonic reading
 	tenure  atomic.Pointer[tenure]
@@ -33,7 +33,7 @@ type Clock struct {
 	sample  atomic.Pointer[sample]
 }
 
-// tenure is an instance id and how long it is this process' own.
+// tenure is a leased instance id and its expiry.
 type tenure struct {
 	instance uint16
 	until    time.Duration // since started
@@ -46,29 +46,28 @@ type sample struct {
 	err    time.Duration // half of the round trip
 }
 
-// New returns a clock of an instance id (0 to [likes.MaxInstance]) that follows
-// the machine's own clock until it has measured a reference. The id is its own for good.
+// New returns a clock with a permanent instance id (0 to [likes.MaxInstance]). It uses the local time until it has
+// measured a reference.
 func New(instance uint16) *Clock {
 	c := &Clock{started: time.Now()}
 	c.tenure.Store(&tenure{instance & likes.MaxInstance, math.MaxInt64})
 	return c
 }
 
-// NewUnheld returns a clock as New does that holds no instance id until [Clock.Hold].
+// NewUnheld is like New, but the clock has no instance id until [Clock.Hold].
 func NewUnheld() *Clock {
 	c := &Clock{started: time.Now()}
 	c.tenure.Store(new(tenure))
 	return c
 }
 
-// Hold gives the clock an instance id that is its own until an instant by this machine's
-// monotonic clock, as of a time.Now.
+// Hold assigns a leased instance id. The expiry must derive from time.Now, so that it has a monotonic reading.
 func (c *Clock) Hold(instance uint16, until time.Time) {
 	c.tenure.Store(&tenure{instance & likes.MaxInstance, until.Sub(c.started)})
 }
 
-// Held returns for how much longer the id is the clock's own, 0 if it is not: then no
-// operation may be given a clock of it, since another instance may give the same one.
+// Held returns the time left on the instance id's lease. At 0 the clock must not stamp operations, because another
+// instance could issue the same timestamps.
 func (c *Clock) Held() time.Duration {
 	return max(c.tenure.Load().until-time.Since(c.started), 0)
 }
@@ -76,8 +75,7 @@ func (c *Clock) Held() time.Duration {
 // Instance returns the id that the clocks carry.
 func (c *Clock) Instance() uint16 { return c.tenure.Load().instance }
 
-// Now returns the next clock of this instance: the estimate of the reference
-// time, raised where needed so that every call returns a greater one.
+// Now returns the estimated reference time as a strictly increasing timestamp.
 func (c *Clock) Now() likes.Clock { return c.Ahead(0) }
 
 // Ahead is like Now, but adds by. If by is the error bound, the result is the
@@ -88,7 +86,7 @@ func (c *Clock) Ahead(by time.Duration) likes.Clock {
 	now := likes.ClockAt(c.Time().Add(by), instance)
 	for {
 		last := likes.Clock(c.last.Load())
-		if now <= last { // which may be of the id before
+		if now <= last { // last may carry a previous instance id
 			now = likes.ClockAt(last.Next().Time(), instance)
 		}
 		if c.last.CompareAndSwap(int64(last), int64(now)) {
@@ -119,7 +117,7 @@ func (c *Clock) Outwait(ctx context.Context, at likes.Clock) error {
 // is not positive if it already has. It returns false if the error bound is
 // unknown.
 func (c *Clock) Until(at likes.Clock) (time.Duration, bool) {
-	s := c.sample.Load() // once: an offset goes with its own error
+	s := c.sample.Load() // load once, so that the offset and its error match
 	if s == nil {
 		return 0, false
 	}
@@ -184,9 +182,8 @@ func (c *Clock) Measure(ctx context.Context, read Reference) error {
 	return nil
 }
 
-// Follow measures at once and then again and again until the context ends.
-// A failed measurement is given to report and leaves the last one in force,
-// with a bound that grows.
+// Follow measures now and then periodically, until the context ends. Failures are passed to report. The last good
+// measurement then stays in use, with a growing error bound.
 func (c *Clock) Follow(ctx context.Context, read Reference, every time.Duration, report func(error)) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()

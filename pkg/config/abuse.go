@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/outside"
 )
 
-// Abuse says how fake likes are kept out. Nothing of it is on by default.
+// Abuse configures the rules against fake likes. All are off by default.
 type Abuse struct {
 	Velocity     Velocity      `mapstructure:"velocity" doc:"how fast likes may come, beside the limits of users"`
 	Reputation   Reputation    `mapstructure:"reputation" doc:"who is refused or slowed"`
@@ -20,8 +20,8 @@ type Abuse struct {
 	Refresh      time.Duration `mapstructure:"refresh" doc:"how often the files of reputation and scorer are read again"`
 }
 
-// Velocity are limits of likes, and of saves apart; each process counts for
-// itself and remembers limits.max_keys keys for each.
+// Velocity limits likes and saves, separately. Each process keeps its own counts, for up to limits.max_keys keys per
+// limit.
 type Velocity struct {
 	UserOwner []Limit `mapstructure:"user_owner" doc:"likes by one user on the items of one owner; empty: not limited"`
 	Item      []Limit `mapstructure:"item" doc:"likes of one item by everybody; empty: not limited"`
@@ -53,7 +53,7 @@ func defaultAbuse() Abuse {
 	}
 }
 
-// maxInFlight connections to an outside service are many times what one process can use.
+// maxInFlight caps the connections to an external service, far above what one process needs.
 const maxInFlight = 10_000
 
 // check reports every invalid key. request is the request timeout.
@@ -62,7 +62,7 @@ func (a *Abuse) check(report func(ok bool, key, want string), request time.Durat
 		"user_owner": a.Velocity.UserOwner, "item": a.Velocity.Item, "ip": a.Velocity.IP, "device": a.Velocity.Device,
 	} {
 		if len(list) == 0 {
-			continue // not limited, which the key says
+			continue // an empty list means no limit
 		}
 		if err := limit.Check(limits(list)); err != nil {
 			report(false, "abuse.velocity."+key, err.Error())
@@ -75,7 +75,7 @@ func (a *Abuse) check(report func(ok bool, key, want string), request time.Durat
 	report(a.Scorer.Timeout < request, "abuse.scorer.timeout", "want less than http.request_timeout")
 	report(a.Scorer.MaxInFlight <= maxInFlight, "abuse.scorer.max_in_flight", fmt.Sprintf("want at most %d", maxInFlight))
 	report(a.Scorer.TokenFile == "" || a.Scorer.URL != "", "abuse.scorer.token_file", "is read only with abuse.scorer.url")
-	if a.Scorer.URL != "" && a.Scorer.Timeout > 0 && a.Scorer.MaxInFlight > 0 { // those two have been reported
+	if a.Scorer.URL != "" && a.Scorer.Timeout > 0 && a.Scorer.MaxInFlight > 0 { // other invalid timeouts were already reported
 		s := a.scorer()
 		if err := s.Check(); err != nil {
 			report(false, "abuse.scorer", err.Error())
@@ -104,8 +104,7 @@ func (c Config) Guard() abuse.Config {
 	}
 }
 
-// isHeaderName says whether a header can have the name (RFC 9110, 5.6.2), of
-// letters, digits and dashes: others do not survive all proxies.
+// isHeaderName accepts only letters, digits and dashes. RFC 9110 allows more, but some proxies drop such headers.
 func isHeaderName(name string) bool {
 	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-"
 	return name != "" && strings.Trim(name, letters) == ""

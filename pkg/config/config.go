@@ -10,9 +10,8 @@ import (
 	"likectl/pkg/erase"
 )
 
-// Config is everything that can be set. Every field has a doc tag, a default in
-// [Default] and an entry in configs/tier1.yaml or, if it is about a higher tier, in that of the tier that brings it; a
-// test holds it to that.
+// Config holds all settings. A test checks that every field has a doc tag, a default in [Default], and an entry in the
+// example file of the first tier that uses it.
 type Config struct {
 	Tier        int           `mapstructure:"tier" doc:"the architecture, 1 to 5"`
 	Listen      string        `mapstructure:"listen" doc:"address of the API"`
@@ -59,13 +58,13 @@ type Config struct {
 	Telemetry  Telemetry  `mapstructure:"telemetry" doc:"traces of requests"`
 	Visibility Visibility `mapstructure:"visibility" doc:"who may see and like an item"`
 
-	file string // that it was loaded from, if any
+	file string // the source file, if any
 }
 
 // File returns the name of the file that the configuration was loaded from, or "".
 func (c Config) File() string { return c.file }
 
-// Items says what can be liked.
+// Items configures the item types.
 type Items struct {
 	Types      map[string]int `mapstructure:"types" doc:"item type names and their stored numbers, 1 to 32767; never renumber"`
 	Registered bool           `mapstructure:"registered" doc:"only items that PUT /v1/items has named exist; others answer 404"`
@@ -83,7 +82,7 @@ type Postgres struct {
 	AllowUnsafe      bool          `mapstructure:"allow_unsafe" doc:"start even if the server's fsync or full_page_writes is off and a crash loses likes"`
 }
 
-// Batch bounds a batcher.
+// Batch holds a batcher's limits.
 type Batch struct {
 	Lanes    int           `mapstructure:"lanes" doc:"transactions in flight at once"`
 	MaxBatch int           `mapstructure:"max_batch" doc:"operations in one transaction"`
@@ -91,12 +90,12 @@ type Batch struct {
 	Timeout  time.Duration `mapstructure:"timeout" doc:"time after which a transaction is abandoned and reported as uncertain"`
 }
 
-// Events says how the events of views and shares are kept.
+// Events configures the retention of view and share events.
 type Events struct {
 	Retention time.Duration `mapstructure:"retention" doc:"how long an event id is remembered; must exceed the longest delay of a retry"`
 }
 
-// Erase says how erasures run and what their receipts say.
+// Erase configures erasures and their receipts.
 type Erase struct {
 	API             bool          `mapstructure:"api" doc:"let service tokens erase users with DELETE /v1/users/{id}"`
 	MaxRate         int           `mapstructure:"max_rate" doc:"rows per second at which a server erases in the background"`
@@ -104,7 +103,7 @@ type Erase struct {
 	BackupRetention time.Duration `mapstructure:"backup_retention" doc:"how long backups are kept; named on receipts"`
 }
 
-// HTTP bounds the API listener.
+// HTTP holds the API listener's limits.
 type HTTP struct {
 	RequestTimeout    time.Duration `mapstructure:"request_timeout" doc:"time for one request in the service"`
 	ReadHeaderTimeout time.Duration `mapstructure:"read_header_timeout" doc:"time for a client to send its headers and the first byte of its body"`
@@ -131,7 +130,7 @@ type CORS struct {
 	MaxAge  time.Duration `mapstructure:"max_age" doc:"how long a browser may cache a preflight response, 1s to 24h"`
 }
 
-// Limits say how often somebody may call. At tier 1 every process counts for itself.
+// Limits holds the rate limits. At tier 1 they apply per process.
 type Limits struct {
 	Enabled        bool     `mapstructure:"enabled" doc:"false: no call is limited"`
 	Shared         bool     `mapstructure:"shared" doc:"from tier 2 on, instances share all limits except ip through Redis; false, and at tier 1: each process counts alone"`
@@ -149,14 +148,14 @@ type Limits struct {
 	Service []Limit `mapstructure:"service" doc:"requests of the subject of a service token; empty: not limited"`
 }
 
-// Limit is so many calls in a window.
+// Limit is a maximum number of calls per time window.
 type Limit struct {
 	Limit  int           `mapstructure:"limit" doc:"calls in the window"`
 	Window time.Duration `mapstructure:"window" doc:"whole seconds; the allowance refills evenly over it"`
 	Burst  int           `mapstructure:"burst" doc:"calls allowed at once, 1 to limit; default: limit"`
 }
 
-// Hot says which items are hot.
+// Hot configures the detection of hot items.
 type Hot struct {
 	Threshold int `mapstructure:"threshold" doc:"writes per second on an item, over 10 seconds, above which it is counted as hot"`
 
@@ -178,7 +177,7 @@ type Auth struct {
 	JWKSRefresh time.Duration `mapstructure:"jwks_refresh" doc:"how often JWKS URLs are read again; a removed key then stops working"`
 }
 
-// AuthKey is a source of public keys and what tokens signed with them may say.
+// AuthKey is a source of public keys, and the claims that its tokens must have.
 type AuthKey struct {
 	File          string            `mapstructure:"file" doc:"a public key or certificate in PEM, a JWK or a JWKS; excludes jwks_url"`
 	JWKSURL       string            `mapstructure:"jwks_url" doc:"https URL of a JWKS, or of certificates by key id; http on this machine only"`
@@ -193,13 +192,13 @@ type AuthKey struct {
 	UserClaim     string            `mapstructure:"user_claim" doc:"the claim with the user id, or a path such as app_metadata.id; empty: sub"`
 }
 
-// Log says what is logged.
+// Log configures logging.
 type Log struct {
 	Level  string `mapstructure:"level" doc:"debug, info, warn or error"`
 	Format string `mapstructure:"format" doc:"text or json"`
 }
 
-// Telemetry says where traces of requests go.
+// Telemetry configures request tracing.
 type Telemetry struct {
 	OTLPEndpoint string  `mapstructure:"otlp_endpoint" doc:"URL of a collector of traces (OTLP/HTTP), such as http://127.0.0.1:4318; empty: no traces, at no cost"`
 	SampleRatio  float64 `mapstructure:"sample_ratio" doc:"share of requests that are traced, above 0 and at most 1; a traceparent header overrides it"`
@@ -254,12 +253,10 @@ func Default() Config {
 		// make the batches smaller.
 		Write:  Batch{Lanes: 2, MaxBatch: 512, MaxQueue: 8192, Timeout: 5 * time.Second},
 		Replay: Batch{Lanes: 1, MaxBatch: 1000, MaxQueue: 16384, Timeout: 30 * time.Second},
-		// As writes: a view is answered to somebody who waits. One lane, since
-		// tallies may come in larger batches.
+		// A client waits for each view, as for a like. One lane is enough, since views can use larger batches.
 		Tally:  Batch{Lanes: 1, MaxBatch: 1000, MaxQueue: 16384, Timeout: 5 * time.Second},
 		Events: Events{Retention: 7 * 24 * time.Hour},
-		// A month of backups and a week of logs are what many keep; both are to be
-		// set to what is kept here.
+		// Common retention periods. Operators should set their real ones.
 		Erase: Erase{MaxRate: erase.DefaultPerSecond, LogRetention: 7 * 24 * time.Hour, BackupRetention: 30 * 24 * time.Hour},
 		HTTP: HTTP{
 			RequestTimeout: 5 * time.Second, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second,
@@ -267,14 +264,14 @@ func Default() Config {
 			MaxBody: 1 << 20, MaxHeader: 16 << 10, MaxConnections: 16_384, MaxInFlight: 1024, MaxWait: time.Second,
 			MinVersionWait: 200 * time.Millisecond, Gzip: true, CORS: CORS{Origins: []string{}, MaxAge: 2 * time.Hour},
 		},
-		// The keys of a bucket: 65,536 users a minute are 1,000 a second, each of
-		// whom likes once, about what one database commits; and it is 10 MB.
+		// 65,536 keys take 10 MB and cover a minute of 1,000 new users a second, which is about one database's write
+		// rate.
 		Limits: Limits{
 			Enabled: true, Shared: true, TrustedProxies: []string{}, MaxKeys: 1 << 16,
 			Like: perMinute(100), Unlike: perMinute(100), Save: perMinute(100), Unsave: perMinute(100),
 			View: perMinute(600), Share: perMinute(100), NewItem: []Limit{{Limit: 600, Window: time.Hour}},
-			// Many users share an address: a company's, a carrier's. This one is
-			// against a single client that takes all of the service.
+			// This limit is high because many users can share an address. It only stops one client from using the
+			// whole service.
 			IP: perMinute(60_000), Service: []Limit{},
 		},
 		Abuse: defaultAbuse(),

@@ -35,7 +35,7 @@ func durations(_, to reflect.Type, value any) (any, error) {
 	var sum float64
 	for text != "" {
 		part := durationPart.FindStringSubmatch(text)
-		if part == nil || part[2] == "M" { // minutes to some, months to others
+		if part == nil || part[2] == "M" { // "M" is ambiguous: minutes or months
 			return nil, fmt.Errorf("%q is not a duration", value)
 		}
 		name := strings.ToLower(part[2])

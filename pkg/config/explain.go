@@ -19,8 +19,7 @@ const envPrefix = "LIKECTL"
 // Setting is one key, its value, and where that is from.
 type Setting struct {
 	Key string `json:"key"`
-	// Value is a bool, number, string (durations too), or the item types; that
-	// of a secret is redacted.
+	// Value is a bool, a number, a string (also for durations) or the item types. Secrets are redacted.
 	Value any `json:"value"`
 	// Origin is "flag", "environment LIKECTL_NAME", "file" or "default".
 	Origin string `json:"origin"`
@@ -48,8 +47,7 @@ type Explained struct {
 	Config Config
 	// Settings are all keys, in the order of the struct.
 	Settings []Setting
-	// Problems are all that is wrong; with any of them the configuration is not
-	// to be used.
+	// Problems lists the invalid keys. The configuration must not be used if there are any.
 	Problems []Problem
 }
 
@@ -72,9 +70,8 @@ func in(file string) string {
 	return " in " + file
 }
 
-// Explain reads the configuration as [Load] does and says where every value is
-// from. The error is that of a file that cannot be read; what is wrong with
-// single keys is in Problems.
+// Explain is like [Load], but records each value's origin. It returns an error only for an unreadable file, and lists
+// invalid keys in Problems.
 func Explain(file string, overrides map[string]any) (*Explained, error) {
 	v, cfg, problems, err := read(file, overrides)
 	if err != nil {
@@ -82,7 +79,7 @@ func Explain(file string, overrides map[string]any) (*Explained, error) {
 	}
 	e := &Explained{File: file, Config: cfg, Problems: problems}
 	for _, p := range cfg.problems() {
-		// A value that could not be read has been named already.
+		// Skip keys that were already reported as unreadable.
 		if !slices.ContainsFunc(problems, func(o Problem) bool { return o.Key == p.Key }) {
 			e.Problems = append(e.Problems, p)
 		}

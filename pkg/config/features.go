@@ -8,7 +8,7 @@ import (
 
 const integerIDs, textIDs = "integer", "text"
 
-// IDs says what the ids of users and items are.
+// IDs selects integer or text ids for users and items.
 type IDs struct {
 	Users string `mapstructure:"users" doc:"integer or text; fixed once the store has data"`
 	Items string `mapstructure:"items" doc:"integer or text; fixed once the store has data"`
@@ -27,7 +27,7 @@ type Lists struct {
 	LatestLikers bool `mapstructure:"latest_likers" doc:"index each item's likers by time, for order=latest on items with more than 10,000 likers"`
 }
 
-// Live bounds the streams of live counts.
+// Live holds the limits on live count streams.
 type Live struct {
 	Interval     time.Duration `mapstructure:"interval" doc:"how often watched counts are read, 10ms to 10s"`
 	MaxWatchers  int           `mapstructure:"max_watchers" doc:"open streams of this instance; they count against http.max_connections"`

@@ -28,12 +28,11 @@ func (l *Limits) buckets() []bucket {
 	}
 }
 
-// check tells report every key that is wrong. They are wrong while limits are
-// switched off, too: a mistake must not wait for the switch.
+// check reports every invalid key. It does so even if limits are disabled, so that mistakes show early.
 func (l *Limits) check(report func(ok bool, key, want string)) {
 	for _, b := range l.buckets() {
 		if (b.name == "service" || b.name == "new_item") && len(*b.limits) == 0 {
-			continue // not limited, which the key says
+			continue // an empty list means no limit
 		}
 		if err := limit.Check(limits(*b.limits)); err != nil {
 			report(false, "limits."+b.name, err.Error())
@@ -44,8 +43,7 @@ func (l *Limits) check(report func(ok bool, key, want string)) {
 	}
 }
 
-// Buckets returns the limits by the name of their bucket, service only if it has
-// any.
+// Buckets returns the limits by bucket name. It omits the service bucket if that is empty.
 func (l *Limits) Buckets() map[string][]limit.Limit {
 	buckets := make(map[string][]limit.Limit)
 	for _, b := range l.buckets() {

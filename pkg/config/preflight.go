@@ -18,7 +18,7 @@ func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 			bad = append(bad, Problem{key, err.Error()})
 		}
 	}
-	sources, _ := c.Auth.Sources() // both are valid
+	sources, _ := c.Auth.Sources() // both were validated already
 	types, _ := c.ItemTypes()
 	check("auth.keys", auth.CheckFiles(c.Auth.Issuer, sources))
 	quiet := slog.New(slog.DiscardHandler)
@@ -46,7 +46,7 @@ func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 		}
 		if dsn != "" {
 			store := p.Store(dsn)
-			if needs.Log { // below, Validate has counted the lanes
+			if needs.Log { // for lower tiers, Validate has checked the lanes
 				store.Writers = c.Writers()
 			}
 			check(key, store.Check())

@@ -12,7 +12,7 @@ import (
 
 // The server and the checks open every store from the values below, so that they cannot disagree.
 
-// Store returns the configuration of one database: of a DSN in this section.
+// Store returns the configuration for one of this section's databases.
 func (p Postgres) Store(dsn Secret) postgres.Config {
 	return postgres.Config{DSN: dsn.Reveal(), MaxConns: p.MaxConns, StatementTimeout: p.StatementTimeout, AllowUnsafe: p.AllowUnsafe}
 }
@@ -37,7 +37,7 @@ func (k Kafka) Store() kafka.Config {
 	}
 }
 
-// schemaName is a name that means the same with and without quotes.
+// schemaName matches identifiers that Postgres treats the same with and without quotes.
 var schemaName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}$`)
 
 // applySchema puts postgres.schema into every DSN, so that nothing that connects can miss it.

@@ -17,7 +17,7 @@ func (t Telemetry) check(report func(ok bool, key, want string)) {
 	report(c.Check() == nil, "telemetry.otlp_endpoint", "want a URL such as http://127.0.0.1:4318, or nothing")
 }
 
-// Tracing returns the configuration of traces, and whether there are any.
+// Tracing returns the tracing configuration, and whether tracing is enabled.
 func (t Telemetry) Tracing(version string, log *slog.Logger) (tracing.Config, bool) {
 	return tracing.Config{Endpoint: t.OTLPEndpoint, Ratio: t.SampleRatio, Version: version, Logger: log}, t.OTLPEndpoint != ""
 }

@@ -74,9 +74,8 @@ func bare(value any) (string, bool) {
 	return text, err == nil && n != 0 && !isTime
 }
 
-// strictTypes keeps the decoder from reading one kind of value as another, which
-// would switch limits off for enabled: "". Variables of the environment are texts, so
-// those still become numbers and switches.
+// strictTypes disables implicit conversions, which would read enabled: "" as false. Strings from the environment are
+// still parsed as numbers and booleans.
 func strictTypes(c *mapstructure.DecoderConfig) {
 	c.DecodeHook = mapstructure.ComposeDecodeHookFunc(mapstructure.DecodeHookFuncKind(sameKind), durations, c.DecodeHook)
 }

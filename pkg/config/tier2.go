@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Redis is the shared cache from tier 2 on. It is never the only place of anything.
+// Redis configures the shared cache of tiers 2 and up. It never holds the only copy of any data.
 type Redis struct {
 	Addrs      []string      `mapstructure:"addrs" doc:"HOST:PORT of a Redis, or of nodes of a Redis Cluster, which is detected"`
 	Username   string        `mapstructure:"username" doc:"ACL user; empty: default"`
@@ -35,20 +35,20 @@ type Sentinel struct {
 type Near struct {
 	Entries  int `mapstructure:"entries" doc:"counts kept, in at most half of max_bytes; the rest holds memberships"`
 	MaxBytes int `mapstructure:"max_bytes" doc:"memory for both"`
-	// Fresh is at most MaxNearFresh, on which the staleness of the contract stands.
+	// Fresh is capped at MaxNearFresh, because the contract's staleness bound depends on it.
 	Fresh time.Duration `mapstructure:"fresh" doc:"how long an entry is served without asking Redis"`
 }
 
-// MaxNearFresh is the longest time that a value in a process is an answer.
+// MaxNearFresh is the longest time for which the in-process cache serves a value as fresh.
 const MaxNearFresh = time.Second
 
-// Spool keeps operations on this machine's disk while the database is away.
+// Spool keeps operations on this machine's disk while the database is down.
 type Spool struct {
 	MaxEntries int `mapstructure:"max_entries" doc:"operations kept; more are refused"`
 	MaxBytes   int `mapstructure:"max_bytes" doc:"bytes of the file; more operations are refused"`
 }
 
-// Reconcile says when counters are compared with their edges without being asked.
+// Reconcile schedules the automatic comparison of counters with their edges.
 type Reconcile struct {
 	Sample       int           `mapstructure:"sample" doc:"counters compared in one pass, recently written ones first"`
 	Every        time.Duration `mapstructure:"every" doc:"interval between passes, across all instances"`

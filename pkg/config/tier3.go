@@ -37,17 +37,17 @@ type Kafka struct {
 	MaxFetch        int           `mapstructure:"max_fetch" doc:"bytes of one read of a partition"`
 }
 
-// Aggregate bounds the aggregators, which apply the log to the databases.
+// Aggregate configures the aggregators, which apply the log to the databases.
 type Aggregate struct {
 	Life      time.Duration `mapstructure:"life" doc:"lease TTL: how long a dead aggregator's partitions wait for another one"`
 	Lanes     int           `mapstructure:"lanes" doc:"concurrent transactions per database and instance"`
 	MaxEvents int           `mapstructure:"max_events" doc:"operations in one transaction"`
 }
 
-// RoleAggregator is the role of those who apply the log, from tier 3 on.
+// RoleAggregator is the role that applies the log, from tier 3 on.
 const RoleAggregator = "aggregator"
 
-// What the log can be told, the defaults first.
+// Allowed values of Kafka settings. The first of each is the default.
 var (
 	mechanisms   = []string{"scram-sha-512", "scram-sha-256", "plain"}
 	compressions = []string{"none", "lz4"}
@@ -64,7 +64,7 @@ func defaultAggregate() Aggregate {
 	return Aggregate{Life: 2 * time.Second, Lanes: 2, MaxEvents: 4096}
 }
 
-// DSNs returns the connection strings of all databases, the first one first.
+// DSNs returns the connection strings of all databases, in order.
 func (p Postgres) DSNs() []Secret {
 	if len(p.Clusters) == 0 {
 		return []Secret{p.DSN}
@@ -76,8 +76,8 @@ func (p Postgres) DSNs() []Secret {
 	return all
 }
 
-// Slots returns which database has each slot when the first instance starts: as the entries
-// say, of which those without any have none, or as many each where none says anything.
+// Slots returns the initial assignment of slots to databases. If no entry lists slots, they are divided evenly.
+// Otherwise an entry without slots gets none.
 func (p Postgres) Slots() (shard.Map, error) {
 	if len(p.Clusters) == 0 {
 		return shard.Even(1)
@@ -94,7 +94,7 @@ func (p Postgres) Slots() (shard.Map, error) {
 	return shard.ParseMap(ranges)
 }
 
-// SlotsGiven says whether the entries say which slots they have.
+// SlotsGiven reports whether slots are assigned explicitly.
 func (p Postgres) SlotsGiven() bool {
 	return slices.ContainsFunc(p.Clusters, func(c Cluster) bool { return c.Slots != "" })
 }

@@ -51,7 +51,7 @@ func (c Config) Layout() shard.Layout {
 	return l
 }
 
-// CassandraStore returns the settings with which everything opens the keyspace, or ErrInvalid.
+// CassandraStore returns the Cassandra store's configuration, or ErrInvalid.
 func (c Config) CassandraStore() (cassandra.Config, error) {
 	k := c.Cassandra
 	out := cassandra.Config{

@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/store/cassandra"
 )
 
-// Region is where one region of tier 5 has its backends. All their other settings are common.
+// Region holds one region's backend addresses. All regions share the other settings.
 type Region struct {
 	Name       string   `mapstructure:"name" doc:"up to 30 of a-z, 0-9 and -; it never changes"`
 	Postgres   []Secret `mapstructure:"postgres" doc:"connection strings of its databases; other regions connect to them too"`
@@ -53,7 +53,7 @@ func (c Config) checkGlobal(report func(ok bool, key, want string)) {
 	}
 }
 
-// MaxRegions is how many regions the three bits of a clock tell apart.
+// MaxRegions is the number of regions that fit in a clock's three region bits.
 const MaxRegions = 8
 
 var regionName = regexp.MustCompile(`^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$`)
@@ -184,7 +184,7 @@ func (c Config) checkTier5(report func(ok bool, key, want string)) {
 		}{{"redis", "6379", r.Redis}, {"kafka", "9092", r.Kafka}, {"cassandra", "9042", r.Cassandra}} {
 			report(len(list.addrs) > 0, key(list.name), "want a list of HOST:PORT")
 			for n, a := range list.addrs {
-				if report(isAddress(a), key(list.name), notAnAddress(n, a, list.port)); list.name != "cassandra" { // there the keyspace separates them
+				if report(isAddress(a), key(list.name), notAnAddress(n, a, list.port)); list.name != "cassandra" { // regions may share Cassandra, with separate keyspaces
 					own(list.name, a)
 				}
 			}

@@ -46,7 +46,7 @@ func (t *fileTree) Decode(text []byte, into map[string]any) error {
 	if err != nil {
 		return err
 	}
-	// By its byte order mark. Bytes of a legacy encoding, as in comments, become U+FFFD.
+	// Detect the encoding by its byte order mark. Invalid bytes, as in Latin-1 comments, become U+FFFD.
 	if text, _, err = transform.Bytes(unicode.BOMOverride(unicode.UTF8.NewDecoder()), text); err != nil {
 		return err
 	}

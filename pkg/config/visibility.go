@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/outside"
 )
 
-// Visibility says how who may see an item is found out.
+// Visibility configures access checks for items.
 type Visibility struct {
 	Cache      time.Duration `mapstructure:"cache" doc:"how long another instance may take to see a change of an item, block or follow"`
 	MaxEntries int           `mapstructure:"max_entries" doc:"cached items, viewers and decisions, about 250 bytes each"`
@@ -15,7 +15,7 @@ type Visibility struct {
 	Authorizer Authorizer    `mapstructure:"authorizer" doc:"a service of yours that decides instead of likectl's own tables"`
 }
 
-// Authorizer is an outside service that decides.
+// Authorizer is an external service that decides who may see an item.
 type Authorizer struct {
 	URL         string        `mapstructure:"url" doc:"https URL, http on this machine only; empty: likectl's own tables decide"`
 	Timeout     time.Duration `mapstructure:"timeout" doc:"time after which a call fails and the request gets 503"`
@@ -23,7 +23,7 @@ type Authorizer struct {
 	TokenFile   string        `mapstructure:"token_file" doc:"file with a bearer token for the calls; empty: none"`
 }
 
-// defaultVisibility decides from the tables here. 262,144 entries are about 65 MB.
+// defaultVisibility uses likectl's own tables. 262,144 cache entries take about 65 MB.
 func defaultVisibility() Visibility {
 	return Visibility{
 		Cache: time.Second, MaxEntries: 1 << 18, Stale: 5 * time.Minute,
@@ -31,15 +31,14 @@ func defaultVisibility() Visibility {
 	}
 }
 
-// The greatest values: a change must be seen some time, and a decision is a like
-// that may be waiting.
+// Upper limits, so that changes take effect eventually and likes do not wait long for a decision.
 const (
 	maxVisibilityCache   = time.Minute
 	maxVisibilityEntries = 10_000_000
 	maxVisibilityStale   = 24 * time.Hour
 )
 
-// check tells report every key that is wrong; request is the time of a request.
+// check reports every invalid key. request is the request timeout.
 func (v *Visibility) check(report func(ok bool, key, want string), request time.Duration) {
 	const key = "visibility."
 	report(v.Cache <= maxVisibilityCache, key+"cache", fmt.Sprintf("want at most %v", maxVisibilityCache))
@@ -56,7 +55,7 @@ func (v *Visibility) check(report func(ok bool, key, want string), request time.
 	}
 }
 
-// Endpoint returns the section as where the service is.
+// Endpoint converts the section to an [outside.Endpoint].
 func (a Authorizer) Endpoint() outside.Endpoint {
 	return outside.Endpoint{URL: a.URL, TokenFile: a.TokenFile, Timeout: a.Timeout, MaxInFlight: a.MaxInFlight}
 }

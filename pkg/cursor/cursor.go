@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// The listings. A number is never used again for another format.
+// Cursor kinds. Never reuse a number for another format.
 const (
 	likers  = 1
 	likedBy = 2
@@ -75,8 +75,8 @@ func ParseLikedBy(cur likes.Cursor, c likes.Counter, user likes.UserID) (likes.I
 	return after, nil
 }
 
-// Latest returns the cursor of a listing by time, after one of its members. The listing is an edge
-// without a user, or without an item.
+// Latest returns the cursor after a member of a time-ordered listing. The listing is identified by an edge whose user
+// or item is zero.
 func Latest(listing likes.Edge, after likes.Member) likes.Cursor {
 	b := appendEdge(appendEdge([]byte{latest}, listing), after.Edge)
 	return encode(binary.BigEndian.AppendUint64(b, uint64(after.LikedAt.UnixMicro())))
@@ -123,7 +123,7 @@ func encode(b []byte) likes.Cursor {
 	return likes.Cursor(base64.RawURLEncoding.EncodeToString(b))
 }
 
-// decode returns what follows the listing in a cursor of the given length.
+// decode checks a cursor's length and listing, and returns its position bytes.
 func decode(cur likes.Cursor, listing []byte, length int) ([]byte, error) {
 	if len(cur) != base64.RawURLEncoding.EncodedLen(length) {
 		return nil, errCursor()

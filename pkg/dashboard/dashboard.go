@@ -26,18 +26,18 @@ var web embed.FS
 const (
 	interval = 2 * time.Second
 	history  = 15 * time.Minute
-	// judged is the period that findings are about. A single interval would make them flicker.
+	// judged is the period over which findings are computed. A single interval would make them flicker.
 	judged = 30 * time.Second
 )
 
-// Instance is what the metrics do not say about the process.
+// Instance holds facts about the process that are not in its metrics.
 type Instance struct {
 	Host         string   `json:"host"`
 	Version      string   `json:"version"`
 	Architecture string   `json:"architecture"`
 	Tier         int      `json:"tier"`
 	Roles        []string `json:"roles"`
-	// Region is this instance's. Regions are all of them, the home region first.
+	// Region is this instance's region. Regions lists all regions, home first.
 	Region  string   `json:"region"`
 	Regions []string `json:"-"`
 	// Migration is nil unless one is running.
@@ -68,8 +68,8 @@ type Dashboard struct {
 	instance func() Instance
 
 	mu       sync.Mutex
-	readings []*scrape.Reading // of the judged period
-	samples  []scrape.Signals  // of the history, one per interval
+	readings []*scrape.Reading // covers the period used for findings
+	samples  []scrape.Signals  // the history, one sample per interval
 }
 
 // New returns a dashboard whose history begins now.
@@ -110,7 +110,7 @@ func (d *Dashboard) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /dashboard/state", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Cache-Control", "no-store")
-		_ = json.NewEncoder(w).Encode(d.state()) // the page asks again
+		_ = json.NewEncoder(w).Encode(d.state()) // the page polls again after a failure
 	})
 }
 

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/scrape"
 )
 
-// finding is something that is wrong.
+// finding is a problem shown on the page.
 type finding struct {
 	// Urgent is true if requests fail or writes are not applied.
 	Urgent bool   `json:"urgent"`
@@ -20,7 +20,7 @@ type finding struct {
 	Panel string `json:"panel"`
 }
 
-// enough is the number of events below which a share or a quantile says too little.
+// enough is the minimum number of events for a meaningful ratio or quantile.
 const enough = 100
 
 // judge returns the findings, the urgent ones first.
@@ -59,7 +59,7 @@ func judge(in *Instance, s *scrape.Signals) []finding {
 	}
 	requests := s.Writes + s.Reads
 	var failed float64
-	if p := errorPercent(s); p != nil { // on a quiet server too, where every request may fail
+	if p := errorPercent(s); p != nil { // no minimum rate, so that a quiet server's failures show too
 		failed = *p
 	}
 	symptom(failed > maxErrorPercent, finding{
@@ -138,8 +138,8 @@ func (f *finding) rank() int {
 	return 1
 }
 
-// lag is how far counts are behind the log, in seconds. An instance that is no aggregator knows
-// that only from the heartbeats, which it cannot read while Redis is down.
+// lag is how far counts are behind the log, in seconds. An API-only instance learns it from the heartbeats, which it
+// cannot read while Redis is down.
 func lag(s *scrape.Signals) float64 {
 	if redisDown(s) {
 		return s.LagSeconds

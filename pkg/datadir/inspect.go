@@ -17,7 +17,7 @@ type Info struct {
 	// its file system is known.
 	Exists bool
 	Mode   fs.FileMode
-	// Writable: this user may make files in it, or make it.
+	// Writable is true if this user can create the folder, or files in it.
 	Writable bool
 	// Secret is the error from loading the secret, such as fs.ErrNotExist, or
 	// nil.
@@ -25,11 +25,11 @@ type Info struct {
 	// Database is the path of the SQLite file. File is nil if it does not exist.
 	Database string
 	File     fs.FileInfo
-	// Free is the space in bytes that this user can still fill, of Size.
+	// Free is the space available to this user and Size the total, in bytes.
 	Free, Size uint64
 }
 
-// Inspect looks at a data folder.
+// Inspect examines a data folder without changing it.
 func Inspect(path string) (Info, error) {
 	abs, err := filepath.Abs(path)
 	if err != nil {
@@ -94,8 +94,7 @@ func Holder(path string) int {
 	return 0
 }
 
-// space returns the free and the whole space of the file system that a path, or
-// the nearest folder above it that exists, is on.
+// space returns the free and total bytes of the file system that holds path, or its nearest existing ancestor.
 func space(path string) (free, size uint64, err error) {
 	for {
 		var s syscall.Statfs_t

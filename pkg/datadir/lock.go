@@ -15,11 +15,11 @@ import (
 // LockedError says that another process has the data folder open.
 type LockedError struct {
 	Path string
-	// PID is the process that holds the lock, 0 if it has not said so yet.
+	// PID is the lock holder's process id, or 0 if it has not been written yet.
 	PID int
 }
 
-// Error names the holder and the ways out.
+// Error names the lock holder and suggests remedies.
 func (e *LockedError) Error() string {
 	holder, stop := "another process", "stop that process"
 	if e.PID > 0 {

@@ -20,9 +20,8 @@ import (
 // HMAC-SHA-256 that it signs tokens with.
 const SecretSize = 32
 
-// Secret loads the secret of a data folder, and creates folder and secret the
-// first time. It takes no lock, so that a token can be made while a server runs
-// and before the first one starts; all that race to create it get the same one.
+// Secret loads a data folder's secret, creating both if needed. It takes no lock, so tokens can be minted while a
+// server runs. Concurrent first calls get the same secret.
 func Secret(path string) ([]byte, error) {
 	path, err := create(path)
 	if err != nil {
@@ -52,7 +51,7 @@ func (e *noSecretError) Error() string {
 
 func (e *noSecretError) Unwrap() error { return fs.ErrNotExist }
 
-// Fingerprint tells secrets apart without giving one away: 16 hex digits.
+// Fingerprint returns 16 hex digits that identify a secret without revealing it.
 func Fingerprint(secret []byte) string {
 	h := hmac.New(sha256.New, secret)
 	h.Write([]byte("likectl fingerprint"))

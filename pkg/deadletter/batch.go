@@ -10,7 +10,7 @@ import (
 // batch collects records for one append to several partitions.
 type batch struct {
 	parts []store.Part
-	at    map[int]int // the part of each partition
+	at    map[int]int // index of each partition's records
 	bytes int
 }
 
@@ -18,7 +18,7 @@ type batch struct {
 // since all records may go to one.
 const maxBatchBytes = 256 << 10
 
-// full says whether a record is for the next batch.
+// full reports whether the record does not fit in this batch.
 func (b *batch) full(r *store.Record) bool { return b.bytes > 0 && b.bytes+size(r) > maxBatchBytes }
 
 // size is about how many bytes a record takes in a log.

@@ -31,36 +31,35 @@ import (
 	"likectl/pkg/store"
 )
 
-// Letter is a record that was set aside.
+// Letter is a dead-lettered record.
 type Letter struct {
-	// Topic, Partition and Offset are where it was. Of a record in the log of dead letters
-	// that does not say so, written by something else, Topic is empty and the numbers -1.
+	// Topic, Partition and Offset give the record's original position. If another program wrote the letter without
+	// them, Topic is empty and the numbers are -1.
 	Topic     string
 	Partition int
 	Offset    int64
 	// Reason is why it was not applied.
 	Reason string
-	// Time is when it was appended, by its appender's clock, to the millisecond.
+	// Time is the original record's timestamp, in milliseconds.
 	Time time.Time
 	// Key and Value are the originals, truncated if oversized; see Cut.
 	Key, Value []byte
 
-	// Cut is how many bytes of key and value are not here. The record is whole where it was,
-	// until it expires there.
+	// Cut is the number of bytes truncated from key and value. The original log has the full record until it expires.
 	Cut int
-	// SetAside is when it came here; [Append] sets it to now if it is zero.
+	// SetAside is when the record was dead-lettered. [Append] defaults it to now.
 	SetAside time.Time
-	// Place is where it is in the log of dead letters; [Append] ignores it.
+	// Place is the position in the dead-letter log. [Append] ignores it.
 	Place Place
 }
 
-// Place is where a letter lies among the dead letters.
+// Place is a position in the dead-letter log.
 type Place struct {
 	Partition int
 	Offset    int64
 }
 
-// String returns where the record was, or where it is if that is not known.
+// String returns the record's original position or, if that is unknown, its dead-letter position.
 func (l *Letter) String() string {
 	if l.Topic == "" {
 		return fmt.Sprintf("dead letter %d:%d", l.Place.Partition, l.Place.Offset)
@@ -81,7 +80,7 @@ const (
 	hReason    = "reason"
 	hTime      = "time"
 	hCut       = "cut"
-	hReplayed  = "replayed" // of marks only
+	hReplayed  = "replayed" // only on replay markers
 )
 
 // Size limits for a dead letter. A valid event has about 300 bytes. Without
@@ -131,7 +130,7 @@ func (l *Letter) record() store.Record {
 
 const timeFormat = "2006-01-02T15:04:05.000Z07:00"
 
-// clip bounds a reason, which may quote the record, at a whole character.
+// clip truncates a reason, which may quote the record, at a character boundary.
 func clip(s string) string {
 	if len(s) <= maxReason {
 		return s
@@ -143,7 +142,7 @@ func clip(s string) string {
 	return s[:n] + "…"
 }
 
-// letterOf reads a record of the dead letters. Key and Value are the record's.
+// letterOf decodes a dead-letter record. Key and Value alias the record's memory.
 func letterOf(partition int, r *store.Record) Letter {
 	l := Letter{Key: r.Key, Value: r.Value, SetAside: r.Time, Time: r.Time, Place: Place{partition, r.Offset}, Reason: r.Headers[hReason]}
 	var errs [2]error
@@ -163,7 +162,7 @@ func letterOf(partition int, r *store.Record) Letter {
 	return l
 }
 
-// fingerprint names a record that was set aside, by its place and its content.
+// fingerprint identifies a dead letter by its original position and content.
 type fingerprint [16]byte
 
 func (l *Letter) fingerprint() (f fingerprint) {
@@ -181,7 +180,7 @@ func (l *Letter) fingerprint() (f fingerprint) {
 	return f
 }
 
-// markOf returns the fingerprint that a mark is of.
+// markOf returns the fingerprint in a replay marker.
 func markOf(r *store.Record) (f fingerprint, is bool) {
 	text, is := r.Headers[hReplayed]
 	if !is {
@@ -191,12 +190,12 @@ func markOf(r *store.Record) (f fingerprint, is bool) {
 	return f, err == nil && n == len(f)
 }
 
-// mark returns the record that says that a letter was replayed.
+// mark returns the replay marker for a letter.
 func (f fingerprint) mark(at time.Time) store.Record {
 	return store.Record{Time: at, Headers: map[string]string{hReplayed: hex.EncodeToString(f[:])}}
 }
 
-// clone returns a letter that can be kept.
+// clone returns a deep copy.
 func (l *Letter) clone() Letter {
 	c := *l
 	c.Key, c.Value = bytes.Clone(l.Key), bytes.Clone(l.Value)

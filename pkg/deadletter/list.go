@@ -16,13 +16,13 @@ import (
 
 // Filter chooses letters. The zero value chooses all.
 type Filter struct {
-	// Topic, Partitions and Offsets are where they were; empty is anywhere.
+	// Topic, Partitions and Offsets match the original position. Empty values match all.
 	Topic      string
 	Partitions []int
 	Offsets    []int64
 	// Reason is a part of the reason.
 	Reason string
-	// Since and Until are when they were set aside, without the second; zero is any time.
+	// Since (inclusive) and Until (exclusive) match the time of dead-lettering. Zero means no bound.
 	Since, Until time.Time
 }
 
@@ -34,8 +34,8 @@ func (f *Filter) chooses(l *Letter) bool {
 		!l.SetAside.Before(f.Since) && (f.Until.IsZero() || l.SetAside.Before(f.Until))
 }
 
-// Cursor is a letter's place in the order of lists: by when it was set aside, then by its
-// place. The zero value is before all.
+// Cursor is a position in a listing, which is ordered by time of dead-lettering and then by place. The zero value is
+// the start.
 type Cursor struct {
 	millis int64
 	Place
@@ -48,7 +48,7 @@ func (c Cursor) compare(d Cursor) int {
 	return cmp.Or(cmp.Compare(c.millis, d.millis), cmp.Compare(c.Partition, d.Partition), cmp.Compare(c.Offset, d.Offset))
 }
 
-// String returns what ParseCursor reads: milliseconds since 1970, partition and offset.
+// String formats the cursor for ParseCursor: Unix milliseconds, partition and offset.
 func (c Cursor) String() string { return fmt.Sprintf("%d-%d-%d", c.millis, c.Partition, c.Offset) }
 
 // ParseCursor reads a cursor. The error is ErrInvalid.
@@ -75,7 +75,7 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 	if limit < 1 {
 		return nil, false, likes.Errorf(likes.ErrInvalid, "a list of %d dead letters, want at least 1", limit)
 	}
-	var last *Cursor // none that is later is needed, if set
+	var last *Cursor // if set, later letters cannot be on this page
 	shrink := func() {
 		slices.SortFunc(letters, func(a, b Letter) int { return a.Cursor().compare(b.Cursor()) })
 		if len(letters) > limit {
@@ -92,7 +92,7 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 		switch {
 		case !f.chooses(l) || at.compare(after) <= 0:
 			return nil
-		case last != nil && at.compare(*last) > 0: // and more is true already
+		case last != nil && at.compare(*last) > 0: // more is already true
 			return nil
 		}
 		if letters = append(letters, l.clone()); len(letters) >= 2*limit {
@@ -107,8 +107,7 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 	return letters, more, nil
 }
 
-// maxHeld is about how many bytes of letters of one partition are held until all its marks
-// are known: some 30,000 letters of events.
+// maxHeld limits the bytes buffered per partition while its replay markers are read. It fits about 30,000 letters.
 const maxHeld = 16 << 20
 
 // waiting calls fn once for each unreplayed letter, in partition order, up to
@@ -171,7 +170,7 @@ func waiting(ctx context.Context, log store.Log, fn func(*Letter, fingerprint) e
 	return nil
 }
 
-// isLetter says whether a record is one, and no mark, not even one that cannot be read.
+// isLetter reports whether a record is a dead letter rather than a replay marker, valid or not.
 func isLetter(r *store.Record) bool {
 	_, mark := r.Headers[hReplayed]
 	return !mark
@@ -223,5 +222,5 @@ func walkFrom(ctx context.Context, log store.Log, partition int, next *int64, en
 	return nil
 }
 
-// maxEmpty is after how many reads of nothing a partition is given up that has not ended.
+// maxEmpty is the number of empty reads after which an unfinished partition is abandoned.
 const maxEmpty = 5

@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Options say what a replay does.
+// Options configures a replay.
 type Options struct {
 	Filter
 	// DryRun appends nothing.
@@ -22,13 +22,14 @@ type Options struct {
 	// Each, if not nil, is called for every selected letter, with the reason if
 	// it still cannot be replayed. It must not keep the letter.
 	Each func(l *Letter, err error)
-	// Stripes are those of the log, as in [shard.Layout].
+	// Stripes is the main log's stripe count; see [shard.Layout].
 	Stripes int
 }
 
-// Report says what a replay did.
+// Report summarizes a replay.
 type Report struct {
-	// Replayed are in the log again, or would be, and Refused still cannot be.
+	// Replayed counts the letters appended to the log, also in a dry run. Refused counts those that still cannot be
+	// replayed.
 	Replayed, Refused int64
 }
 
@@ -83,7 +84,7 @@ func Readable(l *Letter) (likes.Item, error) {
 	return e.Edge.Item, nil
 }
 
-// replay appends letters by and by.
+// replay appends letters in batches.
 type replay struct {
 	dead, log store.Log
 	o         Options
@@ -99,7 +100,7 @@ type replay struct {
 type heldLetter struct {
 	Letter
 	fingerprint fingerprint
-	partition   int // in the log it is for
+	partition   int // in the main log
 	record      store.Record
 }
 
@@ -109,7 +110,7 @@ func (r *replay) tell(l *Letter, err error) {
 	}
 }
 
-// take replays a letter with others.
+// take adds a letter to the current batch.
 func (r *replay) take(ctx context.Context, l *Letter, f fingerprint, item likes.Item) error {
 	if r.o.DryRun {
 		r.done.Replayed++

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/store/cassandra"
 )
 
-// cassandra checks the keyspace of the edges by the rules that a server starts with.
+// cassandra runs the server's startup checks on the keyspace.
 func (r *Report) cassandra(ctx context.Context, cfg config.Config) {
 	const check = "cassandra"
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)

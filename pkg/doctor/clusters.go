@@ -31,8 +31,8 @@ func (r *Report) clusters(ctx context.Context, cfg config.Config, instances int)
 	}
 }
 
-// erasures compares a database with the first one, which finishes every erasure last and
-// was looked at first.
+// erasures compares a database's erasures with those of the first database. That one finishes each erasure last, so it
+// must be read first.
 func (r *Report) erasures(i int, first, found *postgres.Inspection) {
 	check := fmt.Sprintf("database %d: erasures", i)
 	switch {

@@ -15,11 +15,11 @@ type State string
 
 // The states.
 const (
-	// OK: as it should be.
+	// OK means that the check passed.
 	OK State = "OK"
-	// Warn: the service runs, and something can be lost, or stop it later.
+	// Warn means that the service runs, but may lose data or stop later.
 	Warn State = "WARN"
-	// Fail: the service does not start, or loses likes that it has answered.
+	// Fail means that the service cannot start, or loses acknowledged likes.
 	Fail State = "FAIL"
 )
 
@@ -57,8 +57,7 @@ func (r *Report) Count(s State) (n int) {
 	return n
 }
 
-// Run makes all checks for a number of instances with this configuration, 1 or
-// more.
+// Run performs all checks, assuming the given number of instances (at least 1).
 func Run(ctx context.Context, cfg config.Config, instances int) *Report {
 	r := &Report{}
 	info := r.folder(cfg)
@@ -90,7 +89,7 @@ func Run(ctx context.Context, cfg config.Config, instances int) *Report {
 	return r
 }
 
-// size is a number of bytes as people read it.
+// size formats a byte count.
 func size[T int64 | uint64](n T) string {
 	const unit = 1024
 	f, units := float64(n), "KMGTP"

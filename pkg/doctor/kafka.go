@@ -17,7 +17,7 @@ const (
 	minRetention = 7 * 24 * time.Hour
 	// spooling describes the effect of an unwritable log.
 	spooling = "servers spool likes on their own disks and answer 202; counts do not advance"
-	// eventBytes is more than an operation takes in a topic.
+	// eventBytes is an upper bound on the size of one log record.
 	eventBytes = 320
 )
 
@@ -25,7 +25,7 @@ const (
 func (r *Report) kafka(ctx context.Context, cfg config.Config) {
 	k := cfg.Kafka
 	for n, topic := range []string{k.Topic, k.DeadLetterTopic} {
-		if n > 0 && !cfg.Has(config.RoleAggregator) { // only those open it
+		if n > 0 && !cfg.Has(config.RoleAggregator) { // only aggregators use the dead-letter topic
 			return
 		}
 		c := k.Store()

@@ -14,12 +14,11 @@ import (
 
 const (
 	readAndWrite = 0o6 // R_OK|W_OK
-	// others are the permissions that nobody else should have.
+	// others masks the permission bits of other users.
 	others fs.FileMode = 0o077
 
-	// With the embedded database a full disk refuses likes: below lowSpace there
-	// is some time left to act, below noSpace hardly any, since the WAL alone
-	// keeps 64 MiB.
+	// A full disk makes SQLite reject likes. Below lowSpace there is still time to act. noSpace is critical, since the
+	// WAL alone takes 64 MiB.
 	lowSpace = 2 << 30
 	noSpace  = 256 << 20
 	// A folder that holds only the secret needs next to nothing.

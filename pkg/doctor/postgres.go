@@ -18,25 +18,24 @@ import (
 )
 
 const (
-	// maxOffset is more than two disciplined clocks ever differ.
+	// maxOffset exceeds the skew of any two synchronized clocks.
 	maxOffset = time.Second
-	// maxTransaction is longer than anything likectl does; an open transaction
-	// keeps every old version of every row that changes meanwhile.
+	// maxTransaction exceeds all of likectl's transactions. A long transaction keeps vacuum from removing dead rows.
 	maxTransaction = 15 * time.Minute
 	// maxAge is about half the transaction id age, 2^31, at which Postgres stops
 	// accepting writes. Autovacuum normally freezes at 200 million.
 	maxAge = 1_000_000_000
-	// Autovacuum begins at 20 % dead rows: twice as many say that it does not
-	// keep up. Below minDead it does not matter.
+	// Autovacuum starts at 20% dead rows, so twice that means it is falling behind. Fewer than minDead rows are
+	// ignored.
 	maxDeadShare = 0.4
 	minDead      = 100_000
 	// maxReplicaLag is the replica lag that triggers a warning.
 	maxReplicaLag = 10 * time.Second
-	// lookTimeout bounds everything asked of one server.
+	// lookTimeout limits all checks of one server together.
 	lookTimeout = 30 * time.Second
 )
 
-// postgres checks the database and returns what it found, nil if it could not look.
+// postgres checks the database and returns its state, or nil if the inspection failed.
 func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int) *postgres.Inspection {
 	const check = "postgres"
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
@@ -99,7 +98,7 @@ func (r *Report) session(ctx context.Context, cfg config.Config) {
 	r.itemTypes(cfg, types)
 }
 
-// access reports what this role may not do, and what other roles may.
+// access reports privileges that this role lacks, and privileges that other roles have.
 func (r *Report) access(cfg config.Config, found *postgres.Inspection) {
 	if len(found.Denied) > 0 {
 		state := Warn
@@ -121,7 +120,7 @@ func (r *Report) access(cfg config.Config, found *postgres.Inspection) {
 	}
 }
 
-// essential matches the privileges without which a server does not start or takes no like.
+// essential matches the privileges that a server needs to start and accept likes.
 var essential = regexp.MustCompile(`^select|^(insert|update) on (edges|counters)$|^update on likectl_meta$|^insert on item_types$`)
 
 // sharedSecret checks that the data folder has the secret of the instances on the database.
@@ -180,7 +179,7 @@ func (r *Report) replica(ctx context.Context, cfg config.Config) {
 	}
 }
 
-// partitions: tables with likes in them are used as they are.
+// partitions compares the partitioning with the configuration. Tables that hold likes are never repartitioned.
 func (r *Report) partitions(cfg config.Config, found *postgres.Inspection) {
 	if n := cfg.Postgres.Partitions; found.Partitions > 0 && (n > 1 || found.Partitions > 1) {
 		text := fmt.Sprintf("the edges are in %d partitions, postgres.partitions is %d", found.Partitions, n)
@@ -207,7 +206,7 @@ func (r *Report) durability(cfg config.Config, found *postgres.Inspection) {
 	}
 }
 
-// copies says what the loss of the server's disk costs.
+// copies reports whether replicas protect against the loss of the primary's disk.
 func (r *Report) copies(found *postgres.Inspection) {
 	const check = "postgres copies"
 	text := fmt.Sprintf("%d replicas, %d of them synchronous", found.Replicas, found.Synchronous)

@@ -17,35 +17,32 @@ import (
 )
 
 const (
-	// format is the version of receipts. It is signed, so that a field that a
-	// later one adds cannot be taken away.
+	// format is the receipt version. It is signed, so fields added by a later version cannot be stripped.
 	format = 1
-	// label separates the key of receipts from others of the same secret, as
-	// RFC 5869 has it.
+	// label derives the receipt key from the shared secret (HKDF, RFC 5869).
 	label = "likectl erasure receipt v1"
-	// secretSize is that of the instances' shared secret.
+	// secretSize is the length of the instances' shared secret.
 	secretSize = 32
 	// maxReceipt is many times the size of a receipt in JSON.
 	maxReceipt = 64 << 10
 )
 
-// Receipt says that a user was erased, in a form that can be given away: it names
-// the user by a hash that only the store can match with an id.
+// Receipt certifies an erasure. It is safe to share, because it names the user by a hash that only the store can match
+// to an id.
 type Receipt struct {
 	Version int `json:"version"`
 	// UserHash is [store.UserHash] in hexadecimal.
 	UserHash   string    `json:"user_hash"`
 	BegunAt    time.Time `json:"begun_at"`
 	FinishedAt time.Time `json:"finished_at"`
-	// Merged: what the user had went to another user.
+	// Merged is true if the user's data was moved to another user.
 	Merged bool `json:"merged"`
-	// Edges, Tombstones and Relations are what was removed or moved; see
-	// [store.Erasure].
+	// Edges, Tombstones and Relations count the rows removed or moved; see [store.Erasure].
 	Edges      int64 `json:"edges"`
 	Tombstones int64 `json:"tombstones"`
 	Relations  int64 `json:"relations"`
-	// LogExpiresAt and BackupsExpireAt are when the last log and the last backup
-	// from before the end of the erasure are deleted, as the configuration says.
+	// LogExpiresAt and BackupsExpireAt are when the last logs and backups that may contain the user expire, given the
+	// configured retention.
 	LogExpiresAt    time.Time `json:"log_expires_at"`
 	BackupsExpireAt time.Time `json:"backups_expire_at"`
 	// Store is the kind of store that the user was erased from.
@@ -78,10 +75,8 @@ func ReadReceipt(r io.Reader) (Receipt, error) {
 	return out, nil
 }
 
-// checkNames returns an error unless an object has every field of a receipt once, by
-// its exact name, with a value. encoding/json takes the last of several, whatever
-// their case, and passes by null: a reader that takes the first would be shown
-// what nobody has signed.
+// checkNames requires each receipt field exactly once, correctly cased and not null. encoding/json is more lenient, so
+// another parser could otherwise show a value that was never signed.
 func checkNames(text []byte, r Receipt) error {
 	whole, err := json.Marshal(Receipt{Remains: r.Remains})
 	if err != nil {
@@ -116,10 +111,9 @@ func checkNames(text []byte, r Receipt) error {
 	return nil
 }
 
-// signed are the bytes that the signature covers: the fields in their order, one
-// a line. The texts are quoted, so that none can be two lines.
+// signed returns the bytes to sign, one field per line. Strings are quoted, so that none can span lines.
 func (r Receipt) signed() []byte {
-	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) } // every digit that is shown
+	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) } // sign the full displayed precision
 	text := fmt.Appendf(nil, "%d\n%q\n%s\n%s\n%t\n%d\n%d\n%d\n%s\n%s\n%q\n", r.Version, r.UserHash,
 		at(r.BegunAt), at(r.FinishedAt), r.Merged, r.Edges, r.Tombstones, r.Relations,
 		at(r.LogExpiresAt), at(r.BackupsExpireAt), r.Store)
@@ -129,7 +123,7 @@ func (r Receipt) signed() []byte {
 	return text
 }
 
-// ReceiptConfig says what receipts are to say besides what was erased.
+// ReceiptConfig holds the signing secret and the deployment facts that receipts state.
 type ReceiptConfig struct {
 	// Secret is the 32 bytes that the instances on the store share.
 	Secret []byte
@@ -162,7 +156,7 @@ func newSigner(c ReceiptConfig) (*signer, error) {
 	return &signer{c, key}, nil
 }
 
-// receipt returns that of an erasure that is finished. It is the same every time.
+// receipt returns the receipt for a finished erasure. It is deterministic.
 func (s *signer) receipt(e store.Erasure) Receipt {
 	begun, finished := e.Begun.UTC().Truncate(time.Microsecond), e.Finished.UTC().Truncate(time.Microsecond)
 	r := Receipt{

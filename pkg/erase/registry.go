@@ -10,26 +10,23 @@ import (
 	"likectl/pkg/store"
 )
 
-// Registry is a store's erasures, with receipts. [Local] is that of a store that
-// this process has open, and a running server's is reached through its admin
-// listener.
+// Registry manages a store's erasures and receipts. [Local] implements it on an open store, and the admin client on a
+// running server.
 type Registry interface {
 	Store
 	// Receipt returns the receipt of a user's erasure, ErrNotFound if there is
 	// none, ErrNotYet if it is not finished.
 	Receipt(ctx context.Context, user likes.UserID) (Receipt, error)
-	// Verify returns what contradicts that the user is erased: rows that remain, a
-	// missing or unfinished record and, unless r is nil, what of the receipt is
-	// not as the record has it. Nothing: the erasure holds.
+	// Verify checks that the user is erased. It reports remaining rows, a missing or unfinished record, and any
+	// mismatch with r, which may be nil.
 	Verify(ctx context.Context, user likes.UserID, r *Receipt) ([]Finding, error)
 }
 
-// Finding is what a verification found to be wrong.
+// Finding is a problem found by verification.
 type Finding struct {
-	// What names it: record, unfinished, edges, tombstones, relations, signature or
-	// receipt.
+	// What is the category: record, unfinished, edges, tombstones, relations, signature or receipt.
 	What string `json:"what"`
-	// Text says it in a sentence.
+	// Text describes the problem.
 	Text string `json:"text"`
 }
 
@@ -104,14 +101,14 @@ func (l *Local) Verify(ctx context.Context, user likes.UserID, r *Receipt) ([]Fi
 	return found, nil
 }
 
-// compare holds a receipt against the record. When copies expire is what was
-// configured when it was made, and only signed.
+// compare checks a receipt against the stored record. Expiry dates are not stored, so only the signature protects
+// them.
 func (l *Local) compare(r Receipt, e store.Erasure, begun bool) []Finding {
 	if !l.signer.good(r) {
 		return []Finding{{"signature", "the receipt's signature is not that of this store's instances: it was changed, is another store's, or is from before the secret was replaced"}}
 	}
 	if !begun || e.Finished.IsZero() {
-		return nil // found already
+		return nil // already reported
 	}
 	want := l.signer.receipt(e)
 	if r.UserHash != want.UserHash {

@@ -1,16 +1,15 @@
-// Package event is the form of an operation in a log: a JSON object that other tools can
+// Package event defines the log record format: a JSON object that other tools can
 // read, written and read here without reflection.
 //
 //	{"v":1,"event_id":"0193…","user_id":"123","item_id":"456","item_type":"post","type":1,
 //	 "action":"like","counter":"likes","timestamp":"2026-11-30T12:00:00.000001Z","clock":"892…","region":0}
 //
 // Ids and clocks are strings, since many readers of JSON have no 64-bit integers.
-// type is the item type's stored number, and what is applied: item_type is its name, for
+// type is the item type's stored number, and is authoritative; item_type is its name, for
 // people, and may be missing. "first":true says that the writer knew of no earlier operation on the
 // edge. It only makes applying cheaper, and may be wrong or missing.
 //
-// What v says decides whether an event can be read at all. A later version is no damage:
-// it is set aside (pkg/deadletter) until a likectl that knows it comes.
+// v is the format version. A newer event is dead-lettered (pkg/deadletter), and can be replayed after an upgrade.
 package event
 
 import (
@@ -25,7 +24,7 @@ import (
 // Version is the version of the events that are written.
 const Version = 1
 
-// ErrVersion is the error of an event of a version that is not known here.
+// ErrVersion means that the event has a newer format version.
 var ErrVersion = errors.New("an event of a version that this likectl does not know")
 
 // ErrPoison marks a malformed record that no version can read.
@@ -52,8 +51,8 @@ const (
 	add    = "add"
 )
 
-// Of returns the event of a mutation that has a fixed clock, or is an Add. id names it,
-// unless it is an Add, which has its own name.
+// Of converts a mutation with a fixed clock, or an Add, to an event. id becomes the event's ID, except that an Add
+// keeps its own.
 func Of(m likes.Mutation, id likes.EventID, typeName string, region uint8) Event {
 	if m.Op == likes.Add {
 		id = m.Event
@@ -131,7 +130,7 @@ func AppendKey(b []byte, item likes.Item) []byte {
 	return strconv.AppendInt(append(b, ':'), int64(item.ID), 10)
 }
 
-// ParseKey reads what AppendKey wrote. Anything else is ErrPoison.
+// ParseKey is the inverse of AppendKey. It returns ErrPoison for a malformed key.
 func ParseKey(key []byte) (likes.Item, error) {
 	for i, c := range key {
 		if c != ':' {
@@ -200,7 +199,7 @@ func (e *Event) check(at time.Time) error {
 		case e.Op == likes.Clear:
 			e.LikedAt = time.Time{}
 		case at.IsZero():
-			e.LikedAt = e.Fixed.Time() // as it would be written
+			e.LikedAt = e.Fixed.Time() // the same default that writers use
 		}
 	}
 	if err := e.Validate(); err != nil {

@@ -37,7 +37,7 @@ const (
 func Parse(value []byte) (Event, error) {
 	e, err := parse(value)
 	if err != nil && !errors.Is(err, ErrVersion) {
-		// A later version may have members of other forms, and before v.
+		// In a newer format, parsing may fail before v is reached.
 		if n := versionIn(value); later(n) {
 			err = errVersion(n)
 		}
@@ -161,7 +161,7 @@ func (e *Event) member(s *scanner, name []byte, at *time.Time) (bit int, err err
 			e.TypeName = nameOf(text)
 			return hasName, nil
 		}
-		if !s.skip(0) { // the type's number, say
+		if !s.skip(0) { // not a string, such as the type's number
 			return 0, s.bad()
 		}
 		return hasName, nil
@@ -279,7 +279,7 @@ func digits(b []byte) (n int) {
 	return n
 }
 
-// scanner reads JSON from the front.
+// scanner is a minimal JSON tokenizer.
 type scanner struct {
 	b []byte
 	i int
@@ -287,7 +287,7 @@ type scanner struct {
 
 func (s *scanner) bad() error { return poison("it is not well-formed JSON at %s", s.near()) }
 
-// near quotes what comes next.
+// near quotes the upcoming input for an error message.
 func (s *scanner) near() string {
 	i := min(s.i, len(s.b))
 	return fmt.Sprintf("byte %d: %.40q", i, s.b[i:])
@@ -299,7 +299,7 @@ func (s *scanner) space() {
 	}
 }
 
-// take passes a character if it comes next.
+// take consumes a character if it is next.
 func (s *scanner) take(c byte) bool {
 	s.space()
 	if s.i < len(s.b) && s.b[s.i] == c {
@@ -377,7 +377,7 @@ func (s *scanner) skip(depth int) bool {
 		return ok
 	case '{', '[':
 		s.i++
-		return s.skipAll(c+2, c == '{', depth) // } and ] are two after { and [
+		return s.skipAll(c+2, c == '{', depth) // in ASCII, each closing bracket is the opening one plus 2
 	}
 	from := s.i
 	for s.i < len(s.b) && !bytes.ContainsRune([]byte(",}] \t\r\n"), rune(s.b[s.i])) {

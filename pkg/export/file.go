@@ -11,9 +11,8 @@ import (
 	"strings"
 )
 
-// File is an output that appears whole or not at all: it is written beside its
-// name and moved there when it is complete and on disk. It is readable by its
-// owner only, since it says who likes what. A name that ends in .gz is gzipped.
+// File is an atomically written output: a temporary file is renamed into place once it is complete and synced. It is
+// readable by its owner only, since it says who likes what. A name that ends in .gz is gzipped.
 type File struct {
 	path string // with links followed
 	file *os.File

@@ -12,23 +12,18 @@ import (
 // Pseudonyms says how users are named in an export.
 type Pseudonyms struct {
 	Salt pseudonym.Salt
-	// ExactTime keeps liked_at to the microsecond. Otherwise it is the beginning
-	// of the day, in UTC: a like's exact time is in other logs too, beside the
-	// user's id.
+	// ExactTime keeps liked_at to the microsecond. By default it is truncated to the UTC day, because an exact time
+	// could be matched with logs that contain the user's id.
 	ExactTime bool
 }
 
-// shuffled is how many rows of an item are put into the order of their
-// pseudonyms at once, some 14 MB of them.
+// shuffled is the number of an item's rows that are sorted by pseudonym at a time (about 14 MB).
 const shuffled = 1 << 17
 
-// pseudonyms puts pseudonyms in place of user ids before another sink.
+// pseudonyms is a sink wrapper that replaces user ids with pseudonyms.
 //
-// The walk comes in the order of user ids within an item. Written like that, the
-// first likers of an item would be the oldest users, and two exports under
-// different salts could be joined line by line. So the rows of an item are
-// written in the order of the pseudonyms. Of items with more than a window of
-// likers, that is the order within each window only.
+// An item's rows arrive in order of user id. That order would reveal the oldest users, and let exports with different
+// salts be joined line by line. The rows are therefore sorted by pseudonym, one window at a time.
 type pseudonyms struct {
 	out    sink
 	namer  *pseudonym.Namer
@@ -44,7 +39,7 @@ func newPseudonyms(out sink, p Pseudonyms, window int) *pseudonyms {
 func (p *pseudonyms) add(rows []row) error {
 	for _, r := range rows {
 		r.name = p.namer.Name(r.edge.User)
-		r.edge.User, r.user = 0, "" // whatever is done with the row, the id is gone
+		r.edge.User, r.user = 0, "" // clear the id, so that no sink can leak it
 		if !p.exact {
 			r.likedAt = r.likedAt.UTC().Truncate(24 * time.Hour)
 		}
@@ -60,7 +55,7 @@ func (p *pseudonyms) add(rows []row) error {
 
 func (p *pseudonyms) flush() error {
 	slices.SortFunc(p.held, func(a, b row) int { return bytes.Compare(a.name[:], b.name[:]) })
-	for part := range slices.Chunk(p.held, store.MaxWalk) { // what sinks are given without pseudonyms
+	for part := range slices.Chunk(p.held, store.MaxWalk) { // the same chunk size as without pseudonyms
 		if err := p.out.add(part); err != nil {
 			return err
 		}

@@ -28,8 +28,8 @@ type Folder struct {
 	version []likes.CountVersion
 }
 
-// Issue folds issued mutations. clock is called once per edge; the clock of a
-// write is greater than every After of its mutations.
+// Issue folds new (not replayed) mutations. It calls clock once per edge. Each write's clock exceeds the After of all
+// its mutations.
 func (f *Folder) Issue(ms []likes.Mutation, clock func() likes.Clock) []store.Write {
 	f.group(ms)
 	for w := range f.writes {
@@ -62,7 +62,7 @@ func (f *Folder) Replay(ms []likes.Mutation) []store.Write {
 	return f.writes
 }
 
-// began returns when a like began, as precise as every store keeps it.
+// began returns the time of a like, truncated to the precision that stores keep.
 func began(at time.Time, clock likes.Clock) time.Time {
 	if at.IsZero() {
 		return clock.Time()
@@ -166,7 +166,7 @@ func (f *Folder) Issued(ms []likes.Mutation, written []store.Written, asOf time.
 	}
 }
 
-// stored says whether a write is in the store's row now.
+// stored reports whether a write was applied to the store.
 func stored(w *store.Written) bool { return !w.Erased && !w.Accepted && w.Err == nil }
 
 // accepted returns the result of a mutation that is durable but not yet
@@ -207,7 +207,7 @@ func (f *Folder) Replayed(ms []likes.Mutation, written []store.Written, out []li
 			outcome = likes.Unchanged
 			if answer.Was != liked {
 				outcome = likes.Changed
-				answer.Was = liked // an equal mutation behind this one changes nothing
+				answer.Was = liked // a later duplicate changes nothing
 			}
 		}
 		out[i] = likes.Result{Outcome: outcome, Version: likes.Version{Edge: ms[i].Edge, Clock: ms[i].Fixed}}

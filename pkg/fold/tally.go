@@ -17,11 +17,11 @@ type Tally struct {
 
 	adds    []store.Add
 	added   []store.Added
-	taken   []bool  // for each add, whether a mutation has been told that it was new
+	taken   []bool  // for each add, whether a mutation was already reported as counted
 	running []int64 // for each item, its count so far
 }
 
-// Fold folds Adds that are given to the store at an instant.
+// Fold deduplicates a batch of Adds, which will be stored at the given time.
 func (f *Tally) Fold(ms []likes.Mutation, at time.Time) []store.Add {
 	at = at.Truncate(time.Microsecond).UTC()
 	f.order = slices.Grow(f.order[:0], len(ms))[:len(ms)]
@@ -71,7 +71,7 @@ func (f *Tally) Results(ms []likes.Mutation, added []store.Added, asOf time.Time
 	f.taken = slices.Grow(f.taken[:0], len(f.adds))[:len(f.adds)]
 	clear(f.taken)
 	for a := range f.adds {
-		if added[a].Err == nil { // of parts of a batch the last one has counted all
+		if added[a].Err == nil { // if the batch was split, the last part has the final count
 			f.running[f.itemOf[a]] = added[a].Count
 		}
 	}

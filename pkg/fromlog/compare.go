@@ -17,19 +17,19 @@ import (
 type pass struct {
 	*Walk
 	*span
-	ops    [][]op // of a step, by database
+	ops    [][]op // the current step's records, by database
 	listed map[likes.Edge]struct{}
 
 	sets, tallies []likes.Mutation
 	folder        fold.Folder
 	tally         fold.Tally
 	edges         []likes.Edge
-	partitions    []int // all the same
+	partitions    []int // the partition number, repeated
 	at            []store.EdgeAt
 	events        []store.EventAt
 }
 
-// step compares the records from an offset to before another one.
+// step compares the records in a half-open offset range.
 func (p *pass) step(ctx context.Context, from, to int64) error {
 	if p.ops == nil {
 		p.ops = make([][]op, len(p.Databases))
@@ -86,7 +86,7 @@ func (p *pass) database(ctx context.Context, c int, ops []op) error {
 	return p.counters(ctx, c, writes)
 }
 
-// lostEdge is an edge that the database does not have as the log does.
+// lostEdge is an edge whose stored state is older than the log's.
 type lostEdge struct {
 	store.Write
 	offset int64
@@ -123,7 +123,7 @@ func (p *pass) lostEdges(ctx context.Context, c int, ops []op, writes []store.Wr
 			if _, missing := w.Over(e.Register, true); !missing {
 				continue
 			}
-			// Offsets that have gone back since are applied again by others.
+			// Skip offsets that were rewound meanwhile; the aggregators reapply them.
 			if offset := offsetOf(w); offset < e.Count.Offset() && p.list(w.Edge) {
 				lost = append(lost, lostEdge{w, offset, e.Register})
 			}
@@ -133,7 +133,7 @@ func (p *pass) lostEdges(ctx context.Context, c int, ops []op, writes []store.Wr
 	return lost, nil
 }
 
-// edgePlaces returns the offsets of the records that writes are of.
+// edgePlaces finds the log offset of each write.
 func edgePlaces(ops []op, writes []store.Write) map[likes.Edge]int64 {
 	places := make(map[likes.Edge]int64, len(writes))
 	for i := range ops {
@@ -149,7 +149,7 @@ func edgePlaces(ops []op, writes []store.Write) map[likes.Edge]int64 {
 	return places
 }
 
-// list says whether an edge is not listed yet.
+// list marks an edge as reported, and returns false if it already was.
 func (p *pass) list(e likes.Edge) bool {
 	if _, known := p.listed[e]; known {
 		return false
@@ -160,13 +160,13 @@ func (p *pass) list(e likes.Edge) bool {
 	return true
 }
 
-// lostEvent is an event that the database does not remember.
+// lostEvent is a logged event that is missing from the database.
 type lostEvent struct {
 	store.Add
 	offset int64
 }
 
-// lostEvents returns the events that the database should remember and does not.
+// lostEvents returns the unexpired events that are missing from the database.
 func (p *pass) lostEvents(ctx context.Context, c int, ops []op, adds []store.Add) (lost []lostEvent, err error) {
 	type first struct {
 		offset int64

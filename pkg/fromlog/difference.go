@@ -5,7 +5,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Kind says what differs.
+// Kind is the type of a difference.
 type Kind uint8
 
 // The kinds.
@@ -30,18 +30,18 @@ func (k Kind) String() string {
 	}
 }
 
-// State says what became of a difference.
+// State is the outcome of repairing a difference.
 type State uint8
 
 // The states.
 const (
-	// Found: nothing was tried.
+	// Found means that no repair was attempted.
 	Found State = iota
-	// Repaired: it is right now.
+	// Repaired means that the repair succeeded.
 	Repaired
 	// Overtaken: a newer write made the repair unnecessary.
 	Overtaken
-	// Refused: the database does not take it. Err says why.
+	// Refused means that the database rejected the repair; see Err.
 	Refused
 )
 
@@ -67,12 +67,12 @@ type Difference struct {
 	Err error
 	// Database is where it is missing.
 	Database int
-	// Edge is the edge; of an event and a counter without a user.
+	// Edge identifies the edge. Its user is zero for an event or a counter.
 	Edge likes.Edge
 	// Partition and Offset are where the log has the record. A counter has none: -1.
 	Partition int
 	Offset    int64
-	// Log and Stored are an edge's registers.
+	// Log and Stored are the edge's state in the log and in the database.
 	Log, Stored likes.Register
 	// Event names an event.
 	Event likes.EventID

@@ -44,11 +44,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// The bounds of a walk.
+// Limits on a scan.
 const (
-	// MaxPerSecond is more than any log gives: the walk is not paced. Two databases and a
-	// broker on two busy cores gave 31,000 records a second of an edge each, and 115,000 of
-	// five thousand edges.
+	// MaxPerSecond exceeds any log's speed, so it disables throttling.
 	MaxPerSecond = reconcile.MaxPerSecond
 
 	// step is how many offsets are looked at at a time: some 2 MB of operations.
@@ -67,7 +65,7 @@ const (
 	slack = time.Minute
 )
 
-// Log is the log with an order in time.
+// Log is a log that can be searched by time.
 type Log interface {
 	store.Log
 	// Since returns each partition's first offset at or after t, or its end
@@ -88,15 +86,14 @@ type Database interface {
 // them.
 type Stores struct {
 	Log Log
-	// Topic names the log, by which the databases keep its offsets.
+	// Topic is the name under which the databases store the log's offsets.
 	Topic string
 	// Databases are indexed by the numbers in Slots.
 	Databases []Database
 	Slots     shard.Map
-	// Moved returns an error once Slots are not the databases' any more; nil: they always
-	// are.
+	// Moved, if not nil, returns an error once Slots is out of date.
 	Moved func() error
-	// Stripes are those of the log, as in [shard.Layout].
+	// Stripes is the log's stripe count; see [shard.Layout].
 	Stripes int
 }
 
@@ -110,8 +107,8 @@ func (s *Stores) moved() error {
 
 // Config selects the records to compare and the action to take.
 type Config struct {
-	// Since and Until bound the records by their times; zero: from the first that is kept,
-	// up to the ends of the log when the walk begins.
+	// Since and Until select records by time. They default to the oldest record, and to the log's end when the scan
+	// starts.
 	Since, Until time.Time
 	// Partitions limits the scan. Empty means all.
 	Partitions []int
@@ -119,11 +116,11 @@ type Config struct {
 	DryRun bool
 	// PerSecond bounds how many records are read in a second, 1 to MaxPerSecond.
 	PerSecond int
-	// Remembered is how long databases remember events of tallies.
+	// Remembered is the retention period of event ids.
 	Remembered time.Duration
 }
 
-// Check returns ErrInvalid that names what is out of range, for a log of so many partitions.
+// Check validates the configuration for a log with the given partition count. It returns ErrInvalid.
 func (c Config) Check(partitions int) error {
 	named := make(map[int]bool, len(c.Partitions))
 	for _, p := range c.Partitions {
@@ -146,13 +143,13 @@ func (c Config) Check(partitions int) error {
 	return nil
 }
 
-// Summary is what a walk found and did.
+// Summary holds a scan's totals.
 type Summary struct {
-	// Records were read; of these Unreadable are no events that can be applied.
+	// Records counts the records read, and Unreadable the invalid ones.
 	Records, Unreadable int64
-	// Edges, Events and Counters were compared, an edge once in each step.
+	// Edges, Events and Counters count comparisons. An edge counts once per step.
 	Edges, Events, Counters int64
-	// Differences were found, and Repaired of them are right now.
+	// Differences counts the mismatches found, and Repaired the ones fixed.
 	Differences, Repaired int64
 	// Ahead counts the offsets that some database had not applied when the scan
 	// began. Lost counts applied offsets beyond the log's current end.
@@ -160,8 +157,7 @@ type Summary struct {
 	// Erased counts skipped edges of erased users, and Forgotten skipped events
 	// whose ids have expired.
 	Erased, Forgotten int64
-	// Expired is how many records have left the log while the walk was on its way to them,
-	// and Gaps how many offsets have no record.
+	// Expired counts records that expired before the scan reached them. Gaps counts offsets without a record.
 	Expired, Gaps int64
 }
 
@@ -169,8 +165,7 @@ type Summary struct {
 type span struct {
 	partition int
 	from, to  int64
-	// next is how far each database had applied it when the walk began; 0 if it has no
-	// slot of it.
+	// next is each database's applied offset at the start of the scan, or 0 if it owns none of the partition's slots.
 	next []int64
 }
 
@@ -181,18 +176,18 @@ type Walk struct {
 	found  func(Difference) error
 
 	spans []span
-	skew  time.Duration // of the reference clock, to this process' clock
+	skew  time.Duration // reference clock minus local clock
 	total int64         // offsets to look at
 	done  atomic.Int64
 
-	mu       sync.Mutex // of sum, found and compared
+	mu       sync.Mutex // guards sum, found and compared
 	sum      Summary
 	compared map[store.Key]struct{}
 
-	paying sync.Mutex // whoever has read waits for its turn and then for its pay
+	paying sync.Mutex // serializes waits for the rate limit
 	pacer  *pace.Pacer
 
-	patience time.Duration // abandoned, but in tests
+	patience time.Duration // equals abandoned, except in tests
 }
 
 // New plans a scan, or returns ErrInvalid for a bad configuration. found is
@@ -293,7 +288,7 @@ func (s *Stores) progress(ctx context.Context, partitions int) ([][]int64, error
 			return nil, fmt.Errorf("database %d: %w", c, err)
 		}
 		for _, p := range all {
-			if p.Partition < len(next[c]) { // the pseudo partition of what is not in the log follows
+			if p.Partition < len(next[c]) { // skip the pseudo-partition for writes that bypass the log
 				next[c][p.Partition] = p.Next
 			}
 		}
@@ -301,7 +296,7 @@ func (s *Stores) progress(ctx context.Context, partitions int) ([][]int64, error
 	return next, nil
 }
 
-// times returns the offsets of the bounds; nil for one that is not set.
+// times converts Since and Until to offsets, or to nil if unset.
 func (w *Walk) times(ctx context.Context) (since, until []int64, err error) {
 	if !w.config.Since.IsZero() {
 		if since, err = w.Log.Since(ctx, w.config.Since); err != nil {
@@ -323,8 +318,8 @@ func (w *Walk) now() time.Time { return time.Now().Add(w.skew).Truncate(time.Mic
 // at. It may be called while the walk runs.
 func (w *Walk) Progress() (done, total int64) { return w.done.Load(), w.total }
 
-// Run walks to the end, or until an error or the context's end, and returns what it did so
-// far in any case. Repairs that were made stay made.
+// Run scans until it finishes, fails or the context ends. It always returns a summary. Completed repairs are not
+// undone.
 func (w *Walk) Run(ctx context.Context) (Summary, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -384,7 +379,7 @@ func (w *Walk) tell(d Difference) error {
 	return w.found(d)
 }
 
-// pay waits until n records that were read are paid for.
+// pay waits until the rate limit allows n more records.
 func (w *Walk) pay(ctx context.Context, n int) error {
 	w.paying.Lock()
 	defer w.paying.Unlock()

@@ -52,8 +52,7 @@ func towards(ctx context.Context, r store.LogReader, to int64) ([]store.Record, 
 	return rs, err
 }
 
-// follow reads from one reader, and returns how far it has come when the log no longer has
-// what follows.
+// follow consumes one reader. If the next records have expired, it returns the offset reached.
 func (p *pass) follow(ctx context.Context, at, to int64) (int64, error) {
 	r, err := p.open(ctx, at)
 	if err != nil {

@@ -36,7 +36,7 @@ func (p *pass) repairEdges(ctx context.Context, c int, lost []lostEdge) error {
 	return nil
 }
 
-// gone is the state of an edge whose user has been erased meanwhile: it is no difference.
+// gone marks an edge whose user was erased during the scan. It is not reported.
 const gone State = 255
 
 // replay applies sorted edges. It bisects a rejected batch, so that one bad
@@ -94,7 +94,7 @@ func (p *pass) repairEvents(ctx context.Context, c int, lost []lostEvent) error 
 	return nil
 }
 
-// count counts events, which are in order.
+// count applies sorted events.
 func (p *pass) count(ctx context.Context, c int, lost []lostEvent, states []State, errs []error) error {
 	adds, out := make([]store.Add, len(lost)), make([]store.Added, len(lost))
 	for i := range lost {

@@ -14,12 +14,12 @@ import (
 // Rewound is a partition that a database applies again.
 type Rewound struct {
 	Database, Partition int
-	// From is how far it was applied, To from where it is again.
+	// From is the applied offset before the rewind, and To the offset after it.
 	From, To int64
 }
 
 const (
-	// pollEvery is how often databases are asked how far they are.
+	// pollEvery is the interval for polling the databases' offsets.
 	pollEvery = 500 * time.Millisecond
 	// abandoned is how long to wait for an aggregator to take the rewound
 	// partitions. Leases last at most a minute.

@@ -14,19 +14,19 @@ type Count struct {
 	store.Key
 	Region     string
 	N, Version int64
-	// At is an instant before it was read. Of two values for one counter and region, the later stays.
+	// At is a time just before the count was read. For each counter and region, the latest value wins.
 	At time.Time
 }
 
 // Store keeps counts and, as an audit trail, their earlier versions. Every write may be repeated.
 type Store interface {
-	// SchemaUp creates what is missing.
+	// SchemaUp creates any missing tables.
 	SchemaUp(ctx context.Context) error
-	// Put stores counts, of which no two have the same key.
+	// Put stores counts. Their keys must be distinct.
 	Put(ctx context.Context, counts []Count) error
 	// Get returns every region's count, by the region's name.
 	Get(ctx context.Context, k store.Key) ([]Count, error)
-	// Record adds counts to the audit trail, for at least so long.
+	// Record adds counts to the audit trail, and keeps them for at least the given duration.
 	Record(ctx context.Context, counts []Count, keep time.Duration) error
 	// Versions returns up to limit versions of a region's counter, the newest first.
 	Versions(ctx context.Context, k store.Key, region string, limit int) ([]Count, error)

@@ -34,10 +34,9 @@ const (
 
 	// slice is the step in which windows move.
 	slice = 5 * time.Second
-	// kept are the slices of the longest window and the one that is being filled.
+	// kept is the number of slices in the longest window, plus the current one.
 	kept = int(Minute/slice) + 1
-	// capacity is how many keys all lanes together hold in a slice: the error is
-	// a thousandth of all writes, 10 a second at 10,000.
+	// capacity is the number of keys per slice, over all lanes. It bounds the error at 0.1% of all writes.
 	capacity = 1024
 	// leastCapacity is the minimum size of a lane's sketch.
 	leastCapacity = 64
@@ -46,18 +45,17 @@ const (
 // Rate is how often a counter is written.
 type Rate struct {
 	store.Key
-	// PerSecond is the greatest possible rate: the true one is at most Error less.
+	// PerSecond is an upper bound on the rate. It overestimates by at most Error.
 	PerSecond, Error float64
 }
 
-// AtLeast is the least possible rate.
+// AtLeast returns a lower bound on the rate.
 func (r Rate) AtLeast() float64 { return r.PerSecond - r.Error }
 
-// Rates tells the counters that are written most often.
+// Rates reports the most written counters.
 type Rates interface {
-	// Top returns up to n counters by their rates in a window that ends now, the
-	// greatest least possible rate first. A window is a multiple of 5 s up to a
-	// Minute; it reaches up to 5 s further back than it says.
+	// Top returns the n most written counters of a recent window, ordered by [Rate.AtLeast]. The window is a multiple
+	// of 5 s up to a Minute, and may include up to 5 s more.
 	Top(n int, window time.Duration) []Rate
 }
 
@@ -87,7 +85,7 @@ func New(lanes int) (*Tracker, error) {
 // lane has the slices of one writer.
 type lane struct {
 	mu     sync.Mutex
-	slices [kept]timeSlice // slice n stands at n modulo kept
+	slices [kept]timeSlice // a ring, indexed by slice number modulo kept
 }
 
 type timeSlice struct {
@@ -95,8 +93,7 @@ type timeSlice struct {
 	sketch sketch
 }
 
-// Wrote counts the writes of a lane's batch that were applied. Those of one
-// counter stand side by side.
+// Wrote counts a batch's applied writes. Writes to the same counter must be adjacent.
 func (t *Tracker) Wrote(lane int, writes []store.Write, written []store.Written) {
 	l := &t.lanes[lane]
 	number := int64(time.Since(t.began) / slice)
@@ -126,10 +123,9 @@ func (t *Tracker) Top(n int, window time.Duration) []Rate {
 	since := time.Since(t.began)
 	now := int64(since / slice)
 	first := max(0, now-int64(min(window, Minute)/slice))
-	// The first second is not extrapolated from less.
+	// Use at least one second, to avoid extrapolating from a tiny sample.
 	seconds := max(since-time.Duration(first)*slice, time.Second).Seconds()
-	// Most counters are written by one lane, and those that are written by all are hot
-	// in each.
+	// Sum over the lanes, because a hot counter may be written through all of them.
 	sums := make(map[store.Key]bounds)
 	for i := range t.lanes {
 		for key, b := range t.lanes[i].bounds(first, now) {
@@ -163,9 +159,8 @@ func (t *Tracker) Above(threshold float64, window time.Duration) (n int) {
 // bounds are the lower and upper bounds on a key's writes.
 type bounds struct{ least, most int64 }
 
-// bounds returns the keys of the slices first to last. A slice that has no
-// counter for a key may have missed as many of its writes as its least counter
-// has.
+// bounds sums each key's writes over the slices from first to last. A slice that lacks a key may have missed as many
+// writes as its smallest count.
 func (l *lane) bounds(first, last int64) map[store.Key]bounds {
 	all := make(map[store.Key]bounds)
 	var missed int64
@@ -188,7 +183,7 @@ func (l *lane) bounds(first, last int64) map[store.Key]bounds {
 	return all
 }
 
-// copySlice copies a slice's counters, so that the writer waits for no more.
+// copySlice copies a slice's counters, so that the writer is blocked only briefly.
 func (l *lane) copySlice(s int, first, last int64, to []slot) (slots []slot, least int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

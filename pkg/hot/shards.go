@@ -6,10 +6,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// Shards are the hot counters of a tier that spreads them over several rows and cache entries.
+// Shards manages hot counters that are spread over several rows and cache entries.
 type Shards interface {
 	// Sharded lists the counters that have shards.
 	Sharded(ctx context.Context) ([]store.Shape, error)
-	// Reshard promotes a counter to shards, or folds it, and says whether it was not so before.
+	// Reshard splits a counter into shards or merges them, and reports whether anything changed.
 	Reshard(ctx context.Context, k store.Key, sharded bool) (changed bool, err error)
 }

@@ -2,21 +2,21 @@ package hot
 
 import "likectl/pkg/store"
 
-// packed is a store.Key without gaps, which a map hashes in half the time.
+// packed is a store.Key without padding, which a map hashes in half the time.
 type packed struct{ item, kind uint64 }
 
 func pack(k store.Key) packed {
 	return packed{uint64(k.Item.ID), uint64(k.Counter)<<32 | uint64(uint16(k.Item.Type))}
 }
 
-// slot is a counter of a sketch. It has counted at most over writes of other keys.
+// slot is one counter of a sketch. The field over bounds its overestimate.
 type slot struct {
 	key         store.Key
 	count, over int64
 	at          int // where its node is in the heap
 }
 
-// node is a counter in the heap, with its count beside it to compare.
+// node is a heap entry. It holds the count, to keep comparisons cheap.
 type node struct {
 	count int64
 	slot  int
@@ -26,7 +26,7 @@ type node struct {
 type sketch struct {
 	slots []slot // up to its capacity
 	index map[packed]int
-	heap  []node // the least count first
+	heap  []node // min-heap by count
 }
 
 func newSketch(capacity int) sketch {
@@ -41,7 +41,7 @@ func (s *sketch) reset() {
 	clear(s.index)
 }
 
-// least is how many writes a key without a counter has at most.
+// least returns an upper bound on the writes of an untracked key.
 func (s *sketch) least() int64 {
 	if len(s.slots) < cap(s.slots) {
 		return 0
@@ -49,8 +49,7 @@ func (s *sketch) least() int64 {
 	return s.heap[0].count
 }
 
-// add counts n writes of a key. One without a counter takes over the least
-// counter, with its count.
+// add counts n writes of a key. An untracked key replaces the smallest counter and inherits its count.
 func (s *sketch) add(key store.Key, n int64) {
 	p := pack(key)
 	i, ok := s.index[p]
@@ -60,7 +59,7 @@ func (s *sketch) add(key store.Key, n int64) {
 	case len(s.slots) < cap(s.slots):
 		i = len(s.slots)
 		s.slots = append(s.slots, slot{key: key, count: n, at: i})
-		s.heap = append(s.heap, node{slot: i}) // its place is found from below, then from above
+		s.heap = append(s.heap, node{slot: i}) // sifted up, then down
 		s.index[p] = i
 		s.up(i)
 	default:

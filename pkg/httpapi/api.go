@@ -35,8 +35,7 @@ type Verifier interface {
 
 var _ Verifier = (*auth.Authority)(nil)
 
-// Observer is told of every answered request. The route is a pattern, never a
-// path, so the number of routes is bounded.
+// Observer is called for every response. The route is a pattern, never a path, so the number of routes is bounded.
 type Observer interface {
 	Request(route string, status int, took time.Duration)
 }
@@ -45,44 +44,42 @@ type Observer interface {
 type Limits struct {
 	// MaxBody is the largest body in bytes.
 	MaxBody int64
-	// RequestTimeout is the time for a request once its body has been read. It may
-	// be a 64th longer.
+	// RequestTimeout starts once the body has been read. Requests share deadlines, which can extend it by 1/64.
 	RequestTimeout time.Duration
 	// MinVersionWait is how long a read waits for the versions that its client
 	// has seen, at most RequestTimeout.
 	MinVersionWait time.Duration
-	// MaxInFlight is how many requests are in the service at once. Others, read and
-	// found to be allowed, wait for MaxWait at most and are then refused.
+	// MaxInFlight limits concurrent service calls. Further authorized requests wait for up to MaxWait, and are then
+	// rejected.
 	MaxInFlight int
 	MaxWait     time.Duration
 }
 
-// DefaultLimits returns the limits unless configured otherwise. 1 MiB holds the
-// largest batch, 1000 operations of about 150 bytes, several times over.
+// DefaultLimits returns the default limits. 1 MiB holds the largest batch, 1000 operations of about 150 bytes, several
+// times over.
 func DefaultLimits() Limits {
 	return Limits{MaxBody: 1 << 20, RequestTimeout: 5 * time.Second, MinVersionWait: 200 * time.Millisecond, MaxInFlight: 1024, MaxWait: time.Second}
 }
 
-// Config is what the API is made of. Only Guard, Catalog, ByTime, Erase, Demo, Observer, Abuse, OwnerOf,
-// Tracer and UserHash may be nil.
+// Config holds the API's dependencies and settings. Only Guard, Catalog, ByTime, Erase, Demo, Observer, Abuse,
+// OwnerOf, Tracer and UserHash may be nil.
 type Config struct {
 	Service likes.Service
-	// Guard decides who may see what; nil: everybody everything.
+	// Guard checks visibility. If it is nil, everything is public.
 	Guard *visibility.Guard
-	// Catalog is what the guard's decisions are made from; without it there are no
-	// routes that change them, and no user's block hides a liker.
+	// Catalog stores items, blocks and follows. If it is nil, their routes are absent and blocks do not hide likers.
 	Catalog  store.Catalog
 	Auth     Verifier
 	Versions *version.Codec
 	Types    likes.ItemTypes
-	// IDs says which ids are text, and has their keys. Auth must agree on those of users.
+	// IDs maps text ids to keys. Auth must use the same kind of user id.
 	IDs      ids.Codec
 	Counters []Counter
 	// Likers says who may list the users of a counter; by default, everyone who sees its count.
 	Likers map[likes.Counter]Audience
-	// Writer applies all writes; nil: Service does, with the groups of Counters.
+	// Writer applies all writes. It defaults to Service, with the exclusive groups of Counters.
 	Writer *rules.Writer
-	// ByTime lists the latest likers; without it they are found by reading all.
+	// ByTime lists the latest likers from an index. If it is nil, all likers are scanned.
 	ByTime pages.ByTime
 	// Erase lets service tokens erase users. If it is nil, they get 403.
 	Erase EraseFunc
@@ -93,21 +90,20 @@ type Config struct {
 	Health *Health
 	Limits Limits
 	Rates  Rates
-	// Abuse guards against fake likes, which DeviceHeader helps it to tell apart;
-	// OwnerOf tells it whose items are liked. Without OwnerOf no item has an owner.
+	// Abuse rejects fake likes. DeviceHeader names the header with the device id. OwnerOf looks up item owners; if it
+	// is nil, no item has one.
 	Abuse        *abuse.Guard
 	DeviceHeader string
 	OwnerOf      abuse.OwnerFunc
 	CORS         CORS
-	// BasePath, such as /likes, is removed from the paths that begin with it: for a proxy
-	// that mounts the API there and cannot rewrite paths.
+	// BasePath, such as /likes, is stripped from request paths. It is for proxies that cannot rewrite paths.
 	BasePath string
 	// Gzip: long answers are compressed for clients that accept it.
 	Gzip     bool
 	Observer Observer
-	Tracer   trace.Tracer // of requests
-	// UserHash is what the log calls a user: a keyed hash. Ids are never logged;
-	// if nil, nothing is.
+	Tracer   trace.Tracer
+	// UserHash returns a keyed hash of a user for the log, which never contains ids. If it is nil, users are not
+	// logged.
 	UserHash func(likes.UserID) string
 	Logger   *slog.Logger
 }
@@ -118,14 +114,14 @@ type API struct {
 	contract likes.Contract
 	mux      *http.ServeMux
 	exact    map[target]http.HandlerFunc // the routes without wildcards, which need no mux
-	entry    http.Handler                // the mux, behind CORS where it is allowed
-	methods  []string                    // of the routes
+	entry    http.Handler                // the mux, wrapped for CORS if that is enabled
+	methods  []string                    // all methods that routes use
 	zippers  zippers
 	ids      requestIDs
 	gate     *admission.Gate
 	calls    sync.Pool          // of *call
-	proxy    sync.Once          // its warning
-	sparse   [len(table)]sparse // by the row of the error
+	proxy    sync.Once          // warns once about an untrusted proxy
+	sparse   [len(table)]sparse // a log throttle for each kind of error
 	hub      *hub
 }
 
@@ -137,13 +133,13 @@ type access uint8
 const (
 	// public routes take no token and ignore one.
 	public access = iota
-	// anyone's routes take a bearer token or none; one that is sent must be good.
+	// anyone makes the token optional, but rejects an invalid one.
 	anyone
 	caller
 	service
 )
 
-// target is what a request asks for.
+// target is a request's method and path.
 type target struct{ method, path string }
 
 // route is one method of one path.
@@ -268,7 +264,7 @@ func (a *API) register(routes []route) {
 	a.mux.HandleFunc("/", a.notFound)
 }
 
-// refuse returns a route that answers an error.
+// refuse returns a route that always responds with an error.
 func refuse(err error) *route {
 	return &route{serve: func(context.Context, *call) error { return err }}
 }
@@ -289,15 +285,14 @@ func (a *API) Refuse(w http.ResponseWriter, r *http.Request, status int) {
 	a.serve(w, r, "other", refuse(err))
 }
 
-// Waiting returns how many requests wait for others to leave the service.
+// Waiting returns the number of requests queued for admission.
 func (a *API) Waiting() int { return a.gate.Waiting() }
 
 // ServeHTTP answers a request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.entry.ServeHTTP(w, r) }
 
-// known passes a request to its route. A path with empty or dotted segments is
-// unknown: the mux would answer it with a redirect that no client of an API follows.
-// So is a target without a path, as of CONNECT.
+// known routes a request. Paths with empty or dot segments get 404, because the mux would redirect them and API
+// clients do not follow redirects. Targets without a path, as in CONNECT, get 404 too.
 func (a *API) known(w http.ResponseWriter, r *http.Request) {
 	if base := a.cfg.BasePath; base != "" {
 		if rest, ok := strings.CutPrefix(r.URL.Path, base); ok && strings.HasPrefix(rest, "/") {
@@ -342,9 +337,8 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, name string, rt *rou
 	}
 }
 
-// run checks what is common to all routes, in the order of cost: who calls, how
-// often, what he sends, whether there is room for it. A token that is refused counts as a
-// request of its address; nothing of a refused request's body is read.
+// run performs the checks common to all routes, cheapest first: token, rate limit, body, admission. A request with a
+// bad token is charged to its address, and its body is not read.
 func (a *API) run(ctx context.Context, c *call, rt *route) error {
 	refused := c.authorise(rt.access)
 	if err := c.takeRequest(ctx); err != nil {
@@ -362,8 +356,7 @@ func (a *API) run(ctx context.Context, c *call, rt *route) error {
 		return err
 	}
 	defer a.gate.Leave()
-	// The time is the service's alone: how long a client may take to send its
-	// body is the server's ReadTimeout.
+	// This timeout covers only the service call. ReadTimeout covers receiving the body.
 	ctx, cancel := timed(ctx, a.cfg.Limits.RequestTimeout)
 	defer cancel()
 	if c.names.text.Any() {

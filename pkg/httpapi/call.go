@@ -32,14 +32,14 @@ type call struct {
 	route  string
 	id     string
 	caller auth.Identity
-	user   likes.UserID // that it acts for, once known
+	user   likes.UserID // the acting user, once known
 
 	names names
 
 	in  []byte // the body
-	out []byte // the answer
+	out []byte // the response body
 
-	taken []limit.Decision // of the limits on how often
+	taken []limit.Decision // rate limit decisions, for the response headers
 
 	// detached says that a stream has taken over the connection.
 	detached bool
@@ -52,11 +52,10 @@ type call struct {
 	etag   string
 	stale  bool
 
-	only [1]write // saves a single like an allocation
+	only [1]write // avoids an allocation for a single like
 }
 
-// maxPooled is the largest buffer that is kept for the next call, so that a few
-// large bodies do not become the process's resting size.
+// maxPooled limits the size of pooled buffers, so that a few large bodies do not hold memory forever.
 const maxPooled = 64 << 10
 
 // Header values that never change; net/http only reads them.
@@ -154,7 +153,7 @@ func (c *call) readBody(limit int64) error {
 	if c.r.ContentLength > limit {
 		return c.tooLarge(limit)
 	}
-	if want := int(c.r.ContentLength) + 1; want > cap(c.in) { // one more, to see the end
+	if want := int(c.r.ContentLength) + 1; want > cap(c.in) { // one extra byte, to detect EOF
 		c.in = make([]byte, 0, min(max(want, 512), maxPooled))
 	}
 	for {
@@ -178,7 +177,7 @@ func (c *call) readBody(limit int64) error {
 	}
 }
 
-// tooLarge refuses the body and the rest of it with its connection.
+// tooLarge rejects an oversized body and closes the connection.
 func (c *call) tooLarge(limit int64) error {
 	c.w.Header()["Connection"] = closing
 	return &problemError{kind: errTooLarge, detail: fmt.Sprintf("the body has more than %d bytes", limit)}
@@ -228,7 +227,7 @@ func (c *call) answer(ctx context.Context, err error) {
 		mediaType = problemType
 		c.problem(ctx, h, err)
 	}
-	values := new([4]string) // one allocation for the headers of this answer alone
+	values := new([4]string) // one allocation for all header values of this response
 	values[0] = c.id
 	h["X-Request-Id"] = values[0:1:1]
 	if c.vary != nil {
@@ -236,7 +235,7 @@ func (c *call) answer(ctx context.Context, err error) {
 	}
 	body, release := c.compress(h)
 	defer release()
-	if c.status != http.StatusNotModified { // its body is the one that the client has
+	if c.status != http.StatusNotModified { // a 304 has no body
 		values[1] = strconv.Itoa(len(body))
 		h["Content-Type"], h["Content-Length"] = mediaType, values[1:2:2]
 	}

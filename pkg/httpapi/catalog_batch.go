@@ -51,7 +51,7 @@ func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error 
 	}
 }
 
-// resolveRows replaces the handles of the additions if mode is Create, and else of the removals.
+// resolveRows converts text ids to keys: for the additions if mode is Create, and otherwise for the removals.
 func (c *call) resolveRows(ctx context.Context, mode ids.Mode, rows []bulk.Row) error {
 	var chosen []*bulk.Row
 	var users []likes.UserID

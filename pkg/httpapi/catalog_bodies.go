@@ -30,7 +30,7 @@ func (d *decoder) members(allowed, required fields, read func(fields) error) err
 	}
 }
 
-// user reads an id into a place.
+// user parses a user id.
 func (d *decoder) user(to *likes.UserID) error {
 	id, err := d.id(ids.Users)
 	*to = likes.UserID(id)
@@ -103,7 +103,7 @@ func (d *decoder) checkBlock(r bulk.Row) error {
 	return nil
 }
 
-// word reads one of some words.
+// word parses a string from a fixed set.
 func word[T interface{ String() string }](d *decoder, want string, to *T, words ...T) error {
 	text, err := d.text(want + " in quotes")
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// listener closes connections beyond a number of open ones at once. Leaving them in
-// the backlog instead would make every client wait for the slowest ones.
+// listener immediately closes connections over its limit. Leaving them in the backlog would make every client wait for
+// the slowest ones.
 type listener struct {
 	net.Listener
 	limit   int
@@ -65,7 +65,7 @@ func (l *listener) closeAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for c := range l.open {
-		_ = c.Conn.Close() // whose goroutine counts it out
+		_ = c.Conn.Close() // the connection's goroutine frees its slot
 	}
 }
 
@@ -76,7 +76,7 @@ type conn struct {
 	from   *listener
 	remote string // its address, which never changes
 
-	heard bool // a byte has come
+	heard bool // at least one byte was received
 	// bodyTime, if positive, is the timeout for the reads that follow.
 	bodyTime time.Duration
 
@@ -86,7 +86,7 @@ type conn struct {
 	once   sync.Once
 }
 
-// Read reads, from the first byte that a body is waited for with a body's time.
+// Read implements [io.Reader]. It starts the body timeout when it first waits for body bytes.
 func (c *conn) Read(b []byte) (int, error) {
 	if c.bodyTime > 0 {
 		if err := c.SetReadDeadline(time.Now().Add(c.bodyTime)); err != nil {
@@ -100,8 +100,7 @@ func (c *conn) Read(b []byte) (int, error) {
 }
 
 const (
-	// lingerTime is how long a client that still sends has to read its answer
-	// (net/http's rstAvoidanceDelay).
+	// lingerTime gives a client that is still sending time to read the response, like net/http's rstAvoidanceDelay.
 	lingerTime = 500 * time.Millisecond
 	// lingerBytes limits the input that is discarded during lingerTime.
 	lingerBytes = 256 << 10

@@ -24,8 +24,7 @@ type CORS struct {
 	MaxAge time.Duration
 }
 
-// Check returns ErrInvalid that says which origin no browser would send, or that
-// the age is out of range.
+// Check returns ErrInvalid for a malformed origin or an out-of-range MaxAge.
 func (c CORS) Check() error {
 	for i, o := range c.Origins {
 		switch {
@@ -57,8 +56,8 @@ func isOrigin(text string) bool {
 		(u.Scheme != "https" || port != "443") && (u.Scheme != "http" || port != "80")
 }
 
-// isPattern says whether the text is an origin with one * that ends the first label, below a
-// domain that somebody owns: https://*.example.com or https://pr-*.example.com.
+// isPattern reports whether text is a wildcard origin below a registered domain, such as https://*.example.com or
+// https://pr-*.example.com.
 func isPattern(text string) bool {
 	head, domain, ok := strings.Cut(text, "*.")
 	owned := strings.Contains(domain, ".") || strings.HasPrefix(domain, "localhost")

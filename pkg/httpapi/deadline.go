@@ -6,15 +6,14 @@ import (
 	"time"
 )
 
-// deadlines lends contexts with a deadline to requests that begin at about the same
-// time. A context of its own, with a timer that is set and stopped, costs a request
-// 1.2 µs, a twentieth of all that the server does for a like.
+// deadlines shares one timeout context among requests that start at about the same time. A context per request would
+// cost 1.2 µs, or 5% of serving a like.
 type deadlines struct {
 	base context.Context //nolint:containedctx // whose requests share
 	now  atomic.Pointer[slot]
 }
 
-// slot is the context of the requests of a while.
+// slot is the context shared by the requests of one short interval.
 type slot struct {
 	parent  context.Context //nolint:containedctx // it is lent, not kept
 	timeout time.Duration
@@ -25,16 +24,15 @@ type slot struct {
 // deadlinesKey is the context key for deadlines that requests share.
 type deadlinesKey struct{}
 
-// sharing returns a context whose requests share deadlines. One made of it, as of a
-// request that is traced, has its own.
+// sharing returns a context whose requests share deadlines. Derived contexts, such as those of traced requests, get
+// their own.
 func sharing(ctx context.Context) context.Context {
 	d := &deadlines{}
 	d.base = context.WithValue(ctx, deadlinesKey{}, d)
 	return d.base
 }
 
-// slots is how many begin in one timeout: a request's time is up to this part of it
-// longer.
+// slots is the number of intervals per timeout. A request may get up to one interval of extra time.
 const slots = 64
 
 // timed is like [context.WithTimeout], but uses a shared deadline if ctx
@@ -46,8 +44,7 @@ func timed(ctx context.Context, timeout time.Duration) (context.Context, context
 	return context.WithTimeout(ctx, timeout)
 }
 
-// of returns the present slot's context. Two callers that find it over make one
-// each, and both are good.
+// of returns the current slot's context. Concurrent callers may each create a new slot, which is harmless.
 func (d *deadlines) of(parent context.Context, timeout time.Duration) context.Context {
 	now := time.Now()
 	s := d.now.Load()
@@ -55,7 +52,7 @@ func (d *deadlines) of(parent context.Context, timeout time.Duration) context.Co
 		return s.ctx
 	}
 	ctx, cancel := context.WithTimeout(parent, timeout+timeout/slots)
-	context.AfterFunc(ctx, cancel) // nobody knows who is the last one to use it
+	context.AfterFunc(ctx, cancel) // its last user is unknown, so release it when it expires
 	d.now.Store(&slot{parent: parent, timeout: timeout, until: now.Add(timeout / slots), ctx: ctx})
 	return ctx
 }

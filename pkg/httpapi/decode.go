@@ -220,7 +220,7 @@ func (d *decoder) next(seen *fields, allowed fields) (fields, error) {
 // open moves into an object.
 func (d *decoder) open() error { return d.expect('{', "a JSON object") }
 
-// require makes sure that an object had the members it must have.
+// require checks that an object had all required members.
 func (d *decoder) require(seen, required fields) error {
 	if missing := required &^ seen; missing != 0 {
 		d.field = missing & -missing
@@ -229,8 +229,7 @@ func (d *decoder) require(seen, required fields) error {
 	return nil
 }
 
-// each reads a list with the function, entry by entry. An empty list is refused,
-// and so is one of more than limit entries, before the rest of it is read.
+// each calls a function for each list entry. It rejects an empty list, and stops as soon as the list exceeds limit.
 func (d *decoder) each(limit int, read func() error) error {
 	if err := d.expect('[', "a list"); err != nil {
 		return err

@@ -27,7 +27,7 @@ func appendEscaped(b []byte, s string) []byte {
 		case r < ' ' || r == 0x7f:
 			b = append(b, '\\', 'u', '0', '0', hex[r>>4], hex[r&15])
 		default:
-			b = utf8.AppendRune(b, r) // bytes that are no UTF-8 arrive as U+FFFD
+			b = utf8.AppendRune(b, r) // invalid UTF-8 becomes U+FFFD
 		}
 	}
 	return b
@@ -81,7 +81,7 @@ func (a *API) appendResult(b []byte, m likes.Mutation, r likes.Result, shown boo
 	return append(b, '}')
 }
 
-// appendCountOf appends the count of a result that has one, or that it is hidden.
+// appendCountOf appends a result's count, if it has one, or marks the count as hidden.
 func (a *API) appendCountOf(b []byte, r likes.Result, shown bool) []byte {
 	switch {
 	case r.Outcome == likes.Accepted || r.Count.Err != nil || !a.possible(r.Count.N):

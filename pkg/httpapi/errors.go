@@ -32,8 +32,8 @@ var errRequest = likes.Errorf(likes.ErrInvalid, "this is not an HTTP/1.1 request
 type problemError struct {
 	kind   error
 	detail string
-	allow  string // the header Allow
-	retry  int    // instead of the row's
+	allow  string // the Allow header
+	retry  int    // overrides the default Retry-After
 }
 
 func (e *problemError) Error() string { return e.kind.Error() }
@@ -50,7 +50,7 @@ type row struct {
 	// shown instead, because it only describes the client's input.
 	detail string
 	own    bool
-	// retry is when to try again, in seconds; 0: not as it is.
+	// retry is Retry-After in seconds, or 0 if retrying will not help.
 	retry int
 }
 
@@ -87,7 +87,7 @@ var table = [...]row{
 	{context.Canceled, 503, "timeout", "The request was cancelled", "the request was cancelled; a write may have been applied; repeating it is safe", false, 1},
 }
 
-// internal is the row of everything else: a defect of ours.
+// internal is the response for any other error, which indicates a bug.
 var internal = row{errPanic, 500, "internal", "Internal error", "this is a bug in the service; a write may have been applied; repeating it is safe", false, 0}
 
 // find returns the row of an error.
@@ -182,8 +182,8 @@ func appendEntryError(b []byte, err error) []byte {
 // failures gathers the errors of a batch's entries.
 type failures struct {
 	n     int
-	fault bool  // all of them so far are the service's, not the client's
-	first error // the one that speaks for all: the first uncertain one, else the first
+	fault bool  // all errors so far are server errors
+	first error // the error to report: the first uncertain one, or else the first
 	ours  error // the first one that is the service's fault; it is logged
 }
 
@@ -204,8 +204,7 @@ func (f *failures) add(err error) {
 	}
 }
 
-// of returns the error of the whole batch if all of its n entries failed by the
-// service's fault. Otherwise it logs that some did.
+// of returns an error for the whole batch if all n entries failed with server errors. Otherwise it only logs them.
 func (f *failures) of(ctx context.Context, c *call, n int) error {
 	switch {
 	case f.n == n && f.fault:

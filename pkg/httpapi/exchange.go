@@ -22,7 +22,7 @@ type exchange struct {
 	url     url.URL
 	header  http.Header // of the request
 	fields  []field
-	values  []string // that header's slices are parts of
+	values  []string // backing array for the header's values
 	text    []byte
 	body    body
 
@@ -30,11 +30,10 @@ type exchange struct {
 	status int
 }
 
-// maxSkipped is the longest body, in bytes, that fasthttp skips if the handler did
-// not want it; behind a longer one it closes the connection.
+// maxSkipped is the largest unread body that fasthttp discards, in bytes. After a larger one it closes the connection.
 const maxSkipped = 256 << 10
 
-// field is a header of the request: its value ends there in the text.
+// field is a request header, with the offset at which its value ends in the shared buffer.
 type field struct {
 	name string
 	end  int
@@ -73,7 +72,7 @@ func (x *exchange) begin(fast *fasthttp.RequestCtx, c *conn, base *http.Request,
 	host := len(text)
 	x.fields = x.fields[:0]
 	for name, value := range h.All() {
-		if string(name) != "Host" { // net/http has it elsewhere
+		if string(name) != "Host" { // net/http keeps it in Request.Host
 			text = append(text, value...)
 			x.fields = append(x.fields, field{name: canonical(name), end: len(text)})
 		}
@@ -127,7 +126,7 @@ func (x *exchange) finish() {
 	}
 	for name, values := range x.answer {
 		switch {
-		case name == "Content-Length": // it is that of the body
+		case name == "Content-Length": // fasthttp computes it
 		case name == "Connection" && values[0] == closing[0]:
 			x.fast.SetConnectionClose()
 		default:
@@ -162,7 +161,7 @@ func (x *exchange) Write(b []byte) (int, error) {
 type body struct {
 	stream io.Reader
 	conn   *conn
-	time   time.Duration // for what has not come yet; 0: it runs
+	time   time.Duration // timeout for the remaining bytes; 0 once it has started
 	ended  bool
 }
 

@@ -5,7 +5,7 @@ import "strings"
 // fields is a set of the members that request bodies have.
 type fields uint32
 
-// The members, in the order in which a missing one is named.
+// The members, in the order in which missing ones are reported.
 const (
 	fItemID fields = 1 << iota
 	fItemType

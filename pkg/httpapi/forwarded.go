@@ -29,7 +29,7 @@ func (c *call) client() netip.Addr {
 			}
 			addr := parseHop(last)
 			if !addr.IsValid() {
-				return peer // such as "unknown": this proxy did not say who called it
+				return peer // such as "unknown": the proxy did not identify its client
 			}
 			if peer = addr; !within(proxies, peer) {
 				return peer
@@ -39,7 +39,7 @@ func (c *call) client() netip.Addr {
 	return peer
 }
 
-// forwarded returns the lines of the first header in which proxies name their clients.
+// forwarded returns the values of the first forwarding header that is present.
 func forwarded(h http.Header) []string {
 	for _, name := range [...]string{"X-Forwarded-For", "X-Real-Ip", "Forwarded"} {
 		if lines := h[name]; len(lines) > 0 {
@@ -49,7 +49,7 @@ func forwarded(h http.Header) []string {
 	return nil
 }
 
-// warnOfProxy says once that a proxy may be missing from the configuration.
+// warnOfProxy logs once that a proxy may be missing from the configuration.
 func (c *call) warnOfProxy(peer netip.Addr) {
 	if !peer.IsPrivate() && !peer.IsLoopback() {
 		return

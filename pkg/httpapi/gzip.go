@@ -17,7 +17,7 @@ import (
 // cost 3 µs for 170 bytes less.
 const minGzip = 1400
 
-// Header values of compressed answers, and of those that could have been.
+// Header values for compressed and compressible responses.
 var (
 	gzipped      = []string{"gzip"}
 	varyEncoding = []string{"Accept-Encoding"}
@@ -29,9 +29,8 @@ type zipper struct {
 	out bytes.Buffer
 }
 
-// zippers are the compressors that are not in use. Stateless compression makes
-// what level 1 does of an answer that is written at once, within 1 %, in the same
-// time, and keeps no window of its own.
+// zippers pools compressors. For a single write, stateless compression matches level 1 in size and speed, and needs no
+// window memory.
 type zippers struct{ pool sync.Pool }
 
 func (z *zippers) get() *zipper {
@@ -39,7 +38,7 @@ func (z *zippers) get() *zipper {
 		return one
 	}
 	one := new(zipper)
-	one.w, _ = gzip.NewWriterLevel(&one.out, gzip.StatelessCompression) // a level that exists
+	one.w, _ = gzip.NewWriterLevel(&one.out, gzip.StatelessCompression) // the level is valid
 	return one
 }
 
@@ -50,12 +49,10 @@ func (z *zippers) put(one *zipper) {
 	}
 }
 
-// compress compresses an answer that is long enough, if the client takes it, and
-// returns what to write; release it afterwards. The length of an answer tells what
-// it repeats (the BREACH attack), but only where a stranger's text stands beside a
-// secret in it: no answer holds a token or anything else that grants access, and
-// no page of another site can send a user's requests, since browsers do not add
-// the token by themselves. So personal answers are compressed like others.
+// compress gzips a large response if the client accepts it. The caller must release the compressor afterwards.
+//
+// Personal responses are compressed too. BREACH does not apply, because no response contains a credential and browsers
+// never attach the token automatically.
 func (c *call) compress(h http.Header) (body []byte, release func()) {
 	if !c.api.cfg.Gzip || len(c.out) < minGzip || c.status == http.StatusNotModified {
 		return c.out, func() {}
@@ -67,14 +64,13 @@ func (c *call) compress(h http.Header) (body []byte, release func()) {
 	z := c.api.zippers.get()
 	z.out.Reset()
 	z.w.Reset(&z.out)
-	_, _ = z.w.Write(c.out) // a buffer takes everything
+	_, _ = z.w.Write(c.out) // writing to a buffer cannot fail
 	_ = z.w.Close()
 	h["Content-Encoding"] = gzipped
 	return z.out.Bytes(), func() { c.api.zippers.put(z) }
 }
 
-// addVary adds names to Vary, which others may have begun. The slices may be shared,
-// so none is changed.
+// addVary appends names to the Vary header. It copies the slices, which may be shared.
 func addVary(h http.Header, names []string) {
 	if had := h["Vary"]; len(had) > 0 {
 		names = []string{strings.Join(had, ", ") + ", " + strings.Join(names, ", ")}
@@ -102,8 +98,7 @@ func acceptsGzip(lines []string) bool {
 	return star
 }
 
-// weighs says whether the weight of a coding is above 0; one that is malformed is
-// not.
+// weighs reports whether an encoding's q value is valid and positive.
 func weighs(params string) bool {
 	params = strings.TrimSpace(params)
 	if params == "" {

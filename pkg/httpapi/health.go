@@ -17,7 +17,7 @@ type Health struct {
 	warming  atomic.Bool
 }
 
-// NewHealth returns the health of a process with these backends; nil: it has none.
+// NewHealth returns the health checks for a process. The backends may be nil.
 func NewHealth(log *slog.Logger, l *ladder.Ladder) *Health { return &Health{log: log, ladder: l} }
 
 // Mode returns the mode in which the process serves.
@@ -36,24 +36,20 @@ func (h *Health) register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /readyz", h.readyz)
 }
 
-// live says that the process answers. It asks nobody: a restart does not bring a
-// database back.
+// live reports that the process is running. It checks no backend, because a restart would not fix one.
 func (h *Health) live(w http.ResponseWriter, _ *http.Request) {
 	h.write(w, http.StatusOK, []byte(`{"status":"ok"}`))
 }
 
-// Stopping makes /readyz say 503 from now on, whatever dependencies do: load balancers
-// are to send new requests to others. Those that come are served all the same.
+// Stopping makes /readyz return 503 from now on, so that load balancers drain the instance. Requests are still served.
 func (h *Health) Stopping() { h.stopping.Store(true) }
 
-// Warming makes /readyz say 503 while it is true. Requests that come are served all the same.
+// Warming makes /readyz return 503 while set. Requests are still served.
 func (h *Health) Warming(is bool) { h.warming.Store(is) }
 
-// readyz answers 200 if the process can serve, in whatever mode, else 503; a backend
-// that the query excludes does not count (as in Kubernetes' /readyz?exclude=etcd). It
-// names the mode, who is away and what that means; why is in the log. It asks nobody
-// either: the ladder's probes do, however many balancers there are. A process that is
-// stopping is not ready, and neither is one that needs its spool when that is full.
+// readyz returns 200 if the process can serve in any mode, and names the mode and the backends that are down. It
+// returns 503 if the process is stopping, or needs its spool and that is full. The query can exclude a backend, as in
+// Kubernetes' /readyz?exclude=etcd. It uses the latest probe results, so health checks add no load to backends.
 func (h *Health) readyz(w http.ResponseWriter, r *http.Request) {
 	s := h.ladder.Status()
 	status, b := http.StatusOK, []byte(`{"status":"ready"`)

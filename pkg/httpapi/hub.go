@@ -15,29 +15,29 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Live bounds the streams of live counts.
+// Live holds the limits on live count streams.
 type Live struct {
 	// Interval is the pause between two readings of the watched counts.
 	Interval time.Duration
-	// MaxWatchers is the number of streams, MaxItems that of the different items they watch.
+	// MaxWatchers limits the streams, and MaxItems the distinct items that they watch.
 	MaxWatchers, MaxItems int
 	// WriteTimeout is how long a client may leave a message unread once its buffers are full,
 	// and how long it may take to finish sending one.
 	WriteTimeout time.Duration
 }
 
-// DefaultLive returns the bounds unless configured otherwise.
+// DefaultLive returns the default limits.
 func DefaultLive() Live {
 	return Live{Interval: 500 * time.Millisecond, MaxWatchers: 10_000, MaxItems: 20_000, WriteTimeout: 10 * time.Second}
 }
 
-// topic is a watched item. With text ids it has a text and a handle, and may get a key later.
+// topic is a watched item. A text id may have no stored key yet.
 type topic struct {
 	likes.Item
 	text string
 }
 
-// interest is what one stream watches.
+// interest holds the items and counters that a stream watches.
 type interest struct {
 	topics   []topic
 	counters []likes.Counter
@@ -46,18 +46,18 @@ type interest struct {
 	viewerText string
 }
 
-// round is one reading of everything that is watched. It never changes once it is published.
+// round is one poll of all watched items. It is immutable once published.
 type round struct {
 	number  int64
 	items   map[topic]*reading
-	viewers map[string]likes.UserID // those with text ids that have keys, where it matters
-	// viewersErr is why some of them are missing.
+	viewers map[string]likes.UserID // keys of viewers with text ids, if visibility needs them
+	// viewersErr is the error from resolving viewers.
 	viewersErr error
 	// superseded is closed when the next round is published.
 	superseded chan struct{}
 }
 
-// reading is what a round has found of one item.
+// reading is one item's result in a round.
 type reading struct {
 	item     likes.Item
 	counts   map[likes.Counter]likes.Count
@@ -94,7 +94,7 @@ type watcher struct {
 	client streamClient
 	// Under the hub's lock, and written only by the stream itself.
 	interest
-	// since is the last round that began before the interest was known.
+	// since is the last round that started before this interest was registered.
 	since int64
 }
 
@@ -121,7 +121,7 @@ func (a *API) EndStreams() {
 	}
 }
 
-// join adds a stream. It stays until the returned context has been ended by the watcher's end.
+// join registers a stream until its watcher ends, which cancels the returned context.
 func (h *hub) join(client streamClient, want interest) (context.Context, *watcher, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -240,7 +240,7 @@ func (h *hub) begin() (*round, []string) {
 	return r, slices.Collect(maps.Keys(h.viewers))
 }
 
-// read fills a round. Visibility is read last, so no count from after it was hidden is shown.
+// read fills a round. It reads visibility last, so that no count leaks after an item is hidden.
 func (h *hub) read(ctx context.Context, r *round, viewers []string) {
 	cfg := &h.api.cfg
 	all, names := make([]*reading, 0, len(r.items)), make([]ids.Name, 0, len(r.items))

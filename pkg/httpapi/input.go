@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// input says where a route takes its members from.
+// input says where a route reads its parameters.
 type input uint8
 
 const (
@@ -25,7 +25,7 @@ const (
 	beacon
 )
 
-// readInput leaves the members of a request in c.in as JSON, however they were sent.
+// readInput stores a request's parameters in c.in as JSON, however they were sent.
 func (c *call) readInput(in input) error {
 	query := c.r.URL.RawQuery
 	if in == jsonBody && query != "" {
@@ -52,7 +52,7 @@ func (c *call) readInput(in input) error {
 	return nil
 }
 
-// maxFormPairs is more than any route has members.
+// maxFormPairs exceeds the number of parameters of any route.
 const maxFormPairs = 16
 
 // fromForm rewrites name=value pairs as a JSON object, so that one decoder checks both.
@@ -85,8 +85,7 @@ func (c *call) fromForm(form string) error {
 
 const formType = "application/x-www-form-urlencoded"
 
-// checkMedia accepts JSON in UTF-8, bodies that do not say what they are, and the types of
-// a beacon where that is allowed.
+// checkMedia accepts UTF-8 JSON, a missing Content-Type, and sendBeacon's types on routes that allow them.
 func checkMedia(h http.Header, beacon bool) error {
 	if e := h["Content-Encoding"]; len(e) > 0 && !strings.EqualFold(e[0], "identity") {
 		return &problemError{kind: errMedia, detail: "content-encoding is not supported: send the body uncompressed"}

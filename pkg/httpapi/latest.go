@@ -14,7 +14,7 @@ const maxScanned = 10_000
 // pager returns a page of a listing, and the cursor of the next.
 type pager func(from likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error)
 
-// byTime pages through a listing from its newest member on; read returns what follows a member.
+// byTime pages through a listing, newest first. read returns the members after a given one.
 func byTime(of likes.Edge, read func(after likes.Member, limit int) ([]likes.Member, error)) pager {
 	return func(from likes.Cursor, limit int) (page []likes.Member, next likes.Cursor, err error) {
 		after := pages.Start()

@@ -9,10 +9,10 @@ import (
 	pages "likectl/pkg/listing"
 )
 
-// defaultPage is the number of likers in a page unless the client says.
+// defaultPage is the default page size.
 const defaultPage = 100
 
-// maxCursor is the longest cursor that is looked at.
+// maxCursor limits a cursor's length.
 const maxCursor = 1024
 
 // listing holds the parameters of a request for one page.
@@ -55,7 +55,7 @@ func (c *call) page(ctx context.Context, l *listing, ask func(context.Context) e
 	w := c.waiter(l.seen)
 	defer w.stop()
 	ctx = pages.Noting(l.in(ctx), &c.stale)
-	whole := make([]likes.Item, 1) // it has one answer, whatever is in it
+	whole := make([]likes.Item, 1) // treat the whole page as a single item
 	return reached(ctx, w, whole, func([]likes.Item) []error { return []error{ask(ctx)} }, func(err error) error { return err })[0]
 }
 

@@ -39,7 +39,7 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 		if r.Outcome == likes.Accepted {
 			c.status = http.StatusAccepted
 		}
-		m.Edge.Counter = counter // a route answers in its own words, whichever counter the body names
+		m.Edge.Counter = counter // the status words depend on the route, not on the body's counter
 		c.out = a.appendResult(c.out, m, r, !w.countsHidden)
 		return nil
 	}

@@ -33,7 +33,7 @@ func (n *names) parse(kind ids.Kind, text string) (int64, error) {
 	return n.handle(kind, text), nil
 }
 
-// maxEchoed is the longest invalid id that gets an error of its own. Most web servers allow no longer URL.
+// maxEchoed is the longest invalid id that gets a per-item error. Most web servers reject longer URLs.
 const maxEchoed = 8 << 10
 
 // parseInPage is parse for one of several items that are read. An id that is too long, such as a
@@ -45,7 +45,7 @@ func (n *names) parseInPage(text string) (int64, error) {
 	return n.parse(ids.Items, text)
 }
 
-// checkLength returns the error that [names.parseInPage] has put off.
+// checkLength returns the error that [names.parseInPage] deferred.
 func checkLength(text string) error {
 	if len(text) > ids.MaxLength {
 		return ids.Check(text)
@@ -73,7 +73,7 @@ func (n *names) isHandle(kind ids.Kind, id int64) bool {
 	return id >= ids.FirstHandle && n.text.Of(kind)
 }
 
-// missing returns an error if it is not known whether an id has a key, or if it cannot have one.
+// missing returns an error if an id's lookup failed, or the id is invalid.
 func (n *names) missing(kind ids.Kind, id int64) error {
 	if n.isHandle(kind, id) {
 		return cmp.Or(checkLength(n.known[kind][id]), n.failed)
@@ -106,8 +106,8 @@ func (c *call) appendItemKey(b []byte, item likes.Item) []byte {
 	return c.names.appendID(b, c.api.cfg.Types.Name(item.Type), ids.Items, int64(item.ID))
 }
 
-// spellings returns the items under which a page is answered; call it before they are resolved.
-// Two spellings of an id get the same key, and each needs an answer of its own.
+// spellings returns the items as the client spelled them, and must be called before they are resolved. Two spellings
+// of an id share a key, but each needs its own response entry.
 func (n *names) spellings(items []likes.Item) []likes.Item {
 	if n.text.Normalizes() {
 		return slices.Clone(items)
@@ -176,7 +176,7 @@ func (c *call) find(ctx context.Context, viewer likes.UserID, items []likes.Item
 	return users[0], c.names.missing(ids.Users, int64(users[0]))
 }
 
-// findOne is find for one item, which has to be found out.
+// findOne is like find for a single item, but fails if its lookup fails.
 func (c *call) findOne(ctx context.Context, viewer *likes.UserID, item *likes.Item) (err error) {
 	items := []likes.Item{*item}
 	if *viewer, err = c.find(ctx, *viewer, items); err != nil {

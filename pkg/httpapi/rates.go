@@ -14,9 +14,8 @@ import (
 
 // Rates holds the rate limiters. A nil limiter allows everything.
 type Rates struct {
-	// IP is taken from by every request of a client address that does not carry
-	// a good service token, bad tokens included; Service by every other one, for
-	// the token's subject.
+	// IP limits requests without a valid service token, per client address. Service limits the others, per token
+	// subject.
 	IP, Service *limit.Limiter
 	// These limit valid requests with user tokens, just before the service is
 	// called. Unlikes have a separate limiter, so that reaching the limit on
@@ -117,8 +116,7 @@ func (c *call) rateHeaders(h http.Header) {
 	h["Ratelimit-Policy"], h["Ratelimit"] = []string{policy}, []string{string(status)}
 }
 
-// userKey and addrKey are keys of limiters: 8 bytes of a user or a network of
-// IPv6, 4 of an address of IPv4.
+// userKey and addrKey return limiter keys: 8 bytes for a user or an IPv6 network, and 4 for an IPv4 address.
 func userKey(u likes.UserID) string {
 	return string(binary.BigEndian.AppendUint64(make([]byte, 0, 8), uint64(u)))
 }

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 )
 
-// requestIDs names requests: a random part per process and a running number.
+// requestIDs generates request ids from a random per-process prefix and a counter.
 type requestIDs struct {
 	prefix string
 	last   *atomic.Uint64

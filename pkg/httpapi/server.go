@@ -18,9 +18,8 @@ import (
 // ServerConfig limits the resources that clients can hold. All fields are
 // required.
 type ServerConfig struct {
-	// ReadHeaderTimeout is the time for a client to send its headers and the first
-	// byte of its body, ReadTimeout that for the rest of a body that did not come
-	// with them. Slower ones lose their connection.
+	// ReadHeaderTimeout limits receiving the headers and the first body byte. ReadTimeout limits receiving the rest.
+	// Slower clients are disconnected.
 	ReadHeaderTimeout, ReadTimeout time.Duration
 	// WriteTimeout limits the time to send a response. On the admin listener it
 	// starts when the request headers are read.
@@ -35,7 +34,7 @@ type ServerConfig struct {
 	MaxConns int
 }
 
-// DefaultServer returns the bounds unless configured otherwise.
+// DefaultServer returns the default limits.
 func DefaultServer() ServerConfig {
 	return ServerConfig{
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second, WriteTimeout: 30 * time.Second,
@@ -68,7 +67,7 @@ func (c ServerConfig) check() error {
 	return nil
 }
 
-// fitted returns the bounds with no more connections than there can be, or an error.
+// fitted validates the limits, and lowers MaxConns to fit the limit on open files.
 func (c ServerConfig) fitted(log *slog.Logger) (ServerConfig, error) {
 	if err := c.check(); err != nil {
 		return c, err
@@ -95,7 +94,7 @@ type Server struct {
 	cfg     ServerConfig
 	// base is the template for every request, and carries their shared context.
 	base      *http.Request
-	cut       context.CancelFunc // of that context
+	cut       context.CancelFunc // cancels that context
 	exchanges sync.Pool          // of *exchange
 
 	mu      sync.Mutex
@@ -118,7 +117,7 @@ func NewServer(h http.Handler, cfg ServerConfig, log *slog.Logger) (*Server, err
 		Handler: s.serve, ErrorHandler: s.refuse,
 		ReadTimeout: cfg.ReadHeaderTimeout, WriteTimeout: cfg.WriteTimeout, IdleTimeout: cfg.IdleTimeout,
 		ReadBufferSize: cfg.MaxHeader, Concurrency: cfg.MaxConns, CloseOnShutdown: true,
-		// Handlers read bodies, or do not: all but the first byte waits for them.
+		// Stream bodies, so that a handler can reject a request without reading it.
 		StreamRequestBody: true, MaxRequestBodySize: 1, DisablePreParseMultipartForm: true,
 		NoDefaultServerHeader: true, NoDefaultContentType: true,
 		SecureErrorLogMessage: true, Logger: debugLog{log},
@@ -155,7 +154,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	if conns == nil {
 		return nil
 	}
-	// Before fasthttp does: it knows no listener whose Serve has not come far yet.
+	// Close the listener here, because fasthttp misses one whose Serve has only just started.
 	if err := conns.Close(); err != nil {
 		return fmt.Errorf("stop serving: %w", err)
 	}
@@ -183,7 +182,7 @@ func (s *Server) serve(fast *fasthttp.RequestCtx) {
 	defer func() {
 		if p := recover(); p != nil {
 			s.abort(c, p)
-			return // what a handler that fails still holds is not used again
+			return // do not pool an exchange that a panicked handler may still reference
 		}
 		s.exchanges.Put(x)
 	}()

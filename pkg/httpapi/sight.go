@@ -30,7 +30,7 @@ func (c *call) see(ctx context.Context, viewer likes.UserID, item likes.Item) (v
 	return d, err
 }
 
-// findAndSee is see for ids that may be handles, which it replaces.
+// findAndSee resolves text ids to keys, and then calls see.
 func (c *call) findAndSee(ctx context.Context, viewer *likes.UserID, item *likes.Item) (visibility.Decision, error) {
 	if err := c.findOne(ctx, viewer, item); err != nil {
 		return visibility.Decision{}, err
@@ -64,8 +64,8 @@ func stale(d visibility.Decision) bool { return d.Stale }
 func visible(d visibility.Decision) bool     { return d.Visible }
 func countsShown(d visibility.Decision) bool { return d.CountsShown }
 
-// those returns the entries whose decision is as wanted, and their positions; all
-// of them and nil if all are.
+// those filters entries by their decisions, and returns the matches and their indexes. If all match, the indexes are
+// nil.
 func those[T any](look visibility.Decisions, all []T, want func(visibility.Decision) bool) (some []T, at []int) {
 	if !slices.ContainsFunc(look, func(d visibility.Decision) bool { return !want(d) }) {
 		return all, nil
@@ -79,7 +79,7 @@ func those[T any](look visibility.Decisions, all []T, want func(visibility.Decis
 	return some, at
 }
 
-// spread returns n entries: got at the positions in at, and none elsewhere.
+// spread returns n entries, with got[i] at index at[i] and the value none elsewhere.
 func spread[T any](n int, at []int, got []T, none T) []T {
 	if at == nil {
 		return got
@@ -112,7 +112,7 @@ func (a *API) unblocked(ctx context.Context, viewer likes.UserID, page []likes.M
 	return kept, nil
 }
 
-// seen leaves out of a page the items that the viewer may not see.
+// seen removes the items that the viewer may not see from a page.
 func (a *API) seen(ctx context.Context, c *call, viewer likes.UserID, page []likes.Member) ([]likes.Member, error) {
 	if len(page) == 0 || a.cfg.Guard.Open() {
 		return page, nil

@@ -44,7 +44,7 @@ func (a *API) stream(_ context.Context, c *call) error {
 	})
 }
 
-// farewell returns the last message of a stream that ends for a reason which its client can mend.
+// farewell returns a final error message, if the stream ends for a reason that the client can fix.
 func farewell(err error) []byte {
 	if row := find(err); row.status < http.StatusInternalServerError || errors.Is(err, likes.ErrOverloaded) {
 		return appendEntryError(nil, err)
@@ -89,7 +89,7 @@ func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 	return c.watch(body, func() { c.status = http.StatusSwitchingProtocols }, func(ctx context.Context, f *feed, out *wire) {
 		socket, err := websocket.Accept(out, request, options)
 		if err != nil {
-			return // it has answered
+			return // Accept has already responded
 		}
 		defer func() { _ = socket.CloseNow() }() // the client may be gone
 		socket.SetReadLimit(a.cfg.Limits.MaxBody)
@@ -159,8 +159,8 @@ func (a *API) readInterests(ctx context.Context, socket *websocket.Conn, caller 
 	}
 }
 
-// watch takes the connection out of the server and hands it to serve, after the request has
-// returned: a stream holds neither a place in flight nor a migration. accepted runs before that.
+// watch hijacks the connection and passes it to serve after the handler returns, so that a stream neither occupies an
+// admission slot nor blocks a migration. accepted runs first.
 func (c *call) watch(body countsBody, accepted func(), serve func(context.Context, *feed, *wire)) error {
 	want, err := c.interest(body)
 	if err != nil {
@@ -183,7 +183,7 @@ func (c *call) watch(body countsBody, accepted func(), serve func(context.Contex
 	err = takeOver(c.w, func(conn net.Conn) {
 		abandoned.Stop()
 		defer w.end()
-		context.AfterFunc(ctx, func() { _ = conn.Close() }) // which ends a read or write
+		context.AfterFunc(ctx, func() { _ = conn.Close() }) // unblocks any read or write
 		out.Conn = conn
 		serve(ctx, f, out)
 	})
@@ -193,7 +193,7 @@ func (c *call) watch(body countsBody, accepted func(), serve func(context.Contex
 	return err
 }
 
-// sendBuffer bounds what the kernel holds for a client that does not read.
+// sendBuffer limits the kernel's buffer for a client that does not read.
 const sendBuffer = 64 << 10
 
 // takeOver runs serve with the request's connection, in another goroutine.
@@ -219,7 +219,7 @@ func takeOver(w http.ResponseWriter, serve func(net.Conn)) error {
 	return nil
 }
 
-// wire is a connection that has been taken over, as a response that ends when it is closed.
+// wire adapts a hijacked connection to [http.ResponseWriter].
 type wire struct {
 	net.Conn
 	header  http.Header

@@ -60,8 +60,7 @@ func (c *call) causer(named likes.UserID) (likes.UserID, error) {
 	}
 }
 
-// repeatable adds to an error after which something may have been counted the
-// only id with which repeating it is safe: the client has not seen it.
+// repeatable adds the generated event id to an uncertain error. The client needs it to retry without counting twice.
 func repeatable(err error, event likes.EventID) error {
 	for _, kind := range []error{likes.ErrUncertain, context.DeadlineExceeded, context.Canceled} {
 		if errors.Is(err, kind) {

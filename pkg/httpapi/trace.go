@@ -24,7 +24,7 @@ func (a *API) startSpan(ctx context.Context, r *http.Request, route string) (con
 	return a.cfg.Tracer.Start(ctx, route, trace.WithSpanKind(trace.SpanKindServer), trace.WithAttributes(attributes...))
 }
 
-// endSpan ends the span of a request, which the log has under its id.
+// endSpan ends a request's span. The request id links it to the log.
 func (c *call) endSpan(span trace.Span) {
 	span.SetAttributes(attribute.Int("http.response.status_code", c.status), attribute.String("likectl.request_id", c.id))
 	if c.status >= http.StatusInternalServerError {

@@ -9,16 +9,14 @@ import (
 	"likectl/pkg/likes"
 )
 
-// The pauses between two questions for a version that is not readable yet: short
-// at first, since most lags are a few milliseconds, and doubled up to a length at
-// which a read that waits 200 ms has asked 11 times.
+// Backoff for polling a version that is not readable yet. It starts short, since most lags last a few milliseconds. A
+// wait of 200 ms polls 11 times.
 const (
 	firstPause = time.Millisecond
 	maxPause   = 32 * time.Millisecond
 )
 
-// waiter lets a read wait for the versions that its client has seen. All questions
-// of one read share its time.
+// waiter lets a read wait for the versions that its client has seen. All queries of one request share its timeout.
 type waiter struct {
 	atMost time.Duration
 	until  time.Time // zero before the first wait
@@ -38,8 +36,7 @@ func (w *waiter) stop() {
 	}
 }
 
-// pause waits for a while, less if the time is over before, and says whether to
-// ask again.
+// pause sleeps, at most until the timeout, and reports whether to retry.
 func (w *waiter) pause(ctx context.Context, d time.Duration) bool {
 	if w.until.IsZero() {
 		w.until = time.Now().Add(w.atMost)
@@ -61,9 +58,8 @@ func (w *waiter) pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// reached asks for items, then again for those of them that carry ErrNotYet, until
-// there are none or the waiter's time or the context ends; those then keep their
-// error. Who has seen no version never waits. ask answers as a [likes.PageReader] does.
+// reached reads items, and retries those that return ErrNotYet until the waiter or the context times out. A read
+// without versions never waits. ask returns results like a [likes.PageReader].
 func reached[T any](ctx context.Context, w *waiter, items []likes.Item, ask func([]likes.Item) []T, errOf func(T) error) []T {
 	answers := ask(items)
 	if len(w.seen) == 0 {

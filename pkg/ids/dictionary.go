@@ -28,22 +28,22 @@ type Entry struct {
 type Store interface {
 	// Names returns the entries that exist for distinct keys, in any order.
 	Names(ctx context.Context, keys []int64) ([]Entry, error)
-	// AddNames durably stores those entries whose keys are free. It returns the entry that each
-	// key has then, in any order. The keys are distinct and ascending.
+	// AddNames durably inserts the entries whose keys are unused. Keys must be distinct and ascending. It returns each
+	// key's resulting entry, in any order.
 	AddNames(ctx context.Context, entries []Entry) ([]Entry, error)
 }
 
-// Config is what a dictionary is made of.
+// Config holds a dictionary's stores and settings.
 type Config struct {
 	Store Store
 	// Copy answers Cached lookups and may lag behind Store.
 	Copy Store
-	// Secret keys the hash. It is the same wherever the store is copied, and zero until the store
-	// has answered.
+	// Secret returns the hash key, which all copies of the store share. It is zero until it has been read from the
+	// store.
 	Secret func() [16]byte
 	// Absent is how long Cached lookups remember that an id has no key.
 	Absent time.Duration
-	// Journal follows the database of Copy. While it does, lookups stay cached. It may be nil.
+	// Journal, if not nil, reports changes to Copy. Cached lookups do not expire while it is current.
 	Journal *journal.Follower
 	// Collide leaves each id only 8 keys for its first two attempts. It is for tests.
 	Collide bool
@@ -54,15 +54,13 @@ const (
 	// of the database has lost.
 	recheck  = 10 * time.Minute
 	maxBatch = 2 * likes.MaxApply
-	// maxAttempts only ends the search in a damaged table: among a billion ids a second attempt
-	// is needed about once.
+	// maxAttempts guards against a corrupt table. A billion ids have about one collision.
 	maxAttempts = 16
 	// cacheSize is about 50 MB.
 	cacheSize = 1 << 19
 )
 
-// digest is the keyed 128-bit hash of a name. The cache holds no text, so it need not hear of
-// erasures.
+// digest is the keyed 128-bit hash of a name. The cache holds no text, so erasures need not invalidate it.
 type digest struct{ first, second uint64 }
 
 // cached is an id's key. If it has none, key is the negated free key that ended the search.
@@ -108,7 +106,7 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 	if secret == [16]byte{} && len(names) > 0 {
 		return keys, likes.Errorf(likes.ErrUnavailable, "text ids need the first database, which has not answered yet")
 	}
-	// Hashing comes first, so that the lookups' waits for memory overlap.
+	// Hash all names first, so that the lookups' CPU cache misses overlap.
 	sums, text := make([]digest, len(names)), make([]byte, 0, 128)
 	for i, name := range names {
 		text = append(text[:0], name.Text...)
@@ -124,7 +122,7 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 	}
 	d.mu.RUnlock()
 	for part := range slices.Chunk(open, maxBatch) {
-		// While the store is down, keys that are due for a recheck still count.
+		// While the store is down, expired cached keys are still used.
 		if err := d.find(ctx, names, keys, part, mode); err != nil && slices.ContainsFunc(open, func(s search) bool { return keys[s.at] == 0 }) {
 			return keys, err
 		}
@@ -147,7 +145,7 @@ func (d *Dictionary) remember(sum digest, e cached) {
 	}
 }
 
-// find follows each name's sequence of keys until one is its own, or is free.
+// find probes each name's sequence of keys until it reaches the name's own entry or an unused key.
 func (d *Dictionary) find(ctx context.Context, names []Name, keys []int64, open []search, mode Mode) error {
 	stamp := d.cfg.Journal.View().Stamp
 	for attempt := uint64(0); len(open) > 0; attempt++ {
@@ -195,7 +193,7 @@ func (d *Dictionary) read(ctx context.Context, wanted []Entry, mode Mode) ([]Ent
 		answers := make([]batch.Answer[Entry], len(wanted))
 		d.adds.Do(ctx, wanted, make([]int, len(wanted)), answers)
 		for i, a := range answers {
-			if errors.Is(a.Err, likes.ErrUncertain) { // at most a name was stored, and nothing of what it is for
+			if errors.Is(a.Err, likes.ErrUncertain) { // at most the name was stored, not the write that needed it
 				return nil, likes.Errorf(likes.ErrUnavailable, "store a text id: %s", a.Err.Error())
 			}
 			if a.Err != nil {

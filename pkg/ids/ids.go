@@ -59,8 +59,8 @@ type Name struct {
 	Text string `json:"text"`
 }
 
-// Check returns ErrInvalid unless the text can be an id. U+FFFD is refused because decoders put
-// it in place of invalid bytes, which would make one id of many.
+// Check returns ErrInvalid unless the text can be an id. U+FFFD is refused because decoders put it in place of invalid
+// bytes, which would merge distinct ids.
 func Check(text string) error {
 	switch {
 	case text == "" || len(text) > MaxLength:
@@ -80,8 +80,8 @@ func hasControl(text string) bool {
 	return false
 }
 
-// Handle returns a number that stands in for a text id whose key is not known. Nothing is ever
-// stored under it, so reading it finds what an unused id has.
+// Handle returns a temporary number for a text id whose key is unknown. Nothing is stored under a handle, so it reads
+// as an unused id.
 func Handle(text string) int64 {
 	sum := sha256.Sum256(append(make([]byte, 0, 128), text...)) // on the stack for most ids
 	return FirstHandle + int64(binary.LittleEndian.Uint64(sum[:])>>3)
@@ -110,13 +110,13 @@ type Resolver interface {
 	Texts(ctx context.Context, keys []int64) (map[int64]string, error)
 }
 
-// Codec is the ids of one store. The zero Codec has integer ids.
+// Codec parses and formats one store's ids. The zero Codec uses integer ids.
 type Codec struct {
 	Text
 	Resolver
 }
 
-// Parse returns the keys of ids as people write them. A text id without a key gets its [Handle].
+// Parse converts user-supplied ids to keys. A text id without a key gets its [Handle].
 func (c Codec) Parse(ctx context.Context, kind Kind, mode Mode, texts ...string) (keys []int64, err error) {
 	keys, names := make([]int64, len(texts)), make([]Name, len(texts))
 	for i, text := range texts {
@@ -143,7 +143,7 @@ func (c Codec) Parse(ctx context.Context, kind Kind, mode Mode, texts ...string)
 	return keys, nil
 }
 
-// Known is the text ids of one request, by kind and by key or handle.
+// Known maps one request's keys and handles back to their text ids.
 type Known [2]map[int64]string
 
 type knownKey struct{}
@@ -171,8 +171,8 @@ func Format(ctx context.Context, kind Kind, id int64) string {
 	return strconv.FormatInt(id, 10)
 }
 
-// LooksLikeFormula reports whether a spreadsheet might run the text, now or once its leading
-// apostrophes are gone. In CSV such an id has one more apostrophe in front.
+// LooksLikeFormula reports whether a spreadsheet might run the text as a formula, ignoring leading apostrophes. CSV
+// exports prefix such an id with an apostrophe.
 func LooksLikeFormula(text string) bool {
 	text = strings.TrimLeft(text, "' ")
 	return text != "" && strings.IndexByte("=+-@", text[0]) >= 0

@@ -16,7 +16,7 @@ func (t Text) Normalize(id string) string {
 		return strings.ToLower(id)
 	}
 	if t.NFC {
-		if normal := norm.NFC.String(id); len(normal) <= MaxLength { // a few characters grow
+		if normal := norm.NFC.String(id); len(normal) <= MaxLength { // normalization can lengthen an id
 			return normal
 		}
 	}

@@ -10,15 +10,14 @@ import (
 	"likectl/pkg/likes"
 )
 
-// The pauses between attempts double from one to the other, each with jitter.
+// Bounds of the exponential backoff between attempts.
 const (
 	minPause = 20 * time.Millisecond
 	maxPause = 2 * time.Second
 )
 
-// applyAll applies a batch, repeating what the store refused or did not surely
-// apply: replays may be repeated. A context that has ended lets the call in
-// flight finish, since its outcome would be unknown otherwise, and ends repeats.
+// applyAll applies a batch and retries failed or uncertain replays, which are idempotent. Cancellation stops the
+// retries but lets the current call finish, so that its outcome is known.
 func (i *Import) applyAll(ctx context.Context, b *batch) error {
 	if err := i.resolve(ctx, b); err != nil {
 		return err
@@ -53,8 +52,7 @@ func (i *Import) applyAll(ctx context.Context, b *batch) error {
 	}
 }
 
-// applyOnce returns the replays that were not applied, in their order at the
-// front of the same slice, and the gravest error among them.
+// applyOnce makes one attempt. It returns the failed replays, compacted in place, and the most severe error.
 func (i *Import) applyOnce(ctx context.Context, replays []likes.Mutation) ([]likes.Mutation, error) {
 	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)
 	defer cancel()
@@ -94,7 +92,7 @@ func (i *Import) applyOnce(ctx context.Context, replays []likes.Mutation) ([]lik
 	return rest, err
 }
 
-// name calls an edge what the file calls it.
+// name formats an edge with the ids that the input uses.
 func (i *Import) name(e likes.Edge) string {
 	return fmt.Sprintf("%v of %s:%d by user %d", e.Counter, i.reader.types.Name(e.Item.Type), e.Item.ID, e.User)
 }
@@ -112,7 +110,7 @@ func (s *Summary) count(o likes.Outcome) {
 	}
 }
 
-// temporary says whether a repeat may succeed.
+// temporary reports whether a retry may succeed.
 func temporary(err error) bool {
 	return errors.Is(err, likes.ErrOverloaded) || errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)
 }

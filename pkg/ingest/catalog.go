@@ -105,7 +105,7 @@ type catalogBatch struct {
 	line   int64 // of the first row
 }
 
-// SetCatalogWith says where the rows of [ReaderConfig.Table] go. It is called before Run.
+// SetCatalogWith sets the writer for rows of [ReaderConfig.Table]. Call it before Run.
 func (i *Import) SetCatalogWith(w bulk.Writer) { i.catalog.writer = w }
 
 func (i *Import) addCatalogRow(ctx context.Context) error {

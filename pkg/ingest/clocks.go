@@ -20,9 +20,8 @@ const (
 	firstDated = undatedUnlike + 1<<36
 )
 
-// clockOf returns the clock of a time. Clocks count microseconds from 2020, so
-// earlier times need room: up to 19 January 2020, where the two scales meet, a
-// clock counts milliseconds from 1970.
+// clockOf converts a time to a clock. Clocks normally count microseconds since 2020. To fit older likes, times up to
+// 19 January 2020 use milliseconds since 1970. The two scales meet on that date.
 func clockOf(at time.Time) likes.Clock {
 	return max(likes.ClockAt(at, 0), likes.Clock(max(at.UnixMilli(), 0))*microsecond, firstDated)
 }

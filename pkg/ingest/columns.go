@@ -64,7 +64,7 @@ func fold(name string) string {
 // columnName returns a header cell as UTF-8.
 func columnName(cell []byte) string {
 	if !utf8.Valid(cell) {
-		cell, _ = charmap.Windows1252.NewDecoder().Bytes(cell) // every byte has a character
+		cell, _ = charmap.Windows1252.NewDecoder().Bytes(cell) // cannot fail: every byte maps to a character
 	}
 	return strings.TrimSpace(string(cell))
 }
@@ -75,7 +75,7 @@ const maxNamed = 30
 // schema matches the columns of one table with the fields that a reader wants.
 type schema struct {
 	Columns
-	// usersOnly: the table is a list of users. Otherwise table says what it has.
+	// usersOnly is set for a list of users. Otherwise table gives the kind of rows.
 	usersOnly bool
 	table     bulk.Table
 	rules     Rules
@@ -128,7 +128,7 @@ func (s *schema) ignore(name string) {
 	}
 }
 
-// match returns the field of each column, and an error if they are not enough.
+// match returns each column's field, or an error if a required field is missing.
 func (s *schema) match(names []string) ([]field, error) {
 	fields := make([]field, len(names))
 	var have [numFields]bool
@@ -152,7 +152,7 @@ func (s *schema) match(names []string) ([]field, error) {
 	return fields, err
 }
 
-// use is match for the columns that are going to be read.
+// use is like match, but also adopts the columns for reading.
 func (s *schema) use(names []string) ([]field, error) {
 	fields, err := s.match(names)
 	for i, f := range fields {
@@ -245,7 +245,7 @@ func listNames(names []string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// clip shortens what an error message quotes.
+// clip truncates input that is quoted in an error.
 func clip(text []byte) []byte {
 	const shown = 60
 	if len(text) <= shown {

@@ -22,11 +22,11 @@ type delimited struct {
 	header []byte
 	// names are the folded names of the header.
 	names []string
-	// least is the number of columns without unnamed ones at the end.
+	// least is the number of columns, not counting trailing unnamed ones.
 	least int
 	// above is the number of lines above the header that were skipped.
 	above int
-	// list: the table is a list of users to erase, where a doubt is costlier.
+	// list is set for a list of users to erase, which is checked more strictly.
 	list bool
 	// loose: rows may have any number of columns; see doubts.
 	loose bool
@@ -68,7 +68,7 @@ func (d *delimited) next(r *record) error {
 			}
 		}
 		if d.row = line; d.split(line) == unclosed {
-			d.row = nil // reading on overwrites it
+			d.row = nil // further reads overwrite its buffer
 			if err := d.readOn(line); err != nil {
 				return err
 			}
@@ -132,7 +132,7 @@ func (d *delimited) readOn(first []byte) error {
 	return d.at(errOpenQuote)
 }
 
-// quoting says how the quotes of a row end.
+// quoting is the state of a row's quotes at the end of a line.
 type quoting int
 
 const (
@@ -148,7 +148,7 @@ func split(row []byte, separator string) [][]byte {
 	return cells
 }
 
-// splitCells appends the cells of a row. They are parts of the row: doubled quotes stay doubled.
+// splitCells appends a row's cells as subslices of the row, so doubled quotes are not unescaped.
 func splitCells(cells [][]byte, row []byte, separator string, keepQuotes bool) ([][]byte, quoting) {
 	sep, state := []byte(separator), closed
 	if separator == " " {

@@ -28,7 +28,7 @@ const (
 	blockedID
 	followerID
 	followeeID
-	// The fields from firstFilter on hold columns that only a condition reads.
+	// Fields from firstFilter on hold columns that only --where reads.
 	firstFilter
 
 	numFields       = firstFilter + maxConditions
@@ -93,5 +93,5 @@ func (f field) kind() ids.Kind {
 // isText reports whether a field is a text id.
 func (f field) isText(text ids.Text) bool { return f.isID() && text.Of(f.kind()) }
 
-// record is one row's fields as text: nil without such a column, empty without a value.
+// record holds one row's fields as text. A field is nil if its column is absent, and empty if it has no value.
 type record [numFields][]byte

@@ -6,13 +6,13 @@ import (
 	"likectl/pkg/likes"
 )
 
-// futureSpan is the time before the start of an import that holds the clocks of all later rows.
+// futureSpan is the period just before the import's start into which future-dated rows are mapped.
 const futureSpan = time.Second
 
-// clockBefore returns the clock of a row. It is never after the start of the import: an operation
-// that is accepted without a read, in an outage or in another region, would lose to it.
+// clockBefore returns a row's clock, which never exceeds the import's start. A future clock would override live writes
+// that are accepted without a read, as in an outage or in another region.
 //
-// Later rows keep their order, to the second for the first days and to the day after that.
+// Future-dated rows keep their order: to the second for the first days, and to the day after that.
 func clockBefore(start, at time.Time) likes.Clock {
 	if !at.After(start) {
 		return clockOf(at)

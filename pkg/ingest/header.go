@@ -17,7 +17,7 @@ const maxAbove = 30
 var errNoHeader = errors.New("it is no header: the first line has to name the columns, as in user_id,item_type,item_id,liked_at; " +
 	"for a file without a header, add --no-header and give positions, as in --columns user_id=1")
 
-// separators returns those to try, the likelier first.
+// separators returns the candidate separators, most likely first.
 func (l Layout) separators() []string {
 	if l.Separator != "" {
 		return []string{l.Separator}
@@ -29,7 +29,7 @@ func (l Layout) separators() []string {
 // required columns, if no row of data comes before it.
 func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 	d := &delimited{lines: in, list: s.usersOnly, text: s.text}
-	var best *LineError // why the line that looks most like a header is none
+	var best *LineError // why the best candidate for a header was rejected
 	bestScore, content := 0, false
 	for d.above <= maxAbove {
 		line, err := in.next()
@@ -66,7 +66,7 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 		for _, sep := range l.separators() {
 			names := headerNames(line, sep)
 			fields, err := s.match(names)
-			// Words of a sentence, such as "sorted by user_id", are no header.
+			// A sentence such as "sorted by user_id" is not a header.
 			known := len(fields) - countOf(fields, noField)
 			if sep == " " && l.Separator == "" && known < 2 {
 				continue
@@ -114,8 +114,8 @@ func countOf(fields []field, f field) (n int) {
 	return n
 }
 
-// isData says whether a line is a row and cannot be a title or a header: it has two
-// ids, or in a list of users it begins with a number or has nothing but numbers.
+// isData reports whether a line must be data rather than a title or header. That holds if it has two ids or, in a list
+// of users, if it starts with a number or has only numbers.
 func isData(line []byte, l Layout, s *schema) bool {
 	if isComment(line) {
 		return false
@@ -165,13 +165,13 @@ func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema
 	for d.least = len(names); names[d.least-1] == "" && d.fields[d.least-1] == noField; {
 		d.least--
 	}
-	// Only a list whose ids come first is safe from a row with a column too few or too many.
+	// Rows of varying width are safe only if the id is the first column.
 	d.loose = d.list && d.fields[0] == userID && !d.text.Users
 	return err
 }
 
-// isHeader reports whether the last row names the id columns again, as joined files do, and whether
-// all its columns are those of the first header.
+// isHeader reports whether the last row is another header, as in concatenated files, and whether it equals the first
+// header.
 func (d *delimited) isHeader() (header, same bool) {
 	for i, name := range d.names {
 		if d.fields[i].isID() && !d.hasCell(name) {
@@ -188,8 +188,8 @@ func (d *delimited) isHeader() (header, same bool) {
 	return header, header && slices.EqualFunc(d.cells, d.names, func(cell []byte, name string) bool { return fold(columnName(cell)) == name })
 }
 
-// hasCell reports whether a cell of the last row folds to a name. It runs for every row, so it
-// compares the last letters before it folds.
+// hasCell reports whether the last row contains the given column name. It runs for every row, so it checks the last
+// letter before normalizing a cell.
 func (d *delimited) hasCell(name string) bool {
 	const lowerCase = 0x20
 	return name != "" && slices.ContainsFunc(d.cells, func(cell []byte) bool {
@@ -221,7 +221,7 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 			return fmt.Errorf("with --no-header, --columns takes positions from 1, not the name in %v=%s", field(f), source)
 		}
 	}
-	// The separator is the one that yields the most ids where ids belong.
+	// Choose the separator that puts the most valid ids in the id columns.
 	var problem error
 	bestScore := -1
 	for _, sep := range l.separators() {
@@ -237,7 +237,7 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 				score += 100
 			}
 		}
-		if s.text.Any() { // the likeliest that fits: ids may contain any of the others
+		if s.text.Any() { // take the first separator that fits, since text ids may contain the others
 			if score = 0; err == nil {
 				score = 1
 			}

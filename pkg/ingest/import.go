@@ -21,24 +21,20 @@ type ApplyFunc func(context.Context, []likes.Mutation) []likes.Result
 type Config struct {
 	// Batch is the number of replays in a call, 1 to likes.MaxApply.
 	Batch int
-	// Lanes is the number of calls in flight, 1 to 64. Unless they are sorted,
-	// all lines of an item take the same lane.
+	// Lanes is the number of calls in flight, 1 to 64. Without sorting, all lines of an item take the same lane.
 	Lanes int
-	// Run is the number of lines that are read and sorted before they are applied,
-	// up to MaxRun. With 0, lines are applied as they are read. So are lines with
-	// text ids, whose keys are not known yet.
+	// Run is the number of lines to sort before applying them, up to MaxRun. 0 disables sorting. Lines with text ids
+	// are never sorted, because their keys are not known yet.
 	Run int
-	// Skip goes on behind bad lines instead of stopping at the first.
+	// Skip continues after bad lines instead of stopping at the first.
 	Skip bool
 	// CallTimeout bounds one call.
 	CallTimeout time.Duration
-	// RetryFor is how long a batch is repeated while the store is down or
-	// overloaded and none of it gets through.
+	// RetryFor is how long a batch is retried without any progress.
 	RetryFor time.Duration
 }
 
-// DefaultConfig returns what imports use unless told otherwise: full batches,
-// four in flight, so that the next ones wait in the server when a flush ends.
+// DefaultConfig uses full batches with four in flight, so that the server always has the next one ready.
 func DefaultConfig() Config {
 	return Config{Batch: likes.MaxApply, Lanes: 4, CallTimeout: time.Minute, RetryFor: 2 * time.Minute}
 }
@@ -60,22 +56,21 @@ func (c Config) validate() error {
 	}
 }
 
-// Summary is what an import did.
+// Summary holds an import's totals.
 type Summary struct {
 	// Lines is the number of likes and unlikes read.
 	Lines int64
-	// The outcomes of those that were applied. A batch that was repeated after
-	// an uncertain answer reports what the repeat did.
+	// Counts of applied lines by outcome. A retried batch reports the outcome of the retry.
 	Changed, Unchanged, Superseded, Accepted int64
 	// Erased is the number of items, blocks or follows that name an erased user.
 	Erased int64
 	// Skipped is the number of bad lines, and Bad the first MaxBad of them.
 	Skipped int64
 	Bad     []*LineError
-	// Through is the last line with which all lines so far have been applied. It
-	// is below the last line read only if applying failed or a run was interrupted.
+	// Through is the line up to which everything has been applied. It trails the last line read only after a failure
+	// or an interrupt.
 	Through int64
-	// Uncertain: the answers to some lines said that they may have been applied.
+	// Uncertain is set if some failed lines may have been applied.
 	Uncertain bool
 }
 
@@ -85,7 +80,7 @@ func (s Summary) Applied() int64 { return s.Changed + s.Unchanged + s.Superseded
 // MaxBad is the number of skipped lines that a Summary keeps.
 const MaxBad = 20
 
-// Import applies what a Reader reads. It runs once.
+// Import applies the rows of a Reader. It runs once.
 type Import struct {
 	reader            *Reader
 	apply             ApplyFunc
@@ -97,10 +92,10 @@ type Import struct {
 	catalog           catalogBatch
 	lines, done       atomic.Int64
 	undatedSuperseded atomic.Int64
-	// stalled is why lines are repeated, nil while some get through.
+	// stalled is the reason for the current retries, or nil while there is progress.
 	stalled atomic.Pointer[string]
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	sum    Summary
 	failed error
 	lost   int64 // the first line of the batches that were not applied; 0: none
@@ -138,8 +133,7 @@ func (i *Import) Done() int64 { return i.done.Load() }
 // UndatedSuperseded returns how many of the superseded lines have no time.
 func (i *Import) UndatedSuperseded() int64 { return i.undatedSuperseded.Load() }
 
-// Stalled returns why nothing gets through at the moment and is tried again, or
-// "". It may be called while the import runs.
+// Stalled returns the reason why the import is retrying, or "". It may be called during Run.
 func (i *Import) Stalled() string {
 	if why := i.stalled.Load(); why != nil {
 		return *why
@@ -147,17 +141,12 @@ func (i *Import) Stalled() string {
 	return ""
 }
 
-// Run reads and applies until the end of the stream, and returns what it did,
-// also with an error:
+// Run reads and applies the whole input. It returns a summary even after an error:
+//   - After a [*LineError], all lines before the bad one have been applied.
+//   - After cancellation or any other error, the lines up to Summary.Through have been applied, and later ones may
+//     have been.
 //
-//   - a [*LineError] is a bad line; all lines before it have been applied;
-//   - the context's error says that it was interrupted; what had been read by
-//     then has been applied as far as the store answered at once, except for
-//     the rest of a run (see [Config.Run]);
-//   - everything else says that reading or applying failed; the lines up to
-//     Summary.Through have been applied, and some after it may have been.
-//
-// In all cases running the import again is safe and completes it.
+// Running the import again is always safe, and completes it.
 func (i *Import) Run(ctx context.Context) (Summary, error) {
 	stop, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -191,7 +180,7 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 		i.sum.Through = i.lost - 1
 	}
 	switch {
-	case err == nil && i.failed == nil: // also if the context ended just after
+	case err == nil && i.failed == nil: // success, even if the context has just ended
 		return i.sum, nil
 	case ctx.Err() != nil:
 		return i.sum, ctx.Err()
@@ -257,7 +246,7 @@ func (i *Import) skip(bad *LineError) {
 	}
 }
 
-// empty returns a batch to fill, a used one if there is one.
+// empty returns an empty batch, reusing one if possible.
 func (l *lane) empty(size int, line int64) *batch {
 	select {
 	case b := <-l.free:
@@ -268,8 +257,7 @@ func (l *lane) empty(size int, line int64) *batch {
 	}
 }
 
-// work applies a lane's batches. After a failure anywhere it tries each of those
-// that are left once.
+// work applies a lane's batches. After any lane fails, it stops retrying.
 func (i *Import) work(ctx context.Context, cancel context.CancelFunc, l *lane) {
 	for b := range l.queue {
 		if err := i.applyAll(ctx, b); err != nil {

@@ -44,7 +44,7 @@ func (t *jsonTable) at(err error) *LineError {
 func (t *jsonTable) next(r *record) error {
 	text, err := t.nextText()
 	if errors.Is(err, io.EOF) && len(t.names) > 0 {
-		// Any one object may leave out a member, but not all of them.
+		// A requested member may be missing from some objects, but not from all.
 		if err := t.schema.checkGiven(t.seen, t.names); err != nil {
 			return likes.Errorf(ErrRefused, "%w", err)
 		}
@@ -113,7 +113,7 @@ func (t *jsonTable) nextValue() error {
 	return err
 }
 
-// window bounds what a decoder may buffer for one value.
+// window limits the bytes that a decoder may buffer for one value.
 type window struct {
 	r    io.Reader
 	left int

@@ -9,7 +9,7 @@ import (
 	"strconv"
 )
 
-// maxKeys bounds the cache of member names, which a file may vary without end.
+// maxKeys limits the cache of member names, since a file may have any number of them.
 const maxKeys = 1000
 
 // objects turns JSON objects into records. A member of an inner object is the
@@ -18,7 +18,8 @@ type objects struct {
 	schema *schema
 	keys   map[string]field
 	names  []string // the first maxNamed+1 keys, for messages
-	// list is a field of the last object that holds an array, and ignoredList another member that does.
+	// list is a field whose value in the last object was an array. ignoredList names an unused member that held an
+	// array.
 	list, ignoredList string
 }
 
@@ -40,8 +41,8 @@ func (o *objects) fieldOf(name []byte) field {
 	return f
 }
 
-// parse reads one object. Objects of plain strings and integers, nearly all, are
-// read in place; everything else, and every error, is left to encoding/json.
+// parse decodes one object. It has a fast path for plain strings and integers, and leaves other input and all errors
+// to encoding/json.
 func (o *objects) parse(text []byte, r *record) error {
 	o.list, o.ignoredList = "", ""
 	if o.parsePlain(text, r) {
@@ -51,8 +52,7 @@ func (o *objects) parse(text []byte, r *record) error {
 	return o.parseTokens(text, r)
 }
 
-// parsePlain reads {"name":"text","name":123}. It returns false for whatever it
-// does not know for sure to be right.
+// parsePlain is the fast path for {"name":"text","name":123}. It returns false for anything else.
 func (o *objects) parsePlain(text []byte, r *record) bool {
 	s := scanner{text}
 	if !s.take('{') {
@@ -124,7 +124,7 @@ func (s *scanner) text() ([]byte, bool) {
 	return nil, false
 }
 
-// integer reads digits that are not a part of another number.
+// integer reads a number without a fraction or exponent.
 func (s *scanner) integer() ([]byte, bool) {
 	s.space()
 	n := 0
@@ -175,7 +175,7 @@ func (o *objects) members(d *json.Decoder, prefix string, r *record) error {
 		if err != nil {
 			return errJSON(err)
 		}
-		name, _ := t.(string) // the decoder lets no other key pass
+		name, _ := t.(string) // the decoder guarantees a string key
 		name = prefix + name
 		if t, err = d.Token(); err != nil {
 			return errJSON(err)
@@ -226,7 +226,7 @@ func (o *objects) member(d *json.Decoder, name string, t json.Token, r *record) 
 	return nil
 }
 
-// scalar returns a value as text. It is never nil, so that a null counts as there.
+// scalar returns a value as text. It never returns nil, so a null differs from a missing member.
 func scalar(t json.Token) ([]byte, bool) {
 	switch v := t.(type) {
 	case nil:

@@ -19,17 +19,17 @@ import (
 // line ends from filling the memory.
 const MaxLine = 64 << 10
 
-// ErrLineTooLong is what is wrong with a line of more than MaxLine bytes.
+// ErrLineTooLong means that a line exceeds MaxLine bytes.
 var ErrLineTooLong = fmt.Errorf("it is longer than %d bytes", MaxLine)
 
-// maxSkipped is the longest line that is skipped as a bad row. A stream may never end its line.
+// maxSkipped limits how much of an oversized line is skipped, since a stream's line may never end.
 const maxSkipped = 64 << 20
 
 const utf8BOM = "\xef\xbb\xbf"
 
 // startsWith looks at the first bytes without consuming them.
 func startsWith(buf *bufio.Reader, magic string) bool {
-	head, _ := buf.Peek(len(magic)) // a read error comes again with the first line
+	head, _ := buf.Peek(len(magic)) // the next read reports any error
 	return string(head) == magic
 }
 
@@ -58,11 +58,11 @@ func decompress(buf *bufio.Reader) (*bufio.Reader, error) {
 	return bufio.NewReaderSize(plain, MaxLine), nil
 }
 
-// checkNotArchive refuses files that contain tables but are none.
+// checkNotArchive rejects archives and other container formats.
 func checkNotArchive(buf *bufio.Reader) error {
 	const tarMagicAt = 257
-	_, _ = buf.Peek(1)                            // a read error comes again with the first line
-	switch head, _ := buf.Peek(buf.Buffered()); { // a pipe may bring the rest much later
+	_, _ = buf.Peek(1)                            // the next read reports any error
+	switch head, _ := buf.Peek(buf.Buffered()); { // use only buffered bytes, to avoid blocking on a pipe
 	case len(head) > tarMagicAt && bytes.HasPrefix(head[tarMagicAt:], []byte("ustar")) && head[tarMagicAt-1] == 0:
 		return errors.New("it is a tar archive; unpack it, or pipe one of its files from tar -xOf ARCHIVE FILE")
 	case bytes.HasPrefix(head, []byte("SQLite format 3\x00")):
@@ -96,8 +96,8 @@ func decode(buf *bufio.Reader) *bufio.Reader {
 	return buf
 }
 
-// firstMarks returns the first two bytes that are not white space, 0 where there
-// is none. It waits for no more than these: a pipe may bring the rest much later.
+// firstMarks peeks at the first two non-space bytes, using 0 for a missing one. It reads no further, to avoid blocking
+// on a pipe.
 func firstMarks(buf *bufio.Reader) (marks [2]byte) {
 	for n, found := 1, 0; found < len(marks); n++ {
 		head, err := buf.Peek(n)
@@ -130,7 +130,7 @@ func (l *lines) next() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		// Files that were joined have a byte order mark each; DOS ends one with Ctrl-Z.
+		// Concatenated files may each have a byte order mark, and DOS files may end with Ctrl-Z.
 		line = bytes.TrimSuffix(bytes.TrimPrefix(line, []byte(utf8BOM)), []byte{0x1a})
 		if len(bytes.TrimSpace(line)) > 0 {
 			return line, nil
@@ -169,7 +169,7 @@ func (l *lines) raw() (line []byte, err error) {
 // scan reads up to the next line end, or returns ErrLineTooLong after MaxLine bytes.
 func (l *lines) scan() ([]byte, error) {
 	if l.afterCR && startsWith(l.buf, "\n") {
-		_, _ = l.buf.Discard(1) // buffered, as is all that is discarded below
+		_, _ = l.buf.Discard(1) // discarding buffered bytes cannot fail
 	}
 	l.afterCR, l.inLong = false, false
 	for end := 0; ; {
@@ -181,7 +181,7 @@ func (l *lines) scan() ([]byte, error) {
 		case end < len(data):
 			l.afterCR = data[end] == '\r'
 			_, _ = l.buf.Discard(end + 1)
-		case errors.Is(err, io.EOF) && end > 0: // the last line may lack its end
+		case errors.Is(err, io.EOF) && end > 0: // the last line may lack a newline
 			_, _ = l.buf.Discard(end)
 		case errors.Is(err, bufio.ErrBufferFull):
 			_, _ = l.buf.Discard(end)

@@ -12,8 +12,8 @@ import (
 
 const wrappedAdvice = "if the rows are inside one object, take them out first, as with jq -c '.likes[]' or jq -c '.[]'"
 
-// unwrap reads the rest of an object that stands where a field's value should. MongoDB's wrappers,
-// such as {"$oid":…} and {"$date":{"$numberLong":…}}, yield their value.
+// unwrap reads an object found in place of a field's value. It extracts the value from MongoDB's wrappers, such as
+// {"$oid":…} and {"$date":{"$numberLong":…}}.
 func unwrap(d *json.Decoder, f field, path string) ([]byte, error) {
 	var value []byte
 	member, members := "id", 0

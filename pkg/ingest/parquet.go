@@ -56,8 +56,7 @@ func openParquet(src, stream io.Reader) (rows Rows, err error) {
 	return p, nil
 }
 
-// spill copies a stream to a file without a name, which goes when it is collected
-// or the process ends.
+// spill copies a stream to an unlinked temporary file, which is freed on garbage collection or exit.
 func spill(stream io.Reader) (sizedReaderAt, error) {
 	f, err := os.CreateTemp("", "likectl-*.parquet")
 	if err != nil {
@@ -138,8 +137,7 @@ func appendValue(b []byte, v parquet.Value, logical *format.LogicalType) []byte 
 	}
 }
 
-// appendFloat writes a number that may have lost digits with an exponent, which no
-// field accepts.
+// appendFloat formats a float. One that may have lost precision gets an exponent, so that parsing rejects it.
 func appendFloat(b []byte, f, exact float64) []byte {
 	if f >= exact {
 		return strconv.AppendFloat(b, f, 'e', -1, 64)

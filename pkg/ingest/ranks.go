@@ -9,10 +9,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// The filter has 2^29 bits (64 MiB, touched only as it fills) unless the file is
-// so long that it would be overfull; then it grows with it up to 1 GiB, enough
-// for some thousand million lines. All files of up to 2.5 GB and all pipes have
-// the same size, so that the same lines have the same ranks from either.
+// The Bloom filter has 2^29 bits (64 MiB, paged in as it fills). For files over 2.5 GB it grows, up to 1 GiB for about
+// a billion lines. Smaller files and pipes use the same size, so that they get the same ranks.
 const (
 	minFilterBits = 1 << 29
 	maxFilterBits = 1 << 33
@@ -30,21 +28,16 @@ func filterBits(size int64) uint {
 	return bits
 }
 
-// errTooManyTies stands for a line whose rank does not fit a clock.
+// errTooManyTies means that a line's rank does not fit in a clock.
 var errTooManyTies = errors.New("the edge has over 4,095 likes that follow unlikes with the same liked_at; " +
 	"only one of these lines can be right, or the input is so long that it must be split")
 
-// ranks gives lines of one edge with equal clocks an order: the line's rank,
-// kept in the clock's lower bits. Applied in any order, the register that the
-// stores' rule (greatest clock, of equal ones the unlike) leaves is the last
-// line's.
+// ranks breaks ties between lines with the same edge and clock, by storing a rank in the clock's low bits. The last
+// line then wins, in whatever order the lines are applied.
 //
-// Rank 0 goes to the first line of its edge and clock. A later one gets the
-// highest rank r so far, or r+1 if it is a like and an unlike has rank r, which
-// would win. What has been given is kept in a Bloom filter, so the memory is
-// fixed. A false positive can only make a rank higher than needed: every line
-// before really is in the filter, so r is never below the ranks given before,
-// and the order stands. Same lines, same ranks, false positives included.
+// The first line gets rank 0. A later line gets the highest rank r so far, or r+1 if it is a like and an unlike has
+// rank r, since unlikes win ties. Assigned ranks are kept in a Bloom filter, so memory is fixed. A false positive only
+// raises a rank, which preserves the order. The result is deterministic.
 type ranks struct {
 	filter *bloom.BloomFilter
 	key    [29]byte
@@ -54,17 +47,17 @@ func newRanks(bits uint) *ranks {
 	return &ranks{filter: bloom.New(bits, filterHashes)}
 }
 
-// What the filter remembers of an edge, a clock and a rank.
+// The facts that the filter records for an edge, clock and rank.
 const (
-	taken   = 0 // a line has it
-	unliked = 1 // an unlike has it
+	taken   = 0 // some line has this rank
+	unliked = 1 // an unlike has this rank
 )
 
 // rank gives the mutation's clock its rank.
 func (k *ranks) rank(m *likes.Mutation) error {
 	k.setEdge(m)
 	rank := m.Fixed
-	if k.testOrAdd(rank, taken) { // the common case is that nobody has rank 0
+	if k.testOrAdd(rank, taken) { // usually rank 0 is still free
 		for rank.Instance() < likes.MaxInstance && k.test(rank+1, taken) {
 			rank++
 		}
@@ -83,9 +76,8 @@ func (k *ranks) rank(m *likes.Mutation) error {
 	return nil
 }
 
-// undated gives a row without a time its clock. Likes share one clock and unlikes a
-// greater one, so that line numbers mean nothing to another file. Only once a like
-// has followed an unlike of its edge does the line number order that edge's rows.
+// undated assigns a clock to a row without a time. All likes share one clock and all unlikes a greater one, so that
+// line numbers do not affect other files. Line numbers are used only for an edge that is liked again after an unlike.
 func (k *ranks) undated(m *likes.Mutation, line int64) {
 	k.setEdge(m)
 	byLine := undatedUnlike + likes.Clock(line)

@@ -19,15 +19,14 @@ type ReaderConfig struct {
 	Format Format
 	// Types are the item types that rows may name.
 	Types likes.ItemTypes
-	// Size is the size of the file in bytes, 0 if unknown; it sizes the filter
-	// behind the ranks.
+	// Size is the file's size in bytes, or 0 if unknown. It determines the size of the tie-breaking filter.
 	Size   int64
 	Layout Layout
-	// ItemType, Counter and DefaultTime stand in where a row has no such value.
+	// ItemType, Counter and DefaultTime are defaults for rows without those values.
 	ItemType    string
 	Counter     likes.Counter
 	DefaultTime time.Time
-	// Zone is that of times without a UTC offset; nil is UTC.
+	// Zone applies to times without a UTC offset. The default is UTC.
 	Zone       *time.Location
 	TimeFormat TimeFormat
 	// Totals accepts starting totals of views and shares; see [Reader.Total].
@@ -40,14 +39,13 @@ type ReaderConfig struct {
 	Rules *Rules
 }
 
-// Findings are what a user should know about the rows that were read.
+// Findings holds notes for the user about the rows read.
 type Findings struct {
 	// Ignored are the columns that hold no field.
 	Ignored []string
 	// AboveHeader is the number of lines above the header that were skipped.
 	AboveHeader int
-	// Undated rows have no time, Zoneless ones no UTC offset, and Future ones a time
-	// that has not come yet.
+	// Undated, Zoneless and Future count the rows with no time, no UTC offset, and a future time.
 	Undated, Zoneless, Future int64
 	// Latest is the greatest time that is not in the future.
 	Latest time.Time
@@ -73,8 +71,8 @@ type Reader struct {
 	found     Findings
 }
 
-// OpenReader begins to read, up to the header if the format has one; its faults are
-// a [*LineError]. An empty stream is a fault too, as a failed export leaves one.
+// OpenReader detects the format and reads the header, if any. A bad header is a [*LineError]. Empty input is an error
+// too, since it usually means a failed export.
 func OpenReader(src io.Reader, c ReaderConfig) (*Reader, error) {
 	return openReader(src, c, filterBits(c.Size))
 }
@@ -114,9 +112,8 @@ func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error
 	return r, nil
 }
 
-// Survey reads an input that can be read twice, before anything is applied. It
-// returns an error if the input as a whole is ambiguous, and else the configuration
-// to read it with. Bad rows are left to the second reading.
+// Survey makes a first pass over a rereadable input. It returns the configuration for the second pass, or an error if
+// the input is ambiguous. It ignores bad rows.
 func Survey(src io.Reader, c ReaderConfig, skip bool) (ReaderConfig, error) {
 	r, err := openReader(src, c, 0)
 	if err != nil {
@@ -154,18 +151,17 @@ func Survey(src io.Reader, c ReaderConfig, skip bool) (ReaderConfig, error) {
 // header and blank lines, as editors do. Where the input has no lines it counts records.
 func (r *Reader) Line() int64 { return r.table.at(nil).Line }
 
-// Place returns what messages call a number of [Reader.Line]: "line 7" or "record 7".
+// Place formats a [Reader.Line] number for messages: "line 7" or "record 7".
 func (r *Reader) Place(line int64) string {
 	at := r.table.at(nil)
 	at.Line = line
 	return at.Place()
 }
 
-// Total returns the value of the starting total that Next returned last, as an Add
-// without an event.
+// Total returns the value of the last starting total. Next returns a starting total as an Add without an event.
 func (r *Reader) Total() int64 { return r.total }
 
-// Findings returns what has been noticed so far.
+// Findings returns the notes collected so far.
 func (r *Reader) Findings() Findings {
 	f := r.found
 	f.Ignored, f.Zoneless = r.schema.ignored, r.times.zoneless

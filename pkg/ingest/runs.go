@@ -32,7 +32,7 @@ type row struct {
 func (i *Import) collect(ctx context.Context, m *likes.Mutation) {
 	r := &i.run
 	if r.rows == nil {
-		r.rows = make([]row, 0, i.config.Run) // touched only as it fills
+		r.rows = make([]row, 0, i.config.Run) // memory is paged in only as it fills
 	}
 	if len(r.rows) == 0 {
 		r.line = i.reader.Line()

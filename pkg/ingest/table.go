@@ -35,16 +35,16 @@ func ParseFormat(name string) (Format, error) {
 	}
 }
 
-// Layout says about a table what cannot be found out from its content.
+// Layout holds format options that override detection.
 type Layout struct {
 	Columns Columns
 	// NoHeader: the first row of delimited text is data.
 	NoHeader bool
-	// Separator is that of delimited text; " " is any run of blanks, "" finds it out.
+	// Separator is the column separator. " " matches any run of spaces, and "" detects it.
 	Separator string
 }
 
-// LineError is a row that cannot be used. Reading may go on behind it.
+// LineError describes a bad row. Reading can continue after it.
 type LineError struct {
 	// Line counts lines of text, or records where the input has no lines.
 	Line int64
@@ -64,8 +64,8 @@ func (e *LineError) Place() string {
 	return fmt.Sprintf("line %d", e.Line)
 }
 
-// ErrRefused is the kind of error, an ErrInvalid, of an input that is ambiguous or
-// broken as a whole. Unlike a bad row it cannot be skipped.
+// ErrRefused means that the whole input is ambiguous or broken. It wraps ErrInvalid. Unlike a bad row, it cannot be
+// skipped.
 var ErrRefused = likes.Errorf(likes.ErrInvalid, "the input is refused")
 
 // refuse returns the ErrRefused of a row that casts doubt on the others.
@@ -85,14 +85,14 @@ var errEmpty = errors.New("the input is empty: it has not even a header")
 
 // table is an input in any format.
 type table interface {
-	// next fills a zero record with the next row, whose values are valid until the
-	// next call. Its error is io.EOF, a *LineError, or final.
+	// next fills a zero record with the next row, whose values are valid until the next call. Its error is io.EOF, a
+	// *LineError, or fatal.
 	next(r *record) error
-	// at returns an error of the row that was read last.
+	// at adds the last row's position to an error.
 	at(err error) *LineError
 }
 
-// openTable finds out the format and reads the header, if the format has one.
+// openTable detects the format and reads the header, if the format has one.
 func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error) {
 	raw := bufio.NewReaderSize(&sticky{r: src}, MaxLine)
 	buf, err := decompress(raw)

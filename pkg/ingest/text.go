@@ -17,7 +17,7 @@ import (
 var (
 	// objectID is how mongoexport writes an id in CSV.
 	objectID = regexp.MustCompile(`^ObjectI[dD]\(["']?([0-9a-f]{24})["']?\)$`)
-	// mangled matches valid text ids that are more likely the work of a spreadsheet or a script.
+	// mangled matches text ids that are valid, but were probably damaged by a spreadsheet or a script.
 	mangled = regexp.MustCompile(`^(\d+\.0|\d([.,]\d+)?[eE]\+\d+|(ObjectI[dD]|UUID)\(.*\)|b'.*'|=".*"|#N/A|#NAME\?|#REF!|\[object Object\])$`)
 )
 
@@ -80,7 +80,7 @@ func (d *delimited) split(row []byte) (state quoting) {
 	return state
 }
 
-// SetKeysWith says where text ids get their keys. It is called before Run.
+// SetKeysWith sets the resolver for text ids. Call it before Run.
 func (i *Import) SetKeysWith(r ids.Resolver) { i.resolver = r }
 
 // names appends the text ids of the row that was read last: its user's, then its item's.
@@ -114,7 +114,7 @@ func (i *Import) call(ctx context.Context, do func(context.Context) error) error
 	})
 }
 
-// resolve replaces the handles of a batch.
+// resolve replaces a batch's temporary handles with stored keys.
 func (i *Import) resolve(ctx context.Context, b *batch) error {
 	keys, err := i.keys(ctx, b.names)
 	for n, text := 0, i.reader.config.Text; err == nil && len(keys) > 0; n++ {

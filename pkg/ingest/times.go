@@ -13,10 +13,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// TimeFormat settles how times are read that could be read in two ways.
+// TimeFormat says how to read ambiguous times.
 type TimeFormat string
 
-// The time formats. With AnyTime the input itself has to settle it.
+// The time formats. AnyTime infers the format from the input.
 const (
 	AnyTime TimeFormat = ""
 	// DayFirst and MonthFirst are the two readings of 01/02/2024.
@@ -57,7 +57,7 @@ func ParseZone(name string) (*time.Location, error) {
 	return zone, nil
 }
 
-// ParseTime reads a time as the column liked_at takes it; zone may be nil for UTC.
+// ParseTime parses any time that the liked_at column accepts. A nil zone means UTC.
 func ParseTime(text string, zone *time.Location) (time.Time, error) {
 	at, err := newTimes(zone, AnyTime).parse([]byte(text))
 	if err == nil && at.IsZero() {
@@ -83,7 +83,7 @@ type times struct {
 	format TimeFormat
 	// order is DayFirst or MonthFirst once it is given or a date has shown it.
 	order TimeFormat
-	// shapes has the layouts that fit a text whose digits are all replaced by 1.
+	// shapes caches the candidate layouts, keyed by the text with every digit replaced by 1.
 	shapes map[string]map[TimeFormat][]layout
 	// zoneless counts the times without a UTC offset.
 	zoneless int64
@@ -100,7 +100,7 @@ func newTimes(zone *time.Location, format TimeFormat) *times {
 	return t
 }
 
-// parse returns the zero time for what databases write in place of an unknown one.
+// parse parses a time. Databases' placeholders for an unknown time yield the zero time.
 func (t *times) parse(text []byte) (at time.Time, err error) {
 	switch {
 	case isNull(text), bytes.HasPrefix(text, []byte("0000-00-00")), string(text) == "0" && t.format != UnixSeconds:
@@ -145,7 +145,7 @@ func (t *times) parseNumber(text string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, errNoTime
 	}
-	nanos, _ := strconv.ParseInt((fraction + "000000000")[:9], 10, 64) // digits, as isDecimal has found
+	nanos, _ := strconv.ParseInt((fraction + "000000000")[:9], 10, 64) // isDecimal has validated the digits
 	if text[0] == '-' {
 		nanos = -nanos
 	}
@@ -176,11 +176,10 @@ func (t *times) parseNumber(text string) (time.Time, error) {
 // layout is one way to write a time.
 type layout struct {
 	text         string
-	offset, name bool // it has a UTC offset; it has only the name of a zone
+	offset, name bool // whether it has a UTC offset, or only a zone name
 }
 
-// layouts are the usual spellings in upper case, by the order of day and month that
-// they assume.
+// layouts holds the supported time layouts in upper case, grouped by their order of day and month.
 var layouts = sync.OnceValue(func() map[TimeFormat][]layout {
 	all := map[TimeFormat][]layout{AnyTime: {
 		{text: "Mon Jan 2 15:04:05 2006"},
@@ -210,7 +209,7 @@ var layouts = sync.OnceValue(func() map[TimeFormat][]layout {
 })
 
 var (
-	// zoneComment is what JavaScript and Java append to an offset.
+	// zoneComment matches the zone name that JavaScript and Java append to an offset.
 	zoneComment = regexp.MustCompile(` ?[(\[].*[)\]]$`)
 	spellings   = strings.NewReplacer(", ", " ", "\u202f", " ", "\u00a0", " ", "GMT+", "+", "GMT-", "-", "UTC+", "+", "UTC-", "-", "GMT", "Z", "UTC", "Z")
 	dotted      = regexp.MustCompile(`^\d\d?\.`)
@@ -241,8 +240,7 @@ func (t *times) parseText(text string) (time.Time, error) {
 	return at, nil
 }
 
-// fitting returns the few layouts that may fit the text, so that not every row tries
-// a thousand.
+// fitting returns the few layouts that may match the text, to avoid trying a thousand for each row.
 func (t *times) fitting(text string) map[TimeFormat][]layout {
 	const maxShapes = 2000
 	shape := strings.Map(func(r rune) rune {

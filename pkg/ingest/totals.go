@@ -18,11 +18,10 @@ type totals struct {
 	set   TotalsFunc
 	batch []store.StartingTotal
 	names []ids.Name
-	line  int64 // of the first
+	line  int64 // line of the first total
 }
 
-// SetTotalsWith says where starting totals go, if the reader accepts them. It is
-// called before Run.
+// SetTotalsWith sets the function that stores starting totals. Call it before Run.
 func (i *Import) SetTotalsWith(set TotalsFunc) { i.totals.set = set }
 
 func (i *Import) addTotal(ctx context.Context, m *likes.Mutation) error {

@@ -19,22 +19,21 @@ type Users struct {
 	IDs []likes.UserID
 	// Texts are the ids of [ReadTextUsers]; IDs then has their handles.
 	Texts []string
-	// Repeated is the number of lines with a user that an earlier one has.
+	// Repeated counts the duplicate lines.
 	Repeated int64
 	// Skipped is the number of bad lines, and Bad the first MaxBad of them.
 	Skipped int64
 	Bad     []*LineError
 }
 
-// ReadUsers is [ReadUsersWith] for a list whose content tells its layout.
+// ReadUsers is like [ReadUsersWith], but detects the layout.
 func ReadUsers(r io.Reader, limit int, skip bool) (Users, error) {
 	return ReadUsersWith(r, Layout{}, limit, skip)
 }
 
-// ReadUsersWith reads a list of at most limit users: one id a line, or a table in
-// any format with a column user_id. The first bad line is the error, a
-// [*LineError], unless skip is set. A list that can be read in two ways, or has
-// content but no user, is an error in either case, and an error comes without users.
+// ReadUsersWith reads up to limit users, as one id per line or as a table with a user_id column. A bad line is a
+// [*LineError] unless skip is set. An ambiguous list, or one with content but no user, is always an error. No users
+// are returned with an error.
 func ReadUsersWith(src io.Reader, l Layout, limit int, skip bool) (Users, error) {
 	return readUsers(src, l, limit, skip, false)
 }
@@ -111,9 +110,8 @@ func nextUser(t table, doubt *doubts, text bool) (likes.UserID, string, error) {
 	return likes.UserID(id), string(r[userID]), nil
 }
 
-// doubts finds lists whose first column may not be the whole truth: in "1,234" and
-// "7,9,12" the other numbers may be more digits or more users. They are trusted to be
-// other columns only if a header or an option says so and all rows are equally wide.
+// doubts detects ambiguous lists. In "1,234" and "7,9,12", the later numbers could be more digits or more users. They
+// count as separate columns only if a header or an option says so, and all rows have the same width.
 type doubts struct {
 	declared bool
 	layout   Layout
@@ -125,8 +123,7 @@ type doubts struct {
 // ids such as "email|5f7c" or "user 7".
 var headerLine = regexp.MustCompile(`(?i)(^|[,;\t|])\s*((user|account|member)?[ _-]?id|u?uid)\s*($|[,;\t|])|^\s*(e-?mail|user ?name)\s*($|[,;\t])`)
 
-// checkText refuses a line of a list of text ids that is more likely a row of a table. Taken
-// whole, it would erase nobody.
+// checkText rejects a line that looks like a table row instead of one text id. Read as an id, it would erase nobody.
 func (s *doubts) checkText(d *delimited) error {
 	row := bytes.TrimSpace(d.row)
 	if len(row) > 1 && row[0] == '"' && closingQuote(row) == len(row)-1 {

@@ -13,7 +13,7 @@ var (
 	errCircle          = likes.Errorf(likes.ErrInvalid, "another merge of these items runs in the opposite direction")
 )
 
-// check refuses a merge, or returns its direct target: the recorded one if it is a repeat.
+// check validates a merge and returns its direct target. For a repeated merge, that is the recorded target.
 func (s Stores) check(ctx context.Context, r Request) (into likes.Item, err error) {
 	refuse := func(why string) (likes.Item, error) { return likes.Item{}, likes.Errorf(likes.ErrInvalid, "%s", why) }
 	if r.From.Validate() != nil || r.Into.Validate() != nil || r.From == r.Into {
@@ -47,7 +47,7 @@ func (s Stores) check(ctx context.Context, r Request) (into likes.Item, err erro
 	return r.Into, nil
 }
 
-// exposes reports whether somebody who cannot see the likes of one item can see those of another.
+// exposes reports whether a merge would show an item's likers to users who cannot see them now.
 func exposes(from, into visibility.Facts) bool {
 	switch {
 	case into.State == visibility.Hidden:

@@ -58,8 +58,8 @@ func (s Stores) moveTally(ctx context.Context, c likes.Counter, path []likes.Ite
 	return s.carryTally(ctx, c, path)
 }
 
-// moveLikers empties every item of a path into the last. It checks the result, because a user who
-// is being merged cannot be written to, and that merge puts the like under another user.
+// moveLikers moves the likers of every item on a merge path to the last item. It rechecks afterwards, because a
+// concurrent user merge can reject the write and move the like to another user.
 func (s Stores) moveLikers(ctx context.Context, c likes.Counter, path []likes.Item, dryRun bool, moved *Moved) error {
 	last := len(path) - 1
 	for _, from := range path[:last] {

@@ -20,7 +20,7 @@ type Recorder interface {
 // Records says which item was merged into which. A nil *Records remembers nothing.
 type Records struct {
 	Recorder Recorder
-	// Databases are all of the service's. The first has the records.
+	// Databases lists all databases. The first holds the records.
 	Databases []tables.Store
 }
 
@@ -68,7 +68,7 @@ func (r *Records) get(ctx context.Context, from likes.Item) (record, error) {
 	return r.unrecorded(ctx, from)
 }
 
-// unrecorded finds a merge by a version that kept no records, from the totals that it left.
+// unrecorded detects a merge made by an earlier release, which kept no records, from the totals that it left.
 func (r *Records) unrecorded(ctx context.Context, from likes.Item) (record, error) {
 	none := store.StartingTotal{From: from}
 	event, at := none.Event(), tables.Events.Index("at")

@@ -20,7 +20,7 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Bucket stands for the keys of one kind that have the same remainder.
+// Bucket groups keys of one kind by their remainder modulo perKind.
 type Bucket int32
 
 // perKind is a prime. The triggers of both SQL stores compute the same buckets.
@@ -62,7 +62,7 @@ type Follower struct {
 	start  time.Time
 	polled atomic.Int64 // when the last successful poll began, as in Stamp.At
 
-	mu       sync.Mutex // of writers
+	mu       sync.Mutex // serializes writers
 	revision atomic.Uint64
 	// The revision of each bucket's last change; All comes first.
 	changed []atomic.Uint64
@@ -100,7 +100,8 @@ func (v *View) Unchanged(s Stamp, b Bucket) bool {
 	return v.f.changed[0].Load() <= s.revision && v.f.changed[b+1].Load() <= s.revision
 }
 
-// Age returns how long ago an unchanged value from the journal's own database was known to be current.
+// Age returns the time since an unchanged cached value was last confirmed. The value must come from the journal's
+// database.
 func (v *View) Age(s Stamp) time.Duration { return v.At - max(s.At, v.polled) }
 
 const (

@@ -2,5 +2,5 @@
 
 package killpoint
 
-// Here marks a place.
+// Here marks a crash point. It does nothing in this build.
 func Here(string) {}

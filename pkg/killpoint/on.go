@@ -16,7 +16,7 @@ var (
 )
 
 func parse(text string) (name string, after int64) {
-	at := strings.LastIndexByte(text, ':') // a name may have one too
+	at := strings.LastIndexByte(text, ':') // the name may contain colons too
 	name, count := text[:max(at, 0)], text[at+1:]
 	after, err := strconv.ParseInt(count, 10, 64)
 	if text != "" && (err != nil || after < 1) {
@@ -25,7 +25,7 @@ func parse(text string) (name string, after int64) {
 	return name, after
 }
 
-// Here marks a place.
+// Here marks a crash point, and kills the process if that point is selected.
 func Here(place string) {
 	if place == name && passed.Add(1) == after {
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)

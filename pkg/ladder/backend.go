@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// BackendConfig is a backend as the process sees it. Only Instead, Vital and Part may be left out.
+// BackendConfig describes a backend. Instead, Vital and Part are optional.
 type BackendConfig struct {
 	// Name identifies the backend in /readyz, metrics and logs.
 	Name string
@@ -23,7 +23,7 @@ type BackendConfig struct {
 	// Instead, if not nil, is called during an outage. A non-empty result
 	// replaces Means in Status and the log.
 	Instead func() string
-	// Vital: without it the process serves nothing, and says that it is not ready.
+	// Vital marks a backend without which the process cannot serve, and is not ready.
 	Vital bool
 	// Part marks one of several backends that divide a role's data. While any of
 	// them is up, an outage of the others degrades the mode only to ReadOnly.
@@ -34,20 +34,20 @@ type BackendConfig struct {
 	Probe func(context.Context) error
 }
 
-// Backend guards one backend: a circuit breaker around every step, which the probes
-// of a [Ladder] close again. It is safe for concurrent use.
+// Backend is the circuit breaker for one backend. A [Ladder]'s probes close it after an outage. It is safe for
+// concurrent use.
 type Backend struct {
 	cfg     BackendConfig
 	breaker *gobreaker.CircuitBreaker[struct{}]
 
 	state   atomic.Pointer[state]
-	proven  atomic.Bool           // it has answered once
+	proven  atomic.Bool           // it has responded at least once
 	last    atomic.Pointer[error] // the last failure; nil: a panic
-	changed atomic.Bool           // state went up or down, and the ladder was not told
+	changed atomic.Bool           // a state change is not yet reported to the ladder
 	opened  atomic.Uint64         // how often it went down
 	ladder  atomic.Pointer[Ladder]
 
-	probing chan error // of capacity 1; nil if no probe runs; of the probes alone
+	probing chan error // result of the running probe, or nil; used only by the prober
 }
 
 // state is up if err is nil.
@@ -61,8 +61,7 @@ type state struct {
 // it.
 var errExcluded = errors.New("the request has ended")
 
-// NewBackend returns the guard of a backend that is taken to be up, or ErrInvalid that
-// names the field out of range. A ladder probes it.
+// NewBackend returns a circuit breaker that starts closed, or ErrInvalid for a bad configuration.
 func NewBackend(cfg BackendConfig) (*Backend, error) {
 	err := cfg.Policy.Check()
 	switch {
@@ -77,7 +76,7 @@ func NewBackend(cfg BackendConfig) (*Backend, error) {
 	b := &Backend{cfg: cfg}
 	b.state.Store(&state{since: time.Now()})
 	b.breaker = gobreaker.NewCircuitBreaker[struct{}](gobreaker.Settings{
-		// Half open when the next probe comes, and not before.
+		// Become half-open in time for the next probe.
 		Timeout: cfg.Policy.probeAway() / 2,
 		ReadyToTrip: func(c gobreaker.Counts) bool {
 			return c.ConsecutiveFailures >= cfg.Policy.TripAfter || !b.proven.Load()
@@ -97,8 +96,8 @@ func (b *Backend) Up() bool { return b.state.Load().err == nil }
 // Since returns when Up last changed.
 func (b *Backend) Since() time.Time { return b.state.Load().since }
 
-// Err returns nil if the backend is up, else an ErrUnavailable that says since when it
-// is not, why, and what that means for the data.
+// Err returns nil if the backend is up. Otherwise it returns an ErrUnavailable with the outage's start, cause and
+// effect.
 func (b *Backend) Err() error { return b.state.Load().err }
 
 // refusal is the error of a step that was not run.
@@ -121,14 +120,13 @@ func Refused(err error) bool {
 // the caller counts as neither.
 func (b *Backend) Do(ctx context.Context, step func(context.Context) error) error {
 	if err := b.Err(); err != nil {
-		return err // without the breaker: only probes find out whether it is back
+		return err // skip the breaker: only probes test for recovery
 	}
 	return b.execute(ctx, b.cfg.Policy.Timeout, step)
 }
 
-// Retry is Do for a step that may be repeated: every try has the timeout, and failures
-// are repeated as the policy says, within the context's deadline and as long as the
-// backend is up. The error is that of the last try.
+// Retry is like Do for an idempotent step. It retries according to the policy while the backend is up and the context
+// is live, and returns the last error.
 func (b *Backend) Retry(ctx context.Context, step func(context.Context) error) error {
 	again := func(err error) bool { return failed(err) && b.Up() }
 	return b.cfg.Policy.Retry.Do(ctx, again, func(ctx context.Context) error { return b.Do(ctx, step) })
@@ -144,7 +142,7 @@ func (b *Backend) execute(parent context.Context, timeout time.Duration, step fu
 		return struct{}{}, b.outcome(parent, ctx, &err)
 	})
 	if errors.Is(refused, gobreaker.ErrOpenState) || errors.Is(refused, gobreaker.ErrTooManyRequests) {
-		if err = b.Err(); err == nil { // it came back this instant
+		if err = b.Err(); err == nil { // it has just recovered
 			err = &refusal{likes.Errorf(likes.ErrUnavailable, "%s: the call was not attempted", b.cfg.Name)}
 		}
 	}
@@ -170,7 +168,7 @@ func (b *Backend) outcome(parent, ctx context.Context, err *error) error {
 	return *err
 }
 
-// failed says whether an error speaks of a backend that does not work.
+// failed reports whether an error counts as a backend failure.
 func failed(err error) bool {
 	return errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)
 }
@@ -187,7 +185,7 @@ func (b *Backend) moved(_ string, from, to gobreaker.State) {
 		if last := b.last.Load(); last != nil {
 			cause = *last
 		}
-		if errors.Is(cause, likes.ErrUncertain) { // true of that call, but not of those refused from now on
+		if errors.Is(cause, likes.ErrUncertain) { // that call was uncertain, but calls rejected from now on are not
 			cause = likes.Errorf(likes.ErrUnavailable, "%s", cause.Error())
 		}
 		b.state.Store(&state{since: now, cause: cause, err: &refusal{likes.Errorf(likes.ErrUnavailable, "%s is down since %s: %s: %w",
@@ -215,7 +213,7 @@ var (
 // probe runs a health check through the breaker. An open breaker skips it, and
 // a half-open one closes on success.
 func (b *Backend) probe(ctx context.Context) {
-	_ = b.execute(ctx, b.cfg.Policy.ProbeTimeout, func(ctx context.Context) error { // it is in the state
+	_ = b.execute(ctx, b.cfg.Policy.ProbeTimeout, func(ctx context.Context) error { // the breaker records the result
 		if err := b.ask(ctx); err != nil {
 			return likes.Errorf(likes.ErrUnavailable, "probe: %w", err)
 		}

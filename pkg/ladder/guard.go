@@ -8,7 +8,7 @@ type Guard interface {
 	// the backend is down. Only ErrUnavailable and ErrUncertain count as backend
 	// failures.
 	Do(ctx context.Context, step func(context.Context) error) error
-	// Up says whether steps are run.
+	// Up reports whether the breaker is closed.
 	Up() bool
 }
 

@@ -24,7 +24,7 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Settle is how long a better mode must have been due, unless a test wants less.
+// Settle is the default for [Config.Settle].
 const Settle = time.Second
 
 // Spool reports on the operations accepted during an outage. Metrics and health
@@ -38,9 +38,9 @@ type Spool interface {
 	Full() bool
 }
 
-// Config is how a ladder behaves. Only Spool and Observe may be left out.
+// Config configures a ladder. Spool and Observe are optional.
 type Config struct {
-	// Settle is how long a better mode must have been due before it is taken.
+	// Settle is how long the backends must stay recovered before the mode improves.
 	Settle time.Duration
 	Spool  Spool
 	// Observe is called for every mode change, in order. It must return quickly
@@ -54,12 +54,12 @@ type Change struct {
 	From, To Mode
 	// Away lists the names of the backends that are down.
 	Away []string
-	// Lasted is how long From was the mode.
+	// Lasted is the time spent in the previous mode.
 	Lasted time.Duration
 }
 
-// Ladder is the state of a process. It is safe for concurrent use. A nil Ladder has no
-// backends and is in full operation.
+// Ladder tracks a process's backends and degradation mode. It is safe for concurrent use. A nil Ladder has no backends
+// and is in full operation.
 type Ladder struct {
 	cfg      Config
 	backends []*Backend
@@ -70,8 +70,8 @@ type Ladder struct {
 	mu      sync.Mutex
 	since   time.Time
 	spent   [modes + 1]time.Duration // in each mode, before the present one began
-	known   []*state                 // of the backends, as logged
-	due     Mode                     // the worst since a better mode was due; 0: none is
+	known   []*state                 // each backend's last logged state
+	due     Mode                     // the mode to recover to after Settle, or 0
 	waiting *time.Timer              // for Settle
 	closed  bool
 }
@@ -97,7 +97,7 @@ func Start(ctx context.Context, cfg Config, backends ...*Backend) (*Ladder, erro
 		l.probes.Go(func() { b.probe(ctx) })
 	}
 	l.probes.Wait()
-	l.update() // of what was known before
+	l.update() // account for failures seen before Start
 	ctx, l.stop = context.WithCancel(context.WithoutCancel(ctx))
 	for _, b := range backends {
 		l.probes.Go(func() { b.watch(ctx) })
@@ -159,9 +159,8 @@ func (l *Ladder) notice() {
 	}
 }
 
-// wanted returns the mode that the states as noticed lead to. Of several backends with
-// a role all must be up, except replicas, of which one is enough, and parts, of which one
-// that is up keeps the mode at ReadOnly.
+// wanted computes the mode from the backends' states. A role is up if all its backends are, with two exceptions: one
+// replica is enough, and one working part keeps the mode at ReadOnly.
 func (l *Ladder) wanted() Mode {
 	var away, up, partAway, partUp Role
 	for i, b := range l.backends {
@@ -185,7 +184,7 @@ func (l *Ladder) wanted() Mode {
 	return mode
 }
 
-// move goes to a worse mode at once and to a better one later.
+// move degrades the mode immediately, and improves it only after Settle.
 func (l *Ladder) move(to Mode) {
 	switch now := l.Mode(); {
 	case to > now:
@@ -199,7 +198,7 @@ func (l *Ladder) move(to Mode) {
 		t = time.AfterFunc(l.cfg.Settle, func() {
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			if l.waiting == t { // else it was stopped too late
+			if l.waiting == t { // otherwise the timer was cancelled after it fired
 				due := l.due
 				l.calm()
 				l.set(due)
@@ -212,7 +211,7 @@ func (l *Ladder) move(to Mode) {
 	}
 }
 
-// calm ends the wait for a better mode.
+// calm cancels a pending recovery.
 func (l *Ladder) calm() {
 	if l.waiting != nil {
 		l.waiting.Stop()

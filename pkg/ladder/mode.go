@@ -2,8 +2,7 @@ package ladder
 
 import "strconv"
 
-// Mode is how a process serves.
-// The greater the number, the less is left.
+// Mode is a degradation mode. Higher numbers are more degraded.
 type Mode uint8
 
 // The modes.
@@ -43,7 +42,7 @@ const (
 	Replica
 	// Log receives writes (Kafka).
 	Log
-	// Edges is where the edges are apart from the counts, Cassandra.
+	// Edges stores edges separately from the counts (Cassandra).
 	Edges
 )
 
@@ -65,8 +64,8 @@ func (r Role) String() string {
 // role without a backend is neither down nor up.
 var rules = [...]struct {
 	mode  Mode
-	away  Role // all of them are away
-	notUp Role // none of them is up
+	away  Role // all these roles are down
+	notUp Role // none of these roles is up
 }{
 	{Static, Primary | Cache, Replica},
 	{CacheOnly, Primary, Replica},

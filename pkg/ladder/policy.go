@@ -7,19 +7,19 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Policy says how patient a process is with a backend.
+// Policy holds a backend's timeouts, retries and breaker settings.
 type Policy struct {
-	// Retry is for steps that may be repeated.
+	// Retry applies to idempotent steps.
 	Retry retry.Policy
-	// Timeout is the time of one step.
+	// Timeout limits one step.
 	Timeout time.Duration
-	// TripAfter is how many failures in a row, of steps and probes, open the breaker.
-	// A backend that has never answered has one.
+	// TripAfter is the number of consecutive failures that opens the breaker. One failure is enough if the backend has
+	// never responded.
 	TripAfter uint32
 	// ProbeEvery is the probe interval, with 25% jitter. Probes run five times as
 	// often during an outage.
 	ProbeEvery time.Duration
-	// ProbeTimeout is the time of a probe.
+	// ProbeTimeout limits one probe.
 	ProbeTimeout time.Duration
 }
 

@@ -8,16 +8,14 @@ import (
 // Status is a snapshot of a ladder.
 type Status struct {
 	Mode  Mode
-	Since time.Time // of the mode
+	Since time.Time // when the mode began
 	// Spent is the time in each mode so far, by its number.
 	Spent    [modes + 1]time.Duration
 	Backends []BackendStatus
-	// Spooled is how many operations wait in the spool, and Oldest for how long the
-	// first of them has.
+	// Spooled is the number of spooled operations, and Oldest the age of the oldest.
 	Spooled int
 	Oldest  time.Duration
-	// Full: it has no room for more. Where it is needed, which is in all modes but
-	// the first, writes are refused then.
+	// Full means that the spool has no room. Writes are then rejected in every degraded mode.
 	Full bool
 }
 
@@ -25,7 +23,7 @@ type Status struct {
 type BackendStatus struct {
 	Name  string
 	Up    bool
-	Since time.Time // since when it is up or away
+	Since time.Time // when Up last changed
 	// Means describes the outage's effect on the data. It is empty while the
 	// backend is up.
 	Means string

@@ -23,8 +23,8 @@ const (
 	// be later than a stored one without overflowing 63 bits.
 	MaxClock Clock = (1<<51 - 1<<40) << instanceBits
 
-	// maxAfter is the greatest clock that a version token may carry. Half of the
-	// room above MaxClock is for the operations issued over a replayed one.
+	// maxAfter is the greatest clock that a version token may carry. It exceeds MaxClock, because a new operation may
+	// follow a replay with that clock.
 	maxAfter = MaxClock + 1<<39<<instanceBits
 )
 

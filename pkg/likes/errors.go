@@ -25,7 +25,7 @@ var (
 	ErrNotYet = errors.New("not yet")
 )
 
-// ErasedError returns the ErrErased of a mutation.
+// ErasedError returns the error for a mutation by an erased user.
 func ErasedError(user UserID) error {
 	return Errorf(ErrErased, "user %d has been erased: nothing was applied, and all later writes for this user are refused", user)
 }
@@ -39,8 +39,8 @@ type kindError struct {
 func (e *kindError) Error() string   { return e.err.Error() }
 func (e *kindError) Unwrap() []error { return []error{e.kind, e.err} }
 
-// Errorf returns an error of the kind whose text is the formatted message alone.
-// %w in the format wraps a cause as fmt.Errorf does.
+// Errorf returns an error that matches kind, without adding the kind to its message. %w wraps a cause, as in
+// fmt.Errorf.
 func Errorf(kind error, format string, args ...any) error {
 	return &kindError{kind: kind, err: fmt.Errorf(format, args...)}
 }

@@ -14,7 +14,7 @@ func AppendShort(b []byte, n int64) []byte {
 	if u < 1000 {
 		return strconv.AppendUint(b, u, 10)
 	}
-	const units = "KMBT" // the last one takes all that is left: 9223372T
+	const units = "KMBT" // larger numbers stay in T: 9223372T
 	div, unit := uint64(1000), 0
 	for u/div >= 1000 && unit < len(units)-1 {
 		div *= 1000

@@ -2,8 +2,8 @@ package likes
 
 import "context"
 
-// PageReader is a [Service] that reads several counters of a page for the round trips of one.
-// The answer for counters[c] and items[i] is at c*len(items)+i.
+// PageReader is a [Service] that reads several counters without extra round trips. The result for counters[c] and
+// items[i] is at c*len(items)+i.
 type PageReader interface {
 	// PageCounts is [Service.Counts] for several counters.
 	PageCounts(ctx context.Context, counters []Counter, items []Item, seen []Version) []Count

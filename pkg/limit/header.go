@@ -9,7 +9,7 @@ import (
 // early.
 func Seconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
 
-// policyName names a limit in headers: "like-60" is the one of likes in 60 s.
+// policyName names a limit in headers. For example, "like-60" limits likes per 60 s.
 func policyName(bucket string, l Limit) string {
 	return bucket + "-" + strconv.Itoa(Seconds(l.Window))
 }
@@ -32,8 +32,8 @@ func policyOf(windows []*window) string {
 // (draft-ietf-httpapi-ratelimit-headers): a quota q in a window of w seconds.
 func (d *Decision) Policy() string { return d.policy }
 
-// AppendStatus appends the items of the header RateLimit: r calls are left, and t
-// is the time in seconds until all are back, or, after a refusal, until one is.
+// AppendStatus appends the items of the RateLimit header. r is the remaining quota. t is the seconds until it is full
+// or, after a rejection, until the next call is allowed.
 func (d *Decision) AppendStatus(b []byte) []byte {
 	for i, w := range d.windows[:d.n] {
 		if i > 0 {

@@ -1,15 +1,11 @@
-// Package limit bounds how often a key, such as a user or an address, may do
-// something: so many calls in a window, by the generic cell rate algorithm of
-// ATM (ITU-T I.371) in github.com/throttled/throttled.
+// Package limit rate-limits keys, such as users or addresses. It uses the generic cell rate algorithm (GCRA) of
+// github.com/throttled/throttled.
 //
-// A key may make a burst of calls at once, by default its whole limit, and gets them back
-// evenly: with 100 in a minute one more every 0.6 s. So the time to wait is known exactly
-// and is short. The limit is the sustained rate: one window that begins with nothing used
-// lets up to limit + burst - 1 calls pass.
+// A key may make a burst of calls, by default its whole limit. Its quota then refills evenly: at 100 per minute, by
+// one call every 0.6 s. The limit is the sustained rate, so the first window can admit up to limit + burst - 1 calls.
 //
-// A limiter lives in its process and forgets with it, unless it counts in a [Store]
-// that all instances ask: see [Shared]. It starts no goroutine, and its memory is
-// bounded by the number of keys: see [New].
+// Usage is kept in memory, unless instances share a [Store]; see [Shared]. A limiter starts no goroutine, and its
+// memory is bounded; see [New].
 package limit
 
 import (
@@ -35,12 +31,12 @@ type Limit struct {
 // AtOnce returns how many calls a key that has been idle may make at once.
 func (l Limit) AtOnce() int { return cmp.Or(l.Burst, l.Max) }
 
-// The bounds of a limit: whole seconds, since headers tell windows in seconds; at
-// most 1e9 calls, so that one of a second still has a nanosecond each.
+// Valid ranges. Windows are whole seconds, as in the headers. At most 1e9 calls keeps the refill interval at a
+// nanosecond or more.
 const (
 	MaxWindow = 366 * 24 * time.Hour
 	MaxCalls  = 1_000_000_000
-	// MaxWindows is how many limits hold at once for a key.
+	// MaxWindows is the maximum number of limits per key.
 	MaxWindows = 4
 )
 
@@ -69,7 +65,7 @@ func Check(limits []Limit) error {
 	return nil
 }
 
-// interval is the time in which one call comes back.
+// interval returns the time to refill one call.
 func (l Limit) interval() time.Duration { return l.Window / time.Duration(l.Max) }
 
 // Limiter tracks usage per key for one named set of limits. It is safe for
@@ -77,11 +73,11 @@ func (l Limit) interval() time.Duration { return l.Window / time.Duration(l.Max)
 type Limiter struct {
 	name    string
 	maxKeys int
-	shared  *Shared // nil: the process alone decides
+	shared  *Shared // nil for a local limiter
 
-	mu      sync.Mutex // one bucket's calls take well under a microsecond each
+	mu      sync.Mutex // held for well under a microsecond per call
 	windows []*window
-	limits  []Limit // of the windows
+	limits  []Limit // parallel to windows
 	policy  string
 }
 
@@ -93,10 +89,8 @@ type window struct {
 	gcra  *throttled.GCRARateLimiterCtx
 }
 
-// New returns a limiter of the named bucket, or ErrInvalid. It remembers maxKeys
-// keys for each limit, about 150 bytes each, and forgets the one that has been
-// idle for longest: a key that is forgotten has its whole limit again, which
-// matters only where more than maxKeys keys call within a window.
+// New returns a limiter for the named bucket, or ErrInvalid. Each limit tracks up to maxKeys keys of about 150 bytes,
+// and evicts the least recently used. An evicted key gets its full quota back.
 func New(name string, maxKeys int, limits ...Limit) (*Limiter, error) {
 	if maxKeys < 1 {
 		return nil, likes.Errorf(likes.ErrInvalid, "%s: max keys %d, want at least 1", name, maxKeys)
@@ -173,7 +167,7 @@ type Decision struct {
 type standing struct {
 	name      string
 	remaining int
-	reset     time.Duration // until all is back; if refused, until one is
+	reset     time.Duration // until the quota is full; after a rejection, until the next call
 }
 
 // Take charges one call to all of the key's limits, or to none if any is
@@ -194,7 +188,7 @@ func (l *Limiter) Take(ctx context.Context, key string) (Decision, error) {
 	return l.take(ctx, key)
 }
 
-// ask lets the shared store decide. It returns false if that cannot.
+// ask queries the shared store. It returns false if the store is unavailable.
 func (l *Limiter) ask(ctx context.Context, key string, look bool) (Decision, bool) {
 	l.mu.Lock()
 	windows, limits, policy := l.windows, l.limits, l.policy
@@ -215,7 +209,7 @@ func (l *Limiter) ask(ctx context.Context, key string, look bool) (Decision, boo
 	return d, true
 }
 
-// take lets the process decide.
+// take decides from the local counts.
 func (l *Limiter) take(ctx context.Context, key string) (Decision, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -19,7 +19,7 @@ type Store interface {
 	Take(ctx context.Context, r Request) (Usage, error)
 }
 
-// Request is a question to a Store.
+// Request is the argument of [Store.Take].
 type Request struct {
 	// Bucket and Key say whose limits these are.
 	Bucket, Key string
@@ -32,24 +32,22 @@ type Request struct {
 // Usage is a key's remaining quota after a Request.
 type Usage struct {
 	Allowed bool
-	// Windows stand in the order of the request's limits.
+	// Windows is parallel to the request's limits.
 	Windows [MaxWindows]Standing
 }
 
 // Standing is a key's remaining quota under one limit.
 type Standing struct {
 	Remaining int
-	Reset     time.Duration // until all is back
-	Wait      time.Duration // until one is, 0 if there is one
+	Reset     time.Duration // until the quota is full
+	Wait      time.Duration // until the next call is allowed
 }
 
-// SharedConfig says how a Store is treated. Only Decided, Failed and Log may be
-// left out.
+// SharedConfig configures access to a Store. Decided, Failed and Log are optional.
 type SharedConfig struct {
 	// Timeout limits each call to the store.
 	Timeout time.Duration
-	// OpenFor is how long the store is left alone when it fails; then one decision
-	// finds out whether it is back.
+	// OpenFor is how long the circuit breaker stays open before it tries the store again.
 	OpenFor time.Duration
 	// Decided is called for every decision. shared is false for a local fallback.
 	Decided func(shared bool)
@@ -58,8 +56,7 @@ type SharedConfig struct {
 	Log    *slog.Logger
 }
 
-// DefaultShared returns the configuration of a store in the same data centre: it
-// answers in under a millisecond, or is in trouble.
+// DefaultShared returns settings for a store in the same data centre, which normally responds within a millisecond.
 func DefaultShared() SharedConfig {
 	return SharedConfig{Timeout: 50 * time.Millisecond, OpenFor: 500 * time.Millisecond}
 }
@@ -70,7 +67,7 @@ const (
 	tripAfter  = 3
 	tripShare  = 10
 	tripWithin = time.Second
-	// warnEvery bounds how often the log says that the store is away.
+	// warnEvery is the minimum interval between outage warnings.
 	warnEvery = time.Minute
 )
 
@@ -89,7 +86,7 @@ type Shared struct {
 	last    atomic.Value // the last failure, as text
 }
 
-// NewShared returns a maker of limiters, or ErrInvalid.
+// NewShared returns a factory for shared limiters, or ErrInvalid.
 func NewShared(store Store, cfg SharedConfig) (*Shared, error) {
 	if cfg.Timeout <= 0 || cfg.OpenFor <= 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "shared limits: timeout %v, open for %v, want more than 0", cfg.Timeout, cfg.OpenFor)
@@ -124,7 +121,7 @@ func (s *Shared) New(name string, maxKeys int, limits ...Limit) (*Limiter, error
 	return l, err
 }
 
-// ask asks the store. It returns false if the process has to decide.
+// ask queries the store. It returns false if the caller must use its local counts.
 func (s *Shared) ask(parent context.Context, r Request) (Usage, bool) {
 	u, err := s.breaker.Execute(func() (Usage, error) {
 		ctx, cancel := context.WithTimeout(parent, s.cfg.Timeout)

@@ -23,7 +23,7 @@ var _ throttled.GCRAStoreCtx = (*store)(nil)
 func newStore(maxKeys int) *store {
 	keys, err := simplelru.NewLRU[string, int64](maxKeys, nil)
 	if err != nil {
-		panic(err) // New has checked the only thing that can be wrong
+		panic(err) // unreachable: New has validated the size
 	}
 	return &store{keys: keys, start: time.Now()}
 }
@@ -60,11 +60,10 @@ func (s *store) CompareAndSwapWithTTL(_ context.Context, key string, old, at int
 	return true, nil
 }
 
-// carry takes over the keys of another store, with as many calls used as there,
-// at most all that the new limit has.
+// carry copies each key's usage from another store, capped at the new limit.
 func (s *store) carry(from *store, old, limit Limit) {
 	was, now := from.now(), s.now()
-	for _, key := range from.keys.Keys() { // the idlest first, so that the order stays
+	for _, key := range from.keys.Keys() { // oldest first, to preserve the LRU order
 		at, _ := from.keys.Peek(key)
 		left := time.Unix(0, at).Sub(was)
 		if left <= 0 {

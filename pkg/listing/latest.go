@@ -18,13 +18,13 @@ type ByTime interface {
 // Start returns the position before all members in the order of [Newest].
 func Start() likes.Member { return likes.Member{LikedAt: time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)} }
 
-// Newest orders members by descending time, and those of one time by descending edge.
+// Newest orders members by descending time, and then by descending edge.
 func Newest(a, b likes.Member) int {
 	return cmp.Or(b.LikedAt.Compare(a.LikedAt), b.Edge.Compare(a.Edge))
 }
 
-// ScanLatest reads all pages of a listing, and returns the first limit members that follow one in
-// the order of [UndatedLast].
+// ScanLatest reads a whole listing, and returns up to limit members after the given one, in the order of
+// [UndatedLast].
 func ScanLatest(after likes.Member, limit int, page func(likes.Cursor) ([]likes.Member, likes.Cursor, error)) (best []likes.Member, err error) {
 	for cur, more := likes.Cursor(""), true; more; more = cur != "" {
 		var members []likes.Member

@@ -1,5 +1,4 @@
-// Package listing pages through edges that a store keeps in key order, by cursors
-// that only the listing they were made for takes.
+// Package listing paginates edges in key order. Each cursor is valid only for its own listing.
 package listing
 
 import (
@@ -9,20 +8,17 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Store lists edges behind a key; the methods are those of [store.Edges].
+// Store lists the edges after a key. [store.Edges] documents the methods.
 type Store interface {
 	Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error)
 	LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error)
 }
 
-// exactKey marks contexts. A page takes no version tokens ([likes.Service]), and who
-// carries one is not to see a list from before it.
+// exactKey is the context key for [Exact]. The listing methods of [likes.Service] have no parameter for versions.
 type exactKey struct{}
 
-// Exact returns a context in which pages show all that was answered before they were
-// asked for, also where a tier may list from something that is behind: what the caller has
-// seen, and where operations are answered before they are in a database, that alone. A page
-// that cannot show it yet is ErrNotYet.
+// Exact returns a context in which listings must not lag. They include every acknowledged write or, at tiers with a
+// log, the versions that the caller has seen. A page that cannot do so yet fails with ErrNotYet.
 func Exact(ctx context.Context, seen ...likes.Version) context.Context {
 	return context.WithValue(ctx, exactKey{}, seen)
 }
@@ -30,22 +26,22 @@ func Exact(ctx context.Context, seen ...likes.Version) context.Context {
 // IsExact says whether the context is from [Exact].
 func IsExact(ctx context.Context) bool { return ctx.Value(exactKey{}) != nil }
 
-// Seen returns what [Exact] was told.
+// Seen returns the versions passed to [Exact].
 func Seen(ctx context.Context) []likes.Version {
 	seen, _ := ctx.Value(exactKey{}).([]likes.Version)
 	return seen
 }
 
-// lateKey is where [Late] notes.
+// lateKey is the context key for [Noting].
 type lateKey struct{}
 
-// Noting returns a context in which a page that is further behind than the tier's contract
-// says sets late: a page is no value that could say so itself.
+// Noting returns a context in which a listing sets late if it is staler than the tier's contract allows. Pages have no
+// field for that.
 func Noting(ctx context.Context, late *bool) context.Context {
 	return context.WithValue(ctx, lateKey{}, late)
 }
 
-// Late notes, for whoever asks for a page, that it is further behind than the contract says.
+// Late marks the current page as stale; see [Noting].
 func Late(ctx context.Context) {
 	if late, ok := ctx.Value(lateKey{}).(*bool); ok {
 		*late = true
@@ -64,7 +60,7 @@ func Likers(ctx context.Context, s Store, c likes.Counter, item likes.Item, cur 
 	if err != nil {
 		return nil, "", err
 	}
-	page, err := s.Likers(ctx, c, item, after, limit+1) // one more tells whether there is another page
+	page, err := s.Likers(ctx, c, item, after, limit+1) // an extra row shows whether there is another page
 	if err != nil || len(page) <= limit {
 		return page, "", err
 	}
@@ -83,7 +79,7 @@ func LikedBy(ctx context.Context, s Store, c likes.Counter, user likes.UserID, c
 	if err != nil {
 		return nil, "", err
 	}
-	page, err := s.LikedBy(ctx, c, user, after, limit+1) // one more tells whether there is another page
+	page, err := s.LikedBy(ctx, c, user, after, limit+1) // an extra row shows whether there is another page
 	if err != nil || len(page) <= limit {
 		return page, "", err
 	}

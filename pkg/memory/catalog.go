@@ -9,8 +9,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// catalog is what is known about items and users besides edges, under the
-// service's mutex.
+// catalog holds items, blocks and follows. The service's mutex guards it.
 type catalog struct {
 	items   map[likes.Item]visibility.Item
 	blocks  map[store.Block]struct{}
@@ -157,8 +156,8 @@ func (s *Service) Totals(_ context.Context, user likes.UserID) (store.Totals, er
 	return t, nil
 }
 
-// give hands all relations of a user to another one, or to nobody if that is 0, and
-// returns how many there were. What would relate that user to itself is dropped.
+// give moves a user's relations to another user, or deletes them if that is 0, and returns their number. It drops
+// self-relations.
 func (c *catalog) give(user, to likes.UserID) (n int64) {
 	for item, row := range c.items {
 		if row.Owner == user {

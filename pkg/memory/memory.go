@@ -1,7 +1,5 @@
-// Package memory keeps edges and events in maps under one mutex: the plainest
-// [likes.Service] there can be, and so the oracle that the suites compare every
-// tier with. It is not for serving: all is lost with the process, and listings
-// sort on every page.
+// Package memory implements [likes.Service] with maps and one mutex. Tests use it as the reference model for every
+// tier. It is not for production: nothing is durable, and listings sort on every page.
 package memory
 
 import (
@@ -15,7 +13,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// epoch is the one history that a Service has.
+// epoch is constant, because a Service never fails over.
 const epoch likes.Epoch = 1
 
 // Service holds registers and the counts derived from them.
@@ -29,7 +27,7 @@ type Service struct {
 	erased  map[likes.UserID]*erasure
 }
 
-// event is what an Add is counted by.
+// event is the deduplication key of an Add.
 type event struct {
 	counter likes.Counter
 	item    likes.Item
@@ -85,7 +83,7 @@ func (s *Service) add(m likes.Mutation) likes.Result {
 	return r
 }
 
-// step moves a count.
+// step adjusts a count.
 func (s *Service) step(key likes.Edge, by int64) {
 	c := s.counts[key]
 	c.N += by
@@ -172,12 +170,12 @@ func (s *Service) Has(_ context.Context, c likes.Counter, user likes.UserID, ite
 	return out
 }
 
-// reached returns ErrNotYet if a version names a state of the item that is not
-// here, which takes a token of another history.
+// reached returns ErrNotYet for a version that this service has not reached. That happens only with a token from
+// another epoch.
 func (s *Service) reached(c likes.Counter, item likes.Item, seen []likes.Version) error {
 	for _, v := range seen {
 		if v.Edge.Counter == c && v.Edge.Item == item && s.edges[v.Edge].Clock < v.Clock {
-			return likes.Errorf(likes.ErrNotYet, "%v of %v have not reached clock %v", c, item, v.Clock) // no user: it is logged
+			return likes.Errorf(likes.ErrNotYet, "%v of %v have not reached clock %v", c, item, v.Clock) // omit the user, because errors are logged
 		}
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/userhash"
 )
 
-// erasure is a record with the user, whom stores forget when it is finished.
+// erasure is an erasure record plus the user's id, which real stores drop once it finishes.
 type erasure struct {
 	store.Erasure
 	user likes.UserID
@@ -19,8 +19,7 @@ type erasure struct {
 
 var _ store.People = (*Service)(nil)
 
-// HashUser implements [store.People] under a key of zeros: nothing here outlives
-// the process.
+// HashUser implements [store.People]. A zero key suffices, since nothing is persisted.
 func (s *Service) HashUser(user likes.UserID) store.UserHash { return userhash.Key{}.Hash(user) }
 
 // BeginErase implements [store.People].
@@ -168,7 +167,7 @@ func (s *Service) Remains(_ context.Context, user likes.UserID) (rest store.Rema
 	return rest, nil
 }
 
-// now is the time as precise as stores keep it.
+// now returns the time, truncated to the precision that stores keep.
 func now() time.Time { return time.Now().Truncate(time.Microsecond).UTC() }
 
 func number01(b bool) int64 {

@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/store/kafka"
 )
 
-// ProbePartitions is the size of the topic of probes. MirrorMaker deals partitions out in turn, so
-// each of up to this many tasks carries one.
+// ProbePartitions is the probe topic's partition count. MirrorMaker assigns partitions round-robin, so probes cover up
+// to this many tasks.
 const ProbePartitions = 8
 
 // Probes returns the topic of heartbeats and probes that goes with a topic of likes.
@@ -78,8 +78,8 @@ func (m *Monitor) Run(ctx context.Context) {
 	})
 }
 
-// Lag returns the age of an origin's newest heartbeat, in the partition where that is greatest. It
-// is at most the monitor's own age, and includes the difference between the machines' clocks.
+// Lag returns the age of an origin's newest heartbeat, in the slowest partition. It is at most the monitor's own age,
+// and includes the difference between the machines' clocks.
 func (m *Monitor) Lag(origin string) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -22,7 +22,7 @@ type Topic struct {
 	Err error
 }
 
-// Flow is what became of a probe on its way from one region to another.
+// Flow is the result of a probe from one region to another.
 type Flow struct {
 	From, To string
 	// Lag is how long it took, by the prober's clock.
@@ -58,7 +58,7 @@ func (m Mesh) Probe(ctx context.Context, timeout time.Duration) []Flow {
 	return flows
 }
 
-// echoWait is how long a probe that has arrived is given to come back.
+// echoWait is how long to watch for a probe that loops back to its origin.
 const echoWait = 500 * time.Millisecond
 
 // Probe sends a record through every flow and waits until all have arrived, at most for a timeout.
@@ -94,7 +94,7 @@ func Probe(ctx context.Context, topics []Topic, timeout time.Duration) []Flow {
 	return flows
 }
 
-// each does the same to all topics at once, except those that have failed.
+// each runs a function concurrently on all topics that have not failed.
 func each(topics []Topic, do func(*Topic) error) {
 	var all sync.WaitGroup
 	for i := range topics {
@@ -115,7 +115,7 @@ type probe struct {
 	seen map[[2]string]*arrival // by origin and region
 }
 
-// arrival is what a region has seen of one origin's probe.
+// arrival records the copies of one origin's probe that reached a region.
 type arrival struct {
 	partitions map[int]bool
 	last       time.Time

@@ -48,7 +48,7 @@ func read(ctx context.Context, log store.Log, partition int, next *int64, got fu
 	if err != nil {
 		return err
 	}
-	defer func() { _ = r.Close() }() // it has only read
+	defer func() { _ = r.Close() }() // closing a reader loses nothing
 	for ctx.Err() == nil {
 		rs, _, err := r.Next(ctx)
 		if err != nil {

@@ -126,7 +126,7 @@ func (f *Flights[K, V]) fly(own *flight[V], keys []K, fetch func([]K, []Answer[V
 		}
 		f.mu.Lock()
 		for _, k := range keys {
-			if f.seats[k].flight == own { // and not of one that has begun since
+			if f.seats[k].flight == own { // a newer fetch may have replaced it
 				delete(f.seats, k)
 			}
 		}

@@ -5,8 +5,8 @@ import "unsafe"
 // prefetchBatch is how many entries are loaded at a time. They stay in the first-level cache.
 const prefetchBatch = 64
 
-// Prefetch loads the entries of n keys into the processor's cache, ahead of their lookups. A lookup
-// takes a lock and so waits for memory alone; here the waits overlap.
+// Prefetch loads the entries of n keys into the CPU cache before they are looked up. This overlaps the memory stalls,
+// which the lookups' locks would serialize.
 func (c *Cache[K, V]) Prefetch(n int, key func(int) K) {
 	var room [prefetchBatch]*slot[K, entry[V]]
 	for from := 0; n > 1 && from < n; from += len(room) {

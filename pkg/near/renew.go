@@ -7,15 +7,15 @@ import (
 )
 
 const (
-	// MinRenewal is the usual number of keys from which a renewal saves work.
+	// MinRenewal is the default minimum batch size for a background refresh.
 	MinRenewal = 64
-	// credit is how many renewals a use earns. A miss costs more than that many, and with 50 keys
-	// on a page even rare ones delay many pages.
+	// credit is the number of background refreshes after each use of a key. One miss costs more than all of them, and
+	// delays a whole page.
 	credit = 4
-	// renewalBatch keeps a round trip at a few milliseconds. In a busy process each one waits for
-	// its turn, so with many small ones keys would expire first.
+	// renewalBatch keeps a round trip at a few milliseconds. With many smaller batches, keys would expire while a busy
+	// process works through them.
 	renewalBatch = 1024
-	// minRenewalPause bounds the work for a cache whose entries are hardly ever fresh.
+	// minRenewalPause limits the refresh work when the TTL is very short.
 	minRenewalPause = 20 * time.Millisecond
 )
 
@@ -25,7 +25,7 @@ type renewal[K comparable] struct {
 	at  time.Duration
 }
 
-// Use is Fresh, and has [Cache.Renew], which must be running, renew a value that it returns.
+// Use is like Fresh, but also schedules the key for refresh. [Cache.Renew] must be running.
 func (c *Cache[K, V]) Use(key K, now time.Time) (value V, fresh bool) {
 	s, hash := c.shard(key)
 	s.mu.Lock()
@@ -43,9 +43,8 @@ func (c *Cache[K, V]) Use(key K, now time.Time) (value V, fresh bool) {
 	return value, fresh
 }
 
-// Renew calls fetch with recently used keys that are about to expire, whenever
-// their number reaches least, until the context ends. fetch should offer the
-// values that it can get cheaply.
+// Renew refreshes recently used keys just before they expire, until the context ends. It calls fetch once the number
+// of due keys reaches least. fetch should offer the values that are cheap to get.
 func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func([]K)) {
 	tick := time.NewTicker(max(c.fresh/20, minRenewalPause))
 	defer tick.Stop()
@@ -82,7 +81,7 @@ func (c *Cache[K, V]) due(keys []K) []K {
 				if known == nil || known.credit == 0 {
 					continue
 				}
-				if r.at = known.value.at; r.at <= before { // else it was written, or its renewal came later than planned
+				if r.at = known.value.at; r.at <= before { // otherwise it was updated since it was queued
 					r.at, keys = now, append(keys, r.key)
 					if known.credit--; known.credit == 0 {
 						continue

@@ -65,7 +65,7 @@ func loopback(host string) bool {
 // maxToken bounds a file with a token, in bytes.
 const maxToken = 8 << 10
 
-// parseToken reads what follows "Bearer ": one word.
+// parseToken parses a bearer token, which must be a single word.
 func parseToken(doc []byte) (string, error) {
 	text := strings.TrimSpace(string(doc))
 	if text == "" {

@@ -27,16 +27,16 @@ var (
 	ErrGone = errors.New("the request has ended")
 )
 
-// Config is a service and how it is treated. Only TokenRead may be left out.
+// Config configures the client of an external service. Only TokenRead is optional.
 type Config struct {
 	Endpoint
 
-	// Name is what logs call the service.
+	// Name identifies the service in logs.
 	Name string
-	// MaxAnswer bounds an answer, in bytes.
+	// MaxAnswer limits a response body, in bytes.
 	MaxAnswer int64
-	// After TripAfter failures in a row the service is left alone for OpenFor;
-	// then one question finds out whether it is back.
+	// After TripAfter consecutive failures, the circuit breaker opens for OpenFor. One trial call then tests for
+	// recovery.
 	TripAfter uint32
 	OpenFor   time.Duration
 	// TokenEvery is the reload interval of TokenFile. TokenRead is called after
@@ -47,9 +47,9 @@ type Config struct {
 }
 
 const (
-	// maxHeader bounds the headers of an answer, in bytes.
+	// maxHeader limits a response's headers, in bytes.
 	maxHeader = 16 << 10
-	// idle is how long a connection without a question is kept.
+	// idle is the timeout for idle connections.
 	idle = 30 * time.Second
 )
 
@@ -118,7 +118,7 @@ func (s *Service) setToken(doc []byte) error {
 	return nil
 }
 
-// Close drops the connections that are not in use. A nil Service is closed.
+// Close closes idle connections. It does nothing on a nil Service.
 func (s *Service) Close() {
 	if s != nil {
 		s.tokenFile.Close()

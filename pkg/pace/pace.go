@@ -16,12 +16,11 @@ type Pacer struct {
 	next time.Time
 }
 
-// New returns a pacer of perSecond things, from 1 on. The first may be done at
-// once.
+// New returns a pacer for a positive rate. The first unit of work needs no wait.
 func New(perSecond int) *Pacer { return &Pacer{rate: perSecond, next: time.Now()} }
 
-// Wait returns when n things that have just been done are paid for, or with the
-// context's error when it ends.
+// Wait accounts for n completed units and sleeps as the rate requires. It returns the context's error if that ends
+// first.
 func (p *Pacer) Wait(ctx context.Context, n int) error {
 	now := time.Now()
 	p.next = p.next.Add(time.Duration(n) * time.Second / time.Duration(p.rate))

@@ -1,4 +1,4 @@
-// Package placement decides whether a configuration fits the tier that a database was used by.
+// Package placement checks that a configuration matches the tier that wrote a database.
 package placement
 
 import (
@@ -21,9 +21,8 @@ func Of(cfg config.Config) store.Placement {
 	return store.Placement{Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Keyspace: cfg.Cassandra.Keyspace}
 }
 
-// Check returns ErrInvalid for a database whose likes the configured tier would not see, or would
-// count again. edges are those of all databases. It only reads; unplaced says that a server has yet
-// to record [Of] in the database.
+// Check returns ErrInvalid if the configured tier would miss or double-count the stored likes. edges must cover all
+// databases. Check only reads; unplaced means that [Of] has not been recorded yet.
 func Check(ctx context.Context, cfg config.Config, db Database, edges store.Walker, migrating bool) (unplaced bool, err error) {
 	all, err := db.Placements(ctx)
 	if err != nil {

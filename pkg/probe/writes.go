@@ -17,8 +17,7 @@ const (
 	// batches fail. The first probe is trusted, or every outage would last at
 	// least this long.
 	quiet = 2 * time.Second
-	// trusted is how long a transaction that went through speaks for the next. An
-	// idle process that checks probes once in this time.
+	// trusted is how long a successful transaction counts as proof of health. An idle process probes at this interval.
 	trusted = 10 * time.Second
 )
 
@@ -26,18 +25,17 @@ const (
 // transactions, and a small probe write when idle. It is safe for concurrent
 // use.
 type Writes struct {
-	write func(context.Context) error // the small one
+	write func(context.Context) error // the probe write
 
 	mu     sync.Mutex
-	good   time.Time // the last that went through
-	failed time.Time // the last that did not; zero if one went through since
-	err    error     // why
-	// excused: a small write has ended a failure, and no transaction has gone through since.
+	good   time.Time // time of the last success
+	failed time.Time // time of the last failure; zero after a success
+	err    error     // the last failure
+	// excused means that a probe has succeeded since the last failure, but no real transaction has.
 	excused bool
 }
 
-// NewWrites returns the knowledge of a process that has written nothing yet. probe
-// writes something small, durably.
+// NewWrites returns a tracker. probe must make a small durable write.
 func NewWrites(probe func(context.Context) error) *Writes { return &Writes{write: probe} }
 
 // Done records the outcome of a transaction. It ignores errors caused by a
@@ -53,7 +51,7 @@ func (w *Writes) Done(err error) {
 	}
 }
 
-// Within says whether the last transaction went through, less than so long ago.
+// Within reports whether the last transaction succeeded, and within the given duration.
 func (w *Writes) Within(d time.Duration) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

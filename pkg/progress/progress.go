@@ -1,5 +1,5 @@
-// Package progress tells people how far a long command is: a bar on a terminal,
-// a line every few seconds elsewhere, nothing if it is over in a moment.
+// Package progress shows a long command's progress: a bar on a terminal, and otherwise a line every few seconds. Short
+// commands show nothing.
 package progress
 
 import (
@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// patience is how long a command runs before progress is of interest.
+	// patience is the delay before progress is first shown.
 	patience = 2 * time.Second
 	// barEvery is fast enough to look alive, lineEvery slow enough for a log.
 	barEvery  = 200 * time.Millisecond
 	lineEvery = 5 * time.Second
 )
 
-// Sample is how far the work is.
+// Sample is a snapshot of the progress.
 type Sample struct {
 	Done int64
 	// Total is the estimated final value of Done, or 0 if unknown.
@@ -42,8 +42,8 @@ type Reporter struct {
 	done     chan struct{}
 }
 
-// Start begins to report what sample returns to out; unit names what is counted,
-// such as "lines". sample is called from another goroutine.
+// Start polls sample and writes the progress to out. unit is a plural noun, such as "lines". sample is called from
+// another goroutine.
 func Start(out io.Writer, unit string, sample func() Sample) *Reporter {
 	return start(out, unit, sample, IsTerminal(out))
 }
@@ -98,7 +98,7 @@ func (r *Reporter) run() {
 // clearLine goes to the line's start and erases to its end (ECMA-48, CR and EL).
 const clearLine = "\r\x1b[K"
 
-// text says how far the work is. The time left supposes the rate so far.
+// text formats the progress. It estimates the time left from the average rate.
 func (r *Reporter) text(s Sample) string {
 	if s.Waits != "" {
 		return "waiting for " + s.Waits

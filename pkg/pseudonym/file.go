@@ -14,8 +14,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// The bounds of a salt's life: a shorter one would end within an export's own
-// retry, a longer one is none.
+// Limits on a salt's lifetime. A shorter one could expire during a retry, and a longer one defeats rotation.
 const (
 	MinRotation = time.Hour
 	MaxRotation = 10 * 365 * 24 * time.Hour
@@ -35,22 +34,18 @@ type saltFile struct {
 	Made time.Time `json:"made_at"`
 }
 
-// maxFile bounds what is read of a salt file.
+// maxFile limits a salt file's size.
 const maxFile = 1 << 10
 
-// Open returns the salt in a file. Where there is no file it is made, with mode
-// 0600, and a salt that has reached the age is replaced by a new one; made says
-// whether the returned salt is new. Those who open one file at once get the same
-// salt.
+// Open returns the salt in a file. It creates a missing file with mode 0600 and replaces an expired salt; made reports
+// either. Concurrent callers are serialized by flock, and get the same salt.
 //
-// A new salt is written over the old one, in place and not by a rename: the old
-// one is to be gone. (What copies a file system, a snapshot or the disk itself
-// keeps is beyond any program.) Processes take turns by flock.
+// A new salt overwrites the old one in place, to destroy it. File systems and snapshots may still keep copies.
 func Open(path string, after time.Duration, now time.Time) (salt Salt, made bool, err error) {
 	if err := CheckRotation(after); err != nil {
 		return Salt{}, false, err
 	}
-	// Opening a FIFO would wait for its other end; what it is, is checked below.
+	// O_NONBLOCK avoids blocking on a FIFO. The file type is checked below.
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NONBLOCK, 0o600)
 	if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS) {
 		// A read-only file, such as a mounted secret, serves until its salt expires.

@@ -1,15 +1,13 @@
-// Package pseudonym replaces user ids in what leaves the service for analysis.
+// Package pseudonym replaces user ids in exports for analysis.
 //
-// A pseudonym is a keyed hash of the id under a salt that only the exporter has
-// (HMAC-SHA-256, RFC 2104, cut to 128 bits: among a billion users two share one
-// with a probability of 10^-21). An unkeyed hash would hide nothing: ids are
-// numbers, and all of them are hashed in minutes. Salts rotate: exports under
-// different salts have no pseudonyms in common.
+// A pseudonym is a keyed hash of the id under a salt that only the exporter has (HMAC-SHA-256, RFC 2104, cut to 128
+// bits: among a billion users two share one with a probability of 10^-21). An unkeyed hash would hide nothing: ids are
+// numbers, and all of them are hashed in minutes. Salts rotate: exports under different salts have no pseudonyms in
+// common.
 //
-// Data with pseudonyms is still personal data (GDPR, article 4(5) and recital
-// 26). Whoever has the salt can find everybody; whoever knows a few of the items
-// that somebody liked can recognise the pseudonym that liked them, in every
-// export, whatever the salt.
+// Data with pseudonyms is still personal data (GDPR, article 4(5) and recital 26). Whoever has the salt can find
+// everybody; whoever knows a few of the items that somebody liked can recognise the pseudonym that liked them, in
+// every export, whatever the salt.
 package pseudonym
 
 import (
@@ -34,7 +32,7 @@ const (
 // Name is a user's pseudonym under one salt.
 type Name [Size]byte
 
-// Salt is a key of pseudonyms and when it was made.
+// Salt is a hash key for pseudonyms, with its creation time.
 type Salt struct {
 	key  [SaltSize]byte
 	Made time.Time
@@ -47,13 +45,13 @@ func NewSalt(made time.Time) Salt {
 	return s
 }
 
-// String tells salts apart without giving one away, for messages.
+// String identifies a salt without revealing it.
 func (s Salt) String() string { return "salt of " + s.Made.Format(time.RFC3339) }
 
 // GoString hides the key from %#v.
 func (s Salt) GoString() string { return s.String() }
 
-// Namer names users under one salt. It is not safe for concurrent use.
+// Namer computes pseudonyms with one salt. It is not safe for concurrent use.
 type Namer struct {
 	mac hash.Hash
 	sum [sha256.Size]byte

@@ -1,9 +1,7 @@
 package reconcile
 
-// What is known of a drift's cause from the drift alone. No store of edges and
-// counters in one transaction drifts by itself, so all three are the work of
-// something else than the service: statements by hand, a restore of one table, a
-// damaged page.
+// The kinds of drift. Edges and counters change in one transaction, so drift always has an external cause, such as
+// manual SQL, a partial restore or corruption.
 const (
 	// Missing: the counter's row is gone.
 	Missing = "missing"
@@ -15,10 +13,10 @@ const (
 	Deficit = "deficit"
 )
 
-// Causes are all causes.
+// Causes lists the kinds of drift.
 func Causes() []string { return []string{Missing, Excess, Deficit} }
 
-// Cause returns what is known of the drift's cause.
+// Cause classifies a drift.
 func (f Found) Cause() string {
 	switch {
 	case f.Missing:

@@ -8,30 +8,27 @@ import (
 	"likectl/pkg/store"
 )
 
-// Cache is a cache of counters that is compared too.
+// Cache is a counter cache that reconciliation can check.
 type Cache interface {
-	// Compare looks at the cached values of counters and, unless it is a dry run, removes
-	// those that are wrong. A value that is merely on its way is not wrong. What it
-	// returns holds beside an error too.
+	// Compare checks cached counts and, unless it is a dry run, removes the wrong ones. A value that only lags is not
+	// wrong. The result is valid even with an error.
 	Compare(ctx context.Context, keys []store.Key, dryRun bool) (Cached, error)
 }
 
-// Cached is what was found in a cache.
+// Cached is the result of checking a cache.
 type Cached struct {
-	// Present is the number of counters that had a value there, Skipped that of those
-	// which were not compared.
+	// Present counts the counters found in the cache, and Skipped the ones not compared.
 	Present, Skipped int
-	// Behind is how many of the present ones were older than the store's: on their way, or
-	// written by somebody who does not tell this cache.
+	// Behind counts cached values that lag the store, because an update is in flight or a writer bypassed this cache.
 	Behind int
 	Wrong  []Wrong
 }
 
-// Wrong is a cached count that the store does not bear out.
+// Wrong is a cached count that contradicts the store.
 type Wrong struct {
 	store.Key
 	Cached, Stored int64
-	// Removed: the next read fills the cell anew.
+	// Removed means that the entry was deleted. The next read refills it.
 	Removed bool
 }
 
@@ -45,24 +42,23 @@ func (c Cached) Left() (n int64) {
 	return n
 }
 
-// Cells are the cached values of counters as an instance sees them.
+// Cells implements [Cache] for an instance's shared cache.
 type Cells struct {
 	Cache *cells.Cache
-	// Truth reads what the cells are to hold, from where it is known.
+	// Truth reads the authoritative values from the database.
 	Truth func(ctx context.Context, keys []store.CellKey, out []store.CellValue) error
-	// Forget drops what the instance itself keeps of a counter.
+	// Forget removes a counter from the in-process cache.
 	Forget func(store.CellKey)
 }
 
-// Compare holds the cached values of counters against the truth; see [Cache].
+// Compare implements [Cache].
 //
-// The cells are read first. So a value that is older than the truth may be on its way to
-// the new one and is only offered it, and one of a newer history is of one that the truth
-// was not read in. But a value that is newer, or as new and another number, no protocol has
-// put there; or it was right, and somebody has changed the truth since without giving it a
-// new version, as a repair does where versions are offsets of a log. Nothing of its own
-// would ever take it away. Such a cell is emptied, and then filled by the next read.
-// ErrUnavailable says that some of them are not.
+// It reads the cache before the database. An older cached value may therefore just be lagging, and is offered the new
+// one. A value from a newer epoch cannot be compared.
+//
+// A value with a newer version, or the same version and another count, is wrong. A repair can cause that where
+// versions are log offsets. No update would replace such a value, so it is deleted. ErrUnavailable means that some
+// deletions failed.
 func (c Cells) Compare(ctx context.Context, keys []store.Key, dryRun bool) (sum Cached, err error) {
 	ask := make([]store.CellKey, len(keys))
 	for i, k := range keys {

@@ -8,13 +8,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// maxBig bounds the items that are remembered as big, for each lane: more than one
-// instance's lane writes to between two passes is none of those that stand out.
+// maxBig limits the large items that each lane remembers between two passes.
 const maxBig = 1000
 
-// Recent remembers which counters an instance has written lately: the ones that are
-// compared first, since a counter that nobody writes only goes wrong by a hand from
-// outside. What is forgotten is found by the random sample, later.
+// Recent tracks the counters that an instance wrote recently. They are checked first, because idle counters rarely go
+// wrong. Random sampling covers the rest.
 type Recent struct {
 	bigFrom int64
 	lanes   []recentLane
@@ -27,8 +25,8 @@ type recentLane struct {
 	big  map[store.Key]struct{}
 }
 
-// NewRecent remembers the last size counters written by that many lanes, and those
-// of bigFrom likes or more apart. All are 1 or more.
+// NewRecent tracks the last size counters written. Counters with at least bigFrom likes are also tracked separately.
+// All arguments must be positive.
 func NewRecent(lanes, size, bigFrom int) (*Recent, error) {
 	if lanes < 1 || size < lanes || bigFrom < 1 {
 		return nil, likes.Errorf(likes.ErrInvalid, "%d counters of %d lanes, big ones from %d likes: want 1 or more of each, and a counter a lane", size, lanes, bigFrom)
@@ -40,8 +38,7 @@ func NewRecent(lanes, size, bigFrom int) (*Recent, error) {
 	return r, nil
 }
 
-// Wrote notes a batch of a lane: what it was folded into, in key order, and what
-// became of it.
+// Wrote records a lane's batch, given its writes in key order and their results.
 func (r *Recent) Wrote(lane int, writes []store.Write, written []store.Written) {
 	l := &r.lanes[lane]
 	l.mu.Lock()
@@ -79,7 +76,7 @@ func (r *Recent) take() []store.Key {
 	return distinct(keys)
 }
 
-// takeBig returns those of bigFrom likes or more.
+// takeBig is like take, for counters with at least bigFrom likes.
 func (r *Recent) takeBig() []store.Key {
 	var keys []store.Key
 	for i := range r.lanes {

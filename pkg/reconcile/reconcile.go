@@ -1,22 +1,11 @@
-// Package reconcile walks over counters, compares each with the edges that it is
-// derived from, and repairs those that differ.
+// Package reconcile compares counters with their edges, and repairs those that differ.
 //
-// It is safe while likes come in. [store.Auditor] says why: both sides of a
-// comparison are read in one snapshot, where writers in flight cannot show, and
-// a repair adds the difference instead of setting a value, so what others add
-// meanwhile stays. The walk therefore takes no locks and stops nobody; it only
-// competes for the store's time, which the pace bounds.
+// It is safe under concurrent writes ([store.Auditor]). Both sides are read in one snapshot, and a repair adds the
+// difference instead of setting a value, so concurrent changes are kept. The scan takes no locks, and is throttled.
 //
-// # In which order
-//
-// By key, one pass. A list of counters to look at first (those written since they
-// were last compared) pays where an edge and its counter are two writes, so that
-// what breaks in between leaves exactly such a counter. At tier 1 both change in
-// one transaction: a counter that was written a moment ago is no more likely to be
-// wrong than one nobody has touched for a year, because what makes it wrong comes
-// from outside and touches either. Keeping the list would cost every like a write
-// and find nothing earlier. Tiers whose counters follow later bring their list with
-// them, as keys (Config.Keys).
+// Counters are scanned once, in key order. No durable list of recently written counters is kept: it would cost every
+// like a write, and drift has external causes that affect idle counters too. Callers that have such a list pass it as
+// Config.Keys.
 package reconcile
 
 import (
@@ -33,48 +22,42 @@ import (
 	"likectl/pkg/store"
 )
 
-// The bounds of a walk.
+// Limits on a scan.
 const (
 	// DefaultPerSecond leaves most of a small database's time to its users; a
 	// million counters take 50 s.
 	DefaultPerSecond = 20_000
-	// MaxPerSecond is more than any store can do: the walk is not paced.
+	// MaxPerSecond exceeds any store's speed, so it disables throttling.
 	MaxPerSecond = 10_000_000
 	// MaxKeys is the number of counters that can be named one by one.
 	MaxKeys = 1000
 
-	// chunk is the number of counters compared in one snapshot, which a store
-	// must keep old versions of rows for.
+	// chunk is the number of counters per snapshot. Long snapshots make the store keep old row versions.
 	chunk = 500
-	// repairs is how often a counter is repaired until it is found right. More
-	// than one is needed only if something breaks it again at the same time.
+	// repairs limits the repair attempts per counter. A second is needed only if something breaks the counter again.
 	repairs = 3
 )
 
-// Votes finds and clears votes that a later one of their group should have replaced, as
-// rules.Conflicts does.
+// Votes finds and clears conflicting votes in an exclusive group, like rules.Conflicts.
 type Votes interface {
 	Resolve(ctx context.Context, items []likes.Item, dryRun bool, pace func(context.Context, int) error) (int64, error)
 }
 
-// Config says what to walk over and what to do.
+// Config selects the counters to check and the action to take.
 type Config struct {
-	// Keys are the counters to check; none: all of them.
+	// Keys lists the counters to check. Empty means all.
 	Keys []store.Key
-	// Cache is compared for Keys, after their repairs; nil: there is none. A walk over
-	// all counters skips it: where versions are offsets of a log, a cell looks wrong
-	// between an erasure and the pass over its dirty row, and that walk must raise no
-	// false alarm.
+	// Cache, if not nil, is checked for Keys after their repairs. A full scan skips it to avoid false alarms: where
+	// versions are log offsets, an entry looks wrong for a moment after an erasure.
 	Cache Cache
-	// Votes is checked after the counters, for the items of Keys; nil: it is not.
+	// Votes, if not nil, is checked after the counters, for the items of Keys.
 	Votes Votes
 	// DryRun: differences are listed, not repaired.
 	DryRun bool
 	// PerSecond bounds how many counters are compared in a second, 1 to
 	// MaxPerSecond.
 	PerSecond int
-	// RightAt is an instant at which all counters are known to have been right or
-	// later became so, as a complete walk before shows; zero: none is known.
+	// RightAt is the start of the last full scan that left all counters correct, or zero if unknown.
 	RightAt time.Time
 }
 
@@ -97,29 +80,28 @@ func (c Config) Validate() error {
 
 // Found is a counter that differed from its edges.
 type Found struct {
-	// Drift is what the walk found.
+	// Drift is the mismatch.
 	store.Drift
 	// Repaired: a comparison after the repair found no difference any more.
 	Repaired bool
-	// RightAt is that of the walk's Config: the drift is not older.
+	// RightAt is copied from Config. The drift arose after this time.
 	RightAt time.Time
 }
 
-// Difference is what the counter lacked to its edges.
+// Difference returns the number of edges minus the counter.
 func (f Found) Difference() int64 { return f.Edges - f.Stored }
 
-// Summary is what a walk found and did.
+// Summary holds a scan's totals.
 type Summary struct {
-	// Checked is the number of counters compared, Drifted those that differed,
-	// Repaired those that are right now.
+	// Checked counts the counters compared, Drifted the wrong ones, and Repaired the fixed ones.
 	Checked, Drifted, Repaired int64
 	// Busy is the number of counters that changed too fast to be compared ([store.Audit]).
 	Busy int64 `json:",omitempty"`
-	// ExtraVotes is the number of votes beside a later one of their group. Only a dry run leaves them.
+	// ExtraVotes counts votes that conflict with a later vote in their group. They are cleared except in a dry run.
 	ExtraVotes int64 `json:",omitempty"`
-	// Magnitude is the sum of the differences, each without its sign.
+	// Magnitude is the sum of the absolute differences.
 	Magnitude int64
-	// Cache is what was found there; zero without one.
+	// Cache is the result of the cache check, if there was one.
 	Cache Cached
 }
 
@@ -146,8 +128,8 @@ func New(a store.Auditor, c Config, found func(Found) error) (*Walk, error) {
 // are, 0 if unknown. It may be called while the walk runs.
 func (w *Walk) Progress() (checked, estimate int64) { return w.checked.Load(), w.estimate.Load() }
 
-// Run walks to the end, or until an error or the context's end, and returns what
-// it did so far in any case. Repairs that were made stay made.
+// Run scans until it finishes, fails or the context ends. It always returns a summary. Completed repairs are not
+// undone.
 func (w *Walk) Run(ctx context.Context) (Summary, error) {
 	pacer := pace.New(w.config.PerSecond)
 	step := w.steps(ctx)
@@ -192,8 +174,7 @@ func (w *Walk) checkVotes(ctx context.Context, pacer *pace.Pacer) (err error) {
 	return nil
 }
 
-// compareCache does not fail while the cache is down: the summary says what was
-// skipped, and what is left.
+// compareCache checks the cache. An outage is not an error; the summary counts the skipped entries.
 func (w *Walk) compareCache(ctx context.Context) (err error) {
 	switch c := w.config; {
 	case c.Cache == nil:
@@ -218,7 +199,7 @@ func (w *Walk) steps(ctx context.Context) func() (store.Audit, error) {
 			return audit, err
 		}
 	}
-	// Without an estimate there is no time left to show, which is no failure.
+	// The estimate only serves the progress display, so ignore errors.
 	if n, err := w.auditor.Estimate(ctx); err == nil {
 		w.estimate.Store(n)
 	}
@@ -227,7 +208,7 @@ func (w *Walk) steps(ctx context.Context) func() (store.Audit, error) {
 	return func() (audit store.Audit, err error) {
 		err = retry.Do(ctx, func() error {
 			if audit, err = w.auditor.Audit(ctx, at, size); err != nil {
-				// The items may have more edges than the store counts in time.
+				// The items may have too many edges to count within the timeout.
 				size = max(1, size/4)
 			}
 			return err
@@ -238,7 +219,7 @@ func (w *Walk) steps(ctx context.Context) func() (store.Audit, error) {
 	}
 }
 
-// handle repairs a drift, if the walk is to, and reports it.
+// handle repairs a drift, unless it is a dry run, and reports it.
 func (w *Walk) handle(ctx context.Context, d store.Drift) error {
 	f := Found{Drift: d, RightAt: w.config.RightAt}
 	for n := 0; n < repairs && !w.config.DryRun && !f.Repaired; n++ {

@@ -12,24 +12,21 @@ import (
 	"likectl/pkg/store"
 )
 
-// ScheduleConfig says what is compared without being asked, and how often. The
-// documents compare 10,000 counters every 5 minutes and accept 1 % of difference,
-// and those of more than 100,000 likes every 30 seconds with 5 %. Here every
-// difference is repaired; beyond the tolerance it is an error in the log besides.
+// ScheduleConfig configures automatic reconciliation. Every difference is repaired. One above the tolerance is also
+// logged as an error.
 type ScheduleConfig struct {
-	// Sample is the number of counters in a pass, and Every the time from pass to
-	// pass, of all instances together.
+	// Sample is the number of counters per pass. Every is the interval between passes, across all instances.
 	Sample    int
 	Every     time.Duration
 	Tolerance float64
-	// BigEvery and BigTolerance are those of the counters that [Recent] calls big.
+	// BigEvery and BigTolerance apply to the large counters that [Recent] tracks.
 	BigEvery     time.Duration
 	BigTolerance float64
 	// PerSecond bounds the counters compared in a second.
 	PerSecond int
 }
 
-// Deps is what a schedule works with. Cache may be nil.
+// Deps holds a schedule's dependencies. Cache may be nil.
 type Deps struct {
 	Auditor store.Auditor
 	Sampler store.Sampler
@@ -37,8 +34,7 @@ type Deps struct {
 	Recent  *Recent
 	Cache   Cache
 	Log     *slog.Logger
-	// Drifted and Reconciled are told what is found and done, Cached what was found
-	// in the cache. They may be nil.
+	// Drifted, Reconciled and Cached are optional callbacks for the results.
 	Drifted    func(Found)
 	Reconciled func(Config, Summary, error)
 	Cached     func(present, wrong int)
@@ -52,14 +48,13 @@ type Schedule struct {
 	running sync.WaitGroup
 }
 
-// The names of the turns that instances take.
+// Names of the job locks.
 const (
 	turnSample = "reconcile"
 	turnBig    = "reconcile big"
 )
 
-// StartSchedule begins the passes; Close ends them. ErrInvalid says what is out of
-// range.
+// StartSchedule runs periodic passes until Close. It returns ErrInvalid for a bad configuration.
 func StartSchedule(c ScheduleConfig, d Deps) (*Schedule, error) {
 	if err := (Config{PerSecond: c.PerSecond}).Validate(); err != nil {
 		return nil, err
@@ -70,22 +65,21 @@ func StartSchedule(c ScheduleConfig, d Deps) (*Schedule, error) {
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // nobody's call; Close ends it
 	s := &Schedule{config: c, deps: d, stop: stop}
 	s.running.Go(func() { s.every(ctx, c.Every, turnSample, c.Tolerance, s.sampled) })
-	// Every instance looks at the big items that it writes itself: nobody else knows
-	// them. So this is not a turn.
+	// Only this instance knows which large items it wrote, so this pass takes no job lock.
 	s.running.Go(func() {
 		s.every(ctx, c.BigEvery, "", c.BigTolerance, func(context.Context) ([]store.Key, error) { return d.Recent.takeBig(), nil })
 	})
 	return s, nil
 }
 
-// Close ends the passes, in the middle if one is under way.
+// Close stops the schedule, and interrupts a running pass.
 func (s *Schedule) Close(context.Context) error {
 	s.stop()
 	s.running.Wait()
 	return nil
 }
 
-// every makes a pass in each interval, if it is this instance's turn.
+// every runs a pass in each interval, if this instance gets the job lock.
 func (s *Schedule) every(ctx context.Context, interval time.Duration, turn string, tolerance float64, pick func(context.Context) ([]store.Key, error)) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
@@ -96,7 +90,7 @@ func (s *Schedule) every(ctx context.Context, interval time.Duration, turn strin
 		case <-ticker.C:
 		}
 		if err := s.pass(ctx, interval, turn, tolerance, pick); err != nil && ctx.Err() == nil {
-			// The next pass looks again; nothing is lost but time.
+			// The next pass retries.
 			s.deps.Log.Warn("scheduled reconcile did not finish; the next pass starts over", "error", err)
 		}
 	}
@@ -104,8 +98,7 @@ func (s *Schedule) every(ctx context.Context, interval time.Duration, turn strin
 
 func (s *Schedule) pass(ctx context.Context, interval time.Duration, turn string, tolerance float64, pick func(context.Context) ([]store.Key, error)) error {
 	if turn != "" {
-		// A little less than the interval: an instance whose timer is a moment early
-		// must not leave the turn to nobody.
+		// Hold the lock for slightly less than the interval, so that an early timer does not skip a pass.
 		mine, err := s.deps.Turns.Turn(ctx, turn, interval*9/10)
 		if err != nil || !mine {
 			return err
@@ -129,7 +122,7 @@ func (s *Schedule) pass(ctx context.Context, interval time.Duration, turn string
 	return nil
 }
 
-// sampled picks what this instance has written lately, and the rest at random.
+// sampled picks recently written counters, and fills the sample with random ones.
 func (s *Schedule) sampled(ctx context.Context) ([]store.Key, error) {
 	keys := s.deps.Recent.take()
 	if len(keys) >= s.config.Sample {
@@ -163,8 +156,7 @@ func (s *Schedule) compare(ctx context.Context, keys []store.Key, tolerance floa
 	return nil
 }
 
-// found reports a drift. Edges are the truth: without any, every count is infinitely
-// wrong.
+// found reports a drift. The error is relative to the edges, so it is infinite if there are none.
 func (s *Schedule) found(ctx context.Context, f Found, tolerance float64) {
 	if s.deps.Drifted != nil {
 		s.deps.Drifted(f)

@@ -1,5 +1,4 @@
-// Package reload reads small files again while a server uses them. The last good
-// version is in force: a broken one is logged and changes nothing.
+// Package reload periodically reloads small files. An invalid version is logged, and the last good one stays in use.
 package reload
 
 import (
@@ -14,7 +13,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Config says which file is read. Only Read may be left out.
+// Config describes the file to reload. Only Read is optional.
 type Config struct {
 	// Name identifies the file in errors and logs, such as "token_file".
 	Name string
@@ -35,14 +34,13 @@ type Config struct {
 // File is a file that is read again until Close.
 type File struct {
 	cfg       Config
-	sum       [sha256.Size]byte // of the version in force; zero, which no text has: none yet
+	sum       [sha256.Size]byte // hash of the current version; zero before the first read
 	complaint string            // the last one logged
 	stop      context.CancelFunc
 	ended     sync.WaitGroup
 }
 
-// Open puts the first version in force and keeps up with the file until Close.
-// Its error is ErrInvalid and names the file.
+// Open loads the file, and reloads it until Close. Errors are ErrInvalid and name the file.
 func Open(ctx context.Context, cfg Config) (*File, error) {
 	if cfg.Every <= 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "%s is read every %v, want more than 0", cfg.Name, cfg.Every)
@@ -56,8 +54,7 @@ func Open(ctx context.Context, cfg Config) (*File, error) {
 	return f, nil
 }
 
-// Close ends the reading. The last good version stays in force. A nil File is
-// closed.
+// Close stops reloading. It does nothing on a nil File.
 func (f *File) Close() {
 	if f != nil {
 		f.stop()
@@ -78,8 +75,7 @@ func (f *File) follow(ctx context.Context) {
 	}
 }
 
-// refresh reads the file once and logs a change, and a failure once and not every
-// few seconds.
+// refresh reloads the file. It logs changes, and each distinct failure once.
 func (f *File) refresh() {
 	changed, err := f.read()
 	if f.cfg.Read != nil {
@@ -98,8 +94,7 @@ func (f *File) refresh() {
 	f.complaint = complaint
 }
 
-// read puts the file in force unless it is already. It reads all of it each time,
-// since a modification time can stay the same.
+// read applies the file if it has changed. It compares contents, because modification times are unreliable.
 func (f *File) read() (changed bool, err error) {
 	doc, err := bounded.ReadFile(f.cfg.Path, f.cfg.MaxBytes)
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Policy says how often a step is repeated and after which pauses.
+// Policy sets the number of retries and their delays.
 type Policy struct {
-	// Retries is how often it is repeated at most, after the first try.
+	// Retries is the maximum number of attempts after the first.
 	Retries int
 	// Base is the first delay, which doubles up to Max. Each delay is jittered to
 	// between half and all of its value, so that clients do not retry in step.
@@ -64,8 +64,7 @@ func within(ctx context.Context, pauses retry.Backoff) retry.Backoff {
 	})
 }
 
-// Do runs a step of a long walk that may be repeated: six times in all, with about
-// 6 s of pauses.
+// Do runs an idempotent step of a long job, with up to six attempts over about 6 s.
 func Do(ctx context.Context, step func() error) error {
 	walk := Policy{Retries: 5, Base: 200 * time.Millisecond, Max: 3200 * time.Millisecond}
 	return walk.Do(ctx, Temporary, func(context.Context) error { return step() })

@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Vote is a user's register of one counter of a group.
+// Vote is a user's state for one counter of an exclusive group.
 type Vote struct {
 	Counter likes.Counter
 	likes.Register
@@ -28,7 +28,7 @@ func (v Vote) Undo(user likes.UserID, item likes.Item) likes.Mutation {
 	return likes.Mutation{Op: likes.Clear, Edge: likes.Edge{Counter: v.Counter, Item: item, User: user}, Fixed: v.Clock.Next()}
 }
 
-// Votes returns those of the counters that a user has set, for each item.
+// Votes returns, for each item, which of the counters the user has set.
 func Votes(ctx context.Context, edges Edges, counters []likes.Counter, user likes.UserID, items ...likes.Item) ([][]Vote, error) {
 	votes, registers := make([][]Vote, len(items)), make([]likes.Register, len(items))
 	for _, c := range counters {
@@ -110,7 +110,7 @@ func (c Conflicts) Resolve(ctx context.Context, items []likes.Item, dryRun bool,
 // resolveUser checks all votes of one user.
 func (w *Writer) resolveUser(ctx context.Context, user likes.UserID) error {
 	for _, group := range w.Groups.members() {
-		for _, counter := range group[1:] { // every pair has one of these
+		for _, counter := range group[1:] { // every conflicting pair includes one of these
 			for after := (likes.Item{}); ; {
 				page, err := w.Edges.LikedBy(ctx, counter, user, after, likes.MaxRead)
 				if err != nil {

@@ -23,11 +23,11 @@ func NewGroups(names map[likes.Counter]string) Groups {
 	return groups
 }
 
-// appendExclusive appends a mutation, and after a Set a Clear of each rival. In that order,
-// concurrent requests can leave a user with no counter of the group, but never with two.
+// appendExclusive appends a mutation, and after a Set a Clear of each rival. In that order, concurrent requests can
+// leave a user with no counter of the group, but never with two.
 //
-// A replay clears at its own clock, so the latest stands in any order of arrival. Of two with one
-// clock the higher counter stands: clearing both would lose the vote.
+// A replay clears at its own clock, so the latest vote wins in any order of arrival. On equal clocks the higher
+// counter wins: clearing both would lose the vote.
 func (g Groups) appendExclusive(all []likes.Mutation, m likes.Mutation) []likes.Mutation {
 	all = append(all, m)
 	if m.Op != likes.Set {

@@ -17,8 +17,8 @@ type scan struct {
 	page   []likes.Edge
 }
 
-// fill reads on until the page has an edge or the scan has ended. It drops the counter from the
-// edges, so that those of different scans compare.
+// fill reads until it has an edge or the scan ends. It clears the edges' counter, so that edges from different scans
+// are comparable.
 func (s *scan) fill(ctx context.Context) error {
 	counter := s.next.Counter
 	inside := func(e likes.Edge) bool { return e.Counter == counter && (s.only == likes.Item{} || e.Item == s.only) }

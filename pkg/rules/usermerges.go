@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// UserMerges returns erasures whose merges leave the receiving user one vote of each group.
+// UserMerges wraps an erasure store, so that a merge leaves the receiving user at most one vote per group.
 func (w *Writer) UserMerges(erasures erase.Store) erase.Store {
 	if len(w.Groups) == 0 {
 		return erasures
@@ -24,7 +24,7 @@ func (w *Writer) UserMerges(erasures erase.Store) erase.Store {
 type userMerges struct {
 	erase.Store
 	writer *Writer
-	// edgesLeft has an int64 for each running merge. It saves counting before every step.
+	// edgesLeft caches each running merge's remaining edges as an int64, to avoid counting before every step.
 	edgesLeft sync.Map
 }
 

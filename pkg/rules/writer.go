@@ -77,7 +77,8 @@ func (w *Writer) concerns(m likes.Mutation) bool {
 	return isReplay(m) || w.checksUser(m) || m.Op == likes.Set && len(w.Groups[m.Edge.Counter]) > 0
 }
 
-// checksUser leaves out views and configured tallies, which anybody can send without a token.
+// checksUser reports whether an event's user must be checked for erasure. Views and custom tallies are exempt, since
+// they need no token.
 func (w *Writer) checksUser(m likes.Mutation) bool {
 	return w.Erased != nil && m.Edge.Counter == likes.Shares && m.Edge.User > 0
 }
@@ -125,14 +126,14 @@ func (w *Writer) appendRedirected(ctx context.Context, all []likes.Mutation, m l
 func (w *Writer) appendPostdated(ctx context.Context, all []likes.Mutation, m likes.Mutation) ([]likes.Mutation, error) {
 	var stored [1]likes.Register
 	err := w.Edges.Registers(ctx, m.Edge.Counter, m.Edge.User, []likes.Item{m.Edge.Item}, stored[:])
-	// An imported clock names no instance, and one less than it names the last.
+	// Imported clocks have instance 0, or the highest instance if they were decremented.
 	if by := stored[0].Clock.Instance(); err != nil || by != 0 && by != likes.MaxInstance {
 		return all, err
 	}
 	return w.Groups.appendExclusive(all, m), nil
 }
 
-// combine returns the result of a mutation from its own and those of the mutations it entailed.
+// combine merges a mutation's result with the results of the mutations that it caused.
 func combine(results []likes.Result) likes.Result {
 	if len(results) == 0 {
 		return likes.Result{Outcome: likes.Superseded}

@@ -8,7 +8,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// labels are those of one series.
+// labels holds the labels of one series.
 type labels map[string]string
 
 func labelsOf(m *dto.Metric) labels {
@@ -52,8 +52,8 @@ func (r *Reading) total(name string, choose func(labels) bool) (sum float64) {
 	return sum
 }
 
-// increase is by how much the chosen counters have grown since an older reading. After a restart
-// all of it is new.
+// increase returns the growth of the selected counters since an older reading. After a restart, that is their whole
+// value.
 func (r *Reading) increase(old *Reading, name string, choose func(labels) bool) float64 {
 	now, before := r.total(name, choose), old.total(name, choose)
 	if now < before {
@@ -96,9 +96,7 @@ func (h histogram) since(old histogram) histogram {
 	return d
 }
 
-// quantile returns the value below which a share q of the observations is, as
-// Prometheus does (histogram_quantile): evenly spread within a bucket, and the
-// greatest bound for what lies above it. NaN without observations.
+// quantile estimates a quantile like Prometheus' histogram_quantile. It returns NaN without observations.
 func (h histogram) quantile(q float64) float64 {
 	if h.count <= 0 {
 		return math.NaN()
@@ -124,8 +122,7 @@ func (h histogram) quantile(q float64) float64 {
 	return lower
 }
 
-// isRead says whether a route of the API changes nothing. Two of the POSTs read:
-// they take more items than fit in a URL.
+// isRead reports whether a route is read-only. Some reads use POST, because their items do not fit in a URL.
 func isRead(route string) bool {
 	method, path, _ := strings.Cut(route, " ")
 	return method == "GET" || path == "/v1/counts" || path == "/v1/has_liked"

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// maxAnswer bounds an answer: a server's metrics have some 100 KB.
+	// maxAnswer limits the response size. A server's metrics take about 100 KB.
 	maxAnswer = 16 << 20
 	// timeout bounds a scrape; a healthy one takes milliseconds.
 	timeout = 10 * time.Second

@@ -7,9 +7,9 @@ type Signals struct {
 	Tier int
 	// Embedded is true if the database is SQLite.
 	Embedded bool
-	// CacheReads are counts read per second from tier 2 on. CacheHits of them came from a cache.
+	// CacheReads is the rate of count reads from tier 2 on. CacheHits is the part served from a cache.
 	CacheReads, CacheHits float64
-	// LikesOnly are likes per second without unlikes and saves. Repeats of them changed nothing.
+	// LikesOnly is the rate of likes, without unlikes and saves. Repeats is the part that changed nothing.
 	LikesOnly, Repeats float64
 	// RateLimited are responses with 429 per second.
 	RateLimited float64
@@ -25,7 +25,7 @@ type Signals struct {
 	MirrorLag, Diverged map[string]float64
 }
 
-// SignalsBetween is [Between] with the further figures.
+// SignalsBetween is like [Between], but returns [Signals].
 func SignalsBetween(old, now *Reading) Signals {
 	all := func(labels) bool { return true }
 	rate := func(name string, choose func(labels) bool) float64 {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The names of the instruments, as package telemetry and the server give them.
+// Metric names, as exported by the server.
 const (
 	requests   = "likectl_http_request_duration_seconds"
 	operations = "likectl_commit_operations"
@@ -28,13 +28,13 @@ const (
 // transactions.
 const appends = "append"
 
-// Latency are quantiles in milliseconds, nil without requests.
+// Latency holds quantiles in milliseconds. They are nil if there were no requests.
 type Latency struct {
 	P50 *float64 `json:"p50_ms"`
 	P99 *float64 `json:"p99_ms"`
 }
 
-// View is what happened between two readings. Rates are per second.
+// View holds the activity between two readings. Rates are per second.
 type View struct {
 	At      time.Time `json:"at"`
 	Seconds float64   `json:"seconds"`
@@ -42,12 +42,12 @@ type View struct {
 	// imported ones.
 	Likes   float64 `json:"likes_per_s"`
 	Replays float64 `json:"replays_per_s"`
-	// Writes and Reads are requests to the API, whatever became of them.
+	// Writes and Reads count API requests, including failed ones.
 	Writes       float64 `json:"writes_per_s"`
 	Reads        float64 `json:"reads_per_s"`
 	WriteLatency Latency `json:"write"`
 	ReadLatency  Latency `json:"read"`
-	// Errors are answers with a 5xx, Refused those with a 4xx.
+	// Errors counts 5xx responses, and Refused 4xx responses.
 	Errors  float64 `json:"errors_per_s"`
 	Refused float64 `json:"refused_per_s"`
 	// Commits counts durable transactions, including aggregator windows. Batch is
@@ -59,7 +59,7 @@ type View struct {
 	FailedCommits float64 `json:"failed_commits_per_s"`
 	// Queued is how many operations wait now.
 	Queued float64 `json:"queued"`
-	// Mode is the mode of operation, 1 to 5; 0 of a server that does not say.
+	// Mode is the degradation mode, 1 to 5, or 0 if the server does not report it.
 	Mode int `json:"mode"`
 	// Away lists the names of the backends that are down.
 	Away []string `json:"away"`
@@ -97,7 +97,7 @@ func Between(old, now *Reading) View {
 	}
 	flushes := delta(commits, transaction).plus(delta(windows, all))
 	v.Commits, v.CommitLatency = rate(flushes.count), latency(flushes)
-	// A window that is fenced is another server's, which commits it.
+	// A fenced window is not a failure: another server now owns and commits it.
 	unfenced := func(l labels) bool { return l["reason"] != "fenced" }
 	v.FailedCommits = rate(now.increase(old, failures, transaction) + now.increase(old, unwindowed, unfenced))
 	v.Queued = now.total(queued, all)
@@ -120,5 +120,5 @@ func number(f float64) *float64 {
 	return &f
 }
 
-// round keeps three decimals, more than the buckets tell.
+// round keeps three decimals, which exceeds the buckets' precision.
 func round(f float64) float64 { return math.Round(f*1000) / 1000 }

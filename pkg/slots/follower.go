@@ -19,17 +19,17 @@ const (
 	every = 500 * time.Millisecond
 )
 
-// Follower knows the newest map.
+// Follower tracks the newest slot map.
 type Follower struct {
 	dbs   []store.SlotMaps
 	began time.Time
-	sure  []atomic.Int64 // for each database: when it was last asked with success, since began
-	epoch []atomic.Int64 // the greatest that came with its copy
+	sure  []atomic.Int64 // each database's last successful poll, relative to began
+	epoch []atomic.Int64 // each database's highest epoch
 	now   atomic.Pointer[store.SlotMap]
 
 	mu   sync.Mutex
 	told []func(m *store.SlotMap, cluster int, epoch likes.Epoch)
-	errs []error // for each database: why its word is not good
+	errs []error // each database's last polling error
 }
 
 // Static returns a follower of a map that never changes.
@@ -39,15 +39,14 @@ func Static(m shard.Map) *Follower {
 	return f
 }
 
-// New returns a follower that begins with a map, for databases by their numbers. It follows
-// once it runs.
+// New returns a follower with an initial map. Databases are indexed by number. Call Run to keep it current.
 func New(dbs []store.SlotMaps, first store.SlotMap) *Follower {
 	f := &Follower{dbs: dbs, began: time.Now(), sure: make([]atomic.Int64, len(dbs)), epoch: make([]atomic.Int64, len(dbs)), errs: make([]error, len(dbs))}
 	f.now.Store(&first)
 	return f
 }
 
-// Map returns the newest map. It is not to be changed.
+// Map returns the newest map. The caller must not modify it.
 func (f *Follower) Map() *store.SlotMap { return f.now.Load() }
 
 // Sure returns ErrUnavailable unless the database has confirmed the map within
@@ -83,7 +82,7 @@ func (f *Follower) Tell(fn func(m *store.SlotMap, cluster int, epoch likes.Epoch
 	fn(f.now.Load(), 0, 0)
 }
 
-// Look asks one database for its copy.
+// Look reads one database's copy of the map.
 func (f *Follower) Look(ctx context.Context, cluster int) error {
 	_, err := f.look(ctx, cluster)
 	return err
@@ -154,7 +153,7 @@ func (f *Follower) Run(ctx context.Context, failed func(cluster int, err error))
 	each.Wait()
 }
 
-// LookAll asks all databases for their copies and returns these. All have to answer.
+// LookAll returns every database's copy of the map. It fails if any database is down.
 func (f *Follower) LookAll(ctx context.Context) (copies []store.SlotMap, err error) {
 	copies = make([]store.SlotMap, len(f.dbs))
 	for c := range copies {

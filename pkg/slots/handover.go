@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// handover freezes the slots, completes and verifies the copy, and switches. If that
-// fails before the switch, the source goes on.
+// handover freezes the slots, completes and verifies the copy, and switches. If that fails before the switch, the
+// source resumes.
 func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 	newest, _, err := Newest(ctx, m.maps())
 	if err != nil {
@@ -25,7 +25,7 @@ func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 	if r.switched(&newest) {
 		return m.end(ctx, r, newest)
 	}
-	r.Phase = Freeze // of one that has died before its switch, too
+	r.Phase = Freeze // also when resuming a move that crashed before its switch
 	began := time.Now()
 	h := hold{Mover: m, r: r}
 	report, err := h.complete(ctx)
@@ -33,7 +33,7 @@ func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 		report.Frozen = time.Since(began)
 		return report, nil
 	}
-	if r.Phase != Switch { // else it may have been switched: the next call finds out
+	if r.Phase != Switch { // otherwise the switch may have happened; the next call checks
 		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 		defer cancel()
 		err = errors.Join(err, m.thaw(undo, r))
@@ -43,12 +43,12 @@ func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 	return Report{}, fmt.Errorf("move slots %s of database %d to %d, %s: %w", r.Slots, r.Source, r.Target, r.Phase, err)
 }
 
-// hold is a freeze.
+// hold is the state of a freeze.
 type hold struct {
 	*Mover
 	r     *Record
-	since time.Time // before it was placed, last
-	next  []int64   // where the source stands
+	since time.Time // just before its last renewal
+	next  []int64   // the source's offsets
 }
 
 // freeze pauses the slots' partitions at the source, or renews the pause when
@@ -93,7 +93,7 @@ func (r *Record) fence(to []int64, ahead func(partition int) bool) (all []store.
 	return all
 }
 
-// complete brings the copy to where the source is frozen, verifies it and switches.
+// complete applies the log to the copy up to the frozen offsets, verifies it and switches.
 func (h *hold) complete(ctx context.Context) (Report, error) {
 	m, r := h.Mover, h.r
 	users, err := m.Databases[0].Unfinished(ctx, 1)
@@ -198,7 +198,7 @@ var digestSeed = maphash.MakeSeed()
 func (d *digest) add(item likes.Item, row tables.Row) {
 	of := &d[shard.Slot(item)]
 	of.rows++
-	of.sum += maphash.Comparable(digestSeed, row) // in any order
+	of.sum += maphash.Comparable(digestSeed, row) // a sum is independent of row order
 }
 
 func (d *digest) rows() (n int64) {
@@ -208,7 +208,7 @@ func (d *digest) rows() (n int64) {
 	return n
 }
 
-// differences compares what two databases have.
+// differences compares two databases' digests.
 func differences(what string, source, target *digest) (all []Difference) {
 	for s := range source {
 		if a, b := source[s], target[s]; a != b {
@@ -218,8 +218,8 @@ func differences(what string, source, target *digest) (all []Difference) {
 	return all
 }
 
-// verify compares the copy with the source while neither changes, and gives the target the
-// source's tallies: no database has the events that were forgotten.
+// verify compares the frozen source with the copy. It also copies the tallies, which cannot be rebuilt because old
+// events have expired.
 func (h *hold) verify(ctx context.Context) (report Report, err error) {
 	from, to := h.Databases[h.r.Source], h.Databases[h.r.Target]
 	var source, target digest
@@ -274,7 +274,7 @@ func (h *hold) registers(ctx context.Context, db Database, d *digest) error {
 	})
 }
 
-// Cleaned is what [Mover.Clean] has removed.
+// Cleaned is the result of [Mover.Clean].
 type Cleaned struct {
 	Database int
 	Slots    string

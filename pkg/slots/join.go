@@ -13,9 +13,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Join returns the follower of the databases' map of slots, and the function that keeps it up to
-// date until its context ends. A server gives the first map to databases that have none, and asks
-// those that are down later. For a command the follower is nil while no server has ever started.
+// Join returns a slot map follower and the function that runs it. A server installs the initial map in databases
+// without one, and retries those that are down. A command gets a nil follower if no server has ever started.
 func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool, log *slog.Logger) (f *Follower, run func(context.Context), err error) {
 	f = New(dbs, store.SlotMap{Home: first})
 	if serve {
@@ -28,7 +27,7 @@ func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool
 	case late:
 		log.Warn("some databases do not report their slots; they are not queried until they do", "error", err)
 		for c := range dbs {
-			_ = f.Look(ctx, c) // it keeps why
+			_ = f.Look(ctx, c) // the follower records the error
 		}
 	case err != nil || f.Map().Version == 0:
 		return nil, nil, err

@@ -12,8 +12,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// catchUp applies the log from where the copy is up to some offsets, and returns how many
-// records that took.
+// catchUp applies the log to the copy up to the given offsets, and returns the number of records.
 func (m *Mover) catchUp(ctx context.Context, r *Record, to []int64) (total int64, err error) {
 	for _, p := range r.parts() {
 		if r.Offsets[p] >= to[p] {
@@ -64,7 +63,7 @@ func (m *Mover) readPart(ctx context.Context, r *Record, partition int, to int64
 			next = rs[i].Offset + 1
 			n++
 		}
-		if len(rs) == 0 && end >= to { // the offsets before it are of nothing
+		if len(rs) == 0 && end >= to { // the remaining offsets have no records
 			next = to
 		}
 		if err := a.apply(ctx); err != nil {

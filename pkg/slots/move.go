@@ -22,25 +22,25 @@ const (
 	settle = 2 * Lease
 	// step is how many rows a step looks at, and writeStep how many it writes.
 	step, writeStep = 4000, 1000
-	// keepEvery is the time between two records of how far a step has come.
+	// keepEvery is the interval between checkpoints.
 	keepEvery = 2 * time.Second
 	// The slots are frozen once the copy is within near records of the source, or
 	// catching up takes less than closeBy. On a busy log the final catch-up takes
 	// about as long again, which is far below switchBefore.
 	near, closeBy = 500, 5 * time.Second
-	// rounds is how often it is tried to come so near.
+	// rounds limits the attempts to catch up before the freeze.
 	rounds = 20
-	// undoTimeout ends the undoing of a freeze whose caller has given up.
+	// undoTimeout limits unfreezing after the caller has cancelled.
 	undoTimeout = 30 * time.Second
-	// holdEvery is how often a freeze is renewed, and switchBefore how young it has to be
-	// for the switch: far below [store.FreezeLife].
+	// holdEvery is the renewal interval of a freeze, and switchBefore its maximum age at the switch. Both are far
+	// below [store.FreezeLife].
 	holdEvery, switchBefore = store.FreezeLife / 6, store.FreezeLife / 2
 	// CleanAfter is the time after a switch by which no instance reads the old
 	// rows.
 	CleanAfter = 4 * Lease
 )
 
-// Database is one that slots move from or to.
+// Database is the source or target of a move.
 type Database interface {
 	store.SlotMaps
 	store.SlotRows
@@ -53,7 +53,7 @@ type Database interface {
 
 // Mover moves slots.
 type Mover struct {
-	// Databases are all, by their numbers, and First keeps the record.
+	// Databases lists all databases by number. First stores the move's record.
 	Databases []Database
 	First     store.SlotMover
 	// Log and Topic identify the databases' log. Log may be nil if only Clean is
@@ -71,23 +71,22 @@ type Mover struct {
 	Say func(phase Phase, r *Record)
 }
 
-// Want is what is to be moved.
+// Want describes a requested move.
 type Want struct {
 	Slots  shard.Set
 	Target int
 }
 
-// Report is what a move has done.
+// Report summarizes a finished move.
 type Report struct {
 	Copied
-	// Slots were moved from Source to Target, in the map of Version.
+	// Slots moved from Source to Target. Version is the resulting map's version.
 	Slots          string
 	Source, Target int
 	Version        int64
-	// Counters and Registers were equal in the end; Registers is 0 if they were not
-	// compared while nothing changed.
+	// Counters and Registers count the verified rows. Registers is 0 if they were not compared during the freeze.
 	Counters, Registers int64
-	// Frozen is how long the counts of the slots stood still.
+	// Frozen is how long counting was paused for the slots.
 	Frozen time.Duration
 }
 
@@ -95,7 +94,7 @@ type Report struct {
 // not moved.
 type DifferenceError struct{ Differences []Difference }
 
-// Difference is a slot of which something differs.
+// Difference describes a slot whose copy differs from the source.
 type Difference struct {
 	Slot                           int
 	What                           string
@@ -110,7 +109,7 @@ func (e *DifferenceError) Error() string {
 		len(e.Differences), d.What, d.Slot, d.SourceRows, d.SourceChecksum, d.TargetRows, d.TargetChecksum)
 }
 
-// errGone: what the copy needs is not in the log any more.
+// errGone means that records which the copy needs have expired from the log.
 var errGone = errors.New("the log no longer has the records appended since the copy began: cancel with --abort and move again, with a longer " +
 	"kafka.retention or fewer slots")
 
@@ -139,8 +138,7 @@ func (m *Mover) Pending(ctx context.Context) (*Record, error) {
 	return parseRecord(text)
 }
 
-// Plan returns the moves that bring slots to a database, one for each that they come from.
-// Slots that are there already are left out.
+// Plan returns one move per source database. It skips slots that the target already owns.
 func Plan(m *store.SlotMap, want Want, databases int) (moves []Record, err error) {
 	if want.Target < 0 || want.Target >= databases {
 		return nil, likes.Errorf(likes.ErrInvalid, "there is no database %d: %d are configured, numbered from 0", want.Target, databases)
@@ -160,9 +158,8 @@ func Plan(m *store.SlotMap, want Want, databases int) (moves []Record, err error
 	return moves, nil
 }
 
-// Move brings slots to a database. A move of these slots to that database that was
-// interrupted goes on; while there is another one, ErrInvalid. It may be called again after
-// any error.
+// Move moves slots to a database, or resumes that move if it was interrupted. It returns ErrInvalid while a different
+// move is pending. It is safe to retry.
 func (m *Mover) Move(ctx context.Context, want Want) (done []Report, err error) {
 	release, err := m.First.LockMove(ctx)
 	if err != nil {
@@ -250,8 +247,7 @@ func (r *Record) switched(m *store.SlotMap) bool {
 	return false
 }
 
-// marked returns the next version of a map, with the slots in a state and no other one in
-// any.
+// marked returns the map's next version, in which only these slots have a move state.
 func (r *Record) marked(m store.SlotMap, state store.SlotState) store.SlotMap {
 	m.Version++
 	m.States = [shard.Slots]store.SlotState{}
@@ -276,7 +272,7 @@ func (r *Record) frozen(m store.SlotMap) store.SlotMap {
 	return m
 }
 
-// in says whether all slots are in a state.
+// in reports whether all the slots have the given state.
 func (r *Record) in(m *store.SlotMap, state store.SlotState) bool {
 	for s, in := range r.set {
 		if in && m.States[s] != state {
@@ -286,7 +282,7 @@ func (r *Record) in(m *store.SlotMap, state store.SlotState) bool {
 	return true
 }
 
-// keep keeps the record.
+// keep saves the move's record.
 func (m *Mover) keep(ctx context.Context, r *Record) error {
 	text, err := json.Marshal(r)
 	if err != nil {
@@ -295,7 +291,7 @@ func (m *Mover) keep(ctx context.Context, r *Record) error {
 	return try(ctx, func() error { return m.First.PutMove(ctx, text) })
 }
 
-// enter keeps the record at the beginning of a phase.
+// enter starts a phase and saves the record.
 func (m *Mover) enter(ctx context.Context, r *Record, p Phase) error {
 	r.Phase = p
 	r.Edge, r.Event, r.Edges = likes.Edge{}, store.Add{}, false
@@ -309,8 +305,7 @@ func (m *Mover) enter(ctx context.Context, r *Record, p Phase) error {
 // try retries a step through short outages. All steps are idempotent.
 func try(ctx context.Context, do func() error) error { return retry.Do(ctx, do) }
 
-// spread gives a map to all databases that have an older one. Those that are to be fenced
-// are first, and get a new epoch.
+// spread writes a map to all databases that have an older one. Databases to be fenced go first, and get a new epoch.
 func (m *Mover) spread(ctx context.Context, newest store.SlotMap, fence map[int][]store.SlotOffset) error {
 	place := func(c int) error {
 		of := newest
@@ -335,7 +330,7 @@ func (m *Mover) spread(ctx context.Context, newest store.SlotMap, fence map[int]
 	return nil
 }
 
-// run goes on with a move until the slots are at their target.
+// run continues a move until it is complete.
 func (m *Mover) run(ctx context.Context, r *Record) (Report, error) {
 	for {
 		if m.Say != nil {
@@ -401,7 +396,7 @@ func (m *Mover) clear(ctx context.Context, r *Record) error {
 	if err != nil {
 		return err
 	}
-	// From before the first row of the copy.
+	// Record the offsets before copying the first row.
 	next, err := m.progress(ctx, r)
 	if err != nil {
 		return err
@@ -431,7 +426,7 @@ func drop(ctx context.Context, db Database, of shard.Set) (total, looked int64, 
 	return total + n, looked, err
 }
 
-// progress returns how far the source is, by partition.
+// progress returns the source's applied offset for each partition.
 func (m *Mover) progress(ctx context.Context, r *Record) (next []int64, err error) {
 	var all []store.Progress
 	err = try(ctx, func() (err error) {
@@ -478,7 +473,7 @@ func (m *Mover) copy(ctx context.Context, r *Record) error {
 	})
 }
 
-// put makes a database's registers at least as new as these.
+// put replays registers into a database. Newer stored ones are kept.
 func put(ctx context.Context, to Database, rows []store.SlotEdge) error {
 	for writes := range slices.Chunk(tables.Map(rows, store.SlotEdge.Write), writeStep) {
 		if err := replay(ctx, to, writes); err != nil {
@@ -493,7 +488,7 @@ func replay(ctx context.Context, to Database, writes []store.Write) error {
 	return try(ctx, func() error { return to.Commit(ctx, store.Commit{Replay: true, Writes: writes}, out) })
 }
 
-// follow applies the log to the copy until it is about where the source is.
+// follow applies the log to the copy until it has nearly caught up with the source.
 func (m *Mover) follow(ctx context.Context, r *Record) error {
 	for range rounds {
 		began := time.Now()

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Phase is what a move has to do next.
+// Phase is the next step of a move.
 type Phase string
 
 // The phases in their order.
@@ -24,7 +24,7 @@ const (
 	Switch   Phase = "switch"
 )
 
-// Record is a move that is under way, as the first database keeps it.
+// Record is the state of a running move. The first database stores it.
 type Record struct {
 	Slots   string    `json:"slots"`
 	Source  int       `json:"source"`
@@ -32,11 +32,11 @@ type Record struct {
 	Topic   string    `json:"topic"`
 	Phase   Phase     `json:"phase"`
 	Started time.Time `json:"started"`
-	// Partitions are of the log. Offsets are by partition: before them, the target has all
-	// of the slots that the log has.
+	// Partitions is the log's partition count. Offsets holds, per partition, how far the log has been applied to the
+	// target.
 	Partitions int     `json:"partitions"`
 	Offsets    []int64 `json:"offsets,omitempty"`
-	// Edge and Event are how far the walk of this phase has come.
+	// Edge and Event are the current phase's scan positions.
 	Edge  likes.Edge `json:"edge"`
 	Event store.Add  `json:"event"`
 	Edges bool       `json:"edges_done"`
@@ -50,8 +50,8 @@ type Record struct {
 
 // Copied is how much a move has copied.
 type Copied struct {
-	// Edges and Events are of the copy, Records of the log, and Rewritten edges that a
-	// comparison found changed since.
+	// Edges and Events count copied rows, Records applied log records, and Rewritten the edges that the comparison
+	// corrected.
 	Edges, Events, Records, Rewritten int64
 }
 

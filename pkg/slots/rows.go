@@ -30,8 +30,8 @@ func walk[Row, Key any](ctx context.Context, read func(context.Context, *shard.S
 	}
 }
 
-// syncPlain makes the slots' rows in a database equal to the source's, or without a source removes
-// them. It covers the tables that the log does not bring up to date, and returns the rows removed.
+// syncPlain copies the slots' rows of the tables that the log does not update. Without a source it deletes them. It
+// returns the number of rows removed.
 func syncPlain(ctx context.Context, from, to Database, of *shard.Set, tick func(context.Context) error) (removed int64, err error) {
 	type plain interface{ Tables() tables.Store }
 	var source tables.Reader = noRows{}

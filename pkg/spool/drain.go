@@ -94,7 +94,7 @@ func (s *Spool) Drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 	}
 	s.after = 0
 	if failed != nil && len(batch) == max {
-		s.after = batch[max-1].ID // the next step goes on behind them: others may be taken
+		s.after = batch[max-1].ID // skip the failed entries next time, since later ones may succeed
 	}
 	if len(v.all) == 0 {
 		return 0, failed
@@ -116,11 +116,11 @@ type verdict struct {
 
 type judged struct {
 	Entry
-	// reason is why it is moved aside; "" if it is done.
+	// reason is why the entry was rejected, or "" if it was applied.
 	reason string
 }
 
-// reject moves an entry aside, with the beginning of the error as the reason.
+// reject marks an entry as rejected, with the truncated error as the reason.
 func (v *verdict) reject(e Entry, err error) {
 	const longest = 300
 	reason := err.Error()
@@ -138,7 +138,7 @@ func (v *verdict) judge(es []Entry, results []likes.Result) error {
 		switch err := results[i].Err; {
 		case err == nil:
 			v.all = append(v.all, judged{Entry: e})
-		case errors.Is(err, likes.ErrErased): // keeping it would keep what was asked to be gone
+		case errors.Is(err, likes.ErrErased): // an erased user's data must not be kept
 			v.all = append(v.all, judged{Entry: e})
 			v.erased++
 		case errors.Is(err, likes.ErrInvalid), errors.Is(err, likes.ErrNotFound):
@@ -150,8 +150,8 @@ func (v *verdict) judge(es []Entry, results []likes.Result) error {
 	return failed
 }
 
-// settle removes judged entries in one transaction; s.writing is held. Those that
-// an erasure has removed meanwhile are gone already, and do not come back.
+// settle removes finished entries in one transaction. It never restores entries that a concurrent erasure has deleted.
+// The caller holds s.writing.
 func (s *Spool) settle(ctx context.Context, v verdict) error {
 	ctx = context.WithoutCancel(ctx) // they have been applied
 	var gone []judged

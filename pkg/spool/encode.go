@@ -21,7 +21,7 @@ import (
 //	4 bytes  CRC-32C of all before, little endian
 //
 // A like is some 25 bytes. The checksum is there because these bytes may be the
-// only copy of what was acknowledged: a bit that fell over must not become a like
+// only copy of an acknowledged write: a flipped bit must not become a like
 // of something else.
 const (
 	version1   = 1
@@ -29,7 +29,7 @@ const (
 	hasLikedAt = 0b100
 
 	checksumSize = crc32.Size
-	// shortest is a version, an operation and five numbers of a byte.
+	// shortest is the minimum entry size: version, operation and five one-byte numbers.
 	shortest = 7 + checksumSize
 )
 
@@ -38,7 +38,7 @@ func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.
 // seal appends the checksum.
 func seal(b []byte) []byte { return binary.LittleEndian.AppendUint32(b, checksum(b)) }
 
-// encode returns the bytes of a mutation that [check] lets pass.
+// encode serializes a mutation that has passed [check].
 func encode(m likes.Mutation) []byte {
 	const enough = 2 + 3*2 + 3*binary.MaxVarintLen64 + 16 + checksumSize
 	head := byte(m.Op)
@@ -111,7 +111,7 @@ type fields struct {
 
 var errShort = errors.New("the entry ends within a number or an event id")
 
-// number reads one up to most.
+// number reads a uvarint and checks its upper limit.
 func (f *fields) number(most uint64) int64 {
 	n, size := binary.Uvarint(f.rest)
 	switch {

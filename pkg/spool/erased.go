@@ -21,7 +21,7 @@ const (
 	forgetStep = 1000
 )
 
-// Erasures are a store's erasures, which also clear an instance's spool.
+// Erasures wraps an erasure store, so that erasing a user also clears the local spool.
 type Erasures struct {
 	erase.Registry
 	Spool *Spool

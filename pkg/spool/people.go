@@ -85,8 +85,7 @@ func (s *Spool) Discard(ctx context.Context, ids ...int64) (int, error) {
 	return now.aside, s.emptyWAL(ctx)
 }
 
-// emptyWAL moves the write-ahead log into the database and cuts it to nothing: it
-// holds pages as they were.
+// emptyWAL checkpoints and truncates the write-ahead log, which still holds deleted data.
 func (s *Spool) emptyWAL(ctx context.Context) error {
 	var busy, frames, moved int
 	err := s.db.QueryRowContext(context.WithoutCancel(ctx), "PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, &frames, &moved)

@@ -10,7 +10,7 @@ import (
 // Queue is the part of [Spool] that tiers use. Simulations implement it in
 // memory.
 type Queue interface {
-	// Append keeps all mutations or none, durably. They have fixed clocks or events.
+	// Append stores mutations atomically and durably. They must have fixed clocks or event ids.
 	Append(ctx context.Context, ms []likes.Mutation) error
 	// Drain passes up to max of the oldest mutations to apply. It removes the
 	// ones that succeeded or never can, and returns how many.

@@ -43,7 +43,7 @@ type Entry struct {
 	bytes int64
 }
 
-// Rejected is an entry that was moved aside.
+// Rejected is an entry that can never be applied.
 type Rejected struct {
 	Entry
 	RejectedAt time.Time
@@ -110,7 +110,7 @@ func entries(ctx context.Context, q querier, after int64, limit int) (all []Entr
 	return all, rows.Err()
 }
 
-// rejected returns up to limit entries that were moved aside, after an id.
+// rejected returns up to limit rejected entries after an id.
 func rejected(ctx context.Context, q querier, after int64, limit int) (all []Rejected, err error) {
 	rows, err := q.QueryContext(ctx, selectRejected, after, limit)
 	if err != nil {

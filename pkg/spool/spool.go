@@ -92,13 +92,12 @@ type Spool struct {
 	draining chan struct{}
 	// after is the id after which the next Drain starts. Guarded by draining.
 	after int64
-	// writing is held through a transaction and the change of state that belongs
-	// to it, so that the two have one order.
+	// writing covers a transaction and its in-memory update, so that both happen in the same order.
 	writing sync.Mutex
 	state   state
 	// saidFull is when a full spool was last logged. Guarded by writing.
 	saidFull time.Time
-	// failed is when the last append could not be written; nil if it could.
+	// failed is the time of the last append if it failed, and otherwise nil.
 	failed atomic.Pointer[time.Time]
 }
 
@@ -203,7 +202,7 @@ func (s *Spool) Append(ctx context.Context, ms []likes.Mutation) error {
 	}
 	var out [1]batch.Answer[error]
 	s.group.Do(ctx, []request{r}, []int{0}, out[:])
-	return errors.Join(out[0].Err, out[0].Res) // one of them at most
+	return errors.Join(out[0].Err, out[0].Res) // at most one is set
 }
 
 // check returns ErrInvalid unless m is safe to apply late and more than once.
@@ -273,7 +272,7 @@ func (s *Spool) write(ctx context.Context, op string, fn func(*sql.Tx) error) er
 		return likes.Errorf(likes.ErrUnavailable, "%s: nothing was kept: %w", op, sqlite.Explain(s.path, err))
 	}
 	if err := fn(tx); err != nil {
-		_ = tx.Rollback() // its only error says that there is no transaction any more
+		_ = tx.Rollback() // fails only if the transaction has already ended
 		return likes.Errorf(likes.ErrUnavailable, "%s: nothing was kept: %w", op, sqlite.Explain(s.path, err))
 	}
 	if err := tx.Commit(); err != nil {

@@ -12,7 +12,7 @@ import (
 // state is an in-memory summary of the entries.
 type state struct {
 	mu sync.Mutex
-	// entries wait, aside have been moved aside; bytes is of both.
+	// entries counts queued entries and aside rejected ones. bytes covers both.
 	entries, aside int
 	bytes          int64
 	// last is the highest id assigned by this process. Ids are not reused,
@@ -129,10 +129,10 @@ func (s *Spool) Full() bool {
 }
 
 const (
-	// minFree is less than a few transactions need.
+	// minFree is the free disk space below which the spool counts as full.
 	minFree = 64 << 10
-	// retryDisk is how long a failed write counts. An instance that is not ready gets no
-	// requests, so no later write would show that the disk is well again.
+	// retryDisk is how long a failed write marks the spool as full. It must expire, because an unready instance gets
+	// no writes that would show recovery.
 	retryDisk = 10 * time.Second
 )
 
@@ -151,7 +151,7 @@ func (s *Spool) Len() int {
 	return s.state.entries
 }
 
-// Aside returns how many entries have been moved aside.
+// Aside returns the number of rejected entries.
 func (s *Spool) Aside() int {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()

@@ -55,8 +55,7 @@ func (v *View) Close() error { return v.db.Close() }
 
 // Status summarizes a spool's contents.
 type Status struct {
-	// Entries wait and Rejected were moved aside; Bytes is of both, as Spool.Bytes
-	// counts them.
+	// Entries counts queued entries and Rejected rejected ones. Bytes covers both, like Spool.Bytes.
 	Entries, Rejected int
 	Bytes             int64
 	// Oldest and Newest are when the first and the last waiting entry were
@@ -102,7 +101,7 @@ func (v *View) Entries(ctx context.Context, after int64, limit int) ([]Entry, er
 	return all, v.failed(err)
 }
 
-// Rejected returns up to limit entries that were moved aside, after an id.
+// Rejected returns up to limit rejected entries after an id.
 func (v *View) Rejected(ctx context.Context, after int64, limit int) ([]Rejected, error) {
 	all, err := rejected(ctx, v.db, after, limit)
 	return all, v.failed(err)

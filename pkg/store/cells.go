@@ -50,9 +50,9 @@ type MarkID [16]byte
 
 type repeated struct{}
 
-// Repeated returns a context for reads of counters that will be read again soon. [Cells.Get] may then
-// arrange to hear of changes instead of fetching each value. Its answers are the same, except that a
-// value may be given for a minute after it has expired.
+// Repeated returns a context for reads of counters that will be read again soon. [Cells.Get] may then subscribe to
+// invalidations instead of fetching each value. Its results are the same, except that a value may be served for a
+// minute after it has expired.
 func Repeated(ctx context.Context) context.Context { return context.WithValue(ctx, repeated{}, true) }
 
 // IsRepeated says whether the context is from [Repeated].

@@ -55,7 +55,7 @@ func IsPassing(ctx context.Context) bool { return ctx.Value(passing{}) != nil }
 // that a row came from.
 const MaxDirtyID = 1<<55 - 1
 
-// MaxDirty is the most rows of the log that are read or counted at once.
+// MaxDirty limits the dirty rows read or counted in one call.
 const MaxDirty = 10_000
 
 // CheckDirty returns ErrInvalid unless a limit is 1 to MaxDirty rows.

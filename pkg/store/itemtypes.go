@@ -17,15 +17,13 @@ import (
 type ItemTypes interface {
 	// ItemTypes returns the registered types.
 	ItemTypes(ctx context.Context) (map[string]likes.ItemType, error)
-	// RegisterItemTypes adds those types that are not registered yet. It adds
-	// none and returns the error of [NewItemTypes] if they contradict what is
-	// registered. Concurrent calls take turns.
+	// RegisterItemTypes registers new types. If any conflicts with a registered type, it adds none and returns the
+	// error of [NewItemTypes]. Calls are serialized.
 	RegisterItemTypes(ctx context.Context, types map[string]likes.ItemType) error
 }
 
-// NewItemTypes returns which of the configured types are not registered, or
-// ErrInvalid if a name has another number than the registered one, or a number
-// another name: the likes of one type would count as those of another.
+// NewItemTypes returns the configured types that are not registered yet. It returns ErrInvalid if a name or number
+// conflicts with a registered type, since that would mix up two types' likes.
 func NewItemTypes(registered, configured map[string]likes.ItemType) (map[string]likes.ItemType, error) {
 	names := make(map[likes.ItemType]string, len(registered))
 	for name, n := range registered {
@@ -35,7 +33,7 @@ func NewItemTypes(registered, configured map[string]likes.ItemType) (map[string]
 	var bad []error
 	for _, name := range slices.SortedFunc(maps.Keys(configured), cmp.Compare) {
 		n := configured[name]
-		name := strings.ToLower(name) // as stores have them
+		name := strings.ToLower(name) // stores keep names in lower case
 		was, known := registered[name]
 		owner, taken := names[n]
 		switch {

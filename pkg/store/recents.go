@@ -7,43 +7,39 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Recents is what instances tell each other of the edges that were written lately,
-// before a database knows it. Its cells are those of [Cells] with User, and their
-// version is the edge's clock: the newest wins, so any value may be noted at any time,
-// also in an empty cell, and one that is missing only means that nobody knows.
+// Recents shares recently written edges between instances, before they reach a database. Entries are edges as in
+// [Cells], versioned by their clocks. The newest wins, so writes need no lease. A missing entry means that the state
+// is unknown.
 type Recents interface {
-	// Get is that of [Cells].
+	// Get behaves like [Cells.Get].
 	Get(ctx context.Context, keys []CellKey, out []Cell)
-	// Note keeps each value unless the cell has a newer one.
+	// Note stores each value, unless the entry has a newer one.
 	Note(ctx context.Context, keys []CellKey, values []CellValue, out []error)
-	// Drop is that of [Cells].
+	// Drop behaves like [Cells.Drop].
 	Drop(ctx context.Context, keys []CellKey, out []error)
 }
 
-// Beat says that a cache has been told of all that a database had committed for a
-// partition of the log at an instant.
+// Beat is an aggregator's heartbeat. It states that the cache reflects everything that a database had committed for
+// one log partition at a given time.
 type Beat struct {
 	// Cluster and Partition number the database and the partition.
 	Cluster, Partition int
-	// At is the instant, by the reference clock, to the microsecond.
+	// At is that time, on the reference clock, in microseconds.
 	At time.Time
 	// Epoch is the database's epoch then.
 	Epoch likes.Epoch
-	// Applied is an instant such that the database, in this epoch, has applied whatever
-	// the log had acknowledged before it for the partition; zero if nobody can tell yet.
-	// For what does not come through the log it means nothing.
+	// Applied is a time up to which the database has applied all of the partition's acknowledged records, or zero if
+	// unknown. It does not cover writes that bypass the log.
 	Applied time.Time
-	// SetRun, unless it is 0, says that the users of all those commits were dropped from the
-	// [SetCache], for as long as the heartbeats have had this number.
+	// SetRun, if nonzero, identifies an unbroken run of heartbeats during which every commit's users were dropped from
+	// the [SetCache].
 	SetRun int64
 }
 
-// Beats are the signs of life of those who tell the cache. Whoever finds the last one
-// too old does not believe the cache.
+// Beats stores the aggregators' heartbeats. Readers bypass the cache if the latest is too old.
 type Beats interface {
-	// Beat keeps the beats in place of those of the same cluster and partition.
+	// Beat stores heartbeats, replacing earlier ones for the same database and partition.
 	Beat(ctx context.Context, beats []Beat) error
-	// Beats returns the last ones. One that says nothing of Applied, of a process older
-	// than this field, counts as applied up to At: that is how it was understood.
+	// Beats returns the latest heartbeats. Earlier releases do not write Applied; it then defaults to At.
 	Beats(ctx context.Context) ([]Beat, error)
 }

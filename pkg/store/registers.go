@@ -18,9 +18,9 @@ const Gone = likes.Clock(math.MaxInt64)
 // Errors are ErrUnavailable, or ErrUncertain for writes. All methods are safe
 // for concurrent use.
 type Registers interface {
-	// Get reads registers from the copy by item; out[i] answers edges[i].
+	// Get reads registers from the by-item table. out[i] belongs to edges[i].
 	Get(ctx context.Context, edges []likes.Edge, out []likes.Register) error
-	// GetOfUser reads registers of one user from the copy by user.
+	// GetOfUser reads one user's registers from the by-user table.
 	GetOfUser(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
 	// Put writes registers to both tables. A register with the clock [Gone] is
 	// deleted only from the by-item table, because the by-user table is the

@@ -149,7 +149,7 @@ const (
 	SlotEdges SlotTable = iota
 	SlotCounters
 	SlotEvents
-	SlotEnd // nothing is left
+	SlotEnd // all tables are done
 )
 
 // SlotCursor is the progress of [SlotRows.DropSlots]. The zero value is the

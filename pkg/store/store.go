@@ -55,7 +55,7 @@ type Written struct {
 	// Err: this write alone was refused and not applied; nothing else is set. Stores
 	// never set it, since they apply all writes or none.
 	Err error
-	// Was is the edge's state before, as the row held it when it was locked.
+	// Was is the edge's previous state, read under the row lock.
 	Was bool
 	// Clock is the register's clock now.
 	Clock likes.Clock

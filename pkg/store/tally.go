@@ -28,9 +28,9 @@ func (a Add) Compare(b Add) int {
 type Added struct {
 	// New: the event was not there before and is counted now.
 	New bool
-	// Accepted: as [Written.Accepted].
+	// Accepted has the same meaning as [Written.Accepted].
 	Accepted bool
-	// Err: as [Written.Err].
+	// Err has the same meaning as [Written.Err].
 	Err error
 	// Count and Version are the item's counter after the whole batch.
 	Count   int64

@@ -10,7 +10,7 @@ import (
 
 // Transfer gives import and export access to data other than edges.
 type Transfer interface {
-	// Contents says what the store holds besides likes and saves.
+	// Contents reports which data the store holds besides likes and saves.
 	Contents(ctx context.Context) (Contents, error)
 	// SetStartingTotals records the values that tallies had in a previous system.
 	// Each counter moves by the difference from its previous starting total, so
@@ -83,8 +83,7 @@ func (t StartingTotal) At() time.Time { return time.UnixMicro(startingEpoch + t.
 // event, in case a client has used the reserved id.
 func StartingTotalAt(at time.Time) int64 { return max(at.UnixMicro()-startingEpoch, 0) }
 
-// CheckStartingTotals returns ErrInvalid unless there are 1 to [likes.MaxApply]
-// valid totals, each of another tally.
+// CheckStartingTotals returns ErrInvalid unless there are 1 to [likes.MaxApply] valid totals, for distinct tallies.
 func CheckStartingTotals(totals []StartingTotal) error {
 	if err := likes.CheckApply(len(totals)); err != nil {
 		return err

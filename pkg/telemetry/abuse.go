@@ -2,14 +2,13 @@ package telemetry
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// abuseMetrics are the instruments of the guard against fake likes.
+// abuseMetrics holds the metrics of the abuse rules.
 type abuseMetrics struct {
 	refused, scored, reads *prometheus.CounterVec
 }
 
-// Abuse shows the instruments of the guard against fake likes, with every reason
-// of a refusal and every result of a question to the scorer from the first moment
-// on, so that the first one is an increase. It is called once, before the others.
+// Abuse registers the abuse metrics. Every label starts at 0, so that the first event shows as an increase. Call it
+// once, before recording any.
 func (m *Metrics) Abuse(reasons, results []string) {
 	m.abuse = abuseMetrics{
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -34,10 +33,10 @@ func (m *Metrics) Abuse(reasons, results []string) {
 // AbuseRefused records a like or save that is refused as fake.
 func (m *Metrics) AbuseRefused(reason string) { m.abuse.refused.WithLabelValues(reason).Inc() }
 
-// Scored records how a question to the scorer ended.
+// Scored records the result of a scorer request.
 func (m *Metrics) Scored(result string) { m.abuse.scored.WithLabelValues(result).Inc() }
 
-// AbuseRead records a reading of a file against abuse, "list" or "token".
+// AbuseRead records a reload of the "list" or "token" file.
 func (m *Metrics) AbuseRead(file string, err error) {
 	result := "ok"
 	if err != nil {

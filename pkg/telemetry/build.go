@@ -6,18 +6,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Build is what this program was built from.
+// Build identifies this binary's source.
 type Build struct {
 	// Version is the module's version, or "devel".
 	Version string
-	// Revision is the commit, with + behind it if files were changed; "unknown"
-	// if it was not built in a repository.
+	// Revision is the commit, followed by + if the tree was modified, or "unknown" outside a repository.
 	Revision string
 	// Go is the version of the compiler.
 	Go string
 }
 
-// ReadBuild reads it from the program itself.
+// ReadBuild returns the binary's embedded build information.
 func ReadBuild() Build {
 	b := Build{Version: "devel", Revision: "unknown", Go: "unknown"}
 	info, ok := debug.ReadBuildInfo()

@@ -68,21 +68,21 @@ func result(err error) string {
 	return "ok"
 }
 
-// CacheRead records n counts or memberships that a result is the source of.
+// CacheRead records n count or membership reads with the given result.
 func (m *Metrics) CacheRead(kind, result string, n int) {
 	if n > 0 {
 		m.cache.reads.WithLabelValues(kind, result).Add(float64(n))
 	}
 }
 
-// CacheTold records a round of marks or puts of n cells.
+// CacheTold records a request that leased or wrote n cache entries.
 func (m *Metrics) CacheTold(what string, n, failed int, took time.Duration) {
 	m.cache.told.WithLabelValues(what, "ok").Add(float64(n - failed))
 	m.cache.told.WithLabelValues(what, "failed").Add(float64(failed))
 	m.cache.took.WithLabelValues(what).Observe(took.Seconds())
 }
 
-// CacheDrained records a pass that met so many transactions.
+// CacheDrained records a scan of the dirty rows, and how many it found.
 func (m *Metrics) CacheDrained(rows int, _ time.Duration, err error) {
 	m.cache.passes.WithLabelValues(result(err)).Inc()
 	m.cache.drained.Add(float64(rows))
@@ -100,7 +100,7 @@ func (m *Metrics) Spooled(n int, err error) {
 	m.cache.spooled.WithLabelValues(result(err)).Add(float64(n))
 }
 
-// Replayed records operations that left it.
+// Replayed records operations that left the spool.
 func (m *Metrics) Replayed(n int, err error) {
 	m.cache.replayed.WithLabelValues(result(err)).Add(float64(n))
 }

@@ -14,7 +14,7 @@ type drift struct {
 	checked, repaired, magnitude prometheus.Counter
 	found                        *prometheus.CounterVec
 
-	// Of the last walk over all counters that reached its end.
+	// Results of the last completed full scan.
 	ended, ratio, left, age prometheus.Gauge
 }
 
@@ -64,7 +64,7 @@ func (m *Metrics) Drifted(f reconcile.Found) {
 	}
 }
 
-// Reconciled records a walk that has ended, with how it was configured.
+// Reconciled records a finished scan.
 func (m *Metrics) Reconciled(c reconcile.Config, sum reconcile.Summary, err error) {
 	m.drift.checked.Add(float64(sum.Checked))
 	if err != nil || len(c.Keys) > 0 {

@@ -2,7 +2,7 @@ package telemetry
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// edgeStore are the instruments of tiers that keep their edges apart from the counts.
+// edgeStore holds the metrics of tiers that store edges in Cassandra.
 type edgeStore struct {
 	lookups, resharded *prometheus.CounterVec
 }
@@ -33,5 +33,5 @@ func (m *Metrics) EdgesLooked(kind string, filtered, read int) {
 	m.edges.lookups.WithLabelValues(kind, "cassandra").Add(float64(read))
 }
 
-// Resharded records a promotion or a fold.
+// Resharded records that a counter was split into shards or merged.
 func (m *Metrics) Resharded(cause string) { m.edges.resharded.WithLabelValues(cause).Inc() }

@@ -6,7 +6,7 @@ import (
 	"likectl/pkg/ladder"
 )
 
-// ladderMetrics shows a ladder's status as it is when it is scraped.
+// ladderMetrics exports a ladder's status at scrape time.
 type ladderMetrics struct {
 	status                                             func() ladder.Status
 	mode, seconds, up, transitions, operations, oldest *prometheus.Desc
@@ -14,8 +14,7 @@ type ladderMetrics struct {
 
 var _ prometheus.Collector = (*ladderMetrics)(nil)
 
-// Ladder shows in which mode the process serves, which backends are up, and what
-// waits in the spool. It is called once.
+// Ladder registers the metrics for the degradation mode, the backends and the spool. Call it once.
 func (m *Metrics) Ladder(status func() ladder.Status) {
 	desc := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, labels, nil)
@@ -56,7 +55,7 @@ func (l *ladderMetrics) Collect(ch chan<- prometheus.Metric) {
 		if b.Up {
 			up = 1
 		} else {
-			closed-- // it has yet to
+			closed-- // the breaker is still open
 		}
 		gauge(l.up, up, b.Name)
 		counter(l.transitions, float64(b.Opened), b.Name, "down")

@@ -2,7 +2,7 @@ package telemetry
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// sharedLimits are the instruments of limits that all instances count together.
+// sharedLimits holds the metrics of rate limits shared between instances.
 type sharedLimits struct {
 	byStore, alone, failed prometheus.Counter
 }
@@ -21,8 +21,7 @@ func newSharedLimits(r prometheus.Registerer) sharedLimits {
 	return s
 }
 
-// LimitDecided records a decision about a call where limits are shared: made for
-// all instances, or by this one alone.
+// LimitDecided records a rate limit decision, made by the shared store or by the local fallback.
 func (m *Metrics) LimitDecided(shared bool) {
 	if shared {
 		m.shared.byStore.Inc()
@@ -31,5 +30,5 @@ func (m *Metrics) LimitDecided(shared bool) {
 	}
 }
 
-// LimitFailed records a question about a limit that was not answered.
+// LimitFailed records a failed call to the shared rate limit store.
 func (m *Metrics) LimitFailed(error) { m.shared.failed.Inc() }

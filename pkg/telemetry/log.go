@@ -62,7 +62,7 @@ func newLogs(r prometheus.Registerer) *logs {
 	return l
 }
 
-// LogWindow notes a try to apply a window to a database.
+// LogWindow records an attempt to apply a window to a database.
 func (m *Metrics) LogWindow(cluster, events, applied int, took time.Duration, err error) {
 	of := strconv.Itoa(cluster)
 	if err != nil {

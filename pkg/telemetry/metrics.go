@@ -1,5 +1,4 @@
-// Package telemetry is the service as Prometheus sees it. No label names an item
-// or a user: their number has no bound.
+// Package telemetry defines the Prometheus metrics. No label names an item or a user, which keeps cardinality bounded.
 package telemetry
 
 import (
@@ -72,7 +71,7 @@ func New() *Metrics {
 	m.operations, m.drift, m.shared = newOperations(m.registry), newDrift(m.registry), newSharedLimits(m.registry)
 	m.cache = newCache(m.registry)
 	m.logs, m.edges = newLogs(m.registry), newEdgeStore(m.registry)
-	for _, kind := range []string{"write", "replay", "add", "forget", "append"} { // so that the first failure is an increase
+	for _, kind := range []string{"write", "replay", "add", "forget", "append"} { // start at 0, so that the first failure shows as an increase
 		for _, reason := range []string{"unavailable", "uncertain", "other"} {
 			m.failed.WithLabelValues(kind, reason)
 		}
@@ -96,7 +95,7 @@ func (m *Metrics) Flushed(kind string, n int, took time.Duration, err error) {
 	m.batches.WithLabelValues(kind).Observe(float64(n))
 }
 
-// Forgot records a step that forgot n events of tallies.
+// Forgot records the deletion of n expired event ids.
 func (m *Metrics) Forgot(n int, _ time.Duration, err error) {
 	m.events.Add(float64(n))
 	m.fail("forget", err)
@@ -114,7 +113,7 @@ func (m *Metrics) fail(kind string, err error) {
 	}
 }
 
-// KeysRead records a reading of a source of token keys, an entry of auth.keys.
+// KeysRead records a reload of an auth.keys source.
 func (m *Metrics) KeysRead(source string, err error) {
 	result := "ok"
 	if err != nil {
@@ -123,8 +122,7 @@ func (m *Metrics) KeysRead(source string, err error) {
 	m.keys.WithLabelValues(source, result).Inc()
 }
 
-// Bucket shows a bucket of limits from its first moment on, so that the first
-// refusal is an increase.
+// Bucket initializes a rate limit's series to 0, so that the first rejection shows as an increase.
 func (m *Metrics) Bucket(name string) { m.limited.WithLabelValues(name) }
 
 // RateLimited records a call that a bucket of limits refused.

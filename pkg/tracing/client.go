@@ -25,8 +25,8 @@ type client struct {
 	log  *slog.Logger
 
 	mu   sync.Mutex
-	next time.Time // when a failure is logged again
-	lost int       // spans, since it was
+	next time.Time // earliest time to log another failure
+	lost int       // spans lost since the last log line
 }
 
 var _ otlptrace.Client = (*client)(nil)
@@ -39,7 +39,7 @@ const (
 )
 
 func newClient(c Config) *client {
-	u, _ := url.Parse(c.Endpoint) // checked
+	u, _ := url.Parse(c.Endpoint) // already validated
 	if u.Path == "" || u.Path == "/" {
 		u.Path = "/v1/traces"
 	}
@@ -82,7 +82,7 @@ func (c *client) post(ctx context.Context, body []byte) error {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	const most = 64 << 10 // so that the connection can be used again
+	const most = 64 << 10 // drain the body, so that the connection can be reused
 	_, _ = io.CopyN(io.Discard, resp.Body, most)
 	if resp.StatusCode/100 != 2 {
 		return fmt.Errorf("the collector returned %s", resp.Status)
@@ -90,7 +90,7 @@ func (c *client) post(ctx context.Context, body []byte) error {
 	return nil
 }
 
-// complain says once a minute that spans are lost and how many.
+// complain logs the number of lost spans, at most once a minute.
 func (c *client) complain(err error, spans []*tracepb.ResourceSpans) {
 	n := 0
 	for _, r := range spans {

@@ -25,15 +25,15 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Config says where traces go. All is needed.
+// Config configures the trace exporter. All fields are required.
 type Config struct {
 	// Endpoint is the collector's URL, such as http://127.0.0.1:4318. Without a
 	// path it is /v1/traces.
 	Endpoint string
-	// Ratio is the share of requests that are traced, above 0 and at most 1. Of
-	// requests that are part of a trace already, its sender has decided.
+	// Ratio is the share of requests that are traced, above 0 and at most 1. A request with a parent trace follows the
+	// parent's decision.
 	Ratio float64
-	// Version is this program's.
+	// Version is likectl's version.
 	Version string
 	Logger  *slog.Logger
 }
@@ -44,7 +44,7 @@ func (c Config) Check() error {
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "":
 		return likes.Errorf(likes.ErrInvalid, "endpoint: want a URL such as http://127.0.0.1:4318") // the text may hold a password
-	case !(c.Ratio > 0 && c.Ratio <= 1): // not a number, too
+	case !(c.Ratio > 0 && c.Ratio <= 1): // also rejects NaN
 		return likes.Errorf(likes.ErrInvalid, "ratio %v, want above 0 and at most 1", c.Ratio)
 	default:
 		return nil
@@ -68,8 +68,7 @@ func Open(ctx context.Context, c Config) (*Tracing, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open traces: %w", err)
 	}
-	// The environment comes last: OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES
-	// are how platforms name what they run.
+	// Apply the environment last, so that OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES take precedence.
 	res, err := resource.New(ctx,
 		resource.WithAttributes(attribute.String("service.name", "likectl"), attribute.String("service.version", c.Version)),
 		resource.WithFromEnv())
@@ -105,7 +104,7 @@ func (t *Tracing) Waited(ctx context.Context, kind string, queued time.Time, f b
 	_, commit := t.tracer.Start(ctx, "transaction", trace.WithTimestamp(f.Began), trace.WithAttributes(
 		attribute.String("likectl.kind", kind), attribute.Int("likectl.lane", f.Lane), attribute.Int("likectl.operations", f.Ops)))
 	if f.Err != nil {
-		commit.SetStatus(codes.Error, "") // why is in the log: it may name a user
+		commit.SetStatus(codes.Error, "") // omit the message, which may name a user
 	}
 	commit.End(trace.WithTimestamp(f.Ended))
 }

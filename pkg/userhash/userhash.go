@@ -1,7 +1,5 @@
-// Package userhash makes the names under which erased users are remembered: a
-// keyed hash of a user's id. Ids are small numbers that anybody can enumerate, so
-// a hash without a key would be the id in other letters; with one, only who has
-// the store can ask whether a hash is a user's.
+// Package userhash computes the keyed hash by which erased users are recorded. Ids are easy to enumerate, so an
+// unkeyed hash would not hide them.
 package userhash
 
 import (

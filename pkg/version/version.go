@@ -51,7 +51,7 @@ const (
 
 	// secretSize is the length of the secret that the key is derived from.
 	secretSize = 32
-	// label keeps the key apart from every other one made of the same secret.
+	// label separates this key from others derived from the same secret.
 	label = "likectl version token 1"
 	// veilLabel is the HKDF label of the key that encrypts marks.
 	veilLabel = "likectl version mark 1"
@@ -141,8 +141,7 @@ func (c *Codec) Append(b []byte, v likes.Version) ([]byte, error) {
 	return encoding.AppendEncode(b, r), nil
 }
 
-// Decode returns the version of a token, or ErrInvalid for everything that
-// Append did not make with the same key.
+// Decode parses a token. It returns ErrInvalid unless Append created it with the same key.
 func (c *Codec) Decode(token string) (likes.Version, error) {
 	n := encoding.DecodedLen(len(token))
 	if n < bodyLen+tagLen || n > maxRaw {
@@ -151,14 +150,14 @@ func (c *Codec) Decode(token string) (likes.Version, error) {
 	s, _ := c.scratch.Get().(*scratch)
 	defer c.scratch.Put(s)
 	r, err := encoding.AppendDecode(s.raw[:0], []byte(token))
-	// The decoder skips line breaks, so a shorter result had some.
+	// The decoder skips line breaks, so check the length to reject them.
 	if err != nil || len(r) != n || r[0] != format {
 		return likes.Version{}, errToken()
 	}
 	body, tag := r[:n-tagLen], r[n-tagLen:]
 	s.veil(body[bodyLen:], tag)
 	if !hmac.Equal(tag, s.tag(body)) {
-		s.veil(body[bodyLen:], tag) // programs from before did not veil it
+		s.veil(body[bodyLen:], tag) // earlier releases did not encrypt the mark
 		if !hmac.Equal(tag, s.tag(body)) {
 			return likes.Version{}, errToken()
 		}
@@ -179,7 +178,7 @@ func (c *Codec) Decode(token string) (likes.Version, error) {
 	return v, check(v)
 }
 
-// check returns ErrInvalid for a version that no operation can have left.
+// check returns ErrInvalid for an impossible version.
 func check(v likes.Version) error {
 	switch {
 	case v.Clock < 0 || v.Epoch < 0:

@@ -9,7 +9,7 @@ import (
 
 // Relation is a user whose access to an item differs from a stranger's.
 type Relation struct {
-	// At is the item's position in the question.
+	// At is the item's index in the request.
 	At   int
 	User likes.UserID
 	// Blocked is as in [Facts]. Without it, the user follows the owner.
@@ -23,7 +23,7 @@ type Relations interface {
 	Relations(ctx context.Context, items []likes.Item, limit int) ([]Relation, error)
 }
 
-// maxRelations bounds what is read for one item.
+// maxRelations limits the relations read per item.
 const maxRelations = 10_000
 
 // Audience decides about one item for any number of viewers, without further reads. The zero
@@ -51,13 +51,13 @@ func (a *Audience) Personal() bool {
 	return !a.complete || len(a.blocked) > 0 || f.Known && (f.Level != Public || f.HideCounts)
 }
 
-// Audiences reads the audiences of items, by position. They decide nothing where an authorizer
-// decides, where the store fails, and for an item with too many relations.
+// Audiences returns each item's audience. It is the zero Audience with an external authorizer, after a store error,
+// and for an item with too many relations.
 func (g *Guard) Audiences(ctx context.Context, items []likes.Item) []Audience {
 	if g == nil {
 		return slices.Repeat([]Audience{{complete: true}}, len(items))
 	}
-	if is, _ := g.restricted(ctx); is != restricted { // after an error, what was last known
+	if is, _ := g.restricted(ctx); is != restricted { // after an error, this is the last known state
 		return slices.Repeat([]Audience{{complete: true, stale: is == wasUnrestricted}}, len(items))
 	}
 	out := make([]Audience, len(items))

@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/outside"
 )
 
-// AuthorizerConfig says where an outside authorizer is.
+// AuthorizerConfig configures an external authorizer.
 type AuthorizerConfig struct {
 	outside.Endpoint
 
@@ -20,8 +20,7 @@ type AuthorizerConfig struct {
 	Log   *slog.Logger
 }
 
-// maxAnswer is the largest answer that is read: [likes.MaxRead] decisions of about
-// 40 bytes, three times over.
+// maxAnswer limits a response to three times the size of [likes.MaxRead] decisions.
 const maxAnswer = 64 << 10
 
 const (
@@ -37,13 +36,11 @@ const (
 //
 //	{"viewer":"9","items":[{"item_id":"1","item_type":"post"}]}
 //
-// where viewer is null without a token, and for a backend that names no user. The
-// answer is 200 and by position:
+// where viewer is null without a token, and for a backend that names no user. The response is 200, in the same order:
 //
 //	{"decisions":[{"visible":true,"counts":"shown"}]}
 //
-// counts is shown or hidden, and not needed of what is not visible. Whatever else
-// comes back is a fault.
+// counts is shown or hidden, and optional for invisible items. Any other response is an error.
 type Authorizer struct {
 	service *outside.Service
 	types   likes.ItemTypes
@@ -62,14 +59,13 @@ func OpenAuthorizer(ctx context.Context, cfg AuthorizerConfig) (*Authorizer, err
 	return &Authorizer{service, cfg.Types}, nil
 }
 
-// Close ends the reading of the token and drops the connections that are not in
-// use.
+// Close stops reloading the token and closes idle connections.
 func (a *Authorizer) Close(context.Context) error {
 	a.service.Close()
 	return nil
 }
 
-// The two bodies.
+// The request and response bodies.
 type (
 	question struct {
 		Viewer *string `json:"viewer"`
@@ -85,7 +81,7 @@ type (
 	}
 )
 
-// Decide asks about 1 to [likes.MaxRead] items, by position.
+// Decide requests decisions for 1 to [likes.MaxRead] items, and returns them in order.
 func (a *Authorizer) Decide(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error {
 	q := question{Items: make([]named, len(items))}
 	if viewer > 0 {

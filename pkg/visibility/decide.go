@@ -2,7 +2,7 @@ package visibility
 
 import "likectl/pkg/likes"
 
-// The viewers that are no users.
+// Special viewers.
 const (
 	// Anonymous is whoever sends no token.
 	Anonymous likes.UserID = 0
@@ -15,13 +15,13 @@ const (
 type Decision struct {
 	// Visible: the viewer may see the item, like it, and see who else does.
 	Visible bool
-	// CountsShown: and its numbers. Never without Visible.
+	// CountsShown means that the viewer may see the item's counts. It implies Visible.
 	CountsShown bool
 	// Stale means that the source is down and this is the last known decision.
 	Stale bool
 }
 
-// open is the decision where nothing restricts anybody.
+// open is the decision for an unrestricted item.
 var open = Decision{Visible: true, CountsShown: true}
 
 // Decide computes a viewer's access to an item. An unregistered item is public,
@@ -41,7 +41,7 @@ func visible(f Facts, viewer likes.UserID, owns, registered bool) bool {
 		return f.State == Live || f.State == Hidden
 	case f.State != Live:
 		return false
-	case owns: // whom nobody can block from what is theirs
+	case owns: // an owner cannot be blocked from their own item
 		return true
 	case f.Blocked:
 		return false

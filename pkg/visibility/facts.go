@@ -37,9 +37,9 @@ type RowSource interface {
 }
 
 const (
-	// maxTies is the number of blocks, or of follows, from which a user's are not cached.
+	// maxTies limits the blocks or follows cached per user. Users who reach it are looked up per request.
 	maxTies = 2000
-	// tiesPerEntry take as much memory as one cache entry.
+	// tiesPerEntry is the number of blocks or follows that take as much memory as one cache entry.
 	tiesPerEntry = 8
 )
 
@@ -102,7 +102,7 @@ func (s subject) tiesKey() likes.UserID {
 	return s.user
 }
 
-// fact is the value of a subject: one of the two.
+// fact is a cached item row, or a user's cached blocks or follows.
 type fact struct {
 	item itemFacts
 	ties ties

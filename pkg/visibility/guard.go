@@ -53,8 +53,7 @@ type Config struct {
 	// Stale is the maximum age of cached data that is used while the source is
 	// down. It must be at least Cache. It does not apply to an authorizer.
 	Stale time.Duration
-	// Do runs every question to the source, such as behind a circuit breaker; nil: as
-	// it is.
+	// Do, if not nil, wraps every query to the source, such as in a circuit breaker.
 	Do func(context.Context, func(context.Context) error) error
 	// Standby, if not nil, is queried through StandbyDo while the source is down.
 	// Its lag is not limited.
@@ -72,9 +71,9 @@ type Config struct {
 // While its source is down, and for up to Config.Stale, it serves items last known to be public,
 // and repeats its decisions about restricted items. Such decisions are marked as stale.
 type Guard struct {
-	// ask decides afresh.
+	// ask decides without the cache.
 	ask func(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error
-	// restricts is nil if ask must always be asked.
+	// restricts reports whether any item is restricted. If it is nil, every item needs a decision.
 	restricts func(context.Context) (bool, error)
 	// audiences is nil if there are no relations to read.
 	audiences func(context.Context, []likes.Item, []Audience) error
@@ -85,15 +84,15 @@ type Guard struct {
 	// are used without querying the source.
 	rest atomic.Int64
 
-	listing *listing // nil: the source lists nothing
+	listing *listing // nil if the source is not a Lister
 
-	journal *journal.Follower // its start is the zero of the instants here, in nanoseconds
+	journal *journal.Follower // times in this struct are nanoseconds since its start
 
 	// until is the expiry of the cached result of restricts. It is positive if
 	// nothing is restricted, negative if something is, and 0 if unknown.
 	until  atomic.Int64
-	mu     sync.Mutex // of until and rows together
-	rows   uint64     // changes of this process that may have changed that
+	mu     sync.Mutex // makes updates of until and rows atomic
+	rows   uint64     // counts local changes that invalidate until
 	flight singleflight.Group
 
 	cache *lru.Cache[key, entry]
@@ -167,7 +166,7 @@ func New(cfg Config) (*Guard, error) {
 	return g, nil
 }
 
-// asking decides from a source.
+// asking returns a decision function that queries a source.
 func asking(source Source, registered bool) func(context.Context, likes.UserID, []likes.Item, []Decision) error {
 	return func(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error {
 		facts := make([]Facts, len(items))
@@ -212,8 +211,8 @@ func (g *Guard) restricted(ctx context.Context) (restriction, error) {
 	g.mu.Lock()
 	rows := g.rows
 	g.mu.Unlock()
-	// By the number of changes: who comes after a change shares no look-up of
-	// before. The look-up outlives a caller who gives up, others wait for it.
+	// Key by the change count, so that a caller never joins a lookup from before a change. The lookup outlives its
+	// first caller, since others may wait for it.
 	shared := g.flight.DoChan(strconv.FormatUint(rows, 10), func() (any, error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTimeout)
 		defer cancel()
@@ -244,11 +243,11 @@ func (g *Guard) restricted(ctx context.Context) (restriction, error) {
 	}
 }
 
-// lookTimeout bounds the one look-up that all share; a store has bounds of its own.
+// lookTimeout limits the shared lookup, in addition to the store's own timeouts.
 const lookTimeout = 5 * time.Second
 
-// ForgetItem says that an item, or who is blocked from it, was changed. With Config.Rows, a block
-// from an item also needs ForgetUsers.
+// ForgetItem invalidates the cache after an item or its blocks changed. With Config.Rows, a block from an item also
+// needs ForgetUsers.
 func (g *Guard) ForgetItem(item likes.Item) {
 	if g == nil {
 		return
@@ -263,7 +262,7 @@ func (g *Guard) ForgetItem(item likes.Item) {
 	g.listing.changed()
 }
 
-// ForgetUsers says that what is between users was changed.
+// ForgetUsers invalidates the cache after the users' blocks or follows changed.
 func (g *Guard) ForgetUsers(users ...likes.UserID) {
 	if g == nil {
 		return
@@ -274,8 +273,7 @@ func (g *Guard) ForgetUsers(users ...likes.UserID) {
 	g.listing.changed()
 }
 
-// unavailable is what every failure to find out becomes: nothing was applied, and
-// a later try can help.
+// unavailable converts a failed lookup to ErrUnavailable, which clients may retry.
 func unavailable(err error) error {
 	return likes.Errorf(likes.ErrUnavailable, "refused, since it is not known who may see the item: %w", err)
 }

@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Restricted is everything that is not open to everybody.
+// Restricted lists the items and users that any restriction affects.
 type Restricted struct {
 	// Items are not public, not live, hide their counts, or have users blocked from them.
 	Items []likes.Item
@@ -30,9 +30,9 @@ type Lister interface {
 }
 
 const (
-	// maxListed is 16 MB.
+	// maxListed limits the list to 16 MB.
 	maxListed = 1_000_000
-	// listPause: listing takes at most one part in so many of a connection's time.
+	// listPause is the pause after a refresh, as a multiple of its duration.
 	listPause = 100
 )
 
@@ -52,7 +52,7 @@ func compareItems(a, b likes.Item) int {
 	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.ID, b.ID))
 }
 
-// changed has the list refreshed soon.
+// changed requests an early refresh.
 func (l *listing) changed() {
 	if l == nil {
 		return
@@ -74,7 +74,7 @@ func (l *listing) usable(v *journal.View, maxAge time.Duration) *stampedList {
 	return nil
 }
 
-// open reports whether the list shows that the viewer gets all of the item.
+// open reports whether the list proves that the viewer may see the item and its counts.
 func (l *listing) open(v *journal.View, k key, maxAge time.Duration) bool {
 	list := l.usable(v, maxAge)
 	if list == nil || !k.unchanged(v, list.Stamp) {
@@ -124,8 +124,8 @@ func (g *Guard) Listed() bool {
 	return g.listing.usable(&v, g.keep+g.stale) != nil
 }
 
-// LastKnown is for when Look has failed. It returns what was last known of each item, and the
-// positions of those of which nothing is; their decisions show nothing.
+// LastKnown is the fallback after Look fails. It returns each item's last known decision, and the indexes of items
+// without one, which are denied.
 func (g *Guard) LastKnown(viewer likes.UserID, items []likes.Item) (known Decisions, unknown []int) {
 	known = make(Decisions, len(items))
 	q := request{viewer: viewer, items: items, out: known}

@@ -11,10 +11,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Decisions are by position; nil if all are visible and shown.
+// Decisions holds one decision per item. It is nil if nothing is restricted.
 type Decisions []Decision
 
-// At returns the i-th.
+// At returns the decision for item i.
 func (ds Decisions) At(i int) Decision {
 	if ds == nil {
 		return open
@@ -84,7 +84,7 @@ func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
 	if err == nil && len(missing) > 0 {
 		err = g.askByViewer(ctx, q, missing)
 	}
-	if err != nil && ctx.Err() == nil { // else the caller left, which says nothing about the source
+	if err != nil && ctx.Err() == nil { // a cancelled request is not a failure of the source
 		g.failed()
 	}
 	if err != nil && !g.lastKnown(&q, missing) {
@@ -93,7 +93,7 @@ func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
 	return q.out, nil
 }
 
-// fromMemory decides some positions from the caches, and returns the others.
+// fromMemory decides the entries that are cached, and returns the indexes of the others.
 func (g *Guard) fromMemory(l *lookup, q *request, at []int) []int {
 	if g.facts != nil {
 		g.facts.mu.RLock()
@@ -103,7 +103,7 @@ func (g *Guard) fromMemory(l *lookup, q *request, at []int) []int {
 		k := q.pair(i)
 		if g.facts != nil {
 			if v, ok := l.decide(k.viewer, k.item); ok {
-				if q.out[i] = v.Decision; !v.public { // for an outage, when facts alone do not open a restricted item
+				if q.out[i] = v.Decision; !v.public { // keep it for outages, when cached facts alone do not grant access
 					stamp := l.view.Stamp
 					stamp.At -= v.age
 					g.cache.Add(k, entry{v.Decision, stamp})
@@ -127,7 +127,7 @@ func (g *Guard) decided(v *journal.View, k key, maxAge time.Duration) (Decision,
 // parallel is how many viewers are asked about at once.
 const parallel = 4
 
-// askByViewer asks the source or the authorizer about some positions, and caches the decisions.
+// askByViewer queries the source or the authorizer for the given entries, and caches the decisions.
 func (g *Guard) askByViewer(ctx context.Context, q request, at []int) error {
 	positions := map[likes.UserID][]int{}
 	for _, i := range at {

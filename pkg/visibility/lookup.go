@@ -81,7 +81,7 @@ func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
 	if !f.Blocked && Decide(f.Facts, Anonymous, l.cfg.Registered) == open {
 		return ruling{open, true, age}, true
 	}
-	// Follows are read for every refusal, or the delay would tell an item for followers from a deleted one.
+	// Read follows for every denial, or timing would distinguish a followers-only item from a deleted one.
 	if viewer > 0 && !Decide(f.Facts, viewer, l.cfg.Registered).Visible {
 		follows, found := l.tiesOf(subject{user: viewer, follows: true})
 		if !found {

@@ -11,15 +11,15 @@ import (
 	"likectl/pkg/retry"
 )
 
-// restriction says whether anything restricts anybody.
+// restriction records whether any item is restricted.
 type restriction uint8
 
 const (
-	// restricted: something does, or must be assumed to.
+	// restricted means that some item is restricted, or may be.
 	restricted restriction = iota
-	// unrestricted: nothing does.
+	// unrestricted means that no item is restricted.
 	unrestricted
-	// wasUnrestricted: nothing did when it was last known.
+	// wasUnrestricted means that no item was restricted at the last successful check.
 	wasUnrestricted
 )
 
@@ -73,7 +73,7 @@ func (g *Guard) Watch(ctx context.Context) {
 	for g.restricts != nil && g.stale > 0 {
 		pause := g.stale / looksWhileStale
 		if _, err := g.restricted(ctx); err != nil || g.resting() {
-			pause = min(pause, time.Second) // what was known is running out
+			pause = min(pause, time.Second) // retry soon, before the cached state expires
 		}
 		if retry.Sleep(ctx, max(g.keep, pause)) != nil {
 			return

@@ -21,13 +21,13 @@ const (
 	Private
 )
 
-// State says whether an item is there at all.
+// State says whether an item is live, hidden or deleted.
 type State uint8
 
 // The states. Neither changes an edge or a stored count: an item that comes back
 // has the likes that it had.
 const (
-	// Live: as its level says.
+	// Live items are visible according to their level.
 	Live State = iota + 1
 	// Hidden: taken away by moderation, for everyone but the owner's backend.
 	Hidden
@@ -41,7 +41,7 @@ type Item struct {
 	Owner likes.UserID // 0: nobody
 	Level Level
 	State State
-	// HideCounts: how many like it is shown to the owner alone.
+	// HideCounts shows the item's counts only to its owner.
 	HideCounts bool
 }
 

@@ -15,7 +15,7 @@ import (
 // transactions write their edges in parallel and serialize only on the counter
 // row, for at most the last third of their time.
 type lanes struct {
-	// wide are the items that go to all lanes, by their own lane.
+	// wide holds, for each lane, the item that is spread over all lanes.
 	wide []atomic.Pointer[likes.Item]
 	// An item is spread when its batches reach size many, until they fall below
 	// few. Spreading is off if many is 0.
@@ -55,8 +55,7 @@ func (l *lanes) wrote(lane int, ms []likes.Mutation) {
 	}
 	switch w := l.wide[lane].Load(); {
 	case w == nil && len(ms) >= l.many:
-		// If one item is most of it, the one in the middle is it, mostly: a wrong guess
-		// is counted and comes to nothing.
+		// If one item dominates the batch, the middle mutation is probably on it. Counting verifies the guess.
 		if item := ms[len(ms)/2].Edge.Item; 2*share(ms, item) > len(ms) && shard.Lane(item, len(l.wide)) == lane {
 			l.wide[lane].Store(&item)
 		}

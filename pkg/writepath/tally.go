@@ -9,8 +9,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// add flushes a lane's Adds. Issued and replayed ones are the same keyed add, so
-// they share a batch.
+// add flushes a lane's Adds. New and replayed events are deduplicated alike, so they share a batch.
 func (p *Path) add(ctx context.Context, lane int, ms []likes.Mutation, out []likes.Result) error {
 	f := &p.tallyFolders[lane]
 	adds := f.Fold(ms, p.clock.Time())
@@ -38,11 +37,11 @@ func AddApart(adds []store.Add, out []store.Added, add func([]store.Add, []store
 }
 
 const (
-	// forgetStep is how many events one transaction forgets: a few milliseconds.
+	// forgetStep is the number of expired events deleted per transaction, which takes a few milliseconds.
 	forgetStep = 2000
-	// forgetEvery is the longest pause while there is nothing to forget.
+	// forgetEvery is the longest pause while no events have expired.
 	forgetEvery = time.Minute
-	// forgetParts divides a short retention into pauses.
+	// forgetParts is the minimum number of checks per retention period.
 	forgetParts = 10
 )
 

@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Config bounds the three batchers, and the memory of events.
+// Config holds the limits of the three batchers, and the event retention.
 type Config struct {
 	Issue  batch.Config
 	Replay batch.Config
@@ -22,8 +22,8 @@ type Config struct {
 	// Retention is how long event ids are kept for deduplication. It must be
 	// positive, and exceed the delay of any retry, spool or mirror.
 	Retention time.Duration
-	// Spread lets an item that fills its lane go to all lanes of issued mutations. It
-	// helps if the store runs transactions beside each other.
+	// Spread distributes an item that saturates its lane over all lanes. It helps if the store runs transactions
+	// concurrently.
 	Spread bool
 }
 
@@ -34,22 +34,21 @@ const (
 	Add    = "add"
 )
 
-// Hooks lets measurements out. A nil function is not called.
+// Hooks are optional callbacks for metrics.
 type Hooks struct {
 	// Flushed is called after every transaction of n mutations of a kind.
 	Flushed func(kind string, n int, took time.Duration, err error)
-	// Waited is called for every call of Apply and every transaction of a kind
-	// that answered mutations of it, with the call's context and when they were
-	// queued.
+	// Waited is called once for each transaction that served an Apply call, with that call's context and queueing
+	// time.
 	Waited func(ctx context.Context, kind string, queued time.Time, f batch.Flight)
-	// Forgot is called after every step that forgot n events of tallies.
+	// Forgot is called after n expired event ids were deleted.
 	Forgot func(n int, took time.Duration, err error)
 	// Wrote is called after each committed transaction of issued mutations, with
 	// the folded writes in key order and their results. Calls for one lane are
 	// sequential. The slices are reused after it returns.
 	Wrote func(lane int, writes []store.Write, written []store.Written)
-	// Answered is called with the mutations of every committed transaction,
-	// issued ones and adds, and their results. The slices are the lane's too.
+	// Answered is called with the mutations and results of each committed transaction, except replays. The slices are
+	// reused after it returns.
 	Answered func(ms []likes.Mutation, results []likes.Result)
 }
 
@@ -70,8 +69,7 @@ type Path struct {
 	forgetting     sync.WaitGroup
 }
 
-// Start returns a service whose batchers run until Close. The store stays the
-// caller's to close.
+// Start returns a write path that runs until Close. The caller must close the store.
 func Start(db Store, clk *clock.Clock, cfg Config, hooks Hooks) (*Path, error) {
 	for _, c := range []batch.Config{cfg.Issue, cfg.Replay, cfg.Tally} {
 		if err := c.Validate(); err != nil {
@@ -101,7 +99,7 @@ func Start(db Store, clk *clock.Clock, cfg Config, hooks Hooks) (*Path, error) {
 		}
 		var err error
 		if *b.batcher, err = batch.Start(b.cfg, b.flush); err != nil {
-			return nil, err // not after the validation above
+			return nil, err // cannot happen after the validation above
 		}
 	}
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // forgetting is nobody's call; Close ends it
@@ -127,7 +125,7 @@ type scratch struct {
 	ops     []likes.Mutation
 	at      []int // the position of each op among the mutations
 	lanes   []int
-	wide    []*likes.Item // that go to all lanes
+	wide    []*likes.Item // items that are spread over all lanes
 	answers []batch.Answer[likes.Result]
 }
 

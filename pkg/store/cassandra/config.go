@@ -21,11 +21,10 @@ type Config struct {
 	// Addrs are HOST:PORT of some nodes. All nodes listen on the port of the first.
 	Addrs    []string
 	Keyspace string
-	// Datacenter is the only one whose nodes are asked, and Replication how many of them have
-	// each row when the keyspace is made.
+	// Datacenter is the only data centre that is queried. Replication is the replication factor for a new keyspace.
 	Datacenter  string
 	Replication int
-	// Stripes is over how many partitions an item's registers are spread. It never changes.
+	// Stripes is the number of partitions per item. It must never change.
 	Stripes            int
 	Username, Password string
 	// TLS is nil for plain connections. Its ServerName may be "*.DOMAIN", for any host in a domain.
@@ -36,7 +35,7 @@ type Config struct {
 	AllowUnsafe bool
 	// ByTime requires the table of [IndexByTime].
 	ByTime bool
-	// SchemaUp is the command that errors name for making the keyspace.
+	// SchemaUp is the command that error messages suggest for creating the keyspace.
 	SchemaUp string
 	Logger   *slog.Logger
 
@@ -49,7 +48,7 @@ var (
 	datacenterName = regexp.MustCompile(`^[^'\\]+$`)
 )
 
-// CheckNames returns ErrInvalid unless both names can stand in a statement.
+// CheckNames returns ErrInvalid unless both names are safe to use in CQL.
 func CheckNames(keyspace, datacenter string) error {
 	switch {
 	case !keyspaceName.MatchString(keyspace):
@@ -86,7 +85,7 @@ func (c Config) cluster(keyspace string) (*gocql.ClusterConfig, error) {
 	if keyspace != "" && !c.anyNode {
 		cluster.PoolConfig.HostSelectionPolicy = ownKeyspace{gocql.TokenAwareHostPolicy(noHostIsRemote{cluster.PoolConfig.HostSelectionPolicy}), keyspace}
 	}
-	// The driver's 200 µs become a millisecond of an idle process's timers, on every round trip.
+	// The driver's default wait of 200 µs takes a millisecond in an idle process, on every round trip.
 	cluster.WriteCoalesceWaitTime = 0
 	cluster.Logger = slog.NewLogLogger(c.logger().Handler(), slog.LevelDebug)
 	if c.Username != "" {
@@ -98,8 +97,8 @@ func (c Config) cluster(keyspace string) (*gocql.ClusterConfig, error) {
 	return cluster, nil
 }
 
-// ownKeyspace keeps other keyspaces from the token-aware policy. In gocql 1.7 it panics over one
-// that has its replicas in another data centre, such as another region's.
+// ownKeyspace hides other keyspaces from the token-aware policy. gocql 1.7 panics on a keyspace whose replicas are all
+// in another data centre.
 type ownKeyspace struct {
 	gocql.HostSelectionPolicy
 	name string
@@ -126,7 +125,7 @@ func (c Config) logger() *slog.Logger {
 	return c.Logger
 }
 
-// connect opens a session. The error is ErrInvalid if the configuration is what has to change.
+// connect opens a session. It returns ErrInvalid for configuration errors.
 func (c Config) connect(keyspace string) (*gocql.Session, error) {
 	cluster, err := c.cluster(keyspace)
 	if err != nil {
@@ -140,7 +139,7 @@ func (c Config) open(cluster *gocql.ClusterConfig) (*gocql.Session, error) {
 	if err == nil {
 		return s, nil
 	}
-	// The driver joins its causes into text.
+	// The driver flattens errors into text, so match on words.
 	has := func(words ...string) bool {
 		return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(err.Error(), w) })
 	}

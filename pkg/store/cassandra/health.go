@@ -24,7 +24,7 @@ var errNodeHangs = errors.New("a node stopped responding")
 // health is the result of the last probes.
 type health struct {
 	hung []string // host ids
-	// valid ends when one more node hangs, which may hold up the statements under way.
+	// valid is cancelled when another node hangs, so that running statements can be retried.
 	valid context.Context
 }
 
@@ -46,7 +46,7 @@ func (p avoidHung) Pick(q gocql.ExecutableQuery) gocql.NextHost {
 	if !pinned && (h == nil || len(h.hung) == 0) {
 		return p.HostSelectionPolicy.Pick(q)
 	}
-	// Not by token: to find a statement's routing key, the driver may prepare it on the hung node.
+	// Do not route by token: the driver might prepare the statement on the hung node to find its routing key.
 	next := p.HostSelectionPolicy.Pick(nil)
 	return func() gocql.SelectedHost {
 		for host := next(); host != nil; host = next() {
@@ -107,7 +107,7 @@ func (s *Store) hungNodes(ctx context.Context) (hung []string) {
 	return hung
 }
 
-// aroundHung runs statements, and once more without waiting for their timeout if a node begins to hang meanwhile.
+// aroundHung runs statements. If a node hangs meanwhile, it retries once without waiting for their timeout.
 func (s *Store) aroundHung(ctx context.Context, statements func(context.Context) error) error {
 	if h := s.health.Load(); h != nil {
 		first, cancel := context.WithCancelCause(ctx)

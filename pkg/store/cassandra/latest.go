@@ -30,7 +30,7 @@ const (
 // filledRow marks the table as complete. No item has the counter 0.
 var filledRow = itemArgs(store.Key{}, 0, int64(0), int64(0))
 
-// previous returns what each register is going to be compared with, if there is an index to keep.
+// previous returns each edge's prior state, if the time index must be maintained.
 func (s *Store) previous(ctx context.Context, rs []store.SlotEdge) ([]likes.Register, error) {
 	if !s.byTime.Load() {
 		return nil, nil
@@ -52,7 +52,7 @@ func (s *Store) previous(ctx context.Context, rs []store.SlotEdge) ([]likes.Regi
 	return old, nil
 }
 
-// putByTime moves an edge in the index from where its old register had it.
+// putByTime updates an edge's position in the time index.
 func (s *Store) putByTime(batch *gocql.Batch, r store.SlotEdge, old likes.Register) {
 	of, gone := s.stripeOf(r.Edge), r.Clock == store.Gone
 	if _, newer := old.Replay(r.Liked, r.Clock, r.LikedAt); !newer && !gone {

@@ -17,8 +17,7 @@ const (
 	ofItem = " WHERE counter = ? AND item_type = ? AND item_id = ?"
 	ofUser = " WHERE user_id = ? AND counter = ?"
 
-	// perStatement is how many rows of one partition a statement reads, or a batch writes: below
-	// the size at which Cassandra warns of a batch.
+	// perStatement limits the rows per partition in one read or batch. It stays below Cassandra's batch size warning.
 	perStatement = 64
 )
 
@@ -50,8 +49,8 @@ func (s *Store) get(ctx context.Context, edges []likes.Edge, groups [][]int, out
 	})
 }
 
-// Get implements [store.Registers]. A statement for several items asks each for all of their users,
-// and the rows that nobody wanted are ignored.
+// Get implements [store.Registers]. A statement for several items reads every combination of their users, and discards
+// the extra rows.
 func (s *Store) Get(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
 	type common struct {
 		stripe
@@ -101,7 +100,7 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 	live := slices.DeleteFunc(slices.Clone(rs), func(r store.SlotEdge) bool { return r.Clock == store.Gone })
 	items := byPartition(len(rs), perStatement, func(i int) stripe { return s.stripeOf(rs[i].Edge) })
 	users := byPartition(len(live), perStatement, func(i int) likes.UserID { return live[i].User })
-	// Only writes that would otherwise queue here are joined: those under way together share a sync of the commit log.
+	// Combine only writes that would otherwise queue. Concurrent writes already share a commit log sync.
 	each := min((len(items)+len(users)+inFlight-1)/inFlight, sharedPartitions)
 	items = share(items, each, func(i int) *gocql.HostInfo { return s.nodeOf(s.stripeOf(rs[i].Edge).routingKey()) })
 	users = share(users, each, func(i int) *gocql.HostInfo { return s.nodeOf(userRoutingKey(live[i].User)) })
@@ -137,7 +136,7 @@ func (s *Store) putByItem(batch *gocql.Batch, r store.SlotEdge) {
 		itemArgs(of.Key, of.n, int64(r.User), stateOf(r.Register), int64(r.Clock))...)
 }
 
-// forGood makes a deletion newer than every write, also one that is still on its way.
+// forGood gives a deletion a timestamp above every write, including writes in flight.
 const forGood = " USING TIMESTAMP 9223372036854775806"
 
 // ByItem implements [store.Registers] with one statement over all stripes. Users are spread evenly,
@@ -152,7 +151,7 @@ func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, lim
 	rs, err = s.query(ctx, "read likers", registerColumns+"item_likes"+ofItem+" AND stripe IN ? AND user_id > ? PER PARTITION LIMIT ?",
 		itemArgs(k, stripes, int64(after), each)...)
 	slices.SortFunc(rs, func(a, b store.SlotEdge) int { return cmp.Compare(a.User, b.User) })
-	clear(stripes) // now the rows seen of each
+	clear(stripes) // reuse it to count each stripe's rows
 	for i, r := range rs {
 		n := s.stripeOf(r.Edge).n
 		if stripes[n]++; stripes[n] == each || i+1 == limit && len(rs) > limit {

@@ -8,9 +8,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// A request costs Cassandra more than a row does, and most likes are alone in their partitions. So
-// small partitions share a request, if one node has them all: it then forwards no more than it would
-// for separate requests.
+// Requests cost Cassandra more than rows, and most partitions get one like per batch. Small partitions on the same
+// node therefore share a request, which adds no forwarding between nodes.
 
 // The limits of a shared request. Cassandra warns of a batch with over 10 partitions or 5 KiB.
 const sharedPartitions, sharedRows = 10, 24
@@ -44,7 +43,7 @@ func (s *Store) nodeOf(routingKey []byte) *gocql.HostInfo {
 	return nil
 }
 
-// share joins groups of [byPartition] whose first positions have the same key, up to so many partitions.
+// share merges groups from [byPartition] that have the same key, up to a limit on partitions.
 func share[K comparable](groups [][]int, partitions int, key func(int) K) (requests [][]int) {
 	if len(groups) < 2 || partitions < 2 {
 		return groups

@@ -56,7 +56,7 @@ func (s *Store) query(ctx context.Context, what, cql string, args ...any) (rs []
 	return rs, err
 }
 
-// byPartition groups positions by a key, in groups of at most so many.
+// byPartition groups indexes by key, with a limit on the group size.
 func byPartition[K comparable](n, most int, key func(int) K) (groups [][]int) {
 	open := make(map[K]int, n)
 	for i := range n {

@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// The tables, with the keyspace to be filled in. Point reads of rows that are rarely overwritten
-// are what levelled compaction is for.
+// Table definitions, with a placeholder for the keyspace. Leveled compaction suits point reads of rarely overwritten
+// rows.
 var tables = []struct{ name, create string }{
 	{"item_likes", `CREATE TABLE IF NOT EXISTS %s.item_likes (
 		counter smallint, item_type smallint, item_id bigint, stripe smallint, user_id bigint, state blob,
@@ -31,10 +31,10 @@ var tables = []struct{ name, create string }{
 // schemaTimeout is the least time for a statement that changes the schema.
 const schemaTimeout = time.Minute
 
-// Found is what the cluster says about itself and the keyspace.
+// Found describes the cluster and the keyspace.
 type Found struct {
 	Version string
-	// Nodes is how many the data centre has.
+	// Nodes is the number of nodes in the data centre.
 	Nodes int
 	// Replication is the keyspace's setting, nil if there is no keyspace; Missing are the tables
 	// that it lacks.
@@ -65,13 +65,13 @@ func (f Found) Replicas(datacenter string) (n int, others []string) {
 	return n, others
 }
 
-// Durable says whether the node writes its commit log to disk before it acknowledges, as far as
-// it tells. ScyllaDB treats every mode but batch as periodic.
+// Durable reports whether the node's settings sync the commit log before acknowledging. ScyllaDB treats every mode but
+// batch as periodic.
 func (f Found) Durable() bool {
 	return f.CommitLog != "periodic" && (!f.scylla || f.CommitLog == "batch")
 }
 
-// Refusal returns ErrInvalid, with what to do, if a server must not use what was found.
+// Refusal returns ErrInvalid with a remedy if a server must not use this cluster.
 func (f Found) Refusal(c Config) error {
 	n, _ := f.Replicas(c.Datacenter)
 	switch {

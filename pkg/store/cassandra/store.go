@@ -15,10 +15,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// inFlight is how many statements one call has under way, each of up to sharedPartitions.
+// inFlight limits one call's concurrent statements.
 const inFlight = 128
 
-// Store is the edges in one keyspace.
+// Store keeps edges in one keyspace.
 type Store struct {
 	cfg      Config
 	session  atomic.Pointer[gocql.Session]             // nil: not connected
@@ -28,13 +28,13 @@ type Store struct {
 	unwatch  context.CancelFunc
 	watching sync.WaitGroup
 	dialing  sync.Mutex
-	closed   bool // under dialing
+	closed   bool // guarded by dialing
 }
 
 var _ store.Registers = (*Store)(nil)
 
-// Open connects to the keyspace. A cluster that is down is no error: calls fail until a Ping has
-// reached it. What the configuration or the cluster's settings rule out is ErrInvalid.
+// Open connects to the keyspace. If the cluster is down, Open succeeds and calls fail until a Ping reaches it.
+// Unusable settings are ErrInvalid.
 func Open(ctx context.Context, c Config) (*Store, error) {
 	s := &Store{cfg: c}
 	err := s.Ping(ctx)
@@ -70,9 +70,8 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// Ping implements [store.Registers] with a read at the usual consistency. It also opens a new
-// session where there is none that works: the driver does not always find its way back to a
-// cluster all of whose nodes were down.
+// Ping implements [store.Registers] with a normal read. It also replaces a broken session, because the driver does not
+// always reconnect after all nodes were down.
 func (s *Store) Ping(ctx context.Context) error {
 	read := func() error {
 		return s.GetOfUser(ctx, likes.Likes, 1, []likes.Item{{Type: 1, ID: 1}}, make([]likes.Register, 1))
@@ -87,7 +86,7 @@ func (s *Store) Ping(ctx context.Context) error {
 	return read()
 }
 
-// dial replaces a session, unless somebody else has.
+// dial replaces a session, unless another goroutine already has.
 func (s *Store) dial(ctx context.Context, old *gocql.Session) error {
 	s.dialing.Lock()
 	defer s.dialing.Unlock()
@@ -120,7 +119,7 @@ func (s *Store) dial(ctx context.Context, old *gocql.Session) error {
 	return nil
 }
 
-// do runs n statements at the same time. All of them may be repeated.
+// do runs n idempotent statements concurrently.
 func (s *Store) do(ctx context.Context, what string, kind error, n int, statement func(ctx context.Context, on *gocql.Session, i int) error) error {
 	on := s.session.Load()
 	if on == nil {
@@ -148,7 +147,7 @@ func (s *Store) do(ctx context.Context, what string, kind error, n int, statemen
 	return nil
 }
 
-// worthRepeating says whether another node, or the same one in a moment, may do better.
+// worthRepeating reports whether a retry may succeed.
 func worthRepeating(err error) bool {
 	var refused gocql.RequestError
 	if errors.As(err, &refused) {

@@ -12,8 +12,8 @@ import (
 	"github.com/gocql/gocql"
 )
 
-// tlsDialer replaces the driver's, which accepts a discovered node only if its certificate has its
-// IP address, and waits without limit for the handshake of a node that hangs.
+// tlsDialer replaces the driver's dialer, which accepts a discovered node only if its certificate has its IP address,
+// and waits without limit for the handshake of a node that hangs.
 type tlsDialer struct{ Config }
 
 func (d tlsDialer) DialHost(ctx context.Context, host *gocql.HostInfo) (*gocql.DialedHost, error) {

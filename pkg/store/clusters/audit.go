@@ -27,7 +27,7 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 	if err != nil {
 		return store.Audit{}, err
 	}
-	var end store.Key // as far as all have come; zero: to the end
+	var end store.Key // the lowest key that all have reached; zero if all finished
 	for _, p := range parts {
 		if p.Next != (store.Key{}) && (end == (store.Key{}) || p.Next.Compare(end) < 0) {
 			end = p.Next
@@ -88,7 +88,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	return s.now().of(k.Item).Repair(ctx, k)
 }
 
-// Estimate implements [store.Auditor] by adding up.
+// Estimate implements [store.Auditor] by summing over the databases.
 func (s *Store) Estimate(ctx context.Context) (int64, error) {
 	return s.sum(func(db DB) (int64, error) { return db.Estimate(ctx) })
 }

@@ -28,9 +28,9 @@ type DB interface {
 	store.WriteProber
 }
 
-// Store is several databases as one.
+// Store presents several databases as one.
 type Store struct {
-	slots  *shard.Map // as of the call
+	slots  *shard.Map // pinned at the start of a call
 	follow *slots.Follower
 	dbs    []DB
 }
@@ -91,7 +91,7 @@ func (s *Store) String() string {
 // of returns the database that has an item.
 func (s *Store) of(item likes.Item) DB { return s.dbs[s.slots.Cluster(item)] }
 
-// has says whether an item is one of a database's own.
+// has reports whether a database owns an item.
 func (s *Store) has(cluster int, item likes.Item) bool { return s.slots.Cluster(item) == cluster }
 
 // part holds the indexes of a call's arguments that belong to one database.
@@ -100,8 +100,7 @@ type part struct {
 	at      []int
 }
 
-// divide returns the parts of n arguments, in the order of the databases. Within a part
-// the arguments keep their order.
+// divide groups n arguments by database, keeping their order within each group.
 func (s *Store) divide(n int, item func(i int) likes.Item) []part {
 	by := make([]part, len(s.dbs))
 	used := 0
@@ -176,6 +175,5 @@ func (s *Store) named(c int, err error) error {
 // excludes the others' last rows.
 func (s *Store) share(limit int) int { return (limit + len(s.dbs) - 1) / len(s.dbs) }
 
-// clusterShift is where ids of dirty rows carry the number of their database: above
-// store.MaxDirtyID.
+// clusterShift is the bit position of the database number in a dirty row's id, above store.MaxDirtyID.
 const clusterShift = 55

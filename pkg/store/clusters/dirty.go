@@ -40,7 +40,7 @@ func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]stor
 func (s *Store) Clean(ctx context.Context, ids []int64) error {
 	by := make([][]int64, len(s.dbs))
 	for _, id := range ids {
-		if c := int(id >> clusterShift); c >= 0 && c < len(by) { // others name nothing here
+		if c := int(id >> clusterShift); c >= 0 && c < len(by) { // ignore ids of unknown databases
 			by[c] = append(by[c], id&store.MaxDirtyID)
 		}
 	}
@@ -52,7 +52,7 @@ func (s *Store) Clean(ctx context.Context, ids []int64) error {
 	})
 }
 
-// DirtyRows implements [store.DirtyLog] by adding up.
+// DirtyRows implements [store.DirtyLog] by summing over the databases.
 func (s *Store) DirtyRows(ctx context.Context, limit int) (rows int, oldest time.Duration, err error) {
 	n, age := make([]int, len(s.dbs)), make([]time.Duration, len(s.dbs))
 	err = s.all(func(c int, db DB) (err error) {

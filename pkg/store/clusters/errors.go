@@ -55,7 +55,7 @@ func ErrorOf(err error, item likes.Item) error {
 	return err
 }
 
-// unread joins the errors of a read by parts.
+// unread combines the databases' read errors.
 func (s *Store) unread(parts []part, errs []error) error {
 	if len(s.dbs) == 1 {
 		return errors.Join(errs...)
@@ -76,8 +76,7 @@ func (s *Store) unread(parts []part, errs []error) error {
 	return partial
 }
 
-// unwritten joins the errors of a write by parts. It is of a kind that promises that
-// nothing was applied only if every part's is.
+// unwritten combines the databases' write errors. The result is uncertain unless no database applied anything.
 func (s *Store) unwritten(what string, parts []part, errs []error) error {
 	var failed, uncertain int
 	var first error

@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// OneKey checks, as databases answer, that they hash erased users under the same key.
+// OneKey checks that all databases hash erased users with the same key.
 type OneKey struct {
 	mu   sync.Mutex
 	hash store.UserHash // of user 1; zero: none has answered

@@ -38,8 +38,7 @@ func (s *Store) AnnounceMerge(ctx context.Context, user, into likes.UserID) erro
 	return s.record(func(db DB) error { return db.AnnounceMerge(ctx, user, into) })
 }
 
-// mayMerge refuses a merge while slots move. One that is recorded goes on: the move waits
-// for it.
+// mayMerge rejects a new merge while slots move. An already recorded merge continues, and the move waits for it.
 func (s *Store) mayMerge(ctx context.Context, user likes.UserID) error {
 	if settled := s.follow.Map().In(store.SlotSettled); settled.Len() == shard.Slots {
 		return nil
@@ -84,7 +83,7 @@ func (s *Store) records(ctx context.Context, user likes.UserID) ([]record, error
 	return all, err
 }
 
-// sum joins the records to one. It is finished only if all are.
+// sum combines the databases' records. The result is finished only if all are.
 func sum(all []record) store.Erasure {
 	e := all[0].Erasure
 	for _, r := range all[1:] {
@@ -142,7 +141,7 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	return sum(all), nil
 }
 
-// begin records an erasure in a database where that is missing, as database 0 has it.
+// begin copies database 0's erasure record to a database that lacks it.
 func (s *Store) begin(ctx context.Context, c int, user likes.UserID, all []record) error {
 	first := all[0]
 	if all[c].there && !all[c].Begun.IsZero() {
@@ -150,7 +149,7 @@ func (s *Store) begin(ctx context.Context, c int, user likes.UserID, all []recor
 	}
 	into := first.Into
 	if first.Merged && into == 0 {
-		into = all[c].Into // database 0 has forgotten who it was, this one has not
+		into = all[c].Into // database 0 has already dropped the merge target
 	}
 	if first.Merged && into == 0 {
 		return likes.Errorf(likes.ErrInvalid, "database %d has no record of a merge of user %v that has finished in database 0, "+

@@ -25,7 +25,7 @@ func (s *Store) Registers(ctx context.Context, c likes.Counter, user likes.UserI
 	})
 }
 
-// byItem asks each item's database and answers by position.
+// byItem queries each item's database and returns the results in order.
 func byItem[T any](s *Store, items []likes.Item, out []T, ask func(DB, []likes.Item, []T) error) error {
 	parts := s.divide(len(items), func(i int) likes.Item { return items[i] })
 	return s.unread(parts, together(len(parts), func(i int) error {
@@ -47,7 +47,7 @@ func (s *Store) Likers(ctx context.Context, c likes.Counter, item likes.Item, af
 // Now implements [store.Edges] by the clock of database 0.
 func (s *Store) Now(ctx context.Context) (time.Time, error) { return s.dbs[0].Now(ctx) }
 
-// State implements [store.DirtyLog] of one snapshot per database; see [PartialError].
+// State implements [store.DirtyLog] with one snapshot per database; see [PartialError].
 func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
 	s = s.now()
 	parts := s.divide(len(keys), func(i int) likes.Item { return keys[i].Item })

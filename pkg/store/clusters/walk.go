@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// strand is how far a walk has come in one database.
+// strand is a scan's position in one database.
 type strand struct {
 	members []likes.Member
 	next    likes.Edge // zero: it has ended
@@ -96,12 +96,12 @@ func join(strands []strand) (page store.EdgePage) {
 	return page
 }
 
-// EstimateEdges implements [store.Walker] by adding up.
+// EstimateEdges implements [store.Walker] by summing over the databases.
 func (s *Store) EstimateEdges(ctx context.Context, c likes.Counter) (int64, error) {
 	return s.sum(func(db DB) (int64, error) { return db.EstimateEdges(ctx, c) })
 }
 
-// sum adds up a number of every database.
+// sum adds up one value from each database.
 func (s *Store) sum(ask func(DB) (int64, error)) (sum int64, err error) {
 	each := make([]int64, len(s.dbs))
 	err = s.all(func(c int, db DB) (err error) {
@@ -120,7 +120,7 @@ func (s *Store) sum(ask func(DB) (int64, error)) (sum int64, err error) {
 // source is a user's likes in one database, page by page.
 type source struct {
 	page []likes.Member
-	read likes.Item // the last item read, whosever it was
+	read likes.Item // the last item read, even if another database owns it
 	done bool
 }
 
@@ -155,7 +155,7 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 	}
 	merged := make([]likes.Member, 0, limit)
 	for len(merged) < limit {
-		for c := range sources { // who has nothing left may have the next one
+		for c := range sources { // refill empty sources, which may hold the next item
 			for len(sources[c].page) == 0 && !sources[c].done {
 				if err := fill(c); err != nil {
 					return nil, s.named(c, err)

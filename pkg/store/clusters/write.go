@@ -94,8 +94,7 @@ func tell(dirty *int64, parts []part, ids []int64) {
 	}
 }
 
-// Forget implements [store.Tallies], oldest first within each database, as many in each
-// as near as can be.
+// Forget implements [store.Tallies]. It divides the limit evenly, and deletes each database's oldest events.
 func (s *Store) Forget(ctx context.Context, before time.Time, limit int) (forgotten int, err error) {
 	n := len(s.dbs)
 	asked, got := make([]int, n), make([]int, n)
@@ -112,7 +111,7 @@ func (s *Store) Forget(ctx context.Context, before time.Time, limit int) (forgot
 	for _, k := range got {
 		forgotten += k
 	}
-	for c, db := range s.dbs { // what some did not have others may have more of
+	for c, db := range s.dbs { // give the unused part of the limit to the other databases
 		if err != nil || forgotten >= limit {
 			break
 		}

@@ -19,8 +19,8 @@ import (
 // request is a reusable produce request for one broker.
 type request struct {
 	leader int
-	at     []int // which parts
-	lost   bool  // it got no answer
+	at     []int // indexes of its parts
+	lost   bool  // no response arrived
 	msg    produce.Request
 	topics [1]produce.RequestTopic
 	reads  []records
@@ -79,7 +79,7 @@ func (l *Log) Append(ctx context.Context, parts []store.Part) {
 		if len(parts[i].Records) == 0 {
 			continue
 		}
-		if ended != nil { // the driver would send them all the same
+		if ended != nil { // the driver would send despite the cancellation
 			parts[i].Err = likes.Errorf(likes.ErrUnavailable, "append %d records to partition %d of %s: not sent: %w",
 				len(parts[i].Records), parts[i].Partition, &l.cfg, ended)
 			continue
@@ -96,7 +96,7 @@ func (l *Log) Append(ctx context.Context, parts []store.Part) {
 	}
 	rest.Wait()
 	for _, r := range all {
-		if !r.lost { // the driver may still be sending it
+		if !r.lost { // do not reuse a request that the driver may still be sending
 			l.requests.Put(r)
 		}
 	}

@@ -25,8 +25,7 @@ type Config struct {
 	// Topic has Partitions, a power of two up to 256: [shard.CheckPartitions].
 	Topic      string
 	Partitions int
-	// Create makes the topic if it is missing, with so many replicas, of which MinISR
-	// must have a record before it is acknowledged, and keeps records for Retention.
+	// Create creates a missing topic, with the replication, MinISR and Retention given here.
 	Create      bool
 	Replication int
 	MinISR      int
@@ -36,8 +35,8 @@ type Config struct {
 	// SASL.
 	Username, Password string
 	Mechanism          Mechanism
-	// TLS: connect by TLS. The others name PEM files: the authorities to verify brokers with
-	// instead of the system's, and a client certificate with its key.
+	// TLS enables TLS. The other fields name PEM files: a CA bundle that replaces the system's, and a client
+	// certificate with its key.
 	TLS                       bool
 	CAFile, CertFile, KeyFile string
 	// Compression applies to appends. Reads accept any codec.
@@ -48,13 +47,13 @@ type Config struct {
 	Logger   *slog.Logger
 }
 
-// Mechanism is how a user logs in.
+// Mechanism is a SASL mechanism.
 type Mechanism string
 
 // The SASL mechanisms. Plain sends the password in clear text, so it requires
 // TLS.
 const (
-	SCRAM512 Mechanism = "scram-sha-512" // also ""
+	SCRAM512 Mechanism = "scram-sha-512" // the default
 	SCRAM256 Mechanism = "scram-sha-256"
 	Plain    Mechanism = "plain"
 )
@@ -64,11 +63,11 @@ type Compression string
 
 // The supported codecs. The package comment gives their cost.
 const (
-	None Compression = "none" // also ""
+	None Compression = "none" // the default
 	LZ4  Compression = "lz4"
 )
 
-// Default returns the configuration of a topic on brokers.
+// Default returns the default configuration for a topic.
 func Default(topic string, addrs ...string) Config {
 	return Config{
 		Addrs: addrs, Topic: topic, Partitions: 64, Create: true, Replication: 3, MinISR: 2, Retention: 7 * 24 * time.Hour,

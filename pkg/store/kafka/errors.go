@@ -82,7 +82,7 @@ func (l *Log) readErr(what string, err error) error {
 	return likes.Errorf(likes.ErrUnavailable, "%s in %s: %w", what, &l.cfg, bare(err))
 }
 
-// bare is an error of the driver without the name of the function that it puts before it.
+// bare strips the function name that the driver prefixes to its errors.
 func bare(err error) error {
 	for strings.HasPrefix(err.Error(), "kafka.(*") {
 		inner := errors.Unwrap(err)

@@ -31,7 +31,7 @@ type position struct {
 
 // fetched is one partition's part of a fetch response.
 type fetched struct {
-	batches []byte // as the broker keeps them
+	batches []byte // undecoded record batches
 	high    int64  // the high watermark
 	err     error
 }
@@ -78,8 +78,8 @@ func (r *fetchRequest) Prepare(version int16) { r.version = version }
 // Required implements [protocol.RawExchanger].
 func (*fetchRequest) Required(map[protocol.ApiKey]int16) bool { return true }
 
-// RawExchange implements [protocol.RawExchanger]. A connection has one request at a time and is
-// closed after an error, so one correlation id does for all.
+// RawExchange implements [protocol.RawExchanger]. A connection has one request at a time and is closed after an error,
+// so one correlation id is enough.
 func (r *fetchRequest) RawExchange(conn io.ReadWriter) (protocol.Message, error) {
 	const correlation = 0
 	if err := protocol.WriteRequest(conn, r.version, correlation, clientID, &r.Request); err != nil {
@@ -105,7 +105,7 @@ func (r *fetchRequest) RawExchange(conn io.ReadWriter) (protocol.Message, error)
 	return res, nil
 }
 
-// fetchResponse is [fetch.Response] behind its header, in the versions that the driver asks in.
+// fetchResponse is the body of a [fetch.Response], in the protocol versions that the driver uses.
 type fetchResponse struct {
 	Correlation    int32 `kafka:"min=v0,max=v11"`
 	ThrottleTimeMs int32 `kafka:"min=v1,max=v11"`

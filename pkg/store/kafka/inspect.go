@@ -36,18 +36,18 @@ type Inspection struct {
 	// Unclean is unclean.leader.election.enable: a replica that is behind may become the
 	// leader, and the others then drop what it does not have.
 	Unclean bool
-	// Retention is retention.ms and RetentionBytes retention.bytes of a partition; what is
-	// older or more is dropped, read or not. Below 0: no limit.
+	// Retention is retention.ms, and RetentionBytes is retention.bytes per partition. Records beyond either are
+	// deleted even if unread. Negative means no limit.
 	Retention      time.Duration
 	RetentionBytes int64
 	// Compacted: cleanup.policy keeps the last record of each key only. A key here is an
 	// item, so all but one of its operations would be lost.
 	Compacted bool
-	// AppendTime: message.timestamp.type has the broker's time replace the appender's.
+	// AppendTime means that message.timestamp.type makes the broker overwrite record timestamps.
 	AppendTime bool
 	// MaxMessage is max.message.bytes, of one append to one partition.
 	MaxMessage int
-	// Hidden: the topic's settings could not be read, and why; nil if they could.
+	// Hidden is the error from reading the topic's settings, or nil.
 	Hidden error
 	// Refused says why a missing topic cannot be created; nil if it can.
 	Refused error
@@ -80,7 +80,7 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 	}
 	for _, v := range versions.ApiKeys {
 		if v.ApiKey == int(protocol.Fetch) {
-			i.Old = v.MinVersion < 4 // Kafka 4 has dropped those before (KIP-896)
+			i.Old = v.MinVersion < 4 // Kafka 4 dropped the older versions (KIP-896)
 		}
 	}
 	for _, t := range m.Topics {
@@ -92,7 +92,7 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 		}
 	}
 	i.Missing = i.Partitions == 0
-	for _, b := range m.Brokers { // few users may describe the cluster, and little depends on it
+	for _, b := range m.Brokers { // best effort: few users may describe the cluster
 		_ = i.settings(ctx, l, driver.ResourceTypeBroker, strconv.Itoa(b.ID), "auto.create.topics.enable")
 	}
 	if i.Missing {
@@ -120,8 +120,8 @@ func (i *Inspection) replicas(t driver.Topic) {
 	}
 }
 
-// rights finds out whether the user may read and write. A broker checks the right first, and
-// then refuses an append without records.
+// rights checks the user's read and write permissions. It sends an empty append, which a broker authorizes before it
+// rejects it.
 func (i *Inspection) rights(ctx context.Context, l *Log) {
 	const none = "\x00\x00\x00\x00" // the length of the records
 	if r, err := l.client.RawProduce(ctx, &driver.RawProduceRequest{

@@ -28,14 +28,14 @@ type Late struct {
 	cfg   Config
 	found atomic.Pointer[Log]
 	mu    sync.Mutex
-	look  *look // under way; nil: none is
+	look  *look // the running attempt, or nil
 	ended bool
 
-	stop    context.CancelFunc // of seeking; nil: nobody seeks
+	stop    context.CancelFunc // stops the background retries; nil if there are none
 	seeking sync.WaitGroup
 }
 
-// look is one try to open the topic.
+// look is one attempt to open the topic.
 type look struct {
 	done   chan struct{}
 	cancel context.CancelFunc
@@ -44,8 +44,8 @@ type look struct {
 
 var _ store.Log = (*Late)(nil)
 
-// OpenLate returns the topic. Brokers that are down are no error; a topic that contradicts the
-// configuration is ErrInvalid.
+// OpenLate returns the topic even if the brokers are down. It returns ErrInvalid if the topic contradicts the
+// configuration.
 func OpenLate(ctx context.Context, cfg Config, log *slog.Logger) (*Late, error) {
 	l := &Late{cfg: cfg}
 	look, cancel := context.WithTimeout(ctx, lookTimeout)
@@ -118,7 +118,7 @@ func (l *Late) try(ctx context.Context) *look {
 		close(try.done)
 		return try
 	}
-	if l.found.Load() != nil { // since the caller looked
+	if l.found.Load() != nil { // opened since the caller checked
 		close(try.done)
 		return try
 	}
@@ -138,7 +138,7 @@ func (l *Late) try(ctx context.Context) *look {
 	return try
 }
 
-// Close ends a try under way, and closes the connections.
+// Close cancels a running attempt, and closes the connections.
 func (l *Late) Close(ctx context.Context) error {
 	l.mu.Lock()
 	l.ended = true
@@ -162,7 +162,8 @@ func (l *Late) Close(ctx context.Context) error {
 	return nil
 }
 
-// Partitions implements [store.Log]: a topic with another number of them is not found.
+// Partitions implements [store.Log]. It returns the configured count, since a topic with another count is never
+// opened.
 func (l *Late) Partitions() int { return l.cfg.Partitions }
 
 // Append implements [store.Log].
@@ -170,7 +171,7 @@ func (l *Late) Append(ctx context.Context, parts []store.Part) {
 	log, err := l.get(ctx)
 	if err != nil {
 		for i := range parts {
-			parts[i].Err = likes.Errorf(likes.ErrUnavailable, "nothing was appended: %s", err.Error()) // whatever its kind, the records are not at fault
+			parts[i].Err = likes.Errorf(likes.ErrUnavailable, "nothing was appended: %s", err.Error()) // always unavailable, since the records themselves are valid
 		}
 		return
 	}

@@ -27,7 +27,7 @@ const (
 	// moves. A refresh costs a broker 5 KB and 0.1 ms.
 	refreshEvery = 500 * time.Millisecond
 	dialTimeout  = 2 * time.Second
-	// createWait is for how long a topic that was made may be unknown to brokers.
+	// createWait is how long brokers may take to learn of a new topic.
 	createWait = 10 * time.Second
 )
 
@@ -39,7 +39,7 @@ type Log struct {
 	// leaders has the broker of each partition.
 	leaders    atomic.Pointer[[]int]
 	refreshing sync.Mutex
-	warned     bool      // of the present outage; under refreshing
+	warned     bool      // the current outage was logged; guarded by refreshing
 	requests   sync.Pool // of *request
 	packed     protocol.Attributes
 	polls      *polls
@@ -114,8 +114,8 @@ func (l *Log) open(ctx context.Context) error {
 	return l.refresh(ctx)
 }
 
-// bootstrap waits for the first metadata, as long as the context lasts. The driver gives each
-// question refreshEvery and, until one is answered, every caller the error of the last.
+// bootstrap waits for the first metadata, until the context ends. The driver times out each attempt after
+// refreshEvery, and returns its last error until one succeeds.
 func (l *Log) bootstrap(ctx context.Context) (*driver.MetadataResponse, error) {
 	for {
 		m, err := l.client.Metadata(ctx, &driver.MetadataRequest{Topics: []string{l.cfg.Topic}})
@@ -126,8 +126,7 @@ func (l *Log) bootstrap(ctx context.Context) (*driver.MetadataResponse, error) {
 	}
 }
 
-// Remedy says what to do about a topic that has another number of partitions than the
-// configuration says.
+// Remedy returns advice for a topic whose partition count differs from the configuration.
 func Remedy(partitions int) string {
 	if shard.CheckPartitions(partitions) != nil {
 		return "likectl needs a power of two up to 256: set kafka.topic to a new name, and the topic is created"
@@ -180,7 +179,7 @@ func (l *Log) await(ctx context.Context) (n int, err error) {
 			return n, nil
 		}
 		if err == nil {
-			if err = errors.Join(l.refresh(ctx), l.Ping(ctx)); err == nil { // leaders are named before they know it
+			if err = errors.Join(l.refresh(ctx), l.Ping(ctx)); err == nil { // metadata can name a leader before it is ready
 				return n, nil
 			}
 		}

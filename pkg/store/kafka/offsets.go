@@ -41,11 +41,11 @@ func (l *Log) Bounds(ctx context.Context) ([]store.LogBounds, error) {
 // Since returns each partition's first offset at or after t, or its end offset
 // if there is no such record.
 func (l *Log) Since(ctx context.Context, t time.Time) ([]int64, error) {
-	end, err := l.offsets(ctx, driver.LastOffset) // before: what comes in between is later than t, or is looked at for nothing
+	end, err := l.offsets(ctx, driver.LastOffset) // read the ends first, so that concurrent appends are not skipped
 	if err != nil {
 		return nil, err
 	}
-	since, err := l.offsets(ctx, max(t.UnixMilli(), 0)) // what is below means something else
+	since, err := l.offsets(ctx, max(t.UnixMilli(), 0)) // negative timestamps have special meanings
 	if err != nil {
 		return nil, err
 	}

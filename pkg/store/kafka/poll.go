@@ -70,7 +70,7 @@ func (ps *polls) join(leader int, from position) (p *poll, seat int) {
 	return p, 0
 }
 
-// run lingers, and then fetches for all who have joined.
+// run waits for readers to join, and then fetches for all of them.
 func (ps *polls) run(p *poll) {
 	defer close(p.done)
 	err := retry.Sleep(ps.ctx, linger)

@@ -20,10 +20,10 @@ type reader struct {
 	log       *Log
 	partition int
 	next      int64
-	high      int64        // the high watermark, as of the last look
-	batch     bytes.Buffer // that is being decoded
+	high      int64        // the high watermark of the last fetch
+	batch     bytes.Buffer // the batch being decoded
 	text      []byte       // keys and values of the last records
-	ends      []int        // of each key and each value
+	ends      []int        // end offset of each key and value in text
 	rs        []store.Record
 }
 
@@ -36,7 +36,7 @@ func (l *Log) Read(ctx context.Context, partition int, from int64) (store.LogRea
 	return r, r.within(ctx)
 }
 
-// within returns an OutOfLogError unless the log reaches to the next offset.
+// within returns an OutOfLogError if the next offset is outside the log.
 func (r *reader) within(ctx context.Context) error {
 	bounds, err := r.log.Bounds(ctx)
 	if err != nil {
@@ -55,7 +55,7 @@ func (r *reader) Close() error { return nil }
 
 // Next implements [store.LogReader].
 func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
-	if err := ctx.Err(); err != nil { // the driver may answer all the same
+	if err := ctx.Err(); err != nil { // the driver may ignore a cancelled context
 		return nil, 0, r.log.readErr("read", err)
 	}
 	r.rs, r.text, r.ends = r.rs[:0], r.text[:0], r.ends[:0]
@@ -77,7 +77,7 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 		if err := r.within(ctx); err != nil {
 			return nil, 0, err
 		}
-		return nil, 0, r.log.readErr("read", err) // it has grown meanwhile
+		return nil, 0, r.log.readErr("read", err) // the offset is in range again
 	}
 	if err != nil {
 		if stale(err) && ctx.Err() == nil {
@@ -85,7 +85,7 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 		}
 		return nil, 0, r.log.readErr("read", err)
 	}
-	return r.rs, max(r.high, r.next), nil // the broker looked at the end before it read
+	return r.rs, max(r.high, r.next), nil // the reported watermark can predate the records
 }
 
 // Field offsets in a record batch (Kafka documentation, "Message Format"). A
@@ -113,7 +113,7 @@ func (r *reader) take(f fetched) error {
 		}
 		rest = rest[size:]
 	}
-	for i := range r.rs { // text does not move any more
+	for i := range r.rs { // text is complete, so slices of it stay valid
 		r.rs[i].Key = r.text[r.end(2*i):r.end(2*i+1):r.end(2*i+1)]
 		r.rs[i].Value = r.text[r.end(2*i+1):r.end(2*i+2):r.end(2*i+2)]
 	}
@@ -154,13 +154,13 @@ func (r *reader) decode(batch []byte) error {
 // pass advances past a decoded batch. Otherwise a batch without records, such
 // as a mirroring tool's transaction marker, would be fetched forever.
 func (r *reader) pass(batch []byte) {
-	if len(batch) >= lastDeltaAt+4 && batch[magicAt] == 2 { // older forms have no such batches
+	if len(batch) >= lastDeltaAt+4 && batch[magicAt] == 2 { // older formats have no empty batches
 		last := binary.BigEndian.Uint64(batch) + uint64(binary.BigEndian.Uint32(batch[lastDeltaAt:]))
 		r.next = max(r.next, int64(last)+1) //nolint:gosec // Kafka's offsets have 63 bits
 	}
 }
 
-// end returns where the n-th text ends; the first one is 1.
+// end returns the end offset of the n-th key or value, counting from 1.
 func (r *reader) end(n int) int {
 	if n == 0 {
 		return 0

@@ -9,7 +9,8 @@ import (
 
 const (
 	catalogRowsStatement = "likectl_catalog_rows"
-	// An item's row has its owner first. A tie has its user first, no level, and last whether it is a follow.
+	// Item rows start with the owner. Block and follow rows start with the user, have no level, and end with a flag
+	// for follows.
 	catalogRowsSQL = `
 select i.* from unnest($1::smallint[], $2::bigint[]) as k(t, id) cross join lateral (
 	select owner_id, item_type, item_id, level, state, hide_counts from items where item_type = k.t and item_id = k.id offset 0) i

@@ -10,13 +10,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// firstYear and lastYear bound the begin of a like: outside them a time may not
-// fit into 64 bits of microseconds.
+// firstYear and lastYear limit a like's time, so that it fits in 64 bits of microseconds.
 const firstYear, lastYear = 1, 9999
 
-// Commit implements [store.Edges] with one statement. Writes that are not in
-// order or name an edge twice are ErrInvalid: the first could deadlock, the
-// second would be refused by the server.
+// Commit implements [store.Edges] with one statement. It rejects unsorted writes, which could deadlock, and duplicate
+// edges with ErrInvalid.
 func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
 	if len(c.Writes) == 0 {
 		return nil
@@ -110,7 +108,7 @@ type answer struct {
 	out    []store.Written
 	epoch  likes.Epoch
 	dirty  int64
-	next   int // where the next edge is, as long as they come in order
+	next   int // expected index of the next row's edge
 }
 
 func (a *answer) row(v [][]byte) {
@@ -152,7 +150,7 @@ func (a *answer) erased(user likes.UserID) {
 	}
 }
 
-// counter gives the item's counter to all of its edges that were written.
+// counter copies an item's count into the results of its applied writes.
 func (a *answer) counter(first likes.Edge, n, version int64) {
 	for i := a.find(first); i < len(a.writes); i++ {
 		e := &a.writes[i].Edge

@@ -16,22 +16,18 @@ import (
 
 // Config holds the connection settings and limits. No value means "unlimited".
 type Config struct {
-	// DSN is a connection string in URL or key=value form; PGHOST and the
-	// other variables of libpq fill in what it leaves out. It may name several hosts,
-	// a primary and its replicas: each connection goes to the first one that takes
-	// writes, so a replica that was promoted is found without a restart. One that
-	// has been silent is tried after the others. It may name a pooler in any mode. Its
-	// search_path parameter says in which schema the tables are.
+	// DSN is a connection string in URL or key=value form; PGHOST and the other variables of libpq fill in what it
+	// leaves out. It may name several hosts, a primary and its replicas: each connection goes to the first one that
+	// takes writes, so a replica that was promoted is found without a restart. Unresponsive hosts are tried last. The
+	// DSN may name a pooler in any mode. Its search_path parameter says in which schema the tables are.
 	DSN string
 	// MaxConns bounds the pool, 1 or more. Every lane of writes uses one.
 	MaxConns int
-	// Writers is how many of these connections reads and audits leave to
-	// commits, one per lane, 0 to MaxConns-1. Without them a commit waits behind
-	// every read that came before it: a flood of reads stops the writes.
+	// Writers is the number of connections reserved for commits: one per lane, and less than MaxConns. It keeps a
+	// flood of reads from blocking writes.
 	Writers int
-	// StatementTimeout is when the server ends a statement and the transaction
-	// with it, 1 ms or more. The client gives up a second later. Audits and
-	// repairs have [auditTimeout] instead.
+	// StatementTimeout is the server's statement_timeout, at least 1 ms. The client gives up a second later. Audits
+	// and repairs have [auditTimeout] instead.
 	StatementTimeout time.Duration
 	// Cached makes every write transaction insert a row into the
 	// [store.DirtyLog], for the cache in front of the database. All processes
@@ -56,14 +52,12 @@ type Config struct {
 	// reject the database. It verifies that all databases of a store share one
 	// hash key.
 	Accept func(store.UserHash) error
-	// Topic, unless "", is the log that the caller writes or applies: a database that applies
-	// another one, and not this, is refused with ErrInvalid.
+	// Topic, if set, is the caller's log. Open returns ErrInvalid for a database that applies only other logs.
 	Topic string
-	// Writer is the name by which the fence of a migration knows this store
-	// ([registry.Registry]). The fence lets a store without one through.
+	// Writer identifies this store to a migration's write fence ([registry.Registry]). A store without a name is never
+	// fenced.
 	Writer string
-	// SchemaUp is the command that messages name where the schema is missing or
-	// old; "" means `likectl schema up`.
+	// SchemaUp is the command that errors suggest for a missing or old schema. The default is `likectl schema up`.
 	SchemaUp string
 	// Logger gets warnings; nil discards them.
 	Logger *slog.Logger
@@ -117,8 +111,7 @@ func (c Config) pool() (*pgxpool.Config, error) {
 	return p, nil
 }
 
-// dial bounds how long a connection may take to open, and names it to the server
-// unless the DSN or PGAPPNAME does.
+// dial sets the connect timeout, and application_name unless the DSN or PGAPPNAME does.
 func dial(c *pgx.ConnConfig) {
 	if c.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
 		c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe // no named statements, see settings.go
@@ -134,8 +127,7 @@ func dial(c *pgx.ConnConfig) {
 	}
 }
 
-// primary makes a connection to one of several hosts one to the first that takes
-// writes, unless target_session_attrs says otherwise.
+// primary makes a multi-host connection choose a writable host, unless target_session_attrs is set.
 func primary(c *pgx.ConnConfig) {
 	if hosts(c) > 1 && c.ValidateConnect == nil {
 		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
@@ -147,8 +139,7 @@ func place(c *pgx.ConnConfig) string {
 	return fmt.Sprintf("postgres %s/%s", strings.Join(addresses(c), ","), c.Database)
 }
 
-// addresses are the hosts and ports of a connection string, each once: with TLS
-// preferred the driver has a second entry for each.
+// addresses returns a connection string's distinct hosts and ports. With sslmode=prefer the driver lists each twice.
 func addresses(c *pgx.ConnConfig) []string {
 	all := []string{address(c.Host, c.Port)}
 	for _, f := range c.Fallbacks {

@@ -20,8 +20,8 @@ func countStatements() []statement {
 // A version is the generation followed by a 40-bit change count; see
 // store.Generation.
 const (
-	// It follows likectl_advance, whose lock keeps generations from changing until the commit.
-	// Rows are locked in key order.
+	// This runs after likectl_advance, whose lock keeps generations stable until the commit. Rows are locked in key
+	// order.
 	deltasSQL = `
 with redo as (
 	insert into likectl_redo as r (topic, partition, redo)
@@ -108,7 +108,7 @@ select counter, item_type, item_id from edge_counts
 where (counter, item_type, item_id) > ($1::smallint, $2::smallint, $3::bigint) and shard = 0
 order by counter, item_type, item_id limit $4::bigint`
 
-	// As sampleSQL.
+	// Samples pages in the same way as sampleSQL.
 	sampleCountsSQL = `
 select counter, item_type, item_id from edge_counts
 tablesample system (least(100, coalesce((select 110.0 * $1::int / nullif(greatest(reltuples, 0), 0) from pg_class where oid = 'edge_counts'::regclass), 100)))

@@ -23,7 +23,7 @@ func dirtyID(epoch likes.Epoch, row int64) int64 {
 	return (int64(epoch)&timelineMask)<<dirtyBits | row
 }
 
-// dirtyRow returns the number of a row, and whether it is of this timeline.
+// dirtyRow returns the row number in an id, and whether the id belongs to this timeline.
 func dirtyRow(epoch likes.Epoch, id int64) (int64, bool) {
 	return id & (1<<dirtyBits - 1), id>>dirtyBits == int64(epoch)&timelineMask
 }

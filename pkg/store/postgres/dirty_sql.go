@@ -1,6 +1,6 @@
 package postgres
 
-// The names of the prepared statements of the log of dirty cells.
+// Names of the prepared statements for dirty rows.
 const (
 	dirtyStatement     = "likectl_dirty"
 	stateStatement     = "likectl_state"
@@ -17,17 +17,14 @@ func dirtyStatements() []statement {
 	}
 }
 
-// What a transaction adds to its statement in front of a cache: one row that names
-// what it changes. The condition on d, which is complete only when all edges (or
-// events) are locked, makes at the instant after the wait for locks, and leaves the
-// row out where nothing was applied.
+// With a cache, each write statement also inserts a dirty row that lists its changes. The condition on d delays the
+// row's timestamp until all locks are held, and omits the row if nothing was applied.
 //
-// With its removal a row costs 350 bytes of log for a batch of one like, 25 bytes per
-// like for 64 and 17 for 512 (of 550 to 600), and of the server's time 12 % for a batch
-// of one, 5 % for 64 and less for 512 (BenchmarkLayouts).
+// Including its deletion, the row costs 350 bytes of WAL and 12% more CPU for a single like. In a batch of 64, that
+// falls to 25 bytes per like and 5% (BenchmarkLayouts).
 const (
-	// A batch names all its edges, also those of erased users and replays that were
-	// not newer: looking at a cell too many costs less than collecting the others.
+	// List all of the batch's edges, even unapplied ones. Refreshing an extra cache entry is cheaper than filtering
+	// them.
 	markWritesSQL = `,
 dirty as (
 	insert into cache_dirty (counters, types, items, users)
@@ -54,39 +51,33 @@ dirty as (
 	from (select counter, item_type, item_id, $1::bigint as user_id from gone
 		union all select counter, item_type, item_id, $3::bigint from up) both_users having count(*) > 0)`
 
-	// A repair that finds nothing to add tells the cache too: it is what there is to
-	// do after somebody has changed the tables by hand.
+	// A repair inserts a dirty row even without drift, so that manual changes to the tables reach the cache.
 	markRepairedSQL = `,
 dirty as (
 	insert into cache_dirty (counters, types, items, users)
 	select array[$1], array[$2], array[$3], array[0::bigint] from m)`
 
-	// The row of the answer that tells the id; see dirtyCounter.
+	// The result row with the dirty row's id; see dirtyCounter.
 	markedWritesSQL = `
 union all select -1::smallint, 0::smallint, 0::bigint, id, false, 0::bigint, 0::bigint from dirty`
 	markedAddsSQL = `
 union all select -1::smallint, 0::smallint, id, null::uuid, 0::bigint, 0::bigint from dirty`
 )
 
-// dirtyCounter is the counter in the row of an answer that tells the id of the
-// transaction's dirty row.
+// dirtyCounter is the counter value that marks the result row with the dirty row's id.
 const dirtyCounter = -1
 
 const (
-	// Ids are given in the order of at but for the time between two steps of a
-	// statement, so the primary key finds the oldest first. A row from the future
-	// was made by another server, before a replica with a slower clock was promoted:
-	// it is old.
+	// Ids are assigned almost in time order, so the primary key finds the oldest rows first. A row dated in the future
+	// comes from a former primary with a faster clock, and counts as old.
 	dirtySQL = `
 select id, counters, types, items, users
 from cache_dirty cross join (select clock_timestamp() as now offset 0) c
 where at <= now - $1::bigint * interval '1 microsecond' or at > now
 order by id limit $2::bigint`
 
-	// Cells without a row are left to the caller. Of an edge that is gone since its
-	// user was erased, nothing can ever be stored again, so its version is the
-	// greatest: a cache that still holds the like gives way to it. $5 and $6 are the
-	// positions of the edges and the hashes of their users.
+	// The caller fills in keys that have no row. An erased user's edge gets the maximum version, so that it replaces
+	// any cached like. $5 and $6 are the edges' positions and their users' hashes.
 	stateSQL = `
 select n, false, k.count, k.version
 from unnest($1::smallint[], $2::smallint[], $3::bigint[], $4::bigint[]) with ordinality as i(c, t, id, u, n)
@@ -104,9 +95,8 @@ select n, true, 0::bigint, 9223372036854775807
 from unnest($5::bigint[], $6::uuid[]) as i(n, h)
 cross join lateral (select from erasures where user_hash = i.h and begun_at > '-infinity' offset 0) e`
 
-	// The commit need not be durable, so it waits neither for the disk nor for a
-	// replica: set_config is for this transaction only. Rows that somebody else
-	// removes at the moment are left to it. Migration 16 explains drops_sets.
+	// The commit need not be durable, so it waits neither for the disk nor for a replica: set_config is for this
+	// transaction only. Rows locked by another cleaner are skipped. Migration 16 explains drops_sets.
 	cleanSQL = `
 delete from cache_dirty where ctid = any(array(
 	select ctid from cache_dirty where id = any($1::bigint[]) and (select set_config('synchronous_commit', 'off', true)) = 'off'

@@ -19,7 +19,7 @@ type Finding struct {
 	// Unsafe means that a crash can lose or corrupt acknowledged writes. Open
 	// rejects such a server unless AllowUnsafe is set.
 	Unsafe bool
-	// Means says in words what the value does.
+	// Means explains the value's effect.
 	Means string
 }
 

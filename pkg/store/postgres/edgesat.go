@@ -50,7 +50,7 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 		p.uuids(n, func(i int) [16]byte { return s.hash(qs[order[i]].User) })
 	}, func(on session, v [][]byte) {
 		i, clock, erased, count, offset := order[bigint(v[0])-1], v[2], v[5], v[6], v[7]
-		if i == order[0] { // the first row, also of a second attempt
+		if i == order[0] { // the first row of this attempt
 			epoch = on.epochOf(bigint(v[1]))
 			clear(out[:n])
 			clear(counts)
@@ -78,7 +78,7 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 	return err
 }
 
-// wanted has each counter that is not cached read once, and the offset of each such counter's partition.
+// wanted requests each uncached counter once, along with its partition's offset.
 func wanted(qs []store.EdgeQuery, partitions []int) []int16 {
 	wants, counts, offsets := make([]int16, len(qs)), map[store.Key]bool{}, map[int]bool{}
 	for i, q := range qs {

@@ -12,9 +12,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// A step locks as a batch of writes does: edges in key order, then counters in
-// key order. Nobody else locks the user's own edges: writers that could have are
-// gone, and erasers take turns at the record.
+// A step locks edges and then counters in key order, like a batch of writes. The user's own edges are uncontended:
+// earlier writers have finished, and erasers serialize on the erasure record.
 const (
 	takeSQL = `
 with v as materialized (
@@ -38,9 +37,7 @@ select count(*) filter (where liked), count(*) filter (where not liked) from gon
 d as materialized (
 	select counter, item_type, item_id, -1 as n from gone where liked order by 1, 2, 3),` + lowerSQL
 
-	// The conflict is likes.Register.Union: the clock moves on where the older
-	// register is liked and the newer one is not, or not for as long. Of an edge
-	// that both liked, the count loses one.
+	// The conflict clause implements likes.Register.Union. If both users liked the item, its count drops by one.
 	mergeSQL = takeSQL + `
 up as (
 	insert into edges as e (counter, item_type, item_id, user_id, clock, liked_at, liked, was)
@@ -67,7 +64,7 @@ update erasures set edges = edges + $2, tombstones = tombstones + $3, relations 
 update erasures set finished_at = clock_timestamp(), user_id = null, into_id = null where user_hash = $1::uuid`
 )
 
-// takeRelation takes up to limit rows from a user, gives them to another one unless that is 0, and counts them.
+// takeRelation deletes up to limit of a user's rows, or moves them to a nonzero target user, and returns their number.
 func takeRelation(ctx context.Context, tx pgx.Tx, r tables.Relation, user, into likes.UserID, limit int64) (int64, error) {
 	t := r.Table
 	some := fmt.Sprintf("(select %s from %s where %s limit $2::bigint) k where %s", tables.Names("", t.KeyColumns()), t.Name, r.Match("$1::bigint"), sameKey(t))
@@ -82,9 +79,8 @@ func takeRelation(ctx context.Context, tx pgx.Tx, r tables.Relation, user, into 
 	return int64(len(rows)), err
 }
 
-// StepErase implements [store.People] with one transaction, and one more for the
-// end: before an erasure is finished no write may be under way that began before
-// it, and who began it may have died waiting for them.
+// StepErase implements [store.People] with one transaction. Finishing takes a second one, after waiting for writes
+// that predate the erasure. BeginErase also waits for them, but its caller may have crashed.
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
@@ -100,8 +96,8 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	return e, err
 }
 
-// stepErase does one step and says whether nothing is left of an erasure that is
-// not finished; if settled, it finishes it then.
+// stepErase runs one step, and reports whether an unfinished erasure has no rows left. In that case it marks the
+// erasure finished if settled is true.
 func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, settled bool) (e store.Erasure, empty bool, err error) {
 	err = s.transact(ctx, "erase a user's likes", func(tx pgx.Tx) (err error) {
 		empty = false
@@ -130,8 +126,7 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 		if done.Edges+done.Tombstones+done.Relations >= int64(limit) {
 			return nil
 		}
-		// Others may have changed relations meanwhile: fewer rows than asked for do
-		// not say that there are no more.
+		// With concurrent changes, a short step does not prove that no rows remain.
 		rest, err := remains(ctx, tx, user)
 		empty = !rest.Any()
 		if err != nil || !empty || !settled {
@@ -152,8 +147,7 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 	return e, empty, nil
 }
 
-// take takes up to limit rows from the user, edges first, and gives them to
-// another one unless that is 0.
+// take deletes up to limit of the user's rows, edges first, or moves them to a nonzero target user.
 func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, limit int) (done store.Remains, err error) {
 	query, mark, args := eraseSQL, markErasedSQL, []any{user, limit}
 	if into != 0 {

@@ -13,15 +13,14 @@ import (
 	"likectl/pkg/store"
 )
 
-// Bounds of the repetition of transactions that the server rolled back, and of
-// statements that never left.
+// Retry limits for rolled-back transactions and unsent statements.
 const (
 	maxAttempts = 10
 	firstDelay  = 2 * time.Millisecond
 	maxDelay    = 100 * time.Millisecond
 )
 
-// unsentError is a failure before a connection was at hand.
+// unsentError is a failure to acquire a connection.
 type unsentError struct{ err error }
 
 func (e *unsentError) Error() string { return "no connection: " + e.err.Error() }
@@ -39,11 +38,11 @@ func rolledBack(err error) (*pgconn.PgError, bool) {
 	if severity == "" {
 		severity = pgErr.Severity
 	}
-	// A pooler that has lost its server reports class 08, whatever became of the transaction.
+	// A pooler that has lost its server reports class 08, even if the transaction committed.
 	return pgErr, severity == "ERROR" && !strings.HasPrefix(pgErr.Code, "08")
 }
 
-// unsent reports whether surely nothing was sent.
+// unsent reports whether the statement was certainly never sent.
 func unsent(err error) bool {
 	var e *unsentError
 	return errors.As(err, &e) || pgconn.SafeToRetry(err)
@@ -55,14 +54,14 @@ func again(err error) bool {
 		return pgErr.Code == "40001" || pgErr.Code == "40P01" || serverChanged(err) // serialisation failure, deadlock
 	}
 	if errors.Is(err, errLate) {
-		return true // the server's clock has been read anew
+		return true // the estimate of the server's clock has been refreshed
 	}
 	var e *unsentError
 	return !errors.As(err, &e) && pgconn.SafeToRetry(err) // a connection that had died in the pool
 }
 
-// ended reports whether the server ended the session: of many that lie in the pool after
-// a restart, each is found out only by its next statement.
+// ended reports whether the server closed the session. After a restart, each pooled connection fails this way on its
+// next use.
 func ended(err error) bool {
 	pgErr, answered := rolledBack(err)
 	return pgErr != nil && !answered && !unsent(err)

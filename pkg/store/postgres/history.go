@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// startedSQL tells one run of a server from every other. Any role may call it.
+	// startedSQL identifies one run of a server. It needs no privileges.
 	startedSQL = "(extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint"
 
 	// timelineSQL is the server's timeline. On a primary it is the first 8 hexadecimal digits
@@ -27,15 +27,15 @@ const (
 select epoch, pg_is_in_recovery(), current_setting('transaction_read_only')::bool, ` + startedSQL + `,
 	history, server_started, server_id, server_timeline from likectl_meta`
 
-	// The record does not wait for a synchronous standby, or nothing could be read while that
-	// is down. A standby that is promoted without it derives a history from the record before.
+	// This write does not wait for a synchronous standby, or an outage of the standby would block reads. A standby
+	// promoted without it derives its history from the previous record.
 	putRecordSQL = `
 set local synchronous_commit = local;
 update likectl_meta set history = %d, server_started = %d, server_id = nullif(%s, ''), server_timeline = nullif(%d, 0)
 where server_started is distinct from %[2]d`
 )
 
-// incarnation identifies a running server. What could not be read is zero.
+// incarnation identifies a running server. Unreadable fields are zero.
 type incarnation struct {
 	started  int64
 	system   string
@@ -46,30 +46,29 @@ type incarnation struct {
 type record struct {
 	meta              int64
 	history           int64
-	last              incarnation // where history was recorded
+	last              incarnation // the server that recorded the history number
 	started           int64
 	standby, readOnly bool
 }
 
-// next returns the history on a server that is not the recorded one. A restart keeps it.
-// A promotion raises it with the timeline. Everything else raises it by one: an upgrade, a
-// restore into another cluster, and any restart where the timeline cannot be read, since
-// that may have been a failover.
+// next returns the history number after the server has changed. A restart keeps it. A promotion raises it with the
+// timeline. Everything else raises it by one: an upgrade, a restore into another cluster, and any restart where the
+// timeline cannot be read, since that may have been a failover.
 func (r record) next(now incarnation) int64 {
 	switch sameCluster := now.system == r.last.system || now.system == "" || r.last.system == ""; {
 	case r.history == 0:
 		return cmp.Or(now.timeline, 1)
 	case sameCluster && r.last.timeline > 0 && now.timeline >= r.last.timeline:
 		return r.history + now.timeline - r.last.timeline
-	case r.standby: // it begins no history of its own
+	case r.standby: // a standby never starts a new history
 		return r.history
 	default:
 		return r.history + 1
 	}
 }
 
-// locate reads the record and brings its history up to date, in the database too if write is
-// set and the role may. The first connection after each start of a primary does so.
+// locate reads the record and updates its history number. If write is set and the role is allowed to, it stores the
+// update. That happens once after each start of a primary.
 func locate(ctx context.Context, conn *pgconn.PgConn, scope string, write bool) (record, error) {
 	r, err := readRecord(ctx, conn, scope)
 	if err != nil || r.started == r.last.started {
@@ -89,7 +88,7 @@ func locate(ctx context.Context, conn *pgconn.PgConn, scope string, write bool) 
 	} else if err != nil {
 		return r, fmt.Errorf("record the history: %w", err)
 	}
-	return readRecord(ctx, conn, scope) // another connection may have been first
+	return readRecord(ctx, conn, scope) // another connection may have updated it first
 }
 
 func readRecord(ctx context.Context, conn *pgconn.PgConn, scope string) (record, error) {

@@ -26,9 +26,9 @@ type Inspector struct {
 // may not read is reported as absent.
 type Inspection struct {
 	Version string
-	// Schema says what is wrong with the tables, nil if nothing is.
+	// Schema is the error from the schema check, or nil.
 	Schema error
-	// Partitions is in how many partitions the edges are, 1 for one table.
+	// Partitions is the number of edge partitions, or 1 if the table is unpartitioned.
 	Partitions int
 	Durability []Finding
 	// ReadOnly: a standby, or one that refuses writes by default.
@@ -37,13 +37,13 @@ type Inspection struct {
 	// open ones. Others counts the connections of other roles and databases that
 	// share the limit.
 	Connections, Others int
-	// Standbys is synchronous_standby_names; Replicas are connected now,
-	// Synchronous of them are waited for.
+	// Standbys is synchronous_standby_names. Replicas counts the connected replicas, and Synchronous the synchronous
+	// ones.
 	Standbys              string
 	Replicas, Synchronous int
-	// Visible is of how many replicas the role may see whether they are synchronous.
+	// Visible counts the replicas whose sync state this role may read.
 	Visible int
-	// ReplicasHidden: the role may not even count them.
+	// ReplicasHidden means that the role may not list replicas at all.
 	ReplicasHidden bool
 	// Archiving: the log is archived, so that a backup can be rolled forward.
 	Archiving  bool
@@ -65,9 +65,9 @@ type Inspection struct {
 	Service string
 	// NoTimeline: the role may not read the timeline, so every restart counts as a failover.
 	NoTimeline bool
-	// Grantees are the roles, other than this one and the owner, with privileges on the tables
-	// in the schema Namespace. Denied are the privileges that this role lacks, such as
-	// "update on edges". Both only where Schema is nil.
+	// Grantees are the roles, other than this one and the owner, with privileges on the tables in the schema
+	// Namespace. Denied are the privileges that this role lacks, such as "update on edges". Both are set only if
+	// Schema is nil.
 	Grantees, Denied []string
 	Namespace        string
 }
@@ -77,7 +77,7 @@ type TableHealth struct {
 	Name       string
 	Live, Dead int64
 	Bytes      int64
-	// Vacuumed is zero if it never was.
+	// Vacuumed is the time of the last vacuum, or zero.
 	Vacuumed time.Time
 	// Autovacuum is false where it is switched off for this table.
 	Autovacuum bool
@@ -209,7 +209,7 @@ func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 	return &found, nil
 }
 
-// access finds out how the server is reached, and who may do what there.
+// access inspects the connection path and the roles' privileges.
 func (i *Inspector) access(ctx context.Context, found *Inspection) (err error) {
 	if found.Pooled, err = pooled(ctx, i.conn.PgConn()); err != nil {
 		return err

@@ -16,14 +16,14 @@ import (
 // checked again for each existing edge, since the batch may have waited for
 // locks. Replays need no deadline, because their clocks order them.
 
-// errLate: the server got a batch after its time and applied nothing of it. The
-// sender sees it only if it was wrong about the server's clock.
+// errLate means that a batch arrived after its deadline and was not applied. A sender sees it only if its estimate of
+// the server's clock was wrong.
 var errLate = errors.New("it reached the server after its deadline")
 
-// overdue says whether the server rolled a batch back for coming to an edge after its time.
+// overdue reports whether a batch was rolled back because its deadline passed while it waited for an edge.
 func overdue(err error) bool {
 	pgErr, ok := rolledBack(err)
-	return ok && pgErr.Code == "22012" // division_by_zero, of issueRule
+	return ok && pgErr.Code == "22012" // division_by_zero, raised by issueRule
 }
 
 // late reads the server's clock anew, for the next attempt, and returns errLate.
@@ -50,17 +50,16 @@ func (c *serverClock) at(t time.Time) int64 {
 	return t.Sub(c.started).Microseconds() + c.ahead.Load()
 }
 
-// inTime returns until when a statement may begin: until the context's end.
+// inTime returns the latest time at which a statement may start: the context's deadline, in server time.
 func (s *Store) inTime(ctx context.Context) int64 {
 	end, ok := ctx.Deadline()
-	if !ok { // not from Commit, which sets one
+	if !ok { // Commit always sets a deadline
 		end = time.Now().Add(s.timeout)
 	}
 	return s.server.at(end) - epoch2000
 }
 
-// observe reads the server's clock over a new connection: after a fail-over it
-// is another server's.
+// observe reads the server's clock on each new connection, since a failover changes the clock.
 func (s *Store) observe(ctx context.Context, conn *pgx.Conn) error {
 	var now time.Time
 	if err := conn.QueryRow(ctx, "select clock_timestamp()").Scan(&now); err != nil {

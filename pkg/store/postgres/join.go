@@ -21,7 +21,7 @@ const (
 update likectl_meta set user_hash_key = $1::uuid
 where user_hash_key <> $1::uuid and not exists (select from erasures)`
 
-	// Each user once, by a look into the index for the next one.
+	// List distinct users with a loose index scan.
 	usersSQL = `
 with recursive u as (
 	(select user_id from edges where user_id > $1::bigint order by user_id limit 1)
@@ -41,13 +41,12 @@ insert into erasures (user_hash, begun_at, user_id, merged) values ($1::uuid, $2
 var errOtherKey = errors.New("it has erased users under a key of its own, so it cannot have that of the others: " +
 	"whom either has erased could be liked for again; take a database that is empty")
 
-// Join makes the database at dsn one of several of which first is the first: it gets the
-// key under which erased users are remembered and all records of erasures that it has
-// not, so that nobody who is erased in one can be liked for in another. It returns how
-// many records it copied. Repeating it is harmless, and is what brings records back into
-// a database that was restored from a backup; whom the first has erased and who has rows
-// there again is to be erased there once more ([Store.Unfinished]). Both need the schema;
-// nothing may have the database open that does not have the key yet.
+// Join adds the database at dsn to the service whose first database is first. It copies the user hash key and missing
+// erasure records, so that erased users are rejected everywhere, and returns the number of records copied.
+//
+// It is idempotent. After a restore from backup it brings the records back, and reopens the erasures of users whose
+// rows have reappeared ([Store.Unfinished]). Both databases need the schema, and the new one must not be in use until
+// it has the key.
 func Join(ctx context.Context, first, dsn string) (copied int64, err error) {
 	from, err := connectTo(ctx, first)
 	if err != nil {
@@ -75,13 +74,13 @@ func Join(ctx context.Context, first, dsn string) (copied int64, err error) {
 	return copied, nil
 }
 
-// takeKey gives the second database the key of the first one while it has erased nobody.
+// takeKey copies the first database's hash key to the second, provided that the second has no erasures.
 func takeKey(ctx context.Context, from, to session) (key userhash.Key, err error) {
 	if err := from.QueryRow(ctx, "select user_hash_key from likectl_meta").Scan((*[16]byte)(&key)); err != nil {
 		return key, err
 	}
 	return key, pgx.BeginFunc(ctx, to, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, eraseLockSQL); err != nil { // nobody is being erased meanwhile
+		if _, err := tx.Exec(ctx, eraseLockSQL); err != nil { // block concurrent erasures
 			return err
 		}
 		if _, err := tx.Exec(ctx, takeKeySQL, [16]byte(key)); err != nil {
@@ -98,8 +97,8 @@ func takeKey(ctx context.Context, from, to session) (key userhash.Key, err error
 	})
 }
 
-// eraseAgain records in the second database, as begun, the erasures of users who have rows
-// there and whom the first has erased. Copied as they are they would say that all is done.
+// eraseAgain reopens, in the second database, the erasures of users who still have rows there. A plain copy of the
+// records would mark them as finished.
 func eraseAgain(ctx context.Context, from, to session, key userhash.Key) (begun int64, err error) {
 	var all, there int64
 	const count = "select count(*) from erasures"

@@ -56,7 +56,7 @@ func (s *Store) FollowJournal() journal.Reader { return (&journalReader{s: s}).r
 
 func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err error) {
 	now := journalPosition{at: time.Now()}
-	// If polls queued behind cache misses, a busy instance would go on missing.
+	// Skip the read queue. A poll delayed by cache misses would cause more misses.
 	err = r.s.ask(store.Passing(ctx), "read the journal", func(ctx context.Context) error {
 		return r.s.pool.QueryRow(ctx, journalSQL, r.last.snapshot, maxChanges).Scan(&now.snapshot, &now.server, &buckets)
 	})

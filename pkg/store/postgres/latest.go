@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// The table of edges, or its partitions, without a usable index by time.
+	// Lists the edge tables or partitions that lack a valid time index.
 	unindexedSQL = `
 select n.nspname::text, c.relname::text from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where c.relkind = 'r' and (c.oid = to_regclass('edges') or c.oid in (select inhrelid from pg_inherits where inhparent = to_regclass('edges')))

@@ -123,8 +123,8 @@ func (s *Store) Progress(ctx context.Context, topic string) (all []store.Progres
 	return all, err
 }
 
-// checkTopic refuses a database that applies another log, unless topic is "". Missing topics
-// are made, so nothing else would stop a misspelt one.
+// checkTopic rejects a database that applies a different log, unless topic is "". Missing topics are created, so a
+// typo would otherwise go unnoticed.
 func checkTopic(ctx context.Context, conn querier, topic string) error {
 	if topic == "" {
 		return nil

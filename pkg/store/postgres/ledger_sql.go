@@ -57,8 +57,8 @@ insert into counters as c (counter, item_type, item_id, count, version)
 select unnest($1::smallint[]), unnest($2::smallint[]), unnest($3::bigint[]), unnest($4::bigint[]), 1` + addToCounterSQL + `
 returning counter, item_type, item_id, count`
 
-	// windowSQL replays the other writes, and also counts those of firstSQL, which $9 to $12 sum up
-	// by counter. It returns a row per counter that changed, and one that tells how much was replayed.
+	// windowSQL replays the other writes, and adds the sums of firstSQL's likes, given in $9 to $12. It returns a row
+	// per counter that changed, and one with the number of applied replays.
 	windowSQL = insertSQL + conflictSQL + replayRule + returningSQL + `
 d as materialized (
 	select counter, item_type, item_id, sum(n) as n from (

@@ -31,8 +31,8 @@ func (s *Store) Names(ctx context.Context, keys []int64) (entries []ids.Entry, e
 	return entries, err
 }
 
-// AddNames implements [ids.Store]. The rows that were in the way are read by a second statement,
-// whose snapshot includes those of concurrent transactions.
+// AddNames implements [ids.Store]. Conflicting rows are read by a second statement, whose snapshot includes those of
+// concurrent transactions.
 func (s *Store) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry, error) {
 	digests, texts := make([]int64, len(entries)), make([]string, len(entries))
 	for i, e := range entries {

@@ -13,10 +13,10 @@ import (
 // merges all partitions. The statements are unchanged. A like costs 5 to 15%
 // more CPU and 2% less WAL (BenchmarkLayouts).
 
-// MaxPartitions is the most there may be: every read of an item's edges visits all.
+// MaxPartitions limits the partition count, since reading an item's edges visits every partition.
 const MaxPartitions = 64
 
-// CheckPartitions returns ErrInvalid unless there may be so many; 1 is one table.
+// CheckPartitions returns ErrInvalid if the count is out of range. 1 means unpartitioned.
 func CheckPartitions(n int) error {
 	if n < 1 || n > MaxPartitions {
 		return likes.Errorf(likes.ErrInvalid, "%d partitions, want 1 (one table) to %d", n, MaxPartitions)
@@ -24,13 +24,12 @@ func CheckPartitions(n int) error {
 	return nil
 }
 
-// partitionsSQL: 0 where there is no such table.
+// partitionsSQL counts the edge partitions. It returns 0 if the table is missing.
 const partitionsSQL = `
 select coalesce((select case when relkind = 'p' then (select count(*) from pg_inherits where inhparent = c.oid) else 1 end
 	from pg_class c where oid = to_regclass('edges')), 0)`
 
-// Partitions returns in how many partitions a database keeps its edges: 1 is one
-// table, 0 a database without the schema.
+// Partitions returns the number of edge partitions: 1 if unpartitioned, and 0 without the schema.
 func Partitions(ctx context.Context, dsn string) (n int, err error) {
 	on, err := connectTo(ctx, dsn)
 	if err != nil {
@@ -43,15 +42,14 @@ func Partitions(ctx context.Context, dsn string) (n int, err error) {
 	return n, nil
 }
 
-// dividable says whether the edges are one table, and empty.
+// dividable reports whether the edge table is empty and unpartitioned.
 func dividable(ctx context.Context, q querier) (ok bool, err error) {
 	err = q.QueryRow(ctx, "select ("+partitionsSQL+") = 1 and not exists(select from edges)").Scan(&ok)
 	return ok, err
 }
 
-// partition divides the table of edges in the open transaction if it is one table and
-// empty, and says whether it did. A table with edges stays as it is, and so do other
-// partitions: moving edges while they are written is not a matter of the schema.
+// partition partitions the edge table in the open transaction, and reports whether it did. It leaves a non-empty or
+// already partitioned table alone.
 func partition(ctx context.Context, on session, n int) (done bool, err error) {
 	// Check before taking the blocking lock, since the table is usually
 	// partitioned already.

@@ -15,8 +15,7 @@ import (
 const (
 	eraseLockSQL = "select pg_advisory_xact_lock(hashtextextended('likectl erase', 0))"
 
-	// begunSQL reads what there is already of some users: their erasures and that
-	// others are being merged into them.
+	// begunSQL reads the users' existing erasures, and the merges into them.
 	begunSQL = `
 select u.id, e.user_hash is not null, coalesce(e.merged, false), coalesce(e.into_id, 0),
 	exists (select from erasures r where r.finished_at is null and r.into_id = u.id)
@@ -24,8 +23,7 @@ from unnest($1::bigint[], $2::uuid[]) with ordinality as u(id, hash, n)
 left join erasures e on e.user_hash = u.hash
 order by n`
 
-	// A merge that is only announced has begun at -infinity, which writes of edges pass
-	// by: see insertSQL.
+	// An announced merge has begun_at = -infinity, which does not block edge writes; see insertSQL.
 	beginEraseSQL = `
 insert into erasures as e (user_hash, begun_at, user_id, into_id, merged)
 select hash, case when $4::bool then '-infinity' else clock_timestamp() end, id, nullif($3::bigint, 0), $3::bigint <> 0
@@ -44,8 +42,7 @@ select user_id from erasures where finished_at is null order by begun_at, user_h
 // HashUser implements [store.People].
 func (s *Store) HashUser(user likes.UserID) store.UserHash { return s.hash(user) }
 
-// BeginErase implements [store.People]. Concurrent calls take turns, so that
-// nobody who receives a user's likes is erased at the same time.
+// BeginErase implements [store.People]. Calls are serialized, so that a merge's target cannot be erased concurrently.
 func (s *Store) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if err := store.CheckErase(users, into); err != nil {
 		return err
@@ -114,7 +111,7 @@ type begunRow struct {
 	Receives      bool
 }
 
-// refusedError rolls a transaction back whose caller asked for what cannot be.
+// refusedError rolls back a transaction because the request is invalid.
 type refusedError struct{ err error }
 
 func (e *refusedError) Error() string { return e.err.Error() }
@@ -125,7 +122,7 @@ type querier interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// erasure reads a user's record, with a lock if lock says so.
+// erasure reads a user's erasure record, and optionally locks it.
 func (s *Store) erasure(ctx context.Context, db querier, user likes.UserID, lock string) (e store.Erasure, there bool, err error) {
 	e.User = s.HashUser(user)
 	var begun, finished *time.Time
@@ -152,7 +149,7 @@ func (s *Store) Erasure(ctx context.Context, user likes.UserID) (e store.Erasure
 	return e, there, err
 }
 
-// Unfinished implements [store.People], those that were begun first first.
+// Unfinished implements [store.People], oldest first.
 func (s *Store) Unfinished(ctx context.Context, limit int) (users []likes.UserID, err error) {
 	if err := store.CheckStep(limit); err != nil {
 		return nil, err

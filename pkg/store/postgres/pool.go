@@ -12,7 +12,7 @@ import (
 // pool is the driver's pool without the methods that would bypass a session's settings.
 type pool struct{ driver *pgxpool.Pool }
 
-// use lends a connection. One that has led to another server spoils all the others.
+// use runs a function on a pooled connection. If the server behind it has changed, all connections are reset.
 func (p pool) use(ctx context.Context, f func(session) error) error {
 	conn, err := p.driver.Acquire(ctx)
 	if err != nil {
@@ -30,7 +30,7 @@ func (p pool) use(ctx context.Context, f func(session) error) error {
 	return err
 }
 
-// useCurrent is use that tries once more where the server behind a pooler has changed.
+// useCurrent is like use, but retries once if the server behind a pooler has changed.
 func (p pool) useCurrent(ctx context.Context, f func(session) error) error {
 	err := p.use(ctx, f)
 	if serverChanged(err) {

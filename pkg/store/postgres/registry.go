@@ -13,7 +13,7 @@ import (
 
 var _ registry.Registry = (*Store)(nil)
 
-// writerColumn names the store to the fence, as one more column of a select.
+// writerColumn returns an extra select column that identifies this store to the write fence.
 func (s *Store) writerColumn(local bool) string {
 	return fmt.Sprintf(", set_config('likectl.writer', %s, %t)", literal(cmp.Or(s.writer, "any")), local)
 }
@@ -125,8 +125,7 @@ func (s *Store) AllowTopic(ctx context.Context, topic string) error {
 	})
 }
 
-// The sessions of a store with a [Config.Writer] have another name, and those of commands that
-// have none are short.
+// Stores with a [Config.Writer] use a different application name. Commands have none, but their sessions are brief.
 const unnamedSQL = `
 select count(*) from pg_stat_activity
 where datname = current_database() and application_name = 'likectl' and pid <> pg_backend_pid()`

@@ -15,9 +15,8 @@ import (
 // promoted.
 type Replica struct{ s *Store }
 
-// OpenReplica connects to a standby that has the schema of this program. Of the
-// configuration Writers and Cached mean nothing here. Close the replica when done
-// with it.
+// OpenReplica connects to a standby, which must have the current schema. It ignores Config.Writers and Config.Cached.
+// The caller must close the replica.
 func OpenReplica(ctx context.Context, c Config) (*Replica, error) {
 	c.Writers, c.Cached = 0, false
 	s, err := open(ctx, c, true)
@@ -93,7 +92,7 @@ type Lag struct {
 	// CaughtUp: a primary is connected and all that it sent is replayed. A network that
 	// swallows packets leaves this true until the server's wal_receiver_timeout.
 	CaughtUp bool
-	// Promoted: the server is no standby any more.
+	// Promoted means that the server is no longer a standby.
 	Promoted bool
 }
 

@@ -46,7 +46,7 @@ func (s *Store) DropEdges(ctx context.Context) error {
 	return nil
 }
 
-// DropEdgeCounts deletes all that a [store.CountLedger] keeps.
+// DropEdgeCounts deletes all [store.CountLedger] data.
 func (s *Store) DropEdgeCounts(ctx context.Context) error {
 	return s.truncate(ctx, "edge_counts, likectl_redo, likectl_placements")
 }

@@ -28,13 +28,13 @@ import (
 var migrations embed.FS
 
 const (
-	// schemaVersion is the last migration of this program, the one that it needs.
+	// schemaVersion is the schema version that this program requires.
 	schemaVersion = 17
 	// A migration that waits for a table, such as for the end of a dump, blocks everybody
 	// behind it. So it waits only briefly, and tries again for up to a minute.
 	tableWait, tablePause, tablePatience = "500ms", 2 * time.Second, time.Minute
 
-	// Processes that migrate at the same time take turns.
+	// Serializes concurrent migrations.
 	migrationLockSQL = `
 set local statement_timeout = 0; set local lock_timeout = '5min';
 select pg_advisory_xact_lock(%d);
@@ -46,7 +46,7 @@ create table likectl_schema (
 	version_id bigint not null, is_applied boolean not null, tstamp timestamp not null default now());
 insert into likectl_schema (version_id, is_applied) values (0, true)`
 
-	// Tables, indexes and types of a schema share their names.
+	// Tables, indexes and types share one namespace.
 	clashesSQL = `
 select current_schema()::text, array(select name from unnest($1::text[]) as name where exists (
 	select from pg_namespace n where nspname = current_schema() and (
@@ -58,7 +58,7 @@ select current_schema()::text, array(select name from unnest($1::text[]) as name
 type step struct {
 	store.Migration
 	sql string
-	// tables and indexes are what it creates.
+	// tables and indexes name the objects that it creates.
 	tables, indexes []string
 }
 
@@ -90,9 +90,8 @@ func SchemaUp(ctx context.Context, dsn string) ([]store.Migration, error) {
 	return SchemaUpPartitioned(ctx, dsn, 1)
 }
 
-// SchemaUpPartitioned is [SchemaUp] for a database whose edges are to be in n
-// partitions, 1 to [MaxPartitions]. That is one more step, the last one, where the
-// table of edges is empty; where it is not it stays as it is ([Partitions]).
+// SchemaUpPartitioned is like [SchemaUp], but then splits an empty edge table into n partitions, 1 to [MaxPartitions].
+// A non-empty table is left alone; see [Partitions].
 func SchemaUpPartitioned(ctx context.Context, dsn string, n int) (done []store.Migration, err error) {
 	if err := CheckPartitions(n); err != nil {
 		return nil, err
@@ -182,8 +181,8 @@ func refuseClashes(ctx context.Context, on session, pending []step) error {
 		"give likectl a schema of its own with postgres.schema, such as likectl", *schema, strings.Join(taken, ", "))
 }
 
-// appliedSteps returns when each version was applied: nil where there is no table of them,
-// and an error if one is newer than this program.
+// appliedSteps returns when each migration was applied, or nil if the version table is missing. It fails if the schema
+// is newer than this program.
 func appliedSteps(ctx context.Context, on session) (map[int64]time.Time, error) {
 	var exists bool
 	if err := on.QueryRow(ctx, "select to_regclass('likectl_schema') is not null").Scan(&exists); err != nil || !exists {
@@ -225,7 +224,7 @@ func SchemaStatus(ctx context.Context, dsn string) (all []store.Migration, err e
 	return all, err
 }
 
-// withSchema lends a connection of its own.
+// withSchema runs a function on a dedicated connection.
 func withSchema(ctx context.Context, dsn string, f func(session) error) error {
 	on, err := connectTo(ctx, dsn)
 	if err != nil {
@@ -246,8 +245,7 @@ func (e newerSchemaError) Error() string {
 		"use that likectl, `likectl schema up` cannot go back", int64(e), schemaVersion)
 }
 
-// checkSchema returns an error that says what to run unless the database has
-// exactly the schema of this program.
+// checkSchema verifies the schema version. Its error names the command to run.
 func checkSchema(ctx context.Context, on session, up string) error {
 	applied, err := appliedSteps(ctx, on)
 	pending := pendingSteps(applied)

@@ -10,9 +10,8 @@ import (
 // ErrOtherSecret says that the instances on this database have another secret.
 var ErrOtherSecret = errors.New("the instances on this database have another secret")
 
-// ClaimSecret records the fingerprint of the secret that all instances share, the
-// first time or with replace, and returns [ErrOtherSecret] if it is another one:
-// instances with different secrets refuse each other's tokens.
+// ClaimSecret records the fingerprint of the instances' shared secret, if none is stored or replace is set. Otherwise
+// a mismatch is [ErrOtherSecret], because instances with different secrets reject each other's tokens.
 func (s *Store) ClaimSecret(ctx context.Context, fingerprint string, replace bool) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

@@ -26,28 +26,27 @@ import (
 // Histories are compared by timeline first, because a failover can lose an
 // increase of likectl_meta by [Store.Rewind].
 
-// timelineBits is where the timeline ends in an epoch.
+// timelineBits is the width of the timeline in an epoch.
 const timelineBits = 32
 
-// errStandby: a server that replays another one's log, so neither takes writes nor
-// knows the newest ones.
+// errStandby rejects a standby, which takes no writes and may lag.
 var errStandby = errors.New("the server is a standby, and has not been promoted")
 
-// errOldHistory: two servers are up that both were primary, and this is the older one.
+// errOldHistory rejects a former primary that is still running after a failover.
 var errOldHistory = errors.New("the server is in an older history than another one that has responded: a replica was promoted, " +
 	"and this is the primary from before, whose later writes are lost")
 
-// session is a connection and what is known of it.
+// session is a connection with its metadata.
 type session struct {
 	*pgx.Conn
 	*link
 }
 
-// link is found out when a connection is opened.
+// link holds the metadata determined when a connection opens.
 type link struct {
-	epoch likes.Epoch // of what it reads and writes
-	// local is the select with which each transaction sets its settings, and texts are the
-	// statements by name. Both are empty where the server's session keeps them.
+	epoch likes.Epoch // applies to all its reads and writes
+	// local is the select that applies the settings in each transaction, and texts maps statement names to SQL. Both
+	// are empty on a direct connection.
 	local string
 	texts map[string]string
 	path  searchPath
@@ -68,7 +67,7 @@ func metaEpoch(e likes.Epoch) int64 { return int64(e) >> timelineBits }
 // age orders histories: the newer one has the greater number.
 func age(e likes.Epoch) int64 { return timeline(e)<<(63-timelineBits) | metaEpoch(e) }
 
-// histories is the newest history that has answered, by its age.
+// histories tracks the newest history seen on any connection.
 type histories struct{ newest atomic.Int64 }
 
 // see notes a history, unless it is older than one that has been seen.
@@ -84,9 +83,8 @@ func (h *histories) see(epoch likes.Epoch) error {
 	}
 }
 
-// ofServer returns an error only if a server has answered since that was promoted: an
-// epoch that was raised on the same one is no matter for statements that read it
-// themselves.
+// ofServer fails only if a newer timeline has been seen. An epoch raised on the same server does not matter to
+// statements that read it themselves.
 func (h *histories) ofServer(epoch likes.Epoch) error {
 	if timeline(epoch) < h.newest.Load()>>(63-timelineBits) {
 		return errOldHistory
@@ -103,8 +101,7 @@ func (h *histories) lost(epoch likes.Epoch) (meta int64, lost bool) {
 	return meta, timeline(epoch) > newest>>(63-timelineBits) && metaEpoch(epoch) < meta
 }
 
-// enter finds out which history a new connection is in. It belongs to dialling: where
-// one host is refused, the next one is tried.
+// enter determines a new connection's history. It runs while dialing, so that a rejected host leads to the next one.
 func (s *Store) enter(ctx context.Context, conn *pgconn.PgConn) error {
 	r, err := locate(ctx, conn, s.path.scope(), !s.replica && !s.passive)
 	switch {
@@ -141,8 +138,7 @@ func (s *Store) enter(ctx context.Context, conn *pgconn.PgConn) error {
 	return nil
 }
 
-// current says whether a connection may be used: one of an older history is closed
-// instead, and another one is taken.
+// current reports whether a connection is usable. The pool closes connections to an older history.
 func (s *Store) current(_ context.Context, conn *pgx.Conn) (bool, error) {
 	return age(sessionOf(conn).epoch) >= s.history.newest.Load(), nil
 }
@@ -154,7 +150,7 @@ func (s *Store) with(ctx context.Context, f func(session) error) error {
 	return s.lend(ctx, f, s.history.see)
 }
 
-// withServer is with for statements that read the epoch of likectl_meta themselves.
+// withServer is a variant of the method with, for statements that read the epoch from likectl_meta themselves.
 func (s *Store) withServer(ctx context.Context, f func(session) error) error {
 	return s.lend(ctx, f, s.history.ofServer)
 }

@@ -16,8 +16,7 @@ import (
 // every pooler is treated that way. Each transaction then brings its settings along, in the
 // same round trip, and its statement is planned anew.
 
-// pooled reports whether a connection ends at a pooler: the process id that the client was
-// given for cancellations is then the pooler's invention.
+// pooled detects a connection pooler: the process id that it reports at startup differs from the server's.
 func pooled(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
 	v, err := texts(ctx, conn, "select pg_backend_pid()")
 	if err != nil {
@@ -48,10 +47,10 @@ func sessionSQL(timeout time.Duration) string {
 	` + settingsSQL(timeout, false)
 }
 
-// isolationSQL fixes the level of a transaction that has no BEGIN. It ends with it.
+// isolationSQL sets the isolation level for one implicit transaction.
 const isolationSQL = "set transaction_isolation = 'read committed'"
 
-// changedSetting does not exist: asking for it is how a statement fails on purpose.
+// changedSetting is a nonexistent setting. A statement reads it to fail on purpose.
 const changedSetting = "likectl_server_changed"
 
 // sameServerSQL is a column that fails a transaction unless it runs on the server that the
@@ -91,8 +90,8 @@ func literal(s string) string {
 	return "E'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(s) + "'"
 }
 
-// The methods below stand in for those of the driver's connection. Where the session has
-// local settings, they run each statement in a transaction that begins with those.
+// The methods below wrap the driver's. Behind a pooler, they run each statement in a transaction that first applies
+// the settings.
 
 // Begin starts a transaction.
 func (c session) Begin(ctx context.Context) (pgx.Tx, error) { return c.BeginTx(ctx, pgx.TxOptions{}) }
@@ -177,7 +176,7 @@ func (r *closingRows) Close() {
 	}
 }
 
-// pipeline is statements of [statements] that are sent together as one transaction.
+// pipeline is a list of prepared statements that are sent together as one transaction.
 type pipeline struct {
 	on    session
 	batch pgconn.Batch
@@ -216,7 +215,7 @@ func (p *pipeline) run(ctx context.Context, row func(statement int, values [][]b
 			}
 		}
 		if _, err := rows.Close(); err != nil {
-			_ = results.Close() // the same error
+			_ = results.Close() // Close would repeat the same error
 			return err
 		}
 	}

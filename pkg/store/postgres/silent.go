@@ -16,8 +16,7 @@ import (
 // its pool slot for 15 s while cancelling its statement (pgconn, asyncClose),
 // and each new one would try the dead host first.
 
-// farewell is how long a server has to take the cancellation of a statement. One that it does
-// not get ends by statement_timeout.
+// farewell limits sending a cancel request. If that fails, statement_timeout ends the statement.
 const farewell = 500 * time.Millisecond
 
 // hangUpKey is where a connection keeps the function that closes its sockets.
@@ -27,7 +26,7 @@ const hangUpKey = "likectl hang up"
 func allowHangUp(ctx context.Context, c *pgx.ConnConfig) {
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	dial := c.DialFunc
-	c.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) { // of cancellations too
+	c.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) { // also used for cancel requests
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(life, cancel)()

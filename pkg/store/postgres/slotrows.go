@@ -30,7 +30,8 @@ select (pg_total_relation_size('counters') + pg_total_relation_size('tally_event
 // the slots, so a walk reads the whole table.
 func scanSlots(ctx context.Context, tx pgx.Tx, t *tables.Table, of *shard.Set, after tables.Row, limit int) (page store.SlotPage[tables.Row, tables.Row], err error) {
 	scan, args := scanSQL(t, &after, limit)
-	// The last row is returned in any case: it says where to continue, and its number whether to.
+	// Always return the last row examined. Its key is the next position, and its number shows whether more rows
+	// follow.
 	rows, err := queryRows(ctx, tx, fmt.Sprintf(`
 select %s, n from (select *, row_number() over (order by %s) as n, count(*) over () as total from (%s) r) w
 where n = total or get_byte($%d::bytea, likectl_slot(item_type, item_id)) = 1 order by n`,
@@ -106,8 +107,7 @@ func (s *Store) putRows(ctx context.Context, t *tables.Table, rows []tables.Row,
 	})
 }
 
-// DropSlots implements [store.SlotRows]. The map is locked until the rows are gone: no
-// placing comes between.
+// DropSlots implements [store.SlotRows]. It locks the slot map, so that ownership cannot change during the deletion.
 func (s *Store) DropSlots(ctx context.Context, of *shard.Set, after store.SlotCursor, limit int) (next store.SlotCursor, dropped int, err error) {
 	if err := store.CheckWalk(limit); err != nil {
 		return after, 0, err
@@ -126,7 +126,7 @@ func (s *Store) DropSlots(ctx context.Context, of *shard.Set, after store.SlotCu
 		t, key := tables.Edges, tables.EdgeRow(store.SlotEdge{Edge: after.Edge})
 		switch next = after; after.Table {
 		case store.SlotEdges:
-		case store.SlotCounters: // its key is the beginning of an edge's
+		case store.SlotCounters: // a counter's key is a prefix of an edge's key
 			t = tables.Counters
 		case store.SlotEvents:
 			t, key = tables.Events, eventRow(after.Event)

@@ -18,7 +18,7 @@ var (
 	_ store.SlotMover = (*Store)(nil)
 )
 
-// misplacedCode is the SQLSTATE of likectl_place for a database of another number.
+// misplacedCode is the SQLSTATE that likectl_place raises for a wrong database number.
 const misplacedCode = "LK002"
 
 // epochsAbove is the margin by which a slot's new database raises its epoch
@@ -39,8 +39,6 @@ select o, e from likectl_place($1::smallint, $2::bigint, $3::bytea, $4::bytea, $
 	lockMoveSQL = `
 begin isolation level read committed; set local idle_in_transaction_session_timeout = 0;
 select pg_try_advisory_xact_lock(hashtextextended('likectl_move', 0))`
-	// The lock is one of the session.
-
 	putMoveSQL = "insert into likectl_move (record) values ($1::jsonb) on conflict (id) do update set record = excluded.record"
 )
 
@@ -128,7 +126,7 @@ func (s *Store) LockMove(ctx context.Context) (release func(), err error) {
 	release = func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
 		defer cancel()
-		_, _ = own.Exec(ctx, "rollback") // the end of the session ends the lock too, a moment later
+		_, _ = own.Exec(ctx, "rollback") // on failure, closing the session releases the lock
 		_ = own.Close(ctx)
 	}
 	locked, err := texts(ctx, own.PgConn(), lockMoveSQL)

@@ -18,8 +18,7 @@ const (
 
 type statement struct{ name, sql string }
 
-// statements are prepared on every connection; cached ones also insert the row of
-// their transaction into the log of dirty cells.
+// statements returns the statements to prepare on each connection. With a cache, writes also insert a dirty row.
 func statements(cached bool) []statement {
 	issue, replay, add := issueSQL, replaySQL, addSQL
 	if cached {
@@ -41,16 +40,13 @@ func statements(cached bool) []statement {
 	}...)
 }
 
-// Both kinds of batches take parallel arrays: counters, item types, items,
-// users, clocks, begins of likes, states, hashes of the users. Issued ones also
-// take the clocks of restarted writes and the instant after which they must not
-// begin.
+// Batches take parallel arrays: counters, item types, items, users, clocks, like times, states and user hashes. Issued
+// batches also take the clocks of restarted writes, and a deadline.
 const (
-	// gone are the users of the batch who are erased: one look-up by hash for each
-	// write, however many erasures there are. The condition on begun_at passes merges by
-	// that are only announced. It also keeps the planner from the primary key, which it
-	// would prefer since that spares it the table. A batch whose snapshot is older than an
-	// erasure does not see it: see settle. In a from clause, unnest would store each array first.
+	// "gone" finds the batch's erased users, with one hash lookup per write. The condition on begun_at skips merges
+	// that are only announced, and stops the planner from choosing an index-only scan of the primary key. A snapshot
+	// older than an erasure misses it; see settle. unnest is not in a from clause, where it would materialize each
+	// array.
 	insertSQL = `
 with gone as materialized (
 	select distinct w.u as user_id from (select unnest($4::bigint[]), unnest($8::uuid[])) as w(u, h)` + onlyErasedSQL + `),
@@ -71,20 +67,20 @@ up as (
 	conflictSQL = `
 	on conflict (counter, item_type, item_id, user_id) do update set was = e.liked, liked = excluded.liked,`
 
-	// 4096 is one microsecond of a clock: likes.Clock.Next. The clocks of
-	// restarted writes (store.Write) name them here, where no other column can.
-	// This runs with the edge locked: the place to look at the time again. Plain SQL has
-	// no way to roll a statement back but an error, hence the division: see overdue.
+	// 4096 is one microsecond of a clock (likes.Clock.Next). Restarted writes (store.Write) are identified by their
+	// clocks. The edge is locked here, so check the deadline again. Plain SQL can only abort by raising an error,
+	// hence the division; see overdue.
 	issueRule = `
 		clock = greatest(excluded.clock, e.clock + 4096 / (clock_timestamp() <= $10::timestamptz)::int),
 		liked_at = case when e.liked and excluded.liked and excluded.clock <> all($9::bigint[]) then e.liked_at else excluded.liked_at end`
 
-	// Of equal clocks the unlike wins: likes.Register.Replay.
+	// On equal clocks the unlike wins; see likes.Register.Replay.
 	replayRule = `
 		clock = excluded.clock, liked_at = excluded.liked_at
 	where excluded.clock > e.clock or (excluded.clock = e.clock and e.liked and not excluded.liked)`
 
-	// d is complete only when every edge is locked; c locks in its order.
+	// The sorted deltas (d) are complete only once every edge is locked. The counters (c) are then locked in that
+	// order.
 	countersSQL = returningSQL + `
 d as materialized (
 	select counter, item_type, item_id, sum(liked::int - was::int) as n
@@ -99,10 +95,8 @@ c as (
 	addToCounterSQL = `
 	on conflict (counter, item_type, item_id) do update set count = c.count + excluded.count, version = c.version + 1`
 
-	// The answer has a row per edge (with its old state and clock), a row per
-	// counter (user 0, with count and version) and a row per erased user (counter
-	// 0): joining them is left to the caller, who knows that the first two are
-	// sorted.
+	// The result has a row per edge (with its old state and clock), a row per counter (user 0, with count and version)
+	// and a row per erased user (counter 0). The caller joins them, relying on the first two kinds being sorted.
 	issueSQL       = issueBatchSQL + issueRowsSQL
 	cachedIssueSQL = issueBatchSQL + markWritesSQL + issueRowsSQL + markedWritesSQL
 
@@ -131,11 +125,9 @@ union all select 0::smallint, 0::smallint, 0::bigint, user_id, false, 0::bigint,
 // Adds to tallies take parallel arrays: counters, item types, items, events and
 // when they are added.
 const (
-	// An insert that meets an event of a transaction in flight waits for its end;
-	// then the event is there (and the insert does nothing) or it is not. So new
-	// is exact, and d is complete only when every event is locked. The items
-	// whose counters do not change are read as in issueSQL: an event that was
-	// waited for is counted by now, but not in this statement's snapshot.
+	// An insert waits for any concurrent insert of the same event, so "new" is exact, and d is complete only once
+	// every event is locked. Unchanged counters are read with a newer snapshot, as in issueSQL, to include the events
+	// that were waited for.
 	addSQL       = addBatchSQL + addRowsSQL
 	cachedAddSQL = addBatchSQL + markAddsSQL + addRowsSQL + markedAddsSQL
 
@@ -164,7 +156,7 @@ select counter, item_type, item_id, event_id, 0::bigint, 0::bigint from new
 union all select counter, item_type, item_id, null::uuid, count, version from c
 union all select counter, item_type, item_id, null::uuid, count, version from k`
 
-	// Instances that forget at the same time take different events.
+	// Concurrent instances skip each other's locked events.
 	forgetSQL = `
 with gone as (
 	delete from tally_events where ctid = any(array(
@@ -173,8 +165,7 @@ with gone as (
 select count(*) from gone`
 )
 
-// "offset 0" keeps the planner from turning the look-ups around: one descent of
-// the primary key per item, and never a walk over all that a user likes.
+// "offset 0" forces one primary key lookup per item, instead of a scan over all of a user's likes.
 const (
 	countsSQL = `
 select n, k.count, k.version
@@ -206,9 +197,8 @@ union all
  order by item_type, item_id desc limit $5::bigint)
 order by item_type, item_id desc limit $5::bigint`
 
-	// One range of the primary key. Edges that were taken back are read too and
-	// left out by the caller, so that a long run of them ends a step, not the
-	// statement's time.
+	// Scan one range of the primary key. Tombstones count towards the limit and the caller drops them, so that a long
+	// run of them cannot time out.
 	walkEdgesSQL = `
 select counter, item_type, item_id, user_id, liked_at, liked from edges
 where (counter, item_type, item_id, user_id) > ($1::smallint, $2::smallint, $3::bigint, $4::bigint)

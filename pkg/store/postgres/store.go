@@ -28,23 +28,23 @@ type Store struct {
 	writer  string
 	place   string
 	cached  bool
-	replica bool                         // a standby will do, and nothing is written
-	hosts   int                          // in the connection string
-	key     atomic.Pointer[userhash.Key] // of erased users' hashes; nil: the database was not looked at
+	replica bool                         // read-only, so a standby is acceptable
+	hosts   int                          // number of hosts in the DSN
+	key     atomic.Pointer[userhash.Key] // user hash key; nil until the startup checks pass
 	timeout time.Duration                // of one call, including its retries
 	server  serverClock
 	history histories
 	rota    rota
-	reading chan struct{} // holds a value per read in flight; its size is what writes leave
+	reading chan struct{} // semaphore for reads; excludes the connections reserved for writes
 	params  sync.Pool     // of *params
 	log     *slog.Logger
 
 	probeRow  atomic.Bool  // see probeRowSQL
 	hintsFrom atomic.Int64 // see hinted
 
-	look    func(context.Context) error // at the database
-	looking chan struct{}               // taken by the look under way
-	refusal string                      // why the last one failed, if the database was there; its taker's
+	look    func(context.Context) error // runs the startup checks
+	looking chan struct{}               // held while the startup checks run
+	refusal string                      // the last logged failure of those checks; guarded by looking
 }
 
 var (
@@ -128,15 +128,14 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	return s, nil
 }
 
-// inspect looks at the database over a plain connection before any session is
-// set up for it.
+// inspect runs the startup checks on a plain connection, before any pooled session exists.
 func (s *Store) inspect(ctx context.Context, c Config, config *pgx.ConnConfig) error {
 	conn, err := connect(ctx, config, s.path, "select 1")
 	if err != nil {
 		return likes.Errorf(likes.ErrUnavailable, "%w", err)
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	ctx, cancel := context.WithTimeout(ctx, s.timeout) // as for a session: who waits for a late database may have none
+	ctx, cancel := context.WithTimeout(ctx, s.timeout) // the caller may have no deadline
 	defer cancel()
 	if err := checkSchema(ctx, conn, cmp.Or(c.SchemaUp, "likectl schema up")); err != nil {
 		if conn.PgConn().ParameterStatus("in_hot_standby") == "on" {
@@ -207,8 +206,8 @@ func (s *Store) prepare(ctx context.Context, conn *pgx.Conn, setup string) error
 	return nil
 }
 
-// soon bounds a round trip of a session's set-up. The pool gives that no deadline: without one
-// a server that falls silent now keeps the session's place for good.
+// soon limits a round trip during session setup. The pool sets no deadline there, so a hung server would hold the slot
+// forever.
 func (s *Store) soon(ctx context.Context, trip func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

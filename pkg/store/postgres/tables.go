@@ -30,7 +30,7 @@ type tableStore struct {
 	s *Store
 }
 
-// tableReader reads in the transaction that it is lent.
+// tableReader reads within a caller's transaction.
 type tableReader struct {
 	read func(ctx context.Context, what string, f func(pgx.Tx) error) error
 }

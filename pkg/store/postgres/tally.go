@@ -45,8 +45,7 @@ func encodeAdds(p *params, adds []store.Add) {
 	p.times(n, func(i int) time.Time { return adds[i].At })
 }
 
-// addAnswer puts the rows of a batch where they belong: one for each new event,
-// one for each item's counter, which has no event.
+// addAnswer maps result rows to a batch's adds. There is one row per new event, and one per counter.
 type addAnswer struct {
 	adds  []store.Add
 	out   []store.Added

@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// transact runs f in a transaction of several statements until it is decided.
+// transact runs f in a transaction, and retries while that is safe.
 func (s *Store) transact(ctx context.Context, what string, f func(pgx.Tx) error) error {
 	err := persist(ctx, again, func() error { return s.patiently(ctx, pgx.TxOptions{}, f) })
 	var refused *refusedError
@@ -25,7 +25,7 @@ func (s *Store) transact(ctx context.Context, what string, f func(pgx.Tx) error)
 	}
 }
 
-// ask runs a small read when it is its turn among the reads.
+// ask runs a small query through the read queue.
 func (s *Store) ask(ctx context.Context, what string, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -39,7 +39,7 @@ func (s *Store) ask(ctx context.Context, what string, f func(context.Context) er
 	return nil
 }
 
-// noRow tells an answer without a row from a failure.
+// noRow distinguishes an empty result from a failure.
 func noRow(err error) (bool, error) {
 	if errors.Is(err, pgx.ErrNoRows) {
 		return true, nil
@@ -47,27 +47,23 @@ func noRow(err error) (bool, error) {
 	return false, err
 }
 
-// Whoever inserts into a table holds this lock on it until the transaction ends,
-// from before the statement's snapshot is taken: the server locks a plan's tables
-// before it begins to execute it. So those who hold it now are all whose snapshots
-// can be older than what was committed before. (CREATE INDEX CONCURRENTLY waits
-// in the same way: WaitForLockers in the server's lmgr.c.) Unlike pg_stat_activity,
-// pg_locks shows the sessions of every role, by whatever name they came, and
-// leaves out those that only read. Whoever writes to a partition holds the lock on
-// the whole table too. The names are looked up each time: the table may have been
-// divided since. $1 is whom to wait for, null for all, and $2 the tables.
+// Finds running writers by their table locks, as CREATE INDEX CONCURRENTLY does. A writer takes the lock before its
+// snapshot and holds it to the end, so only current holders can have missed an earlier commit. Unlike
+// pg_stat_activity, pg_locks shows every role and omits readers.
+//
+// Writers of a partition also lock its parent. Table names are resolved each time, since partitioning replaces the
+// table. $1 lists the transactions to wait for (null for all), and $2 the tables.
 const writersSQL = `
 select coalesce(array_agg(distinct virtualtransaction), '{}') from pg_locks
 where locktype = 'relation' and database = (select oid from pg_database where datname = current_database())
 and relation in (select to_regclass(name) from unnest($2::text[]) as name) and mode = 'RowExclusiveLock' and granted
 and ($1::text[] is null or virtualtransaction = any($1::text[]))`
 
-// The pauses between two looks at transactions that are waited for.
+// Backoff for polling the transactions that are waited for.
 const firstLook, lastLook = time.Millisecond, 100 * time.Millisecond
 
-// settle returns when every transaction has ended that writes edges or relations now: each
-// that begins to write later sees the floors that are committed now. It waits for
-// as long as a statement of this program can take.
+// settle waits for all running writes of edges and relations, so that every later write sees the erasures committed so
+// far. It waits for at most one statement's maximum duration.
 func (s *Store) settle(ctx context.Context) error {
 	const what = "wait for the writes under way"
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)

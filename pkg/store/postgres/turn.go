@@ -31,9 +31,8 @@ func (s *Store) Turn(ctx context.Context, name string, every time.Duration) (tak
 	return taken, err
 }
 
-// The share of the table's pages that holds about n rows by the planner's
-// statistics; without statistics the table is small or new, and all of it is read,
-// up to n.
+// Sample enough pages for about n rows, according to the planner's statistics. A table without statistics is small or
+// new, and is read up to n rows.
 const sampleSQL = `
 select counter, item_type, item_id from counters
 tablesample system (least(100, coalesce((select 110.0 * $1::int / nullif(greatest(reltuples, 0), 0) from pg_class where oid = 'counters'::regclass), 100)))

@@ -14,18 +14,16 @@ import (
 )
 
 const (
-	// fencedCode is the SQLSTATE of likectl_advance.
+	// fencedCode is the SQLSTATE that likectl_advance raises for a lost lease.
 	fencedCode = "LK001"
-	// minFirst is the number of first likes from which a statement of their own is cheaper.
+	// minFirst is the number of first-time likes at which a separate insert becomes cheaper than the upsert.
 	minFirst = 16
-	// hintPause follows a wrong hint. All hints are wrong while the log is applied again, and each
-	// costs a transaction and an error in the server's log.
+	// hintPause is how long "first like" hints are ignored after a wrong one. All hints are wrong while the log is
+	// applied again, and each costs a transaction and an error in the server's log.
 	hintPause = 2 * time.Second
 )
 
-// CommitWindow implements [store.Ledger] in one round trip: the statements go out
-// together and are one transaction, since nothing between them says otherwise
-// (PostgreSQL's documentation, "Pipelining" in the chapter on the protocol).
+// CommitWindow implements [store.Ledger] in one round trip. The pipelined statements form one implicit transaction.
 func (s *Store) CommitWindow(ctx context.Context, w store.Window) (store.Committed, error) {
 	if err := cmp.Or(w.Check(), check(w.Writes)); err != nil {
 		return store.Committed{}, err
@@ -123,8 +121,7 @@ func encodeSums(p *params, ws []store.Write) {
 	p.int8s(n, func(i int) int64 { return sums[i].N })
 }
 
-// window runs the statements of a window. Only the end of the whole says that it is
-// committed.
+// window runs a window's statements. They are committed only if the whole pipeline succeeds.
 func (c session) window(ctx context.Context, batch *pipeline, done *store.Committed, changed func([][]byte) store.Counted) error {
 	return batch.run(ctx, func(statement int, v [][]byte) {
 		switch {

@@ -8,9 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// The arrays of a batch go to the server in the binary format, appended to one
-// buffer that is used again: pgx's own encoding of slices makes an interface
-// value per element, which a thousand-row batch of seven arrays would notice.
+// A batch's arrays are encoded in binary into one reused buffer. pgx would allocate an interface value per element, or
+// 7,000 for a full batch.
 
 // epoch2000 is the microsecond, since 1970, that Postgres counts from.
 const epoch2000 = 946_684_800_000_000
@@ -151,7 +150,7 @@ func bigintOrZero(b []byte) int64 {
 	return bigint(b)
 }
 
-// arrayHeader is how long the header of an array is that has elements.
+// arrayHeader is the header length of a non-empty array.
 const arrayHeader = 20
 
 // elements calls f with each element of a one-dimensional array without nulls.

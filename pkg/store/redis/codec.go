@@ -10,12 +10,12 @@ import (
 // The text of a value is fixed-width lower-case hexadecimal, since scripts compare
 // it: numbers are doubles in Lua, and 2^53+1 equals 2^53 there.
 //
-//	label    12   the replication id's first 48 bits: of which history it is
+//	label    12   the replication id's first 48 bits: identifies the history
 //	epoch    16
 //	version  16   the count's version, or the edge's clock
 //	number   1-16 the count, or 0 and 1 for an edge; two's complement
 //
-// At most 64 bytes, so that Redis keeps a cell with few marks as one list instead of
+// At most 64 bytes, so that Redis keeps an entry with few leases as one list instead of
 // a hash table (hash-max-listpack-value). With counts below 2^32 the list takes 64
 // bytes, which a longer label would not fit into.
 const (
@@ -30,8 +30,8 @@ const (
 
 const hexDigits = "0123456789abcdef"
 
-// appendKey appends the name of a cell: c:COUNTER:TYPE:ID of a count,
-// e:COUNTER:TYPE:ID:USER of an edge, in decimal. That of a shard begins with a hash tag.
+// appendKey appends an entry's key: c:COUNTER:TYPE:ID for a count, or e:COUNTER:TYPE:ID:USER for an edge. A shard's
+// key starts with a hash tag.
 func appendKey(b []byte, prefix string, k store.CellKey) []byte {
 	b = append(b, prefix...)
 	if _, stripe := (store.Key{Counter: k.Counter}).Whole(); stripe >= 0 {
@@ -51,7 +51,7 @@ func appendKey(b []byte, prefix string, k store.CellKey) []byte {
 	return b
 }
 
-// appendValue appends the text of a value of the history with this label.
+// appendValue encodes a value with a history label.
 func appendValue(b []byte, label string, v store.CellValue) []byte {
 	b = append(b, label...)
 	b = appendWord(b, uint64(v.Epoch))            //nolint:gosec // checked: not negative
@@ -66,7 +66,7 @@ func appendWord(b []byte, n uint64) []byte {
 	return b
 }
 
-// parseValue reads what appendValue wrote. It is false for anything else.
+// parseValue is the inverse of appendValue. It returns false for malformed input.
 func parseValue(text string) (label string, v store.CellValue, ok bool) {
 	if len(text) < minTextLen || len(text) > maxTextLen {
 		return "", v, false
@@ -95,7 +95,7 @@ func parseWord(s string) (n uint64, ok bool) {
 	return n, true
 }
 
-// markField returns the field of a mark: m and the id's 16 bytes.
+// markField returns a lease's hash field: "m" and the 16-byte id.
 func markField(id store.MarkID) string {
 	var b [1 + len(id)]byte
 	b[0] = markPrefix

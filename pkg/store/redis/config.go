@@ -14,32 +14,28 @@ import (
 	"likectl/pkg/internal/tlsfiles"
 )
 
-// Config says which Redis to use and how much of it. There is no value that means
-// "unlimited".
+// Config holds the connection settings and limits. No value means "unlimited".
 type Config struct {
-	// Addrs is the HOST:PORT of one Redis, or of some nodes of a Redis Cluster,
-	// which is recognised.
+	// Addrs is the HOST:PORT of one Redis, or of some nodes of a Redis Cluster, which is detected automatically.
 	Addrs []string
 	// Username and Password are those of an ACL user; "" for none.
 	Username, Password string
-	// TLS: connect by TLS. The others name PEM files: the authorities to verify servers with
-	// instead of the system's, and a client certificate with its key.
+	// TLS enables TLS. The other fields name PEM files: a CA bundle that replaces the system's, and a client
+	// certificate with its key.
 	TLS                       bool
 	CAFile, CertFile, KeyFile string
-	// SentinelMaster, unless "", says that Addrs are sentinels, which know the master by this
-	// name. They have credentials of their own.
+	// SentinelMaster, if set, is the master's name, and Addrs then lists sentinels. They have separate credentials.
 	SentinelMaster, SentinelUsername, SentinelPassword string
 	// Passive keeps Open from loading the script, for checks.
 	Passive bool
-	// Prefix begins every key. Installations that share a Redis differ in it. It
-	// has no braces, which would put all cells into one slot.
+	// Prefix starts every key, so that installations can share a Redis. It must not contain braces, which would put
+	// all keys in one slot.
 	Prefix string
 	// MaxConns bounds the connections to each node, 1 or more. One more may track keys.
 	MaxConns int
-	// Timeout bounds a call, 1 ms or more, whatever it has to wait for.
+	// Timeout limits a whole call, including waits. It is at least 1 ms.
 	Timeout time.Duration
-	// CounterTTL is how long a count is kept that is not written, give or take a
-	// tenth, and RecentTTL the same of an edge's state. At least [youngTTL].
+	// CounterTTL and RecentTTL are the TTLs of counts and edges, with 10% jitter. They are at least [youngTTL].
 	CounterTTL, RecentTTL time.Duration
 	// KeyPerItem keeps all counts of an item in one key. All users of a prefix must agree on it.
 	KeyPerItem bool
@@ -56,24 +52,22 @@ func Default(addrs ...string) Config {
 }
 
 const (
-	// reloadInterval is how old the client's state of the cluster may get. A
-	// minute, the driver's own choice, is how long writes then fail after a
-	// failover that took two seconds.
+	// reloadInterval is the maximum age of the cached cluster topology. With the driver's default, writes would fail
+	// for a minute after a failover.
 	reloadInterval = 500 * time.Millisecond
-	// dialFactor says how many timeouts a connection may take to open. Callers do
-	// not wait for it longer than for anything else.
+	// dialFactor is the dial timeout as a multiple of Timeout. Callers still wait only for Timeout.
 	dialFactor = 4
 	// maxPrefix keeps keys small.
 	maxPrefix = 32
 )
 
-// Check returns what Open would refuse before it connects.
+// Check validates the configuration without connecting.
 func (c Config) Check() error {
 	if len(c.Addrs) == 0 {
 		return fmt.Errorf("redis: no address, want HOST:PORT, such as 127.0.0.1:6379")
 	}
 	for i, a := range c.Addrs {
-		// What is no address may be a URL with a password in it: it is not repeated.
+		// Do not quote an invalid address: it may be a URL with a password.
 		host, port, err := net.SplitHostPort(a)
 		if err != nil || host == "" || port == "" || strings.ContainsAny(a, "/@") {
 			return fmt.Errorf("redis: address %d of %d is not HOST:PORT, such as 127.0.0.1:6379", i+1, len(c.Addrs))
@@ -110,14 +104,13 @@ func (c Config) options(d *dialer) *driver.ClusterOptions {
 	return &driver.ClusterOptions{
 		Addrs: c.Addrs, Username: c.Username, Password: c.Password, Dialer: d.dial,
 		OnConnect: setName,
-		// RESP 2: nothing arrives that was not asked for.
+		// RESP 2 has no unsolicited push messages.
 		Protocol:                 2,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 		DisableIdentity:          true,
 		DialTimeout:              dialFactor * c.Timeout, DialerRetries: 1,
 		ReadTimeout: c.Timeout, WriteTimeout: c.Timeout, PoolTimeout: c.Timeout, ContextTimeoutEnabled: true,
-		// Repeating is the caller's decision. The limits use the client too, one
-		// command at a time: those follow the cluster's redirections.
+		// Callers decide on retries. Redirects stay enabled for the rate limiter, which shares this client.
 		MaxRetries: -1, MaxRedirects: 3,
 		PoolSize: c.MaxConns, MaxActiveConns: c.MaxConns, PipelinePoolSize: -1,
 		ClusterStateReloadInterval: reloadInterval,

@@ -18,7 +18,7 @@ type dialer struct {
 
 	mu      sync.Mutex
 	open    map[*socket]bool
-	dropped map[string]time.Time // when, by address
+	dropped map[string]time.Time // time of the last drop, by address
 }
 
 // socket is an open connection that the dialer knows of.
@@ -32,7 +32,7 @@ func (s *socket) Close() error {
 	s.of.mu.Lock()
 	delete(s.of.open, s)
 	s.of.mu.Unlock()
-	if err := s.TCPConn.Close(); !errors.Is(err, net.ErrClosed) { // drop was first
+	if err := s.TCPConn.Close(); !errors.Is(err, net.ErrClosed) { // drop may have closed it already
 		return err
 	}
 	return nil

@@ -25,10 +25,11 @@ func (e *nodeError) Unwrap() error { return e.err }
 // errReplica is the error for a write to a replica.
 var errReplica = errors.New("it is a replica; redis.addrs must lead to the primary")
 
-// errNoHistory: without the id, values that a failover has set back cannot be told from good ones.
+// errNoHistory means that the server hides its replication id, which is needed to detect values from before a
+// failover.
 var errNoHistory = errors.New("INFO replication has no master_replid, so nothing can be cached there")
 
-// refused says that the server answered, and with an error: nothing was done.
+// refused reports whether the server returned an error, which means that nothing was applied.
 func refused(err error) bool {
 	var answer driver.Error
 	return errors.As(err, &answer)
@@ -50,7 +51,7 @@ func wrongType(err error) bool { return strings.HasPrefix(err.Error(), "WRONGTYP
 
 func noScript(err error) bool { return strings.HasPrefix(err.Error(), "NOSCRIPT ") }
 
-// mendable says that an error can go away by itself.
+// mendable reports whether an error may be temporary.
 func mendable(err error) bool {
 	if errors.Is(err, errNoCluster) || errors.Is(err, errOld) || errors.Is(err, errSentinel) {
 		return false
@@ -64,12 +65,12 @@ func mendable(err error) bool {
 	return true
 }
 
-// readErr says what a failed read means.
+// readErr classifies a failed read.
 func readErr(name string, err error) error {
 	return likes.Errorf(likes.ErrUnavailable, "read cache entries in redis %s: what they hold is unknown: %w", name, err)
 }
 
-// writeErr says what a failed write means for the cells.
+// writeErr classifies a failed write by whether it may have been applied.
 func writeErr(what, name string, err error) error {
 	if refused(err) || unsent(err) {
 		return likes.Errorf(likes.ErrUnavailable, "%s cache entries in redis %s: not done: %w", what, name, err)
@@ -77,8 +78,7 @@ func writeErr(what, name string, err error) error {
 	return likes.Errorf(likes.ErrUncertain, "%s cache entries in redis %s: the response was lost, it may be done: %w", what, name, err)
 }
 
-// failed reacts to the failure of a node: whatever it was, another node may have
-// its slots by now.
+// failed handles a node's failure. Another node may own its slots by now.
 func (s *Store) failed(ctx context.Context, n *node, err error) {
 	if n != nil && !refused(err) {
 		n.doubt.Store(true)
@@ -94,7 +94,7 @@ func (s *Store) failed(ctx context.Context, n *node, err error) {
 // errOld refuses servers that do not know PEXPIRE NX.
 var errOld = errors.New("too old")
 
-// oldest is the first version with everything that is used here.
+// oldest is the minimum supported Redis version.
 const oldest = 7
 
 func checkVersion(version string) error {

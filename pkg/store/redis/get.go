@@ -16,7 +16,8 @@ import (
 type getCell struct {
 	key  string
 	edge bool
-	// shared is the counter in an item's hash, which the command of first reads for all its counters.
+	// shared is the counter's number if it lives in its item's hash. The command in first reads that hash for all
+	// counters.
 	shared  likes.Counter
 	first   *getCell
 	counter *driver.StringCmd
@@ -67,8 +68,8 @@ func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKe
 	})
 }
 
-// readInHistory sends the command, if any, of each key of a group. It returns the history of the answers,
-// nil if the node is not a master.
+// readInHistory sends a group's commands. It returns the node's replication history, or nil if the node is not a
+// master.
 func readInHistory[T any](ctx context.Context, s *Store, g *group[T], command func(n int) driver.Cmder) (h *history, err error) {
 	info := driver.NewStringCmd(ctx, "info", "replication")
 	g.cmds = append(g.cmds, info)
@@ -123,8 +124,8 @@ func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
 	s.remove(ctx, g.client, spoilt)
 }
 
-// read returns what the cell holds in a history, nothing if that is nil. It is
-// not ok if the key has to be removed.
+// read returns the entry's value if it belongs to the given history, which may be nil. ok is false if the key is
+// malformed and must be deleted.
 func (c *getCell) read(h *history) (cell store.Cell, ok bool, err error) {
 	if c.shared != 0 {
 		fields, err := c.first.item.Result()
@@ -164,7 +165,7 @@ func (c *getCell) read(h *history) (cell store.Cell, ok bool, err error) {
 	return cell, ok, nil
 }
 
-// unlessMissing leaves out the errors that say that there is no value.
+// unlessMissing returns nil for errors that only mean a missing value.
 func unlessMissing(err error) error {
 	if err == nil || errors.Is(err, driver.Nil) || wrongType(err) {
 		return nil
@@ -172,8 +173,7 @@ func unlessMissing(err error) error {
 	return err
 }
 
-// remove deletes keys that hold no cell. Nobody needs to know whether it could: if
-// not, the next read will.
+// remove deletes malformed keys. It ignores errors, since the next read tries again.
 func (s *Store) remove(ctx context.Context, client *driver.Client, keys []string) {
 	if len(keys) == 0 {
 		return

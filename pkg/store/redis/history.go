@@ -6,55 +6,42 @@ import (
 	"time"
 )
 
-// Why a value names the history it was written in.
+// Every value is labelled with its master's replication id, called its history here.
 //
-// Replication is asynchronous: a promoted replica may not have the last writes,
-// and nor does a copy that was restored from a file. A value that it does have can
-// be older than one that was read, and what a mark there says has been decided
-// elsewhere. Every master has a replication id, a random one, which changes at
-// every promotion and every start: what is labelled with another one is as good as
-// not there. (A flushed node keeps its id, and has nothing that could be wrong.)
+// Replication is asynchronous, so a promoted replica or a restored dump may hold outdated values and leases. The
+// replication id changes at every promotion and restart, and a value with another id counts as a miss.
 //
-// Reads learn the id by INFO replication, which goes first in every pipeline. A
-// connection belongs to one process and runs commands in order, so the id is that
-// of the values that follow it, whatever the client believes about the cluster.
-// INFO of a replica tells the master's id; a node that does not say role:master
-// therefore has no values.
+// Each read pipeline starts with INFO replication. A connection runs commands in order on one process, so that id
+// applies to the values that follow. A replica reports its master's id, so only values from a master are used.
 //
-// Writes are labelled with the id that the node was last seen with, and ask for it
-// first only where none is known or a connection has failed since. A wrong label
-// is safe: its value is a miss for every reader, and what the script takes for
-// missing, or removes, is a miss too.
+// Writes use the node's last known id, and refresh it only if it is unknown or a connection has failed. A wrong label
+// is safe, because it only causes misses.
 //
-// Clients do not change over to a promoted replica at the same instant. Until all
-// have, some write to it and some still read and mark what the old master has, and
-// a count that one of those fills in may be older than what the others know. So a
-// history that this process has known for less than youngFor only gets values that
-// end after youngTTL. With a state of the cluster that is half a second old at most
-// and reloaded at every refusal, clients take less than that.
+// Clients do not all switch to a promoted replica at once, and a late one could store an outdated count. For youngFor
+// after a history is first seen, values therefore expire after youngTTL. Clients switch sooner than that, since they
+// reload the topology twice a second and after every rejection.
 const (
 	youngFor = 3 * time.Second
 	youngTTL = 2 * time.Second
 )
 
-// history is what a node was last seen in.
+// history is a node's last known replication id.
 type history struct {
 	label string
-	// since is when this process saw the label first, without a break.
+	// since is when this process first saw the label.
 	since time.Time
 }
 
 // young says whether clients may still be changing over to this history.
 func (h *history) young(now time.Time) bool { return now.Sub(h.since) < youngFor }
 
-// node is what this process knows of the server at one address.
+// node holds the known state of the server at one address.
 type node struct {
 	name, addr string
 	seen       atomic.Pointer[history]
-	// doubt is set by a failed connection: the server may be another one when it
-	// answers again.
+	// doubt is set after a connection failure, since a different server may answer next.
 	doubt atomic.Bool
-	// oneKeyUntil is the Unix time before which it gets no script with several keys.
+	// oneKeyUntil is the Unix time until which scripts are sent with one key each.
 	oneKeyUntil atomic.Int64
 	tracker     tracker
 }
@@ -67,8 +54,7 @@ func (n *node) known() *history {
 	return n.seen.Load()
 }
 
-// observe takes in an answer to INFO replication. It returns nil if the node is no
-// master.
+// observe processes an INFO replication reply. It returns nil if the node is not a master.
 func (n *node) observe(info string, now time.Time) *history {
 	label, ok := parseReplication(info)
 	if !ok {
@@ -93,7 +79,7 @@ func parseReplication(info string) (label string, ok bool) {
 	if len(id) < labelLen {
 		return "", false
 	}
-	label = strings.Clone(id[:labelLen]) // not the whole answer
+	label = strings.Clone(id[:labelLen]) // do not retain the whole reply
 	_, ok = parseWord(label)
 	return label, ok
 }

@@ -13,9 +13,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Inspection is what an operator should know of a Redis or Redis Cluster. That it
-// does not keep anything safely is not in it: all of it can be read from the
-// database again.
+// Inspection describes the health of a Redis or Redis Cluster. It omits persistence settings, since all data can be
+// reloaded from the database.
 type Inspection struct {
 	// Cluster: it is a Redis Cluster. Covered says that all its slots have a master
 	// that serves them.
@@ -27,11 +26,11 @@ type Inspection struct {
 // NodeHealth describes one master. Values that the user may not read are zero.
 type NodeHealth struct {
 	Addr, Version string
-	// Old: the version is refused.
+	// Old means that the version is unsupported.
 	Old bool
-	// Replicas are connected now.
+	// Replicas is the number of connected replicas.
 	Replicas int
-	// Memory is in use, of at most MaxMemory bytes; 0: all the machine has.
+	// Memory is the bytes in use, and MaxMemory the limit, or 0 if there is none.
 	Memory, MaxMemory int64
 	// Policy is maxmemory-policy. Any evicting policy is safe. Under noeviction,
 	// a full server deletes outdated entries and accepts no new ones, so reads
@@ -94,7 +93,7 @@ func inspect(ctx context.Context, n *driver.Client) (h NodeHealth, cluster, cove
 	if err != nil {
 		return h, true, false, err
 	}
-	// Users without CONFIG see nothing of this.
+	// This fails for users without the CONFIG permission.
 	if m, err := n.ConfigGet(ctx, "cluster-allow-reads-when-down").Result(); err == nil {
 		h.StaleReads = m["cluster-allow-reads-when-down"] == "yes"
 	}

@@ -40,8 +40,7 @@ func appendItemKey(b []byte, prefix string, item likes.Item) []byte {
 	return strconv.AppendInt(append(b, ':'), int64(item.ID), 10)
 }
 
-// parseItem returns one count from an item's hash. It is not ok if the
-// key has to be removed.
+// parseItem returns one count from an item's hash. ok is false if the key is malformed and must be deleted.
 func parseItem(fields map[string]string, c likes.Counter, h *history) (cell store.Cell, ok bool) {
 	header, text := fields[headerField], fields[counterField(c)]
 	if text == "" || h == nil || !strings.HasPrefix(header, h.label) {

@@ -25,7 +25,7 @@ type putCell struct {
 	err       error
 }
 
-// putMode is what all entries of a script share.
+// putMode holds the arguments shared by all entries of a script call.
 type putMode struct {
 	field, label string
 	how          string // "note", or empty for an offer
@@ -92,8 +92,8 @@ func (s *Store) put(ctx context.Context, g *group[putCell], field, how string, v
 	}
 }
 
-// runPuts runs the script for a group's entries. A cluster gets one key at a time. So does a server that has
-// refused several, as a proxy for a cluster does, but only for a minute: the cause may have been a passing one.
+// runPuts runs the script for a group's entries. A cluster gets one key at a time. So does a server that has refused
+// several, as a proxy for a cluster does, but only for a minute: the cause may have been temporary.
 func (s *Store) runPuts(ctx context.Context, g *group[putCell], mode *putMode) {
 	if len(g.at) == 1 || !s.standalone.Load() || time.Now().Unix() < g.node.oneKeyUntil.Load() {
 		s.runScripts(ctx, g, mode, 1)
@@ -136,8 +136,7 @@ func (s *Store) putCommand(ctx context.Context, mode *putMode, cells []*putCell)
 	return driver.NewIntCmd(ctx, args...)
 }
 
-// ttl returns how long to keep a value, give or take a tenth, so that what was
-// filled together does not end together.
+// ttl returns a TTL with 10% jitter, so that entries filled together do not expire together.
 func ttl(long time.Duration, young bool) time.Duration {
 	if young {
 		return youngTTL

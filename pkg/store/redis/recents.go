@@ -16,7 +16,7 @@ import (
 // under a lease.
 const recentPrefix = "r:"
 
-// recents are cells that are noted instead of offered.
+// recents implements [store.Recents]. Its entries are written without a lease.
 type recents struct {
 	*Store
 	prefix string
@@ -24,7 +24,7 @@ type recents struct {
 
 var _ store.Recents = recents{}
 
-// Recents returns the edges that were written lately.
+// Recents returns the cache of recently written edges.
 func (s *Store) Recents() store.Recents { return recents{s, s.cfg.Prefix + recentPrefix} }
 
 func (r recents) Get(ctx context.Context, keys []store.CellKey, out []store.Cell) {
@@ -45,7 +45,7 @@ func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
 // replaced that.
 const appliedSuffix = ":applied"
 
-// setsSuffix ends the name of a field like that for MICROS:RUN; see [store.Beat.SetRun].
+// setsSuffix names a heartbeat's second companion field, with the value MICROS:RUN; see [store.Beat.SetRun].
 const setsSuffix = ":sets"
 
 // beatScript keeps the newer heartbeat in each field. ARGV has groups of four:

@@ -12,8 +12,8 @@ import (
 	driver "github.com/redis/go-redis/v9"
 )
 
-// sentinels say which server is the master. To the cluster client that is a cluster of one node,
-// whose state it reloads twice a second and after every failure.
+// sentinels presents a Sentinel master to the cluster client as a one-node cluster. The client reloads it twice a
+// second and after every failure.
 type sentinels struct {
 	master  string
 	timeout time.Duration

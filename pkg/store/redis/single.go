@@ -16,10 +16,10 @@ import (
 // at startup is classified when it comes back.
 type singleHook struct {
 	client *driver.Client
-	// alone: only one address is configured. Two servers that know nothing of each
-	// other would each be the cache of some instances.
+	// alone is set if only one address is configured. Two standalone servers would split the instances between two
+	// caches.
 	alone bool
-	// standalone is set when the server turns out to be no cluster.
+	// standalone is set once the server is known not to be a cluster.
 	standalone *atomic.Bool
 }
 

@@ -19,7 +19,7 @@ import (
 //go:embed put.lua
 var putScript string
 
-// Store is the cells in one Redis or Redis Cluster.
+// Store is the shared cache on one Redis or Redis Cluster.
 type Store struct {
 	client    *driver.ClusterClient
 	cfg       Config
@@ -33,7 +33,7 @@ type Store struct {
 	nodes map[string]*node
 	mu    sync.Mutex
 
-	// standalone: the server is known to be no cluster.
+	// standalone is set once the server is known not to be a cluster.
 	standalone atomic.Bool
 
 	gets, marks, puts, drops sync.Pool
@@ -86,7 +86,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	return s, nil
 }
 
-// start looks at each master and gives it the script.
+// start checks each master and loads the script.
 func (s *Store) start(ctx context.Context) error {
 	return s.each(ctx, func(ctx context.Context, n *driver.Client) error {
 		info, err := n.Info(ctx, "server").Result()
@@ -142,8 +142,7 @@ func (s *Store) String() string { return "redis " + strings.Join(s.cfg.Addrs, ",
 // not start with the prefix followed by c: or e:.
 func (s *Store) Client() driver.UniversalClient { return s.client }
 
-// Ping asks every master whether it still is one. The error names those that are
-// not, or do not respond.
+// Ping checks that every master responds and is still a master. The error names the ones that fail.
 func (s *Store) Ping(ctx context.Context) error {
 	err := s.each(ctx, func(ctx context.Context, n *driver.Client) error {
 		info, err := n.Info(ctx, "replication").Result()
@@ -180,7 +179,7 @@ func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	return now, nil
 }
 
-// node returns what is known of a client's server.
+// node returns the known state of a client's server.
 func (s *Store) node(c *driver.Client) *node {
 	addr := c.Options().Addr
 	s.mu.Lock()
@@ -193,7 +192,7 @@ func (s *Store) node(c *driver.Client) *node {
 	return n
 }
 
-// name is the address that the cluster calls the client's server by.
+// name returns a server's address as the cluster reports it.
 func name(c *driver.Client) string {
 	if o := c.Options(); o.NodeAddress != "" {
 		return o.NodeAddress

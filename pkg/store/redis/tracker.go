@@ -18,33 +18,33 @@ import (
 )
 
 const (
-	// maxTracked bounds the counts that are remembered of a node, at about 100 bytes each.
+	// maxTracked limits the locally cached counts per node, at about 100 bytes each.
 	maxTracked = 1 << 18
-	// trackedFor is how long they are remembered. Reading them again keeps them from eviction, and
-	// finds those that have expired unnoticed. After a failure, tracking resumes within this time.
+	// trackedFor is how long counts are cached locally. Rereading them protects them from eviction in Redis, and
+	// detects unreported expiries. After a failure, tracking resumes within this time.
 	trackedFor = time.Minute
-	// trackedFrom is the age from which a history is tracked. Before, a value may be wrong until it
-	// expires, and Redis reports an expiry only when it happens to notice it.
+	// trackedFrom delays tracking after a failover. Until then a value may be wrong until it expires, and Redis
+	// reports expiries late.
 	trackedFrom = youngFor + youngTTL + time.Second
 	// maxIdle ends the tracker of a node that is no longer read, such as a former master.
 	maxIdle = 10 * time.Minute
 )
 
-// tracker spares a node the reads of counts that have not changed. It reads them on one connection
-// with CLIENT TRACKING, on which Redis reports the next change of every key that was read. Reports
-// and replies arrive in order, so after any reply, what is still remembered is what Redis holds.
+// tracker caches a node's counts locally until they change. It reads them on one connection with CLIENT TRACKING, on
+// which Redis reports the next change of every key that was read. Reports and replies arrive in order, so after any
+// reply, the remaining local values match Redis.
 //
 // The driver's own client-side cache serves neither clusters nor pipelines, and does not wait for reports.
 type tracker struct {
-	mu     sync.Mutex     // the driver calls the handlers within a command, and so under it
+	mu     sync.Mutex     // also held in push handlers, which run inside a command
 	client *driver.Client // nil before the first read and after a failure
 	until  time.Time      // when to forget everything, or to try again
 	idle   *time.Timer
-	label  string // of the history that the counts are of
+	label  string // history label of the cached counts
 	seed   maphash.Seed
-	// counts are by the hash of their names. One with no key is being read.
+	// counts is keyed by a hash of the Redis key. An entry without a key is still being read.
 	counts map[uint64]trackedCount
-	// shared are the values of getCell.shared that have been read. Each is added to the hash.
+	// shared lists the counters read from item hashes. Each is added to the key's hash to index counts.
 	shared []uint64
 }
 
@@ -53,7 +53,7 @@ type trackedCount struct {
 	store.CellValue
 }
 
-// getTracked is get for counts that are read again and again.
+// getTracked is like get, for frequently read counts.
 func (s *Store) getTracked(ctx context.Context, g *group[getCell], keys []store.CellKey, out []store.Cell) {
 	t := &g.node.tracker
 	t.mu.Lock()
@@ -86,7 +86,7 @@ func (s *Store) getTracked(ctx context.Context, g *group[getCell], keys []store.
 	g.client = t.client
 	s.get(ctx, g, out)
 	for n, i := range g.at {
-		// A change may have been reported after this reply, among the later ones.
+		// An invalidation may have arrived after this reply.
 		name := t.nameOf(g.cells[n])
 		if _, unchanged := t.counts[name]; unchanged && out[i].Present {
 			t.counts[name] = trackedCount{counter(i), out[i].CellValue}
@@ -94,7 +94,7 @@ func (s *Store) getTracked(ctx context.Context, g *group[getCell], keys []store.
 	}
 }
 
-// catchUp takes in all changes that the node has made, and says whether the tracker can be used.
+// catchUp processes pending invalidations, and reports whether the tracker is usable.
 func (s *Store) catchUp(ctx context.Context, t *tracker, g *group[getCell]) bool {
 	now := time.Now()
 	if now.After(t.until) {
@@ -111,7 +111,7 @@ func (s *Store) catchUp(ctx context.Context, t *tracker, g *group[getCell]) bool
 	defer cancel()
 	p := t.client.Pipeline()
 	info := p.Info(ctx, "replication")
-	probe := p.HGet(ctx, g.cells[0].key, valueField) // a master that is cut off from its cluster refuses only keys
+	probe := p.HGet(ctx, g.cells[0].key, valueField) // a partitioned master rejects only commands with keys
 	_, err := p.Exec(ctx)
 	var h *history
 	if info.Val() != "" {
@@ -119,7 +119,7 @@ func (s *Store) catchUp(ctx context.Context, t *tracker, g *group[getCell]) bool
 	}
 	if h == nil {
 		s.cfg.Logger.DebugContext(ctx, "redis does not track keys for now, so all counts in use are read every second", "redis", g.node.name, "error", err)
-		_ = t.close() // the connection is of no use
+		_ = t.close() // the connection is broken
 		return false
 	}
 	if h.label != t.label {
@@ -134,12 +134,12 @@ func (t *tracker) open(of *driver.Options, c Config) {
 	t.seed, t.counts = maphash.MakeSeed(), map[uint64]trackedCount{}
 	t.idle = time.AfterFunc(maxIdle, func() { _ = t.end() }) // nobody could act on the error
 	reports := push.NewProcessor()
-	_ = reports.RegisterHandler("invalidate", t, true) // it is the first
+	_ = reports.RegisterHandler("invalidate", t, true) // fails only for a duplicate handler
 	t.client = driver.NewClient(&driver.Options{
 		Addr: of.Addr, Username: c.Username, Password: c.Password, Dialer: of.Dialer,
 		Protocol: 3, PushNotificationProcessor: reports,
 		OnConnect: func(ctx context.Context, conn *driver.Conn) error {
-			clear(t.counts) // reports were lost with the last connection
+			clear(t.counts) // invalidations were lost with the previous connection
 			// The driver falls back to RESP 2, in which tracking is accepted and nothing is reported.
 			if err := conn.Hello(ctx, 3, "", "", "").Err(); err != nil {
 				return err
@@ -152,7 +152,7 @@ func (t *tracker) open(of *driver.Options, c Config) {
 	})
 }
 
-// HandlePushNotification forgets the keys that a report names. One without keys follows a flush.
+// HandlePushNotification drops invalidated keys. A message without keys means that Redis was flushed.
 func (t *tracker) HandlePushNotification(_ context.Context, _ push.NotificationHandlerContext, report []any) error {
 	keys, _ := report[len(report)-1].([]any)
 	if len(keys) == 0 {
@@ -186,7 +186,7 @@ func (t *tracker) close() error {
 	return client.Close()
 }
 
-// end is close for callers without the lock.
+// end takes the lock and calls close.
 func (t *tracker) end() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

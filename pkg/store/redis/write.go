@@ -10,11 +10,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// markTTL is how long a mark in a cell without a value lives at least: longer than
-// any operation may take, from its mark to its put.
+// markTTL is the minimum lifetime of a lease on an empty entry. It exceeds the duration of any operation.
 const markTTL = 20 * time.Second
 
-// markCell places one mark.
+// markCell holds the commands that lease one entry.
 type markCell struct {
 	key, field, label string
 	set               *driver.IntCmd
@@ -48,7 +47,7 @@ func (s *Store) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey,
 	b.run(func(g *group[markCell]) { s.mark(ctx, g, out) })
 }
 
-// mark marks the cells of one node.
+// mark leases the entries on one node.
 func (s *Store) mark(ctx context.Context, g *group[markCell], out []error) {
 	h, err := s.history(ctx, g.client, g.node)
 	if err != nil {
@@ -76,7 +75,7 @@ func (s *Store) mark(ctx context.Context, g *group[markCell], out []error) {
 	s.remove(ctx, g.client, spoilt)
 }
 
-// history returns what to label writes to a node with.
+// history returns the label for writes to a node.
 func (s *Store) history(ctx context.Context, client *driver.Client, n *node) (*history, error) {
 	if h := n.known(); h != nil {
 		return h, nil
@@ -91,8 +90,7 @@ func (s *Store) history(ctx context.Context, client *driver.Client, n *node) (*h
 	return nil, errReplica
 }
 
-// writeFailed translates the failure of one cell. A node that is away has the same
-// for all of its cells.
+// writeFailed translates one entry's error. If a node is down, all its entries share one error.
 func (s *Store) writeFailed(ctx context.Context, what string, n *node, err error, errs *shared) error {
 	return errs.of(err, func(err error) error {
 		if !answered(err) {
@@ -109,7 +107,7 @@ func (s *Store) failAll(ctx context.Context, what string, n *node, at []int, out
 	}
 }
 
-// dropCell empties one cell.
+// dropCell holds the command that deletes one entry.
 type dropCell struct {
 	key    string
 	unlink *driver.IntCmd

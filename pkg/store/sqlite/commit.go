@@ -108,9 +108,8 @@ func (b *batch) decide(c store.Commit, out []store.Written) {
 	}
 }
 
-// settle moves the counters of the items whose edges changed and answers issued
-// writes with their item's count. A replay asks for no count, so items that did
-// not change are not even read.
+// settle updates the counters of changed items, and adds the counts to the results of issued writes. Replays return no
+// count, so their unchanged items are not read.
 func (b *batch) settle(ctx context.Context, w *conn, replay bool, out []store.Written) error {
 	if replay {
 		n := 0

@@ -230,8 +230,7 @@ func (c *conn) unbind() { c.args = c.args[:0] }
 // that SQLite has already rolled back.
 func (c *conn) rollback(ctx context.Context) { _ = c.exec(ctx, rollback, 1) }
 
-// padded returns how many rows a statement over n keys has: statements are
-// prepared for powers of two only, and the keys that are too many are NULL.
+// padded rounds n up to a power of two. Statements are prepared only for those sizes, and padded with NULL keys.
 func padded(n int) int { return 1 << bits.Len(uint(n-1)) }
 
 // chunk returns how many of n rows the next statement writes: rows cannot be

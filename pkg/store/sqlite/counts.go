@@ -81,7 +81,7 @@ func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (done sto
 	return windowResult(w.Topic, done, err)
 }
 
-// addDeltas adds to counters, and reports each changed row once, as it is in the end.
+// addDeltas updates counters, and reports each changed row's final value once.
 func (c *conn) addDeltas(ctx context.Context, deltas []store.Delta, done *store.Committed) error {
 	for _, d := range deltas {
 		c.bindKey(d.Key)

@@ -18,7 +18,7 @@ const (
 	countDirty  statement = "SELECT count(*), min(at) FROM (SELECT at FROM cache_dirty ORDER BY id LIMIT ?)"
 )
 
-// cellSize is how long one cell of a dirty row is.
+// cellSize is the encoded size of one cache key in a dirty row.
 const cellSize = 20
 
 // dirtyLog collects the cache keys for the current transaction's dirty row.
@@ -28,7 +28,7 @@ type dirtyLog struct {
 	cells  []byte
 }
 
-// name adds a cell to the row of this transaction.
+// name adds a cache key to this transaction's dirty row.
 func (d *dirtyLog) name(k store.CellKey) {
 	if !d.cached {
 		return
@@ -45,8 +45,7 @@ func (d *dirtyLog) nameEdges(rows []edgeRow) {
 	}
 }
 
-// insert writes the row of this transaction, if it has named anything, and returns
-// its id, 0 without one.
+// insert writes the transaction's dirty row and returns its id, or 0 if there are no keys.
 func (d *dirtyLog) insert(ctx context.Context, w *conn) (id int64, err error) {
 	if len(d.cells) == 0 {
 		return 0, nil
@@ -58,7 +57,7 @@ func (d *dirtyLog) insert(ctx context.Context, w *conn) (id int64, err error) {
 	return id, err
 }
 
-// logged runs fn in a transaction of the writer that ends with its dirty row.
+// logged runs fn in a write transaction, and then inserts its dirty row.
 func (s *Store) logged(ctx context.Context, op string, dirty *int64, fn func(context.Context, *conn) error) error {
 	var id int64
 	err := s.write(ctx, op, func(ctx context.Context, w *conn) (err error) {
@@ -117,7 +116,7 @@ func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.Cel
 			edges = append(edges, k)
 		}
 	}
-	counters = append(counters, store.Key{}) // whatever is asked for, the epoch is
+	counters = append(counters, store.Key{}) // a dummy key, so that the epoch is always read
 	counts, registers := make([]store.CountRow, len(counters)), make([]likes.Register, len(edges))
 	hashes, erased := make([]store.UserHash, len(edges)), make([]bool, len(edges))
 	for i, e := range edges {
@@ -153,8 +152,7 @@ func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.Cel
 	return nil
 }
 
-// Clean implements [store.DirtyLog]. Here it is durable: one more flush for as many
-// rows as are removed at once.
+// Clean implements [store.DirtyLog]. Each call costs one flush.
 func (s *Store) Clean(ctx context.Context, ids []int64) error {
 	if len(ids) == 0 {
 		return nil

@@ -34,9 +34,8 @@ func takeRelation(r tables.Relation) statement {
 		change, tables.Names("", t.KeyColumns()), t.Name, r.Match("?"), tables.Names("", t.Columns))
 }
 
-// StepErase implements [store.People] in one transaction of the only writer. The
-// step that finishes the last of all erasures empties the WAL too: it holds the
-// pages as they were, and an idle server would keep them for as long as it runs.
+// StepErase implements [store.People] in one transaction. Finishing the last erasure also truncates the WAL, where an
+// idle server would keep the deleted data indefinitely.
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
@@ -82,9 +81,8 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	return e, nil
 }
 
-// emptyWAL moves the WAL into the database and cuts it to nothing, unless erasures
-// are unfinished, whose ends will do it. The erasure stands without it: where a
-// long read is in the way, a later checkpoint or the next start does the same.
+// emptyWAL checkpoints and truncates the WAL, unless another erasure is unfinished. It is best effort: if a long read
+// blocks it, a later checkpoint or restart does the same.
 func (s *Store) emptyWAL(ctx context.Context) {
 	if s.snapshots.Load() > 0 {
 		return // the checkpoint would hold up all writes for the busy timeout, and then fail
@@ -100,8 +98,7 @@ func (s *Store) emptyWAL(ctx context.Context) {
 	_ = w.query(context.WithoutCancel(ctx), truncateWAL, 1, func([]driver.Value) {})
 }
 
-// erase takes up to limit rows from the user, edges first, and gives them to
-// another one unless that is 0.
+// erase deletes up to limit of the user's rows, edges first, or moves them to a nonzero target user.
 func (b *batch) erase(ctx context.Context, w *conn, d *dirtyLog, user, into likes.UserID, limit int) (done store.Remains, err error) {
 	b.edges, b.rows = b.edges[:0], b.rows[:0]
 	w.bind(int64(user), int64(limit))
@@ -132,8 +129,7 @@ func (b *batch) erase(ctx context.Context, w *conn, d *dirtyLog, user, into like
 	return done, err
 }
 
-// give sums up what the counters lose by the edges that were taken, which are
-// b.rows, and gives the edges to a user unless that is 0.
+// give computes the counter changes for the removed edges in b.rows, and moves those edges to a nonzero target user.
 func (b *batch) give(ctx context.Context, w *conn, into likes.UserID) error {
 	b.items = b.items[:0]
 	for _, r := range b.rows {
@@ -173,7 +169,8 @@ func (c *conn) deleteEdges(ctx context.Context, rows []edgeRow) error {
 	return nil
 }
 
-// takeRelations takes up to limit rows from a user, gives them to another one unless that is 0, and counts them.
+// takeRelations deletes up to limit of a user's relations, or moves them to a nonzero target user, and returns their
+// number.
 func (c *conn) takeRelations(ctx context.Context, user, into likes.UserID, limit int64) (n int64, err error) {
 	for _, r := range tables.Relations() {
 		var rows []tables.Row

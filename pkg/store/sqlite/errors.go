@@ -33,7 +33,7 @@ func mayHaveCommitted(err error) bool {
 	return full&primary != lib.SQLITE_FULL && full&primary != lib.SQLITE_BUSY && full != lib.SQLITE_IOERR_WRITE
 }
 
-// primary masks the result code of which an extended code is a special case.
+// primary extracts the primary result code from an extended one.
 const primary = 0xff
 
 // code returns SQLite's extended result code, 0 if err is not SQLite's.

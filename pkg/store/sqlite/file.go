@@ -16,14 +16,12 @@ import (
 
 const (
 	filePragmas = commonPragmas + "&_pragma=temp_store(MEMORY)&_pragma=journal_size_limit(67108864)&_pragma=secure_delete(1)&_txlock=immediate"
-	// A file that is opened to be looked at keeps the mode it has.
+	// Read-only access leaves the file's journal mode unchanged.
 	viewPragmas = "?mode=ro&_pragma=busy_timeout(5000)&_pragma=query_only(1)"
 )
 
-// OpenFile opens a database file, and creates it with mode 0600 if it is
-// missing: one connection in WAL mode with synchronous=FULL, so that a COMMIT
-// returns after its fsync; what is deleted is overwritten; transactions begin
-// immediate. Its errors are ErrUnavailable.
+// OpenFile opens a database file, creating it with mode 0600 if needed. It uses one connection with WAL mode,
+// synchronous=FULL, secure deletion and immediate transactions. Errors are ErrUnavailable.
 func OpenFile(ctx context.Context, path string) (*sql.DB, error) {
 	if err := createPrivate(path); err != nil {
 		return nil, likes.Errorf(likes.ErrUnavailable, "create database: %w", err)
@@ -31,8 +29,7 @@ func OpenFile(ctx context.Context, path string) (*sql.DB, error) {
 	return openFile(ctx, path, filePragmas)
 }
 
-// ViewFile opens a database file to read it, also while another process has it
-// open. It creates none; the file is not changed.
+// ViewFile opens an existing database file read-only. Another process may have it open.
 func ViewFile(ctx context.Context, path string) (*sql.DB, error) {
 	return openFile(ctx, path, viewPragmas)
 }

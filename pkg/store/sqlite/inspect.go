@@ -13,11 +13,9 @@ import (
 type Inspection struct {
 	// Version is that of the SQLite library in this program.
 	Version string
-	// Schema is the last step of the schema that was applied, Known the last one
-	// of this program.
+	// Schema is the file's schema version, and Known the newest that this program supports.
 	Schema, Known int64
-	// Bytes is the size of the database, and Unused the part of it that holds
-	// nothing and will be used again.
+	// Bytes is the database's size, and Unused the size of its free pages.
 	Bytes, Unused int64
 }
 
@@ -31,7 +29,7 @@ func Inspect(ctx context.Context, path string) (found Inspection, err error) {
 	if err != nil {
 		return Inspection{}, err
 	}
-	if _, err := os.Stat(path); err != nil { // a connection would make it
+	if _, err := os.Stat(path); err != nil { // connecting would create a missing file
 		return Inspection{}, likes.Errorf(likes.ErrUnavailable, "inspect: %w", err)
 	}
 	c, err := view(ctx, path)
@@ -49,8 +47,8 @@ func Inspect(ctx context.Context, path string) (found Inspection, err error) {
 	return found, nil
 }
 
-// Verify reads all of a database file, and returns its item types or that it is damaged. It
-// changes nothing, and may run beside a server.
+// Verify checks a whole database file for corruption, and returns its item types. It is read-only, and safe while a
+// server runs.
 func Verify(ctx context.Context, path string) (types map[string]likes.ItemType, err error) {
 	c, err := view(ctx, path)
 	if err != nil {
@@ -75,7 +73,7 @@ func Verify(ctx context.Context, path string) (types map[string]likes.ItemType, 
 // View calls look with a store that can only be read, and must not be closed. It changes nothing,
 // not even an old schema, and may run beside a server.
 func View(ctx context.Context, path string, look func(*Store) error) error {
-	if _, err := os.Stat(path); err != nil { // a connection would make it
+	if _, err := os.Stat(path); err != nil { // connecting would create a missing file
 		return err
 	}
 	c, err := view(ctx, path)

@@ -46,7 +46,7 @@ func (s *Store) RegisterItemTypes(ctx context.Context, types map[string]likes.It
 		return nil
 	})
 	if contradiction != nil {
-		return contradiction // rolled back, and not the database's fault
+		return contradiction // an invalid request, not a database failure
 	}
 	return err
 }

@@ -59,7 +59,7 @@ func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) (shares []store.S
 	return shares, err
 }
 
-// join notes the member and all partitions, and returns its fair part.
+// join registers the member and the partitions, and returns the member's fair share.
 func (c *conn) join(ctx context.Context, ask store.LeaseAsk, now, until int64) (fair int, err error) {
 	c.bindText(ask.Topic)
 	c.bind(now)

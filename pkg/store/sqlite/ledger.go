@@ -50,7 +50,7 @@ func (s *Store) applyWindow(ctx context.Context, c *conn, w store.Window) (done 
 	return done, err
 }
 
-// windowResult translates the end of a window's transaction.
+// windowResult translates the outcome of a window's transaction.
 func windowResult(topic string, done store.Committed, err error) (store.Committed, error) {
 	var fenced *fencedError
 	switch {
@@ -64,12 +64,12 @@ func windowResult(topic string, done store.Committed, err error) (store.Committe
 	}
 }
 
-// fencedError ends the transaction of a window whose partition is not as it says.
+// fencedError aborts a window whose lease or offset is out of date.
 type fencedError struct{ store.Advance }
 
 func (*fencedError) Error() string { return "the partition is not held as the window says" }
 
-// advance moves the shares of a window.
+// advance moves the offsets of a window's partitions.
 func (c *conn) advance(ctx context.Context, w store.Window) error {
 	until := time.Now().Add(w.Life).UnixMicro()
 	for _, a := range w.Advances {
@@ -115,7 +115,7 @@ func (b *batch) window(ctx context.Context, c *conn, s *Store, w store.Window, d
 	return nil
 }
 
-// tell adds the counters that the last step changed, which are the first ones.
+// tell adds the counters that the last step changed to the result. They are at the front of the batch.
 func (b *batch) tell(done *store.Committed) {
 	changed := 0
 	for _, item := range b.items {

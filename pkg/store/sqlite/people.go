@@ -19,7 +19,7 @@ const (
 	selectHashes statement = "SELECT user_hash FROM erasures"
 	selectErased statement = `SELECT k.column1, e.begun_at FROM (VALUES {(#,?)}) AS k CROSS JOIN erasures AS e ON e.user_hash = k.column2`
 
-	// A merge that is only announced has begun at 0.
+	// An announced merge has a start time of 0.
 	insertErasure statement = `INSERT INTO erasures (user_hash, begun_at, user_id, into_id, merged) VALUES (?,?,?,nullif(?,0),?)
 		ON CONFLICT DO UPDATE SET begun_at = excluded.begun_at WHERE begun_at = 0`
 	selectErasure statement = `SELECT begun_at, finished_at, merged, edges, tombstones, relations, into_id FROM erasures WHERE user_hash = ?`
@@ -38,11 +38,9 @@ func selectRemains() statement {
 // HashUser implements [store.People].
 func (s *Store) HashUser(user likes.UserID) store.UserHash { return s.hashKey.Hash(user) }
 
-// floors is who may be erased: the first halves of their hashes. It holds everybody
-// who is, since nobody else writes to the file, and perhaps somebody whose erasure
-// could not be recorded; who is in it is looked up. That is some 20 bytes a user
-// and spares the others a search in a tree, which would be a fifth of a like on a
-// popular item.
+// floors is an in-memory filter of erased users, holding the first half of each hash. It has no false negatives, since
+// only this process writes the file; matches are confirmed in the table. It costs about 20 bytes per erased user, and
+// saves a lookup that would be a fifth of a like's cost.
 type floors map[uint64]struct{}
 
 func (f floors) add(h store.UserHash) { f[binary.LittleEndian.Uint64(h[:])] = struct{}{} }
@@ -52,7 +50,7 @@ func (f floors) mayHave(h store.UserHash) bool {
 	return there
 }
 
-// loadFloors reads the key of the hashes and who is erased.
+// loadFloors loads the user hash key and the filter of erased users.
 func (s *Store) loadFloors(ctx context.Context, w *conn) error {
 	err := w.query(ctx, selectHashKey, 1, func(v []driver.Value) {
 		key, _ := v[0].([]byte)
@@ -70,7 +68,7 @@ func (s *Store) loadFloors(ctx context.Context, w *conn) error {
 	})
 }
 
-// findErased finds out whose writes are not to be applied.
+// findErased marks the batch's writes by erased users.
 func (b *batch) findErased(ctx context.Context, w *conn, key userhash.Key, f floors) error {
 	b.erased = slices.Grow(b.erased[:0], len(b.edges))[:len(b.edges)]
 	clear(b.erased)
@@ -89,8 +87,7 @@ func (b *batch) findErased(ctx context.Context, w *conn, key userhash.Key, f flo
 	return w.areErased(ctx, b.hashes, b.erased, false)
 }
 
-// areErased sets those of the users who are erased, with those whose merge is only
-// announced if announced says so.
+// areErased marks the erased users. With announced, it includes users with a pending merge.
 func (c *conn) areErased(ctx context.Context, hashes []store.UserHash, erased []bool, announced bool) error {
 	for len(hashes) > 0 {
 		n := min(len(hashes), maxRows)
@@ -109,8 +106,7 @@ func (c *conn) areErased(ctx context.Context, hashes []store.UserHash, erased []
 	return nil
 }
 
-// BeginErase implements [store.People]. Every write is one transaction of the
-// only writer, so none is under way while this one is.
+// BeginErase implements [store.People]. There is a single writer, so it need not wait for other writes.
 func (s *Store) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	return s.beginErase(ctx, users, into, time.Now().UnixMicro())
 }
@@ -133,7 +129,7 @@ func (s *Store) beginErase(ctx context.Context, users []likes.UserID, into likes
 		return err
 	})
 	if refused != nil {
-		return refused // rolled back, and not the database's fault
+		return refused // an invalid request, not a database failure
 	}
 	return err
 }
@@ -207,7 +203,7 @@ func (s *Store) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, 
 	return e, true, nil
 }
 
-// Unfinished implements [store.People], those that were begun first first.
+// Unfinished implements [store.People], oldest first.
 func (s *Store) Unfinished(ctx context.Context, limit int) (users []likes.UserID, err error) {
 	if err := store.CheckStep(limit); err != nil {
 		return nil, err

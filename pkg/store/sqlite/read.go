@@ -97,8 +97,7 @@ func (c *conn) registers(ctx context.Context, edges []likes.Edge, out []likes.Re
 	return nil
 }
 
-// counts reads the counters and the epoch in which a change would be made; an
-// item without a counter gets the zero row.
+// counts reads the counters and the current epoch. An item without a counter gets the zero row.
 func (c *conn) counts(ctx context.Context, keys []store.Key, out []store.CountRow) (likes.Epoch, error) {
 	const columns = 3
 	var epoch likes.Epoch

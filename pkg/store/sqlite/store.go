@@ -9,8 +9,8 @@
 // A batch is one BEGIN IMMEDIATE transaction: all registers are read in one
 // statement, the rules of [likes.Register] decide in Go, and rows are written
 // many per statement. Events of tallies are inserted where they are not there
-// yet, and their counters moved, in the same way. synchronous=FULL makes COMMIT return only after an fsync
-// of the WAL, so a power failure takes back nothing that was acknowledged;
+// yet, and their counters updated, in the same way. synchronous=FULL makes COMMIT return only after an fsync
+// of the WAL, so a power failure loses nothing that was acknowledged;
 // TestEveryCommitIsSynced counts the system calls. By hand:
 //
 //	strace -f -e trace=fsync,fdatasync,pwrite64 -P DIR/likes.db-wal likectl serve --data DIR
@@ -52,7 +52,7 @@ type Store struct {
 	floors floors
 	// batch is the scratch memory of the transaction that holds the writer.
 	batch batch
-	// dirty too.
+	// dirty belongs to the transaction that holds the writer.
 	dirty dirtyLog
 	// snapshots counts the backups that are reading.
 	snapshots atomic.Int32
@@ -76,9 +76,8 @@ var (
 // version has written, without changing either.
 func Open(ctx context.Context, path string) (*Store, error) { return open(ctx, path, false) }
 
-// OpenCached is [Open] for a database with a cache in front of it: every transaction
-// that may change an edge or a counter inserts a row into the log of dirty cells
-// ([store.DirtyLog]).
+// OpenCached is [Open] for a database with a cache in front of it: every transaction that may change an edge or a
+// counter inserts a dirty row ([store.DirtyLog]).
 func OpenCached(ctx context.Context, path string) (*Store, error) { return open(ctx, path, true) }
 
 func open(ctx context.Context, path string, cached bool) (*Store, error) {
@@ -185,7 +184,7 @@ type pool chan *conn
 // take waits for an idle connection. Its errors are ErrUnavailable: nothing has
 // been sent to the database.
 func (s *Store) take(ctx context.Context, p pool, op string) (*conn, error) {
-	// Checked first: of several ready cases select takes any.
+	// Check first, because select chooses randomly among ready cases.
 	if err := ctx.Err(); err != nil {
 		return nil, likes.Errorf(likes.ErrUnavailable, "%s: %w", op, err)
 	}

@@ -21,7 +21,7 @@ type tableStore struct {
 	s *Store
 }
 
-// tableReader reads on the connection that it is lent.
+// tableReader reads on a caller's connection.
 type tableReader struct {
 	read func(ctx context.Context, op string, fn func(*conn) error) error
 }

@@ -15,7 +15,7 @@ const (
 		VALUES {(?,?,?,?,?)}
 		ON CONFLICT DO NOTHING RETURNING counter, item_type, item_id, event_id`
 
-	// The rows of a table without row ids are named by their keys.
+	// The table has no rowid, so rows are selected by key.
 	deleteEvents statement = `DELETE FROM tally_events WHERE (event_id, counter, item_type, item_id) IN (
 			SELECT event_id, counter, item_type, item_id FROM tally_events INDEXED BY tally_events_by_age
 			WHERE at < ? ORDER BY at LIMIT ?)
@@ -42,7 +42,7 @@ func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []s
 	})
 }
 
-// insertEvents remembers the events and says of each whether it is new.
+// insertEvents stores the events and records which are new.
 func (c *conn) insertEvents(ctx context.Context, adds []store.Add, out []store.Added) error {
 	for from := 0; from < len(adds); {
 		n := chunk(len(adds) - from)
@@ -67,8 +67,7 @@ func (c *conn) insertEvents(ctx context.Context, adds []store.Add, out []store.A
 	return nil
 }
 
-// tally moves the counters of the items with new events and answers all adds
-// with their item's count.
+// tally updates the counters of items with new events, and adds the counts to all results.
 func (b *batch) tally(ctx context.Context, w *conn, adds []store.Add, out []store.Added) error {
 	b.items, b.keys, b.count = b.items[:0], b.keys[:0], b.count[:0]
 	for i := range adds {

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// selectWalk reads edges that were taken back too: see [store.Walker].
+	// selectWalk includes tombstones; see [store.Walker].
 	selectWalk statement = `SELECT counter, item_type, item_id, user_id, liked_at, liked FROM edges
 		WHERE (counter, item_type, item_id, user_id) > (?, ?, ?, ?)
 		ORDER BY counter, item_type, item_id, user_id LIMIT ?`

@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/shard"
 )
 
-// Databases are the SQL databases of a service or region, and the one that has each slot.
+// Databases holds the SQL databases of a service or region, and their slot map.
 type Databases struct {
 	Stores []Store
 	Slots  shard.Map
@@ -44,7 +44,7 @@ type Snapshot struct {
 	slots   shard.Map
 }
 
-// Snapshot lends f a snapshot. The first database's is the newest, so that it has the names and
+// Snapshot calls f with a snapshot of each database. The first database's is taken last, so that it has the names and
 // the visibility of everything that the others refer to.
 func (d Databases) Snapshot(ctx context.Context, f func(Snapshot) error) error {
 	last := len(d.Stores) - 1
@@ -58,8 +58,8 @@ func (d Databases) Snapshot(ctx context.Context, f func(Snapshot) error) error {
 	})
 }
 
-// Walk calls f with every page of a table, from whichever databases have it. It leaves out the
-// counts that follow from edges, and rows of slots that a database has given away.
+// Walk calls f with every page of a table, from whichever databases have it. It leaves out counts derived from edges,
+// and rows of slots that a database no longer owns.
 func (s Snapshot) Walk(ctx context.Context, t *Table, f func([]Row) error) error {
 	for n, db := range s.Readers {
 		err := Walk(ctx, db, t, func(rows []Row) error {

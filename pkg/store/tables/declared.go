@@ -63,7 +63,7 @@ func Where(f func(*Table) bool) []*Table {
 	return slices.DeleteFunc(All(), func(t *Table) bool { return !f(t) })
 }
 
-// Catalog returns the tables that say what ids mean, and who may see and like what.
+// Catalog returns the tables for id mappings and visibility.
 func Catalog() []*Table { return Where(func(t *Table) bool { return t.Home != BySlot }) }
 
 // Named returns the table with a name, or nil.

@@ -77,7 +77,7 @@ func WithoutTotals(erasure Row) Row {
 	return erasure
 }
 
-// Replica returns a row as a further database or region stores it: each counts the rows that it erases itself.
+// Replica adapts a row for another database or region. It resets erasure totals, since each database counts its own.
 func (t *Table) Replica(r Row) Row {
 	if t == Erasures {
 		return WithoutTotals(r)

@@ -17,7 +17,7 @@ type Reader interface {
 	Get(ctx context.Context, t *Table, keys []Row) ([]Row, error)
 }
 
-// Batch is what is written to one table. It names no key twice.
+// Batch holds the writes to one table. Its keys are distinct.
 type Batch struct {
 	Table       *Table
 	Put, Delete []Row
@@ -28,11 +28,11 @@ type Batch struct {
 // refuse every write except [Store.Write].
 const Closed = "closed"
 
-// Store is a SQL store as rows. It creates the tables for notes and changes on first use.
+// Store gives row-level access to a SQL store. It creates the tables for notes and changes on first use.
 type Store interface {
 	Reader
 	Feed
-	// Snapshot lends a reader that sees the store as it is now, for as long as f runs.
+	// Snapshot calls f with a reader on a consistent snapshot.
 	Snapshot(ctx context.Context, f func(Reader) error) error
 	// Estimate returns about how many rows a table has.
 	Estimate(ctx context.Context, t *Table) (int64, error)
@@ -42,9 +42,8 @@ type Store interface {
 
 	// HashKey returns the key of erased users' hashes.
 	HashKey(ctx context.Context) (userhash.Key, error)
-	// Adopt prepares a store that nobody serves for another store's rows. It sets the hash
-	// key, and raises the epoch above that of any store created earlier, whose counts a cache
-	// may still hold.
+	// Adopt prepares an offline store to receive another store's rows. It sets the hash key, and raises the epoch
+	// above that of any store created earlier, whose counts a cache may still hold.
 	Adopt(ctx context.Context, key userhash.Key) error
 
 	// Note returns a named text, or "".

@@ -43,7 +43,7 @@ func (c Column) IsUser() bool { return c.User }
 // Home says which of a service's databases has a table's rows.
 type Home uint8
 
-// The homes.
+// The possible locations of a table's rows.
 const (
 	First      Home = iota // the first database
 	Everywhere             // each database has every row
@@ -53,7 +53,7 @@ const (
 // Regions says how a table's rows reach a region other than the home region.
 type Regions uint8
 
-// The ways to another region.
+// The ways in which rows reach another region.
 const (
 	Followed   Regions = iota // kept equal to the home region's; only for tables in the First database
 	Seeded                    // copied when the region joins, which then maintains them
@@ -118,7 +118,7 @@ func (t *Table) Describe(r Row) string {
 	return text
 }
 
-// Join joins a text for each column.
+// Join formats each column and joins the results.
 func Join(columns []Column, separator string, text func(int, Column) string) string {
 	texts := make([]string, len(columns))
 	for i, c := range columns {

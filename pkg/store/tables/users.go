@@ -33,8 +33,7 @@ func (r Relation) Match(user string) string {
 	return fmt.Sprintf("%[1]s = %[2]s and %[1]s > 0", r.Name, user)
 }
 
-// Give returns a user's rows as they belong to another user, or none if that is 0. It drops the
-// rows that would relate a user to itself.
+// Give rewrites a user's rows for another user, and drops self-relations. It returns nothing if the target is 0.
 func (r Relation) Give(rows []Row, into int64) []Row {
 	rows = slices.DeleteFunc(rows, func(row Row) bool {
 		for i, c := range r.Table.KeyColumns() {

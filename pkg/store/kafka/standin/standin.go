@@ -1,5 +1,5 @@
-// Package standin is a Kafka inside a process, for trying out what needs one. It is one
-// broker without replicas, and proves nothing: tests of a tier use a real one.
+// Package standin runs an in-process Kafka substitute for embedded mode. It is a single broker without replicas. Tier
+// tests use a real Kafka.
 package standin
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
-// Broker is the stand-in, on a port of this machine.
+// Broker is the substitute. It listens on a local port.
 type Broker struct {
 	kafka *kfake.Cluster
 	stop  context.CancelFunc
@@ -20,21 +20,17 @@ type Broker struct {
 }
 
 const (
-	// keepBytes of each partition are kept; what is older goes, whoever has read it. A
-	// record of one operation takes 300 bytes and 100 more in memory, so a database may be
-	// 100,000 operations behind in each partition, and 64 partitions take 2 GiB of disk and
-	// 0.7 GiB of memory at the very most.
+	// keepBytes is the retention per partition; older records are deleted even if unread. It holds about 100,000
+	// operations. 64 full partitions take 2 GiB of disk and 0.7 GiB of memory.
 	keepBytes = 32 << 20
-	// segmentBytes is what is given back to the disk at once.
+	// segmentBytes is the unit in which disk space is freed.
 	segmentBytes = 4 << 20
-	// sweepEvery is how often what is too much goes.
+	// sweepEvery is the interval between retention checks.
 	sweepEvery = 10 * time.Second
 )
 
-// Start starts it, with what an earlier one has left in the folder; "" keeps everything in
-// memory, for as long as it runs. An acknowledged record survives the end of the process,
-// however it ends; one of the last seconds may not survive that of the machine, as in a
-// real Kafka, which has replicas for it. It goes on until Close, whatever the context.
+// Start runs a broker until Close, regardless of the context. It stores records in the folder, or in memory if that is
+// "". Acknowledged records survive a process crash, but a power failure can lose the last few seconds.
 func Start(ctx context.Context, dir string) (*Broker, error) {
 	options := []kfake.Opt{kfake.NumBrokers(1), kfake.BrokerConfigs(map[string]string{
 		"log.retention.bytes": strconv.Itoa(keepBytes), "log.segment.bytes": strconv.Itoa(segmentBytes),
@@ -66,7 +62,7 @@ func Start(ctx context.Context, dir string) (*Broker, error) {
 // Addr returns its address.
 func (b *Broker) Addr() string { return b.kafka.ListenAddrs()[0] }
 
-// Close stops it, after what it has acknowledged is on the disk.
+// Close flushes acknowledged records to disk and stops the broker.
 func (b *Broker) Close() {
 	b.stop()
 	b.swept.Wait()

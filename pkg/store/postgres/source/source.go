@@ -1,8 +1,8 @@
-// Package source reads the result of a query from a Postgres database that belongs
-// to somebody else, such as the likes table of a product that moves to likectl.
+// Package source reads the result of a query from an external Postgres database, such as the likes table of a product
+// that moves to likectl.
 //
-// It changes nothing there: the query runs as a cursor in a read-only transaction,
-// and no setting outlives that, so it works on a replica and through a pooler.
+// It changes nothing there: the query runs as a cursor in a read-only transaction, and no setting outlives that, so it
+// works on a replica and through a pooler.
 package source
 
 import (
@@ -33,7 +33,7 @@ const (
 	fetchSQL = "fetch 10000 from likectl_import"
 )
 
-// Rows streams the result of a query, all of one snapshot.
+// Rows streams a query's result from one snapshot.
 type Rows struct {
 	ctx     context.Context
 	conn    *pgconn.PgConn
@@ -107,7 +107,7 @@ func (r *Rows) Columns() []string { return r.columns }
 func (r *Rows) Next() ([][]byte, error) {
 	for !r.page.NextRow() {
 		if _, err := r.page.Close(); err != nil {
-			// Not wrapped: a broken connection's io.EOF must not pass for the end of the rows.
+			// Not wrapped: a broken connection's io.EOF must not be mistaken for the end of the rows.
 			return nil, errors.New("fetch rows: " + err.Error())
 		}
 		if r.empty {

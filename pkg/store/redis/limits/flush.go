@@ -11,16 +11,14 @@ import (
 	"likectl/pkg/limit"
 )
 
-// group are the requests of a batch that are the same question: one run of the
-// script answers all of them, in order, as if they had been alone. An address that
-// calls a thousand times a second costs Redis what one user costs.
+// group holds a batch's identical requests. One script call decides them all in order, so a busy address costs Redis
+// no more than a single user.
 type group struct {
 	ops []int // indices into the batch
 	cmd *redis.Cmd
 }
 
-// question is what a run of the script is about. Limits are told apart by where
-// they are: new ones are another slice.
+// question identifies identical requests. Limits are compared by pointer, since changed limits are a new slice.
 type question struct {
 	key    string
 	limits *limit.Limit
@@ -42,14 +40,12 @@ func grouped(ops []op) []*group {
 	return groups
 }
 
-// flush answers a batch with one pipeline, which a cluster's client sends to its
-// nodes side by side. Every request has its own answer or error: a node that is
-// away spoils no other node's.
+// flush decides a batch with one pipeline, sent to the nodes in parallel. A node that is down fails only its own
+// requests.
 func (s *Store) flush(ctx context.Context, _ int, ops []op, out []answer) error {
 	groups := grouped(ops)
 	s.run(ctx, ops, groups, s.script.EvalSha)
-	// A node that has been restarted or promoted, or whose scripts were flushed,
-	// has done nothing yet, and is told the script again.
+	// A node that lacks the script, as after a restart, has applied nothing. Resend with the script's text.
 	var missing []*group
 	for _, g := range groups {
 		if err := g.cmd.Err(); errors.Is(err, redis.ErrNoScript) || redis.HasErrorPrefix(err, "NOSCRIPT") {
@@ -86,7 +82,7 @@ func (s *Store) run(ctx context.Context, ops []op, groups []*group, eval evalFun
 	_, _ = pipe.Exec(ctx)
 }
 
-// answer gives the calls that were granted to those who came first.
+// answer assigns the granted calls in order of arrival.
 func (g *group) answer(ops []op, out []answer) {
 	n := len(ops[g.ops[0]].Limits)
 	granted, usage, err := parse(g.cmd, n)

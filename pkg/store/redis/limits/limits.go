@@ -1,17 +1,11 @@
-// Package limits keeps what users and addresses have used of their limits in Redis
-// or Redis Cluster, so that all instances count together.
+// Package limits stores rate-limit usage in Redis or Redis Cluster, so that limits hold across instances.
 //
-// A key of Redis is one user or address in one bucket; its value has all windows.
-// So one script decides about all of them in one atomic step, on one node, and
-// sets value and expiry in one command: there is no moment between counting and
-// expiring at which a crash leaves a limit for ever. The libraries for limits in
-// Redis decide about one window at a time, and what is taken from the minute
-// before the day refuses would be lost. They also read a limit that was lowered as
-// one that is fuller than before.
+// One key holds all windows of one user or address in one bucket. A script checks them atomically and sets value and
+// expiry together, so a crash cannot leave a key without expiry. Existing libraries check one window at a time, which
+// charges the per-minute limit for calls that the daily limit rejects. They also mishandle lowered limits.
 //
-// The time is that of Redis, so instances may be of different opinions about it.
-// A replica that becomes the master may not know the last calls: they are given
-// back. A call whose answer is lost may have been counted.
+// Only Redis's clock is used. A failover may forget the latest calls. A call whose reply is lost may have been
+// counted.
 package limits
 
 import (
@@ -37,20 +31,17 @@ var takeScript string
 
 // Config bounds a Store.
 type Config struct {
-	// Lanes are the pipelines in flight at once, MaxBatch the decisions in one of
-	// them, MaxQueue those that wait in a lane; more are refused with
-	// likes.ErrOverloaded.
+	// Lanes is the number of concurrent pipelines, MaxBatch the decisions per pipeline, and MaxQueue the queue length
+	// per lane. Excess requests get likes.ErrOverloaded.
 	Lanes, MaxBatch, MaxQueue int
 	// Timeout is for a pipeline.
 	Timeout time.Duration
-	// Secret is the key under which users and addresses become names in Redis. All
-	// instances have the same. At least 16 bytes.
+	// Secret keys the hash of users and addresses. It has at least 16 bytes, and is the same on all instances.
 	Secret []byte
 }
 
-// Default returns the bounds: few lanes, so that under load decisions share a
-// pipeline, and more than one, so that one of them can be sent while another one
-// is on its way.
+// Default returns the default limits. Few lanes make decisions share pipelines, and more than one lets round trips
+// overlap.
 func Default(secret []byte) Config {
 	return Config{Lanes: 4, MaxBatch: 256, MaxQueue: 4096, Timeout: limit.DefaultShared().Timeout, Secret: secret}
 }
@@ -66,7 +57,7 @@ type Store struct {
 
 var _ limit.Store = (*Store)(nil)
 
-// op is a request on its way, with its name in Redis.
+// op is a pending request with its Redis key.
 type op struct {
 	limit.Request
 
@@ -80,13 +71,12 @@ type answer struct {
 
 const minSecret = 16
 
-// Start returns a Store over a client, which stays the caller's, that runs until
-// Close.
+// Start returns a Store that runs until Close. The caller must close the client.
 func Start(client redis.UniversalClient, cfg Config) (*Store, error) {
 	if len(cfg.Secret) < minSecret {
 		return nil, likes.Errorf(likes.ErrInvalid, "limits in redis: a secret of %d bytes, want at least %d", len(cfg.Secret), minSecret)
 	}
-	// The secret signs tokens too; a hash of it and of what it is for is no help there.
+	// Derive a separate key, because the secret also signs tokens.
 	sum := sha256.Sum256(append([]byte("likectl limits in redis\x00"), cfg.Secret...))
 	s := &Store{client: client, script: redis.NewScript(takeScript), key: [2]uint64{
 		binary.LittleEndian.Uint64(sum[:8]), binary.LittleEndian.Uint64(sum[8:16]),
@@ -102,7 +92,7 @@ func Start(client redis.UniversalClient, cfg Config) (*Store, error) {
 	return s, nil
 }
 
-// Close ends what is in flight and what waits, until the context ends.
+// Close finishes running and queued requests, unless the context ends first.
 func (s *Store) Close(ctx context.Context) error { return s.batcher.Close(ctx) }
 
 // Take decides about one call. Its error is that of Redis, the context's, or
@@ -120,9 +110,8 @@ func (s *Store) Take(ctx context.Context, r limit.Request) (limit.Usage, error) 
 	return out[0].Res.usage, out[0].Res.err
 }
 
-// name returns the name of a key in Redis, l:{hash}:bucket, and its lane. The hash
-// is a keyed one: who reads Redis, or a dump of it, cannot try all users. All
-// buckets of a user or address are in one slot.
+// name returns the name of a key in Redis, l:{hash}:bucket, and its lane. The hash is keyed, so a Redis dump does not
+// reveal users. All buckets of a user or address are in one slot.
 func (s *Store) name(bucket, key string) (string, int) {
 	low, high := siphash.Hash128(s.key[0], s.key[1], []byte(key))
 	var sum [16]byte

@@ -15,10 +15,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// keep is how long sketches outlast the last sign that their item is hot.
+// keep is the sketches' TTL, which is renewed while their item is hot.
 const keep = 24 * time.Hour
 
-// Sketches are those in one region's Redis.
+// Sketches accesses the sketches in one region's Redis.
 type Sketches struct {
 	client  driver.UniversalClient
 	regions []string
@@ -34,10 +34,11 @@ func name(k store.Key, part string) string {
 	return fmt.Sprintf("hll:{%d:%d:%d}:%s", k.Counter, k.Item.Type, k.Item.ID, part)
 }
 
-// seeded is the part that says that a counter's sketches have its earlier likers. It is no region's name.
+// seeded is the key suffix that marks a counter's sketches as including its earlier likers. It is not a valid region
+// name.
 const seeded = "_seeded"
 
-// Add adds likers to the sketch of the region with a number. It may be repeated.
+// Add adds likers to a region's sketch. It is idempotent.
 func (s *Sketches) Add(ctx context.Context, k store.Key, region int, users []likes.UserID) error {
 	key, members := name(k, s.regions[min(region, len(s.regions)-1)]), make([]any, len(users)) // a region may have left
 	for i, u := range users {
@@ -51,7 +52,7 @@ func (s *Sketches) Add(ctx context.Context, k store.Key, region int, users []lik
 	return err
 }
 
-// Seeded says whether a counter's sketches have the likers from before a generation of it.
+// Seeded reports whether a counter's sketches include the likers from before the given generation.
 func (s *Sketches) Seeded(ctx context.Context, k store.Key, generation int64) (bool, error) {
 	has, err := s.client.Get(ctx, name(k, seeded)).Int64()
 	if errors.Is(err, driver.Nil) {
@@ -60,7 +61,7 @@ func (s *Sketches) Seeded(ctx context.Context, k store.Key, generation int64) (b
 	return has == generation && err == nil, err
 }
 
-// SetSeeded records that they have, and renews their expiry.
+// SetSeeded marks a counter's sketches as seeded, and renews their expiry.
 func (s *Sketches) SetSeeded(ctx context.Context, k store.Key, generation int64) error {
 	_, err := s.client.Pipelined(ctx, func(p driver.Pipeliner) error {
 		p.Set(ctx, name(k, seeded), generation, keep)

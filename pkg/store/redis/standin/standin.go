@@ -1,5 +1,5 @@
-// Package standin is a Redis inside a process, for trying out what needs one. It
-// keeps nothing and proves nothing: tests of a tier use a real one.
+// Package standin runs an in-process Redis substitute for embedded mode. It persists nothing. Tier tests use a real
+// Redis.
 package standin
 
 import (
@@ -12,15 +12,15 @@ import (
 	"github.com/alicebob/miniredis/v2/server"
 )
 
-// Server is the stand-in, on a port of this machine.
+// Server is the substitute. It listens on a local port.
 type Server struct {
 	redis *miniredis.Miniredis
 	stop  context.CancelFunc
 	done  chan struct{}
 }
 
-// Start starts it. Its keys expire only as its clock is moved, which goes on until
-// Close, whatever the context.
+// Start runs a server until Close, regardless of the context. It advances the server's clock in the background, so
+// that keys expire.
 func Start(ctx context.Context) (*Server, error) {
 	s := &Server{redis: miniredis.NewMiniRedis(), done: make(chan struct{})}
 	var history [20]byte
@@ -29,7 +29,7 @@ func Start(ctx context.Context) (*Server, error) {
 	if err := s.redis.StartAddr("127.0.0.1:0"); err != nil {
 		return nil, fmt.Errorf("start the stand-in for redis: %w", err)
 	}
-	// Whoever caches asks in which history a value was written.
+	// The cache needs a replication id from INFO.
 	s.redis.Server().SetPreHook(func(peer *server.Peer, command string, _ ...string) bool {
 		if command != "INFO" {
 			return false
@@ -55,9 +55,9 @@ func Start(ctx context.Context) (*Server, error) {
 }
 
 const (
-	// tick is how precise the stand-in's expiries are.
+	// tick is the resolution of key expiry.
 	tick = 100 * time.Millisecond
-	// version is the Redis whose commands it has.
+	// version is the Redis version that the substitute reports.
 	version = "7.0.0"
 )
 
