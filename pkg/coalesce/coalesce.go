@@ -34,12 +34,13 @@ type Reader[K comparable, V any] struct {
 
 	mu   sync.Mutex
 	open *group[K, V] // can be joined; nil: none can
+	// at has the positions of the open group's keys. It is reused, since growing a map costs more than filling it.
+	at map[K]int
 }
 
 // group is the calls that share a read.
 type group[K comparable, V any] struct {
 	keys    []K // each once
-	at      map[K]int
 	waiting int
 	cancel  context.CancelFunc
 	full    chan struct{} // closed when a call does not fit in
@@ -52,7 +53,7 @@ type group[K comparable, V any] struct {
 // New returns a Reader whose calls wait while so many reads are under way, 1 or more. They share
 // a read of up to maxKeys keys; one that has more has its own.
 func New[K comparable, V any](concurrency, maxKeys int, read ReadFunc[K, V]) *Reader[K, V] {
-	return &Reader[K, V]{read: read, maxKeys: maxKeys, turns: make(chan struct{}, concurrency)}
+	return &Reader[K, V]{read: read, maxKeys: maxKeys, at: map[K]int{}, turns: make(chan struct{}, concurrency)}
 }
 
 // Read answers keys[i] in out[i]. The error is that of the read, or ErrUnavailable if the
@@ -64,7 +65,7 @@ func (r *Reader[K, V]) Read(ctx context.Context, keys []K, out []V) error {
 		return r.read(ctx, keys, out)
 	default:
 	}
-	g := r.join(ctx, keys)
+	g, positions := r.join(ctx, keys)
 	select {
 	case <-g.done:
 	case <-ctx.Done():
@@ -74,14 +75,15 @@ func (r *Reader[K, V]) Read(ctx context.Context, keys []K, out []V) error {
 	if g.err != nil {
 		return g.err
 	}
-	for i, k := range keys {
-		out[i] = g.values[g.at[k]]
+	for i, at := range positions {
+		out[i] = g.values[at]
 	}
 	return nil
 }
 
-// join adds keys to the open group, or to a new one.
-func (r *Reader[K, V]) join(ctx context.Context, keys []K) *group[K, V] {
+// join adds keys to the open group, or to a new one, and returns their positions there.
+func (r *Reader[K, V]) join(ctx context.Context, keys []K) (*group[K, V], []int) {
+	positions := make([]int, len(keys))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.open != nil && len(r.open.keys)+len(keys) > r.maxKeys {
@@ -90,17 +92,21 @@ func (r *Reader[K, V]) join(ctx context.Context, keys []K) *group[K, V] {
 	}
 	if r.open == nil {
 		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the first to come need not be the last to go
-		r.open = &group[K, V]{at: make(map[K]int, len(keys)), cancel: cancel, full: make(chan struct{}), done: make(chan struct{})}
+		r.open = &group[K, V]{keys: make([]K, 0, len(r.at)), cancel: cancel, full: make(chan struct{}), done: make(chan struct{})}
+		clear(r.at)
 		go r.run(ctx, r.open)
 	}
 	g := r.open
 	g.waiting++
-	for _, k := range keys {
-		if _, ok := g.at[k]; !ok {
-			g.at[k], g.keys = len(g.keys), append(g.keys, k)
+	for i, k := range keys {
+		at, ok := r.at[k]
+		if !ok {
+			at = len(g.keys)
+			r.at[k], g.keys = at, append(g.keys, k)
 		}
+		positions[i] = at
 	}
-	return g
+	return g, positions
 }
 
 // leave ends a group with its last caller.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"slices"
 
 	"likectl/pkg/likes"
 )
@@ -10,7 +11,7 @@ import (
 type MixedReader interface {
 	// MixedCounts is [Edges.Counts] for any counters.
 	MixedCounts(ctx context.Context, keys []Key, out []CountRow) error
-	// MixedRegisters is [Edges.Registers] for any edges of one user.
+	// MixedRegisters is [Edges.Registers] for any edges.
 	MixedRegisters(ctx context.Context, edges []likes.Edge, out []likes.Register) error
 }
 
@@ -54,11 +55,10 @@ type RegisterReader interface {
 
 // ReadCounts reads counts of any counters, with one statement if db is a [MixedReader].
 func ReadCounts(ctx context.Context, db CountReader, keys []Key, out []CountRow) error {
-	runs := runsOf(len(keys), func(i int) Key { return keys[i] })
-	if mixed, ok := db.(MixedReader); ok && len(runs) > 1 {
+	if mixed, ok := db.(MixedReader); ok && slices.ContainsFunc(keys, func(k Key) bool { return k.Counter != keys[0].Counter }) {
 		return mixed.MixedCounts(ctx, keys, out)
 	}
-	for _, r := range runs {
+	for _, r := range runsOf(len(keys), func(i int) Key { return keys[i] }) {
 		if err := db.Counts(ctx, r.counter, r.items, out[r.from:][:len(r.items)]); err != nil {
 			return err
 		}
@@ -68,11 +68,10 @@ func ReadCounts(ctx context.Context, db CountReader, keys []Key, out []CountRow)
 
 // ReadRegisters reads edges of one user, with one statement if db is a [MixedReader].
 func ReadRegisters(ctx context.Context, db RegisterReader, edges []likes.Edge, out []likes.Register) error {
-	runs := runsOf(len(edges), func(i int) Key { return KeyOf(edges[i]) })
-	if mixed, ok := db.(MixedReader); ok && len(runs) > 1 {
+	if mixed, ok := db.(MixedReader); ok && slices.ContainsFunc(edges, func(e likes.Edge) bool { return e.Counter != edges[0].Counter }) {
 		return mixed.MixedRegisters(ctx, edges, out)
 	}
-	for _, r := range runs {
+	for _, r := range runsOf(len(edges), func(i int) Key { return KeyOf(edges[i]) }) {
 		if err := db.Registers(ctx, r.counter, edges[0].User, r.items, out[r.from:][:len(r.items)]); err != nil {
 			return err
 		}

@@ -2,9 +2,7 @@ package tier1
 
 import (
 	"context"
-	"runtime"
 
-	"likectl/pkg/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store"
@@ -38,17 +36,6 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 	return out
 }
 
-// minReads is how many queries for counts begin at once on a small machine, so that one
-// which hangs does not stop the others; on a larger one, as many as it has processors.
-const minReads = 4
-
-// sharedCounts reads counts for many callers in one query.
-func sharedCounts(db Store) *coalesce.Reader[store.Key, store.CountRow] {
-	return coalesce.New(max(minReads, runtime.GOMAXPROCS(0)), likes.MaxRead, func(ctx context.Context, keys []store.Key, out []store.CountRow) error {
-		return store.ReadCounts(ctx, db, keys, out)
-	})
-}
-
 // Has implements [likes.Service].
 func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
 	return s.PageHas(ctx, []likes.Counter{c}, user, items, seen)
@@ -58,18 +45,18 @@ func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, i
 func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, _ []likes.Version) []likes.Membership {
 	page, err := store.PageEdges(counters, user, items)
 	out := make([]likes.Membership, len(counters)*len(items))
-	rows := make([]likes.Register, len(out))
+	var rows []likes.Register
 	if err == nil {
-		err = store.ReadRegisters(ctx, s.store, page, rows)
+		rows, err = s.readRegisters(ctx, page)
 	}
-	for i, r := range rows {
+	for i := range out {
 		switch {
 		case err != nil:
 			out[i].Err = err
-		case r.Liked:
-			out[i] = likes.Membership{Liked: true, Clock: r.Clock, LikedAt: r.LikedAt}
+		case rows[i].Liked:
+			out[i] = likes.Membership{Liked: true, Clock: rows[i].Clock, LikedAt: rows[i].LikedAt}
 		default:
-			out[i] = likes.Membership{Clock: r.Clock}
+			out[i] = likes.Membership{Clock: rows[i].Clock}
 		}
 	}
 	return out

@@ -17,10 +17,11 @@ type Store interface {
 // Service is a tier 1 instance over one store.
 type Service struct {
 	*writepath.Path
-	store    Store
-	clock    *clock.Clock
-	contract likes.Contract
-	counts   *coalesce.Reader[store.Key, store.CountRow]
+	store     Store
+	clock     *clock.Clock
+	contract  likes.Contract
+	counts    *coalesce.Reader[store.Key, store.CountRow]
+	registers *coalesce.Reader[*[]likes.Edge, []likes.Register]
 }
 
 var _ likes.Service = (*Service)(nil)
@@ -32,7 +33,7 @@ func Start(db Store, clk *clock.Clock, contract likes.Contract, cfg writepath.Co
 	if err != nil {
 		return nil, err
 	}
-	return &Service{Path: path, store: db, clock: clk, contract: contract, counts: sharedCounts(db)}, nil
+	return &Service{Path: path, store: db, clock: clk, contract: contract, counts: sharedCounts(db), registers: sharedRegisters(db)}, nil
 }
 
 // Contract implements [likes.Service].

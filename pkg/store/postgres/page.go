@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"slices"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -13,47 +12,65 @@ const (
 	mixedRegistersStatement = "likectl_mixed_registers"
 
 	// In a from clause, unnest would store each array first.
-	mixedKeysSQL = `
+	mixedCountsSQL = `
+select n, k.count, k.version
 from (select unnest($1::smallint[]) as c, unnest($2::smallint[]) as t, unnest($3::bigint[]) as id,
-	generate_series(1::bigint, cardinality($3::bigint[])) as n) i`
-
-	mixedCountsSQL = `select n, k.count, k.version` + mixedKeysSQL + `
+	generate_series(1::bigint, cardinality($3::bigint[])) as n) i
 cross join lateral (select count, version from counters where counter = i.c and item_type = i.t and item_id = i.id offset 0) k`
 
-	// Most users have never used most counters: one lookup then spares one for each item.
-	mixedRegistersSQL = `select n, e.liked, e.clock, e.liked_at` + mixedKeysSQL + `
+	// A row of r asks for a range of the item ids in $6. In most counters a user has fewer edges than
+	// a page has items, so the shorter list is looked up, and the result may have other items too.
+	mixedRegistersSQL = `
+select r.skip, r.size, i.id, e.liked, e.clock, e.liked_at
+from (select unnest($1::bigint[]) as u, unnest($2::smallint[]) as c, unnest($3::smallint[]) as t,
+	unnest($4::bigint[]) as skip, unnest($5::bigint[]) as size) r
+cross join lateral (select array(
+	select item_id from edges where user_id = r.u and counter = r.c order by item_type, item_id desc limit r.size) as ids offset 0) own
 cross join lateral (
-	select liked, clock, liked_at from edges where counter = i.c and item_type = i.t and item_id = i.id and user_id = $4::bigint offset 0) e
-where i.c = any(array(select (
-	select counter from edges where user_id = $4::bigint and counter = c order by item_type, item_id desc limit 1) from unnest($5::smallint[]) as c))`
+	select unnest(case when cardinality(own.ids) < r.size then own.ids else ($6::bigint[])[r.skip + 1 : r.skip + r.size] end) as id) i
+cross join lateral (
+	select liked, clock, liked_at from edges where counter = r.c and item_type = r.t and item_id = i.id and user_id = r.u offset 0) e`
 )
 
 var _ store.MixedReader = (*Store)(nil)
 
-func encodeMixed(p *params, n int, key func(int) store.Key) {
-	p.int2s(n, func(i int) int16 { return int16(key(i).Counter) })
-	p.int2s(n, func(i int) int16 { return int16(key(i).Item.Type) })
-	p.int8s(n, func(i int) int64 { return int64(key(i).Item.ID) })
-}
-
 // MixedCounts implements [store.MixedReader].
 func (s *Store) MixedCounts(ctx context.Context, keys []store.Key, out []store.CountRow) error {
 	return s.readCountRows(ctx, mixedCountsStatement, out[:len(keys)], func(p *params) {
-		encodeMixed(p, len(keys), func(i int) store.Key { return keys[i] })
+		p.int2s(len(keys), func(i int) int16 { return int16(keys[i].Counter) })
+		p.int2s(len(keys), func(i int) int16 { return int16(keys[i].Item.Type) })
+		p.int8s(len(keys), func(i int) int64 { return int64(keys[i].Item.ID) })
 	})
 }
 
+// maxRun bounds the search for a returned row among the edges of its run.
+const maxRun = 100
+
 // MixedRegisters implements [store.MixedReader].
 func (s *Store) MixedRegisters(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
-	var counters []likes.Counter
-	for _, e := range edges {
-		if !slices.Contains(counters, e.Counter) {
-			counters = append(counters, e.Counter)
+	var starts []int // of runs of edges that differ only in the item's id
+	var last likes.Edge
+	for i, e := range edges {
+		if e.Item.ID = 0; i == 0 || e != last || i-starts[len(starts)-1] == maxRun {
+			starts, last = append(starts, i), e
 		}
 	}
-	return s.readRegisters(ctx, mixedRegistersStatement, out[:len(edges)], func(p *params) {
-		encodeMixed(p, len(edges), func(i int) store.Key { return store.KeyOf(edges[i]) })
-		p.int8(int64(edges[0].User))
-		p.int2s(len(counters), func(i int) int16 { return int16(counters[i]) })
+	runs := len(starts)
+	starts = append(starts, len(edges))
+	clear(out[:len(edges)])
+	return s.read(ctx, "read edges", mixedRegistersStatement, func(p *params) {
+		p.int8s(runs, func(r int) int64 { return int64(edges[starts[r]].User) })
+		p.int2s(runs, func(r int) int16 { return int16(edges[starts[r]].Counter) })
+		p.int2s(runs, func(r int) int16 { return int16(edges[starts[r]].Item.Type) })
+		p.int8s(runs, func(r int) int64 { return int64(starts[r]) })
+		p.int8s(runs, func(r int) int64 { return int64(starts[r+1] - starts[r]) })
+		p.int8s(len(edges), func(i int) int64 { return int64(edges[i].Item.ID) })
+	}, func(row [][]byte) {
+		start, size, id := bigint(row[0]), bigint(row[1]), likes.ItemID(bigint(row[2]))
+		for i := start; i < start+size; i++ {
+			if edges[i].Item.ID == id {
+				out[i] = likes.Register{Liked: boolean(row[3]), Clock: likes.Clock(bigint(row[4])), LikedAt: timestamp(row[5])}
+			}
+		}
 	})
 }

@@ -99,19 +99,16 @@ func (s *Store) readCountRows(ctx context.Context, statement string, out []store
 
 // Registers implements [store.Edges].
 func (s *Store) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
-	return s.readRegisters(ctx, registersStatement, out[:len(items)], func(p *params) {
-		p.int2(int16(c))
-		p.int8(int64(user))
-		encodeItems(p, items)
-	})
-}
-
-func (s *Store) readRegisters(ctx context.Context, statement string, out []likes.Register, encode func(*params)) error {
+	out = out[:len(items)]
 	if len(out) == 0 {
 		return nil
 	}
 	clear(out)
-	return s.read(ctx, fmt.Sprintf("read %d edges", len(out)), statement, encode, func(row [][]byte) {
+	return s.read(ctx, fmt.Sprintf("read %d edges", len(out)), registersStatement, func(p *params) {
+		p.int2(int16(c))
+		p.int8(int64(user))
+		encodeItems(p, items)
+	}, func(row [][]byte) {
 		out[bigint(row[0])-1] = likes.Register{Liked: boolean(row[1]), Clock: likes.Clock(bigint(row[2])), LikedAt: timestamp(row[3])}
 	})
 }
