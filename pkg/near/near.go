@@ -40,6 +40,7 @@ type Cache[K comparable, V any] struct {
 	origin time.Time // has a monotonic reading: instants are 8 bytes, and do not jump with the wall clock
 	hash   func(K) uint64
 	shards [shards]shard[K, V]
+	users  *userTimes // nil unless the keys are edges
 }
 
 type shard[K comparable, V any] struct {
@@ -62,6 +63,9 @@ func New[K comparable, V any](cfg Config, older func(a, b V) bool) (*Cache[K, V]
 		return nil, err
 	}
 	c := &Cache[K, V]{fresh: cfg.Fresh, older: older, origin: time.Now(), hash: hasher[K]()}
+	if _, ok := any(new(K)).(*likes.Edge); ok {
+		c.users = new(userTimes)
+	}
 	for i := range c.shards {
 		c.shards[i].most = (cfg.Entries + shards - 1) / shards
 		c.shards[i].allocate(1)
@@ -149,6 +153,9 @@ func (c *Cache[K, V]) Truth(key K, value V, at time.Time) V {
 
 func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
 	e := entry[V]{value: value, at: at.Sub(c.origin), came: time.Since(c.origin)}
+	if edge, ok := any(&key).(*likes.Edge); ok {
+		c.users.of(edge.User).Store(seconds(e.came + recentFor))
+	}
 	s, hash := c.shard(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()

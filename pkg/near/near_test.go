@@ -169,3 +169,13 @@ func TestCache_ConcurrentUse(t *testing.T) {
 	}
 	wg.Wait()
 }
+
+func TestHasRecent_CoversAUsersEdgesBeyondTheirFreshness(t *testing.T) {
+	t.Parallel()
+	c, at, e := open(t, 10), time.Now(), key(1)
+	require.False(t, c.HasRecent(e.User, at))
+	c.Offer(e, value{1, 1}, at)
+	require.True(t, c.HasRecent(e.User, at.Add(10*time.Second)))
+	require.False(t, c.HasRecent(e.User+1, at))
+	require.False(t, c.HasRecent(e.User, time.Now().Add(time.Minute)))
+}

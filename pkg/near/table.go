@@ -21,6 +21,9 @@ type table[K comparable, V any] struct {
 	shared atomic.Pointer[[]slot[K, V]]
 }
 
+// golden is 2^32 over the golden ratio. Its multiples are spread evenly.
+const golden = 0x9e3779b1
+
 type slot[K comparable, V any] struct {
 	hash uint32 // 0: empty
 	used bool
@@ -74,7 +77,7 @@ func (t *table[K, V]) get(hash uint32, key K) *slot[K, V] {
 // add adds a key that is not there.
 func (t *table[K, V]) add(hash uint32, key K, value V) {
 	for t.len == t.most {
-		t.hand += 0x9e3779b1 // in steps of the golden ratio, so that no stretch of the table fills up
+		t.hand += golden // so that no stretch of the table fills up
 		if i := t.home(t.hand); t.slots[i].used {
 			t.slots[i].used = false
 		} else {
@@ -118,7 +121,9 @@ func hasher[K comparable]() func(K) uint64 {
 		return hi ^ lo
 	}
 	ofKey := func(k store.Key) uint64 {
-		return mix(mix(uint64(k.Item.ID)^a, (uint64(k.Counter)<<16|uint64(k.Item.Type))^b), c) //nolint:gosec // bits
+		// An item's counters share a shard, so that they are renewed by one command.
+		item := mix(mix(uint64(k.Item.ID)^a, uint64(k.Item.Type)^b), c) //nolint:gosec // bits
+		return item + uint64(k.Counter)*golden<<32                      //nolint:gosec // bits
 	}
 	ofEdge := func(e likes.Edge) uint64 {
 		return mix(mix(ofKey(store.KeyOf(e))^a, uint64(e.User)^b), c) //nolint:gosec // bits

@@ -24,7 +24,6 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	if err != nil {
 		return slices.Repeat([]likes.Membership{{Err: err}}, len(counters)*len(items))
 	}
-	out := make([]likes.Membership, len(page))
 	var from Reads
 	var keys []likes.Edge
 	var at []int
@@ -40,6 +39,12 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		kind = &from.Hit
 	}
 	now := time.Now()
+	if set != "" && len(seen) == 0 && !s.edges.HasRecent(user, now) && (s.spool == nil || s.spool.Len() == 0) && s.current(store.CellValue{Epoch: epoch}) {
+		*kind = len(page)
+		s.hooks.read(Edges, from)
+		return set.Page(counters, items)
+	}
+	out := make([]likes.Membership, len(page))
 	s.edges.Prefetch(len(page), func(i int) likes.Edge { return page[i] })
 	for i, e := range page {
 		after, lost := s.clockOfToken(seen, e)

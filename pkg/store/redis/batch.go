@@ -61,11 +61,13 @@ func (b *batch[T]) splitNamed(ctx context.Context, s *Store, keys int, name name
 	}
 	all, from := string(b.text), 0
 	var broken error
+	var client *driver.Client
+	var last string
 	for i, end := range b.ends {
 		key := all[from:end]
 		from = end
-		var client *driver.Client
-		if broken == nil {
+		if broken == nil && key != last {
+			last = key
 			if client, broken = s.client.MasterForKey(ctx, key); broken != nil {
 				s.failed(ctx, nil, broken)
 			}

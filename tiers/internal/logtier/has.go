@@ -25,7 +25,6 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	if err != nil {
 		return slices.Repeat([]likes.Membership{{Err: err}}, len(counters)*len(items))
 	}
-	out := make([]likes.Membership, len(page))
 	var from Reads
 	var keys []likes.Edge
 	var at []int
@@ -40,6 +39,12 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		kind = &from.Hit
 	}
 	now := time.Now()
+	if set != "" && len(seen) == 0 && !s.edges.HasRecent(user, now) && (s.own.Spool == nil || s.own.Spool.Len() == 0) {
+		*kind = len(page)
+		s.hooks.read(Edges, from)
+		return set.Page(counters, items)
+	}
+	out := make([]likes.Membership, len(page))
 	s.edges.Prefetch(len(page), func(i int) likes.Edge { return page[i] })
 	for i, e := range page {
 		if v, ok := s.inMemory(e, set, now); ok {

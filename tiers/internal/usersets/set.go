@@ -52,12 +52,34 @@ func (s Set) wellFormed() bool { return len(s)%edgeLen == headerLen }
 
 func (s Set) word(at int) int64 { return int64(binary.BigEndian.Uint64([]byte(s[at : at+8]))) } //nolint:gosec // the bits are the number
 
+// from returns the rows from the first one that is not below a key.
+func (s Set) from(key Set) Set {
+	return s[headerLen+edgeLen*sort.Search(len(s)/edgeLen, func(i int) bool { return s[headerLen+i*edgeLen:][:keyLen] >= key }):]
+}
+
 // Register returns the register of one of the user's edges, the zero one if there is none.
 func (s Set) Register(e likes.Edge) likes.Register {
-	key, n := Set(appendKey(make([]byte, 0, keyLen), e)), len(s)/edgeLen
-	row := s[headerLen+edgeLen*sort.Search(n, func(i int) bool { return s[headerLen+i*edgeLen:][:keyLen] >= key }):]
+	key := Set(appendKey(make([]byte, 0, keyLen), e))
+	row := s.from(key)
 	if row == "" || row[:keyLen] != key {
 		return likes.Register{}
 	}
 	return likes.Register{Liked: row[edgeLen-1] == 1, Clock: likes.Clock(row.word(keyLen)), LikedAt: time.UnixMicro(row.word(keyLen + 8)).UTC()}
+}
+
+// Page answers [likes.PageReader.PageHas] from the set alone.
+func (s Set) Page(counters []likes.Counter, items []likes.Item) []likes.Membership {
+	out := make([]likes.Membership, len(counters)*len(items))
+	for i, item := range items {
+		if row := s.from(Set(appendKey(make([]byte, 0, keyLen), likes.Edge{Item: item}))); row == "" || row.word(0) != int64(item.ID) {
+			continue
+		}
+		for n, c := range counters {
+			r, m := s.Register(likes.Edge{Counter: c, Item: item}), &out[n*len(items)+i]
+			if m.Clock = r.Clock; r.Liked {
+				m.Liked, m.LikedAt = true, r.LikedAt
+			}
+		}
+	}
+	return out
 }

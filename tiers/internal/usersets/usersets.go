@@ -72,7 +72,7 @@ func New(shared store.SetCache, guard ladder.Guard, read Read) *Cache {
 	c.large, _ = lru.New[likes.UserID, struct{}](maxLarge) // fails only for a size below 1
 	// A single user lives on one node, whose failure must not open the breaker of a whole cluster.
 	// So these calls obey the breaker and do not report to it.
-	c.gets = coalesce.New(2, getBatch, func(ctx context.Context, users []likes.UserID, out []store.CachedSet) error {
+	c.gets = coalesce.New(1, getBatch, func(ctx context.Context, users []likes.UserID, out []store.CachedSet) error {
 		shared.GetSets(ctx, users, out)
 		return nil
 	})
