@@ -48,26 +48,25 @@ func OpenKafka(ctx context.Context) (*Kafka, error) {
 		return nil, err
 	}
 	addr := loopback(ports[0])
-	c, err := runOnHost(ctx, kafkaImage, ports, func(ctx context.Context) error { return kafkaReady(ctx, addr) },
-		testcontainers.WithEnv(kafkaEnv(addr, addr, loopback(ports[1]), loopback(ports[2]), time.Hour)))
+	env := kafkaEnv(addr, addr, loopback(ports[1]), loopback(ports[2]), time.Hour)
+	// Kafka's own defaults. Those of the substitute image only make it start fast.
+	env["KAFKA_HEAP_OPTS"] = "-Xmx1G -Xms1G"
+	env["KAFKA_JVM_PERFORMANCE_OPTS"] = "-XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35"
+	c, err := runOnHost(ctx, kafkaImage, ports, func(ctx context.Context) error { return kafkaReady(ctx, addr) }, testcontainers.WithEnv(env))
 	return &Kafka{Container: c}, err
 }
 
-// OpenCassandra is [StartCassandra] for a program. The node has a heap of 2 GB. Unless the run is long, the substitute
-// image leaves out the optimising compiler, whose own work would take a core for minutes.
-func OpenCassandra(ctx context.Context, long bool) (*Cassandra, error) {
+// OpenCassandra is [StartCassandra] for a program. The node has a heap of 2 GB and Java's optimising compiler.
+func OpenCassandra(ctx context.Context) (*Cassandra, error) {
 	ports, err := porttest.Free(ctx, 3)
 	if err != nil {
 		return nil, err
 	}
 	env := cassandraOnHost("127.0.0.1", ports[0], ports[1], ports[2])
-	env["MAX_HEAP_SIZE"], env["CASSANDRA_TIER"] = "2G", "1"
+	env["MAX_HEAP_SIZE"], env["CASSANDRA_TIER"] = "2G", "4"
 	// Cassandra's defaults for this heap. With the small ones of the substitute image it would compact all the time.
 	env["JVM_EXTRA_OPTS"] += " -Dcassandra.settings.memtable_heap_space=512MiB -Dcassandra.settings.memtable_offheap_space=512MiB" +
 		" -Dcassandra.settings.key_cache_size=100MiB"
-	if long {
-		env["CASSANDRA_TIER"] = "4"
-	}
 	c, err := runOnHost(ctx, cassandraImage, ports, cassandraReady(loopback(ports[0])), testcontainers.WithEnv(env))
 	return &Cassandra{Container: c}, err
 }

@@ -34,6 +34,8 @@ type lab struct {
 	tokens  []string // of the active users, from user 1
 	servers map[string]server
 	frozen  map[string]bool
+	// warmTier is the highest tier whose Java servers are warm.
+	warmTier int
 }
 
 // server is a backend in a container.

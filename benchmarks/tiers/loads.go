@@ -24,7 +24,7 @@ func (l *lab) pages(systems []*system) part {
 	p := part{name: "pages", rounds: manyRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop: 50 counts by GET without a token, from %d connections, after every count has been read and %v of this load.
 There are %s items, of which %d take half of the traffic; all have likes. Tier 5 is one region, without a mirror.
-Scheduled reconciliation is off. The substitute images run Kafka and Cassandra without Java's optimising compiler.`,
+Scheduled reconciliation is off.`,
 		batches, pageWarmup, runner.Digits(runner.SpreadItems), runner.Popular)}
 	for _, s := range aroundTier1(systems) {
 		p.add(tierName(s.tier), page, s, s.pages)

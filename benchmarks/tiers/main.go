@@ -89,7 +89,7 @@ func run(ctx context.Context, o options) (err error) {
 	}
 	for _, p := range parts {
 		fmt.Fprintf(os.Stderr, "== %s, after %.0f s\n", p.name, time.Since(r.Started).Seconds())
-		rounds := runner.Rounds{N: min(p.rounds, o.rounds), Length: o.length, Timeout: p.timeout, Progress: os.Stderr}
+		rounds := runner.Rounds{N: min(p.rounds, o.rounds), Length: o.length, Timeout: p.timeout + 2*javaWarmup, Progress: os.Stderr}
 		if err := rounds.Run(ctx, p.cases); err != nil {
 			return fmt.Errorf("nothing is published: %w", err)
 		}

@@ -35,7 +35,7 @@ func (l *lab) size() (parts []part) {
 		both, sizes := &together{lab: l}, []int{l.scaled(manyEdges), l.scaled(fewEdges)}
 		for _, n := range sizes {
 			s := l.system(fmt.Sprintf("size%d_%d", tier, n), tier, evenLikes(n))
-			s.large, both.systems = true, append(both.systems, s)
+			both.systems = append(both.systems, s)
 		}
 		if tier == 3 {
 			both.systems[0].contents = shared

@@ -36,8 +36,6 @@ type system struct {
 	// A site fills itself once it is entered, and has its own audit and likes.
 	entered, audit func(context.Context) error
 	script         func(int) runner.Script
-	// large systems have a Cassandra for long runs.
-	large bool
 
 	// Between Enter and Leave:
 	pg         []*baseline.Postgres
@@ -165,6 +163,9 @@ func (s apiAlone) Enter(ctx context.Context) error {
 
 // prepare starts the backends of a tier. The first time, it also makes the schema and preloads.
 func (s *system) prepare(ctx context.Context, tier int) (err error) {
+	if err := s.warmJava(ctx, tier); err != nil {
+		return err
+	}
 	began := time.Now()
 	if err := s.startBackends(ctx, tier); err != nil {
 		return err
@@ -214,9 +215,7 @@ func (s *system) startBackends(ctx context.Context, tier int) (err error) {
 		watch(broker, s.kafka)
 	}
 	if tier >= 4 && err == nil {
-		s.cassandra, err = use(ctx, s.lab, fmt.Sprint(edgeStore, s.large), func(ctx context.Context) (*containers.Cassandra, error) {
-			return containers.OpenCassandra(ctx, s.large)
-		})
+		s.cassandra, err = use(ctx, s.lab, edgeStore, containers.OpenCassandra)
 		watch(edgeStore, s.cassandra)
 	}
 	return err
