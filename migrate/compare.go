@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"likectl/migrate/internal/ranges"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
@@ -25,20 +26,18 @@ func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 	j.Begin(ctx, "comparing edges", 0, 2*total)
 	for _, e := range []End{serving, serving.Other()} {
 		var suspects []likes.Edge
-		err := tables.WalkEdges(ctx, m.Ends[e], nil, min(scanPage, j.Record.MaxRate), func(rs []store.SlotEdge, cursor []byte) (err error) {
-			if suspects, err = m.suspect(ctx, suspects, rs, e.Other(), e == serving); err != nil {
+		settle := func(ctx context.Context, t *ranges.Totals) error {
+			defer func() { suspects = suspects[:0] }()
+			return m.judge(ctx, j, v.Repair, t, suspects)
+		}
+		w := ranges.Edges(fmt.Sprint("edges ", e), m.Ends[e], min(scanPage, j.Record.MaxRate), func(ctx context.Context, rs []store.SlotEdge, t *ranges.Totals) (err error) {
+			if suspects, err = m.suspect(ctx, suspects, rs, e.Other(), e == serving); err != nil || len(suspects) < maxSuspects {
 				return err
 			}
-			if len(suspects) >= maxSuspects || cursor == nil {
-				if err := m.judge(ctx, j, v, suspects); err != nil {
-					return err
-				}
-				suspects = suspects[:0]
-			}
-			v.Checked += int64(len(rs))
-			return j.Pace(ctx, len(rs))
+			return settle(ctx, t)
 		})
-		if err != nil {
+		w.Settle = settle
+		if err := j.Compare(ctx, v, w); err != nil {
 			return err
 		}
 	}
@@ -89,7 +88,7 @@ func (m *Relayed) both(ctx context.Context, serving End, edges []likes.Edge) (ow
 
 // judge compares edges across a drain. After it, each end must have at least what the other had
 // before, however often the edge is written meanwhile.
-func (m *Relayed) judge(ctx context.Context, j *Job, v *Verification, edges []likes.Edge) error {
+func (m *Relayed) judge(ctx context.Context, j *Job, repair bool, t *ranges.Totals, edges []likes.Edge) error {
 	if len(edges) == 0 {
 		return nil
 	}
@@ -114,14 +113,14 @@ func (m *Relayed) judge(ctx context.Context, j *Job, v *Verification, edges []li
 		if own[i].Erased || a.Clock == store.Gone || other[i].Erased || equal(a, b) || lagging {
 			continue
 		}
-		v.Found(v.Repair, "%s: %s in tier %d", Describe(e), difference(a, b), j.Record.Side(serving.Other()).Tier)
+		t.Found(repair, "%s: %s in tier %d", Describe(e), difference(a, b), j.Record.Side(serving.Other()).Tier)
 		if b.Clock >= a.Clock { // the state that serves has to win in both
 			a.Clock = min(b.Clock.Next(), likes.MaxClock)
 		}
 		repairs = append(repairs, store.SlotEdge{Edge: e, Register: a})
 	}
 	for _, e := range []End{serving, serving.Other()} {
-		if err == nil && v.Repair && len(repairs) > 0 {
+		if err == nil && repair && len(repairs) > 0 {
 			if err = m.send(ctx, e, tables.Map(repairs, tables.Replay)); err == nil {
 				err = AwaitApplied(ctx, j, m.Ends[e])
 			}

@@ -3,7 +3,9 @@ package migrate
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"likectl/pkg/likes"
@@ -62,6 +64,7 @@ func (s *Status) Arrived() bool {
 
 // Waiting says why the migration is slowed or stands still; "" if it does not.
 func (s *Status) Waiting() string {
+	down := slices.IndexFunc(s.Instances, func(m Member) bool { return m.Alive() && m.Down != "" })
 	switch r := &s.Record; {
 	case !r.Active():
 		return ""
@@ -71,6 +74,8 @@ func (s *Status) Waiting() string {
 		return "no instance is running; start one"
 	case !s.Arrived() && r.blocker(s.Instances) != "":
 		return r.blocker(s.Instances)
+	case down >= 0:
+		return strings.TrimSuffix(fmt.Sprintf("instance %s cannot reach %s; %s", s.Instances[down].Name, s.Instances[down].Down, r.Progress.Waiting), "; ")
 	default:
 		return r.Progress.Waiting
 	}

@@ -28,8 +28,6 @@ const (
 
 	// feedEvery bounds what is left to copy while requests are held.
 	feedEvery = 20 * time.Millisecond
-	// saveCopyEvery is how much of a copy a restart repeats.
-	saveCopyEvery = 2 * time.Second
 )
 
 // CrossStore is the move between SQLite and Postgres, at tier 1.
@@ -133,40 +131,15 @@ func (m *CrossStore) Feed(ctx context.Context, j *Job) error {
 	}
 }
 
-// copied is the checkpoint of a copy. JSON would spoil a key's bytes in a string.
-type copied struct {
-	At    copier.Position
-	Bytes []byte
-	Rows  int64
-}
-
 // Copy implements [Move].
 func (m *CrossStore) Copy(ctx context.Context, j *Job) error {
-	var done copied
-	if err := j.Load(ctx, "copy", &done); err != nil {
-		return err
-	}
-	if done.At.After != nil {
-		done.At.After.Bytes = string(done.Bytes)
-	}
 	total, err := m.copier.Estimate(ctx)
 	if err != nil {
 		return err
 	}
-	j.Begin(ctx, "copying rows", done.Rows, total)
-	saved := time.Now()
-	return m.copier.Copy(ctx, done.At, func(p copier.Page) error {
-		if done = (copied{At: p.Next, Rows: done.Rows + int64(p.Rows)}); p.Next.After != nil {
-			done.Bytes = []byte(p.Next.After.Bytes)
-		}
-		if time.Since(saved) > saveCopyEvery {
-			if err := j.Save(ctx, "copy", done); err != nil {
-				return err
-			}
-			saved = time.Now()
-		}
-		return j.Pace(ctx, p.Rows)
-	})
+	j.Begin(ctx, "copying rows", 0, total)
+	_, err = j.Runner("").Run(ctx, m.copier.Copying())
+	return err
 }
 
 // Verify implements [Move].
@@ -179,13 +152,7 @@ func (m *CrossStore) Verify(ctx context.Context, j *Job, v *Verification) error 
 		return err
 	}
 	j.Begin(ctx, "comparing rows", 0, total)
-	return m.copier.Verify(ctx, v.Repair, func(p copier.Page) error {
-		v.Checked += int64(p.Rows)
-		for _, d := range p.Differences {
-			v.Found(v.Repair, "%v", d)
-		}
-		return j.Pace(ctx, p.Rows)
-	})
+	return j.Compare(ctx, v, m.copier.Verifying(v.Repair))
 }
 
 // Drain implements [Move]. The store that does not serve has no changes of its own.

@@ -2,9 +2,12 @@ package migrate
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -166,6 +169,7 @@ func (d *driver) verify(ctx context.Context, repair, cutover bool) error {
 	v.Ended = time.Now()
 	return d.save(ctx, func(r *Record) {
 		r.Asked, r.Verified, r.Progress = nil, v, Progress{}
+		maps.DeleteFunc(r.Checkpoints, func(name string, _ json.RawMessage) bool { return strings.HasPrefix(name, verifyPrefix) })
 		r.Orders++ // the driver starts afresh
 		switch {
 		case cutover && v.Left() == 0:

@@ -1,12 +1,15 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
+	"likectl/migrate/internal/ranges"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 // Log is a tier's log together with the databases that apply it.
@@ -69,26 +72,26 @@ func VerifyCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification)
 		return err
 	}
 	j.Begin(ctx, "comparing counts with their edges", 0, total)
-	for after := (store.Key{}); ; {
-		page, err := a.Audit(ctx, after, auditPage)
+	v.audits++
+	return j.Compare(ctx, v, ranges.Keyed(fmt.Sprint("counts ", v.audits), 1, func(ctx context.Context, _ int, after *tables.Row, t *ranges.Totals) (next *tables.Row, err error) {
+		page, err := a.Audit(ctx, tables.CountOf(*cmp.Or(after, &tables.Row{})).Key, auditPage)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for _, d := range page.Drifts {
 			if v.Repair {
 				if _, err := a.Repair(ctx, d.Key); err != nil {
-					return err
+					return nil, err
 				}
 			}
-			v.Found(v.Repair, "%s: the count is %d, but there are %d edges (%s)", Describe(likes.Edge{Counter: d.Counter, Item: d.Item}),
+			t.Found(v.Repair, "%s: the count is %d, but there are %d edges (%s)", Describe(likes.Edge{Counter: d.Counter, Item: d.Item}),
 				d.Stored, d.Edges, reconcile.Found{Drift: d}.Cause())
 		}
-		v.Checked += int64(page.Checked)
-		if err := j.Pace(ctx, page.Checked); err != nil || page.Next == (store.Key{}) {
-			return err
+		if t.Rows += int64(page.Checked); page.Next != (store.Key{}) {
+			next = new(tables.CountRow(store.Counted{Key: page.Next}))
 		}
-		after = page.Next
-	}
+		return next, nil
+	}))
 }
 
 // Describe names an edge's counter and item. The user is left out: the record outlives erasures.

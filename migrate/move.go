@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"likectl/migrate/internal/ranges"
 	"likectl/pkg/pace"
 	"likectl/pkg/retry"
 )
@@ -189,4 +190,24 @@ func (j *Job) save(ctx context.Context, waiting string) {
 	if p != j.latest().Progress {
 		_ = j.change(ctx, func(r *Record) { r.Progress = p }) // only for display
 	}
+}
+
+// Runner returns a runner that is paced by the job and keeps its checkpoints in the record. Call
+// [Job.Begin] first.
+func (j *Job) Runner(prefix string) ranges.Runner {
+	return ranges.Runner{Checkpoints: j, Prefix: prefix, Pace: j.Pace, Resumed: func(rows int64) {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.progress.Done, j.from = j.progress.Done+rows, j.from+rows
+	}}
+}
+
+// verifyPrefix begins the checkpoints that last until a verification ends.
+const verifyPrefix = "verify "
+
+// Compare runs one part of a verification and adds its results to v.
+func (j *Job) Compare(ctx context.Context, v *Verification, w ranges.Work) error {
+	t, err := j.Runner(fmt.Sprintf("%srepair=%t ", verifyPrefix, v.Repair)).Run(ctx, w)
+	v.add(t)
+	return err
 }

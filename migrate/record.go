@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"likectl/migrate/internal/ranges"
 	"likectl/pkg/config"
 )
 
@@ -80,6 +81,18 @@ func (s Side) Writer(command bool) string {
 	return strconv.Itoa(s.Tier)
 }
 
+// edgeStore names the backend that has the side's edges.
+func (s Side) edgeStore() string {
+	switch {
+	case s.Embedded:
+		return "SQLite"
+	case s.Needs().Registers:
+		return "Cassandra"
+	default:
+		return "Postgres"
+	}
+}
+
 func (s Side) String() string {
 	if s.Embedded {
 		return fmt.Sprintf("tier %d (embedded)", s.Tier)
@@ -142,19 +155,21 @@ type Verification struct {
 	Examples []string  `json:"examples,omitempty"`
 	Began    time.Time `json:"began,omitzero"`
 	Ended    time.Time `json:"ended,omitzero"`
+
+	audits int // calls of VerifyCounts, each of which has its own checkpoint
 }
 
-const maxExamples = 20
-
-// Found notes a difference.
+// Found counts a difference.
 func (v *Verification) Found(repaired bool, format string, args ...any) {
-	v.Differences++
-	if repaired {
-		v.Repaired++
-	}
-	if len(v.Examples) < maxExamples {
-		v.Examples = append(v.Examples, fmt.Sprintf(format, args...))
-	}
+	var t ranges.Totals
+	t.Found(repaired, format, args...)
+	v.add(t)
+}
+
+func (v *Verification) add(t ranges.Totals) {
+	sum := ranges.Totals{Rows: v.Checked, Differences: v.Differences, Repaired: v.Repaired, Examples: v.Examples}
+	sum.Add(t)
+	v.Checked, v.Differences, v.Repaired, v.Examples = sum.Rows, sum.Differences, sum.Repaired, sum.Examples
 }
 
 // Left returns how many differences remain.

@@ -29,6 +29,8 @@ type Member struct {
 	Spooled int `json:"spooled,omitempty"`
 	// Problem says why it cannot follow the record.
 	Problem string `json:"problem,omitempty"`
+	// Down names a backend of an open tier that it cannot reach.
+	Down string `json:"down,omitempty"`
 	// Silent is the age of its last heartbeat.
 	Silent time.Duration `json:"silent_ns"`
 }

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"likectl/migrate/internal/ranges"
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
@@ -100,38 +101,24 @@ func (m *Relayed) Copy(ctx context.Context, j *Job) (err error) {
 
 // backfill appends all registers of the source to the target's log.
 func (m *Relayed) backfill(ctx context.Context, j *Job) error {
-	var at struct {
-		Cursor []byte
-		Rows   int64
-		Done   bool
-	}
-	if err := j.Load(ctx, backfillCheckpoint, &at); err != nil || at.Done {
-		return err
-	}
 	total, err := m.Ends[Source].Estimate(ctx)
 	if err != nil {
 		return err
 	}
-	j.Begin(ctx, "copying edges", at.Rows, total)
-	saved, unchecked := time.Now(), 0
-	return tables.WalkEdges(ctx, m.Ends[Source], at.Cursor, min(scanPage, j.Record.MaxRate), func(rs []store.SlotEdge, next []byte) error {
+	j.Begin(ctx, "copying edges", 0, total)
+	unchecked := 0
+	_, err = j.Runner("").Run(ctx, ranges.Edges(backfillCheckpoint, m.Ends[Source], min(scanPage, j.Record.MaxRate), func(ctx context.Context, rs []store.SlotEdge, _ *ranges.Totals) error {
 		err := m.send(ctx, Target, tables.Map(rs, tables.Replay))
-		at.Cursor, at.Rows, at.Done = next, at.Rows+int64(len(rs)), next == nil
-		if err == nil && (at.Done || time.Since(saved) > checkpointEvery) {
-			err, saved = j.Save(ctx, backfillCheckpoint, at), time.Now()
-		}
 		if unchecked += len(rs); err == nil && unchecked >= maxBacklog/4 {
-			err, unchecked = j.Await(ctx, func() (string, error) { return m.backlog(ctx) }), 0
+			err, unchecked = j.Await(ctx, func() (string, error) { return m.backlog(ctx, j.Record.Side(Target)) }), 0
 		}
-		if err != nil {
-			return err
-		}
-		return j.Pace(ctx, len(rs))
-	})
+		return err
+	}))
+	return err
 }
 
 // backlog says why the backfill has to wait for the target; "" if it does not.
-func (m *Relayed) backlog(ctx context.Context) (string, error) {
+func (m *Relayed) backlog(ctx context.Context, target Side) (string, error) {
 	ends, err := m.Ends[Target].Ends(ctx)
 	if err != nil {
 		return "", err
@@ -140,7 +127,7 @@ func (m *Relayed) backlog(ctx context.Context) (string, error) {
 	if left <= maxBacklog {
 		return "", err
 	}
-	return fmt.Sprintf("slowed by the target, which has %d records to apply", left), err
+	return fmt.Sprintf("slowed by the target, which has %d records to write to %s", left, target.edgeStore()), err
 }
 
 func (m *Relayed) send(ctx context.Context, to End, ms []likes.Mutation) error {

@@ -49,6 +49,11 @@ func (h *host) Describe() migrate.Member {
 	m := migrate.Member{Tier: h.serving.Load().tier.side.Tier, Aggregates: true}
 	for _, s := range h.stacks {
 		m.Aggregates = m.Aggregates && (!s.tier.side.Needs().Log || s.tier.Behind != nil)
+		for _, b := range s.tier.Backends {
+			if !b.Up() {
+				m.Down = b.Name()
+			}
+		}
 	}
 	if waiting := h.spool.Load(); waiting != nil {
 		m.Spooled = waiting.Len()

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -19,7 +17,6 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
-	"likectl/pkg/mirror"
 	"likectl/pkg/progress"
 	"likectl/tiers/tier5"
 )
@@ -35,7 +32,7 @@ counters of a sample differ although no like for them is arriving.
 
 The exit code is 1 if a flow does not work or a region is out of reach, 4 if counts have diverged.`,
 		Example: `  likectl regions -c configs/tier5.yaml
-  likectl regions mirror-config -c configs/tier5.yaml > mm2.properties
+  likectl regions mirror-config -c configs/tier5.yaml --from us-west --to eu-west > mm2.properties
   likectl regions join -c configs/tier5.yaml --region eu-west
   likectl regions verify -c configs/tier5.yaml --repair`,
 		Args: cobra.NoArgs,
@@ -68,47 +65,6 @@ func run(flags *app.StoreFlags, do func(*cobra.Command, config.Config, []string)
 			return do(cmd, cfg, args)
 		}
 	}
-}
-
-func mirrorConfigCmd(flags *app.StoreFlags) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "mirror-config",
-		Short: "Print the properties of the MirrorMaker 2 that connects the regions",
-		Long: `Print the properties file for Kafka's connect-mirror-maker.sh. It connects to nothing.
-
-Run one MirrorMaker in each region, with --from that region: a flow drops the records that
-came from elsewhere, and beside its source it does so before they cross the link.`,
-		Example: `  likectl regions mirror-config -c configs/tier5.yaml --from us-west > mm2.properties
-  connect-mirror-maker.sh mm2.properties`,
-		Args: cobra.NoArgs,
-	}
-	from := cmd.Flags().String("from", "", "only the flows out of this region; default: all flows")
-	dir := cmd.Flags().String("dir", "", "instead of printing, write REGION.properties into this folder for the flows out of each region")
-	cmd.MarkFlagsMutuallyExclusive("from", "dir")
-	tasks := cmd.Flags().Int("tasks", 1, fmt.Sprintf("tasks of each flow; heartbeats and probes cover up to %d", mirror.ProbePartitions))
-	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) error {
-		switch {
-		case *from != "" && !slices.Contains(cfg.RegionNames(), *from):
-			return cli.Usagef("--from: %q is not one of %v", *from, cfg.RegionNames())
-		case *tasks < 1 || *tasks > cfg.Kafka.Partitions:
-			return cli.Usagef("--tasks is %d, want 1 to kafka.partitions (%d)", *tasks, cfg.Kafka.Partitions)
-		case len(cfg.Regions) == 1:
-			return cli.Usagef("a single region needs no mirror")
-		}
-		mesh := cfg.Mesh()
-		mesh.From, mesh.Tasks = *from, *tasks
-		if *dir == "" {
-			_, err := io.WriteString(cmd.OutOrStdout(), mesh.Properties())
-			return err
-		}
-		for _, mesh.From = range cfg.RegionNames() {
-			if err := os.WriteFile(filepath.Join(*dir, mesh.From+".properties"), []byte(mesh.Properties()), 0o644); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return cmd
 }
 
 // counting shows progress until stop is called.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"likectl/migrate/internal/ranges"
 	"likectl/pkg/store/tables"
 )
 
@@ -61,22 +62,43 @@ func (c *Copier) Copy(ctx context.Context, from Position, done func(Page) error)
 // Verify compares all rows, and with repair makes the target's equal to the source's. Rows whose
 // change is still to be copied are not differences.
 func (c *Copier) Verify(ctx context.Context, repair bool, done func(Page) error) error {
-	return c.pass(ctx, Position{}, done, func(ctx context.Context, p *Page) error {
+	return c.pass(ctx, Position{}, done, c.verifier(repair))
+}
+
+// Copying is [Copier.Copy] as resumable work, with a range for each table.
+func (c *Copier) Copying() ranges.Work { return c.work(c.repair, func(Difference, *ranges.Totals) {}) }
+
+// Verifying is [Copier.Verify] as resumable work.
+func (c *Copier) Verifying(repair bool) ranges.Work {
+	return c.work(c.verifier(repair), func(d Difference, t *ranges.Totals) { t.Found(repair, "%v", d) })
+}
+
+// handler acts on the differences of a page.
+type handler func(context.Context, *Page) error
+
+func (c *Copier) verifier(repair bool) handler {
+	return func(ctx context.Context, p *Page) error {
 		if err := c.dropPending(ctx, p); err != nil || !repair {
 			return err
 		}
 		return c.repair(ctx, p)
+	}
+}
+
+func (c *Copier) work(handle handler, found func(Difference, *ranges.Totals)) ranges.Work {
+	return ranges.Keyed("table", len(c.Tables), func(ctx context.Context, n int, after *tables.Row, t *ranges.Totals) (*tables.Row, error) {
+		page, err := c.step(ctx, Position{n, after}, handle)
+		t.Rows += int64(page.Rows)
+		for _, d := range page.Differences {
+			found(d, t)
+		}
+		return page.Next.After, err
 	})
 }
 
-func (c *Copier) pass(ctx context.Context, at Position, done func(Page) error, handle func(context.Context, *Page) error) error {
+func (c *Copier) pass(ctx context.Context, at Position, done func(Page) error, handle handler) error {
 	for at.Table < len(c.Tables) {
-		c.mu.Lock()
-		page, err := c.compare(ctx, at)
-		if err == nil && len(page.Differences) > 0 {
-			err = handle(ctx, &page)
-		}
-		c.mu.Unlock()
+		page, err := c.step(ctx, at, handle)
 		if err != nil {
 			return err
 		}
@@ -86,6 +108,16 @@ func (c *Copier) pass(ctx context.Context, at Position, done func(Page) error, h
 		at = page.Next
 	}
 	return nil
+}
+
+func (c *Copier) step(ctx context.Context, at Position, handle handler) (Page, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	page, err := c.compare(ctx, at)
+	if err == nil && len(page.Differences) > 0 {
+		err = handle(ctx, &page)
+	}
+	return page, err
 }
 
 func (c *Copier) compare(ctx context.Context, at Position) (page Page, err error) {

@@ -54,6 +54,14 @@ func (f *Forwarder) Run(ctx context.Context) {
 	})
 }
 
+// Left returns how many records before these ends of the log are not copied yet.
+func (f *Forwarder) Left(ends []store.LogBounds) (left int64) {
+	for p, next := range f.Offsets() {
+		left += max(0, ends[p].End-max(ends[p].First, next))
+	}
+	return left
+}
+
 // maxAppend records are far below a broker's limit for a batch.
 const maxAppend = 1000
 

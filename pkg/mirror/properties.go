@@ -1,7 +1,9 @@
 package mirror
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"likectl/pkg/store"
@@ -14,13 +16,14 @@ type Cluster struct {
 	Addrs  []string
 }
 
-// Mesh is what MirrorMaker 2 is to do.
+// Mesh describes the flows of a MirrorMaker 2.
 type Mesh struct {
 	Clusters []Cluster
 	// Kafka has the topic, its replication and the login. Its addresses are not used.
 	Kafka kafka.Config
-	// From limits the flows to those out of one region; empty: all.
-	From string
+	// From and To, unless empty, select the flows out of and into one region. A MirrorMaker cannot
+	// start while any cluster of its flows is down, so each flow should have its own.
+	From, To string
 	// Tasks is how many tasks share the partitions of each flow.
 	Tasks int
 }
@@ -38,6 +41,7 @@ transforms.mark.type=org.apache.kafka.connect.transforms.InsertHeader
 transforms.mark.header=%[2]s
 transforms.mark.value.literal=%[3]s
 header.converter=org.apache.kafka.connect.storage.SimpleHeaderConverter
+producer.override.compression.type=lz4
 `
 
 // workerProperties follow a cluster's name: without it MirrorMaker ignores them. With the defaults, a
@@ -71,6 +75,9 @@ status.storage.partitions=1
 // Properties returns the file for connect-mirror-maker.sh. It contains no password.
 func (m Mesh) Properties() string {
 	var b strings.Builder
+	if m.From != "" && m.To != "" {
+		m.Clusters = slices.DeleteFunc(slices.Clone(m.Clusters), func(c Cluster) bool { return c.Region != m.From && c.Region != m.To })
+	}
 	names := make([]string, len(m.Clusters))
 	for i, c := range m.Clusters {
 		names[i] = c.Region
@@ -88,7 +95,7 @@ func (m Mesh) Properties() string {
 	topics := strings.ReplaceAll(m.Kafka.Topic+","+Probes(m.Kafka).Topic, ".", "[.]") // they are patterns
 	for _, from := range names {
 		for _, to := range names {
-			if from != to && (m.From == "" || m.From == from) {
+			if from != to && cmp.Or(m.From, from) == from && cmp.Or(m.To, to) == to {
 				b.WriteString("\n")
 				prefix(&b, from+"->"+to+".", fmt.Sprintf(flowProperties, topics, store.Mirrored, from))
 			}
