@@ -12,8 +12,7 @@ import (
 )
 
 // checkCounters refuses configured counters that contradict those of the store, and with register
-// adds the new ones. It declares the store's, so that an erasure also covers a counter that has
-// left the configuration.
+// adds the new ones.
 func (t *Tier) checkCounters(ctx context.Context, cfg config.Config, register bool) error {
 	db := t.tables()[0]
 	stored, err := db.Scan(ctx, tables.CounterTypes, nil, tables.Page)
@@ -24,14 +23,20 @@ func (t *Tier) checkCounters(ctx context.Context, cfg config.Config, register bo
 	if err != nil {
 		return err
 	}
+	names := likes.CounterNames{}
 	for _, row := range slices.Concat(stored, added) {
-		likes.DeclareCounter(likes.Counter(row.N[0]), row.Bytes) //nolint:gosec // as it was stored
+		names[likes.Counter(row.N[0])] = row.Bytes
+		likes.DeclareCounter(likes.Counter(row.N[0]), row.Bytes) // for logs and error messages
 	}
+	t.counters.Store(&names)
 	if !register || len(added) == 0 {
 		return nil
 	}
 	return db.Write(ctx, tables.Batch{Table: tables.CounterTypes, Put: added})
 }
+
+// Counters returns the service's counters, including those that have left the configuration.
+func (t *Tier) Counters() likes.CounterNames { return *t.counters.Load() }
 
 // NewCounters returns the configured counters that are not among the rows of a store or a backup.
 // That includes renamed ones. It refuses those that contradict a row.
@@ -69,11 +74,8 @@ func apiCounters(cfg config.Config) (all []httpapi.Counter) {
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		c, configured := cfg.Counters[name]
-		counter := c.Stored()
-		if !configured {
-			counter, _ = likes.ParseCounter(name) // likes or saves
-		}
+		c := cfg.Counters[name] // zero for likes or saves
+		counter, _ := cfg.Counters.Names().Parse(name)
 		all = append(all, httpapi.Counter{Name: name, Counter: counter, Group: c.Group, Weight: c.Weight, StartingTotals: starts[name]})
 	}
 	return all

@@ -57,6 +57,7 @@ func OpenInstallation(ctx context.Context, cfg config.Config, admin string) (*In
 	if err != nil {
 		return nil, err
 	}
+	types.Counters = t.Counters()
 	return &Installation{direct{t}, t.Backend, types, t.Walker, t.Transfer(), t.Shards}, nil
 }
 

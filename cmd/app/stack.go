@@ -179,7 +179,7 @@ func (s *stack) adminHandler() http.Handler {
 		Service: ruledService{s.tier.Service, s.tier.Writer()}, Votes: s.tier.Conflicts(),
 		Auditor: s.tier.Auditor, Walker: s.tier.Walker, Hot: s.hot, Shards: s.tier.Shards, Erasures: s.erasuresWithSpool(), Types: s.cfg.Items.Types,
 		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log, Transfer: s.tier.Transfer(),
-		IDs: s.tier.ids, MergeItems: s.tier.MergeItems,
+		IDs: s.tier.ids, Counters: s.tier.Counters, MergeItems: s.tier.MergeItems,
 		Cache: s.tier.Cache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled,
 	}
 	if waiting := s.tier.stores.Spool; waiting != nil {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
@@ -53,14 +54,15 @@ type Tier struct {
 	postgres           []*postgres.Store
 
 	regional
-	ids     ids.Codec
-	stores  tiers.Stores
-	opened  lifecycle.Stack
-	offline lifecycle.Stack // the parts that [runOffline] has started
-	log     *slog.Logger
-	shared  *postgres.Store // the first database; nil if this process is alone
-	key     clusters.OneKey
-	kafka   kafka.Config // of the log, once it is open
+	counters atomic.Pointer[likes.CounterNames]
+	ids      ids.Codec
+	stores   tiers.Stores
+	opened   lifecycle.Stack
+	offline  lifecycle.Stack // the parts that [runOffline] has started
+	log      *slog.Logger
+	shared   *postgres.Store // the first database; nil if this process is alone
+	key      clusters.OneKey
+	kafka    kafka.Config // of the log, once it is open
 }
 
 // OpenTier opens the stores that the configuration names and the tier over them, for a command
@@ -111,7 +113,7 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 	if err != nil {
 		return err
 	}
-	cfg.Counters.Declare()
+	t.counters.Store(new(cfg.Counters.Names())) // until the database has answered
 	t.UserHash = hashing(t.stores.All)
 	// Before the other stores are opened, which makes topics and a spool.
 	types := func(ctx context.Context) error {

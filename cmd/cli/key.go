@@ -16,7 +16,7 @@ func ParseKey(types likes.ItemTypes, counter, item string) (k store.Key, err err
 		return k, Usagef("%q is not an item: want TYPE:ID with one of the types %s, such as post:123", item, strings.Join(types.Names(), ", "))
 	}
 	k.Item = likes.Item{Type: t, ID: likes.ItemID(id)}
-	if k.Counter, err = likes.ParseSetCounter(counter); err != nil {
+	if k.Counter, err = types.Counters.ParseSet(counter); err != nil {
 		return k, WithCode(Usage, err)
 	}
 	return k, nil

@@ -74,7 +74,7 @@ promote and fold do it by hand. A count is exact either way.`,
 		c.RunE = func(c *cobra.Command, args []string) error {
 			return with(c.Context(), func(in *app.Installation) (err error) {
 				var k store.Key
-				if k.Counter, err = likes.ParseSetCounter(*counter); err != nil {
+				if k.Counter, err = in.Types.Counters.ParseSet(*counter); err != nil {
 					return cli.WithCode(cli.Usage, err)
 				}
 				if k.Item, err = in.Item(c.Context(), sub.mode, args[0]); err != nil {
@@ -82,7 +82,7 @@ promote and fold do it by hand. A count is exact either way.`,
 				}
 				changed, err := in.Shards.Reshard(c.Context(), k, sub.sharded)
 				if err == nil {
-					_, err = fmt.Fprintf(c.OutOrStdout(), "%s of %s: %s\n", k.Counter, args[0], outcome(sub.sharded, changed))
+					_, err = fmt.Fprintf(c.OutOrStdout(), "%s of %s: %s\n", in.Types.Counters.Name(k.Counter), args[0], outcome(sub.sharded, changed))
 				}
 				return err
 			})
@@ -126,7 +126,7 @@ func list(ctx context.Context, w io.Writer, in *app.Installation, output cli.Out
 	slices.SortStableFunc(all, func(a, b store.Shape) int { return cmp.Compare(b.Rate, a.Rate) })
 	rows, table := []row{}, [][]string{{"ITEM", "COUNTER", "COUNT", "SHARDS", "CAUSE", "WRITES/S", "LAST BUSY"}}
 	for _, s := range all {
-		r := row{s.Counter.String(), in.Types.Name(s.Item.Type), adminapi.ItemName(ctx, codec, s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
+		r := row{in.Types.Counters.Name(s.Counter), in.Types.Name(s.Item.Type), adminapi.ItemName(ctx, codec, s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
 		rows, table = append(rows, r), append(table, []string{
 			r.ItemType + ":" + r.ItemID, r.Counter, fmt.Sprint(r.Count), fmt.Sprint(r.Shards), r.Cause, fmt.Sprint(r.PerSecond), r.BusyAt.Format(time.RFC3339),
 		})

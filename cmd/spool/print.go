@@ -70,7 +70,7 @@ func newRow(e spool.Entry, types likes.ItemTypes) row {
 		return r
 	}
 	m := e.Mutation
-	r.Op, r.Counter, r.ItemType = m.Op.String(), m.Edge.Counter.String(), types.Name(m.Edge.Item.Type)
+	r.Op, r.Counter, r.ItemType = m.Op.String(), types.Counters.Name(m.Edge.Counter), types.Name(m.Edge.Item.Type)
 	r.ItemID = strconv.FormatInt(int64(m.Edge.Item.ID), 10)
 	if m.Edge.User != 0 {
 		r.UserID = strconv.FormatInt(int64(m.Edge.User), 10)

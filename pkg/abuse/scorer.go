@@ -124,7 +124,7 @@ func (s *scorer) decide(ctx context.Context, a Attempt) (allow bool, err error) 
 	if a.Edge.Counter == likes.Saves {
 		q.Action = "save"
 	} else if a.Edge.Counter.IsConfigured() {
-		q.Action = a.Edge.Counter.String()
+		q.Action = s.types.Counters.Name(a.Edge.Counter)
 	}
 	if a.Addr.IsValid() {
 		q.IP = a.Addr.String()

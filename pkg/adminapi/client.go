@@ -54,7 +54,7 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 // one that was stopped or hangs must not hang its operator too.
 const firstAnswer = 10 * time.Second
 
-// ItemTypes returns the server's item types.
+// ItemTypes returns the server's item types and counters.
 func (c *Client) ItemTypes(ctx context.Context) (likes.ItemTypes, error) {
 	ctx, cancel := context.WithTimeout(ctx, firstAnswer)
 	defer cancel()
@@ -66,7 +66,12 @@ func (c *Client) ItemTypes(ctx context.Context) (likes.ItemTypes, error) {
 	for name, n := range answer.Types {
 		types[name] = likes.ItemType(n)
 	}
-	return likes.NewItemTypes(types)
+	all, err := likes.NewItemTypes(types)
+	all.Counters = likes.CounterNames{}
+	for name, counter := range answer.Counters {
+		all.Counters[counter] = name
+	}
+	return all, err
 }
 
 // Apply applies replays, as [likes.Service] does.

@@ -53,7 +53,7 @@ func (h *Handler) hot(w http.ResponseWriter, r *http.Request) {
 			name = strconv.Itoa(int(rate.Item.Type))
 		}
 		answer.Items = append(answer.Items, HotItem{
-			Counter: rate.Counter.String(), ItemType: name, ItemID: ItemName(r.Context(), h.config.IDs, rate.Item.ID),
+			Counter: h.config.Counters().Name(rate.Counter), ItemType: name, ItemID: ItemName(r.Context(), h.config.IDs, rate.Item.ID),
 			PerSecond: rate.PerSecond, Error: rate.Error,
 		})
 	}

@@ -42,7 +42,9 @@ type Config struct {
 	Spool Spool
 	// Types are the configured item types.
 	Types map[string]int
-	IDs   ids.Codec
+	// Counters returns the service's counters; nil: the default ones.
+	Counters func() likes.CounterNames
+	IDs      ids.Codec
 	// MergeItems is nil where items cannot be merged.
 	MergeItems func(context.Context, itemmerge.Request) ([]itemmerge.Moved, error)
 	// Authorize returns nil for an administrator's request. An error that is
@@ -93,6 +95,9 @@ var _ http.Handler = (*Handler)(nil)
 
 // New returns the handler, to be mounted at /admin/v1/.
 func New(c Config) *Handler {
+	if c.Counters == nil {
+		c.Counters = func() likes.CounterNames { return nil }
+	}
 	h := &Handler{config: c, mux: http.NewServeMux(), walking: make(chan struct{}, 1)}
 	h.mux.HandleFunc("GET "+pathTypes, h.types)
 	h.mux.HandleFunc("POST "+pathReplay, h.replay)
@@ -158,9 +163,10 @@ func loopback(host string) bool {
 
 func (h *Handler) types(w http.ResponseWriter, _ *http.Request) {
 	answer := typesAnswer{Types: h.config.Types, IDs: h.config.IDs.Text, Counters: map[string]likes.Counter{}}
-	for _, c := range likes.Counters() {
+	names := h.config.Counters()
+	for _, c := range names.All() {
 		if c.IsConfigured() {
-			answer.Counters[c.String()] = c
+			answer.Counters[names.Name(c)] = c
 		}
 	}
 	h.answer(w, http.StatusOK, "application/json", answer)

@@ -33,7 +33,18 @@ func (c Counter) Stored() likes.Counter {
 	return likes.ConfiguredCounter(c.ID, c.Kind == "tally")
 }
 
-// Declare makes the counters known to this process; see [likes.DeclareCounter].
+// Names returns the names by stored number.
+func (cs Counters) Names() likes.CounterNames {
+	names := likes.CounterNames{}
+	for name, c := range cs {
+		if c.Stored().IsConfigured() {
+			names[c.Stored()] = name
+		}
+	}
+	return names
+}
+
+// Declare makes these the default names in this process; see [likes.DeclareCounter].
 func (cs Counters) Declare() {
 	for name, c := range cs {
 		likes.DeclareCounter(c.Stored(), name)

@@ -243,7 +243,7 @@ func (c Config) problems() (bad []Problem) {
 	return bad
 }
 
-// ItemTypes returns items.types as the domain's mapping.
+// ItemTypes returns the configured item types and counters.
 func (c Config) ItemTypes() (likes.ItemTypes, error) {
 	m := make(map[string]likes.ItemType, len(c.Items.Types))
 	for name, n := range c.Items.Types {
@@ -252,7 +252,11 @@ func (c Config) ItemTypes() (likes.ItemTypes, error) {
 		}
 		m[name] = likes.ItemType(n)
 	}
-	return likes.NewItemTypes(m)
+	types, err := likes.NewItemTypes(m)
+	if len(c.Counters) > 0 {
+		types.Counters = c.Counters.Names()
+	}
+	return types, err
 }
 
 // maxStopDelay is longer than any load balancer looks away, and shorter than anybody

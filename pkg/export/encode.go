@@ -16,9 +16,8 @@ import (
 type row struct {
 	edge    likes.Edge
 	likedAt time.Time // zero if unknown
-	// itemType is the name of the edge's item type, which needs no quotes
-	// anywhere (likes.NewItemTypes).
-	itemType string
+	// These names need no quotes in any format.
+	itemType, counter string
 	// name is the user's pseudonym, if the export has pseudonyms: then the edge
 	// has no user.
 	name pseudonym.Name
@@ -141,7 +140,7 @@ func csvRest(b []byte, r *row) []byte {
 		b = appendTime(b, r.likedAt)
 	}
 	b = append(b, ',')
-	b = append(b, r.edge.Counter.String()...)
+	b = append(b, r.counter...)
 	return append(b, '\n')
 }
 
@@ -167,6 +166,6 @@ func jsonRest(b []byte, r *row) []byte {
 		b = append(appendTime(append(b, `","liked_at":"`...), r.likedAt), '"')
 	}
 	b = append(b, `,"counter":"`...)
-	b = append(b, r.edge.Counter.String()...)
+	b = append(b, r.counter...)
 	return append(b, "\"}\n"...)
 }

@@ -133,7 +133,7 @@ func (e *Export) walk(ctx context.Context) error {
 
 // user writes one user's edges, counter by counter.
 func (e *Export) user(ctx context.Context) error {
-	counters := likes.SetCounters()
+	counters := e.config.Types.Counters.Sets()
 	if e.config.Counter != 0 {
 		counters = []likes.Counter{e.config.Counter}
 	}
@@ -196,7 +196,7 @@ func (e *Export) write(ctx context.Context, page []likes.Member) error {
 				"%v: the configuration has no name for item type %d, without which the line could not be imported; add it to items.types",
 				m.Edge, m.Edge.Item.Type)
 		}
-		r := row{edge: m.Edge, itemType: name}
+		r := row{edge: m.Edge, itemType: name, counter: e.config.Types.Counters.Name(m.Edge.Counter)}
 		if e.config.IDs.Items {
 			r.item = texts[int64(m.Edge.Item.ID)]
 		}

@@ -27,7 +27,7 @@ type likeRow struct {
 func newLikeRow(r *row) likeRow {
 	return likeRow{
 		UserID: int64(r.edge.User), ItemID: int64(r.edge.Item.ID), ItemType: r.itemType,
-		Counter: r.edge.Counter.String(), LikedAt: r.micros(),
+		Counter: r.counter, LikedAt: r.micros(),
 	}
 }
 
@@ -51,7 +51,7 @@ type namedRow struct {
 func newNamedRow(r *row) namedRow {
 	return namedRow{
 		Pseudonym: string(r.name[:]), ItemID: int64(r.edge.Item.ID), ItemType: r.itemType,
-		Counter: r.edge.Counter.String(), LikedAt: r.micros(),
+		Counter: r.counter, LikedAt: r.micros(),
 	}
 }
 
@@ -65,7 +65,7 @@ type textRow[User, Item string | int64] struct {
 }
 
 func newTextRow[User, Item string | int64](user User, item Item, r *row) textRow[User, Item] {
-	return textRow[User, Item]{user, item, r.itemType, r.edge.Counter.String(), r.micros()}
+	return textRow[User, Item]{user, item, r.itemType, r.counter, r.micros()}
 }
 
 // namedTextRow is namedRow with text ids of items.
@@ -82,7 +82,7 @@ func parquetOf(out io.Writer, named bool, text ids.Text) sink {
 	switch {
 	case named && text.Items:
 		return newParquet(out, func(r *row) namedTextRow {
-			return namedTextRow{string(r.name[:]), r.item, r.itemType, r.edge.Counter.String(), r.micros()}
+			return namedTextRow{string(r.name[:]), r.item, r.itemType, r.counter, r.micros()}
 		})
 	case named:
 		return newParquet(out, newNamedRow)

@@ -40,9 +40,9 @@ func (d *decoder) entry(allowed, required fields) (e entry, err error) {
 			e.op, err = d.action()
 		case fCounter:
 			if allowed&fEventID != 0 {
-				e.counter, err = d.counter(parseViewCounter)
+				e.counter, err = d.counter(counters.parseView)
 			} else {
-				e.counter, err = d.counter(likes.ParseSetCounter)
+				e.counter, err = d.counter(counters.parseSet)
 			}
 		case fEventID:
 			e.event, err = d.event()
@@ -82,12 +82,12 @@ func (d *decoder) action() (likes.Op, error) {
 	}
 }
 
-func (d *decoder) counter(parse func(string) (likes.Counter, error)) (likes.Counter, error) {
+func (d *decoder) counter(parse func(counters, []byte) (likes.Counter, error)) (likes.Counter, error) {
 	name, err := d.anyText("a counter in quotes")
 	if err != nil {
 		return 0, err
 	}
-	c, err := d.counters.parse(parse, name)
+	c, err := parse(d.counters, name)
 	if err != nil {
 		return 0, d.fail("%w", err)
 	}
@@ -218,7 +218,7 @@ func (d *decoder) has() (body hasBody, err error) {
 			id, err = d.id(ids.Users)
 			body.user = likes.UserID(id)
 		case fCounter:
-			body.counter, err = d.counter(likes.ParseSetCounter)
+			body.counter, err = d.counter(counters.parseSet)
 		case 0:
 			if err := d.require(seen, fItemIDs|fItemType); err != nil {
 				return body, err

@@ -171,22 +171,22 @@ func (a *API) userTotals(ctx context.Context, c *call) error {
 			}
 		}
 	}
-	all := counters(a.cfg.Counters).all()
+	cs := counters(a.cfg.Counters)
 	b := c.appendUser(append(c.out, `{"user_id":`...), user)
-	b = appendTotals(append(b, `,"given":`...), t.Given, counters(a.cfg.Counters).sets())
-	b = appendTotals(append(b, `,"received":`...), t.Received, all)
-	b = append(appendTotals(append(b, `,"received_hidden":`...), t.ReceivedHidden, all), '}')
+	b = cs.appendTotals(append(b, `,"given":`...), t.Given, cs.sets())
+	b = cs.appendTotals(append(b, `,"received":`...), t.Received, cs.all())
+	b = append(cs.appendTotals(append(b, `,"received_hidden":`...), t.ReceivedHidden, cs.all()), '}')
 	c.out = b
 	return nil
 }
 
-func appendTotals(b []byte, sums map[likes.Counter]int64, counters []likes.Counter) []byte {
+func (cs counters) appendTotals(b []byte, sums map[likes.Counter]int64, counters []likes.Counter) []byte {
 	for i, counter := range counters {
 		open := byte(',')
 		if i == 0 {
 			open = '{'
 		}
-		b = append(append(append(b, open, '"'), counter.String()...), `":`...)
+		b = append(append(append(b, open, '"'), cs.name(counter)...), `":`...)
 		b = strconv.AppendInt(b, sums[counter], 10)
 	}
 	return append(b, '}')

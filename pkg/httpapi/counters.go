@@ -34,20 +34,53 @@ const (
 // counters are the configured counters of an API.
 type counters []Counter
 
-// parse reads the name of a counter. A store's counter that has left the configuration is refused.
-func (cs counters) parse(parse func(string) (likes.Counter, error), name []byte) (likes.Counter, error) {
-	c, err := parse(clip(name))
-	if err == nil && c.IsConfigured() && !slices.ContainsFunc(cs, func(known Counter) bool { return known.Counter == c }) {
-		return 0, likes.Errorf(likes.ErrInvalid, "counter %q is not configured on this server", name)
+// name returns a counter's name on the wire.
+func (cs counters) name(c likes.Counter) string {
+	for i := range cs {
+		if cs[i].Counter == c {
+			return cs[i].Name
+		}
 	}
-	return c, err
+	return c.String()
 }
 
-// parseViewCounter reads a tally that needs no token.
-func parseViewCounter(name string) (likes.Counter, error) {
-	c, err := likes.ParseCounter(name)
+func (cs counters) names() likes.CounterNames {
+	names := likes.CounterNames{}
+	for _, c := range cs {
+		if c.Counter.IsConfigured() {
+			names[c.Counter] = c.Name
+		}
+	}
+	return names
+}
+
+// parse reads the name of a counter. The exact spelling needs no allocation.
+func (cs counters) parse(name []byte) (likes.Counter, error) {
+	for c := likes.Likes; c <= likes.Saves; c++ {
+		if c.String() == string(name) {
+			return c, nil
+		}
+	}
+	for i := range cs {
+		if cs[i].Name == string(name) {
+			return cs[i].Counter, nil
+		}
+	}
+	return cs.names().Parse(clip(name))
+}
+
+func (cs counters) parseSet(name []byte) (likes.Counter, error) {
+	if c, _ := cs.parse(name); c.IsSet() {
+		return c, nil
+	}
+	return cs.names().ParseSet(clip(name))
+}
+
+// parseView reads a tally that needs no token.
+func (cs counters) parseView(name []byte) (likes.Counter, error) {
+	c, err := cs.parse(name)
 	if err == nil && (!c.IsTally() || c == likes.Shares) {
-		return 0, likes.Errorf(likes.ErrInvalid, "%v is not counted here, want views or a configured tally", c)
+		return 0, likes.Errorf(likes.ErrInvalid, "%v is not counted here, want views or a configured tally", cs.name(c))
 	}
 	return c, err
 }

@@ -23,7 +23,7 @@ func (cs counters) expand(list []likes.Counter, name []byte) ([]likes.Counter, e
 	if len(list) > before {
 		return list, nil
 	}
-	c, err := cs.parse(likes.ParseCounter, name)
+	c, err := cs.parse(name)
 	return append(list, c), err
 }
 

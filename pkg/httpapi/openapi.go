@@ -47,13 +47,14 @@ func newDocument(cfg *Config, contract likes.Contract) (document, error) {
 	}
 	// Names need no escaping (likes.NewItemTypes). The colon distinguishes the
 	// example value "post" from the HTTP method.
+	cs := counters(cfg.Counters)
 	text := strings.NewReplacer(
 		`["post", "reel", "comment"]`, `["`+strings.Join(names, `","`)+`"]`,
 		`: "post"`, `: "`+names[0]+`"`,
 		`"post:`, `"`+names[0]+`:`,
-		`"enum": ["likes", "saves", "views", "shares"]`, enum(counters(cfg.Counters).all(), counters(cfg.Counters).scored()...),
-		`"enum": ["likes", "saves"]`, enum(counters(cfg.Counters).sets()),
-		`"enum": ["views"]`, enum(slices.DeleteFunc(counters(cfg.Counters).all(), func(c likes.Counter) bool { return c.IsSet() || c == likes.Shares })),
+		`"enum": ["likes", "saves", "views", "shares"]`, cs.enum(cs.all(), cs.scored()...),
+		`"enum": ["likes", "saves"]`, cs.enum(cs.sets()),
+		`"enum": ["views"]`, cs.enum(slices.DeleteFunc(cs.all(), func(c likes.Counter) bool { return c.IsSet() || c == likes.Shares })),
 	).Replace(openAPI)
 	if cfg.IDs.Any() {
 		text = strings.ReplaceAll(text, `[1-9][0-9]{0,18}$`, `[\\s\\S]{1,512}$`)
@@ -85,10 +86,10 @@ func documentOf(body []byte) document {
 	return document{body: body, etag: fmt.Sprintf(`W/"%x"`, sum[:8])}
 }
 
-func enum(cs []likes.Counter, more ...string) string {
+func (cs counters) enum(list []likes.Counter, more ...string) string {
 	b := []byte(`"enum": [`)
-	for _, c := range cs {
-		b = appendString(separate(b), c.String())
+	for _, c := range list {
+		b = appendString(separate(b), cs.name(c))
 	}
 	for _, name := range more {
 		b = appendString(separate(b), name)

@@ -196,7 +196,7 @@ func (q *query) counter() (likes.Counter, error) {
 	if !ok {
 		return likes.Likes, nil
 	}
-	c, err := q.configured.parse(likes.ParseSetCounter, []byte(s))
+	c, err := q.configured.parseSet([]byte(s))
 	if err != nil {
 		return 0, likes.Errorf(likes.ErrInvalid, "counter: %w", err)
 	}

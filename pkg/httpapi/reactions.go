@@ -63,7 +63,7 @@ func (c *call) appendReactions(b []byte, items []likes.Item, t *totals, mine [][
 			}
 			b = append(c.appendItemKey(separate(b), item), ":["...)
 			for _, counter := range mine[i] {
-				b = appendString(separate(b), counter.String())
+				b = appendString(separate(b), counters(c.api.cfg.Counters).name(counter))
 			}
 			b = append(b, ']')
 		}

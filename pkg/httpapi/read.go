@@ -216,7 +216,7 @@ func (t *totals) append(b []byte, item int) []byte {
 		if i == 0 {
 			open = '{'
 		}
-		b = append(append(append(b, open, '"'), counter.String()...), `":`...)
+		b = append(append(append(b, open, '"'), t.configured.name(counter)...), `":`...)
 		b = strconv.AppendInt(b, t.counts[i][item].N, 10)
 	}
 	b = t.configured.appendScores(b, t.counters, func(i int) int64 { return t.counts[i][item].N })

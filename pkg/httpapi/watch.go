@@ -126,7 +126,7 @@ func (f *feed) appendCounts(b []byte, one *reading, d visibility.Decision) (_ []
 	b, stale = append(b, '{'), d.Stale
 	for _, c := range f.counters {
 		n := one.counts[c]
-		b = strconv.AppendInt(append(appendString(separate(b), c.String()), ':'), n.N, 10)
+		b = strconv.AppendInt(append(appendString(separate(b), counters(f.api.cfg.Counters).name(c)), ':'), n.N, 10)
 		stale, err = stale || n.Source == likes.FromStale, cmp.Or(err, n.Err)
 	}
 	b = counters(f.api.cfg.Counters).appendScores(b, f.counters, func(i int) int64 { return one.counts[f.counters[i]].N })

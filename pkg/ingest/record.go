@@ -127,11 +127,11 @@ func (r *Reader) counter(name []byte) (likes.Counter, error) {
 		return max(r.config.Counter, likes.Likes), nil
 	}
 	lower := strings.ToLower(string(name))
-	c, err := likes.ParseCounter(lower)
+	c, err := r.types.Counters.Parse(lower)
 	if err == nil {
 		return c, nil
 	}
-	if c, err := likes.ParseCounter(lower + "s"); err == nil && !c.IsConfigured() {
+	if c, err := r.types.Counters.Parse(lower + "s"); err == nil && !c.IsConfigured() {
 		return c, nil
 	}
 	return 0, fmt.Errorf("%w; configure it, or translate it as in --map 'counter:%s=likes'", err, clip(name))

@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
 )
 
@@ -50,6 +51,8 @@ type Stores struct {
 	Groups  rules.Groups
 	// Registered says that an item without a row in the catalog does not exist.
 	Registered bool
+
+	counters likes.CounterNames
 }
 
 // Merge deletes the first item, so that it gets no more likes, and then moves its counters.
@@ -57,6 +60,11 @@ type Stores struct {
 func (s Stores) Merge(ctx context.Context, r Request) (all []Moved, err error) {
 	if r.Into, err = s.check(ctx, r); err != nil {
 		return nil, err
+	}
+	if s.Records != nil {
+		if s.counters, err = tables.CounterNames(ctx, s.Records.Databases[0]); err != nil {
+			return nil, err
+		}
 	}
 	if !r.DryRun {
 		if err := s.begin(ctx, r); err != nil {
@@ -118,7 +126,7 @@ func (s Stores) forgetIfRestored(ctx context.Context, item likes.Item) error {
 	if err != nil {
 		return err
 	}
-	for _, c := range slices.DeleteFunc(likes.Counters(), likes.Counter.IsSet) {
+	for _, c := range slices.DeleteFunc(s.counters.All(), likes.Counter.IsSet) {
 		if err := s.setTotal(ctx, c, item, old.into, 0); err != nil {
 			return err
 		}
@@ -133,8 +141,8 @@ func (s Stores) move(ctx context.Context, path []likes.Item, dryRun bool) (all [
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
-	for _, c := range likes.Counters() {
-		moved, move := Moved{Counter: c.String()}, s.moveLikers
+	for _, c := range s.counters.All() {
+		moved, move := Moved{Counter: s.counters.Name(c)}, s.moveLikers
 		if c.IsTally() {
 			move = s.moveTally
 		}

@@ -60,61 +60,53 @@ func (c Counter) IsTally() bool {
 	return c == Views || c == Shares || c.IsConfigured() && c >= configuredTallies
 }
 
-// declared has the names of the configured counters.
-var declared struct {
-	sync.Mutex
-	names atomic.Pointer[map[Counter]string]
-}
-
-func declaredNames() map[Counter]string {
-	if names := declared.names.Load(); names != nil {
-		return *names
+// PossibleSetCounters returns every number that a set counter can have, in order. A store that
+// goes through them needs no configuration.
+func PossibleSetCounters() []Counter {
+	all := append(make([]Counter, 0, MaxCounterID), Likes, Saves)
+	for id := MinCounterID; id <= MaxCounterID; id++ {
+		all = append(all, ConfiguredCounter(id, false))
 	}
-	return nil
+	return all
 }
 
-// DeclareCounter adds a configured counter to those of this process, so that erasures, audits and
-// exports cover it. It replaces an earlier counter with that number or name, and ignores a built-in one.
-func DeclareCounter(c Counter, name string) {
+// CounterNames has the names of one service's configured counters. Its methods also cover the
+// built-in counters. A nil map stands for the counters given to [DeclareCounter].
+type CounterNames map[Counter]string
+
+// All returns all counters, in order.
+func (n CounterNames) All() []Counter {
+	return append([]Counter{Likes, Views, Shares, Saves}, slices.Sorted(maps.Keys(n.orDeclared()))...)
+}
+
+// Sets returns the counters that are derived from edges, in order.
+func (n CounterNames) Sets() []Counter { return slices.DeleteFunc(n.All(), Counter.IsTally) }
+
+// Name returns a counter's name on the wire.
+func (n CounterNames) Name(c Counter) string {
 	if c >= Likes && c <= Saves {
-		return
+		return [...]string{Likes: "likes", Views: "views", Shares: "shares", Saves: "saves"}[c]
 	}
-	declared.Lock()
-	defer declared.Unlock()
-	names := map[Counter]string{c: name}
-	for other, otherName := range declaredNames() {
-		if other != c && otherName != name {
-			names[other] = otherName
-		}
+	if name, ok := n.orDeclared()[c]; ok {
+		return name
 	}
-	declared.names.Store(&names)
+	return "counter " + strconv.Itoa(int(c))
 }
 
-// Counters returns all counters, in order.
-func Counters() []Counter {
-	return append([]Counter{Likes, Views, Shares, Saves}, slices.Sorted(maps.Keys(declaredNames()))...)
+// Parse returns the counter of that name, or ErrInvalid.
+func (n CounterNames) Parse(name string) (Counter, error) {
+	if c := n.find(name); c != 0 {
+		return c, nil
+	}
+	return 0, n.unknown(name, []Counter{Likes, Saves, Views, Shares}, n.All())
 }
 
-// SetCounters returns the counters that are derived from edges, in order.
-func SetCounters() []Counter { return slices.DeleteFunc(Counters(), Counter.IsTally) }
-
-// String returns the counter's name on the wire.
-func (c Counter) String() string {
-	switch c {
-	case Likes:
-		return "likes"
-	case Views:
-		return "views"
-	case Shares:
-		return "shares"
-	case Saves:
-		return "saves"
-	default:
-		if name, ok := declaredNames()[c]; ok {
-			return name
-		}
-		return "counter " + strconv.Itoa(int(c))
+// ParseSet returns the set counter of that name, or ErrInvalid.
+func (n CounterNames) ParseSet(name string) (Counter, error) {
+	if c := n.find(name); c != 0 {
+		return c, CheckSet(c)
 	}
+	return 0, n.unknown(name, []Counter{Likes, Saves}, n.Sets())
 }
 
 // FoldCounterName returns the form in which names of configured counters are compared: in lower
@@ -124,14 +116,14 @@ func FoldCounterName(name string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(strings.ToLower(name), "\ufe0f", ""), " ", "+")
 }
 
-func counterNamed(name string) Counter {
+func (n CounterNames) find(name string) Counter {
 	for c := Likes; c <= Saves; c++ {
-		if c.String() == name {
+		if n.Name(c) == name {
 			return c
 		}
 	}
 	name = FoldCounterName(name)
-	for c, known := range declaredNames() {
+	for c, known := range n.orDeclared() {
 		if FoldCounterName(known) == name {
 			return c
 		}
@@ -139,27 +131,56 @@ func counterNamed(name string) Counter {
 	return 0
 }
 
-func unknownCounter(name string, builtIn, all []Counter) error {
+func (n CounterNames) unknown(name string, builtIn, all []Counter) error {
 	names := make([]string, 0, len(all))
 	for _, c := range append(builtIn, all[len(builtIn):]...) {
-		names = append(names, c.String())
+		names = append(names, n.Name(c))
 	}
 	last := len(names) - 1
 	return Errorf(ErrInvalid, "counter %q is unknown, want %s or %s", clip(name), strings.Join(names[:last], ", "), names[last])
 }
 
-// ParseCounter returns the counter of that name, or ErrInvalid.
-func ParseCounter(name string) (Counter, error) {
-	if c := counterNamed(name); c != 0 {
-		return c, nil
-	}
-	return 0, unknownCounter(name, []Counter{Likes, Saves, Views, Shares}, Counters())
+var declared struct {
+	sync.Mutex
+	names atomic.Pointer[CounterNames]
 }
 
-// ParseSetCounter returns the set counter of that name, or ErrInvalid.
-func ParseSetCounter(name string) (Counter, error) {
-	if c := counterNamed(name); c != 0 {
-		return c, CheckSet(c)
+func (n CounterNames) orDeclared() CounterNames {
+	if names := declared.names.Load(); n == nil && names != nil {
+		return *names
 	}
-	return 0, unknownCounter(name, []Counter{Likes, Saves}, SetCounters())
+	return n
 }
+
+// DeclareCounter gives a configured counter its default name in this process, for messages and for
+// callers without [CounterNames]. It replaces an earlier counter with that number or name, and
+// ignores a built-in one.
+func DeclareCounter(c Counter, name string) {
+	if c >= Likes && c <= Saves {
+		return
+	}
+	declared.Lock()
+	defer declared.Unlock()
+	names := CounterNames{c: name}
+	for other, otherName := range CounterNames(nil).orDeclared() {
+		if other != c && otherName != name {
+			names[other] = otherName
+		}
+	}
+	declared.names.Store(&names)
+}
+
+// String is [CounterNames.Name] with the default names.
+func (c Counter) String() string { return CounterNames(nil).Name(c) }
+
+// Counters is [CounterNames.All] with the default names.
+func Counters() []Counter { return CounterNames(nil).All() }
+
+// SetCounters is [CounterNames.Sets] with the default names.
+func SetCounters() []Counter { return CounterNames(nil).Sets() }
+
+// ParseCounter is [CounterNames.Parse] with the default names.
+func ParseCounter(name string) (Counter, error) { return CounterNames(nil).Parse(name) }
+
+// ParseSetCounter is [CounterNames.ParseSet] with the default names.
+func ParseSetCounter(name string) (Counter, error) { return CounterNames(nil).ParseSet(name) }

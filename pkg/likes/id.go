@@ -127,6 +127,9 @@ func clip[T ~string | ~[]byte](s T) string {
 // ItemTypes maps item type names to their stored numbers and back. The zero
 // value knows no type. It is safe for concurrent reading.
 type ItemTypes struct {
+	// Counters are the counters that items of these types have.
+	Counters CounterNames
+
 	byName map[string]ItemType
 	names  []string // by number, "" where a number has none
 }

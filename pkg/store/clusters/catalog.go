@@ -2,10 +2,12 @@ package clusters
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
 )
 
@@ -51,11 +53,16 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 	if len(s.dbs) == 1 {
 		return s.dbs[0].Totals(ctx, user)
 	}
-	return SumTotals(ctx, s, user)
+	return SumTotalsOf(ctx, s, s.dbs[0], user)
 }
 
 // SumTotals adds up a user's totals by pages, for a store that has them in no one place.
 func SumTotals(ctx context.Context, s DB, user likes.UserID) (store.Totals, error) {
+	return SumTotalsOf(ctx, s, s, user)
+}
+
+// SumTotalsOf is [SumTotals] over the counters of the store's first database.
+func SumTotalsOf(ctx context.Context, s DB, first any, user likes.UserID) (store.Totals, error) {
 	if err := likes.CheckUser(user); err != nil {
 		return store.Totals{}, err
 	}
@@ -63,8 +70,12 @@ func SumTotals(ctx context.Context, s DB, user likes.UserID) (store.Totals, erro
 	if err != nil {
 		return store.Totals{}, err
 	}
+	counters, err := tables.CountersIn(ctx, first)
+	if err != nil {
+		return store.Totals{}, err
+	}
 	t := store.NewTotals()
-	for _, c := range likes.SetCounters() {
+	for _, c := range slices.DeleteFunc(slices.Clone(counters), likes.Counter.IsTally) {
 		n, err := given(ctx, s, c, user, restricts)
 		if err != nil {
 			return store.Totals{}, err
@@ -72,7 +83,7 @@ func SumTotals(ctx context.Context, s DB, user likes.UserID) (store.Totals, erro
 		add(t.Given, c, n)
 	}
 	if restricts {
-		if err := received(ctx, s, user, &t); err != nil {
+		if err := received(ctx, s, counters, user, &t); err != nil {
 			return store.Totals{}, err
 		}
 	}
@@ -124,7 +135,7 @@ func given(ctx context.Context, s DB, c likes.Counter, user likes.UserID, restri
 }
 
 // received adds up the counters of the live items that a user owns.
-func received(ctx context.Context, s DB, user likes.UserID, t *store.Totals) error {
+func received(ctx context.Context, s DB, counters []likes.Counter, user likes.UserID, t *store.Totals) error {
 	items, rows := make([]likes.Item, 0, totalsPage), make([]store.CountRow, totalsPage)
 	for after, more := (likes.Item{}), true; more; {
 		owned, err := s.Owned(ctx, user, after, totalsPage)
@@ -137,7 +148,7 @@ func received(ctx context.Context, s DB, user likes.UserID, t *store.Totals) err
 			items = append(items, o.Item)
 			after = o.Item
 		}
-		for _, c := range likes.Counters() {
+		for _, c := range counters {
 			if err := s.Counts(ctx, c, items, rows[:len(items)]); err != nil {
 				return err
 			}

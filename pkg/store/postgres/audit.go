@@ -24,13 +24,16 @@ const (
 	// descent would scan from the set's start. $1 to $3 are the key to start
 	// after, $4 the limit, and $5 the set counters.
 	walkSQL = `
-with recursive step(counter, item_type, item_id, n) as (
+with recursive sets as materialized (
+	select id from unnest($5::smallint[]) as possible(id)
+	where id = (select counter from counters where counter >= id order by counter limit 1)),
+step(counter, item_type, item_id, n) as (
 	select $1::smallint, $2::smallint, $3::bigint, 0
 	union all
 	select x.counter, x.item_type, x.item_id, s.n + 1
 	from step s cross join lateral (
 		select * from (
-			(select c.* from unnest($5::smallint[]) as sets(id) cross join lateral (
+			(select c.* from sets cross join lateral (
 				select counter, item_type, item_id from counters
 				where counter = sets.id and (item_type, item_id) >
 					(case when sets.id = s.counter then s.item_type else 0 end, case when sets.id = s.counter then s.item_id else 0 end)
@@ -92,7 +95,7 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 
 // setCounters returns the numbers of the counters that are derived from edges.
 func setCounters() []int16 {
-	sets := likes.SetCounters()
+	sets := likes.PossibleSetCounters()
 	numbers := make([]int16, len(sets))
 	for i, c := range sets {
 		numbers[i] = int16(c)

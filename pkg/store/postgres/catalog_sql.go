@@ -139,7 +139,7 @@ group by e.counter
 union all
 select 1 + i.hide_counts::int, c.counter, sum(k.count)::bigint
 from (select item_type, item_id, hide_counts from items where owner_id = $1::bigint and owner_id > 0 and state = 1 offset 0) i
-cross join unnest($2::smallint[]) as c(counter)
+cross join (select unnest($2::smallint[]) union select counter from counter_types) as c(counter)
 cross join lateral (
 	select count from counters where counter = c.counter and item_type = i.item_type and item_id = i.item_id offset 0) k
 group by 1, 2 having sum(k.count) <> 0`

@@ -39,7 +39,7 @@ type keyed struct {
 func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Audit, error) {
 	var stored, counted []keyed
 	err := s.snapshot(ctx, "audit counters", func(r *conn) error {
-		for _, c := range likes.SetCounters() {
+		for _, c := range likes.PossibleSetCounters() {
 			from := store.Key{Counter: c}
 			switch {
 			case c < after.Counter || len(stored) == limit:
@@ -187,7 +187,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 func (s *Store) Estimate(ctx context.Context) (int64, error) {
 	var n int64
 	err := s.read(ctx, "count counters", func(r *conn) error {
-		for _, c := range likes.SetCounters() {
+		for _, c := range likes.PossibleSetCounters() {
 			r.bind(int64(c))
 			if err := r.query(ctx, countCounters, 1, func(v []driver.Value) { n += number(v[0]) }); err != nil {
 				return err

@@ -6,6 +6,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
 )
 
@@ -204,14 +205,18 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 	if err := likes.CheckUser(user); err != nil {
 		return store.Totals{}, err
 	}
+	counters, err := tables.CountersIn(ctx, s)
+	if err != nil {
+		return store.Totals{}, err
+	}
 	t := store.NewTotals()
-	err := s.snapshot(ctx, "add up a user's totals", func(r *conn) error {
+	err = s.snapshot(ctx, "add up a user's totals", func(r *conn) error {
 		r.bind(int64(user))
 		err := r.query(ctx, selectGiven, 1, func(v []driver.Value) { t.Given[likes.Counter(number(v[0]))] = number(v[1]) })
 		if err != nil {
 			return err
 		}
-		for _, c := range likes.Counters() {
+		for _, c := range counters {
 			r.bind(int64(c), int64(user))
 			err := r.query(ctx, selectReceived, 1, func(v []driver.Value) {
 				if n := number(v[0]); n != 0 {

@@ -26,7 +26,7 @@ func (s *Store) ScanEdges(ctx context.Context, after likes.Edge, limit int) (rs 
 
 // DropEdges deletes the edges of tiers 1 to 3 and their counts. Tallies stay.
 func (s *Store) DropEdges(ctx context.Context) error {
-	for _, c := range likes.SetCounters() {
+	for _, c := range likes.PossibleSetCounters() {
 		for _, st := range []statement{dropSomeEdges, dropSomeCounters} {
 			if err := s.drain(ctx, st, int64(c)); err != nil {
 				return err
@@ -38,7 +38,7 @@ func (s *Store) DropEdges(ctx context.Context) error {
 
 // DropEdgeCounts deletes all that a [store.CountLedger] keeps, and [Store.EdgeRegisters].
 func (s *Store) DropEdgeCounts(ctx context.Context) error {
-	for _, c := range likes.SetCounters() {
+	for _, c := range likes.PossibleSetCounters() {
 		if err := s.drain(ctx, dropSomeRegisters, int64(c)); err != nil {
 			return err
 		}

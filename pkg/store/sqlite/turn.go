@@ -45,7 +45,7 @@ const sampleCounters statement = `SELECT counter, item_type, item_id FROM counte
 func (s *Store) Sample(ctx context.Context, n int) (keys []store.Key, err error) {
 	err = s.read(ctx, "pick counters", func(r *conn) error {
 		keys = keys[:0]
-		for _, c := range likes.SetCounters() {
+		for _, c := range likes.PossibleSetCounters() {
 			if len(keys) >= n {
 				return nil
 			}

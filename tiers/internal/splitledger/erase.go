@@ -184,16 +184,6 @@ func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, 
 // setCounters returns the counters that have edges, including those that only other processes
 // are configured with.
 func (s *Store) setCounters(ctx context.Context) ([]likes.Counter, error) {
-	counters := likes.SetCounters()
-	db, ok := s.ledgers[0].Database.(interface{ Tables() tables.Store })
-	if !ok {
-		return counters, nil
-	}
-	rows, err := db.Tables().Scan(ctx, tables.CounterTypes, nil, tables.Page)
-	for _, row := range rows {
-		if c := likes.Counter(row.N[0]); c.IsSet() && !slices.Contains(counters, c) {
-			counters = append(counters, c)
-		}
-	}
-	return counters, err
+	counters, err := tables.CountersIn(ctx, s.ledgers[0].Database)
+	return slices.DeleteFunc(counters, likes.Counter.IsTally), err
 }

@@ -205,5 +205,5 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 
 // Totals implements [store.Catalog], of no single snapshot.
 func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, error) {
-	return clusters.SumTotals(ctx, s, user)
+	return clusters.SumTotalsOf(ctx, s, s.ledgers[0].Database, user)
 }

@@ -1,0 +1,30 @@
+package tables
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+)
+
+// CounterNames returns the configured counters that a service has registered in its first database.
+func CounterNames(ctx context.Context, first Reader) (likes.CounterNames, error) {
+	rows, err := first.Scan(ctx, CounterTypes, nil, Page)
+	names := likes.CounterNames{}
+	for _, row := range rows {
+		names[likes.Counter(row.N[0])] = row.Bytes
+	}
+	return names, err
+}
+
+// CountersIn returns the counters that may have rows in a service with this first database. It
+// includes the declared ones, because a program that opens a store itself registers none.
+func CountersIn(ctx context.Context, first any) (_ []likes.Counter, err error) {
+	var stored likes.CounterNames
+	if db, ok := first.(interface{ Tables() Store }); ok {
+		stored, err = CounterNames(ctx, db.Tables())
+	}
+	all := append(stored.All(), likes.Counters()...)
+	slices.Sort(all)
+	return slices.Compact(all), err
+}
