@@ -40,9 +40,6 @@ func AskServer(ctx context.Context, cfg config.Config, url string) (*adminapi.Cl
 		return nil, likes.ItemTypes{}, err
 	}
 	types, err := client.ItemTypes(ctx)
-	if err == nil {
-		_, err = client.IDs(ctx) // for its counters
-	}
 	if err != nil {
 		client.Close()
 		return nil, likes.ItemTypes{}, err
@@ -50,15 +47,6 @@ func AskServer(ctx context.Context, cfg config.Config, url string) (*adminapi.Cl
 	return client, types, nil
 }
 
-// MintToken returns a token of the scope, made with the secret in the configured
-// data folder.
-func MintToken(cfg config.Config, scope auth.Scope, ttl time.Duration) (string, error) {
-	tokens, err := Minter(cfg)
-	if err != nil {
-		return "", err
-	}
-	return tokens.Mint(1, scope, ttl)
-}
 
 // Minter returns a signer of tokens with the secret in the configured data folder.
 func Minter(cfg config.Config) (*auth.Authority, error) {

@@ -20,12 +20,8 @@ import (
 	"likectl/pkg/store/postgres"
 )
 
-// Receipts returns the erasures of the tier's store, with receipts that the
-// instances' secret signs: it must be loaded.
-func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
-	return t.receipts(cfg, t.Erasures)
-}
 
+// receipts adds signed receipts to erasures. The secret must be loaded.
 func (t *Tier) receipts(cfg config.Config, of erase.Store) (*erase.Local, error) {
 	return erase.NewLocal(of, erase.ReceiptConfig{
 		Secret: t.Secret, Store: string(t.stores.Engine), LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
@@ -142,28 +138,14 @@ func (s *stack) finishErasures(ctx context.Context, erasures erase.Store) {
 
 // resumeErasures finishes erasures in the background: interrupted ones at startup, and then
 // each one that the API begins.
-func (s *stack) resumeErasures(ctx context.Context, erasures erase.Store) {
-	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for ctx.Err() == nil {
-			s.finishErasures(ctx, erasures)
-			select {
-			case <-s.erasureBegun:
-			case <-ctx.Done():
-			}
-		}
-	}()
-	s.workers.Push("erasures", func(ctx context.Context) error {
-		stop()
+func (s *stack) resumeErasures(ctx context.Context) {
+	for ctx.Err() == nil {
+		s.finishErasures(ctx, s.erasures)
 		select {
-		case <-done:
-			return nil
+		case <-s.erasureBegun:
 		case <-ctx.Done():
-			return fmt.Errorf("a step of an erasure is in progress: %w", ctx.Err())
 		}
-	})
+	}
 }
 
 // checkedErasures refuses to begin an erasure or a merge that this process could not complete.

@@ -21,9 +21,12 @@ func OpenExisting(ctx context.Context, cfg config.Config) (*Tier, error) {
 	return openSettled(ctx, cfg, false)
 }
 
-// OpenForImport opens the tier of a command that adds likes. With create, an
-// embedded store may be new.
-func OpenForImport(ctx context.Context, cfg config.Config, create bool) (*Tier, error) {
+// ForImport opens the tier of a command that adds likes. With create, an embedded store may be new.
+func ForImport(create bool) Opener {
+	return func(ctx context.Context, cfg config.Config) (*Tier, error) { return openForImport(ctx, cfg, create) }
+}
+
+func openForImport(ctx context.Context, cfg config.Config, create bool) (*Tier, error) {
 	if !create {
 		if err := RequireStore(cfg); err != nil {
 			return nil, err

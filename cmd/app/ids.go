@@ -109,17 +109,15 @@ func hasNames(ctx context.Context, db tables.Store, kind ids.Kind) (bool, error)
 	return len(rows) > 0 && rows[0].N[0] < first+ids.FirstItem, err
 }
 
-// HasTextUsers reports whether a data folder's database has text ids for users. A server may be
-// running on it.
-func HasTextUsers(ctx context.Context, data string) (text bool) {
-	_ = sqlite.View(ctx, datadir.DatabaseIn(data), func(db *sqlite.Store) error { // without a database, the configuration decides
-		p, _ := readProfile(ctx, db.Tables())
-		named, err := hasNames(ctx, db.Tables(), ids.Users)
-		text = p.IDs.Users || named
-		return err
-	})
-	return text
+// HasTextUsers reports whether a service has text ids for users. A server may be running on it.
+func HasTextUsers(ctx context.Context, cfg config.Config) bool {
+	_, err := os.Stat(textUsersMarker(cfg))
+	return cfg.IDs.Text().Users || err == nil || peekProfile(ctx, cfg).IDs.Users
 }
+
+// textUsersMarker is an empty file in the data folder of an instance on Postgres, for a command
+// that is given only that folder.
+func textUsersMarker(cfg config.Config) string { return filepath.Join(cfg.Data, "text-users") }
 
 // uses reports whether any data refers to an id of a kind.
 func (t *Tier) uses(ctx context.Context, kind ids.Kind) (bool, error) {

@@ -26,6 +26,8 @@ type Installation struct {
 	Transfer store.Transfer
 	// Shards is nil for stores below tier 4.
 	Shards hot.Shards
+	// Alone says that no instance is running, so a migration goes on only until Close.
+	Alone bool
 }
 
 // Access is the work that both a server and a command's own process can do.
@@ -33,6 +35,12 @@ type Access interface {
 	// Barrier is [Tier.Barrier].
 	Barrier(context.Context) error
 	IDs(context.Context) (ids.Codec, error)
+	bulk.Writer
+	// Apply applies replays under the rules for every writer.
+	Apply(context.Context, []likes.Mutation) []likes.Result
+	Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error)
+	// Migrate needs an installation that was opened [ForMigration].
+	Migrate(context.Context, migrate.Request) (migrate.Status, error)
 	Registry(context.Context) (erase.Registry, error)
 	MergeItems(context.Context, itemmerge.Request) ([]itemmerge.Moved, error)
 	// Backup returns the stream of a backup, which the caller must check and close.
@@ -40,25 +48,50 @@ type Access interface {
 	Close(context.Context) error
 }
 
-// OpenInstallation connects to the admin listener at a URL, or without one opens the stores.
-func OpenInstallation(ctx context.Context, cfg config.Config, admin string) (*Installation, error) {
+// Opener opens the stores for one kind of command: [OpenExisting], [ForImport] or [ForMigration].
+type Opener func(context.Context, config.Config) (*Tier, error)
+
+// Open connects to the admin listener at a URL, or without one opens the stores.
+func (open Opener) Open(ctx context.Context, cfg config.Config, admin string) (*Installation, error) {
 	if admin != "" {
 		c, types, err := AskServer(ctx, cfg, admin)
 		if err != nil {
 			return nil, err
 		}
-		return &Installation{remote{c}, "the server at " + admin, types, c, c, c}, nil
+		return &Installation{remote{c}, "the server at " + admin, types, c, c, c, false}, nil
 	}
 	types, err := cfg.ItemTypes()
 	if err != nil {
 		return nil, err
 	}
-	t, err := OpenExisting(ctx, cfg)
+	t, err := open(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
 	types.Counters = t.Counters()
-	return &Installation{direct{t}, t.Backend, types, t.Walker, t.Transfer(), t.Shards}, nil
+	return &Installation{direct{t}, t.Backend, types, t.Walker, t.Transfer(), t.Shards, t.driver != nil}, nil
+}
+
+// OpenInstallation opens an installation that exists.
+func OpenInstallation(ctx context.Context, cfg config.Config, admin string) (*Installation, error) {
+	return Opener(OpenExisting).Open(ctx, cfg, admin)
+}
+
+// Describe returns the names and kinds of ids in a command's input. It neither creates nor locks a store.
+func Describe(ctx context.Context, cfg config.Config, admin string) (types likes.ItemTypes, text ids.Text, err error) {
+	if admin == "" {
+		if len(cfg.Counters) == 0 {
+			cfg.Counters = peekProfile(ctx, cfg).Counters
+		}
+		types, err = cfg.ItemTypes()
+		return types, cfg.IDs.Text(), err
+	}
+	err = With(ctx, cfg, admin, func(in *Installation) error {
+		codec, err := in.IDs(ctx)
+		types, text = in.Types, codec.Text
+		return err
+	})
+	return types, text, err
 }
 
 // With opens an installation for as long as do takes.
@@ -84,18 +117,66 @@ func (in *Installation) Item(ctx context.Context, mode ids.Mode, text string) (i
 	return item, err
 }
 
+// StoredItem is Item that also takes the stored number of a text id, as `likectl key` prints it.
+func (in *Installation) StoredItem(ctx context.Context, text string) (likes.Item, error) {
+	if k, err := cli.ParseKey(in.Types, likes.Likes.String(), text); err == nil && k.Item.ID > ids.FirstItem {
+		return k.Item, nil
+	}
+	return in.Item(ctx, ids.Fresh, text)
+}
+
 type remote struct{ *adminapi.Client }
 
 func (r remote) Registry(context.Context) (erase.Registry, error) { return r.Client, nil }
 func (r remote) Close(context.Context) error                      { r.Client.Close(); return nil }
 
+func (r remote) Migrate(ctx context.Context, q migrate.Request) (s migrate.Status, err error) {
+	err = r.Client.Migrate(ctx, q, &s)
+	return s, err
+}
+
 type direct struct{ *Tier }
+
+func (d direct) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	return d.Writer().Apply(ctx, ms)
+}
+
+func (d direct) Migrate(ctx context.Context, q migrate.Request) (migrate.Status, error) {
+	return d.migrate(ctx, q)
+}
+
+func (d direct) Close(ctx context.Context) error {
+	if d.driver != nil {
+		return d.driver.opened.Close(ctx, d.log)
+	}
+	return d.Tier.Close(ctx)
+}
+
+// Reconcile skips the cache, which only a server compares.
+func (d direct) Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error) {
+	c.Votes = d.Conflicts()
+	walk, err := reconcile.New(d.Auditor, c, found)
+	if err != nil {
+		return reconcile.Summary{}, err
+	}
+	var reporting lifecycle.Stack
+	reporting.Go(ctx, "progress", func(ctx context.Context) {
+		for retry.Sleep(ctx, 100*time.Millisecond) == nil {
+			at(walk.Progress())
+		}
+	})
+	sum, err := walk.Run(ctx)
+	if d.cfg.Needs().Cache {
+		sum.Cache.Skipped = max(int(sum.Checked), len(c.Keys))
+	}
+	return sum, errors.Join(err, reporting.Close(context.WithoutCancel(ctx), d.log))
+}
 
 func (d direct) Registry(ctx context.Context) (erase.Registry, error) {
 	if err := d.requireSecret(ctx, d.cfg); err != nil {
 		return nil, err
 	}
-	return d.Receipts(d.cfg)
+	return d.receipts(d.cfg, d.Erasures)
 }
 
 func (d direct) Backup(ctx context.Context, noWait bool) (io.ReadCloser, error) {

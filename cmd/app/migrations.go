@@ -13,28 +13,13 @@ import (
 	"likectl/tiers"
 )
 
-// Migrations is a command's access to the migrations of a service.
-type Migrations struct {
-	Do    func(context.Context, migrate.Request) (migrate.Status, error)
-	Close func(context.Context) error
-	// Alone: no instance is running, so the migration goes on only until Close.
-	Alone bool
+// ForMigration opens a store also while it is being migrated. With work, and if no instance is
+// running, this process acts as one that has no listeners.
+func ForMigration(work bool) Opener {
+	return func(ctx context.Context, cfg config.Config) (*Tier, error) { return openForMigration(ctx, cfg, work) }
 }
 
-// OpenMigrations asks the running server at a URL, or else opens the store that the configuration
-// names. With work, and if no instance is running, this process acts as one that has no listeners.
-func OpenMigrations(ctx context.Context, cfg config.Config, admin string, work bool) (*Migrations, error) {
-	if admin != "" {
-		client, _, err := AskServer(ctx, cfg, admin)
-		if err != nil {
-			return nil, err
-		}
-		do := func(ctx context.Context, q migrate.Request) (s migrate.Status, err error) {
-			err = client.Migrate(ctx, q, &s)
-			return s, err
-		}
-		return &Migrations{do, func(context.Context) error { client.Close(); return nil }, false}, nil
-	}
+func openForMigration(ctx context.Context, cfg config.Config, work bool) (*Tier, error) {
 	if err := RequireStore(cfg); err != nil {
 		return nil, err
 	}
@@ -51,7 +36,8 @@ func OpenMigrations(ctx context.Context, cfg config.Config, admin string, work b
 		err = asUsage(sides.NeedsAdmin(cfg))
 	}
 	if err == nil && (!work || len(status.Instances) > 0) {
-		return &Migrations{sides.ThroughServer(cfg, c).Do, t.Close, false}, nil
+		t.migrate = sides.ThroughServer(cfg, c).Do
+return t, nil
 	}
 	if err := errors.Join(err, t.Close(ctx)); err != nil {
 		return nil, err
@@ -61,11 +47,11 @@ func OpenMigrations(ctx context.Context, cfg config.Config, admin string, work b
 	if t, err = openTier(ctx, cfg, tiers.Options{Serve: true, Log: s.log}, false); err == nil {
 		err = s.start(ctx, t)
 	}
-	closeAll := func(ctx context.Context) error { return s.opened.Close(ctx, s.log) }
 	if err != nil {
-		return nil, errors.Join(err, closeAll(context.WithoutCancel(ctx)))
+		return nil, errors.Join(err, s.opened.Close(context.WithoutCancel(ctx), s.log))
 	}
-	return &Migrations{s.migrate, closeAll, true}, nil
+	t.migrate, t.driver = s.migrate, s
+return t, nil
 }
 
 // start puts the first stack over a tier, which it takes over, and follows migrations from then on.

@@ -118,14 +118,14 @@ func TestACommandOnStoppedRegionsReachesAllOfThem(t *testing.T) {
 
 func TestOwnersFixTheKindOfUserIDs(t *testing.T) {
 	cfg := byFolder(t.TempDir())
-	tier, err := OpenForImport(t.Context(), cfg, true)
+	tier, err := openForImport(t.Context(), cfg, true)
 	require.NoError(t, err)
 	items := []tables.Row{{N: [9]int64{1, 1, 0}}, {N: [9]int64{1, 2, 7}}} // only the second has an owner
 	require.NoError(t, tier.tables()[0].Write(t.Context(), tables.Batch{Table: tables.Items, Put: items}))
 	require.NoError(t, tier.Close(t.Context()))
 
 	cfg.IDs.Users = "text"
-	_, err = OpenForImport(t.Context(), cfg, false)
+	_, err = openForImport(t.Context(), cfg, false)
 	require.ErrorContains(t, err, "the store has integer ids for users")
 }
 

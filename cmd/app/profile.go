@@ -39,6 +39,24 @@ func readProfile(ctx context.Context, db tables.Store) (p profile, err error) {
 	return p, err
 }
 
+// peekProfile reads the profile without locking or changing the store. It is empty if that fails.
+func peekProfile(ctx context.Context, cfg config.Config) (p profile) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	read := func(db tables.Store) {
+		p, _ = readProfile(ctx, db)
+		named, _ := hasNames(ctx, db, ids.Users) // an earlier release wrote no profile
+		p.IDs.Users = p.IDs.Users || named
+	}
+	if cfg.Postgres.DSN == "" {
+		_ = sqlite.View(ctx, datadir.DatabaseIn(cfg.Data), func(db *sqlite.Store) error { read(db.Tables()); return nil })
+	} else if r, err := openRegion(ctx, cfg, false, slog.New(slog.DiscardHandler)); err == nil {
+		read(r.t.tables()[0])
+		_ = r.Close(ctx)
+	}
+	return p
+}
+
 // editProfile writes the profile if edit changes it.
 func (t *Tier) editProfile(ctx context.Context, edit func(*profile)) error {
 	p, err := readProfile(ctx, t.tables()[0])
@@ -55,6 +73,9 @@ func (t *Tier) editProfile(ctx context.Context, edit func(*profile)) error {
 
 // recordProfile records the tier's configuration as the one that serves the store.
 func (t *Tier) recordProfile(ctx context.Context) error {
+	if _ = os.Remove(textUsersMarker(t.cfg)); t.shared != nil && t.cfg.IDs.Text().Users {
+		_ = os.WriteFile(textUsersMarker(t.cfg), nil, 0o600) // the folder may be read-only
+	}
 	return t.editProfile(ctx, func(p *profile) {
 		// A tier without a log keeps the topic, which may still have unapplied records.
 		*p = profile{t.cfg.Tier, cmp.Or(sides.Of(t.cfg).Topic, p.Topic), t.cfg.RegionNames(), t.cfg.IDs.Text(), t.cfg.Counters}

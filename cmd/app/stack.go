@@ -84,7 +84,7 @@ const spoolEvery = 200 * time.Millisecond
 // startWorkers starts what runs in the background of the stack that serves.
 func (s *stack) startWorkers(ctx context.Context) error {
 	if s.erasures != nil {
-		s.resumeErasures(ctx, s.erasures)
+		s.workers.Go(ctx, "erasures", s.resumeErasures)
 		s.workers.Go(ctx, "item merges", s.tier.resumeItemMerges)
 	}
 	if waiting := s.tier.local.spool; waiting != nil {

@@ -52,6 +52,9 @@ type Tier struct {
 	// placed: side was given. forMigrate: it is open for `likectl migrate`.
 	placed, forMigrate bool
 	postgres           []*postgres.Store
+	// migrate and driver are set by [ForMigration]. The driver, if any, owns the tier.
+	migrate func(context.Context, migrate.Request) (migrate.Status, error)
+	driver *Server
 
 	regional
 	counters atomic.Pointer[likes.CounterNames]

@@ -23,8 +23,8 @@ type Options struct {
 	// Path is the file, - for standard output.
 	Path   string
 	Format export.Format
-	// Counter and User leave out the edges of others; 0: of all.
-	Counter likes.Counter
+	// Counter and User select edges, unless they are zero.
+	Counter string
 	User    likes.UserID
 	// UserName is in place of User where the id is not an integer.
 	UserName string
@@ -43,7 +43,7 @@ func NewCmd() *cobra.Command { return newCmd(run) }
 
 func newCmd(run func(ctx context.Context, out, errOut io.Writer, o Options) error) *cobra.Command {
 	var o Options
-	var format, counter, user string
+	var format, user string
 	cmd := &cobra.Command{
 		Use:   "export",
 		Short: "Write all likes and saves, or one user's, as CSV, JSONL or Parquet",
@@ -77,7 +77,7 @@ While a server runs on the data folder, export through it with --admin.
 	set := cmd.Flags()
 	set.StringVarP(&o.Path, "out", "o", "-", "`FILE` to write, - for standard output")
 	set.StringVar(&format, "format", "", "form of the output {csv|jsonl|parquet}; default: what the file's name ends with, else csv")
-	set.StringVar(&counter, "counter", "", "only this counter's edges: likes, saves or a configured set; default: all")
+	set.StringVar(&o.Counter, "counter", "", "only this counter's edges: likes, saves or a configured set; default: all")
 	set.StringVar(&user, "user", "", "only the edges of the user with this `ID`")
 	set.BoolVar(&o.NoWait, "no-wait", false, "do not wait for acknowledged likes that are still in the log or the spool")
 	set.StringVar(&o.Admin, "admin", "", "export from the running server with this admin listener, such as http://127.0.0.1:9090")
@@ -92,11 +92,6 @@ While a server runs on the data folder, export through it with --admin.
 		}
 		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
 			return err
-		}
-		if counter != "" {
-			if o.Counter, err = likes.ParseSetCounter(counter); err != nil {
-				return cli.Usagef("--counter: %w; a configured counter needs the file given with -c", err)
-			}
 		}
 		if set.Changed("user") {
 			id, name, err := app.ParseID(o.Config, o.Admin, ids.Users, user)

@@ -147,7 +147,6 @@ func TestUsageErrors(t *testing.T) {
 	}{
 		{`--format: format "xml" is unknown`, []string{"--format", "xml"}},
 		{"leave out .gz", []string{"-o", "likes.parquet.gz"}},
-		{`--counter: views is not a set counter`, []string{"--counter", "views"}},
 		{`--user: "01" is not an id`, []string{"--user", "01"}},
 		{`--user: "" is not an id`, []string{"--user", ""}},
 		{"--out is empty", []string{"-o", ""}},

@@ -64,6 +64,10 @@ func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *app.Inst
 }
 
 func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Installation) (export.Summary, error) {
+	counter, err := s.Types.Counters.ParseSet(o.Counter)
+	if err != nil && o.Counter != "" {
+		return export.Summary{}, cli.Usagef("--counter: %w", err)
+	}
 	codec, err := s.IDs(ctx)
 	if err == nil && (o.User != 0 || o.UserName != "") {
 		o.User, err = app.Key(ctx, codec, ids.Users, ids.Fresh, o.User, o.UserName)
@@ -76,7 +80,7 @@ func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Install
 		return export.Summary{}, err
 	}
 	work, err := export.New(s.Walker, out, export.Config{
-		Counter: o.Counter, User: o.User, Format: o.Format, Types: s.Types, Pseudonyms: pseudonyms, IDs: codec,
+		Counter: counter, User: o.User, Format: o.Format, Types: s.Types, Pseudonyms: pseudonyms, IDs: codec,
 	})
 	if err != nil {
 		return export.Summary{}, err

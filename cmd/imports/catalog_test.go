@@ -31,7 +31,9 @@ func serve(t *testing.T, file, data string) (admin string, call func(method, pat
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(t.Context()) }()
 	t.Cleanup(func() { require.NoError(t, <-ended) })
-	token, err := app.MintToken(cfg, auth.Service, time.Hour)
+	minter, err := app.Minter(cfg)
+	require.NoError(t, err)
+	token, err := minter.Mint(1, auth.Service, time.Hour)
 	require.NoError(t, err)
 	return "http://" + s.AdminAddr(), func(method, path, body string) string {
 		r, err := http.NewRequestWithContext(t.Context(), method, "http://"+s.Addr()+path, strings.NewReader(body))

@@ -31,16 +31,16 @@ func parseRules(where, mappings []string) (rules *ingest.Rules, err error) {
 
 // addReadingFlags adds the flags that say how the input is read, and returns a
 // function that parses them.
-func addReadingFlags(cmd *cobra.Command) func() (ingest.ReaderConfig, error) {
+func addReadingFlags(cmd *cobra.Command, counter *string) func() (ingest.ReaderConfig, error) {
 	var where, mappings []string
-	var kind, itemType, counter, zone, timeFormat, defaultTime string
+	var kind, itemType, zone, timeFormat, defaultTime string
 	layout := cli.LayoutFlags(cmd, "user_id=UserId,item_id=PostId,liked_at=Created")
 	set := cmd.Flags()
 	set.StringVar(&kind, "kind", "likes", "what the rows are {likes|items|blocks|follows}")
 	set.StringArrayVar(&where, "where", nil, "import only rows with `COLUMN=VALUE,…` or COLUMN!=VALUE,…; an empty value is null; may be repeated")
 	set.StringArrayVar(&mappings, "map", nil, "translate values: `FIELD:OLD=NEW,…`, such as counter:1=upvote,-1=downvote; may be repeated")
 	set.StringVar(&itemType, "item-type", "", "`TYPE` of the items in rows without an item_type")
-	set.StringVar(&counter, "counter", "", "counter of rows without one {likes|saves|views|shares}, or a configured one; default: likes")
+	set.StringVar(counter, "counter", "", "counter of rows without one {likes|saves|views|shares}, or a configured one; default: likes")
 	set.StringVar(&zone, "timezone", "", "`ZONE` of times without a UTC offset, such as Europe/Berlin or +05:30; default: UTC")
 	set.StringVar(&timeFormat, "time-format", "", "how to read ambiguous times {dmy|mdy|unix|excel}")
 	set.StringVar(&defaultTime, "default-time", "", "`TIME` of rows without a liked_at, or now; default: unknown, and older than all others")
@@ -52,16 +52,11 @@ func addReadingFlags(cmd *cobra.Command) func() (ingest.ReaderConfig, error) {
 		if c.Table, err = ingest.ParseTable(kind); err != nil {
 			return c, cli.Usagef("--kind: %w", err)
 		}
-		if c.Table != "" && counter+zone+timeFormat+defaultTime != "" {
+		if c.Table != "" && *counter+zone+timeFormat+defaultTime != "" {
 			return c, cli.Usagef("%s have no counter and no time; leave out --counter, --timezone, --time-format and --default-time", kind)
 		}
 		if c.Rules, err = parseRules(where, mappings); err != nil {
 			return c, err
-		}
-		if counter != "" {
-			if c.Counter, err = likes.ParseCounter(counter); err != nil {
-				return c, cli.Usagef("--counter: %w", err)
-			}
 		}
 		if zone != "" {
 			if c.Zone, err = ingest.ParseZone(zone); err != nil {

@@ -25,7 +25,9 @@ type Options struct {
 	From, Query string
 	// Reading says how rows are read; its format, types and size are filled in later.
 	Reading ingest.ReaderConfig
-	// Skip goes on behind bad lines.
+	// Counter names the counter of rows without one.
+	Counter string
+	// Skip continues after bad lines.
 	Skip   bool
 	DryRun bool
 	// Batch is the number of lines in a call, 1 to likes.MaxApply.
@@ -101,7 +103,7 @@ While a server runs on the data folder, import through it with --admin.`,
 		},
 	}
 	stores := app.AddStoreFlags(cmd)
-	reading := addReadingFlags(cmd)
+	reading := addReadingFlags(cmd, &o.Counter)
 	set := cmd.Flags()
 	set.StringVar(&o.From, "from", "", "read from this Postgres database instead of a file: a `URL` such as postgres://user@host/db")
 	set.StringVar(&o.Query, "query", "", "the `SELECT` statement that --from reads")
@@ -120,8 +122,6 @@ While a server runs on the data folder, import through it with --admin.`,
 		cobra.CheckErr(cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)))
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		var loadErr error
-		o.Config, loadErr = stores.LoadFor(o.Admin) // first, since --counter may name a configured one
 		if o.Reading, err = reading(); err != nil {
 			return err
 		}
@@ -143,8 +143,8 @@ While a server runs on the data folder, import through it with --admin.`,
 		if o.Create && o.Admin != "" {
 			return cli.Usagef("--admin and --create exclude each other: the server has its store")
 		}
-		if loadErr != nil {
-			return loadErr
+		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
+return err
 		}
 		return run(cmd.Context(), streams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)
 	}

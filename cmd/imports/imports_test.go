@@ -245,9 +245,9 @@ func TestWhatFailsBeforeAnythingWasApplied(t *testing.T) {
 		var out bytes.Buffer
 		err = importInto(t.Context(), streams{out: &out, err: io.Discard}, o, in, &target{
 			types: types,
-			apply: func(context.Context, []likes.Mutation) []likes.Result {
+open: applying(func(context.Context, []likes.Mutation) []likes.Result {
 				return []likes.Result{{Err: likes.Errorf(c.kind, "boom")}}
-			},
+			}),
 		})
 		require.ErrorContains(t, err, c.says)
 		require.Empty(t, out.String())
@@ -271,10 +271,10 @@ func TestInterruptedWhileItWaitsForInput(t *testing.T) {
 		var out bytes.Buffer
 		err = importInto(ctx, streams{out: &out, err: io.Discard}, o, in, &target{
 			types: likes.DefaultItemTypes(),
-			apply: func(ctx context.Context, ms []likes.Mutation) []likes.Result {
+open: applying(func(ctx context.Context, ms []likes.Mutation) []likes.Result {
 				defer func() { seen <- struct{}{} }()
 				return s.Apply(ctx, ms)
-			},
+			}),
 		})
 		if cli.CodeOf(err) != cli.Interrupted || !strings.Contains(err.Error(), "everything up to line 2 has been imported;") {
 			t.Errorf("%d %v", cli.CodeOf(err), err)

@@ -18,17 +18,12 @@ import (
 	"likectl/pkg/store/bulk"
 )
 
-// target is where the likes go. A dry run has only its item types.
+// target is where the rows go.
 type target struct {
-	name    string
-	types   likes.ItemTypes
-	ids     ids.Codec
-	apply   ingest.ApplyFunc
-	totals  ingest.TotalsFunc
-	catalog bulk.Writer
-	close   func(context.Context) error
-	// connect opens the stores; nil if there are none to open.
-	connect func(context.Context) error
+	types likes.ItemTypes
+	text  ids.Text
+	// open is called once the input has been found readable, so that a refused file leaves no new store.
+	open func() (*app.Installation, error)
 	// lanes is the number of calls in flight; 0 is the default.
 	lanes int
 }
@@ -47,38 +42,6 @@ func widen(c *config.Config) (lanes int) {
 	return max(8, 2*c.Replay.MaxBatch/likes.MaxApply)
 }
 
-// open finds the target's item types. Stores are opened only once the input has
-// been found readable, so that a refused file leaves no new store behind.
-func open(ctx context.Context, o Options) (t *target, err error) {
-	t = &target{close: func(context.Context) error { return nil }}
-	if o.Admin != "" {
-		client, types, err := app.AskServer(ctx, o.Config, o.Admin)
-		if err != nil {
-			return nil, fmt.Errorf("nothing was imported: %w", err)
-		}
-		t.name, t.types, t.apply, t.totals = "the server at "+o.Admin, types, client.Apply, client.SetStartingTotals
-		t.catalog = client
-		t.close = func(context.Context) error { client.Close(); return nil }
-		if t.ids, err = client.IDs(ctx); err != nil {
-			return nil, errors.Join(fmt.Errorf("nothing was imported: %w", err), t.close(ctx))
-		}
-		return t, nil
-	}
-	t.lanes = widen(&o.Config)
-	t.connect = func(ctx context.Context) error {
-		tier, err := app.OpenForImport(ctx, o.Config, o.Create)
-		if err != nil {
-			return fmt.Errorf("nothing was imported: %w", err)
-		}
-		t.name, t.apply, t.totals, t.close = tier.Backend, tier.Writer().Apply, tier.Transfer().SetStartingTotals, tier.Close
-		t.catalog = tier
-		t.ids, err = tier.IDs(ctx)
-		return err
-	}
-	t.ids.Text = o.Config.IDs.Text()
-	t.types, err = o.Config.ItemTypes()
-	return t, err
-}
 
 // run imports and prints what it did, also when it fails half-way.
 func run(ctx context.Context, s streams, o Options) (err error) {
@@ -92,45 +55,56 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 		return err
 	}
 	defer func() { _ = in.close() }() // it was only read
-	t, err := open(ctx, o)
-	if err != nil {
-		return err
+	t := &target{open: func() (*app.Installation, error) { return app.ForImport(o.Create).Open(ctx, o.Config, o.Admin) }}
+	if t.types, t.text, err = app.Describe(ctx, o.Config, o.Admin); err != nil {
+		return fmt.Errorf("nothing was imported: %w", err)
 	}
-	defer func() {
-		// The context may have ended; what is in flight is still to be finished.
-		err = errors.Join(err, t.close(context.WithoutCancel(ctx)))
-	}()
+	if o.Counter != "" {
+		if o.Reading.Counter, err = t.types.Counters.Parse(o.Counter); err != nil {
+			return cli.Usagef("--counter: %w", err)
+		}
+	}
+	if o.Admin == "" { // a server keeps its own settings
+		t.lanes = widen(&o.Config)
+	}
 	return importInto(ctx, s, o, in, t)
 }
 
-func importInto(ctx context.Context, s streams, o Options, in *input, t *target) error {
-	reading := o.Reading
-	reading.Format, reading.Types, reading.Totals, reading.Text = o.Format, t.types, true, t.ids.Text
+func importInto(ctx context.Context, s streams, o Options, in *input, t *target) (err error) {
+	var apply ingest.ApplyFunc // nil in a dry run
+	to, reading := new(app.Installation), o.Reading
+	reading.Format, reading.Types, reading.Totals, reading.Text = o.Format, t.types, true, t.text
 	reader, err := in.open(ctx, s.err, reading, o.Skip)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; nothing was imported", o.name()))
 	case err != nil:
 		return cli.Usagef("%s: %w; nothing was imported", o.name(), err)
-	case o.DryRun:
-		t.apply, t.name = nil, ""
-	case t.connect != nil:
-		if err := t.connect(ctx); err != nil {
-			return err
+	case !o.DryRun:
+		if to, err = t.open(); err != nil {
+			return fmt.Errorf("nothing was imported: %w", err)
 		}
+		defer func() { err = errors.Join(err, to.Close(context.WithoutCancel(ctx))) }()
+		apply = to.Apply
 	}
 	c := ingest.DefaultConfig()
 	c.Batch, c.Skip, c.Lanes = o.Batch, o.Skip, cmp.Or(t.lanes, c.Lanes)
 	if in.file != nil || in.rows != nil { // a pipe may pause, and its lines must not wait for a run to fill
 		c.Run = ingest.MaxRun
 	}
-	work, err := ingest.NewImport(reader, t.apply, c)
+	work, err := ingest.NewImport(reader, apply, c)
 	if err != nil {
 		return err
 	}
-	work.SetTotalsWith(t.totals)
-	work.SetCatalogWith(t.catalog)
-	work.SetKeysWith(t.ids.Resolver)
+	if !o.DryRun {
+		codec, err := to.IDs(ctx)
+		if err != nil {
+			return err
+		}
+		work.SetTotalsWith(to.Transfer.SetStartingTotals)
+		work.SetCatalogWith(to)
+		work.SetKeysWith(codec.Resolver)
+	}
 	began := time.Now()
 	bar := progress.Start(s.err, "lines", func() progress.Sample {
 		sample := in.sample(work.Done(), work.Lines())
@@ -142,7 +116,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	if err == nil || o.Output == cli.JSON || o.DryRun || sum.Applied()+sum.Skipped > 0 { // else there is nothing to list
 		found := reader.Findings()
 		_, nerr := io.WriteString(s.err, notices(o, sum, reader))
-		r := newReport(o, t.name, sum, found, time.Since(began))
+		r := newReport(o, to.Name, sum, found, time.Since(began))
 		r.UndatedSuperseded = work.UndatedSuperseded()
 		err = cmp.Or(err, r.print(s.out, o.Output), nerr)
 	}

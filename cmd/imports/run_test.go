@@ -20,12 +20,12 @@ func TestAFileIsSortedAndAPipeIsNot(t *testing.T) {
 		var got []likes.UserID
 		require.NoError(t, importInto(t.Context(), streams{out: io.Discard, err: io.Discard}, Options{Path: path, Batch: 3}, in, &target{
 			types: likes.DefaultItemTypes(),
-			apply: func(_ context.Context, ms []likes.Mutation) []likes.Result {
+open: applying(func(_ context.Context, ms []likes.Mutation) []likes.Result {
 				for _, m := range ms {
 					got = append(got, m.Edge.User)
 				}
 				return make([]likes.Result, len(ms))
-			},
+			}),
 		}))
 		require.NoError(t, in.close())
 		require.Equal(t, want, got, path)
@@ -49,4 +49,19 @@ func TestOnlyDefaultReplaySettingsAreWidened(t *testing.T) {
 		require.Equal(t, c.maxBatch, cfg.Replay.MaxBatch, name)
 		require.LessOrEqual(t, inFlight, cfg.Replay.MaxQueue, name)
 	}
+}
+
+// applier is an installation that only applies likes.
+type applier struct {
+	app.Access
+	store.Transfer
+	apply ingest.ApplyFunc
+}
+
+func (a applier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result { return a.apply(ctx, ms) }
+func (applier) IDs(context.Context) (ids.Codec, error) { return ids.Codec{}, nil }
+func (applier) Close(context.Context) error { return nil }
+
+func applying(apply ingest.ApplyFunc) func() (*app.Installation, error) {
+	return func() (*app.Installation, error) { return &app.Installation{Access: applier{apply: apply}, Transfer: applier{}}, nil }
 }

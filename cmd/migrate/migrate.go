@@ -118,12 +118,12 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	}
 	q.Execute = q.Execute && q.Action != migrate.ActionPlan && q.Action != migrate.ActionStatus
 	waits := q.Execute && q.Action != migrate.ActionPause && q.Action != migrate.ActionEvict
-	service, err := app.OpenMigrations(ctx, o.Config, o.Admin, waits)
+	service, err := app.ForMigration(waits).Open(ctx, o.Config, o.Admin)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
-	s, err := service.Do(ctx, q)
+	s, err := service.Migrate(ctx, q)
 	if errors.Is(err, likes.ErrInvalid) {
 		return cli.WithCode(cli.Usage, err)
 	} else if err != nil {
@@ -161,7 +161,7 @@ const (
 )
 
 // wait prints the progress until the migration has arrived.
-func wait(ctx context.Context, notes io.Writer, service *app.Migrations, s migrate.Status) (migrate.Status, error) {
+func wait(ctx context.Context, notes io.Writer, service *app.Installation, s migrate.Status) (migrate.Status, error) {
 	var said, phase string
 	var saidAt time.Time
 	for read := time.Now(); !s.Arrived(); {
@@ -176,7 +176,7 @@ func wait(ctx context.Context, notes io.Writer, service *app.Migrations, s migra
 			return s, cli.WithCode(cli.Interrupted, errors.New("interrupted; running instances continue the migration, and after `run` or `finish` go past the point of rollback: "+
 				"run the command again to wait for it, or `likectl migrate pause --execute` to suspend it"))
 		}
-		next, err := service.Do(ctx, migrate.Request{Action: migrate.ActionStatus})
+		next, err := service.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
 		switch {
 		case err == nil:
 			s, read = next, time.Now()

@@ -25,11 +25,11 @@ import (
 // run reads the list, then erases its users and prints what it did, also when it
 // fails half-way.
 func run(ctx context.Context, s streams, o Options) (err error) {
-	text, err := textUsers(ctx, o)
+	_, text, err := app.Describe(ctx, o.Config, o.Admin)
 	if err != nil {
 		return cli.Unchanged(err)
 	}
-	list, err := read(ctx, s.in, o, text)
+	list, err := read(ctx, s.in, o, text.Users)
 	if err != nil {
 		return err
 	}
@@ -58,17 +58,6 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	return err
 }
 
-// textUsers reports whether the store's users have text ids.
-func textUsers(ctx context.Context, o Options) (bool, error) {
-	if o.Admin == "" {
-		return o.Config.IDs.Text().Users, nil
-	}
-	e, err := app.OpenErasures(ctx, o.Config, o.Admin)
-	if err != nil {
-		return false, err
-	}
-	return e.IDs.Users, e.Close(ctx)
-}
 
 // resolve gives the list the keys of its text ids.
 func resolve(ctx context.Context, codec ids.Codec, list ingest.Users, dryRun bool) error {

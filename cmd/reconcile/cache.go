@@ -31,7 +31,7 @@ type wrongLine struct {
 func (p *printer) cacheLine(c reconcile.Cached) cacheLine {
 	l := cacheLine{Compared: c.Present, Skipped: c.Skipped, Behind: c.Behind, Wrong: make([]wrongLine, len(c.Wrong))}
 	for i, w := range c.Wrong {
-		l.Wrong[i] = wrongLine{w.Counter.String(), p.types.Name(w.Item.Type), strconv.FormatInt(int64(w.Item.ID), 10), w.Cached, w.Stored, w.Removed}
+		l.Wrong[i] = wrongLine{p.types.Counters.Name(w.Counter), p.types.Name(w.Item.Type), strconv.FormatInt(int64(w.Item.ID), 10), w.Cached, w.Stored, w.Removed}
 	}
 	command := "likectl reconcile --item TYPE:ID --admin " + cmp.Or(p.admin, "URL")
 	switch {

@@ -58,7 +58,9 @@ func TestTheCacheIsComparedOrSaidNotToBe(t *testing.T) {
 	says(0, `cache was not compared; .likectl reconcile --item TYPE:ID --admin http`, "--all")
 	says(0, `"skipped":5,"wrong":\[\],"note":"the cache was not`, "--all", "--dry-run", "--output=json")
 
-	sum, err := walkHere(tier.Auditor, nil, true)(t.Context(), reconcile.Config{PerSecond: 1}, &position{}, nil)
+	stopped := broken(t)
+	t.Setenv("LIKECTL_TIER", "2")
+	out, _, err := execute(t, "--all", "--output=json", "--embedded", "--data", stopped)
 	require.NoError(t, err)
-	require.Equal(t, reconcile.Cached{Skipped: 5}, sum.Cache, "without a server")
+	require.Contains(t, out, `"skipped":5`, "without a server")
 }

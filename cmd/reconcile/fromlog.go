@@ -26,6 +26,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err erro
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
 	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
+	types.Counters = t.Counters()
 	p := &logPrinter{w: out, o: o, types: types, target: t.Backend}
 	walk, err := fromlog.New(ctx, t.Stores, fromlog.Config{
 		Since: o.Log.Since, Until: o.Log.Until, Partitions: o.Log.Partitions, DryRun: o.DryRun, PerSecond: o.PerSecond, Remembered: o.Config.Events.Retention,

@@ -412,7 +412,9 @@ func TestFromLogInOneProcess(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(ctx) }()
-	token, err := app.MintToken(cfg, auth.User, time.Minute)
+	minter, err := app.Minter(cfg)
+	require.NoError(t, err)
+	token, err := minter.Mint(1, auth.User, time.Minute)
 	require.NoError(t, err)
 	call := func(method, path, body string) (int, string) {
 		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+server.Addr()+path, strings.NewReader(body))

@@ -76,7 +76,7 @@ type differenceLine struct {
 
 func (p *logPrinter) differenceLine(d fromlog.Difference) differenceLine {
 	l := differenceLine{
-		Kind: d.Kind.String(), Database: d.Database, Counter: d.Edge.Counter.String(), ItemType: p.types.Name(d.Edge.Item.Type),
+		Kind: d.Kind.String(), Database: d.Database, Counter: p.types.Counters.Name(d.Edge.Counter), ItemType: p.types.Name(d.Edge.Item.Type),
 		ItemID: strconv.FormatInt(int64(d.Edge.Item.ID), 10), Partition: d.Partition, State: d.State.String(),
 	}
 	if d.Err != nil {

@@ -27,8 +27,8 @@ type printer struct {
 	largest largest
 }
 
-func newPrinter(w io.Writer, o Options, t *target) *printer {
-	return &printer{w: w, output: o.Output, dryRun: o.DryRun, admin: o.Admin, types: t.types, store: t.name, items: o.Items}
+func newPrinter(w io.Writer, o Options, t *app.Installation) *printer {
+	return &printer{w: w, output: o.Output, dryRun: o.DryRun, admin: o.Admin, types: t.Types, store: t.Name, items: o.Items}
 }
 
 // begin says whose counters are compared.
@@ -58,7 +58,7 @@ type driftLine struct {
 
 func (p *printer) driftLine(f reconcile.Found) driftLine {
 	return driftLine{
-		f.Counter.String(), p.types.Name(f.Item.Type), strconv.FormatInt(int64(f.Item.ID), 10),
+		p.types.Counters.Name(f.Counter), p.types.Name(f.Item.Type), strconv.FormatInt(int64(f.Item.ID), 10),
 		f.Stored, f.Edges, f.Difference(), f.Missing, f.Repaired, f.Cause(), f.RightAt,
 	}
 }
@@ -105,7 +105,7 @@ func (p *printer) row(f reconcile.Found) error {
 	if f.Missing {
 		stored = "none"
 	}
-	_, err := fmt.Fprintf(p.w, row, f.Counter, fmt.Sprintf("%s:%d", p.types.Name(f.Item.Type), f.Item.ID),
+	_, err := fmt.Fprintf(p.w, row, p.types.Counters.Name(f.Counter), fmt.Sprintf("%s:%d", p.types.Name(f.Item.Type), f.Item.ID),
 		stored, strconv.FormatInt(f.Edges, 10), fmt.Sprintf("%+d", f.Difference()), f.Cause(), state)
 	return err
 }

@@ -20,7 +20,7 @@ import (
 type Options struct {
 	// Items are the TYPE:ID of the items to check; none: all counters.
 	Items   []string
-	Counter likes.Counter
+	Counter string
 	DryRun  bool
 	// PerSecond bounds how many counters are compared in a second.
 	PerSecond int
@@ -40,7 +40,6 @@ func NewCmd() *cobra.Command { return newCmd(run) }
 func newCmd(run func(ctx context.Context, out, errOut io.Writer, o Options) error) *cobra.Command {
 	var o Options
 	var all bool
-	var counter string
 	cmd := &cobra.Command{
 		Use:   "reconcile {--dry-run | --all | --item TYPE:ID | --from-log}",
 		Short: "Check counters against their likes or the log, and repair differences",
@@ -94,7 +93,7 @@ If a server is running on the data folder, use --admin.`,
 	set.BoolVar(&o.DryRun, "dry-run", false, "list differences, repair nothing")
 	set.BoolVar(&all, "all", false, "compare and repair all counters")
 	set.StringArrayVar(&o.Items, "item", nil, "compare and repair the counter of this `TYPE:ID` only, such as post:42")
-	set.StringVar(&counter, "counter", likes.Likes.String(), "which counter of the items {likes|saves}")
+	set.StringVar(&o.Counter, "counter", likes.Likes.String(), "which counter of the items: likes, saves or a configured set")
 	set.IntVar(&o.PerSecond, "max-rate", reconcile.DefaultPerSecond, "maximum counters checked or log records read per second, 1 to 10000000")
 	fromLog := logFlags(cmd, &o)
 	set.StringVar(&o.Admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
@@ -110,9 +109,6 @@ If a server is running on the data folder, use --admin.`,
 		}
 		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
 			return err
-		}
-		if o.Counter, err = likes.ParseSetCounter(counter); err != nil {
-			return cli.Usagef("--counter: %w", err)
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
@@ -140,31 +136,4 @@ func check(o Options, all, counter bool) error {
 	default:
 		return nil
 	}
-}
-
-// parseItem reads TYPE:ID.
-func parseItem(text string, types likes.ItemTypes) (likes.Item, error) {
-	name, id, ok := strings.Cut(text, ":")
-	if !ok {
-		return likes.Item{}, cli.Usagef("--item %s: want TYPE:ID, such as %s:42", text, example(types))
-	}
-	kind, ok := types.Type(name)
-	if !ok {
-		return likes.Item{}, cli.Usagef("--item %s: %q is not a configured item type; want TYPE:ID, such as %s:42", text, name, example(types))
-	}
-	n, err := likes.ParseID(id)
-	if err != nil {
-		return likes.Item{}, cli.Usagef("--item %s: %w", text, err)
-	}
-	return likes.Item{Type: kind, ID: likes.ItemID(n)}, nil
-}
-
-// example is the name of a configured item type, the first one.
-func example(types likes.ItemTypes) string {
-	for kind := likes.ItemType(1); kind > 0; kind++ {
-		if _, ok := types.Type(types.Name(kind)); ok {
-			return types.Name(kind)
-		}
-	}
-	return "TYPE"
 }

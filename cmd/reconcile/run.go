@@ -16,113 +16,40 @@ import (
 	"likectl/pkg/store"
 )
 
-// walker runs a walk, here or in a server. While it runs, where it is stands in
-// at.
-type walker func(ctx context.Context, c reconcile.Config, at *position, found func(reconcile.Found) error) (reconcile.Summary, error)
-
-// position is where a walk is: counters compared, and about how many there are.
-type position struct {
-	read atomic.Pointer[func() (checked, estimate int64)]
-}
-
-func (p *position) follow(read func() (checked, estimate int64)) { p.read.Store(&read) }
-
-func (p *position) sample() progress.Sample {
-	read := p.read.Load()
-	if read == nil {
-		return progress.Sample{}
-	}
-	checked, estimate := (*read)()
-	return progress.Sample{Done: checked, Total: estimate}
-}
-
-// target is whose counters are compared.
-type target struct {
-	name  string
-	types likes.ItemTypes
-	walk  walker
-	close func(context.Context) error
-}
-
-func open(ctx context.Context, o Options) (*target, error) {
-	if o.Admin != "" {
-		return openAdmin(ctx, o)
-	}
-	types, err := o.Config.ItemTypes()
-	if err != nil {
-		return nil, err
-	}
-	tier, err := app.OpenExisting(ctx, o.Config)
-	if err != nil {
-		return nil, err
-	}
-	return &target{name: tier.Backend, types: types, walk: walkHere(tier.Auditor, tier.Conflicts(), o.Config.Needs().Cache), close: tier.Close}, nil
-}
-
-func openAdmin(ctx context.Context, o Options) (*target, error) {
-	client, types, err := app.AskServer(ctx, o.Config, o.Admin)
-	if err != nil {
-		return nil, err
-	}
-	return &target{
-		name:  "the server at " + o.Admin,
-		types: types,
-		walk: func(ctx context.Context, c reconcile.Config, at *position, found func(reconcile.Found) error) (reconcile.Summary, error) {
-			return client.Reconcile(ctx, c, func(checked, estimate int64) {
-				at.follow(func() (int64, int64) { return checked, estimate })
-			}, found)
-		},
-		close: func(context.Context) error { client.Close(); return nil },
-	}, nil
-}
-
-// walkHere walks in this process, and skips the cache of a tier that has one.
-func walkHere(a store.Auditor, votes reconcile.Votes, cached bool) walker {
-	return func(ctx context.Context, c reconcile.Config, at *position, found func(reconcile.Found) error) (reconcile.Summary, error) {
-		c.Votes = votes
-		walk, err := reconcile.New(a, c, found)
-		if err != nil {
-			return reconcile.Summary{}, err
-		}
-		at.follow(walk.Progress)
-		sum, err := walk.Run(ctx)
-		if cached {
-			sum.Cache.Skipped = max(int(sum.Checked), len(c.Keys))
-		}
-		return sum, err
-	}
-}
-
 // run walks and prints what was found, also when it fails half-way.
 func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	if o.FromLog {
 		return runFromLog(ctx, out, errOut, o)
 	}
-	t, err := open(ctx, o)
+	t, err := app.OpenInstallation(ctx, o.Config, o.Admin)
 	if err != nil {
 		return fmt.Errorf("no counter was compared: %w", err)
 	}
-	defer func() { err = errors.Join(err, t.close(context.WithoutCancel(ctx))) }()
+	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
 	return walkAndPrint(ctx, out, errOut, o, t)
 }
 
-func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *target) error {
+func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.Installation) error {
+	counter, err := t.Types.Counters.ParseSet(o.Counter)
+	if err != nil {
+		return cli.Usagef("--counter: %w", err)
+	}
 	config := reconcile.Config{DryRun: o.DryRun, PerSecond: o.PerSecond}
 	for _, text := range o.Items {
-		item, err := parseItem(text, t.types)
+		item, err := t.StoredItem(ctx, text)
 		if err != nil {
-			return err
+			return fmt.Errorf("--item: %w", err)
 		}
-		config.Keys = append(config.Keys, store.Key{Counter: o.Counter, Item: item})
+		config.Keys = append(config.Keys, store.Key{Counter: counter, Item: item})
 	}
-	var at position
+	var done, total atomic.Int64
 	began := time.Now()
-	bar := progress.Start(errOut, "counters", at.sample)
+	bar := progress.Start(errOut, "counters", func() progress.Sample { return progress.Sample{Done: done.Load(), Total: total.Load()} })
 	p := newPrinter(out, o, t)
 	if err := p.begin(); err != nil {
 		return err
 	}
-	sum, err := t.walk(ctx, config, &at, p.found)
+	sum, err := t.Reconcile(ctx, config, func(checked, estimate int64) { done.Store(checked); total.Store(estimate) }, p.found)
 	bar.Stop()
 	if perr := p.summary(sum, time.Since(began), err == nil); perr != nil && err == nil {
 		err = perr

@@ -109,7 +109,7 @@ func (f *flags) options(ctx context.Context, given func(string) bool) (Options, 
 	}
 	o := Options{Scope: scope, TTL: time.Duration(f.ttl), Data: cfg.Data, Create: f.create, Auth: cfg.Auth}
 	user, err := likes.ParseID(f.user)
-	if o.User = likes.UserID(user); cfg.IDs.Text().Users || cfg.Postgres.DSN == "" && app.HasTextUsers(ctx, cfg.Data) {
+	if o.User = likes.UserID(user); cfg.IDs.Text().Users || err != nil && app.HasTextUsers(ctx, cfg) {
 		o.Name, err = f.user, ids.Check(f.user)
 	} else if err != nil {
 		err = fmt.Errorf("%w; for text ids, give the server's file with -c or set LIKECTL_IDS_USERS=text", err)

@@ -14,14 +14,7 @@ const PathBarrier = "/admin/v1/barrier"
 // Authorize and Log of the configuration.
 func Barrier(c Config, wait func(context.Context) error) http.Handler {
 	h := &Handler{config: c, mux: http.NewServeMux()}
-	h.mux.HandleFunc("POST "+PathBarrier, func(w http.ResponseWriter, r *http.Request) {
-		if !h.read(w, r, &struct{}{}) {
-			return
-		}
-		control := http.NewResponseController(w) // a backlog may outlast the listener's timeouts
-		_, _ = control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{})
-		h.answerOr(w, wait(r.Context()), struct{}{})
-	})
+	post(h, PathBarrier, func(ctx context.Context, none struct{}) (struct{}, error) { return none, wait(ctx) })
 	return h
 }
 

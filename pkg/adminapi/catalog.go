@@ -16,21 +16,15 @@ type catalogAnswer struct {
 
 // WithCatalog adds the route that writes items, blocks and follows in bulk.
 func (h *Handler) WithCatalog(catalog bulk.Writer) *Handler {
-	h.mux.HandleFunc("POST "+pathCatalog, func(w http.ResponseWriter, r *http.Request) {
-		var batch bulk.Batch
-		if h.read(w, r, &batch) {
-			result, err := catalog.WriteCatalog(r.Context(), batch)
-			h.answer(w, http.StatusOK, "application/json", catalogAnswer{result, newFault(err)})
-		}
+	post(h, pathCatalog, func(ctx context.Context, batch bulk.Batch) (catalogAnswer, error) {
+		result, err := catalog.WriteCatalog(ctx, batch)
+		return catalogAnswer{result, newFault(err)}, nil
 	})
 	return h
 }
 
 // WriteCatalog implements [bulk.Writer].
 func (c *Client) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
-	var answer catalogAnswer
-	if err := c.call(ctx, http.MethodPost, pathCatalog, b, &answer); err != nil {
-		return bulk.Result{}, err
-	}
-	return answer.Result, answer.Error.err()
+	answer, err := ask[catalogAnswer](ctx, c, pathCatalog, b)
+	return answer.Result, cmp.Or(err, answer.Error.err())
 }

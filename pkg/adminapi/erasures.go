@@ -170,46 +170,26 @@ func (h *Handler) handleErasures() {
 // handle adds the handler of one call. A request about no valid user is refused
 // before the store is asked.
 func handle[Request, Answer any](h *Handler, call string, do func(context.Context, Request) (Answer, error)) {
-	h.mux.HandleFunc("POST "+pathErasures+call, func(w http.ResponseWriter, r *http.Request) {
-		var request Request
-		if !h.read(w, r, &request) {
-			return
-		}
+	post(h, pathErasures+call, func(ctx context.Context, request Request) (answer Answer, err error) {
 		if e, ok := any(request).(erasureRequest); ok && e.User < 1 {
-			h.refuse(w, http.StatusBadRequest, "user_id is %d, want an id above 0", e.User)
-			return
+			return answer, likes.Errorf(likes.ErrInvalid, "user_id is %d, want an id above 0", e.User)
 		}
-		answer, err := do(r.Context(), request)
-		if err == nil {
-			h.answer(w, http.StatusOK, "application/json", answer)
-			return
-		}
-		status := http.StatusServiceUnavailable
-		switch {
-		case errors.Is(err, likes.ErrInvalid):
-			status = http.StatusBadRequest
-		case errors.Is(err, likes.ErrUncertain):
-			status = http.StatusInternalServerError
-		}
-		h.refuse(w, status, "%v", err)
+		return do(ctx, request)
 	})
 }
 
 var _ erase.Registry = (*Client)(nil)
 
-func (c *Client) erasures(ctx context.Context, call string, request, answer any) error {
-	return c.call(ctx, http.MethodPost, pathErasures+call, request, answer)
-}
 
 // BeginErase implements [erase.Store].
 func (c *Client) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
-	return c.erasures(ctx, callBegin, beginRequest{userIDs(users), int64(into)}, &beginAnswer{})
+	return c.call(ctx, http.MethodPost, pathErasures+callBegin, beginRequest{userIDs(users), int64(into)}, &beginAnswer{})
 }
 
 // StepErase implements [erase.Store].
 func (c *Client) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	var answer erasure
-	if err := c.erasures(ctx, callStep, erasureRequest{User: int64(user), Limit: limit}, &answer); err != nil {
+	if err := c.call(ctx, http.MethodPost, pathErasures+callStep, erasureRequest{User: int64(user), Limit: limit}, &answer); err != nil {
 		return store.Erasure{}, err
 	}
 	return answer.store()
@@ -217,8 +197,7 @@ func (c *Client) StepErase(ctx context.Context, user likes.UserID, limit int) (s
 
 // Erasure implements [erase.Store].
 func (c *Client) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, bool, error) {
-	var answer recordAnswer
-	err := c.erasures(ctx, callRecord, erasureRequest{User: int64(user)}, &answer)
+	answer, err := ask[recordAnswer](ctx, c, pathErasures+callRecord, erasureRequest{User: int64(user)})
 	if err != nil || answer.Record == nil {
 		return store.Erasure{}, false, err
 	}
@@ -228,30 +207,24 @@ func (c *Client) Erasure(ctx context.Context, user likes.UserID) (store.Erasure,
 
 // Unfinished implements [erase.Store].
 func (c *Client) Unfinished(ctx context.Context, limit int) ([]likes.UserID, error) {
-	var answer unfinishedAnswer
-	err := c.erasures(ctx, callUnfinished, unfinishedRequest{limit}, &answer)
+	answer, err := ask[unfinishedAnswer](ctx, c, pathErasures+callUnfinished, unfinishedRequest{limit})
 	return usersOf(answer.Users), err
 }
 
 // Remains implements [erase.Store].
 func (c *Client) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
-	var answer remainsAnswer
-	err := c.erasures(ctx, callRemains, erasureRequest{User: int64(user)}, &answer)
+	answer, err := ask[remainsAnswer](ctx, c, pathErasures+callRemains, erasureRequest{User: int64(user)})
 	return store.Remains(answer), err
 }
 
 // Receipt implements [erase.Registry].
 func (c *Client) Receipt(ctx context.Context, user likes.UserID) (erase.Receipt, error) {
-	var answer receiptAnswer
-	if err := c.erasures(ctx, callReceipt, erasureRequest{User: int64(user)}, &answer); err != nil {
-		return erase.Receipt{}, err
-	}
-	return answer.Receipt, answer.Error.err()
+	answer, err := ask[receiptAnswer](ctx, c, pathErasures+callReceipt, erasureRequest{User: int64(user)})
+	return answer.Receipt, cmp.Or(err, answer.Error.err())
 }
 
 // Verify implements [erase.Registry].
 func (c *Client) Verify(ctx context.Context, user likes.UserID, r *erase.Receipt) ([]erase.Finding, error) {
-	var answer verifyAnswer
-	err := c.erasures(ctx, callVerify, erasureRequest{User: int64(user), Receipt: r}, &answer)
+	answer, err := ask[verifyAnswer](ctx, c, pathErasures+callVerify, erasureRequest{User: int64(user), Receipt: r})
 	return answer.Findings, err
 }

@@ -27,27 +27,15 @@ func (h *Handler) handleIDs() {
 	if !h.config.IDs.Any() {
 		return
 	}
-	h.mux.HandleFunc("POST "+pathKeys, func(w http.ResponseWriter, r *http.Request) {
-		var request keysRequest
-		if !h.read(w, r, &request) {
-			return
-		}
+	post(h, pathKeys, func(ctx context.Context, request keysRequest) ([]int64, error) {
 		for i, name := range request.Names {
 			if ids.Check(name.Text) != nil || !h.config.IDs.Of(name.Kind) {
-				h.refuse(w, http.StatusBadRequest, "names[%d] is not a text id of this store", i)
-				return
+				return nil, likes.Errorf(likes.ErrInvalid, "names[%d] is not a text id of this store", i)
 			}
 		}
-		keys, err := h.config.IDs.Keys(r.Context(), request.Names, request.Mode)
-		h.answerOr(w, err, keys)
+		return h.config.IDs.Keys(ctx, request.Names, request.Mode)
 	})
-	h.mux.HandleFunc("POST "+pathTexts, func(w http.ResponseWriter, r *http.Request) {
-		var keys []int64
-		if h.read(w, r, &keys) {
-			texts, err := h.config.IDs.Texts(r.Context(), keys)
-			h.answerOr(w, err, texts)
-		}
-	})
+	post(h, pathTexts, h.config.IDs.Texts)
 }
 
 // IDs returns the ids of the server, and declares its configured counters in this process.

@@ -19,23 +19,17 @@ type migrateAnswer[A any] struct {
 // Authorize and Log.
 func Migrate[Q, A any](c Config, do func(context.Context, Q) (A, error)) http.Handler {
 	h := &Handler{config: c, mux: http.NewServeMux()}
-	h.mux.HandleFunc("POST "+PathMigrate, func(w http.ResponseWriter, r *http.Request) {
-		var request Q
-		if h.read(w, r, &request) {
-			status, err := do(r.Context(), request)
-			h.answer(w, http.StatusOK, "application/json", migrateAnswer[A]{status, newFault(err)})
-		}
+	post(h, PathMigrate, func(ctx context.Context, request Q) (migrateAnswer[A], error) {
+		status, err := do(ctx, request)
+		return migrateAnswer[A]{status, newFault(err)}, nil
 	})
 	return h
 }
 
 // Migrate sends a request to the handler of the same name and decodes the status that it returns.
 func (c *Client) Migrate(ctx context.Context, request, status any) error {
-	var answer migrateAnswer[json.RawMessage]
-	if err := c.call(ctx, http.MethodPost, PathMigrate, request, &answer); err != nil {
-		return err
-	}
-	if err := answer.Error.err(); err != nil {
+	answer, err := ask[migrateAnswer[json.RawMessage]](ctx, c, PathMigrate, request)
+	if err := cmp.Or(err, answer.Error.err()); err != nil {
 		return err
 	}
 	return json.Unmarshal(answer.Status, status)

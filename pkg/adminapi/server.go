@@ -100,11 +100,11 @@ func New(c Config) *Handler {
 	}
 	h := &Handler{config: c, mux: http.NewServeMux(), walking: make(chan struct{}, 1)}
 	h.mux.HandleFunc("GET "+pathTypes, h.types)
-	h.mux.HandleFunc("POST "+pathReplay, h.replay)
+	post(h, pathReplay, h.replay)
 	h.mux.HandleFunc("POST "+pathReconcile, h.reconcile)
-	h.mux.HandleFunc("POST "+pathWalk, h.walk)
-	h.mux.HandleFunc("POST "+pathLikedBy, h.likedBy)
-	h.mux.HandleFunc("POST "+pathEstimate, h.estimate)
+	post(h, pathWalk, h.walk)
+	post(h, pathLikedBy, h.likedBy)
+	post(h, pathEstimate, h.estimate)
 	h.mux.HandleFunc("GET "+pathHot, h.hot)
 	h.mux.HandleFunc("POST "+pathDiscard, h.discard)
 	h.mux.HandleFunc("GET "+pathShards, h.shards)
@@ -113,7 +113,7 @@ func New(c Config) *Handler {
 	h.handleTransfer()
 	h.handleIDs()
 	if c.MergeItems != nil {
-		h.mux.HandleFunc("POST "+pathMergeItems, h.mergeItems)
+		post(h, pathMergeItems, h.mergeItems)
 	}
 	return h
 }
@@ -172,32 +172,26 @@ func (h *Handler) types(w http.ResponseWriter, _ *http.Request) {
 	h.answer(w, http.StatusOK, "application/json", answer)
 }
 
-func (h *Handler) replay(w http.ResponseWriter, r *http.Request) {
-	var request replayRequest
-	if !h.read(w, r, &request) {
-		return
-	}
+func (h *Handler) replay(ctx context.Context, request replayRequest) (replayAnswer, error) {
 	if err := likes.CheckApply(len(request.Replays)); err != nil {
-		h.refuse(w, http.StatusBadRequest, "%v", err)
-		return
+		return replayAnswer{}, err
 	}
 	ms := make([]likes.Mutation, len(request.Replays))
 	for i := range ms {
 		var err error
 		if ms[i], err = request.Replays[i].mutation(); err != nil {
-			h.refuse(w, http.StatusBadRequest, "replays[%d]: %v; nothing was applied", i, err)
-			return
+			return replayAnswer{}, likes.Errorf(likes.ErrInvalid, "replays[%d]: %w; nothing was applied", i, err)
 		}
 	}
 	answer := replayAnswer{Results: make([]replayResult, len(ms))}
-	for i, result := range h.config.Service.Apply(r.Context(), ms) {
+	for i, result := range h.config.Service.Apply(ctx, ms) {
 		if result.Err != nil {
 			answer.Results[i].Error = newFault(result.Err)
 			continue
 		}
 		answer.Results[i].Outcome = result.Outcome.String()
 	}
-	h.answer(w, http.StatusOK, "application/json", answer)
+	return answer, nil
 }
 
 // read reads a request's one JSON value strictly. JSON as the content type is

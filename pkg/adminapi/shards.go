@@ -58,14 +58,7 @@ func (h *Handler) shards(w http.ResponseWriter, r *http.Request) {
 	default:
 		answer.Changed, err = h.config.Shards.Reshard(r.Context(), request.key(), request.Shards > 0)
 	}
-	switch {
-	case err == nil:
-		h.answer(w, http.StatusOK, "application/json", answer)
-	case errors.Is(err, likes.ErrInvalid):
-		h.refuse(w, http.StatusBadRequest, "%v", err)
-	default:
-		h.refuse(w, http.StatusServiceUnavailable, "%v", err)
-	}
+	h.answerOr(w, err, answer)
 }
 
 // Sharded implements [hot.Shards].
@@ -84,7 +77,6 @@ func (c *Client) Reshard(ctx context.Context, k store.Key, sharded bool) (bool, 
 	if sharded {
 		request.Shards = 1
 	}
-	var answer shardsAnswer
-	err := c.call(ctx, http.MethodPost, pathShards, request, &answer)
+	answer, err := ask[shardsAnswer](ctx, c, pathShards, request)
 	return answer.Changed, err
 }

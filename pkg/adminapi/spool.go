@@ -43,20 +43,12 @@ func (h *Handler) discard(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	n, err := h.config.Spool.Discard(r.Context(), request.IDs...)
-	switch {
-	case err == nil:
-		h.answer(w, http.StatusOK, "application/json", discardAnswer{n})
-	case errors.Is(err, likes.ErrUncertain):
-		h.refuse(w, http.StatusInternalServerError, "%v", err)
-	default:
-		h.refuse(w, http.StatusServiceUnavailable, "%v", err)
-	}
+	h.answerOr(w, err, discardAnswer{n})
 }
 
 // Discard deletes the given rejected entries from the server's spool, or all if
 // ids is empty, and returns how many.
 func (c *Client) Discard(ctx context.Context, ids ...int64) (int, error) {
-	var answer discardAnswer
-	err := c.call(ctx, http.MethodPost, pathDiscard, discardRequest{ids, len(ids) == 0}, &answer)
+	answer, err := ask[discardAnswer](ctx, c, pathDiscard, discardRequest{ids, len(ids) == 0})
 	return answer.Discarded, err
 }

@@ -35,24 +35,19 @@ func (h *Handler) handleTransfer() {
 		contents, err := h.config.Transfer.Contents(r.Context())
 		h.answerOr(w, err, contents)
 	})
-	h.mux.HandleFunc("POST "+pathTotals, h.setTotals)
+	post(h, pathTotals, h.setTotals)
 }
 
-func (h *Handler) setTotals(w http.ResponseWriter, r *http.Request) {
-	var request totalsRequest
-	if !h.read(w, r, &request) {
-		return
-	}
+func (h *Handler) setTotals(ctx context.Context, request totalsRequest) (totalsAnswer, error) {
 	totals := make([]store.StartingTotal, len(request.Totals))
 	for i, t := range request.Totals {
 		totals[i] = store.StartingTotal{Key: t.store(), N: t.N}
 	}
 	if err := store.CheckStartingTotals(totals); err != nil {
-		h.refuse(w, http.StatusBadRequest, "%v; nothing was applied", err)
-		return
+		return totalsAnswer{}, fmt.Errorf("%w; nothing was applied", err)
 	}
-	changed, err := h.config.Transfer.SetStartingTotals(r.Context(), totals)
-	h.answer(w, http.StatusOK, "application/json", totalsAnswer{changed, newFault(err)})
+	changed, err := h.config.Transfer.SetStartingTotals(ctx, totals)
+	return totalsAnswer{changed, newFault(err)}, nil
 }
 
 var _ store.Transfer = (*Client)(nil)
@@ -69,11 +64,8 @@ func (c *Client) SetStartingTotals(ctx context.Context, totals []store.StartingT
 	for i, t := range totals {
 		request.Totals[i] = startingTotal{newKey(t.Key), t.N}
 	}
-	var answer totalsAnswer
-	if err := c.call(ctx, http.MethodPost, pathTotals, request, &answer); err != nil {
-		return nil, err
-	}
-	if err := answer.Error.err(); err != nil {
+	answer, err := ask[totalsAnswer](ctx, c, pathTotals, request)
+	if err := cmp.Or(err, answer.Error.err()); err != nil {
 		return nil, err
 	}
 	if len(answer.Changed) != len(totals) {

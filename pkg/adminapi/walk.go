@@ -41,13 +41,6 @@ type membersAnswer struct {
 	Next  *edge    `json:"next,omitempty"`
 }
 
-// likedByRequest asks for a page of After's user's edges, starting after
-// After's item.
-type likedByRequest struct {
-	After edge `json:"after"`
-	Limit int  `json:"limit"`
-}
-
 type estimateRequest struct {
 	Counter likes.Counter `json:"counter"`
 }
@@ -56,54 +49,31 @@ type estimateAnswer struct {
 	Edges int64 `json:"edges,string"`
 }
 
-func (h *Handler) walk(w http.ResponseWriter, r *http.Request) {
-	var request walkRequest
-	if !h.read(w, r, &request) {
-		return
+func (h *Handler) walk(ctx context.Context, r walkRequest) (membersAnswer, error) {
+	if err := store.CheckWalk(r.Limit); err != nil {
+		return membersAnswer{}, err
 	}
-	if err := store.CheckWalk(request.Limit); err != nil {
-		h.refuse(w, http.StatusBadRequest, "%v", err)
-		return
-	}
-	page, err := h.config.Walker.WalkEdges(r.Context(), request.After.edge(), request.Limit)
+	page, err := h.config.Walker.WalkEdges(ctx, r.After.edge(), r.Limit)
 	answer := membersAnswer{Edges: newMembers(page.Members)}
 	if page.Next != (likes.Edge{}) {
-		next := newEdge(page.Next)
-		answer.Next = &next
+		answer.Next = new(newEdge(page.Next))
 	}
-	h.answerOr(w, err, answer)
+	return answer, err
 }
 
-func (h *Handler) likedBy(w http.ResponseWriter, r *http.Request) {
-	var request likedByRequest
-	if !h.read(w, r, &request) {
-		return
+// likedBy returns a page of the edges of After's user, starting after After's item.
+func (h *Handler) likedBy(ctx context.Context, r walkRequest) (membersAnswer, error) {
+	if r.Limit < 1 || r.Limit > likes.MaxPage {
+		return membersAnswer{}, likes.Errorf(likes.ErrInvalid, "a page of %d edges, want 1 to %d", r.Limit, likes.MaxPage)
 	}
-	if request.Limit < 1 || request.Limit > likes.MaxPage {
-		h.refuse(w, http.StatusBadRequest, "a page of %d edges, want 1 to %d", request.Limit, likes.MaxPage)
-		return
-	}
-	e := request.After.edge()
-	page, err := h.config.Walker.LikedBy(r.Context(), e.Counter, e.User, e.Item, request.Limit)
-	h.answerOr(w, err, membersAnswer{Edges: newMembers(page)})
+	e := r.After.edge()
+	page, err := h.config.Walker.LikedBy(ctx, e.Counter, e.User, e.Item, r.Limit)
+	return membersAnswer{Edges: newMembers(page)}, err
 }
 
-func (h *Handler) estimate(w http.ResponseWriter, r *http.Request) {
-	var request estimateRequest
-	if !h.read(w, r, &request) {
-		return
-	}
-	n, err := h.config.Walker.EstimateEdges(r.Context(), request.Counter)
-	h.answerOr(w, err, estimateAnswer{n})
-}
-
-// answerOr sends body, or an error response if the store failed.
-func (h *Handler) answerOr(w http.ResponseWriter, err error, body any) {
-	if err != nil {
-		h.refuse(w, http.StatusServiceUnavailable, "%v", err)
-		return
-	}
-	h.answer(w, http.StatusOK, "application/json", body)
+func (h *Handler) estimate(ctx context.Context, r estimateRequest) (estimateAnswer, error) {
+	n, err := h.config.Walker.EstimateEdges(ctx, r.Counter)
+	return estimateAnswer{n}, err
 }
 
 func newMembers(page []likes.Member) []member {
@@ -126,8 +96,7 @@ var _ store.Walker = (*Client)(nil)
 
 // WalkEdges implements [store.Walker].
 func (c *Client) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
-	var answer membersAnswer
-	err := c.call(ctx, http.MethodPost, pathWalk, walkRequest{newEdge(after), limit}, &answer)
+	answer, err := ask[membersAnswer](ctx, c, pathWalk, walkRequest{newEdge(after), limit})
 	if err != nil {
 		return store.EdgePage{}, err
 	}
@@ -142,13 +111,12 @@ func (c *Client) WalkEdges(ctx context.Context, after likes.Edge, limit int) (st
 func (c *Client) LikedBy(ctx context.Context, counter likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
 	var answer membersAnswer
 	e := likes.Edge{Counter: counter, Item: after, User: user}
-	err := c.call(ctx, http.MethodPost, pathLikedBy, likedByRequest{newEdge(e), limit}, &answer)
+	err := c.call(ctx, http.MethodPost, pathLikedBy, walkRequest{newEdge(e), limit}, &answer)
 	return members(answer.Edges), err
 }
 
 // EstimateEdges implements [store.Walker].
 func (c *Client) EstimateEdges(ctx context.Context, counter likes.Counter) (int64, error) {
-	var answer estimateAnswer
-	err := c.call(ctx, http.MethodPost, pathEstimate, estimateRequest{counter}, &answer)
+	answer, err := ask[estimateAnswer](ctx, c, pathEstimate, estimateRequest{counter})
 	return answer.Edges, err
 }

@@ -1,0 +1,45 @@
+package adminapi
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"likectl/pkg/likes"
+)
+
+// post adds a route with a JSON request and a JSON response.
+func post[Request, Answer any](h *Handler, path string, do func(context.Context, Request) (Answer, error)) {
+	h.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
+		var request Request
+		if !h.read(w, r, &request) {
+			return
+		}
+		control := http.NewResponseController(w) // a merge or a backlog may outlast the listener's timeouts
+		_, _ = control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{})
+		answer, err := do(r.Context(), request)
+		_ = control.SetWriteDeadline(time.Now().Add(sendTimeout))
+		h.answerOr(w, err, answer)
+	})
+}
+
+// answerOr sends body, or the status from which the client restores the kind of the error.
+func (h *Handler) answerOr(w http.ResponseWriter, err error, body any) {
+	switch {
+	case err == nil:
+		h.answer(w, http.StatusOK, "application/json", body)
+	case errors.Is(err, likes.ErrInvalid):
+		h.refuse(w, http.StatusBadRequest, "%v", err)
+	case errors.Is(err, likes.ErrUncertain):
+		h.refuse(w, http.StatusInternalServerError, "%v", err)
+	default:
+		h.refuse(w, http.StatusServiceUnavailable, "%v", err)
+	}
+}
+
+// ask calls a route that [post] has added.
+func ask[Answer any](ctx context.Context, c *Client, path string, request any) (answer Answer, err error) {
+	err = c.call(ctx, http.MethodPost, path, request, &answer)
+	return answer, err
+}
