@@ -216,7 +216,7 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 // merges returns the erasures of a tier with a log.
 func (t *Tier) merges() *logtier.Merges {
 	return &logtier.Merges{
-		People: t.People, Request: t.cfg.HTTP.RequestTimeout, Ends: t.stores.Ends, Left: t.left,
+		People: t.People, Request: t.cfg.HTTP.RequestTimeout, Ends: t.stores.Ends, Left: t.left, Upstream: t.stores.Upstream,
 		Spooled: func(ctx context.Context) (int64, error) {
 			status, err := spool.StatusIn(ctx, t.cfg.Data)
 			return int64(status.Entries), err

@@ -15,6 +15,7 @@ import (
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
+	"likectl/pkg/rules"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
 	"likectl/tiers/internal/logtier"
@@ -94,6 +95,8 @@ type Tier struct {
 	Store Store
 	// Changes collects, at tier 5, what this process's aggregator commits.
 	Changes tier5.Changes
+	// ErasedUsers answers for the first database while that is down, if the caller makes it follow.
+	ErasedUsers rules.ErasedUsers
 	// Ledgers are the databases as those see them who compare them with the log.
 	Ledgers fromlog.Stores
 

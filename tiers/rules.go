@@ -17,7 +17,7 @@ func (t *Tier) Rules() *rules.Writer {
 	return &rules.Writer{Next: t.Service.Apply, Groups: rules.NewGroups(groups), Erased: t.knownErased, Edges: t.Store}
 }
 
-// knownErased says no while the first database is down: writes go on without it.
+// knownErased uses the last known erasures while the first database is down, since writes go on.
 func (t *Tier) knownErased(ctx context.Context, user likes.UserID) (erased bool) {
 	ctx, cancel := context.WithTimeout(ctx, min(time.Second, t.cfg.HTTP.RequestTimeout/4))
 	defer cancel()
@@ -28,5 +28,8 @@ func (t *Tier) knownErased(ctx context.Context, user likes.UserID) (erased bool)
 	if t.Guarded == nil {
 		return read(ctx) == nil && erased
 	}
-	return t.Guarded(ctx, read) == nil && erased
+	if t.Guarded(ctx, read) != nil {
+		return t.ErasedUsers.Has(t.stores.All.HashUser(user))
+	}
+	return erased
 }

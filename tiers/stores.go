@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"likectl/pkg/fromlog"
+	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/spool"
@@ -72,6 +73,9 @@ type Stores struct {
 	Log, Dead Log
 	// Ends returns where the log ends. Unlike Log it is set for commands too.
 	Ends func(context.Context) ([]store.LogBounds, error)
+	// Upstream returns a function that an announced merge polls until it returns 0: then no other
+	// instance or region holds writes of the user. It may be nil.
+	Upstream func(likes.UserID) func(context.Context) (int64, error)
 }
 
 // Answered says whether the first database has responded since it was opened.

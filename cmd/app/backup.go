@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,6 +41,10 @@ func (t *Tier) refuseClosed(ctx context.Context) error {
 
 // Backup writes a backup. Unless noWait is set it first waits at the [Tier.Barrier].
 func (t *Tier) Backup(ctx context.Context, w io.Writer, noWait bool) error {
+	return t.backupSource(ctx, noWait).Write(ctx, w)
+}
+
+func (t *Tier) backupSource(ctx context.Context, noWait bool) backup.Source {
 	catchUp := func(ctx context.Context) (err error) {
 		if !noWait {
 			if err := t.Barrier(ctx); err != nil {
@@ -51,7 +56,17 @@ func (t *Tier) Backup(ctx context.Context, w io.Writer, noWait bool) error {
 		}
 		return err
 	}
-	return backup.Source{Tier: t.cfg.Tier, Databases: t.tables(), Registers: t.stores.Registers, Slots: t.settledSlots, CatchUp: catchUp}.Write(ctx, w)
+	p, profileErr := readProfile(ctx, t.tables()[0])
+	return backup.Source{
+		Tier: t.cfg.Tier, Databases: t.tables(), Registers: t.stores.Registers, Slots: t.settledSlots, IDs: p.IDs,
+		Votes:   backup.Votes{Groups: t.Rules().Groups, Log: t.stores.Log, Flush: t.Flush},
+		CatchUp: func(ctx context.Context) error { return cmp.Or(profileErr, catchUp(ctx)) }, // the stream reports it
+	}
+}
+
+// RecordIDs records the kinds of ids of a backup that is about to be restored.
+func (t *Tier) RecordIDs(ctx context.Context, text ids.Text) error {
+	return t.editProfile(ctx, func(p *profile) { p.IDs = text })
 }
 
 // settledSlots returns the newest map that any database has.
@@ -82,13 +97,6 @@ func OpenForRestore(ctx context.Context, cfg config.Config) (*Tier, backup.Targe
 	err := t.open(ctx, cfg, tiers.Options{Log: t.log}, false)
 	if err == nil {
 		err = sides.RefuseRunning(ctx, t.registry())
-	}
-	var used *tables.Table
-	if err == nil {
-		used, err = tables.FirstUsed(ctx, t.tables()[0])
-	}
-	if err == nil && used == nil { // the backup decides the kinds of ids
-		err = t.editProfile(ctx, func(p *profile) { p.IDs = ids.Text{} })
 	}
 	if err != nil {
 		return nil, backup.Target{}, errors.Join(err, t.Close(context.WithoutCancel(ctx)))

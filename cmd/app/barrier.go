@@ -21,8 +21,21 @@ import (
 const backlogPatience = 30 * time.Second
 
 // Barrier returns once the stores have every operation that was acknowledged before the call, or
-// with the reason why not. It covers this machine's spool, the log, and all embedded regions.
+// with the reason why not. It covers the spools, the other regions and the log.
 func (t *Tier) Barrier(ctx context.Context) error {
+	if t.shared != nil {
+		if err := t.awaitSpool(ctx); err != nil { // for its advice
+			return err
+		}
+		if err := awaitStages(ctx, t.upstream(false)); err != nil {
+			return err
+		}
+	}
+	return t.localBarrier(ctx)
+}
+
+// localBarrier covers this machine's spool, the log, and all embedded regions.
+func (t *Tier) localBarrier(ctx context.Context) error {
 	stages := []func(context.Context) error{t.awaitSpool}
 	if all := t.embeddedRegions.Load(); all != nil {
 		stages = slices.Clone(*all)

@@ -32,7 +32,7 @@ func TestCountersBelongToAService(t *testing.T) {
 			work, err := export.New(in.Walker, &file, export.Config{Format: export.CSV, Types: in.Types, IDs: s.tier().ids})
 			require.NoError(t, err)
 			_, err = work.Run(ctx)
-			require.Regexp(t, `\nann,post,b,.*,up\n$`, file.String())
+			require.Regexp(t, `\n"ann",post,"b",.*,up\n$`, file.String())
 			return err
 		}))
 		ann.until(`{"up":1,"down":0}`, "GET", "/v1/count?item_type=post&item_id=b&counter_types=up,down", "")

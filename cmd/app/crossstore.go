@@ -31,6 +31,9 @@ func (h *host) crossStore(r *migrate.Record) (migrate.Move, error) {
 		if err = t.open(ctx, cfg, tiers.Options{Log: h.s.log}, false); err == nil {
 			err = f(t.tables()[0])
 		}
+		if err == nil {
+			err = t.RecordIDs(ctx, serving.cfg.IDs.Text())
+		}
 		if err == nil && t.shared != nil { // so that tokens stay valid
 			err = t.shared.ClaimSecret(ctx, datadir.Fingerprint(serving.Secret), true)
 		}

@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"time"
 
@@ -19,7 +18,6 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 )
-
 
 // receipts adds signed receipts to erasures. The secret must be loaded.
 func (t *Tier) receipts(cfg config.Config, of erase.Store) (*erase.Local, error) {
@@ -164,13 +162,24 @@ func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, i
 	case err != nil || into == 0:
 	case e.migrating:
 		err = errMergeInMigration
-	case !e.t.cfg.Needs().Log: // with a log, the merge is announced first and then waits for it
-		err = e.t.Barrier(ctx)
+	default:
+		err = e.t.prepareUserMerge(ctx)
 	}
 	if err != nil {
 		return err
 	}
 	return e.Store.BeginErase(ctx, users, into)
+}
+
+// prepareUserMerge waits for the spools. With a log, the merge is announced first and waits afterwards.
+func (t *Tier) prepareUserMerge(ctx context.Context) error {
+	if err := t.checkUpstream(ctx); err != nil || t.cfg.Needs().Log {
+		return err
+	}
+	if err := t.localBarrier(ctx); err != nil {
+		return err
+	}
+	return awaitStages(ctx, t.upstream(true))
 }
 
 // migratingErasures are a stack's erasures, whichever migration is under way. While the edges are

@@ -5,15 +5,22 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"time"
 
+	"likectl/cmd/cli"
+	"likectl/migrate"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
 	"likectl/pkg/hot"
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
+	"likectl/pkg/reconcile"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
 )
 
 // Installation is the service that a command works on, through a server or on its stores.

@@ -15,6 +15,9 @@ func (t *Tier) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge
 	if awayFromHome(t.cfg) && !r.DryRun {
 		return nil, likes.Errorf(likes.ErrInvalid, "items are merged in the home region, %s", t.cfg.Home())
 	}
+	if err := t.checkUpstream(ctx); err != nil {
+		return nil, err
+	}
 	return t.itemMerges().Merge(ctx, r)
 }
 
@@ -22,7 +25,7 @@ func (t *Tier) itemMerges() itemmerge.Stores {
 	recorder := t.stores.Databases[0].(itemmerge.Recorder) //nolint:forcetypeassert // both SQL stores are one
 	return itemmerge.Stores{
 		Edges: t.Store, Catalog: t.Catalog, Apply: t.Service.Apply, SetTotal: t.setTotalEverywhere,
-		Settle: t.cfg.Visibility.Cache + t.Service.Contract().EdgeStaleness, Barrier: t.Barrier,
+		Settle: t.cfg.Visibility.Cache + t.Service.Contract().EdgeStaleness, Barrier: t.localBarrier, Drain: t.drainItem,
 		Records: &itemmerge.Records{Recorder: recorder, Databases: t.tables()},
 		Groups:  t.Rules().Groups, Registered: t.cfg.Items.Registered,
 	}

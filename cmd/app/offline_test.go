@@ -152,7 +152,7 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 
 	home, err = openTier(ctx, cfg, tiers.Options{Log: Quiet()}, false) // the other region is not running
 	require.NoError(t, err)
-	receipts, err := home.Receipts(cfg)
+	receipts, err := home.receipts(cfg, home.Erasures)
 	require.NoError(t, err)
 	_, err = receipts.Receipt(ctx, ann)
 	require.ErrorIs(t, err, likes.ErrNotYet)

@@ -5,14 +5,18 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
+	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )

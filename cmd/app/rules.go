@@ -18,7 +18,7 @@ func (t *Tier) Writer() *rules.Writer {
 
 // Conflicts returns reconcile's check of exclusive groups.
 func (t *Tier) Conflicts() rules.Conflicts {
-	return rules.Conflicts{Writer: t.Rules(), Walker: t.Walker, Barrier: t.Barrier}
+	return rules.Conflicts{Writer: t.Rules(), Walker: t.Walker, Barrier: t.localBarrier}
 }
 
 // ruledService is a service whose writes pass the rules.

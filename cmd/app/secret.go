@@ -9,12 +9,12 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store/postgres"
 )
 
-// LoadSecret loads the secret that instances on a shared store must share, makes
-// it for the first one, and refuses another one unless it is to be adopted. While the
-// database has not answered, one that is there is taken, and refused later.
+// LoadSecret loads the secret, or creates it for the first instance. It refuses a secret that
+// differs from the other instances', unless adopt is set. While the database is down, that check is deferred.
 func (t *Tier) LoadSecret(ctx context.Context, cfg config.Config, adopt bool) error {
 	if t.shared == nil {
 		return nil // the data folder's own
@@ -36,7 +36,8 @@ func (t *Tier) LoadSecret(ctx context.Context, cfg config.Config, adopt bool) er
 }
 
 func (t *Tier) claimSecret(ctx context.Context, cfg config.Config, adopt bool) error {
-	err := t.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), adopt)
+	// A database is often slow while many instances start.
+	err := retry.Do(ctx, func() error { return t.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), adopt) })
 	if errors.Is(err, postgres.ErrOtherSecret) {
 		return cli.Usagef("%s: %w than %s, so each would refuse the other's tokens; nothing was changed; copy the file from a running instance; or, to "+
 			"replace the secret everywhere, start this one with --adopt-secret and give the others a copy",

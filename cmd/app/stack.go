@@ -87,6 +87,9 @@ func (s *stack) startWorkers(ctx context.Context) error {
 		s.workers.Go(ctx, "erasures", s.resumeErasures)
 		s.workers.Go(ctx, "item merges", s.tier.resumeItemMerges)
 	}
+	if s.api != nil && s.tier.side.Needs().Cache {
+		s.workers.Go(ctx, "erased users", func(ctx context.Context) { s.tier.ErasedUsers.Follow(ctx, s.tier.tables()[0]) })
+	}
 	if waiting := s.tier.local.spool; waiting != nil {
 		s.workers.Go(ctx, "spool's erasures", func(ctx context.Context) { waiting.ForgetErased(ctx, s.tier.People, s.log) })
 		if !s.tier.side.Needs().Cache {

@@ -54,9 +54,10 @@ type Tier struct {
 	postgres           []*postgres.Store
 	// migrate and driver are set by [ForMigration]. The driver, if any, owns the tier.
 	migrate func(context.Context, migrate.Request) (migrate.Status, error)
-	driver *Server
+	driver  *Server
 
 	regional
+	peerLogs peerLogs
 	counters atomic.Pointer[likes.CounterNames]
 	ids      ids.Codec
 	stores   tiers.Stores
@@ -145,6 +146,8 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 	if err := t.openOthers(ctx, cfg, o.Serve); err != nil {
 		return err
 	}
+	t.stores.Upstream = t.userBacklog
+	t.opened.Push("other regions' logs", t.peerLogs.close)
 	if t.Tier, err = tiers.Open(ctx, cfg, t.stores, o); err != nil {
 		return asUsage(err)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/pkg/ingest"
-	"likectl/pkg/likes"
 )
 
 // parseRules returns nil if there are no rules.

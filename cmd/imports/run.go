@@ -15,7 +15,6 @@ import (
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
-	"likectl/pkg/store/bulk"
 )
 
 // target is where the rows go.
@@ -41,7 +40,6 @@ func widen(c *config.Config) (lanes int) {
 	}
 	return max(8, 2*c.Replay.MaxBatch/likes.MaxApply)
 }
-
 
 // run imports and prints what it did, also when it fails half-way.
 func run(ctx context.Context, s streams, o Options) (err error) {

@@ -8,8 +8,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/cmd/app"
 	"likectl/pkg/config"
+	"likectl/pkg/ids"
+	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
 func TestAFileIsSortedAndAPipeIsNot(t *testing.T) {
@@ -20,7 +24,7 @@ func TestAFileIsSortedAndAPipeIsNot(t *testing.T) {
 		var got []likes.UserID
 		require.NoError(t, importInto(t.Context(), streams{out: io.Discard, err: io.Discard}, Options{Path: path, Batch: 3}, in, &target{
 			types: likes.DefaultItemTypes(),
-open: applying(func(_ context.Context, ms []likes.Mutation) []likes.Result {
+			open: applying(func(_ context.Context, ms []likes.Mutation) []likes.Result {
 				for _, m := range ms {
 					got = append(got, m.Edge.User)
 				}
@@ -58,10 +62,14 @@ type applier struct {
 	apply ingest.ApplyFunc
 }
 
-func (a applier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result { return a.apply(ctx, ms) }
+func (a applier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	return a.apply(ctx, ms)
+}
 func (applier) IDs(context.Context) (ids.Codec, error) { return ids.Codec{}, nil }
-func (applier) Close(context.Context) error { return nil }
+func (applier) Close(context.Context) error            { return nil }
 
 func applying(apply ingest.ApplyFunc) func() (*app.Installation, error) {
-	return func() (*app.Installation, error) { return &app.Installation{Access: applier{apply: apply}, Transfer: applier{}}, nil }
+	return func() (*app.Installation, error) {
+		return &app.Installation{Access: applier{apply: apply}, Transfer: applier{}}, nil
+	}
 }

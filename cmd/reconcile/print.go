@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"

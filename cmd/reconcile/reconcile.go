@@ -4,7 +4,6 @@ package reconcile
 import (
 	"context"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"

@@ -10,7 +10,6 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/pkg/likes"
 	"likectl/pkg/progress"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"

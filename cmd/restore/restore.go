@@ -178,6 +178,9 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	if o.dryRun {
 		return tier.Backend, nil
 	}
+	if err := tier.RecordIDs(ctx, sum.Header.IDs); err != nil {
+		return "", unchanged(ctx, err)
+	}
 	if resumes {
 		_, _ = fmt.Fprintln(errOut, "resuming an interrupted restore of this backup")
 	}

@@ -95,3 +95,18 @@ func TestAMergeWithinABackupRefusesIt(t *testing.T) {
 	s.CatchUp = context.Cause
 	write(t, s)
 }
+
+func TestAMergeOfItemsRefusesABackup(t *testing.T) {
+	db := openSQLite(t)
+	s := source(shard.Map{}, db)
+	record := func(from likes.ItemID, finished bool) error {
+		_, err := db.PutItemMerge(t.Context(), likes.Item{Type: 1, ID: from}, post, finished)
+		return err
+	}
+	require.NoError(t, record(2, false))
+	require.ErrorContains(t, s.Write(t.Context(), io.Discard), "being merged", "it began before")
+	require.NoError(t, record(2, true))
+	write(t, s)
+	s.CatchUp = func(context.Context) error { return record(3, true) }
+	require.ErrorContains(t, s.Write(t.Context(), io.Discard), "being merged", "it began and ended meanwhile")
+}

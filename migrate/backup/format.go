@@ -21,6 +21,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
@@ -28,7 +29,7 @@ import (
 
 const (
 	formatName = "likectl-backup"
-	// The format's versions differ only in the place of the edges.
+	// The format's versions differ in the place of the edges, and in [laterVotes].
 	catalogFirst, edgesFirst = 1, 2
 
 	// maxLine and maxWindow bound the memory that a damaged file can ask for.
@@ -49,7 +50,7 @@ func optional(t *tables.Table) bool {
 func sections(version int) []*tables.Table {
 	all := slices.Concat(required, tables.Where(optional), []*tables.Table{tables.Erasures})
 	if i := slices.Index(all, tables.Edges); version == edgesFirst {
-		all = slices.Concat(all[i:i+1], all[:i], all[i+1:])
+		all = slices.Concat([]*tables.Table{tables.Edges, laterVotes}, all[:i], all[i+1:])
 	}
 	return all
 }
@@ -62,6 +63,7 @@ type Header struct {
 	Tier      int                       `json:"tier"`
 	ItemTypes map[string]likes.ItemType `json:"item_types"`
 	HashKey   string                    `json:"user_hash_key"`
+	IDs       ids.Text                  `json:"text_ids,omitzero"`
 	// Estimate is about how many rows follow.
 	Estimate int64 `json:"estimated_rows"`
 }
@@ -109,7 +111,7 @@ func (e *encoder) section(ctx context.Context, t *tables.Table, walk func(contex
 func (e *encoder) rows(t *tables.Table, rows []tables.Row) error {
 	text := e.text[:0]
 	for _, r := range rows {
-		if t == tables.Edges {
+		if t == tables.Edges || t == laterVotes {
 			r = tables.WithoutStaleTime(r)
 		}
 		for i, c := range t.Columns {
@@ -261,7 +263,7 @@ func (d *decoder) section(t *tables.Table, line []byte, f func([]tables.Row) err
 	if err != nil {
 		return nil, err
 	}
-	if c.Table != "" && tables.Named(c.Table) == nil {
+	if c.Table != "" && c.Table != laterVotes.Name && tables.Named(c.Table) == nil {
 		return nil, bad("it has the table %q, which this likectl does not know; use the likectl that wrote it, or a later one", c.Table)
 	}
 	if c.Table != t.Name && optional(t) {

@@ -113,7 +113,7 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 				rows = slices.DeleteFunc(rows, func(r tables.Row) bool { return s.justErased[key.Hash(likes.UserID(r.N[i]))] })
 			}
 		}
-		if table == tables.Edges {
+		if table == tables.Edges || table == laterVotes {
 			for batch := range slices.Chunk(tables.Map(tables.Map(rows, tables.EdgeOf), tables.Replay), likes.MaxApply) {
 				replays.Go(func() error { return t.replay(replayCtx, batch) })
 			}

@@ -12,6 +12,7 @@ import (
 	"math"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
@@ -30,6 +31,9 @@ type Source struct {
 	Slots func(context.Context) (shard.Map, error)
 	// Registers has the likes and saves from tier 4 on; nil below. It has no snapshots.
 	Registers store.Registers
+	Votes     Votes
+	// IDs are the store's kinds of ids and their normal forms.
+	IDs ids.Text
 }
 
 // Write writes a backup from one snapshot of each database. If it fails, the output ends with the
@@ -61,10 +65,10 @@ func (s Source) write(ctx context.Context, e *encoder) error {
 	}
 	rest := sections(h.Version)
 	if s.Registers != nil {
-		if err := e.section(ctx, tables.Edges, s.walkRegisters); err != nil {
+		if err := s.writeRegisters(ctx, e); err != nil {
 			return err
 		}
-		rest = rest[1:]
+		rest = rest[2:]
 	}
 	return tables.Databases{Stores: s.Databases, Slots: before.slots}.Snapshot(ctx, func(snapshot tables.Snapshot) error {
 		err := s.unchanged(ctx, snapshot.Readers[0], before)
@@ -76,7 +80,7 @@ func (s Source) write(ctx context.Context, e *encoder) error {
 }
 
 func (s Source) header(ctx context.Context) (Header, error) {
-	h := Header{Format: formatName, Version: catalogFirst, CreatedAt: time.Now().UTC(), Tier: s.Tier}
+	h := Header{Format: formatName, Version: catalogFirst, CreatedAt: time.Now().UTC(), Tier: s.Tier, IDs: s.IDs}
 	if s.Registers != nil {
 		h.Version = edgesFirst
 	}

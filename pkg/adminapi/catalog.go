@@ -1,8 +1,8 @@
 package adminapi
 
 import (
+	"cmp"
 	"context"
-	"net/http"
 
 	"likectl/pkg/store/bulk"
 )

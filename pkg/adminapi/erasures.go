@@ -1,6 +1,7 @@
 package adminapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -179,7 +180,6 @@ func handle[Request, Answer any](h *Handler, call string, do func(context.Contex
 }
 
 var _ erase.Registry = (*Client)(nil)
-
 
 // BeginErase implements [erase.Store].
 func (c *Client) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {

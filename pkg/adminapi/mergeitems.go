@@ -1,9 +1,8 @@
 package adminapi
 
 import (
+	"cmp"
 	"context"
-	"net/http"
-	"time"
 
 	"likectl/pkg/itemmerge"
 )

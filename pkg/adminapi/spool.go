@@ -2,10 +2,7 @@ package adminapi
 
 import (
 	"context"
-	"errors"
 	"net/http"
-
-	"likectl/pkg/likes"
 )
 
 // MaxDiscard is how many entries can be named at once.

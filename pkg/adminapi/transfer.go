@@ -1,7 +1,9 @@
 package adminapi
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 
 	"likectl/pkg/likes"

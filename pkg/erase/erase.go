@@ -215,7 +215,7 @@ func (w *Work) wait(ctx context.Context, u likes.UserID, now store.Erasure) (sto
 		}
 		if time.Since(last) > patience {
 			return now, likes.Errorf(likes.ErrUnavailable, "the merge waits until %d operations are applied that were accepted before it, and for %v: %w; check that an aggregator runs, "+
-				"and that the log and all databases are up; nothing was moved and nothing is lost", now.Waits, patience, errStands)
+				"and that the log, all databases, all instances and at tier 5 MirrorMaker are up; nothing was moved and nothing is lost", now.Waits, patience, errStands)
 		}
 		if err := retry.Sleep(ctx, askEvery); err != nil {
 			return now, err

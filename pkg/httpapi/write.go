@@ -81,7 +81,7 @@ func (c *call) lookUpIDs(ctx context.Context, ws []write) {
 		if w.viewer, w.Edge.Item = viewers[i], items[i]; err == nil {
 			continue
 		}
-		userMatters := w.Op != likes.Add || !guard.Open() && !guard.Unrestricted()
+		userMatters := w.Op != likes.Add || w.Edge.Counter == likes.Shares || !guard.Open() && !guard.Unrestricted()
 		if c.isNewItem(w.Edge.Item) || userMatters && c.isNewUser(w.viewer) {
 			w.result.Err = err
 		}

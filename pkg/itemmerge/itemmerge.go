@@ -45,6 +45,8 @@ type Stores struct {
 	SetTotal func(context.Context, store.StartingTotal) error
 	// Settle is how long servers may still accept writes for an item after it was deleted.
 	Settle time.Duration
+	// Drain replaces the pause of Settle. It returns once no other machine accepts or holds writes for a deleted item.
+	Drain func(ctx context.Context, item likes.Item, settle time.Duration) error
 	// Barrier returns when all acknowledged operations are applied; nil: they always are.
 	Barrier func(context.Context) error
 	Records *Records
@@ -111,6 +113,9 @@ func (s Stores) begin(ctx context.Context, r Request) error {
 	}
 	if _, _, err := s.Catalog.PutItem(ctx, store.ItemChange{Item: r.From, State: visibility.Deleted}); err != nil {
 		return err
+	}
+	if s.Drain != nil {
+		return s.Drain(ctx, r.From, s.Settle)
 	}
 	return retry.Sleep(ctx, s.Settle)
 }

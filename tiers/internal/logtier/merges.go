@@ -25,6 +25,8 @@ type Merges struct {
 	Ends    func(context.Context) ([]store.LogBounds, error)
 	Spooled func(context.Context) (int64, error)
 	Left    func(context.Context, []store.LogBounds) (int64, error)
+	// Upstream, if set, returns a replacement for Spooled that also covers other machines.
+	Upstream func(likes.UserID) func(context.Context) (int64, error)
 	// Request is how long a call to the service takes at most: one that began before the
 	// merge was announced may not know of it.
 	Request time.Duration
@@ -35,8 +37,9 @@ type Merges struct {
 
 // awaited is the log position that a merge waits for.
 type awaited struct {
-	since time.Time
-	ends  []store.LogBounds // nil: not known yet
+	since    time.Time
+	unlogged func(context.Context) (int64, error)
+	ends     []store.LogBounds // nil: not known yet
 }
 
 // BeginErase implements [erase.Store]. A merge it only announces.
@@ -75,14 +78,17 @@ func (a *Merges) wait(ctx context.Context, user, into likes.UserID) (int64, erro
 		if err := a.AnnounceMerge(ctx, user, into); err != nil {
 			return 0, err
 		}
-		w = &awaited{since: time.Now()}
+		w = &awaited{since: time.Now(), unlogged: a.Spooled}
+		if a.Upstream != nil {
+			w.unlogged = a.Upstream(user)
+		}
 		if a.waits == nil {
 			a.waits = map[likes.UserID]*awaited{}
 		}
 		a.waits[user] = w
 	}
 	if w.ends == nil {
-		spooled, err := a.Spooled(ctx)
+		spooled, err := w.unlogged(ctx)
 		if err != nil || spooled > 0 || time.Since(w.since) < a.Request {
 			return max(1, spooled), err
 		}

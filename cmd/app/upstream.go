@@ -1,0 +1,199 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"likectl/migrate"
+	"likectl/migrate/backup"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/mirror"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/visibility"
+	"likectl/tiers/tier5"
+)
+
+// Acknowledged operations may not have reached this region's log or database yet: they wait in
+// the spool of another instance, or in another region.
+
+// stage is one thing to wait for. left is told when the stages before it were passed.
+type stage struct {
+	name string
+	left func(ctx context.Context, since time.Time) (int64, error)
+}
+
+// stages are passed in order. They are polled, since a merge of users reports its backlog meanwhile.
+type stages struct {
+	rest  []stage
+	since time.Time
+}
+
+func (s *stages) poll(ctx context.Context) (int64, error) {
+	for ; len(s.rest) > 0; s.rest, s.since = s.rest[1:], time.Now() {
+		if n, err := s.rest[0].left(ctx, s.since); err != nil {
+			return 0, likes.Errorf(likes.ErrUnavailable, "cannot wait for %s: %s", s.rest[0].name, err.Error())
+		} else if n > 0 {
+			return n, nil
+		}
+	}
+	return 0, nil
+}
+
+func awaitStages(ctx context.Context, all []stage) error {
+	for _, s := range all {
+		since := time.Now()
+		if err := backup.Await(ctx, backlogPatience, func() (int64, error) { return s.left(ctx, since) }); err != nil {
+			return fmt.Errorf("gave up waiting for %s: %w", s.name, err)
+		}
+	}
+	return nil
+}
+
+// upstream waits for the spools of all regions and then for the mirror. With confirmed, it waits
+// for a new report of every instance instead of trusting the last one.
+func (t *Tier) upstream(confirmed bool) []stage {
+	spooled := func(ctx context.Context, cfg config.Config, first any, since time.Time) (int64, error) {
+		n, err := leftInSpool(ctx, cfg.Data)
+		registry, shared := first.(migrate.Registry)
+		if !shared || err != nil {
+			return n, err
+		}
+		if !confirmed {
+			since = time.Time{}
+		}
+		others, err := migrate.Spooled(ctx, registry, since, func(name string) bool { return sameFolder(name, instanceName(cfg)) })
+		return n + others, err
+	}
+	all := []stage{{"the operations in the spools of all instances", func(ctx context.Context, since time.Time) (int64, error) {
+		n, err := spooled(ctx, t.cfg, t.stores.Databases[0], since)
+		others, peerErr := t.sumOverPeers(ctx, func(p *peer, there *tier5.Stores) (int64, error) {
+			return spooled(ctx, p.cfg, there.Databases[0], since)
+		})
+		return n + others, errors.Join(err, peerErr)
+	}}}
+	deliveries := map[string]*mirror.Delivery{}
+	return append(all, stage{"the records that MirrorMaker has yet to deliver (see `likectl regions`)", func(ctx context.Context, _ time.Time) (int64, error) {
+		return t.sumOverPeers(ctx, func(p *peer, there *tier5.Stores) (int64, error) {
+			if deliveries[there.Region] == nil {
+				from, err := t.peerLogs.open(ctx, p.cfg, there)
+				if err != nil {
+					return 0, err
+				}
+				deliveries[there.Region] = &mirror.Delivery{Origin: there.Region, From: from, To: t.stores.Log, Retention: t.kafka.Retention}
+			}
+			return deliveries[there.Region].Left(ctx)
+		})
+	}})
+}
+
+// sameFolder reports whether two instances' names have the same machine and data folder.
+func sameFolder(a, b string) bool {
+	x, y := strings.SplitN(a, ",", 3), strings.SplitN(b, ",", 3)
+	return x[0] == y[0] && x[len(x)-1] == y[len(y)-1]
+}
+
+func (t *Tier) sumOverPeers(ctx context.Context, f func(*peer, *tier5.Stores) (int64, error)) (sum int64, err error) {
+	for _, p := range t.peers {
+		var n int64
+		there, err := p.open(ctx)
+		if err == nil {
+			n, err = f(p, there)
+		}
+		if sum += n; err != nil {
+			return 0, fmt.Errorf("region %s: %w", p.cfg.Region, err)
+		}
+	}
+	return sum, nil
+}
+
+// closedEverywhere waits until the other regions refuse writes for a merged user or item.
+func (t *Tier) closedEverywhere(closed func(context.Context, tier5.Database) (bool, error)) stage {
+	return stage{"the regions that have yet to learn of the merge", func(ctx context.Context, _ time.Time) (int64, error) {
+		return t.sumOverPeers(ctx, func(_ *peer, there *tier5.Stores) (int64, error) {
+			if is, err := closed(ctx, there.Databases[0]); !is {
+				return 1, err
+			}
+			return 0, nil
+		})
+	}}
+}
+
+// inFlight waits for the requests that began before a merge was known.
+func inFlight(d time.Duration) stage {
+	return stage{"running requests", func(_ context.Context, since time.Time) (int64, error) {
+		return int64(max(0, d-time.Since(since)+time.Second-1) / time.Second), nil
+	}}
+}
+
+// userBacklog implements [tiers.Stores.Upstream].
+func (t *Tier) userBacklog(user likes.UserID) func(context.Context) (int64, error) {
+	announced := t.closedEverywhere(func(ctx context.Context, db tier5.Database) (bool, error) {
+		_, known, err := db.Erasure(ctx, user)
+		return known, err
+	})
+	return (&stages{since: time.Now(), rest: append([]stage{announced, inFlight(t.cfg.HTTP.RequestTimeout)}, t.upstream(true)...)}).poll
+}
+
+// drainItem implements [itemmerge.Stores.Drain].
+func (t *Tier) drainItem(ctx context.Context, item likes.Item, settle time.Duration) error {
+	deleted := t.closedEverywhere(func(ctx context.Context, db tier5.Database) (bool, error) {
+		rows, err := db.Tables().Get(ctx, tables.Items, []tables.Row{{N: [9]int64{int64(item.Type), int64(item.ID)}}})
+		return len(rows) > 0 && rows[0].N[tables.Items.Index("state")] == int64(visibility.Deleted), err
+	})
+	return awaitStages(ctx, append([]stage{deleted, inFlight(settle)}, t.upstream(true)...))
+}
+
+// checkUpstream fails if a merge would wait for an instance or a region that is down.
+func (t *Tier) checkUpstream(ctx context.Context) error {
+	for _, s := range t.upstream(true) {
+		if _, err := s.left(ctx, time.Now()); retry.Temporary(err) || ctx.Err() != nil {
+			return cmp.Or(err, ctx.Err())
+		} else if err != nil {
+			return refusef("a merge needs every acknowledged operation, but %s", err.Error())
+		}
+	}
+	return nil
+}
+
+// peerLogs are the other regions' logs, which are opened when a barrier first needs them.
+type peerLogs struct {
+	mu     sync.Mutex
+	byName map[string]*kafka.Log
+}
+
+func (l *peerLogs) open(ctx context.Context, cfg config.Config, there *tier5.Stores) (store.Log, error) {
+	if there.Log != nil {
+		return there.Log, nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.byName == nil {
+		l.byName = map[string]*kafka.Log{}
+	}
+	if l.byName[cfg.Region] == nil {
+		log, err := kafka.Open(ctx, cfg.Kafka.Store())
+		if err != nil {
+			return nil, err
+		}
+		l.byName[cfg.Region] = log
+	}
+	return l.byName[cfg.Region], nil
+}
+
+func (l *peerLogs) close(context.Context) (err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, log := range l.byName {
+		err = errors.Join(err, log.Close())
+	}
+	return err
+}

@@ -1,0 +1,96 @@
+package app
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"likectl/cmd/cli"
+	"likectl/migrate"
+	"likectl/pkg/ids"
+	"likectl/pkg/itemmerge"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/postgres"
+	containers "likectl/testcontainers"
+)
+
+func TestInstancesOnOnePostgres(t *testing.T) {
+	ctx, pg := t.Context(), containers.StartPostgres(t)
+	dsn := pg.Database(t)
+	_, err := postgres.SchemaUpPartitioned(ctx, dsn, 2)
+	require.NoError(t, err)
+	sql := func(statements string) {
+		conn, err := pgx.Connect(ctx, dsn)
+		require.NoError(t, err)
+		_, err = conn.Exec(ctx, statements)
+		require.NoError(t, errors.Join(err, conn.Close(ctx)))
+	}
+	// The first claim of the secret times out, and the server still starts.
+	sql(`create sequence claims;
+		create function slow() returns trigger language plpgsql as $$ begin
+			if nextval('claims') = 1 then raise query_canceled; end if; return new; end $$;
+		create trigger slow before update of secret on likectl_meta for each row execute function slow()`)
+	s := serveText(t, "2", map[string]any{"postgres.dsn": dsn, "redis.addrs": []string{containers.StartRedis(t).Addr()}})[0]
+	tier, ann := s.tier(), caller{t, s, "ann"}
+	user := func(name string) likes.UserID {
+		ann.as(name).write("POST", "/v1/like", post("a"))
+		return likes.UserID(ann.key(ids.Users, name))
+	}
+
+	t.Run("token finds the text ids", func(t *testing.T) {
+		require.True(t, HasTextUsers(ctx, byFolder(s.cfg.Data)))
+		cfg := byFolder(t.TempDir())
+		require.False(t, HasTextUsers(ctx, cfg))
+		cfg.Postgres = s.cfg.Postgres
+		require.True(t, HasTextUsers(ctx, cfg))
+	})
+
+	t.Run("merges wait for another machine's spool", func(t *testing.T) {
+		const other = "elsewhere,127.0.0.1:9090,/data"
+		report := func(spooled int) {
+			state, _ := json.Marshal(migrate.Member{Tier: 2, Spooled: spooled})
+			require.NoError(t, tier.shared.Heartbeat(ctx, other, state))
+		}
+		guest, member := user("guest"), user("member")
+		merge := func(ctx context.Context) error { return tier.Erasures.BeginErase(ctx, []likes.UserID{guest}, member) }
+		waits := func(work func(context.Context) error) {
+			ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
+			defer cancel()
+			require.Error(t, work(ctx))
+			deadline, _ := ctx.Deadline()
+			require.False(t, time.Now().Before(deadline), "it gave up by itself")
+		}
+		report(3)
+		waits(tier.Barrier)
+		waits(merge)
+		report(0)
+		require.NoError(t, tier.Barrier(ctx))
+		waits(merge) // it may have begun to spool since
+
+		sql("update likectl_peers set heard = heard - interval '1 minute'")
+		require.Equal(t, cli.Usage, cli.CodeOf(merge(ctx)))
+		_, err := tier.MergeItems(ctx, itemmerge.Request{From: likes.Item{Type: 1, ID: 1}, Into: likes.Item{Type: 1, ID: 2}})
+		require.ErrorContains(t, err, "migrate evict '"+other)
+
+		report(0)
+		merged := make(chan error, 1)
+		go func() { merged <- merge(ctx) }()
+		require.Eventually(t, func() bool { report(0); return len(merged) > 0 }, time.Minute, 20*time.Millisecond)
+		require.NoError(t, <-merged)
+	})
+
+	t.Run("an erased user cannot share during an outage", func(t *testing.T) {
+		gone, _ := user("gone"), user("ann")
+		eraseUser(t, tier.Erasures, gone)
+		require.Eventually(t, func() bool { return tier.ErasedUsers.Has(tier.stores.All.HashUser(gone)) }, time.Minute, 20*time.Millisecond)
+		pg.Kill(t)
+		defer pg.Start(t)
+		ann.until("202 {", "POST", "/v1/share", post("a"))
+		require.Contains(t, ann.as("gone").call("POST", "/v1/share", post("a")), `"error":"erased"`)
+	})
+}

@@ -1,0 +1,103 @@
+package backup
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/event"
+	"likectl/pkg/likes"
+	"likectl/pkg/mirror"
+	"likectl/pkg/rules"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+)
+
+// laterVotes is a section of version 2 that is restored like edges.
+var laterVotes = &tables.Table{Name: "later_votes", Keys: tables.Edges.Keys, Columns: tables.Edges.Columns}
+
+// Votes is what a backup without a snapshot needs to keep exclusive groups. A vote that is switched
+// during the scan could be read in both counters or in neither, so the backup adds the log's votes
+// of that time.
+type Votes struct {
+	Groups rules.Groups
+	Log    store.Log
+	// Flush returns the offsets below which the registers have every record.
+	Flush func(context.Context) ([]int64, error)
+}
+
+// writeRegisters writes the edges and the later votes.
+func (s Source) writeRegisters(ctx context.Context, e *encoder) (err error) {
+	var from []int64
+	if len(s.Votes.Groups) > 0 {
+		if from, err = s.Votes.Flush(ctx); err != nil {
+			return err
+		}
+	}
+	if err := e.section(ctx, tables.Edges, s.walkRegisters); err != nil || from == nil {
+		return err
+	}
+	return e.section(ctx, laterVotes, func(ctx context.Context, _ *tables.Table, f func([]tables.Row) error) error {
+		return s.walkVotes(ctx, from, f)
+	})
+}
+
+func (s Source) walkVotes(ctx context.Context, from []int64, f func([]tables.Row) error) error {
+	ends, err := s.Votes.Log.Bounds(ctx)
+	if err != nil {
+		return err
+	}
+	var page []store.SlotEdge
+	flush := func() error {
+		votes, err := s.withoutErased(ctx, page)
+		if page = nil; err != nil || len(votes) == 0 {
+			return err
+		}
+		return f(tables.Map(votes, tables.EdgeRow))
+	}
+	for p, bounds := range ends {
+		err := mirror.Scan(ctx, s.Votes.Log, p, max(from[p], bounds.First), bounds.End, func(r store.Record) error {
+			if page = s.Votes.appendEdges(page, r); len(page) < tables.Page {
+				return nil
+			}
+			return flush()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return flush()
+}
+
+// appendEdges appends a record's vote, if it has one. It clears the rivals itself, because the
+// records that do so may come after the end of the scan.
+func (v Votes) appendEdges(page []store.SlotEdge, r store.Record) []store.SlotEdge {
+	m, err := event.Parse(r.Value)
+	if err != nil || m.Fixed <= 1 || len(v.Groups[m.Edge.Counter]) == 0 { // the aggregators dead-letter a malformed one
+		return page
+	}
+	register, _ := likes.Register{}.Replay(m.Op == likes.Set, m.Fixed, m.LikedAt)
+	page = append(page, store.SlotEdge{Edge: m.Edge, Register: register})
+	for _, rival := range v.Groups[m.Edge.Counter] {
+		if m.Edge.Counter = rival; register.Liked {
+			page = append(page, store.SlotEdge{Edge: m.Edge, Register: likes.Register{Clock: m.Fixed - 1}})
+		}
+	}
+	return page
+}
+
+// withoutErased drops the votes of erased users, which the log has but the aggregators skip.
+func (s Source) withoutErased(ctx context.Context, votes []store.SlotEdge) ([]store.SlotEdge, error) {
+	key, err := s.Databases[0].HashKey(ctx)
+	if err != nil || len(votes) == 0 {
+		return nil, err
+	}
+	erasureOf := func(v store.SlotEdge) tables.Row { hash := key.Hash(v.User); return tables.Row{Bytes: string(hash[:])} }
+	keys := tables.Map(votes, erasureOf)
+	slices.SortFunc(keys, tables.Erasures.Compare)
+	erased, err := s.Databases[0].Get(ctx, tables.Erasures, slices.Compact(keys))
+	slices.SortFunc(erased, tables.Erasures.Compare)
+	return slices.DeleteFunc(votes, func(v store.SlotEdge) bool {
+		_, found := slices.BinarySearchFunc(erased, erasureOf(v), tables.Erasures.Compare)
+		return found
+	}), err
+}

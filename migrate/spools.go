@@ -1,0 +1,29 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// Spooled returns how many operations wait in the spools of the listed instances, except those
+// that skip accepts. It fails for an instance that has stopped with some.
+//
+// Unless since is zero, each instance must have reported after that time, and counts as one
+// operation until then: an instance that cannot reach the database spools without saying so.
+func Spooled(ctx context.Context, reg Registry, since time.Time, skip func(name string) bool) (n int64, err error) {
+	waited := time.Since(since)
+	all, err := members(ctx, reg)
+	for _, m := range all {
+		unknown := !since.IsZero() && m.Tier > 1 && m.Silent > waited
+		switch {
+		case skip(m.Name), m.Spooled == 0 && !unknown:
+		case m.Alive():
+			n += int64(max(m.Spooled, 1))
+		default:
+			return 0, fmt.Errorf("instance %s has been silent for %v and may have acknowledged operations in its spool; "+
+				"start it, or if it is gone for good run `likectl migrate evict '%[1]s' --execute`", m.Name, m.Silent.Round(time.Second))
+		}
+	}
+	return n, err
+}
