@@ -9,7 +9,6 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/edgefilter"
 	"likectl/tiers/internal/hotitems"
@@ -43,15 +42,9 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	if c.Guard, err = t.guardRegisters(ctx); err != nil {
 		return err
 	}
-	filter := t.newFilter()
-	if filter != nil {
-		c.Filter = filter
-	}
 	s := t.split(&b, c, o.Hooks)
-	if filter != nil {
-		source := edgefilter.Source{Log: b.Log, Registers: t.stores.Registers, Ledger: s}
-		t.opened.Go(ctx, "edge filter", func(ctx context.Context) { filter.Run(ctx, source, t.log) })
-		t.FilterSize = filter.Size
+	if t.cfg.Filter.Enabled {
+		t.buildFilters(ctx, s)
 	}
 	if t.cfg.Has(config.RoleAggregator) {
 		if err := t.startAggregator(ctx, b, probed(o.Hooks.Aggregator, done), o.Hooks.Forgot); err != nil {
@@ -101,14 +94,19 @@ func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {
 	return guard, err
 }
 
-// newFilter returns nil for a process that is configured without one, or answers no requests.
-func (t *Tier) newFilter() *edgefilter.Filter {
-	c := t.cfg.Filter
-	users, err := shard.ParseUserRanges(c.Users)
-	if !c.Enabled || !t.cfg.Has(config.RoleAPI) || err != nil { // the configuration is checked
-		return nil
+// buildFilters maintains the Bloom filters whenever this process is the leading aggregator.
+func (t *Tier) buildFilters(ctx context.Context, s *striped) {
+	b := &edgefilter.Builder{
+		Slots: s.Slots, Registers: t.stores.Registers, MinKeys: int64(t.cfg.Filter.MinKeys), MaxBytes: int64(t.cfg.Filter.MaxBytes), Log: t.log,
+		Estimate: func(ctx context.Context) (int64, error) { return s.EstimateEdges(ctx, 0) },
 	}
-	return edgefilter.New(edgefilter.Config{Layout: t.cfg.Layout(), Users: users, MinKeys: c.MinKeys, MaxBytes: c.MaxBytes})
+	for _, l := range s.ledgers {
+		b.Databases = append(b.Databases, l)
+	}
+	t.FilterSize = func() (keys, bytes int64) { return b.Size(context.WithoutCancel(ctx)) }
+	if t.cfg.Has(config.RoleAggregator) {
+		t.opened.Go(ctx, "Bloom filters", func(ctx context.Context) { b.Run(ctx, s.ledgers[0].Leads) })
+	}
 }
 
 // split joins each database with the registers, and gives the engine and the tier the result in
@@ -118,7 +116,14 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, hooks Hooks) *st
 	c.Topic, c.Layout, c.Registers = b.Topic, t.cfg.Layout(), t.stores.Registers
 	b.ReadTimeout = t.cfg.Cassandra.Timeout
 	s := &striped{stripes: c.Layout.Stripes}
+	filters := edgefilter.Config{Topic: b.Topic, Layout: c.Layout, Log: b.Log, Cache: t.stores.Cache, Guard: b.CacheGuard}
+	if t.stores.Engine == SQLite {
+		filters.Cache = new(edgefilter.Memory)
+	}
 	for i, db := range t.stores.Databases {
+		if t.cfg.Filter.Enabled && c.Guard != nil { // a command has no breaker to spare it a hung Redis
+			c.Filter = edgefilter.New(i, filters)
+		}
 		if t.cfg.Has(config.RoleAggregator) && c.Guard != nil { // a command runs no detector
 			d := hotitems.New(db, hotitems.Config{
 				Rule:   hotitems.Rule{Threshold: float64(h.Threshold), Window: h.Window, Predict: h.Predict, FoldBelow: float64(h.FoldBelow), FoldAfter: h.FoldAfter},
@@ -132,6 +137,9 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, hooks Hooks) *st
 		b.Clusters[i].Database, b.Clusters[i].Guard = l, splitledger.DatabaseGuard{Guard: ladder.OrTrusted(b.Clusters[i].Guard)}
 	}
 	s.Store = splitledger.Join(t.databases(), s.ledgers, t.stores.Slots, b.Log)
+	if b.Follow != nil {
+		s.Follow(b.Follow)
+	}
 	t.Store, t.Flush, t.Shards, t.Ledgers.Stripes = s.Store, s.Flush, s, s.stripes
 	for i, l := range s.ledgers {
 		t.Ledgers.Databases[i] = struct {

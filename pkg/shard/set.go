@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -10,14 +11,14 @@ import (
 // Set is some of the slots.
 type Set [Slots]bool
 
-// ParseSet returns the slots of a text such as "0-63" or "0-9,20".
+// ParseSet returns the slots of a text such as "0-63", "0-9,20", or "1-255/2" for every second one.
 func ParseSet(text string) (set Set, err error) {
 	for part := range strings.SplitSeq(text, ",") {
-		low, high, ok := parseRange(strings.TrimSpace(part))
+		low, high, step, ok := parseRange(strings.TrimSpace(part))
 		if !ok {
 			return set, likes.Errorf(likes.ErrInvalid, "slots %q: want ranges within 0-%d, such as 0-63 or 0-9,20", text, Slots-1)
 		}
-		for s := low; s <= high; s++ {
+		for s := low; s <= high; s += step {
 			set[s] = true
 		}
 	}
@@ -45,6 +46,27 @@ func (s *Set) String() string {
 		low = high
 	}
 	return string(b)
+}
+
+// Short is like String, but uses steps where that is shorter.
+func (s *Set) Short() string {
+	var parts []string
+	left := *s
+	for step := 2; step <= Slots/4; step *= 2 {
+		for low := range step {
+			whole, rest := true, left
+			for i := low; i < Slots; i += step {
+				whole, rest[i] = whole && left[i], false
+			}
+			if whole {
+				left, parts = rest, append(parts, fmt.Sprintf("%d-%d/%d", low, Slots-1, step))
+			}
+		}
+	}
+	if short := strings.Trim(strings.Join(parts, ",")+","+left.String(), ","); len(short) < len(s.String()) {
+		return short
+	}
+	return s.String()
 }
 
 // Len returns how many there are.

@@ -80,11 +80,11 @@ func ParseMap(ranges []string) (m Map, err error) {
 			continue
 		}
 		for _, part := range strings.Split(text, ",") {
-			low, high, ok := parseRange(strings.TrimSpace(part))
+			low, high, step, ok := parseRange(strings.TrimSpace(part))
 			if !ok {
 				return m, likes.Errorf(likes.ErrInvalid, "slots %q of database %d: want ranges within 0-%d, such as 0-127", text, cluster, Slots-1)
 			}
-			for s := low; s <= high; s++ {
+			for s := low; s <= high; s += step {
 				if taken[s] {
 					return m, likes.Errorf(likes.ErrInvalid, "slot %d is given to two databases, %d and %d", s, m[s], cluster)
 				}
@@ -100,14 +100,19 @@ func ParseMap(ranges []string) (m Map, err error) {
 	return m, nil
 }
 
-func parseRange(text string) (low, high int, ok bool) {
+// parseRange reads "7", "0-63", or "1-255/2" for every second slot.
+func parseRange(text string) (low, high, step int, ok bool) {
+	text, every, stepped := strings.Cut(text, "/")
 	from, to, two := strings.Cut(text, "-")
 	low, err := strconv.Atoi(from)
 	high = low
 	if two && err == nil {
 		high, err = strconv.Atoi(to)
 	}
-	return low, high, err == nil && 0 <= low && low <= high && high < Slots
+	if step = 1; stepped && err == nil {
+		step, err = strconv.Atoi(every)
+	}
+	return low, high, step, err == nil && (two || !stepped) && 0 < step && step <= Slots && 0 <= low && low <= high && high < Slots
 }
 
 // Cluster returns the number of the item's database.

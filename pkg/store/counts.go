@@ -87,6 +87,8 @@ type CountSnapshot struct {
 	Floors []Floor
 	Next   []int64
 	Redo   [][]byte
+	// Turn is the only topic that may change edges; "" if there never were two. See [TopicTurns].
+	Turn string
 }
 
 // NewSnapshot returns the result of q on an empty database.

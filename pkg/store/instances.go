@@ -19,6 +19,8 @@ type InstanceAsk struct {
 	// because its last holder may have issued clocks that far ahead. Both use the
 	// store's clock.
 	Life, Rest time.Duration
+	// NoRegions lets a store that has run out of ids use the bits of the region too, up to [likes.MaxInstance].
+	NoRegions bool
 }
 
 // Check returns ErrInvalid if Holder is empty or a duration is out of range.
@@ -43,6 +45,6 @@ type Instances interface {
 
 // ErrNoInstance returns the error for when all instance ids are taken.
 func ErrNoInstance() error {
-	return likes.Errorf(likes.ErrOverloaded, "all %d instance ids are held by running or recently stopped instances; nothing was changed: start fewer, or wait until the "+
+	return likes.Errorf(likes.ErrOverloaded, "all instance ids (%d in a region, 4096 without regions) are held by running or recently stopped instances; nothing was changed: start fewer, or wait until the "+
 		"leases expire (table likectl_instances)", InstanceIDs)
 }

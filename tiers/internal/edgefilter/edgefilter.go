@@ -1,122 +1,132 @@
-// Package edgefilter is a Bloom filter over all edges that the log has ever had. Its "no" spares
-// a read of the registers, which is the answer to most first likes and most has_liked checks.
+// Package edgefilter keeps Bloom filters of all edges in the shared cache, one for each database and
+// log partition. A "no" spares a read of Cassandra, both for requests and for counting.
 //
-// Other instances write too, so the filter is fed from the log and knows how far it has read each
-// partition. A "no" holds only up to there. Until it is built, and for users outside its ranges, it
-// says "maybe". Counting never uses it, and a false positive costs a read.
+// The cache may lose writes, so each filter's header states what its bits cover: the database's
+// epoch and a log offset. Header and bits change atomically. A reader compares the header with the
+// database, and takes a filter that is missing or behind for a "maybe".
+//
+//   - A partition's aggregator adds a window's edges before it commits them (window.go).
+//   - A filter that has missed windows catches up from the log.
+//   - One aggregator rebuilds, from a scan of the edges, the filters that are lost, full, or of an
+//     earlier epoch (build.go).
 package edgefilter
 
 import (
-	"encoding/binary"
+	"context"
+	"fmt"
 	"sync"
-	"sync/atomic"
-	"time"
 
-	"github.com/bits-and-blooms/bloom/v3"
-
+	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
+	"likectl/pkg/store"
 )
 
-const (
-	// bitsPerKey and hashes give 0.8 % false positives when the filter is full.
-	bitsPerKey, hashes = 10, 7
-	// lately is how long ago the filter may have been at the log's end for AbsentLately.
-	lately = time.Second
-)
-
-// Config says what a filter covers.
+// Config is the same for the filters of all databases.
 type Config struct {
+	Topic  string
 	Layout shard.Layout
-	// Users are the ranges of users that it knows.
-	Users shard.UserRanges
-	// MinKeys is the least that it is built for. It does not grow beyond MaxBytes; with more keys
-	// false positives become more frequent.
-	MinKeys, MaxBytes int
+	Log    store.Log
+	Cache  store.BlockCache
+	// Guard is the cache's circuit breaker. Filters obey it and do not report to it, because one
+	// node's failure must not open it for a whole cluster.
+	Guard ladder.Guard
 }
 
-// Filter is safe for concurrent use. It says "maybe" until [Filter.Run] has built it.
+// Filter is the filters of one database. It is safe for concurrent use. A nil Filter says "maybe".
 type Filter struct {
-	cfg Config
-	now atomic.Pointer[generation] // nil: none is built
+	cfg    Config
+	prefix string
+
+	mu sync.Mutex
+	// committed holds, by partition, the header that this process wrote for its last committed window.
+	committed map[int]header
 }
 
-// New returns an empty filter.
-func New(cfg Config) *Filter { return &Filter{cfg: cfg} }
-
-// generation is a filter of one size, with how far it has read.
-type generation struct {
-	capacity int64
-	keys     atomic.Int64
-
-	mu   sync.RWMutex
-	bits *bloom.BloomFilter
-
-	// By partition: the first offset that is not read, and an instant (since began) at which the log
-	// ended no later than there.
-	upTo, caughtUp []atomic.Int64
-	began          time.Time
+// New returns the filters of a database, by its number.
+func New(database int, cfg Config) *Filter {
+	cfg.Guard = ladder.OrTrusted(cfg.Guard)
+	return &Filter{cfg: cfg, prefix: fmt.Sprintf("%s:%d:", cfg.Topic, database), committed: map[int]header{}}
 }
 
-func (f *Filter) newGeneration(keys int64, offsets []int64) *generation {
-	keys = min(max(keys, int64(f.cfg.MinKeys)), f.mostKeys())
-	g := &generation{
-		capacity: keys, bits: bloom.New(uint(keys*bitsPerKey), hashes), //nolint:gosec // positive
-		upTo: make([]atomic.Int64, len(offsets)), caughtUp: make([]atomic.Int64, len(offsets)), began: time.Now().Add(-lately),
+func (f *Filter) name(partition int) string { return fmt.Sprint(f.prefix, partition) }
+
+func (f *Filter) usable() bool { return f != nil && f.cfg.Guard.Up() }
+
+// Answer is the result of a lookup. The zero Answer is "maybe".
+type Answer struct {
+	epoch likes.Epoch
+	below int64
+}
+
+// Lacks reports whether the filter lacked the edge, however old the filter was.
+func (a Answer) Lacks() bool { return a.epoch != 0 }
+
+// Absent reports whether the edge has no register in a database with this epoch, which has applied
+// the edge's partition up to next.
+func (a Answer) Absent(epoch likes.Epoch, next int64) bool {
+	return a.Lacks() && a.epoch == epoch && a.below >= next
+}
+
+// Lookup answers for each edge, in one round trip.
+func (f *Filter) Lookup(ctx context.Context, edges []likes.Edge) []Answer {
+	out := make([]Answer, len(edges))
+	if !f.usable() {
+		return out
 	}
-	for p, next := range offsets {
-		g.upTo[p].Store(next)
+	views := f.viewsOf(nil, edges)
+	f.read(ctx, views...)
+	for _, v := range views {
+		for n := range v.blocks {
+			if !v.hashes[n].in(&v.blocks[n]) {
+				out[v.at[n]] = Answer{v.epoch, v.ahead}
+			}
+		}
 	}
-	return g
+	return out
 }
 
-func (f *Filter) mostKeys() int64 { return max(1, int64(f.cfg.MaxBytes)*8/bitsPerKey) }
+// view is the header of one partition's filter, and the blocks of some edges.
+type view struct {
+	partition int
+	hashes    []hash
+	at        []int // the edges' positions in the call
 
-//nolint:gosec // the bits are the numbers
-func keyOf(e likes.Edge) (b [20]byte) {
-	binary.BigEndian.PutUint32(b[:], uint32(e.Counter)<<16|uint32(e.Item.Type))
-	binary.BigEndian.PutUint64(b[4:], uint64(e.Item.ID))
-	binary.BigEndian.PutUint64(b[12:], uint64(e.User))
-	return b
+	header
+	blocks []store.FilterBlock // empty unless the filter was read
+	err    error
 }
 
-func (f *Filter) add(g *generation, e likes.Edge) {
-	if !e.Counter.IsSet() || !f.cfg.Users.Has(e.User) {
-		return
+// viewsOf returns an unread view for each of the partitions, followed by those of other edges.
+func (f *Filter) viewsOf(partitions []int, edges []likes.Edge) (views []*view) {
+	known := map[int]*view{}
+	of := func(p int) *view {
+		if known[p] == nil {
+			known[p] = &view{partition: p}
+			views = append(views, known[p])
+		}
+		return known[p]
 	}
-	key := keyOf(e)
-	g.mu.Lock()
-	known := g.bits.TestOrAdd(key[:])
-	g.mu.Unlock()
-	if !known {
-		g.keys.Add(1)
+	for _, p := range partitions {
+		of(p)
 	}
-}
-
-// lacks is asked after the position: what was read up to there is in the bits by then.
-func (f *Filter) lacks(g *generation, e likes.Edge) bool {
-	key := keyOf(e)
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return f.cfg.Users.Has(e.User) && !g.bits.Test(key[:])
-}
-
-// Absent says that the edge's partition has no record of it below an offset.
-func (f *Filter) Absent(e likes.Edge, below int64) bool {
-	g := f.now.Load()
-	return g != nil && g.upTo[f.cfg.Layout.Partition(e)].Load() >= below && f.lacks(g, e)
-}
-
-// AbsentLately says that the log had no record of the edge less than a second ago.
-func (f *Filter) AbsentLately(e likes.Edge) bool {
-	g := f.now.Load()
-	return g != nil && time.Since(g.began)-time.Duration(g.caughtUp[f.cfg.Layout.Partition(e)].Load()) < lately && f.lacks(g, e)
-}
-
-// Size returns about how many edges the filter has, and its bytes; 0 bytes until it is built.
-func (f *Filter) Size() (keys, bytes int64) {
-	if g := f.now.Load(); g != nil {
-		return g.keys.Load(), g.capacity * bitsPerKey / 8
+	for i, e := range edges {
+		v := of(f.cfg.Layout.Partition(e))
+		v.hashes, v.at = append(v.hashes, hashOf(e)), append(v.at, i)
 	}
-	return 0, 0
+	return views
+}
+
+func (f *Filter) read(ctx context.Context, views ...*view) {
+	reads := make([]store.BlockRead, len(views))
+	for i, v := range views {
+		reads[i] = store.BlockRead{Name: f.name(v.partition), At: make([]uint32, len(v.hashes))}
+		for n, h := range v.hashes {
+			reads[i].At[n] = h.block
+		}
+	}
+	f.cfg.Cache.ReadBlocks(ctx, reads)
+	for i, v := range views {
+		v.header, v.blocks, v.err = parseHeader(reads[i].Header), reads[i].Blocks, reads[i].Err
+	}
 }

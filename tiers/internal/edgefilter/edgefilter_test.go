@@ -1,176 +1,158 @@
-package edgefilter_test
+package edgefilter
 
 import (
 	"context"
 	"log/slog"
 	"slices"
-	"sync"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/storetest"
-	"likectl/tiers/internal/edgefilter"
 )
 
-var layout = shard.Layout{Partitions: 4, Stripes: 2}
-
-// source is a log, and registers that have all of it up to offsets.
-type source struct {
+// service is one database with one partition.
+type service struct {
 	store.Registers
-	store.Log
-
-	mu      sync.Mutex
+	t       *testing.T
+	builder Builder
+	filter  *Filter
+	log     *storetest.MemoryLog
+	epoch   likes.Epoch
+	next    int64
 	stored  []store.SlotEdge
-	offsets []int64
-	cut     bool // readers get nothing
+	scans   int
 }
 
-func (s *source) Flush(context.Context) ([]int64, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.offsets), nil
+func (s *service) Filter() *Filter { return s.filter }
+
+func (s *service) Position(context.Context, bool) (likes.Epoch, []int64, error) {
+	return s.epoch, []int64{s.next}, nil
 }
 
-func (s *source) EstimateEdges(context.Context, likes.Counter) (int64, error) { return 0, nil }
-
-func (s *source) Scan(_ context.Context, cursor []byte, _ int) ([]store.SlotEdge, []byte, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if half := len(s.stored) / 2; cursor == nil {
-		return s.stored[:half], []byte{1}, nil
+func (s *service) Scan(_ context.Context, cursor []byte, _ int) ([]store.SlotEdge, []byte, error) {
+	if cursor == nil {
+		s.scans++
+		return s.stored[:len(s.stored)/2], []byte{1}, nil
 	}
 	return s.stored[len(s.stored)/2:], nil, nil
 }
 
-func (s *source) Read(ctx context.Context, partition int, from int64) (store.LogReader, error) {
-	r, err := s.Log.Read(ctx, partition, from)
-	return reader{r, s}, err
-}
-
-type reader struct {
-	store.LogReader
-	s *source
-}
-
-func (r reader) Next(ctx context.Context) ([]store.Record, int64, error) {
-	rs, end, err := r.LogReader.Next(ctx)
-	r.s.mu.Lock()
-	defer r.s.mu.Unlock()
-	if r.s.cut {
-		return nil, 0, likes.Errorf(likes.ErrUnavailable, "cut off")
+func edges(from, to int) (all []likes.Edge) {
+	for n := from; n < to; n++ {
+		all = append(all, likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(n%97 + 1)}, User: likes.UserID(n/97 + 1)})
 	}
-	return rs, end, err
+	return all
 }
 
-func (s *source) setCut(cut bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.cut = cut
-}
-
-func edge(n int) likes.Edge {
-	return likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(n%97 + 1)}, User: likes.UserID(n + 1)}
-}
-
-// like appends a like, and returns the offset after it.
-func (s *source) like(t *testing.T, e likes.Edge) int64 {
-	require.NoError(t, event.AppendTo(t.Context(), s.Log, layout, []likes.Mutation{{Op: likes.Set, Edge: e, Fixed: 1}}, nil))
-	ends, err := s.Bounds(t.Context())
-	require.NoError(t, err)
-	return ends[layout.Partition(e)].End
-}
-
-// run runs a filter over so many stored edges until the test ends.
-func run(t *testing.T, stored int, cfg edgefilter.Config) (*edgefilter.Filter, *source) {
-	s := &source{Log: storetest.NewMemoryLog(layout.Partitions), offsets: make([]int64, layout.Partitions)}
-	for n := range stored {
-		s.stored = append(s.stored, store.SlotEdge{Edge: edge(n)})
+func start(t *testing.T, stored int, minKeys, maxBytes int64) *service {
+	s := &service{t: t, log: storetest.NewMemoryLog(1), epoch: 1}
+	s.filter = New(0, Config{Layout: shard.Layout{Partitions: 1, Stripes: 1}, Log: s.log, Cache: new(Memory)})
+	s.builder = Builder{
+		Databases: []Database{s}, Slots: func() *shard.Map { return new(shard.Map) }, Registers: s, MinKeys: minKeys, MaxBytes: maxBytes,
+		Estimate: func(context.Context) (int64, error) { return 0, nil }, Log: slog.New(slog.DiscardHandler),
 	}
-	cfg.Layout = layout
-	f := edgefilter.New(cfg)
-	require.False(t, f.Absent(edge(stored), 0), "before it is built")
-	require.False(t, f.AbsentLately(edge(stored)), "before it is built")
-	var running sync.WaitGroup
-	running.Go(func() {
-		f.Run(t.Context(), edgefilter.Source{Log: s, Registers: s, Ledger: s}, slog.New(slog.DiscardHandler))
-	})
-	t.Cleanup(running.Wait)
-	time.Sleep(time.Second)
-	return f, s
+	s.commit(edges(0, stored), 0)
+	require.Zero(t, s.absent(stored, stored+10), "before it is built")
+	s.maintain()
+	return s
 }
 
-var everybody = shard.UserRanges{Last: 999}
+func (s *service) maintain() {
+	due, err := s.builder.check(s.t.Context())
+	require.NoError(s.t, err)
+	require.NoError(s.t, s.builder.build(s.t.Context(), due))
+}
+
+func (s *service) commit(es []likes.Edge, records int) {
+	for _, e := range es {
+		s.stored = append(s.stored, store.SlotEdge{Edge: e})
+	}
+	s.next += int64(records)
+}
+
+// begin logs likes, and adds them through an aggregator's filter; nil: one that cannot reach the cache.
+func (s *service) begin(f *Filter, es []likes.Edge) (absent []bool, committed func()) {
+	for _, e := range es {
+		require.NoError(s.t, event.AppendTo(s.t.Context(), s.log, s.filter.cfg.Layout, []likes.Mutation{{Op: likes.Set, Edge: e, Fixed: 1}}, nil))
+	}
+	return f.Add(s.t.Context(), s.epoch, []store.Advance{{From: s.next, To: s.next + int64(len(es))}}, es)
+}
+
+func (s *service) window(f *Filter, from, to int) []bool {
+	absent, committed := s.begin(f, edges(from, to))
+	s.commit(edges(from, to), to-from)
+	committed()
+	return absent
+}
+
+func (s *service) absent(from, to int) int {
+	return len(slices.DeleteFunc(s.filter.Lookup(s.t.Context(), edges(from, to)), func(a Answer) bool { return !a.Absent(s.epoch, s.next) }))
+}
 
 func TestAFullFilterHasTenBitsAKeyAndFewFalsePositives(t *testing.T) {
-	bubbletest.Run(t, func(t *testing.T) {
-		const n = 100_000
-		f, _ := run(t, n, edgefilter.Config{Users: everybody, MinKeys: n, MaxBytes: n * 10 / 8})
-		falsePositives := 0
-		for i := range n {
-			require.False(t, f.Absent(edge(i), 0))
-			if !f.Absent(edge(n+i), 0) {
-				falsePositives++
-			}
-		}
-		_, bytes := f.Size()
-		t.Logf("%.1f bits a key, %.2f %% false positives", float64(8*bytes)/n, 100*float64(falsePositives)/n)
-		require.EqualValues(t, 10*n, 8*bytes)
-		require.Less(t, falsePositives, n*12/1000)
-	})
+	const n = 100_000
+	s := start(t, n, n, n*10/8)
+	require.Zero(t, s.absent(0, n))
+	falsePositives := n - s.absent(n, 2*n)
+	_, bytes := s.builder.Size(t.Context())
+	t.Logf("%.1f bits a key, %.2f %% false positives", float64(8*bytes)/n, 100*float64(falsePositives)/n)
+	require.LessOrEqual(t, 8*bytes, int64(10*n))
+	require.Less(t, falsePositives, n*12/1000)
+	s.maintain()
+	require.Equal(t, 1, s.scans, "it may not grow")
 }
 
 func TestItGrowsWhenItIsFull(t *testing.T) {
-	bubbletest.Run(t, func(t *testing.T) {
-		f, s := run(t, 0, edgefilter.Config{Users: everybody, MinKeys: 100, MaxBytes: 1 << 20})
-		for n := range 1000 {
-			s.like(t, edge(n))
-		}
-		time.Sleep(5 * time.Second)
-		keys, bytes := f.Size()
-		require.InDelta(t, 1000, keys, 20)
-		require.GreaterOrEqual(t, 8*bytes, 10*keys)
-		for n := range 1000 {
-			require.False(t, f.AbsentLately(edge(n)))
-		}
-	})
+	s := start(t, 0, 100, 1<<20)
+	for n := 0; n < 1000; n += 50 {
+		s.window(s.filter, n, n+50)
+		require.Zero(t, s.absent(0, n+50))
+		s.maintain()
+	}
+	keys, bytes := s.builder.Size(t.Context())
+	require.InDelta(t, 1000, keys, 20)
+	require.GreaterOrEqual(t, 8*bytes, 10*keys)
+	require.LessOrEqual(t, s.scans, 5)
 }
 
-func TestItsNoHoldsOnlyAsFarAsItHasRead(t *testing.T) {
-	bubbletest.Run(t, func(t *testing.T) {
-		f, s := run(t, 0, edgefilter.Config{Users: everybody, MinKeys: 1000, MaxBytes: 1 << 20})
-		e := edge(1)
-		require.True(t, f.AbsentLately(e))
-		s.setCut(true)
-		next := s.like(t, e)
-		synctest.Wait()
-		require.True(t, f.Absent(e, next-1))
-		require.False(t, f.Absent(e, next), "it has not read that far")
-		time.Sleep(time.Second)
-		require.False(t, f.AbsentLately(e), "it has been behind for a second")
+func TestMissedWindowsComeFromTheLog(t *testing.T) {
+	s := start(t, 0, 100_000, 1<<20)
+	s.window(nil, 0, 2)
+	require.Zero(t, s.absent(0, 10), "it is behind")
+	require.Equal(t, []bool{false, true}, s.window(s.filter, 1, 3))
+	require.Equal(t, 7, s.absent(0, 10))
 
-		s.setCut(false)
-		time.Sleep(2 * time.Second)
-		require.False(t, f.Absent(e, 0), "it has read the like")
-		other := e
-		other.Counter = likes.Saves
-		require.True(t, f.Absent(other, next))
-		require.True(t, f.AbsentLately(other))
-	})
+	s.window(nil, 3, 5000)
+	require.Equal(t, []bool{false, false}, s.window(s.filter, 4999, 5001), "too far behind for one window")
+	s.maintain()
+	require.Equal(t, 9, s.absent(0, 5010))
+	require.Equal(t, 1, s.scans)
 }
 
-func TestOtherUsersAreNeverAbsent(t *testing.T) {
-	bubbletest.Run(t, func(t *testing.T) {
-		f, _ := run(t, 0, edgefilter.Config{Users: shard.UserRanges{First: 10, Last: 19}, MinKeys: 1000, MaxBytes: 1 << 20})
-		for n := range 2000 {
-			require.Equal(t, edge(n).User%1000/10 == 1, f.Absent(edge(n), 0))
-		}
-	})
+func TestItIsRebuiltIfTheLogCannotHelp(t *testing.T) {
+	for name, fault := range map[string]func(*service){
+		"records expired": func(s *service) { s.window(nil, 0, 2); require.NoError(t, s.log.Expire(t.Context(), 0, 2)) },
+		"slots arrived":   func(s *service) { s.commit(edges(0, 2), 0); s.epoch++ },
+		"cache wiped":     func(s *service) { s.window(s.filter, 0, 2); s.filter.cfg.Cache = new(Memory) },
+	} {
+		s := start(t, 0, 1000, 1<<20)
+		fault(s)
+		require.Zero(t, s.absent(0, 10), name)
+		require.Equal(t, []bool{false, false}, s.window(s.filter, 1, 3), name)
+		s.maintain()
+		require.Equal(t, 7, s.absent(0, 10), name)
+	}
+}
+
+func TestCountingDoesNotRelyOnAnUncommittedWindow(t *testing.T) {
+	s := start(t, 0, 1000, 1<<20)
+	s.begin(s.filter, edges(0, 1))
+	s.log.Lose(0, 0)
+	s.window(nil, 1, 2) // at the same offset
+	require.Equal(t, []bool{false, true}, s.window(s.filter, 1, 3))
 }

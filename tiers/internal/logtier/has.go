@@ -221,9 +221,9 @@ func (s *Service) registers(ctx context.Context, cluster int, keys []likes.Edge,
 	err := s.on(ctx, cluster, func(ctx context.Context, db Database) error {
 		return store.ReadRegisters(ctx, db, near.Pick(keys, of), rows)
 	})
-	filter, filtered := s.Clusters[cluster].Database.(interface{ AbsentLately(likes.Edge) bool })
+	absent := s.absentDespite(ctx, err, cluster, keys, of)
 	for n, i := range of {
-		if out[i] = (near.Answer[edge]{Value: edgeOf(rows[n]), Err: err}); err != nil && filtered && filter.AbsentLately(keys[i]) {
+		if out[i] = (near.Answer[edge]{Value: edgeOf(rows[n]), Err: err}); absent != nil && absent[n] {
 			out[i] = near.Answer[edge]{} // the rest of the page needed the store, but this edge does not
 		}
 	}

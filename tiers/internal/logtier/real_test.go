@@ -25,7 +25,7 @@ func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *logtie
 		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: ladder.Trusted{}, SetCache: k.setCache(),
 	}
 	for _, db := range k.dbs {
-		b.Clusters = append(b.Clusters, k.cluster(db, &filter{node: k}))
+		b.Clusters = append(b.Clusters, k.cluster(db))
 	}
 	small := batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second}
 	cfg := logtier.Config{Read: small, Append: small, NearCounters: 1000, NearBytes: 1 << 20}

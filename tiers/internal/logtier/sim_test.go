@@ -146,7 +146,7 @@ func start(t *testing.T, k *node, cfg logtier.AggregatorConfig, hooks logtier.Ag
 		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: k.ofLog, SetCache: k.setCache(),
 	}
 	for _, db := range k.dbs {
-		of := k.cluster(db, nil)
+		of := k.cluster(db)
 		if k.maps != nil {
 			of.Slots = k.maps[db.n]
 		}
@@ -156,6 +156,7 @@ func start(t *testing.T, k *node, cfg logtier.AggregatorConfig, hooks logtier.Ag
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	ends.Go(func() { c.Follow(ctx, ledger{k, k.dbs[0]}.Now, 10*time.Second, func(error) {}) })
+	ends.Go(func() { k.buildFilters(ctx, b.Clusters) })
 	return &worker{node: k, Aggregator: a, stop: stop}
 }
 

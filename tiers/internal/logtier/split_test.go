@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/edgefilter"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/simtest"
@@ -23,7 +24,7 @@ import (
 // counter, and "away" and "lost" also hit Cassandra.
 func TestSplitSimulation(t *testing.T) {
 	simtest.Run[variant](simulatedSplit).All(t, []faults{
-		"none", "crash", "zombie", "produce", "away", "lost", "repair", "cut+crash", "away+zombie", "lost+crash", "repair+evict+stall", "repair+cut+crash", "all",
+		"none", "crash", "zombie", "produce", "away", "lost", "repair", "failover+zombie", "cut+crash", "away+zombie", "lost+crash", "repair+evict+stall", "repair+cut+crash", "all",
 	}, 10)
 }
 
@@ -32,7 +33,7 @@ func TestSplitRulesAreNeeded(t *testing.T) {
 	simtest.Run[variant](simulatedSplit).EveryRuleIsNeeded(t, 2000, []simtest.Rule[variant]{
 		{Rule: writeFirst, With: "lost+crash", Seed: 7},
 		{Rule: skipRedo, With: "lost+crash"},
-		{Rule: filterBehind, With: "none", Seed: 394},
+		{Rule: filterTorn, With: "failover"},
 		{Rule: noSetLease, With: "stall", Seed: 1577},
 		{Rule: missedDrop, With: "cut", Seed: 5},
 		{Rule: oneSetRun, With: "lost+crash", Seed: 139},
@@ -47,20 +48,20 @@ func simulatedSplit(t *testing.T, seed uint64, f faults, broken variant) *simtes
 }
 
 const (
-	writeFirst   variant = "Cassandra is written before the commit"
-	skipRedo     variant = "nobody reads the redo record"
-	filterBehind variant = "the filter's no is trusted beyond what it has read"
+	writeFirst variant = "Cassandra is written before the commit"
+	skipRedo   variant = "nobody reads the redo record"
 )
 
 // split is what a world has besides at tier 4.
 type split struct {
-	cassandra *database // only its edges, and whether it is down
+	cassandra *database                  // only its edges, and whether it is down
+	arrays    map[string][][]store.FilterBlock // of blockCache
 	mu        sync.Mutex
 	ledgers   []*splitledger.Ledger
 }
 
 func (w *world) splitUp() {
-	w.split = &split{cassandra: &database{edges: map[likes.Edge]likes.Register{}}}
+	w.split = &split{arrays: map[string][][]store.FilterBlock{}, cassandra: &database{edges: map[likes.Edge]likes.Register{}}}
 	for _, db := range w.dbs {
 		db.rows = map[store.Key]store.Counted{}
 	}
@@ -82,38 +83,20 @@ func (w *world) layout() shard.Layout {
 }
 
 // cluster returns a database as a process sees it.
-func (k *node) cluster(db *database, f splitledger.Filter) logtier.Cluster {
+func (k *node) cluster(db *database) logtier.Cluster {
 	guard := &simtest.Guard{Limit: 2 * time.Second}
 	if k.split == nil {
 		return logtier.Cluster{Database: ledger{k, db}, Sets: ledger{k, db}, Guard: guard}
 	}
 	l := splitledger.New(countLedger{ledger: ledger{k, db}}, splitledger.Config{
-		Topic: "likes", Layout: k.layout(), Registers: registers{node: k}, Guard: &simtest.Guard{Limit: 2 * time.Second}, Filter: f,
+		Topic: "likes", Layout: k.layout(), Registers: registers{node: k}, Guard: &simtest.Guard{Limit: 2 * time.Second},
+		Filter: edgefilter.New(db.n, edgefilter.Config{Layout: k.layout(), Log: queue{k}, Cache: blockCache{k}}),
 	})
 	k.split.mu.Lock()
 	defer k.split.mu.Unlock()
 	k.split.ledgers = append(k.split.ledgers, l)
 	return logtier.Cluster{Database: l, Sets: l, Guard: splitledger.DatabaseGuard{Guard: guard}}
 }
-
-// filter is an exact one that has read the log up to 300 ms ago.
-type filter struct{ *node }
-
-func (f *filter) Absent(e likes.Edge, below int64) bool {
-	f.Mu.Lock()
-	defer f.Mu.Unlock()
-	for _, r := range f.logs[f.layout().Partition(e)] {
-		if time.Since(r.Time) < 300*time.Millisecond {
-			return r.Offset >= below || f.broken == filterBehind
-		}
-		if parse(r).Edge == e {
-			return false
-		}
-	}
-	return true
-}
-
-func (f *filter) AbsentLately(e likes.Edge) bool { return f.Absent(e, 0) }
 
 // registers is Cassandra: each register is written by itself, and may land late.
 type registers struct {

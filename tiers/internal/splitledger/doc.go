@@ -6,7 +6,8 @@
 // A window
 //
 //  1. writes its partitions' stored redo records to the registers, unless this process has;
-//  2. reads its users' erasures and its edges' registers, and computes the deltas;
+//  2. reads its users' erasures and the registers that the Bloom filter does not rule out, and
+//     computes the deltas;
 //  3. commits deltas, offsets and the changed registers, as the new redo record, in one fenced
 //     transaction;
 //  4. writes the changed registers.

@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/edgefilter"
 )
 
 // Database is the SQL half of a ledger.
@@ -19,14 +20,6 @@ type Database interface {
 	store.EventLedger
 	store.CountLedger
 	store.DirtyLog
-}
-
-// Filter knows edges that the log has never had, which spares reading their registers.
-type Filter interface {
-	// Absent says that the edge's partition has no record of it below an offset.
-	Absent(e likes.Edge, below int64) bool
-	// AbsentLately says that the log had no record of the edge a moment ago.
-	AbsentLately(e likes.Edge) bool
 }
 
 // Observer is notified of a ledger's leases and commits.
@@ -44,17 +37,18 @@ type Config struct {
 	Registers store.Registers
 	// Guard is the circuit breaker of the registers.
 	Guard    ladder.Guard
-	Filter   Filter
+	Filter   *edgefilter.Filter
 	Observer Observer
 	// Looked receives, per kind of request, the numbers of edges resolved by the
 	// Bloom filter and read from the registers.
 	Looked func(kind string, filtered, read int)
 }
 
-// The kinds of requests that look for edges.
+// The reasons to look up edges.
 const (
 	ForWrite = "write"
 	ForRead  = "has_liked"
+	ForCount = "count"
 )
 
 // Ledger joins a database and the registers into one [store.Ledger].
@@ -65,6 +59,7 @@ type Ledger struct {
 	mu   sync.Mutex
 	held []progress // by partition
 
+	leads   atomic.Bool
 	tidying atomic.Bool
 	workers sync.WaitGroup
 	open    context.Context //nolint:containedctx // ends the background work

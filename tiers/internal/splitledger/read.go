@@ -6,6 +6,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/edgefilter"
 )
 
 // CountsAt implements [store.Ledger]. A key may name a shard.
@@ -33,8 +34,17 @@ type lookup struct {
 	out       *store.EdgeAt
 	// seen is the latest value read from the registers. It is valid if read is
 	// set.
-	seen likes.Register
-	read bool
+	seen   likes.Register
+	read   bool
+	filter edgefilter.Answer
+}
+
+func edgesOf(lookups []*lookup) []likes.Edge {
+	edges := make([]likes.Edge, len(lookups))
+	for i, e := range lookups {
+		edges[i] = e.Edge
+	}
+	return edges
 }
 
 // EdgesAt implements [store.Ledger] without a common snapshot. It reads the registers, then
@@ -43,13 +53,13 @@ type lookup struct {
 // read again. An edge that the filter does not know up to the snapshot's offset is not read at all.
 func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error {
 	all := make([]lookup, len(edges))
-	todo, first := make([]*lookup, len(edges)), []*lookup(nil)
+	todo := make([]*lookup, len(edges))
 	for i, e := range edges {
 		all[i] = lookup{Edge: e, partition: partitions[i], out: &out[i]}
-		if todo[i] = &all[i]; e.User != 0 && !l.absent(e, 0) {
-			first = append(first, todo[i])
-		}
+		todo[i] = &all[i]
 	}
+	l.consult(ctx, todo, func(e *lookup) bool { return e.User != 0 })
+	first := slices.DeleteFunc(slices.Clone(todo), func(e *lookup) bool { return e.User == 0 || e.filter.Lacks() })
 	if _, err := l.reread(ctx, first); err != nil {
 		return err
 	}
@@ -72,15 +82,6 @@ func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, 
 	return nil
 }
 
-// AbsentLately reports whether the filter knows that an edge did not exist a moment ago.
-func (l *Ledger) AbsentLately(e likes.Edge) bool {
-	return l.cfg.Filter != nil && l.cfg.Filter.AbsentLately(e)
-}
-
-func (l *Ledger) absent(e likes.Edge, below int64) bool {
-	return l.cfg.Filter != nil && l.cfg.Filter.Absent(e, below)
-}
-
 // snapshot resolves lookups from the database and the registers read so far. It
 // returns the lookups that need another read to confirm them.
 func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (unsure []*lookup, err error) {
@@ -97,10 +98,12 @@ func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (un
 	if err != nil {
 		return nil, err
 	}
+	absent := func(e *lookup) bool { return e.filter.Absent(l.filterEpoch(&snap), snap.Next[parts.at[e.partition]]) }
+	l.consult(ctx, todo, func(e *lookup) bool { return !e.read && e.filter.Lacks() && !absent(e) }) // a window came in between
 	for i, e := range todo {
 		p := parts.at[e.partition]
 		*e.out = store.EdgeAt{Count: rowOf(&snap, keys.at[store.KeyOf(e.Edge)], p), Erased: snap.Floors[i] != store.NotErased}
-		if e.User == 0 || e.out.Erased || !e.read && l.absent(e.Edge, snap.Next[p]) {
+		if e.User == 0 || e.out.Erased || !e.read && absent(e) {
 			continue
 		}
 		e.seen = redo(snap.Redo[p]).over(e.Edge, e.seen)
@@ -112,11 +115,7 @@ func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (un
 // reread reads the registers again, and returns the counters whose registers
 // changed or were read for the first time.
 func (l *Ledger) reread(ctx context.Context, some []*lookup) (moved map[store.Key]bool, err error) {
-	edges := make([]likes.Edge, len(some))
-	for i, e := range some {
-		edges[i] = e.Edge
-	}
-	now, err := l.get(ctx, edges)
+	now, err := l.get(ctx, edgesOf(some))
 	if err != nil {
 		return nil, err
 	}
@@ -130,14 +129,17 @@ func (l *Ledger) reread(ctx context.Context, some []*lookup) (moved map[store.Ke
 	return moved, nil
 }
 
-// Registers is like [store.Edges.Registers], but may miss the latest window,
-// and records that the Bloom filter has not consumed yet.
+// Registers is like [store.Edges.Registers], but may miss the latest window.
 func (l *Ledger) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
 	var at []int
 	var ask []likes.Item
+	edges := make([]likes.Edge, len(items))
 	for i, item := range items {
-		if out[i] = (likes.Register{}); !l.AbsentLately(likes.Edge{Counter: c, Item: item, User: user}) {
-			at, ask = append(at, i), append(ask, item)
+		edges[i] = likes.Edge{Counter: c, Item: item, User: user}
+	}
+	for i, absent := range l.Absent(ctx, edges) {
+		if out[i] = (likes.Register{}); !absent {
+			at, ask = append(at, i), append(ask, items[i])
 		}
 	}
 	if l.cfg.Looked(ForRead, len(items)-len(ask), len(ask)); len(ask) == 0 {

@@ -88,11 +88,8 @@ func (l *Ledger) writeRedo(ctx context.Context, records [][]byte) error {
 // Flush writes the redo records of all partitions. It returns offsets, by partition, below which
 // the registers then have every record that was this database's to apply.
 func (l *Ledger) Flush(ctx context.Context) ([]int64, error) {
-	snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: l.cfg.Topic, Partitions: l.partitions(), Redo: true})
-	if err != nil {
-		return nil, err
-	}
-	return snap.Next, l.writeRedo(ctx, snap.Redo)
+	_, next, err := l.Position(ctx, true)
+	return next, err
 }
 
 // partitions returns all of them, in order.
@@ -140,6 +137,7 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 		p.leased, held = now, append(held, s)
 	}
 	l.mu.Unlock()
+	l.leads.Store(len(held) < len(shares))
 	if len(idle) > 0 && l.cfg.Guard.Up() && l.tidying.CompareAndSwap(false, true) {
 		l.workers.Go(func() {
 			defer l.tidying.Store(false)
@@ -154,6 +152,9 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 	}
 	return shares, nil
 }
+
+// Leads reports whether this process held the database's extra lease, that of the dirty rows, at its last renewal.
+func (l *Ledger) Leads() bool { return l.leads.Load() }
 
 // tidy writes and clears the redo records of shares. They would otherwise name users for ever.
 func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {

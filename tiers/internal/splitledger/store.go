@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
+	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
 )
@@ -20,7 +21,7 @@ import (
 type Store struct {
 	clusters.DB
 	ledgers []*Ledger
-	slots   shard.Map
+	slots   *slots.Follower
 	log     store.Log
 	cfg     Config
 
@@ -29,18 +30,24 @@ type Store struct {
 }
 
 // Join returns a Store over ledgers, which has one entry per database in all.
-func Join(all clusters.DB, ledgers []*Ledger, slots shard.Map, log store.Log) *Store {
-	return &Store{DB: all, ledgers: ledgers, slots: slots, log: log, cfg: ledgers[0].cfg, erasures: map[likes.UserID]*erasure{}}
+func Join(all clusters.DB, ledgers []*Ledger, home shard.Map, log store.Log) *Store {
+	return &Store{DB: all, ledgers: ledgers, slots: slots.Static(home), log: log, cfg: ledgers[0].cfg, erasures: map[likes.UserID]*erasure{}}
 }
 
+// Follow replaces the fixed slot map. Call it before the store is used.
+func (s *Store) Follow(f *slots.Follower) { s.slots = f }
+
+// Slots returns the current slot map.
+func (s *Store) Slots() *shard.Map { return &s.slots.Map().Home }
+
 // Of returns the ledger that has an item.
-func (s *Store) Of(item likes.Item) *Ledger { return s.ledgers[s.slots.Cluster(item)] }
+func (s *Store) Of(item likes.Item) *Ledger { return s.ledgers[s.Slots().Cluster(item)] }
 
 // each calls f for every ledger that has some of n items, with their positions.
 func (s *Store) each(n int, item func(int) likes.Item, f func(l *Ledger, at []int) error) error {
 	by := make([][]int, len(s.ledgers))
 	for i := range n {
-		c := s.slots.Cluster(item(i))
+		c := s.Slots().Cluster(item(i))
 		by[c] = append(by[c], i)
 	}
 	for c, at := range by {
@@ -64,14 +71,14 @@ func pick[T any](all []T, at []int) []T {
 
 // Flush writes all redo records, and returns offsets below which the registers have everything.
 func (s *Store) Flush(ctx context.Context) ([]int64, error) {
-	least := slices.Repeat([]int64{math.MaxInt64}, s.cfg.Layout.Partitions)
+	least, home := slices.Repeat([]int64{math.MaxInt64}, s.cfg.Layout.Partitions), s.Slots()
 	for c, l := range s.ledgers {
 		next, err := l.Flush(ctx)
 		if err != nil {
 			return nil, err
 		}
 		for p := range next {
-			if s.cfg.Layout.Holds(&s.slots, c, p) {
+			if s.cfg.Layout.Holds(home, c, p) {
 				least[p] = min(least[p], next[p])
 			}
 		}
@@ -81,13 +88,14 @@ func (s *Store) Flush(ctx context.Context) ([]int64, error) {
 
 // left returns how many records before these ends of the log are not applied.
 func (s *Store) left(ctx context.Context, ends []store.LogBounds) (n int64, err error) {
+	home := s.Slots()
 	for c, l := range s.ledgers {
 		snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: s.cfg.Topic, Partitions: l.partitions()})
 		if err != nil {
 			return 0, err
 		}
 		for p, b := range ends {
-			if s.cfg.Layout.Holds(&s.slots, c, p) {
+			if s.cfg.Layout.Holds(home, c, p) {
 				n += max(0, b.End-max(b.First, snap.Next[p]))
 			}
 		}
@@ -190,7 +198,7 @@ func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item,
 
 // Registers implements [store.Edges].
 func (s *Store) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
-	return s.ledgers[0].Registers(ctx, c, user, items, out)
+	return s.ledgers[0].ask(ctx, func(ctx context.Context, r store.Registers) error { return r.GetOfUser(ctx, c, user, items, out) })
 }
 
 // Likers implements [store.Edges].

@@ -16,7 +16,7 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	if err := w.Check(); err != nil {
 		return store.Committed{}, err
 	}
-	floors, old, err := l.prepare(ctx, w)
+	floors, old, committed, err := l.prepare(ctx, w)
 	if err != nil {
 		return store.Committed{}, err
 	}
@@ -25,6 +25,7 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	if err != nil {
 		return store.Committed{}, err
 	}
+	committed()
 	if l.cfg.Observer != nil {
 		l.cfg.Observer.Committed(w.Writes)
 	}
@@ -40,32 +41,6 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	done.Applied += len(changed)
 	nameStripes(done.Changed, counts.Deltas)
 	return done, nil
-}
-
-// prepare writes the redo records that the window is going to replace, and returns for each write
-// whether its user is erased and the register that it meets.
-func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Floor, old []likes.Register, err error) {
-	q := store.CountQuery{Topic: w.Topic, Redo: true}
-	for _, a := range w.Advances {
-		if !l.written(a.Partition, position{a.Epoch, a.From}) {
-			q.Partitions = append(q.Partitions, a.Partition)
-		}
-	}
-	edges := make([]likes.Edge, len(w.Writes))
-	for i := range w.Writes {
-		edges[i], q.Users = w.Writes[i].Edge, append(q.Users, w.Writes[i].Edge.User)
-	}
-	if len(q.Partitions)+len(q.Users) == 0 {
-		return nil, nil, nil
-	}
-	snap, err := l.ReadCounts(ctx, q)
-	if err == nil {
-		err = l.writeRedo(ctx, snap.Redo)
-	}
-	if err == nil {
-		old, err = l.get(ctx, edges)
-	}
-	return snap.Floors, old, err
 }
 
 // decide applies the writes to the old registers. Any record of an erased user deletes the edge.

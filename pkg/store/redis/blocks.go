@@ -1,0 +1,155 @@
+package redis
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"time"
+
+	driver "github.com/redis/go-redis/v9"
+
+	"likectl/pkg/store"
+)
+
+// An array of blocks is one string, with the header first. It needs no history label, because its
+// users accept an earlier state.
+
+var _ store.BlockCache = (*Store)(nil)
+
+const (
+	// blocksTTL removes the arrays of a closed topic. A read of the header alone renews it.
+	blocksTTL = 7 * 24 * time.Hour
+	// uploadTTL removes an upload whose process has died.
+	uploadTTL = 10 * time.Minute
+	// These numbers of blocks keep a round trip far below the timeout.
+	tripBlocks, uploadBlocks = 512, 4096
+)
+
+var (
+	// readBlocksScript takes the TTL in seconds, then the positions.
+	readBlocksScript = driver.NewScript(`
+local n = math.floor(redis.call('STRLEN', KEYS[1]) / 64) - 1
+if n < 1 then return '' end
+if #ARGV == 1 then redis.call('EXPIRE', KEYS[1], ARGV[1]) end
+local out = {redis.call('GETRANGE', KEYS[1], '0', '63')}
+for i = 2, #ARGV do
+  local at = (ARGV[i] % n + 1) * 64
+  out[i] = redis.call('GETRANGE', KEYS[1], at, at + 63)
+end
+return table.concat(out)`)
+
+	// writeBlocksScript takes the old header, then pairs of offset and bytes.
+	writeBlocksScript = driver.NewScript(`
+if redis.call('GETRANGE', KEYS[1], '0', '63') ~= ARGV[1] then return '' end
+for i = 2, #ARGV, 2 do redis.call('SETRANGE', KEYS[1], ARGV[i], ARGV[i + 1]) end
+return ''`)
+
+	// uploadScript appends ARGV[2] to an upload of ARGV[1] bytes and sets the TTL ARGV[3]. At ARGV[4]
+	// bytes the upload replaces KEYS[2], with the TTL ARGV[5].
+	uploadScript = driver.NewScript(`
+if redis.call('STRLEN', KEYS[1]) ~= tonumber(ARGV[1]) then return redis.error_reply('ERR part of the upload was lost') end
+if redis.call('APPEND', KEYS[1], ARGV[2]) < tonumber(ARGV[4]) then return redis.call('EXPIRE', KEYS[1], ARGV[3]) end
+redis.call('RENAME', KEYS[1], KEYS[2])
+return redis.call('EXPIRE', KEYS[2], ARGV[5])`)
+)
+
+func (s *Store) blocksKey(name string) string { return s.cfg.Prefix + "f:{" + name + "}" }
+
+// keyScript is one run of a script that takes one key and returns a string.
+type keyScript struct {
+	key    string
+	args   []any
+	result string
+	err    error
+}
+
+// ReadBlocks implements [store.BlockCache].
+func (s *Store) ReadBlocks(ctx context.Context, reads []store.BlockRead) {
+	runs := make([]keyScript, len(reads))
+	for i, r := range reads {
+		runs[i] = keyScript{key: s.blocksKey(r.Name), args: append(make([]any, 0, 1+len(r.At)), int(blocksTTL.Seconds()))}
+		for _, at := range r.At {
+			runs[i].args = append(runs[i].args, at)
+		}
+	}
+	s.runOnKeys(ctx, readBlocksScript, runs)
+	for i, run := range runs {
+		r := &reads[i]
+		if r.Err = run.err; r.Err != nil || len(run.result) != (1+len(r.At))*store.BlockSize {
+			continue
+		}
+		copy(r.Header[:], run.result)
+		r.Blocks = make([]store.FilterBlock, len(r.At))
+		for n := range r.Blocks {
+			copy(r.Blocks[n][:], run.result[(1+n)*store.BlockSize:])
+		}
+	}
+}
+
+// WriteBlocks implements [store.BlockCache].
+func (s *Store) WriteBlocks(ctx context.Context, writes []store.BlockWrite) {
+	runs := make([]keyScript, len(writes))
+	for i, w := range writes {
+		args := append(make([]any, 0, 3+2*len(w.Blocks)), w.Old[:])
+		for at, b := range w.Blocks {
+			args = append(args, (1+int64(at))*store.BlockSize, b[:])
+		}
+		runs[i] = keyScript{key: s.blocksKey(w.Name), args: append(args, 0, w.Header[:])}
+	}
+	s.runOnKeys(ctx, writeBlocksScript, runs)
+}
+
+// runOnKeys divides runs into round trips of a bounded size.
+func (s *Store) runOnKeys(ctx context.Context, script *driver.Script, runs []keyScript) {
+	from, size := 0, 0
+	for i := range runs {
+		if size += len(runs[i].args); size >= tripBlocks || i == len(runs)-1 {
+			s.scriptTrip(ctx, script, runs[from:i+1])
+			from, size = i+1, 0
+		}
+	}
+}
+
+func (s *Store) scriptTrip(ctx context.Context, script *driver.Script, runs []keyScript) {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer cancel()
+	b := batch[*driver.StringCmd]{fresh: func() **driver.StringCmd { return new(*driver.StringCmd) }}
+	b.splitNamed(ctx, s, len(runs), func(b []byte, i int) []byte { return append(b, runs[i].key...) },
+		func(c **driver.StringCmd, i int, key string) {
+			*c = driver.NewStringCmd(ctx, slices.Concat([]any{"evalsha", script.Hash(), 1, key}, runs[i].args)...)
+		},
+		func(i int, err error) { runs[i].err = readErr("cluster", err) })
+	b.run(func(g *group[*driver.StringCmd]) {
+		for _, c := range g.cells {
+			g.cmds = append(g.cmds, *c)
+		}
+		g.exec(ctx)
+		if err := g.cmds[0].Err(); err != nil && noScript(err) && script.Load(ctx, g.client).Err() == nil {
+			g.exec(ctx)
+		}
+		var errs shared
+		for n, i := range g.at {
+			if runs[i].result, runs[i].err = (*g.cells[n]).Result(); runs[i].err != nil {
+				runs[i].err = s.readFailed(ctx, g.node, runs[i].err, &errs)
+			}
+		}
+	})
+}
+
+// PutBlocks implements [store.BlockCache]. It uploads in parts, so that Redis is never blocked for long.
+func (s *Store) PutBlocks(ctx context.Context, name string, header store.FilterBlock, blocks []store.FilterBlock) error {
+	keys := []string{s.blocksKey(name) + rand.Text(), s.blocksKey(name)}
+	part, sent := header[:], 0
+	for some := range slices.Chunk(blocks, uploadBlocks) {
+		for i := range some {
+			part = append(part, some[i][:]...)
+		}
+		err := uploadScript.Run(ctx, s.client, keys, sent, part, int(uploadTTL.Seconds()), (1+len(blocks))*store.BlockSize, int(blocksTTL.Seconds())).Err()
+		if err != nil {
+			return writeErr("put", "cluster", errors.Join(err, s.client.Unlink(ctx, keys[0]).Err()))
+		}
+		part, sent = part[:0], sent+len(part)
+	}
+	return nil
+}

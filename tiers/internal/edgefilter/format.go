@@ -1,0 +1,82 @@
+package edgefilter
+
+import (
+	"encoding/binary"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// All bits of an edge are in one block, so a lookup is one read. With these numbers a full filter
+// has 1 % false positives. Running processes share this format: a change needs new filter names.
+const (
+	bitsPerKey, bitsSet = 10, 7
+	blockBits           = 8 * store.BlockSize
+)
+
+// hash selects an edge's block, and its bits in that block.
+type hash struct {
+	block uint32
+	bits  uint64
+}
+
+// mix is the finalizer of SplitMix64.
+func mix(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
+func hashOf(e likes.Edge) hash {
+	h := mix(mix(mix(uint64(e.Counter)<<16|uint64(e.Item.Type))^uint64(e.Item.ID)) ^ uint64(e.User))
+	return hash{uint32(h), mix(h)}
+}
+
+// addTo sets the edge's bits, and reports whether any was unset.
+func (h hash) addTo(b *store.FilterBlock) (added bool) {
+	for range bitsSet {
+		at, bit := h.bits%blockBits/8, byte(1)<<(h.bits%8)
+		added = added || b[at]&bit == 0
+		b[at] |= bit
+		h.bits /= blockBits
+	}
+	return added
+}
+
+func (h hash) in(b *store.FilterBlock) bool {
+	scratch := *b
+	return !h.addTo(&scratch)
+}
+
+// header states what a filter covers. It is zero for a missing filter.
+type header struct {
+	// epoch is the database's. In another epoch, offsets may name other records or other slots.
+	epoch likes.Epoch
+	// The filter has every edge that was committed below the offset sure. It also has the records
+	// below ahead, but their window may have failed, and the log may have lost and replaced them.
+	sure, ahead int64
+	// nonce differs for every write, so that equal headers mean equal bits.
+	nonce int64
+	// keys is about how many edges were added, and length the number of blocks.
+	keys, length int64
+}
+
+func (h *header) fields() []*int64 {
+	return []*int64{(*int64)(&h.epoch), &h.sure, &h.ahead, &h.nonce, &h.keys, &h.length}
+}
+
+func (h *header) encode() (b store.FilterBlock) {
+	for i, field := range h.fields() {
+		binary.BigEndian.PutUint64(b[8*i:], uint64(*field))
+	}
+	return b
+}
+
+func parseHeader(b store.FilterBlock) (h header) {
+	for i, field := range h.fields() {
+		*field = int64(binary.BigEndian.Uint64(b[8*i:]))
+	}
+	return h
+}
+
+func (h *header) capacity() int64 { return h.length * blockBits / bitsPerKey }

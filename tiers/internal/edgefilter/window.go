@@ -1,0 +1,119 @@
+package edgefilter
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"likectl/pkg/event"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// A window lets a lagging filter catch up by twice the window's own records plus catchUpRecords, and
+// waits at most catchUpTimeout for that.
+const catchUpRecords, catchUpTimeout = 256, 250 * time.Millisecond
+
+// Add adds all edges of a window, and reports which of them had no register before it. The caller
+// must have read the epoch in a snapshot whose offsets were those at which the window starts. It
+// calls committed if the window certainly commits.
+func (f *Filter) Add(ctx context.Context, epoch likes.Epoch, advances []store.Advance, edges []likes.Edge) (absent []bool, committed func()) {
+	absent = make([]bool, len(edges))
+	if !f.usable() || epoch == 0 {
+		return absent, func() {}
+	}
+	partitions := make([]int, len(advances))
+	for i, a := range advances {
+		partitions[i] = a.Partition
+	}
+	views := f.viewsOf(partitions, edges)
+	f.read(ctx, views...)
+
+	var lagging sync.WaitGroup
+	for i, a := range advances {
+		if v := views[i]; v.epoch == epoch && f.covered(v) < a.From {
+			lagging.Go(func() {
+				ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+				defer cancel()
+				_ = f.catchUp(ctx, v, min(a.From, v.sure+2*(a.To-a.From)+catchUpRecords)) // or else the window reads its edges
+			})
+		}
+	}
+	lagging.Wait()
+
+	var writes []store.BlockWrite
+	written := map[int]header{}
+	for i, a := range advances {
+		v := views[i]
+		if v.epoch != epoch || f.covered(v) < a.From {
+			continue
+		}
+		for n, at := range v.at {
+			absent[at] = !v.hashes[n].in(&v.blocks[n])
+		}
+		w := f.extend(v, a.From, a.To)
+		writes, written[a.Partition] = append(writes, w), parseHeader(w.Header)
+	}
+	f.cfg.Cache.WriteBlocks(ctx, writes)
+	return absent, func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		maps.Copy(f.committed, written)
+	}
+}
+
+// covered returns the offset up to which counting may rely on a view.
+func (f *Filter) covered(v *view) int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.committed[v.partition] == v.header {
+		return v.ahead
+	}
+	return v.sure
+}
+
+// extend returns the write that adds a view's edges and advances its offsets.
+func (f *Filter) extend(v *view, sure, ahead int64) store.BlockWrite {
+	h, changed := v.header, map[uint32]*store.FilterBlock{}
+	h.sure, h.ahead, h.nonce = max(h.sure, sure), max(h.sure, ahead), rand.Int64()
+	for n, hash := range v.hashes {
+		at := hash.block % uint32(h.length)
+		if b := cmp.Or(changed[at], &v.blocks[n]); hash.addTo(b) {
+			changed[at] = b
+			h.keys++
+		}
+	}
+	return store.BlockWrite{Name: f.name(v.partition), Old: v.encode(), Header: h.encode(), Blocks: changed}
+}
+
+// catchUp adds the log's records up to a committed offset, and reads the view again.
+func (f *Filter) catchUp(ctx context.Context, v *view, to int64) error {
+	reader, err := f.cfg.Log.Read(ctx, v.partition, v.sure)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = reader.Close() }() // nothing was written
+	missed := &view{partition: v.partition}
+	for next := v.sure; next < to; {
+		records, _, err := reader.Next(ctx)
+		if err != nil || len(records) == 0 {
+			return err
+		}
+		for _, r := range records {
+			if next = r.Offset + 1; next > to {
+				break
+			}
+			if e, err := event.Parse(r.Value); err == nil && e.Op != likes.Add { // an unreadable record is never applied
+				missed.hashes = append(missed.hashes, hashOf(e.Edge))
+			}
+		}
+	}
+	if f.read(ctx, missed); missed.header == v.header {
+		f.cfg.Cache.WriteBlocks(ctx, []store.BlockWrite{f.extend(missed, to, to)})
+	}
+	f.read(ctx, v)
+	return v.err
+}

@@ -1,0 +1,53 @@
+package splitledger
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/tiers/internal/edgefilter"
+)
+
+// Filter implements [edgefilter.Database].
+func (l *Ledger) Filter() *edgefilter.Filter { return l.cfg.Filter }
+
+// Position implements [edgefilter.Database].
+func (l *Ledger) Position(ctx context.Context, flush bool) (likes.Epoch, []int64, error) {
+	snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: l.cfg.Topic, Partitions: l.partitions(), Redo: flush})
+	if err != nil {
+		return 0, nil, err
+	}
+	return l.filterEpoch(&snap), snap.Next, l.writeRedo(ctx, snap.Redo)
+}
+
+// filterEpoch returns the epoch that a filter needs to answer for a snapshot.
+func (l *Ledger) filterEpoch(snap *store.CountSnapshot) likes.Epoch { return snap.Epoch }
+
+// Absent reports which edges the filter shows to have had no register when the call began.
+func (l *Ledger) Absent(ctx context.Context, edges []likes.Edge) []bool {
+	absent := make([]bool, len(edges))
+	if l.cfg.Filter == nil {
+		return absent
+	}
+	var parts set[int]
+	for _, e := range edges {
+		parts.add(l.cfg.Layout.Partition(e))
+	}
+	snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: l.cfg.Topic, Partitions: parts.list})
+	if err != nil {
+		return absent
+	}
+	for i, a := range l.cfg.Filter.Lookup(ctx, edges) {
+		absent[i] = a.Absent(l.filterEpoch(&snap), snap.Next[parts.at[l.cfg.Layout.Partition(edges[i])]])
+	}
+	return absent
+}
+
+// consult asks the filter about those lookups that meet a condition.
+func (l *Ledger) consult(ctx context.Context, all []*lookup, wanted func(*lookup) bool) {
+	some := slices.DeleteFunc(slices.Clone(all), func(e *lookup) bool { return !wanted(e) })
+	for i, a := range l.cfg.Filter.Lookup(ctx, edgesOf(some)) {
+		some[i].filter = a
+	}
+}

@@ -1,0 +1,58 @@
+package splitledger
+
+import (
+	"context"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// prepare writes the redo records that the window is going to replace. It returns, for each write,
+// whether its user is erased and the edge's register. The caller calls committed after the commit.
+func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Floor, old []likes.Register, committed func(), err error) {
+	q := store.CountQuery{Topic: w.Topic}
+	for _, a := range w.Advances {
+		q.Partitions, q.Redo = append(q.Partitions, a.Partition), q.Redo || !l.written(a.Partition, position{a.Epoch, a.From})
+	}
+	edges := make([]likes.Edge, len(w.Writes))
+	for i := range w.Writes {
+		edges[i], q.Users = w.Writes[i].Edge, append(q.Users, w.Writes[i].Edge.User)
+	}
+	snap, err := l.ReadCounts(ctx, q)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	epoch := l.filterEpoch(&snap)
+	for i, a := range w.Advances {
+		if snap.Next[i] != a.From { // the commit will be fenced
+			epoch = 0
+		}
+		if l.written(a.Partition, position{a.Epoch, a.From}) {
+			snap.Redo[i] = nil
+		}
+	}
+	if err := l.writeRedo(ctx, snap.Redo); err != nil {
+		return nil, nil, nil, err
+	}
+	if !l.cfg.Guard.Up() && len(edges) > 0 { // do not count edges that cannot be written
+		epoch = 0
+	}
+	absent, committed := l.cfg.Filter.Add(ctx, epoch, w.Advances, edges)
+	var unknown []int
+	for i := range edges {
+		// Erasures and repairs must also remove a register that did not come through the log.
+		if !absent[i] || !w.Writes[i].Liked {
+			unknown = append(unknown, i)
+		}
+	}
+	found, err := l.get(ctx, pick(edges, unknown))
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	l.cfg.Looked(ForCount, len(edges)-len(unknown), len(unknown))
+	old = make([]likes.Register, len(edges))
+	for n, i := range unknown {
+		old[i] = found[n]
+	}
+	return snap.Floors, old, committed, nil
+}
