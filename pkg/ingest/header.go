@@ -48,9 +48,9 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 			l.Separator = string(sep)
 			continue
 		}
-		if bytes.HasPrefix(line, []byte(`{"`)) && !l.NoHeader { // JSON Lines below a comment or a code fence
+		if bytes.HasPrefix(line, []byte(`{"`)) && !l.NoHeader { // JSON Lines below a title
 			in.unread(slices.Clone(line))
-			return openJSON(in, false, s), nil
+			return openJSON(in, objectPerLine, s), nil
 		}
 		comment := isComment(line)
 		switch data := isData(line, l, s) && !s.text.Any(); {

@@ -25,9 +25,9 @@ type jsonTable struct {
 	seen [numFields]bool
 }
 
-func openJSON(in *lines, array bool, s *schema) *jsonTable {
-	t := &jsonTable{objects: objects{schema: s, keys: make(map[string]field)}, lines: in, array: array}
-	if array || len(in.back) == 0 && (startsWith(in.buf, "{\n") || startsWith(in.buf, "{\r")) {
+func openJSON(in *lines, shape jsonShape, s *schema) *jsonTable {
+	t := &jsonTable{objects: objects{schema: s, keys: make(map[string]field)}, lines: in, array: shape == arrayOfObjects}
+	if t.array || shape == indentedObjects {
 		t.window = &window{r: in.buf}
 		t.stream = json.NewDecoder(t.window)
 	}
@@ -113,10 +113,11 @@ func (t *jsonTable) nextValue() error {
 	return err
 }
 
-// window limits the bytes that a decoder may buffer for one value.
+// window limits the bytes that a decoder may buffer for one value, and blanks out comments.
 type window struct {
-	r    io.Reader
-	left int
+	r        io.Reader
+	left     int
+	comments commentFilter
 }
 
 func (w *window) Read(p []byte) (int, error) {
@@ -125,5 +126,10 @@ func (w *window) Read(p []byte) (int, error) {
 	}
 	n, err := w.r.Read(p[:min(len(p), w.left)])
 	w.left -= n
+	for i, c := range p[:n] {
+		if w.comments.hides(c) {
+			p[i] = ' '
+		}
+	}
 	return n, err
 }

@@ -96,22 +96,6 @@ func decode(buf *bufio.Reader) *bufio.Reader {
 	return buf
 }
 
-// firstMarks peeks at the first two non-space bytes, using 0 for a missing one. It reads no further, to avoid blocking
-// on a pipe.
-func firstMarks(buf *bufio.Reader) (marks [2]byte) {
-	for n, found := 1, 0; found < len(marks); n++ {
-		head, err := buf.Peek(n)
-		if err != nil {
-			break
-		}
-		if c := head[n-1]; !isSpace(c) {
-			marks[found] = c
-			found++
-		}
-	}
-	return marks
-}
-
 func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
 
 // lines splits text into numbered lines that end in LF, CRLF or CR.

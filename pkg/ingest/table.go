@@ -113,10 +113,8 @@ func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error)
 		return openRows(rows, s)
 	}
 	buf = decode(buf)
-	marks := firstMarks(buf)
-	array := marks[0] == '[' && strings.IndexByte(`{[]"123456789`, marks[1]) >= 0 // not a title in brackets
-	if format == JSON || format == JSONL || format == Auto && (array || marks[0] == '{') {
-		return openJSON(&lines{buf: buf}, array, s), nil
+	if shape := detectJSON(buf); format == JSON || format == JSONL || format == Auto && shape != notJSON {
+		return openJSON(&lines{buf: buf}, shape, s), nil
 	}
 	if format == TSV && l.Separator == "" {
 		l.Separator = "\t"
