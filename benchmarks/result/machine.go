@@ -1,11 +1,6 @@
 package result
 
-import (
-	"os"
-	"runtime"
-	"strconv"
-	"strings"
-)
+import "runtime"
 
 // Machine is where a run took place.
 type Machine struct {
@@ -16,29 +11,9 @@ type Machine struct {
 	Go     string `json:"go"`
 }
 
-// ThisMachine describes this one, as far as the system tells.
+// ThisMachine describes the local machine. CPU, Memory and Kernel are known only on Linux.
 func ThisMachine() Machine {
-	m := Machine{CPUs: runtime.NumCPU(), Go: runtime.Version()}
-	m.CPU = field("/proc/cpuinfo", "model name")
-	if kb, err := strconv.ParseInt(strings.TrimSuffix(field("/proc/meminfo", "MemTotal"), " kB"), 10, 64); err == nil {
-		m.Memory = kb << 10
-	}
-	if b, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
-		m.Kernel = strings.TrimSpace(string(b))
-	}
+	m := hardware()
+	m.CPUs, m.Go = runtime.NumCPU(), runtime.Version()
 	return m
-}
-
-// field returns what stands behind a name and a colon in a file.
-func field(path, name string) string {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return ""
-	}
-	for line := range strings.Lines(string(b)) {
-		if k, v, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(k) == name {
-			return strings.TrimSpace(v)
-		}
-	}
-	return ""
 }

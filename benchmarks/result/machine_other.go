@@ -1,0 +1,5 @@
+//go:build !linux
+
+package result
+
+func hardware() Machine { return Machine{} }
