@@ -79,9 +79,11 @@ func TestNamesOfReactions(t *testing.T) {
   thumbsDown: {id: 21, kind: set, group: mood}
   "\u2764\ufe0f": {id: 22, kind: set}
   👍: {id: 23, kind: set}
+  like: {id: 24, kind: set}
 `), t.TempDir()
-	imported(t, data, "user_id,item_id,counter\nu1,x,likes\nu1,x,👍\n", "-c", file, "--item-type", "post")
+	imported(t, data, "user_id,item_id,counter\nu1,x,likes\nu1,x,👍\nu3,x,like\n", "-c", file, "--item-type", "post")
 	_, call := serve(t, file, data)
+	require.Contains(t, call("GET", countsOfX+"likes,like", ""), `{"likes":1,"like":1}`)
 	require.Contains(t, call("POST", "/v1/like", react("u2", `\ud83d\udc4d`)), `"count":2`)
 	require.Contains(t, call("POST", "/v1/like", react("u2", "\u2764")), `"count":1`)
 	require.Contains(t, call("POST", "/v1/like", react("u1", "thumbsDown")), `"count":1`)
