@@ -1,9 +1,7 @@
 package tiertest
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -30,7 +28,7 @@ func serviceCases() []caseCheck {
 		{number: 8, run: case8},
 		{number: 9, run: case9, local: true},
 		{number: 10, run: case10},
-		{number: 16, run: case16, needs: func(e *env) bool { return len(e.Faults) > 0 }},
+		{number: 16, run: checkOutages, needs: func(e *env) bool { return len(e.Faults) > 0 }},
 		{number: 17, run: case17},
 		{number: 18, run: case18},
 		{number: 26, run: case26},
@@ -195,54 +193,6 @@ func case10(e *env) {
 	e.settle()
 	for _, item := range all {
 		e.agreeNow(item, edges(item, users...))
-	}
-}
-
-// case16 takes likes back while each of what a tier stands on is away in turn: one that was
-// answered is taken back, for whoever asks; one that was refused is not.
-func case16(e *env) {
-	const likers = 9
-	for _, f := range e.Faults {
-		item := e.item()
-		gs := edges(item, e.users(likers)...)
-		e.bulk(mutations(set, gs...))
-		e.settle()
-		rs := make([]likes.Result, likers)
-		e.under(f, func() {
-			ctx, cancel := context.WithTimeout(e.Context(), faultWait)
-			defer cancel()
-			e.parallel(likers, func(i int) error {
-				s, g := e.Services[i%len(e.Services)], gs[i]
-				if rs[i] = apply1(ctx, s, clr(g)); rs[i].Err != nil {
-					return nil //nolint:nilerr // it is looked at when the fault has ended
-				}
-				// Who answered agrees, and so does whoever is shown the version or says so.
-				for _, at := range e.Services {
-					if m := at.Has(ctx, g.Counter, g.User, []likes.Item{item}, []likes.Version{rs[i].Version})[0]; m.Err == nil && m.Liked {
-						return fmt.Errorf("%s: taken back, and still liked for who knows it", f.Name)
-					}
-				}
-				if m := s.Has(ctx, g.Counter, g.User, []likes.Item{item}, nil)[0]; m.Err == nil && m.Liked {
-					return fmt.Errorf("%s: taken back, and still liked where it was", f.Name)
-				}
-				return nil
-			})
-		})
-		left := 0
-		for i, r := range rs {
-			liked := e.has(gs[i]).Liked
-			switch {
-			case r.Err == nil:
-				require.False(e, liked, "%s: taken back, and liked again", f.Name)
-			case errors.Is(r.Err, likes.ErrUncertain):
-			default:
-				require.True(e, liked, "%s: %v, and taken back", f.Name, r.Err)
-			}
-			if liked {
-				left++
-			}
-		}
-		require.Equal(e, int64(left), e.count(item).N, f.Name)
 	}
 }
 

@@ -22,7 +22,6 @@ func tallyChecks() []check {
 		{name: "a client that carries an add's version reads its own write on every instance", run: checkEventVersion},
 		{name: "an add is durable when it has no error, and so is that it was counted", run: checkEventDurable, needs: func(e *env) bool { return e.Restart != nil }},
 		{name: "no audit and no repair recounts a tally from edges", run: checkNoRecount, needs: needsAuditor},
-		{name: "repeating an add whose outcome is uncertain counts it once", run: checkEventFault, needs: func(e *env) bool { return len(e.Faults) > 0 }},
 	}
 }
 
@@ -220,26 +219,4 @@ func checkNoRecount(e *env) {
 	_, err = e.Auditor.Repair(e.Context(), key)
 	require.ErrorIs(e, err, likes.ErrInvalid)
 	require.Equal(e, int64(off+1), e.views(item))
-}
-
-// checkEventFault adds while a backend is away, and again once it is back.
-func checkEventFault(e *env) {
-	const adds = 40
-	for _, f := range e.Faults {
-		item := e.item()
-		ms := make([]likes.Mutation, adds)
-		for i := range ms {
-			ms[i] = view(item, e.event())
-		}
-		e.under(f, func() {
-			e.parallel(adds, func(i int) error {
-				apply1(e.Context(), e.Services[i%len(e.Services)], ms[i]) // whatever comes of it
-				return nil
-			})
-		})
-		for range 2 {
-			e.bulk(ms)
-			require.Equal(e, int64(adds), e.views(item), f.Name)
-		}
-	}
 }
