@@ -90,8 +90,7 @@ light() {
 spare() {
   renice -n 19 -p $BASHPID >/dev/null
   part modules go mod tidy -diff
-  part vet go vet ./...
-  part lint make -s lint
+  part lint make -s lint # includes go vet
   part typescript testcontainers/browser.sh check
   part api testcontainers/released/api.sh
   part alerts testcontainers/alerts.sh

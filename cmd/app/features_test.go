@@ -103,7 +103,7 @@ func TestFeaturesAtEveryTier(t *testing.T) {
 	for _, setup := range setups {
 		t.Run(setup, func(t *testing.T) {
 			if setup == "2" || setup == "3" || setup == "4" {
-				longtest.Only(t, "suites")
+				longtest.Only(t, "commands")
 			}
 			servers := serveText(t, setup, map[string]any{"erase.api": true, "lists.latest_likers": true, "counters": map[string]any{
 				"up": map[string]any{"id": 10, "kind": "set", "group": "vote"}, "down": map[string]any{"id": 11, "kind": "set", "group": "vote"},
