@@ -27,6 +27,8 @@ func detectJSON(buf *bufio.Reader) jsonShape {
 			break
 		}
 		switch c := head[n-1]; {
+		case n == 2 && head[0] == '/' && c != '/' && c != '*': // a path, in a table without a header
+			return notJSON
 		case comments.hides(c):
 			commented = true
 		case !isSpace(c):
@@ -37,8 +39,8 @@ func detectJSON(buf *bufio.Reader) jsonShape {
 		}
 	}
 	switch start := string(marks[:]); {
-	case commented && start != `[{` && start != `{"`: // the comment may be a CSV header, above ids in brackets
-		return notJSON
+	case commented && start != `[{` && (start != `{"` || !indented):
+		return notJSON // the comment may be a CSV header; openDelimited also finds JSON Lines
 	case marks[0] == '[' && strings.IndexByte(`{[]"123456789`, marks[1]) >= 0: // not a title in brackets
 		return arrayOfObjects
 	case marks[0] == '{' && indented:
@@ -50,7 +52,7 @@ func detectJSON(buf *bufio.Reader) jsonShape {
 	}
 }
 
-// commentFilter finds comments and code fences: lines that start with # or a backtick. No line of valid JSON does.
+// commentFilter finds comments and code fences: lines that start with #, / or a backtick. No line of JSON does.
 type commentFilter struct {
 	first byte // the current line's first non-space byte, or 0
 }
@@ -62,5 +64,5 @@ func (f *commentFilter) hides(c byte) bool {
 	} else if f.first == 0 && !isSpace(c) {
 		f.first = c
 	}
-	return f.first == '#' || f.first == '`'
+	return f.first == '#' || f.first == '/' || f.first == '`'
 }
