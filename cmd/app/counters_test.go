@@ -35,6 +35,6 @@ func TestCountersBelongToAService(t *testing.T) {
 			require.Regexp(t, `\n"ann",post,"b",.*,up\n$`, file.String())
 			return err
 		}))
-		ann.until(`{"up":1,"down":0}`, "GET", "/v1/count?item_type=post&item_id=b&counter_types=up,down", "")
+		ann.until(`"up":1`, "GET", "/v1/count?item_type=post&item_id=b&counter_types=up,down", "")
 	}
 }

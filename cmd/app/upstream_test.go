@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,8 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
+	"likectl/cmd/internal/collect"
 	"likectl/migrate"
 	"likectl/pkg/ids"
+	"likectl/pkg/ingest"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
@@ -50,6 +53,11 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 		require.True(t, HasTextUsers(ctx, cfg))
 	})
 
+	t.Run("ids are not collected beside a server", func(t *testing.T) {
+		_, err := CollectIDs(ctx, s.cfg, collect.Options{})
+		require.ErrorContains(t, err, "stop all instances")
+	})
+
 	t.Run("merges wait for another machine's spool", func(t *testing.T) {
 		const other = "elsewhere,127.0.0.1:9090,/data"
 		report := func(spooled int) {
@@ -84,13 +92,30 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 		require.NoError(t, <-merged)
 	})
 
-	t.Run("an erased user cannot share during an outage", func(t *testing.T) {
+	t.Run("an outage keeps the rules", func(t *testing.T) {
+		file := "user_id,item_type,item_id,liked_at\nann,post,ahead," + time.Now().Add(2*time.Hour).Format(time.RFC3339) + "\n"
+		rows, err := ingest.OpenReader(strings.NewReader(file), ingest.ReaderConfig{Types: likes.DefaultItemTypes(), Text: tier.ids.Text})
+		require.NoError(t, err)
+		work, err := ingest.NewImport(rows, tier.Writer().Apply, ingest.DefaultConfig())
+		require.NoError(t, err)
+		work.SetKeysWith(tier.ids)
+		_, err = work.Run(ctx)
+		require.NoError(t, err)
+		const count = "/v1/count?item_type=post&item_id=ahead"
+		ann.until(`"likes":1`, "GET", count, "")
+
 		gone, _ := user("gone"), user("ann")
 		eraseUser(t, tier.Erasures, gone)
 		require.Eventually(t, func() bool { return tier.ErasedUsers.Has(tier.stores.All.HashUser(gone)) }, time.Minute, 20*time.Millisecond)
 		pg.Kill(t)
-		defer pg.Start(t)
 		ann.until("202 {", "POST", "/v1/share", post("a"))
-		require.Contains(t, ann.as("gone").call("POST", "/v1/share", post("a")), `"error":"erased"`)
+		share := ann.as("gone").call("POST", "/v1/share", post("a"))
+		ann.until("202 {", "DELETE", "/v1/like", post("ahead"))
+		pg.Start(t)
+		require.Contains(t, share, `"error":"erased"`)
+		require.Eventually(t, func() bool { return tier.Barrier(ctx) == nil }, time.Minute, 50*time.Millisecond)
+		left, err := tier.Store.Likers(ctx, likes.Likes, likes.Item{Type: 1, ID: likes.ItemID(ann.key(ids.Items, "ahead"))}, 0, 1)
+		require.NoError(t, err)
+		require.Empty(t, left, "a spooled unlike beats a row dated in the future")
 	})
 }

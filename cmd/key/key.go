@@ -32,6 +32,7 @@ If a server is running on the data folder, use --admin.`,
 		Args: cobra.NoArgs,
 	}
 	stores := app.AddStoreFlags(cmd)
+	cmd.AddCommand(newCollectCmd(stores))
 	set := cmd.Flags()
 	set.StringVar(&user, "user", "", "the text `ID` of a user")
 	set.StringVar(&item, "item", "", "the text `ID` of an item, without its type")

@@ -63,6 +63,11 @@ const (
 // digest is the keyed 128-bit hash of a name. The cache holds no text, so erasures need not invalidate it.
 type digest struct{ first, second uint64 }
 
+func digestOf(secret [16]byte, kind Kind, text []byte) (sum digest) {
+	sum.first, sum.second = siphash.Hash128(binary.LittleEndian.Uint64(secret[:])+uint64(kind), binary.LittleEndian.Uint64(secret[8:]), text)
+	return sum
+}
+
 // cached is an id's key. If it has none, key is the negated free key that ended the search.
 type cached struct {
 	key int64
@@ -110,7 +115,7 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 	sums, text := make([]digest, len(names)), make([]byte, 0, 128)
 	for i, name := range names {
 		text = append(text[:0], name.Text...)
-		sums[i].first, sums[i].second = siphash.Hash128(binary.LittleEndian.Uint64(secret[:])+uint64(name.Kind), binary.LittleEndian.Uint64(secret[8:]), text)
+		sums[i] = digestOf(secret, name.Kind, text)
 	}
 	var open []search
 	d.mu.RLock()

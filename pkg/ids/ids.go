@@ -2,7 +2,8 @@
 //
 // A key is a keyed hash of the text, so every instance computes the same one. A table in the first
 // database says which text owns a key; a text whose key is taken tries the next one of its
-// sequence. Rows are never deleted, so a free key ends the search. Erasing a user blanks the text
+// sequence. A free key ends the search, so no row is deleted that another has skipped.
+// Erasing a user blanks the text
 // and leaves a second hash, by which the user's later writes still find the key and are refused.
 package ids
 

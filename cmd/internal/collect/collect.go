@@ -1,0 +1,171 @@
+// Package collect deletes the text ids of unused items, such as those that anonymous views have
+// invented. Servers cache keys, so none may be running.
+package collect
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+)
+
+// perPass bounds the memory. Each pass reads all tables.
+const perPass = 1 << 21
+
+// Database is a SQL database of any region.
+type Database interface {
+	Tables() tables.Store
+	CountKeys(ctx context.Context, after store.Key, limit int) ([]store.Key, error)
+}
+
+// Summary says what was deleted, or would be.
+type Summary struct {
+	IDs    int64 `json:"ids"`
+	Unused int64 `json:"unused"`
+	Views  int64 `json:"views"`
+}
+
+// Options select the ids.
+type Options struct {
+	// MaxViews is how many views and configured tallies an unused item may have.
+	MaxViews int64
+	DryRun   bool
+	// Read is told the number of rows in each page.
+	Read func(rows int)
+}
+
+// Collector is one run.
+type Collector struct {
+	Options
+	// Databases begins with a region's first.
+	Databases  []Database
+	Dictionary ids.Config
+	// Stopped fails if a server is running. It is called before each deletion.
+	Stopped func(context.Context) error
+}
+
+// candidates has the views of each key that is not known to be used.
+type candidates map[int64]int64
+
+// Run deletes the unused ids with their tallies. It can be repeated after an interruption.
+func (c Collector) Run(ctx context.Context) (sum Summary, err error) {
+	for after, more := (tables.Row{N: [9]int64{ids.FirstItem}}), true; more; {
+		unused := candidates{}
+		for more && len(unused) < perPass {
+			rows, err := c.Databases[0].Tables().Scan(ctx, tables.TextIDs, &after, tables.Page)
+			if more = len(rows) == tables.Page; err != nil {
+				return sum, err
+			}
+			for _, after = range rows {
+				unused[after.N[0]] = 0
+			}
+		}
+		sum.IDs += int64(len(unused))
+		for _, db := range c.Databases {
+			if err := c.dropUsed(ctx, db, unused); err != nil {
+				return sum, err
+			}
+		}
+		for _, views := range unused {
+			sum.Unused, sum.Views = sum.Unused+1, sum.Views+views
+		}
+		for _, db := range slices.Backward(c.Databases) { // the names that a repeat looks for go last
+			if err := c.delete(ctx, db.Tables(), unused); err != nil {
+				return sum, err
+			}
+		}
+	}
+	return sum, nil
+}
+
+// dropUsed keeps the candidates that no row of a database needs.
+func (c Collector) dropUsed(ctx context.Context, db Database, unused candidates) error {
+	views := candidates{}
+	for _, t := range tables.All() {
+		item := t.Index("item_id")
+		if item < 0 && t != tables.TextIDs {
+			continue
+		}
+		err := tables.Walk(ctx, db.Tables(), t, func(rows []tables.Row) error {
+			for _, r := range rows {
+				if t == tables.Counters && needsNoToken(tables.CountOf(r).Counter) {
+					if _, open := unused[r.N[item]]; open {
+						views[r.N[item]] += tables.CountOf(r).N
+					}
+					continue
+				}
+				for _, key := range c.needs(t, r) {
+					delete(unused, key)
+				}
+			}
+			c.Read(len(rows))
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for key := range unused {
+		if unused[key] = max(unused[key], views[key]); unused[key] > c.MaxViews { // each region has all views
+			delete(unused, key)
+		}
+	}
+	return dropCounted(ctx, db, unused)
+}
+
+func needsNoToken(c likes.Counter) bool { return c.IsTally() && c != likes.Shares }
+
+// needs returns the keys of items that a row depends on.
+func (c Collector) needs(t *tables.Table, r tables.Row) []int64 {
+	switch {
+	case t == tables.ItemMerges:
+		return []int64{int64(t.ItemOf(r).ID), r.N[t.Index("into_id")]}
+	case t != tables.TextIDs:
+		return []int64{int64(t.ItemOf(r).ID)}
+	case r.N[0] > ids.FirstItem:
+		return c.Dictionary.Skipped(ids.Entry{Key: r.N[0], Text: r.Bytes})
+	default:
+		return nil
+	}
+}
+
+// dropCounted drops the items that have edges in the registers of tier 4.
+func dropCounted(ctx context.Context, db Database, unused candidates) error {
+	for after := (store.Key{}); ; {
+		keys, err := db.CountKeys(ctx, after, likes.MaxRead)
+		if err != nil || len(keys) == 0 {
+			return err
+		}
+		for _, after = range keys {
+			if after.Counter.IsSet() {
+				delete(unused, int64(after.Item.ID))
+			}
+		}
+	}
+}
+
+func (c Collector) delete(ctx context.Context, db tables.Store, unused candidates) error {
+	if c.DryRun || len(unused) == 0 {
+		return nil
+	}
+	for _, t := range []*tables.Table{tables.Counters, tables.TextIDs} {
+		key := max(0, t.Index("item_id"))
+		err := tables.Walk(ctx, db, t, func(rows []tables.Row) error {
+			c.Read(len(rows))
+			if rows = slices.DeleteFunc(rows, func(r tables.Row) bool { _, found := unused[r.N[key]]; return !found }); len(rows) == 0 {
+				return nil
+			}
+			if err := c.Stopped(ctx); err != nil {
+				return err
+			}
+			return db.Write(ctx, tables.Batch{Table: t, Delete: rows})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
