@@ -25,7 +25,8 @@ shard_datacenters() { long -run Datacenters ./tiers/tier5; }
 shard_flink() { testcontainers/images/setup.sh likectl/flink:2.2 && long -run Flink ./tiers/tier5; }
 shard_stores() { long ./pkg/store/... ./testcontainers/...; }
 shard_ids() { long -run TestTextIDsConform ./cmd/app; }
-shard_commands() { long -skip TestTextIDsConform $(go list ./... | grep -E '^likectl/(cmd|pkg)(/|$)' | grep -v /pkg/store); }
+shard_walk() { long -run '^TestWalk' ./cmd/likectl; }
+shard_commands() { long -skip 'TestTextIDsConform|^TestWalk(WithSlotMoves)?$' $(go list ./... | grep -E '^likectl/(cmd|pkg)(/|$)' | grep -v /pkg/store); }
 shard_migrate() { long ./migrate/...; }
 shard_million() {
   LIKECTL_TEST_EVENTS=1000000 long -run TestImportEqualsRecount ./benchmarks/recount &&

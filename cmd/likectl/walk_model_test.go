@@ -1,9 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/client"
+	"likectl/pkg/likes"
+	"likectl/pkg/memory"
+	"likectl/pkg/store"
 )
 
 type edge struct{ user, item, counter string }
@@ -13,65 +22,113 @@ func (e edge) rival() edge {
 	return e
 }
 
-// model is the state that the manual promises. It shares no code with the service.
-type model struct {
-	now     int
-	since   map[edge]int // of the liked edges
-	views   map[string]int
-	merged  map[string]string // items
-	gone    map[string]bool   // users
-	private map[string]bool
+var walkCounters = map[string]likes.Counter{
+	"likes": likes.Likes, "saves": likes.Saves, "up": likes.ConfiguredCounter(10, false), "down": likes.ConfiguredCounter(11, false),
 }
 
-func newModel() *model {
-	return &model{since: map[edge]int{}, views: map[string]int{}, merged: map[string]string{}, gone: map[string]bool{}, private: map[string]bool{}}
+// model is the state that the manual promises. The reference model has the edges, counts and
+// erasures. Groups and merged items are stated here, without the service's code for them.
+type model struct {
+	t         *testing.T
+	reference *memory.Service
+	names     client.Table
+	now       int64
+	touched   map[edge]bool
+	merged    map[string]string // items
+	private   map[string]bool
+}
+
+func newModel(t *testing.T) *model {
+	return &model{t: t, reference: memory.New(), now: 1.7e9, touched: map[edge]bool{}, merged: map[string]string{}, private: map[string]bool{}}
+}
+
+func (m *model) item(name string) likes.Item { return likes.Item{Type: 1, ID: m.names.Item(name)} }
+
+// since returns the second at which an edge was set, or 0.
+func (m *model) since(e edge) int64 {
+	if has := m.reference.Has(m.t.Context(), walkCounters[e.counter], m.names.User(e.user), []likes.Item{m.item(e.item)}, nil)[0]; has.Liked {
+		return has.LikedAt.Unix()
+	}
+	return 0
+}
+
+// put sets an edge as of a second, or with 0 clears it. It ignores the rival of a counter that has none.
+func (m *model) put(e edge, since int64) {
+	if e.counter == "" || m.gone(e.user) {
+		return
+	}
+	m.touched[e] = true
+	stored := likes.Edge{Counter: walkCounters[e.counter], Item: m.item(e.item), User: m.names.User(e.user)}
+	if m.apply(likes.Mutation{Op: likes.Clear, Edge: stored}); since > 0 {
+		m.apply(likes.Mutation{Op: likes.Set, Edge: stored, LikedAt: time.Unix(since, 0)})
+	}
+}
+
+func (m *model) apply(mutation likes.Mutation) {
+	require.NoError(m.t, m.reference.Apply(m.t.Context(), []likes.Mutation{mutation})[0].Err)
 }
 
 func (m *model) write(e edge, liked bool) {
 	for m.merged[e.item] != "" {
 		e.item = m.merged[e.item]
 	}
-	delete(m.since, e)
-	if m.now++; liked && !m.gone[e.user] {
-		m.since[e] = m.now
-		delete(m.since, e.rival())
+	m.put(e, 0)
+	if m.now++; liked {
+		m.put(e, m.now)
+		m.put(e.rival(), 0)
 	}
 }
 
-// move keeps the earlier of two equal reactions, and the later of two opposite ones.
-func (m *model) move(from, to edge) {
-	since := m.since[from]
-	delete(m.since, from)
-	if had, both := m.since[to]; both {
-		m.since[to] = min(had, since)
-	} else if since > m.since[to.rival()] {
-		m.since[to] = since
-		delete(m.since, to.rival())
-	}
+func (m *model) view(item string) {
+	m.apply(likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: likes.Views, Item: m.item(item)}, Event: likes.NewEventID(time.Now())})
 }
 
-func (m *model) mergeItems(from, into string) {
-	for e := range m.since {
-		if e.item == from {
-			m.move(e, edge{e.user, into, e.counter})
+// keepLatestVotes clears the earlier of two opposite votes.
+func (m *model) keepLatestVotes() {
+	for e := range m.touched {
+		if m.since(e) < m.since(e.rival()) {
+			m.put(e, 0)
 		}
 	}
-	m.views[into] += m.views[from]
+}
+
+// mergeItems keeps the earlier of two equal reactions.
+func (m *model) mergeItems(from, into string) {
+	for e := range m.touched {
+		if since, to := m.since(e), (edge{e.user, into, e.counter}); e.item == from && since > 0 {
+			m.put(to, min(since, cmp.Or(m.since(to), since)))
+			m.put(e, 0)
+		}
+	}
+	m.keepLatestVotes()
+	for range m.count(likes.Views, from) {
+		m.view(into)
+	}
 	m.merged[from] = into
 }
 
 func (m *model) mergeUsers(from, into string) {
-	for e := range m.since {
+	for e := range m.touched {
 		if e.user == from {
-			m.move(e, edge{into, e.item, e.counter})
+			m.touched[edge{into, e.item, e.counter}] = true
 		}
 	}
-	m.gone[from] = true
+	m.eraseInto(from, m.names.User(into))
+	m.keepLatestVotes()
 }
 
-func (m *model) erase(user string) {
-	maps.DeleteFunc(m.since, func(e edge, _ int) bool { return e.user == user })
-	m.gone[user] = true
+func (m *model) erase(user string) { m.eraseInto(user, 0) }
+
+func (m *model) eraseInto(user string, into likes.UserID) {
+	require.NoError(m.t, m.reference.BeginErase(m.t.Context(), []likes.UserID{m.names.User(user)}, into))
+	done, err := m.reference.StepErase(m.t.Context(), m.names.User(user), store.MaxErase)
+	require.NoError(m.t, err)
+	require.NotZero(m.t, done.Finished)
+}
+
+func (m *model) gone(user string) bool {
+	_, erased, _ := m.reference.Erasure(m.t.Context(), m.names.User(user))
+	return erased
 }
 
 // refusal returns the error code of a user's write, or "".
@@ -79,7 +136,7 @@ func (m *model) refusal(e edge) string {
 	switch {
 	case m.merged[e.item] != "" || m.private[e.item]:
 		return "not_found"
-	case m.gone[e.user]:
+	case m.gone(e.user):
 		return "erased"
 	default:
 		return ""
@@ -87,21 +144,22 @@ func (m *model) refusal(e edge) string {
 }
 
 func (m *model) edges() []string {
-	all := make([]string, 0, len(m.since))
-	for e := range m.since {
-		all = append(all, fmt.Sprint(e))
+	all := make([]string, 0, len(m.touched))
+	for e := range m.touched {
+		if m.since(e) > 0 {
+			all = append(all, fmt.Sprint(e))
+		}
 	}
 	slices.Sort(all)
 	return all
 }
 
+func (m *model) count(c likes.Counter, item string) int64 {
+	return m.reference.Counts(m.t.Context(), c, []likes.Item{m.item(item)}, nil)[0].N
+}
+
 // counts returns an item's counts as the API writes them.
 func (m *model) counts(item string) string {
-	n := map[string]int{}
-	for e := range m.since {
-		if e.item == item {
-			n[e.counter]++
-		}
-	}
-	return fmt.Sprintf(`{"likes":%d,"views":%d,"saves":%d,"up":%d,"down":%d}`, n["likes"], m.views[item], n["saves"], n["up"], n["down"])
+	n := func(counter string) int64 { return m.count(walkCounters[counter], item) }
+	return fmt.Sprintf(`{"likes":%d,"views":%d,"saves":%d,"up":%d,"down":%d}`, n("likes"), m.count(likes.Views, item), n("saves"), n("up"), n("down"))
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/logtest"
 	"likectl/pkg/porttest"
 )
 
@@ -25,17 +27,20 @@ counters:
   up: {id: 10, kind: set, group: vote}
   down: {id: 11, kind: set, group: vote}
 limits: {enabled: false}
+log: {format: json}
 near: {fresh: 20ms}
 visibility: {cache: 20ms}
 redis: {timeout: 5s}
 kafka: {partitions: 2, stripes: 2, timeout: 30s}
 `
 
-// service is an embedded installation that is driven through the real program.
+// service is an installation that is driven through the real program.
 type service struct {
 	t          *testing.T
 	dir, data  string
 	tier       int
+	external   bool            // it runs on real servers
+	log        *logtest.Buffer // of the running server
 	api, admin string
 	token      string    // of a service
 	server     *exec.Cmd // nil: stopped
@@ -43,7 +48,9 @@ type service struct {
 
 func newService(t *testing.T, tier int) *service {
 	s := &service{t: t, dir: t.TempDir(), data: "data", tier: tier, api: porttest.MustAddr(t), admin: porttest.MustAddr(t)}
-	s.writeFile("walk.yaml", walkConfig)
+	if s.writeFile("walk.yaml", walkConfig); tier == 5 {
+		s.writeFile("walk.yaml", walkConfig+"regions: [{name: home}, {name: far}]")
+	}
 	t.Cleanup(func() { s.stop(os.Kill) })
 	return s
 }
@@ -64,6 +71,10 @@ func (s *service) begin(args ...string) func() (string, error) {
 	if s.server != nil {
 		args = append(args, "--admin", "http://"+s.admin)
 	}
+	return s.beginDirect(args...)
+}
+
+func (s *service) beginDirect(args ...string) func() (string, error) {
 	var out, errOut bytes.Buffer
 	cmd := s.command(args...)
 	cmd.Stdout, cmd.Stderr = &out, &errOut
@@ -92,13 +103,42 @@ func (s *service) start(flags ...string) {
 		return
 	}
 	s.server = s.command(append([]string{"serve", "--listen", s.api, "--admin-listen", s.admin}, flags...)...)
-	s.server.Stderr = s.t.Output()
+	s.log = new(logtest.Buffer)
+	s.server.Stderr = io.MultiWriter(s.t.Output(), s.log)
 	require.NoError(s.t, s.server.Start())
 	s.until(`"mode":1,`, "GET", "/readyz", "")
+	s.regions()
 	if s.token == "" {
 		out, err := s.command("token", "--user", "backend", "--scope", "service").Output()
 		s.token = strings.TrimSpace(s.must(string(out), err))
 	}
+}
+
+var announcedAPI = regexp.MustCompile(`"msg":"listening".*?"api":"(.*?)"`)
+
+// regions waits for the running server's regions, and returns their API addresses, home first.
+func (s *service) regions() []string {
+	all := []string{s.api}
+	if s.tier == 5 {
+		var found [][]string
+		require.Eventually(s.t, func() bool {
+			found = announcedAPI.FindAllStringSubmatch(s.log.String(), -1)
+			return len(found) > 1
+		}, time.Minute, 10*time.Millisecond)
+		for _, match := range found {
+			if match[1] != s.api {
+				all = append(all, match[1])
+			}
+		}
+	}
+	return all
+}
+
+// in sends the requests of f to a region.
+func (s *service) in(region string, f func()) {
+	defer func(home string) { s.api = home }(s.api)
+	s.api = region
+	f()
 }
 
 func (s *service) stop(signal os.Signal) {

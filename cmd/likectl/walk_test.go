@@ -14,34 +14,63 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
+	containers "likectl/testcontainers"
 )
 
 // TestWalk runs commands in a seeded random order, each after some traffic, on a server that is
 // running, stopped, killed, or has left a backlog in its log. The store must then equal the model.
 // To cover a new feature, add a step.
 func TestWalk(t *testing.T) {
-	steps := []func(*walk){
-		(*walk).importRows, (*walk).importAgain, (*walk).mergeItems, (*walk).mergeUsers, (*walk).erase, (*walk).hideItem,
-		(*walk).backUpAndRestore, (*walk).migrate, (*walk).reconcile, (*walk).overlap, (*walk).crashDuringMerge,
-	}
-	for _, tier := range longtest.Pick([]int{1, 3}, []int{1, 2, 3, 4}) {
+	for _, tier := range longtest.Pick([]int{1, 3, 5}, []int{1, 2, 3, 4, 5}) {
 		t.Run(fmt.Sprint("from tier ", tier), func(t *testing.T) {
 			t.Parallel()
-			t.Logf("LIKECTL_SEED=%d", longtest.Seed())
-			w := &walk{service: newService(t, tier), model: newModel(), random: rand.New(rand.NewPCG(longtest.Seed(), uint64(tier)))}
-			for range 3 {
-				w.users, w.items = append(w.users, w.name("user")), append(w.items, w.name("/item"))
+			steps := append(commonSteps(), (*walk).backUpAndRestore, (*walk).migrate)
+			if tier == 5 { // each start opens all regions
+				steps = longtest.Pick([]step{(*walk).importAhead, (*walk).mergeItems, (*walk).mergeUsers, (*walk).purge}, commonSteps())
+				steps = append(steps, (*walk).backUpAndRestore)
 			}
-			for range longtest.Pick(1, 5) {
-				for _, i := range w.random.Perm(len(steps)) {
-					w.prepare()
-					steps[i](w)
-					w.checkExport()
-				}
-			}
-			w.checkCounts()
+			takeWalk(newService(t, tier), longtest.Pick(1, 4), steps)
 		})
 	}
+}
+
+// TestWalkWithSlotMoves walks on real servers, since only Postgres has slots.
+func TestWalkWithSlotMoves(t *testing.T) {
+	longtest.Only(t, "walk")
+	s, pg := newService(t, 3), containers.StartPostgres(t)
+	s.writeFile("walk.yaml", strings.NewReplacer(
+		"embedded: true", fmt.Sprintf(`postgres: {clusters: [{dsn: %q, slots: "0-127"}, {dsn: %q, slots: "128-255"}]}`, pg.Database(t), pg.Database(t)),
+		"redis: {", fmt.Sprintf("redis: {addrs: [%q], ", containers.StartRedis(t).Addr()),
+		"kafka: {", fmt.Sprintf("kafka: {addrs: [%q], replication: 1, min_isr: 1, ", containers.StartKafka(t).Addr()),
+	).Replace(walkConfig))
+	s.external = true
+	s.run("schema", "up")
+	takeWalk(s, 1, append(commonSteps(), (*walk).moveSlots, (*walk).moveSlots, (*walk).moveSlots))
+}
+
+type step = func(*walk)
+
+func commonSteps() []step {
+	return []step{
+		(*walk).importRows, (*walk).importAgain, (*walk).importAhead, (*walk).mergeItems, (*walk).mergeUsers, (*walk).erase, (*walk).purge,
+		(*walk).hideItem, (*walk).reconcile, (*walk).collectIDs, (*walk).overlap, (*walk).crashDuringMerge,
+	}
+}
+
+func takeWalk(s *service, rounds int, steps []step) {
+	s.t.Logf("LIKECTL_SEED=%d", longtest.Seed())
+	w := &walk{service: s, model: newModel(s.t), random: rand.New(rand.NewPCG(longtest.Seed(), uint64(s.tier)))}
+	for range 3 {
+		w.users, w.items = append(w.users, w.name("user")), append(w.items, w.name("/item"))
+	}
+	for range rounds {
+		for _, i := range w.random.Perm(len(steps)) {
+			w.prepare()
+			steps[i](w)
+			w.checkExport()
+		}
+	}
+	w.checkCounts()
 }
 
 type walk struct {
@@ -51,7 +80,7 @@ type walk struct {
 	// users and items are in use. The former ones are erased, merged or private.
 	users, formerUsers, items, formerItems []string
 	imported                               []string
-	names                                  int
+	names, slotMoves                       int
 }
 
 func (w *walk) name(prefix string) string {
@@ -90,12 +119,15 @@ func (w *walk) prepare() {
 		w.stop(os.Interrupt)
 		w.start("--roles", "api")
 	}
-	w.traffic(w.randomEdge)
+	w.in(w.pick(w.regions()...), func() { w.traffic(w.randomEdge) })
 	switch state {
 	case "stopped":
 		w.stop(os.Interrupt)
 	case "killed", "backlog":
 		w.stop(os.Kill)
+	}
+	if w.external { // only a server applies a real log
+		w.start()
 	}
 }
 
@@ -103,7 +135,7 @@ func (w *walk) traffic(next func() edge) {
 	const acknowledged = `{"status":"`
 	for range 20 {
 		e := next()
-		liked := w.model.since[e] == 0
+		liked := w.model.since(e) == 0
 		method := map[bool]string{true: "POST", false: "DELETE"}[liked]
 		body := fmt.Sprintf(`{"item_type":"post","item_id":%q,"user_id":%q,"counter":%q}`, e.item, e.user, e.counter)
 		if refusal := w.model.refusal(e); refusal != "" {
@@ -115,7 +147,7 @@ func (w *walk) traffic(next func() edge) {
 	}
 	item := w.pick(w.items...)
 	w.until(acknowledged, "POST", "/v1/view", fmt.Sprintf(`{"item_type":"post","item_id":%q,"event_id":"%v"}`, item, likes.NewEventID(time.Now())))
-	w.model.views[item]++
+	w.model.view(item)
 }
 
 func countOf(item string) string {
@@ -124,6 +156,12 @@ func countOf(item string) string {
 
 func (w *walk) checkCounts() {
 	w.start()
+	for _, region := range w.regions() {
+		w.in(region, w.checkRegion)
+	}
+}
+
+func (w *walk) checkRegion() {
 	for _, item := range slices.Concat(w.items, w.formerItems) {
 		if w.model.merged[item] == "" {
 			w.until(w.model.counts(item), "GET", countOf(item), "")
@@ -169,6 +207,52 @@ func (w *walk) importAgain() {
 		w.importRows()
 	}
 	w.run("import", w.pick(w.imported...))
+}
+
+// importAhead imports rows dated in two hours. The user's later writes must still win, in every region.
+func (w *walk) importAhead() {
+	user, item := w.name("early"), w.pick(w.items...)
+	row := fmt.Sprintf("%s,post,%s,%s,", user, item, time.Now().Add(2*time.Hour).Format(time.RFC3339))
+	w.writeFile("ahead.csv", "user_id,item_type,item_id,liked_at,counter\n"+row+"likes\n"+row+"up\n")
+	w.run("import", "ahead.csv")
+	w.start()
+	regions := w.regions()
+	send := func(region, method, counter string) {
+		w.in(region, func() {
+			w.until(`{"status":"`, method, "/v1/like", fmt.Sprintf(`{"item_type":"post","item_id":%q,"user_id":%q,"counter":%q}`, item, user, counter))
+		})
+	}
+	send(regions[len(regions)-1], "DELETE", "likes")
+	send(regions[0], "POST", "up")
+	send(regions[len(regions)-1], "POST", "down")
+	w.model.write(edge{user, item, "down"}, true)
+}
+
+func (w *walk) purge() {
+	user, _ := w.retireUser()
+	unknown := w.name("unknown")
+	w.writeFile("leavers.txt", user+"\n"+unknown+"\n")
+	w.run("purge", "--users", "leavers.txt")
+	w.formerUsers = append(w.formerUsers, unknown)
+	w.model.erase(user)
+	w.model.erase(unknown)
+}
+
+// collectIDs must leave every item that has data.
+func (w *walk) collectIDs() {
+	if w.external {
+		w.checkExport()
+	}
+	w.stop(os.Interrupt)
+	w.run("key", "collect", "--max-views", "1000")
+}
+
+// moveSlots moves nearly half of the slots under traffic, there and back in turn.
+func (w *walk) moveSlots() {
+	w.slotMoves++
+	wait := w.beginDirect("slots", "move", "--slots", "1-127", "--to", fmt.Sprint(w.slotMoves%2))
+	w.traffic(w.randomEdge)
+	w.must(wait())
 }
 
 func (w *walk) beginItemMerge(from, into string) func() (string, error) {
