@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
 	"likectl/tiers"
@@ -26,6 +27,7 @@ type Tier struct {
 
 // database has the methods that moves need beyond those of [tiers.Database].
 type database interface {
+	outbox.Store
 	Tables() tables.Store
 	ScanEdges(ctx context.Context, after likes.Edge, limit int) (rs []store.SlotEdge, next likes.Edge, err error)
 	DropEdges(context.Context) error
@@ -47,9 +49,9 @@ func (t *Tier) Move(own config.Config, r *migrate.Record, open []*Tier) migrate.
 		}
 	}
 	if r.Copies() {
-		return &migrate.Relayed{Ends: ends, Allow: allow, Drop: func(ctx context.Context, _ *migrate.Job, e migrate.End) error {
+		return feedHandover{&migrate.Relayed{Ends: ends, Allow: allow, Drop: func(ctx context.Context, _ *migrate.Job, e migrate.End) error {
 			return t.dropEdges(ctx, own, r, r.Side(e))
-		}}
+		}}, t}
 	}
 	return migrate.InPlace{Auditor: t.Auditor, Logs: [2]migrate.Log{ends[0], ends[1]}, Allow: allow}
 }

@@ -85,7 +85,7 @@ func (d database) texts(t *testing.T, query string) (all []string) {
 
 func TestEveryTableAndColumnIsDeclared(t *testing.T) {
 	var declared []string
-	for _, table := range tables.All() {
+	for _, table := range tables.Migrated() {
 		for _, c := range table.Columns {
 			declared = append(declared, table.Name+"."+c.Name)
 		}

@@ -7,7 +7,7 @@
 // Ids and clocks are strings, since many readers of JSON have no 64-bit integers.
 // type is the item type's stored number, and is authoritative; item_type is its name, for
 // people, and may be missing. "first":true says that the writer knew of no earlier operation on the
-// edge. It only makes applying cheaper, and may be wrong or missing.
+// edge. It only makes applying cheaper, and may be wrong or missing. "cause" marks imports and merges.
 //
 // v is the format version. A newer event is dead-lettered (pkg/deadletter), and can be replayed after an upgrade.
 package event
@@ -105,6 +105,9 @@ func Append(b []byte, e Event) []byte {
 	}
 	b = append(b, `","region":`...)
 	b = strconv.AppendUint(b, uint64(e.Region), 10)
+	if e.Cause != likes.ByRequest {
+		b = append(append(append(b, `,"cause":"`...), e.Cause.String()...), '"')
+	}
 	if e.First {
 		b = append(b, `,"first":true`...)
 	}

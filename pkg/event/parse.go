@@ -173,6 +173,11 @@ func (e *Event) member(s *scanner, name []byte, at *time.Time) (bit int, err err
 		if string(name) == "first" { // only a hint, so no value is wrong
 			e.First = string(s.b[from:s.i]) == "true"
 		}
+		for c := likes.ByImport; c <= likes.ByErasure && string(name) == "cause"; c++ { // only a label
+			if string(s.b[from:s.i]) == `"`+c.String()+`"` {
+				e.Cause = c
+			}
+		}
 		return 0, nil
 	}
 }

@@ -57,7 +57,7 @@ func (f *Folder) Replay(ms []likes.Mutation) []store.Write {
 		if !newer(m, w) {
 			continue
 		}
-		w.Clock, w.Liked, w.LikedAt = m.Fixed, m.Op == likes.Set, began(m.LikedAt, m.Fixed)
+		w.Clock, w.Liked, w.LikedAt, w.Cause = m.Fixed, m.Op == likes.Set, began(m.LikedAt, m.Fixed), m.Cause
 	}
 	return f.writes
 }

@@ -35,6 +35,8 @@ func (o Op) String() string {
 // Mutation is one operation on one edge, or one event of a tally.
 type Mutation struct {
 	Op Op
+	// Cause labels a replay in the change feed.
+	Cause Cause
 	// Edge is the target. For Add it identifies the tally and the item; its user
 	// is the event's author, or 0 if unknown, and is not stored.
 	Edge Edge

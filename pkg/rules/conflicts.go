@@ -44,8 +44,11 @@ func Votes(ctx context.Context, edges Edges, counters []likes.Counter, user like
 	return votes, nil
 }
 
-// Replay applies any number of replays, and retries during a short outage.
+// Replay applies any number of replays of a merge, and retries during a short outage.
 func Replay(ctx context.Context, apply func(context.Context, []likes.Mutation) []likes.Result, ms []likes.Mutation) error {
+	for i := range ms {
+		ms[i].Cause = likes.ByMerge
+	}
 	for part := range slices.Chunk(ms, likes.MaxApply) {
 		err := retry.Do(ctx, func() (err error) {
 			for _, result := range apply(ctx, part) {

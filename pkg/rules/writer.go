@@ -61,6 +61,11 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 		}
 		first[i+1] = len(all)
 	}
+	for i, m := range all {
+		if isReplay(m) && m.Cause == likes.ByRequest {
+			all[i].Cause = likes.ByImport
+		}
+	}
 	applied := make([]likes.Result, 0, len(all))
 	for part := range slices.Chunk(all, likes.MaxApply) {
 		applied = append(applied, w.Next(ctx, part)...)

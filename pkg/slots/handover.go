@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 )
 
@@ -116,6 +117,12 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	report, err := h.verify(ctx)
 	if err != nil {
 		return report, err
+	}
+	// The source's changes must be in the feed before the target records newer ones.
+	if source, ok := m.Databases[r.Source].(outbox.Store); ok {
+		if err := outbox.Drain(ctx, source, h.freeze); err != nil {
+			return report, err
+		}
 	}
 	killpoint.Here("slots verified")
 	newest, _, err := Newest(ctx, m.maps())

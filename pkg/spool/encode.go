@@ -14,7 +14,7 @@ import (
 // An entry's bytes, version 1:
 //
 //	1 byte   version
-//	1 byte   operation in bits 0-1, bit 2: liked_at follows
+//	1 byte   operation in bits 0-1, bit 2: liked_at follows, cause in bits 4-5
 //	uvarint  counter, item type, item id, user id, fixed clock
 //	varint   seconds of liked_at since 1970, uvarint its nanoseconds (bit 2)
 //	16 bytes event id (Add)
@@ -27,6 +27,7 @@ const (
 	version1   = 1
 	opBits     = 0b011
 	hasLikedAt = 0b100
+	causeShift = 4
 
 	checksumSize = crc32.Size
 	// shortest is the minimum entry size: version, operation and five one-byte numbers.
@@ -41,7 +42,7 @@ func seal(b []byte) []byte { return binary.LittleEndian.AppendUint32(b, checksum
 // encode serializes a mutation that has passed [check].
 func encode(m likes.Mutation) []byte {
 	const enough = 2 + 3*2 + 3*binary.MaxVarintLen64 + 16 + checksumSize
-	head := byte(m.Op)
+	head := byte(m.Op) | byte(m.Cause)<<causeShift
 	if !m.LikedAt.IsZero() {
 		head |= hasLikedAt
 	}
@@ -82,10 +83,10 @@ func decode(b []byte) (likes.Mutation, error) {
 }
 
 func decodeBody(head byte, f *fields) (likes.Mutation, error) {
-	if head&^(opBits|hasLikedAt) != 0 {
+	if head&^(opBits|hasLikedAt|3<<causeShift) != 0 {
 		return likes.Mutation{}, fmt.Errorf("the entry has unknown flags %#x", head)
 	}
-	m := likes.Mutation{Op: likes.Op(head & opBits)}
+	m := likes.Mutation{Op: likes.Op(head & opBits), Cause: likes.Cause(head >> causeShift)}
 	m.Edge.Counter = likes.Counter(f.number(math.MaxInt16))
 	m.Edge.Item.Type = likes.ItemType(f.number(math.MaxInt16))
 	m.Edge.Item.ID = likes.ItemID(f.number(math.MaxInt64))

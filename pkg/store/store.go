@@ -24,6 +24,8 @@ type Write struct {
 	Restarted bool
 	// First is a hint for a [Ledger] that the edge has no register yet. It changes no result.
 	First bool
+	// Cause labels a replay in the change feed.
+	Cause likes.Cause
 }
 
 // Over returns old with the write applied, and false for a replay that is not

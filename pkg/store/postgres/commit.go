@@ -27,7 +27,13 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 		statement = replayStatement
 	}
 	var fixed int
-	return s.write(ctx, fmt.Sprintf("write %d edges", len(c.Writes)), func(p *params) { s.encode(p, c); fixed = p.mark() },
+	encode := func(p *params) {
+		if s.encode(p, c); c.Replay {
+			encodeCauses(p, c.Writes)
+		}
+		fixed = p.mark()
+	}
+	return s.write(ctx, fmt.Sprintf("write %d edges", len(c.Writes)), encode,
 		func(ctx context.Context, p *params) error {
 			a := answer{writes: c.Writes, out: out[:len(c.Writes)]}
 			clear(a.out)

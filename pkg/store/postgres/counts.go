@@ -12,6 +12,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 )
 
 var _ store.CountLedger = (*Store)(nil)
@@ -68,6 +69,7 @@ func encodeDeltas(p *params, w store.CountWindow) {
 	encodeKeys(p, len(ds), func(i int) store.Key { return ds[i].Key })
 	p.int2s(len(ds), func(i int) int16 { return int16(ds[i].Stripe) }) //nolint:gosec // of 64
 	p.int8s(len(ds), func(i int) int64 { return ds[i].N })
+	p.bytea(outbox.Registers.Row(w.Changes))
 }
 
 func encodeKeys(p *params, n int, key func(int) store.Key) {

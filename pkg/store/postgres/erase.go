@@ -38,11 +38,13 @@ d as materialized (
 	select counter, item_type, item_id, -1 as n from gone where liked order by 1, 2, 3),` + lowerSQL
 
 	// The conflict clause implements likes.Register.Union. If both users liked the item, its count drops by one.
+	// The cause 02 is likes.ByMerge.
 	mergeSQL = takeSQL + `
 up as (
 	insert into edges as e (counter, item_type, item_id, user_id, clock, liked_at, liked, was)
 	select counter, item_type, item_id, $3::bigint, clock, liked_at, liked, false
 	from (select * from gone order by counter, item_type, item_id) g
+	where (select set_config('likectl.causes', '02', true)) is not null
 	on conflict (counter, item_type, item_id, user_id) do update set was = e.liked, liked = e.liked or excluded.liked,
 		liked_at = case when e.liked and excluded.liked then least(e.liked_at, excluded.liked_at)
 			when e.liked then e.liked_at else excluded.liked_at end,

@@ -121,7 +121,7 @@ func (ts tableStore) Follow(ctx context.Context, follower string, followed []*ta
 }
 
 func (ts tableStore) Unfollow(ctx context.Context, follower string) error {
-	for _, t := range tables.All() {
+	for _, t := range tables.Migrated() {
 		err := ts.locking(ctx, "stop recording the changes of "+t.Name, func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, createFeedSQL); err != nil {
 				return err

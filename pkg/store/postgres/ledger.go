@@ -36,6 +36,7 @@ func encodeAdvances(p *params, w store.Window) {
 	p.int8s(n, func(i int) int64 { return as[i].To })
 	p.byteas(n, func(i int, b []byte) []byte { return appendKeys(b, as[i].Unpublished) })
 	p.int8(w.Life.Microseconds())
+	encodeCauses(p, w.Writes)
 }
 
 // Counters are packed one after the other: the counter and the item's type in two bytes

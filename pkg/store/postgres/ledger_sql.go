@@ -41,7 +41,8 @@ func ledgerStatements() []statement {
 // partitions (BenchmarkWindow).
 const (
 	advanceSQL = `
-select likectl_advance($1::text, $2::smallint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[], $7::bigint * interval '1 microsecond')`
+select likectl_advance($1::text, $2::smallint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[], $7::bigint * interval '1 microsecond'),
+	set_config('likectl.causes', $8::text, true) is null`
 
 	// firstSQL inserts likes that are believed to be new, which is cheaper than an upsert. It fails
 	// if one has a row or its user is erased; see wrongHint.

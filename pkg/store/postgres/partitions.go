@@ -74,7 +74,7 @@ func partition(ctx context.Context, on session, n int) (done bool, err error) {
 // same columns and indexes. The fillfactor (see the first migration) is set on
 // the partitions.
 func partitionSQL(n int) []string {
-	all := make([]string, 0, n+5)
+	all := make([]string, 0, n+6)
 	all = append(all,
 		"create table edges_divided (like edges including all) partition by hash (user_id)",
 		"drop table edges",
@@ -85,5 +85,5 @@ func partitionSQL(n int) []string {
 		all = append(all, fmt.Sprintf(
 			"create table edges_%d partition of edges for values with (modulus %d, remainder %d) with (fillfactor = 95)", i, n, i))
 	}
-	return all
+	return append(all, "do $$ begin if "+recordingSQL+" then"+recordEdgesSQL+" end if; end $$")
 }

@@ -154,7 +154,7 @@ func TestErasuresAreLookedUpByHash(t *testing.T) {
 	const arrays = "'{1}', '{1}', '{1}', '{1}', '{4096}', '{2026-01-01}', '{t}', array[md5('5')::uuid]"
 	for name, c := range map[string]struct{ sql, args string }{
 		"issue":  {postgres.IssueSQL, arrays + ", '{}', '2100-01-01'"},
-		"replay": {postgres.ReplaySQL, arrays},
+		"replay": {postgres.ReplaySQL, arrays + ", ''"},
 	} {
 		require.NoError(t, r.Exec(t.Context(), fmt.Sprintf("prepare %s as %s", name, c.sql)))
 		rows, err := r.conn.Query(t.Context(), fmt.Sprintf("explain (analyze, costs off, timing off) execute %s(%s)", name, c.args),

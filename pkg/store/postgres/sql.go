@@ -41,7 +41,7 @@ func statements(cached bool) []statement {
 }
 
 // Batches take parallel arrays: counters, item types, items, users, clocks, like times, states and user hashes. Issued
-// batches also take the clocks of restarted writes, and a deadline.
+// batches also take the clocks of restarted writes, and a deadline. Replays also take their causes.
 const (
 	// "gone" finds the batch's erased users, with one hash lookup per write. The condition on begun_at skips merges
 	// that are only announced, and stops the planner from choosing an index-only scan of the primary key. A snapshot
@@ -116,7 +116,8 @@ union all select counter, item_type, item_id, 0, false, count, version from k` +
 
 	replayBatchSQL = insertSQL + conflictSQL + replayRule + countersSQL
 	replayRowsSQL  = `
-select counter, item_type, item_id, user_id, was, clock, 0::bigint from up` + goneRows
+select counter, item_type, item_id, user_id, was, clock, 0::bigint from up
+where (select set_config('likectl.causes', $9::text, true)) is not null` + goneRows
 
 	goneRows = `
 union all select 0::smallint, 0::smallint, 0::bigint, user_id, false, 0::bigint, 0::bigint from gone`

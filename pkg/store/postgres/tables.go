@@ -37,7 +37,7 @@ type tableReader struct {
 
 var sqlTypes = map[tables.Kind]string{
 	tables.Small: "smallint", tables.Int: "bigint", tables.OptionalInt: "bigint", tables.Bool: "bool", tables.UUID: "uuid", tables.Text: "text",
-	tables.Time: "timestamptz", tables.TimeOrNever: "timestamptz", tables.OptionalTime: "timestamptz",
+	tables.Time: "timestamptz", tables.TimeOrNever: "timestamptz", tables.OptionalTime: "timestamptz", tables.Blob: "bytea",
 }
 
 // unnest returns a relation k with these columns of the rows, and its arguments.
@@ -56,6 +56,8 @@ func array(kind tables.Kind, i int, rows []tables.Row) any {
 		return arrayOf(rows, func(r *tables.Row) pgtype.UUID { return pgtype.UUID{Bytes: [16]byte([]byte(r.Bytes)), Valid: true} })
 	case tables.Text:
 		return arrayOf(rows, func(r *tables.Row) string { return r.Bytes })
+	case tables.Blob:
+		return arrayOf(rows, func(r *tables.Row) []byte { return []byte(r.Bytes) })
 	case tables.Bool:
 		return arrayOf(rows, func(r *tables.Row) bool { return r.N[i] != 0 })
 	case tables.OptionalInt:
@@ -96,6 +98,8 @@ func rowOf(values []any) (r tables.Row) {
 			r.N[i] = v.UnixMicro()
 		case [16]byte:
 			r.Bytes = string(v[:])
+		case []byte:
+			r.Bytes = string(v)
 		case string:
 			r.Bytes = v
 		}
@@ -218,6 +222,9 @@ func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
 			if len(b.Put) > 0 {
 				query, args := upsertSQL(b.Table, b.Put, replace)
 				all.Queue(query, args...)
+			}
+			if b.Table == tables.Outbox {
+				all.Queue(skipCopiedIDsSQL)
 			}
 		}
 		return tx.SendBatch(ctx, &all).Close()

@@ -63,6 +63,11 @@ func (p *params) text(v string) {
 	p.end()
 }
 
+func (p *params) bytea(v []byte) {
+	p.buf = append(p.buf, v...)
+	p.end()
+}
+
 // byteas encodes an array of bytes, each appended by a function.
 func (p *params) byteas(n int, appendTo func(i int, b []byte) []byte) {
 	p.header(pgtype.ByteaOID, n)

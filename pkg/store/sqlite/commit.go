@@ -7,6 +7,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 	"likectl/pkg/userhash"
 )
 
@@ -79,7 +80,7 @@ func (b *batch) commit(ctx context.Context, w *conn, key userhash.Key, f floors,
 	if err := b.findErased(ctx, w, key, f); err != nil {
 		return err
 	}
-	b.decide(c, out)
+	b.decide(c, &w.recorder, out)
 	if err := w.storeEdges(ctx, b.rows); err != nil {
 		return err
 	}
@@ -87,7 +88,7 @@ func (b *batch) commit(ctx context.Context, w *conn, key userhash.Key, f floors,
 }
 
 // decide applies the rule to every write and sums up the items' deltas.
-func (b *batch) decide(c store.Commit, out []store.Written) {
+func (b *batch) decide(c store.Commit, r *recorder, out []store.Written) {
 	b.rows, b.items = b.rows[:0], b.items[:0]
 	for i, write := range c.Writes {
 		old := b.old[i]
@@ -104,6 +105,7 @@ func (b *batch) decide(c store.Commit, out []store.Written) {
 		}
 		out[i] = store.Written{Applied: true, Was: old.Liked, Clock: next.Clock}
 		item.delta += number01(next.Liked) - number01(old.Liked)
+		r.add(outbox.Written(write.Edge, old, next, write.Cause))
 		b.rows = append(b.rows, edgeRow{write.Edge, next, old == likes.Register{}})
 	}
 }

@@ -76,6 +76,7 @@ type conn struct {
 	prepared map[preparedKey]driver.Stmt
 	args     []driver.NamedValue
 	row      []driver.Value
+	recorder recorder
 }
 
 type preparedKey struct {

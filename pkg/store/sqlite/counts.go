@@ -10,6 +10,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 )
 
 var _ store.CountLedger = (*Store)(nil)
@@ -75,6 +76,9 @@ func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (done sto
 			if err := c.exec(ctx, addToErasure, 1); err != nil {
 				return err
 			}
+		}
+		if err := c.record(ctx, outbox.Registers, w.Changes); err != nil {
+			return err
 		}
 		return c.addDeltas(ctx, w.Deltas, &done)
 	})

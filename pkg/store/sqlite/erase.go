@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 )
 
@@ -131,8 +132,13 @@ func (b *batch) erase(ctx context.Context, w *conn, d *dirtyLog, user, into like
 
 // give computes the counter changes for the removed edges in b.rows, and moves those edges to a nonzero target user.
 func (b *batch) give(ctx context.Context, w *conn, into likes.UserID) error {
+	cause := likes.ByErasure
+	if into != 0 {
+		cause = likes.ByMerge
+	}
 	b.items = b.items[:0]
 	for _, r := range b.rows {
+		w.recorder.add(outbox.Written(r.edge, r.Register, likes.Register{Clock: store.Gone}, cause))
 		key := store.KeyOf(r.edge)
 		b.items = append(b.items, itemRow{Key: key, delta: -number01(r.Liked)})
 	}
@@ -149,6 +155,7 @@ func (b *batch) give(ctx context.Context, w *conn, into likes.UserID) error {
 	}
 	for i, had := range b.old {
 		b.rows[i].Register = had.Union(b.rows[i].Register)
+		w.recorder.add(outbox.Written(b.edges[i], had, b.rows[i].Register, cause))
 		b.items[i].delta += number01(b.rows[i].Liked) - number01(had.Liked)
 	}
 	return w.storeEdges(ctx, b.rows)

@@ -31,6 +31,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 	"likectl/pkg/userhash"
 )
 
@@ -119,7 +120,8 @@ func (s *Store) connect(ctx context.Context, readers int) error {
 		}
 		s.readers <- r
 	}
-	return nil
+	w.recorder.on, err = s.Recording(ctx)
+	return err
 }
 
 // createPrivate creates a missing file readable by its owner only, which SQLite
@@ -221,7 +223,11 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 			c.rollback(ctx)
 		}
 	}()
+	c.recorder.entries = c.recorder.entries[:0]
 	if err := fn(ctx, c); err != nil {
+		return s.refused(op, err)
+	}
+	if err := c.record(ctx, outbox.SQL, c.recorder.entries); err != nil {
 		return s.refused(op, err)
 	}
 	if err := c.exec(ctx, commit, 1); err != nil {

@@ -40,7 +40,7 @@ func placeholders(columns []tables.Column) string {
 func (c *conn) bindRow(columns []tables.Column, r *tables.Row) {
 	for i, column := range columns {
 		switch column.Kind {
-		case tables.UUID:
+		case tables.UUID, tables.Blob:
 			c.bindBytes([]byte(r.Bytes))
 		case tables.Text:
 			c.bindText(r.Bytes)

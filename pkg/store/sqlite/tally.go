@@ -8,6 +8,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 )
 
 const (
@@ -58,6 +59,7 @@ func (c *conn) insertEvents(ctx context.Context, adds []store.Add, out []store.A
 			copy(of.Event[:], event)
 			i, _ := slices.BinarySearchFunc(adds, of, store.Add.Compare)
 			out[i].New = true
+			c.recorder.add(outbox.Counted(adds[i]))
 		})
 		if err != nil {
 			return err

@@ -6,6 +6,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 )
 
 const (
@@ -73,6 +74,7 @@ func (c *conn) setStartingTotal(ctx context.Context, t store.StartingTotal, even
 	if err := c.exec(ctx, upsertStartingTotal, 1); err != nil {
 		return false, err
 	}
+	c.recorder.add(outbox.Counted(store.Add{Key: t.Key, Event: event, At: t.At()}))
 	c.bindKey(t.Key)
 	c.bind(t.N - old)
 	return true, c.exec(ctx, addToCounter, 1)

@@ -36,6 +36,13 @@ var (
 	ItemMerges = Declare(Table{Name: "item_merges", Merge: itemMerge, Keys: 2, Columns: []Column{
 		itemType, itemID, col("into_type", Small), col("into_id", Int), col("finished", Bool),
 	}})
+
+	Outbox      = declareDerived("change_outbox")
+	ChangePages = declareDerived("change_pages")
+	HeldChanges = declareDerived("change_held")
+	ChangeJobs  = declareDerived("change_jobs")
+	TopBuckets  = declareDerived("top_buckets")
+	TopLists    = declareDerived("top_lists")
 )
 
 // Local returns the names of the tables that belong to one database, and are never copied or backed up.
@@ -55,8 +62,23 @@ func Declare(t Table) *Table {
 	return &t
 }
 
-// All returns every table except the [Local] ones.
-func All() []*Table { return slices.Clone(declared) }
+// All returns every table except the [Local] and the [Derived] ones.
+func All() []*Table { return slices.DeleteFunc(Migrated(), isDerived) }
+
+// Derived returns the tables of the change feed and the top lists. A migration takes them along,
+// but a restored store and a new region start their own.
+func Derived() []*Table {
+	return slices.DeleteFunc(Migrated(), func(t *Table) bool { return !isDerived(t) })
+}
+
+// Migrated returns [All] and [Derived], in the order of their declarations.
+func Migrated() []*Table { return slices.Clone(declared) }
+
+func declareDerived(name string) *Table {
+	return Declare(Table{Name: name, Keys: 1, Columns: []Column{col("id", Int), col("data", Blob)}})
+}
+
+func isDerived(t *Table) bool { return t.Columns[len(t.Columns)-1].Kind == Blob }
 
 // Where returns the tables that meet a condition.
 func Where(f func(*Table) bool) []*Table {

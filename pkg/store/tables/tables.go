@@ -13,7 +13,7 @@ import (
 // Kind is the type of a column.
 type Kind uint8
 
-// The kinds. UUID and Text are kept in [Row.Bytes], so a table has at most one of them.
+// The kinds. UUID, Text and Blob are kept in [Row.Bytes], so a table has at most one of them.
 const (
 	Small Kind = iota // 16 bits
 	Int
@@ -24,10 +24,11 @@ const (
 	OptionalTime // 0: null
 	UUID         // 16 bytes
 	Text
+	Blob // only in [Derived] tables
 )
 
 // IsBytes says whether values of this kind are in [Row.Bytes].
-func (k Kind) IsBytes() bool { return k == UUID || k == Text }
+func (k Kind) IsBytes() bool { return k == UUID || k == Text || k == Blob }
 
 // Column has the same name in both stores.
 type Column struct {

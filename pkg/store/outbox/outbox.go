@@ -1,0 +1,99 @@
+// Package outbox is the SQL stores' side of the change feed (pkg/changes).
+//
+// While a database records, each transaction that writes edges or tallies also adds a row to its
+// outbox. The row packs all of the transaction's writes, which costs far less than a row for each.
+// It gets its id while the edges are locked, so the rows of one edge are in commit order.
+package outbox
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store/tables"
+)
+
+// Store is a database with the [tables.Derived] tables.
+type Store interface {
+	// Recording reports whether writes go to the outbox.
+	Recording(ctx context.Context) (bool, error)
+	// Record starts or stops recording, for all processes. If that changes anything, it empties
+	// the derived tables, which have a gap, unless keep is set.
+	Record(ctx context.Context, on, keep bool) error
+	// Mark adds a row without entries to the outbox and returns its id, or 0 if nothing is recorded.
+	Mark(ctx context.Context, k Kind) (int64, error)
+	// ReadRows returns the first rows of a range by id, from one snapshot.
+	ReadRows(ctx context.Context, r Range, limit int) ([]Row, error)
+	// EditRows applies an edit in one transaction. It returns false if the edit's condition fails.
+	EditRows(ctx context.Context, e Edit) (bool, error)
+}
+
+// Row is a row of a derived table.
+type Row struct {
+	Table *tables.Table
+	ID    int64
+	Data  []byte
+}
+
+// Range is the rows of a table with ids from From to To, inclusive.
+type Range struct {
+	Table    *tables.Table
+	From, To int64
+}
+
+// All returns the range of a whole table.
+func All(t *tables.Table) Range { return Range{t, math.MinInt64, math.MaxInt64} }
+
+// Get returns the data of one row, or nil.
+func Get(ctx context.Context, db Store, t *tables.Table, id int64) ([]byte, error) {
+	rows, err := db.ReadRows(ctx, Range{t, id, id}, 1)
+	if len(rows) == 0 {
+		return nil, err
+	}
+	return rows[0].Data, err
+}
+
+// Walk calls f with each row of a range.
+func Walk(ctx context.Context, db Store, r Range, f func(Row) error) error {
+	const page = 200
+	for {
+		rows, err := db.ReadRows(ctx, r, page)
+		for i := 0; err == nil && i < len(rows); i++ {
+			err, r.From = f(rows[i]), rows[i].ID+1
+		}
+		if err != nil || len(rows) < page {
+			return err
+		}
+	}
+}
+
+// Edit deletes rows and then writes others.
+type Edit struct {
+	// If, unless it is nil, is a row that must have this data. Nil data means that it must not exist.
+	If     *Row
+	Delete []Range
+	Put    []Row
+	// Wipe also removes the old data from the write-ahead log, where the store can do that.
+	Wipe bool
+}
+
+// Drain waits until everything that the database has recorded so far is in the feed. It calls
+// tick between polls.
+func Drain(ctx context.Context, db Store, tick func(context.Context) error) error {
+	const patience = 30 * time.Second
+	id, err := db.Mark(ctx, Barrier)
+	for began := time.Now(); err == nil && id != 0; err = retry.Sleep(ctx, 20*time.Millisecond) {
+		if data, err := Get(ctx, db, tables.Outbox, id); err != nil || data == nil {
+			return err
+		}
+		if time.Since(began) > patience {
+			return likes.Errorf(likes.ErrUnavailable, "the change feed has not caught up in %v; check that a server with changes.enabled or top.enabled runs", patience)
+		}
+		if err := tick(ctx); err != nil {
+			return err
+		}
+	}
+	return err
+}

@@ -1,0 +1,121 @@
+package postgres
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+)
+
+var _ outbox.Store = (*Store)(nil)
+
+// Triggers fill the outbox. They see each row as it was when it was locked, and they also cover
+// the processes that are not configured for the feed.
+const (
+	recordingSQL = "exists (select from pg_trigger where tgrelid = 'tally_events'::regclass and tgname = 'likectl_record_insert')"
+
+	recordActionSQL = " when (current_setting('" + copierSetting + "', true) is distinct from 'on') execute function likectl_record();"
+	recordEdgesSQL  = `
+create trigger likectl_record_insert after insert on edges referencing new table as added` + recordActionSQL + `
+create trigger likectl_record_update after update on edges referencing new table as added old table as removed` + recordActionSQL + `
+create trigger likectl_record_delete after delete on edges referencing old table as removed` + recordActionSQL
+	startRecordingSQL = recordEdgesSQL + `
+create trigger likectl_record_insert after insert on tally_events referencing new table as added` + recordActionSQL + `
+create trigger likectl_record_update after update on tally_events referencing new table as added` + recordActionSQL
+	stopRecordingSQL = `
+drop trigger likectl_record_insert on edges; drop trigger likectl_record_update on edges; drop trigger likectl_record_delete on edges;
+drop trigger likectl_record_insert on tally_events; drop trigger likectl_record_update on tally_events;`
+
+	// skipCopiedIDsSQL puts new outbox rows after those that a migration has copied.
+	skipCopiedIDsSQL = `
+select setval(name, greatest(nextval(name), (select max(id) from change_outbox))) from pg_get_serial_sequence('change_outbox', 'id') as name`
+)
+
+// encodeCauses adds the value of the setting likectl.causes, which the triggers copy.
+func encodeCauses(p *params, ws []store.Write) { p.text(hex.EncodeToString(outbox.Causes(ws))) }
+
+// Recording implements [outbox.Store].
+func (s *Store) Recording(ctx context.Context) (on bool, err error) {
+	err = s.ask(ctx, "check whether changes are recorded", func(ctx context.Context) error {
+		return s.pool.QueryRow(ctx, "select "+recordingSQL).Scan(&on)
+	})
+	return on, err
+}
+
+// Record implements [outbox.Store]. It waits for running writes, so no later commit is missed.
+func (s *Store) Record(ctx context.Context, on, keep bool) error {
+	was, err := s.Recording(ctx)
+	if err != nil || was == on {
+		return err
+	}
+	change := stopRecordingSQL
+	if on {
+		change = startRecordingSQL
+	}
+	if !keep {
+		for _, t := range tables.Derived() {
+			change += "delete from " + t.Name + ";"
+		}
+	}
+	return tableStore{s: s}.locking(ctx, "change the triggers of the change feed", func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, pauseWindowsSQL); err != nil {
+			return err
+		}
+		if err := tx.QueryRow(ctx, "select "+recordingSQL).Scan(&was); err != nil || was == on {
+			return err
+		}
+		_, err := tx.Exec(ctx, change)
+		return err
+	})
+}
+
+// Mark implements [outbox.Store].
+func (s *Store) Mark(ctx context.Context, k outbox.Kind) (id int64, err error) {
+	err = s.transact(ctx, "mark the outbox", func(tx pgx.Tx) error {
+		_, err := noRow(tx.QueryRow(ctx, "insert into change_outbox (data) select $1::bytea where "+recordingSQL+" returning id", k.Row(nil)).Scan(&id))
+		return err
+	})
+	return id, err
+}
+
+// ReadRows implements [outbox.Store].
+func (s *Store) ReadRows(ctx context.Context, r outbox.Range, limit int) ([]outbox.Row, error) {
+	return list(ctx, s, "read "+r.Table.Name, func(row *outbox.Row) []any { row.Table = r.Table; return []any{&row.ID, &row.Data} },
+		"select id, data from "+r.Table.Name+" where id between $1::bigint and $2::bigint order by id limit $3::bigint", r.From, r.To, limit)
+}
+
+// EditRows implements [outbox.Store].
+func (s *Store) EditRows(ctx context.Context, e outbox.Edit) (ok bool, err error) {
+	err = s.transact(ctx, "write the change feed", func(tx pgx.Tx) (err error) {
+		if ok, err = lockIfEqual(ctx, tx, e.If); !ok {
+			return err
+		}
+		var all pgx.Batch
+		for _, r := range e.Delete {
+			all.Queue("delete from "+r.Table.Name+" where id between $1::bigint and $2::bigint", r.From, r.To)
+		}
+		for _, r := range e.Put {
+			all.Queue("insert into "+r.Table.Name+" values ($1::bigint, $2::bytea) on conflict (id) do update set data = excluded.data", r.ID, r.Data)
+		}
+		return tx.SendBatch(ctx, &all).Close()
+	})
+	return ok && err == nil, err
+}
+
+// lockIfEqual checks [outbox.Edit.If]. It locks a missing row by inserting it.
+func lockIfEqual(ctx context.Context, tx pgx.Tx, want *outbox.Row) (bool, error) {
+	if want == nil {
+		return true, nil
+	}
+	query := "select from %s where id = $1::bigint and data = $2::bytea for update"
+	if want.Data == nil {
+		query = "insert into %s values ($1::bigint, coalesce($2::bytea, '')) on conflict do nothing"
+	}
+	tag, err := tx.Exec(ctx, fmt.Sprintf(query, want.Table.Name), want.ID, want.Data)
+	return err == nil && tag.RowsAffected() == 1, err
+}
