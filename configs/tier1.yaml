@@ -69,6 +69,24 @@ live:
   # Time after which a client that does not read is disconnected.
   write_timeout: 10s
 
+changes:
+  # Record likes and unlikes for GET /v1/changes and for webhooks.
+  enabled: false
+  # How long a change is kept. A consumer that is further behind has to start over.
+  retention: 72h
+  # URLs that receive all changes, such as
+  #   - url: https://app.example.com/hooks/likes
+  #     secret_file: /etc/likectl/webhook.secret
+  webhooks: []
+  # Changes in one message, up to 1000.
+  webhook_batch: 100
+  # Time for a receiver to respond.
+  webhook_timeout: 15s
+
+top:
+  # Keep the most liked and the trending items for GET /v1/top.
+  enabled: false
+
 items:
   # Item type names and their stored numbers, 1 to 32767. Never renumber.
   types:

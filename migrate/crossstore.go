@@ -49,7 +49,7 @@ func NewCrossStore(r *Record, serving, standby tables.Store, withTarget func(con
 }
 
 func copierOf(from, to tables.Store) *copier.Copier {
-	return &copier.Copier{Name: follower, From: from, To: to, Tables: tables.All()}
+	return &copier.Copier{Name: follower, From: from, To: to, Tables: tables.Migrated()}
 }
 
 // CheckTarget returns ErrInvalid unless the target is empty, or is an outdated copy that an earlier

@@ -101,5 +101,5 @@ func OpenForRestore(ctx context.Context, cfg config.Config) (*Tier, backup.Targe
 	if err != nil {
 		return nil, backup.Target{}, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
-	return t, backup.Target{Databases: t.tables(), Registers: t.stores.Registers, Slots: t.stores.Slots, ItemTypes: t.stores.All, Apply: t.Service.Apply}, nil
+	return t, backup.Target{Databases: t.tables(), Registers: t.stores.Registers, Slots: t.stores.Slots, ItemTypes: t.stores.All, Apply: t.Service.Apply, Reset: t.newFeed().Remove}, nil
 }

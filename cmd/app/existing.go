@@ -41,6 +41,9 @@ func openForImport(ctx context.Context, cfg config.Config, create bool) (*Tier, 
 			p.Counters = t.cfg.Counters
 		}
 	})
+	if err == nil && records(cfg) {
+		err = t.newFeed().Record(ctx)
+	}
 	if err != nil {
 		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}

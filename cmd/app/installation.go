@@ -10,6 +10,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate"
 	"likectl/pkg/adminapi"
+	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
 	"likectl/pkg/hot"
@@ -50,6 +51,7 @@ type Access interface {
 	Migrate(context.Context, migrate.Request) (migrate.Status, error)
 	Registry(context.Context) (erase.Registry, error)
 	MergeItems(context.Context, itemmerge.Request) ([]itemmerge.Moved, error)
+	ReadChanges(ctx context.Context, cursor string) (changes.Page, error)
 	// Backup returns the stream of a backup, which the caller must check and close.
 	Backup(ctx context.Context, noWait bool) (io.ReadCloser, error)
 	Close(context.Context) error
@@ -183,6 +185,7 @@ func (d direct) Registry(ctx context.Context) (erase.Registry, error) {
 	if err := d.requireSecret(ctx, d.cfg); err != nil {
 		return nil, err
 	}
+	d.offline.Push("erased users in the change feed", d.newFeed().Settle)
 	return d.receipts(d.cfg, d.Erasures)
 }
 

@@ -79,6 +79,7 @@ func runOffline(ctx context.Context, cfg config.Config) (_ *Tier, err error) {
 			return nil, err
 		}
 		running.Push("probes", probes.Close)
+		running.Push("change feed", t.newFeed().Settle)
 		all[i] = t
 	}
 	if cfg.Needs().Regions {

@@ -125,6 +125,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 		t.startRegionWorkers(ctx, t.cfg, metrics.Regions())
 	}
 	gauges(metrics, s.tier)
+	s.feedGauges()
 	metrics.Ladder(func() ladder.Status { return s.host.serving.Load().ladder.Status() })
 	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().cfg.Tier) })
 	adminServer, err := httpapi.NewAdminServer(s.adminListener(ctx), s.bounds(adminConnections), log)

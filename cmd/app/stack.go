@@ -8,6 +8,7 @@ import (
 
 	"likectl/cmd/internal/demo"
 	"likectl/pkg/adminapi"
+	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
 	"likectl/pkg/httpapi"
@@ -28,6 +29,7 @@ type stack struct {
 	erasures *erase.Local
 	api      *httpapi.API // nil: the instance does not have that role
 	admin    http.Handler
+	feed     *changes.Feed
 
 	erasureBegun chan struct{} // wakes the worker that finishes erasures
 	// visibility is nil if api is.
@@ -52,6 +54,9 @@ func (s *Server) newStack(ctx context.Context, t *Tier) (_ *stack, err error) {
 	}
 	st.opened.Push("ladder", st.ladder.Close)
 	st.health = httpapi.NewHealth(s.log, st.ladder)
+	if err := st.openFeed(ctx); err != nil {
+		return nil, err
+	}
 	if s.tokens == nil { // it only carries out a migration
 		return st, nil
 	}
@@ -83,6 +88,7 @@ const spoolEvery = 200 * time.Millisecond
 
 // startWorkers starts what runs in the background of the stack that serves.
 func (s *stack) startWorkers(ctx context.Context) error {
+	s.startFeed(ctx)
 	if s.erasures != nil {
 		s.workers.Go(ctx, "erasures", s.resumeErasures)
 		s.workers.Go(ctx, "item merges", s.tier.resumeItemMerges)
@@ -155,7 +161,7 @@ func (s *stack) apiHandler(ctx context.Context, guard *visibility.Guard) (*httpa
 	}
 	var page http.Handler
 	if s.cfg.Demo {
-		page = adminapi.LocalOnly(demo.Page{Text: s.cfg.IDs.Text(), ItemType: s.itemType(), Tokens: s.tokens})
+		page = adminapi.LocalOnly(demo.Page{Text: s.cfg.IDs.Text(), ItemType: s.itemType(), Tokens: s.tokens, Activity: &demo.Activity{Feed: s.feed, Catalog: s}})
 	}
 	asked := catalog{s.tier.Catalog, s.tier}
 	return httpapi.New(httpapi.Config{
@@ -171,6 +177,7 @@ func (s *stack) apiHandler(ctx context.Context, guard *visibility.Guard) (*httpa
 		Gzip:     s.cfg.HTTP.Gzip,
 		BasePath: s.cfg.HTTP.BasePath,
 		Erase:    s.eraseFunc(),
+		Activity: s.activity(),
 		Observer: s.metrics, Tracer: s.tracer, UserHash: s.tier.UserHash, Logger: s.log,
 	})
 }
@@ -188,6 +195,6 @@ func (s *stack) adminHandler() http.Handler {
 	if waiting := s.tier.stores.Spool; waiting != nil {
 		config.Spool = waiting
 	}
-	mux.Handle("/admin/v1/", adminapi.New(config).WithCatalog(s).WithBackup(s.tier.Backup))
+	mux.Handle("/admin/v1/", adminapi.New(config).WithCatalog(s).WithBackup(s.tier.Backup).WithChanges(s.tier.readChanges))
 	return mux
 }

@@ -10,6 +10,7 @@ import (
 	"likectl/cmd/audit"
 	"likectl/cmd/backup"
 	"likectl/cmd/bench"
+	"likectl/cmd/changes"
 	"likectl/cmd/cli"
 	"likectl/cmd/config"
 	"likectl/cmd/dlq"
@@ -66,6 +67,7 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 		erase.NewMergeCmd(),
 		mergeitems.NewCmd(),
 		key.NewCmd(),
+		changes.NewCmd(),
 		migrate.NewCmd(),
 		schema.NewCmd(),
 		config.NewCmd(),

@@ -687,3 +687,25 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 12m
         exp_samples: []
+  - name: "a webhook is falling behind"
+    interval: 15s
+    input_series:
+      - {series: 'likectl_webhook_lag_seconds{job="likectl",instance="a"}', values: '0+15x80'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="LikectlWebhookLag"}', value: 1}]
+  - name: "the change feed or the top lists are falling behind"
+    interval: 15s
+    input_series:
+      - {series: 'likectl_changes_lag_seconds{job="likectl",instance="a"}', values: '0+15x80'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="LikectlChangesLag"}', value: 1}]

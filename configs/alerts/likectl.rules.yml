@@ -310,3 +310,19 @@ groups:
           summary: "the read replica is {{ $value | humanizeDuration }} behind"
           data: "Every acknowledged write is on the primary. If the replica is the synchronous one, likes wait for it."
           run: "likectl doctor -c FILE; on the primary: select * from pg_stat_replication"
+      - alert: LikectlWebhookLag
+        expr: likectl_webhook_lag_seconds > 300
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "a webhook is {{ $value | humanizeDuration }} behind"
+          data: "Likes are not affected. Changes are sent again until they are older than changes.retention."
+          run: "the log of {{ $labels.instance }} names the receiver and its error"
+      - alert: LikectlChangesLag
+        expr: likectl_changes_lag_seconds > 300
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "the change feed or the top lists are {{ $value | humanizeDuration }} behind"
+          data: "No change is lost: they wait in the databases, which grow meanwhile."
+          run: "likectl doctor -c FILE; the log of {{ $labels.instance }} has the cause"

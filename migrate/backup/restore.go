@@ -32,6 +32,8 @@ type Target struct {
 	Apply func(context.Context, []likes.Mutation) []likes.Result
 	// Registers has the likes and saves from tier 4 on; nil below.
 	Registers store.Registers
+	// Reset, if set, drops the change feed and the top lists that the empty store may have.
+	Reset func(context.Context) error
 }
 
 // unfinished is the note that closes a store while a backup is restored into it.
@@ -142,6 +144,11 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 func (t Target) begin(ctx context.Context, s Summary, key userhash.Key) error {
 	if err := t.Databases[0].SetNote(ctx, tables.Closed, unfinished(s)); err != nil {
 		return err
+	}
+	if t.Reset != nil {
+		if err := t.Reset(ctx); err != nil {
+			return err
+		}
 	}
 	for _, db := range t.Databases {
 		if err := db.Adopt(ctx, key); err != nil {

@@ -29,7 +29,7 @@ func (d Difference) String() string {
 		return row + ": only in the copy"
 	}
 	for i, c := range d.Table.Columns {
-		if differs := d.Source.N[i] != d.Target.N[i]; differs && c.IsUser() {
+		if differs := d.Source.N[i] != d.Target.N[i]; differs && c.IsUser() || c.Kind == tables.Blob {
 			return fmt.Sprintf("%s: %s differs", row, c.Name)
 		} else if differs {
 			return fmt.Sprintf("%s: %s is %d in the copy, want %d", row, c.Name, d.Target.N[i], d.Source.N[i])

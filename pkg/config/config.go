@@ -31,6 +31,8 @@ type Config struct {
 	Counters Counters `mapstructure:"counters" doc:"counters besides likes, saves, views and shares, by name"`
 	Lists    Lists    `mapstructure:"lists" doc:"the order of lists"`
 	Live     Live     `mapstructure:"live" doc:"live counts over /v1/stream and /v1/ws"`
+	Changes  Changes  `mapstructure:"changes" doc:"the change feed and its webhooks"`
+	Top      Top      `mapstructure:"top" doc:"the most liked and the trending items"`
 	Demo     bool     `mapstructure:"demo" doc:"serve a page of like buttons at /demo; needs a loopback listen address"`
 
 	Items     Items     `mapstructure:"items" doc:"item types and registration"`
@@ -237,6 +239,7 @@ func Default() Config {
 		Counters:    Counters{},
 		Likers:      Likers{Everyone: []string{}, Owner: []string{}, Service: []string{}},
 		Live:        Live{Interval: 500 * time.Millisecond, MaxWatchers: 10_000, MaxItems: 20_000, WriteTimeout: 10 * time.Second},
+		Changes:     defaultChanges(),
 		Roles:       roles(),
 		Regions:     []Region{},
 		Global:      Global{Writer: WriterAggregators, AuditRetention: 30 * 24 * time.Hour},

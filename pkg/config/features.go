@@ -43,4 +43,5 @@ func (c Config) checkFeatures(check func(ok bool, key, want string)) {
 	check(!c.IDs.NFC || c.IDs.Text().Any(), "ids.nfc", "needs ids.users or ids.items to be text")
 	check(!c.IDs.LowercaseUUIDs || c.IDs.Text().Any(), "ids.lowercase_uuids", "needs ids.users or ids.items to be text")
 	c.Counters.check(check)
+	c.Changes.check(check)
 }

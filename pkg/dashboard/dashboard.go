@@ -48,6 +48,8 @@ type Instance struct {
 	Admin string `json:"-"`
 	Data  string `json:"data"`
 	Store string `json:"-"`
+	// Changes says that the change feed is on.
+	Changes bool `json:"-"`
 }
 
 // Migration is the state of a move between tiers.
@@ -148,7 +150,7 @@ func (d *Dashboard) state() state {
 	d.mu.Unlock()
 	in, recent := d.instance(), scrape.SignalsBetween(readings[0], readings[len(readings)-1])
 	s := state{
-		Instance: in, Mode: in.Status.Mode, Findings: judge(&in, &recent), Panels: plots(in.Tier, samples),
+		Instance: in, Mode: in.Status.Mode, Findings: judge(&in, &recent), Panels: plots(&in, samples),
 		Backends: []backend{}, Peers: []peer{}, Times: make([]float64, len(samples)),
 		Interval: interval.Seconds(), Judged: judged.Seconds(),
 	}

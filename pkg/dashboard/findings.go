@@ -97,6 +97,13 @@ func judge(in *Instance, s *scrape.Signals) []finding {
 		false, fmt.Sprintf("%.0f %% of requests are rate-limited", limited),
 		"They change nothing. Check that your load balancer is in limits.trusted_proxies.", "likectl config print " + in.Store, "Rate limit hits",
 	})
+	symptom(s.WebhookLag > maxChangesLag, finding{
+		false, fmt.Sprintf("A webhook is %.0f s behind", s.WebhookLag),
+		"Likes are not affected. Its changes are kept for changes.retention. The log has the receiver's error.", "likectl config print " + in.Store, changesPanel,
+	})
+	symptom(s.ChangesLag > maxChangesLag, finding{
+		false, fmt.Sprintf("The change feed or the top lists are %.0f s behind", s.ChangesLag), "No change is lost. The log has the cause.", doctor, changesPanel,
+	})
 	for _, name := range in.Regions {
 		add(s.MirrorLag[name] > maxMirrorLag, finding{
 			true, fmt.Sprintf("Nothing has arrived from %s for %.0f s", name, s.MirrorLag[name]),

@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"math"
+	"slices"
 
 	"likectl/pkg/scrape"
 )
@@ -13,6 +14,7 @@ const (
 	maxReadP99        = 50  // ms
 	maxLag            = 10  // s
 	maxMirrorLag      = 30  // s
+	maxChangesLag     = 300 // s
 	minHitPercent     = 90
 	maxRepeatPercent  = 20
 	maxLimitedPercent = 10
@@ -21,6 +23,9 @@ const (
 )
 
 const perSecond = "/s"
+
+// changesPanel is shown only if the change feed is on.
+const changesPanel = "Change feed lag"
 
 type panel struct {
 	Title string `json:"title"`
@@ -64,6 +69,10 @@ var panels = []panel{
 	{"Counter drift", "%", maxDriftPercent, 1, one(func(s *scrape.Signals) *float64 { return new(100 * s.Drift) })},
 	{"Repeated likes", "%", maxRepeatPercent, 1, one(repeatPercent)},
 	{"Rate limit hits", perSecond, 0, 1, one(func(s *scrape.Signals) *float64 { return &s.RateLimited })},
+	{changesPanel, "s", maxChangesLag, 1, []line{
+		{"webhooks", func(s *scrape.Signals) *float64 { return &s.WebhookLag }},
+		{"feed", func(s *scrape.Signals) *float64 { return &s.ChangesLag }},
+	}},
 }
 
 func errorPercent(s *scrape.Signals) *float64  { return percent(s.Errors, s.Writes+s.Reads) }
@@ -90,7 +99,7 @@ type series struct {
 	Values []*float64 `json:"values"`
 }
 
-func plots(tier int, samples []scrape.Signals) []plot {
+func plots(in *Instance, samples []scrape.Signals) []plot {
 	all := make([]plot, len(panels))
 	for i, p := range panels {
 		all[i].panel = p
@@ -98,7 +107,7 @@ func plots(tier int, samples []scrape.Signals) []plot {
 		for _, l := range p.lines {
 			values := make([]*float64, len(samples))
 			for n := range samples {
-				if v := l.value(&samples[n]); v != nil && tier >= p.FromTier {
+				if v := l.value(&samples[n]); v != nil && in.Tier >= p.FromTier {
 					values[n], total = new(math.Round(*v*1000)/1000), total+*v*samples[n].Seconds
 				}
 			}
@@ -108,5 +117,5 @@ func plots(tier int, samples []scrape.Signals) []plot {
 			all[i].Total = new(math.Round(total))
 		}
 	}
-	return all
+	return slices.DeleteFunc(all, func(p plot) bool { return p.Title == changesPanel && !in.Changes })
 }

@@ -83,6 +83,7 @@ type Config struct {
 	ByTime pages.ByTime
 	// Erase lets service tokens erase users. If it is nil, they get 403.
 	Erase EraseFunc
+	Activity
 	// Live is [DefaultLive] if it is zero.
 	Live Live
 	// Demo is served at /demo, if it is set.
@@ -205,6 +206,9 @@ func New(cfg Config) (*API, error) {
 		{"POST", "/v1/has_liked", caller, jsonBody, a.hasLiked},
 		{"GET", "/v1/likers", caller, noBody, a.likers},
 		{"GET", "/v1/me/likes", caller, noBody, a.likedBy},
+		{"GET", "/v1/followed_likers", caller, noBody, a.followedLikers},
+		{"GET", "/v1/top", anyone, noBody, a.top},
+		{"GET", "/v1/changes", service, noBody, a.changes},
 		{"POST", "/v1/likes:batch", service, jsonBody, a.batch},
 		{"GET", "/openapi.json", public, noBody, a.serveDocument(doc, jsonType)},
 		{"GET", "/like-button.js", public, noBody, a.serveDocument(documentOf(widget.Script), scriptType)},
@@ -328,7 +332,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, name string, rt *rou
 			c.endSpan(span)
 		}
 		if a.cfg.Observer != nil {
-			a.cfg.Observer.Request(name, c.status, time.Since(start))
+			a.cfg.Observer.Request(name, c.status, time.Since(start)-c.waited)
 		}
 		c.release()
 	}()

@@ -43,6 +43,8 @@ type call struct {
 
 	// detached says that a stream has taken over the connection.
 	detached bool
+	// waited is the idle time of a long poll, which is not latency.
+	waited time.Duration
 
 	status int
 	media  []string // Content-Type

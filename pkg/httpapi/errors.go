@@ -8,6 +8,7 @@ import (
 
 	"likectl/pkg/abuse"
 	"likectl/pkg/auth"
+	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -76,6 +77,7 @@ var table = [...]row{
 	{errRoute, 404, "no_such_route", "There is no such route", "there is nothing at this path; GET /openapi.json lists the routes", false, 0},
 	{errMethod, 405, "method_not_allowed", "The method is not allowed here", "the header Allow names the methods of this path", false, 0},
 	{errSlow, 408, "body_timeout", "The body came too slowly", "the body did not arrive in time; nothing was applied", false, 0},
+	{changes.ErrExpired, 410, "cursor_expired", "The cursor has expired", "", true, 0},
 	{errTooLarge, 413, "body_too_large", "The body is too large", "the body is too large", false, 0},
 	{errHeader, 431, "header_too_large", "The header is too large", "the request line and headers exceed the server's limit; send long lists in a body", false, 0},
 	{errMedia, 415, "unsupported_media_type", "The body is not JSON", "send Content-Type: application/json in UTF-8", false, 0},

@@ -16,6 +16,7 @@ import (
 
 	"likectl/pkg/abuse"
 	"likectl/pkg/auth"
+	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -43,6 +44,7 @@ var wantTable = []struct {
 	{errRoute, 404, "no_such_route", false},
 	{errMethod, 405, "method_not_allowed", false},
 	{errSlow, 408, "body_timeout", false},
+	{changes.ErrExpired, 410, "cursor_expired", false},
 	{errTooLarge, 413, "body_too_large", false},
 	{errMedia, 415, "unsupported_media_type", false},
 	{errHeader, 431, "header_too_large", false},

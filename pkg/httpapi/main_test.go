@@ -151,7 +151,7 @@ func newFixture(tb testing.TB, change ...func(*Config)) *fixture {
 	require.NoError(tb, err)
 	cfg := Config{
 		Service: f.service, Guard: guard, Catalog: f.catalog, Auth: f.auth, Versions: f.versions, Types: likes.DefaultItemTypes(),
-		Health: NewHealth(logger, nil), Limits: DefaultLimits(), Logger: logger, Erase: f.erase,
+		Health: NewHealth(logger, nil), Limits: DefaultLimits(), Logger: logger, Erase: f.erase, Activity: someActivity(),
 	}
 	for _, c := range change {
 		c(&cfg)

@@ -19,8 +19,8 @@ type Signals struct {
 	Drift float64
 	// Waiting is the number of requests queued behind http.max_in_flight.
 	Waiting float64
-	// ReplicaLag is in seconds.
-	ReplicaLag float64
+	// ReplicaLag, ChangesLag and WebhookLag are in seconds.
+	ReplicaLag, ChangesLag, WebhookLag float64
 	// MirrorLag (seconds) and Diverged (counters) are by region. Only aggregators of tier 5 have them.
 	MirrorLag, Diverged map[string]float64
 }
@@ -47,6 +47,8 @@ func SignalsBetween(old, now *Reading) Signals {
 		Drift:       now.total("likectl_drift_ratio", all),
 		Waiting:     now.total("likectl_waiting_requests", all),
 		ReplicaLag:  now.total("likectl_replica_lag_seconds", all),
+		ChangesLag:  now.total("likectl_changes_lag_seconds", all),
+		WebhookLag:  now.total("likectl_webhook_lag_seconds", all),
 		MirrorLag:   now.byLabel("likectl_mirror_lag_seconds", "from"),
 		Diverged:    now.byLabel("likectl_diverged_counters", "peer"),
 	}

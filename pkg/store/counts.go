@@ -55,6 +55,8 @@ type CountWindow struct {
 	// window deletes. They are counted in the erasure records and listed in a
 	// dirty row.
 	Removed []SlotEdge
+	// Changes holds an outbox entry for each register that this window writes.
+	Changes []byte
 }
 
 // Floor is a user's erasure state in one database.

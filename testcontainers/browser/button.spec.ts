@@ -40,7 +40,10 @@ test("a click shows in another window, and ids stay text", async ({ browser, ser
   await expect(two.getByText("post:<img src=x onerror=alert(1)>")).toBeVisible();
   await expect(two.locator("img")).toHaveCount(0);
   expect(dialogs).toEqual([]);
-  expect(requests).toEqual(["/demo", "/like-button.js", "/v1/reactions"]);
+  await expect(two.locator("article small").first()).toHaveText("Liked by visitor 1");
+  await expect(two.locator("#top")).toContainText("Counts are live (1)");
+  await expect(two.locator("#changes")).toContainText("visitor 1 liked “Counts are live”");
+  expect(requests.filter((path) => !/demo|top|followed/.test(path))).toEqual(["/like-button.js", "/v1/reactions"]);
   await one.screenshot({ path: info.outputPath("one.png") });
   await two.emulateMedia({ colorScheme: "dark" });
   await two.screenshot({ path: info.outputPath("two.png") });

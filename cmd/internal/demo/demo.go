@@ -30,6 +30,7 @@ type Page struct {
 	Text     ids.Text
 	ItemType string
 	Tokens   *auth.Authority
+	Activity *Activity
 }
 
 type post struct{ ID, Title, Text string }
@@ -50,21 +51,31 @@ func (p Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the demo is not served through a proxy", http.StatusForbidden)
 		return
 	}
+	if r.URL.Query().Has("changes") {
+		p.Activity.serveChanges(w, r, p.posts())
+		return
+	}
 	visitor, err := strconv.Atoi(r.URL.Query().Get("visitor"))
 	if err != nil || visitor < 1 || visitor > visitors {
 		h.Set("Location", "?visitor="+strconv.Itoa(1+rand.IntN(visitors))) //nolint:gosec // anybody may be any visitor
 		w.WriteHeader(http.StatusFound)
 		return
 	}
-	token, err := p.Tokens.MintText(p.id(ids.Users, "demo-visitor-"+strconv.Itoa(visitor), visitor), auth.User, 24*time.Hour)
+	user := p.id(ids.Users, "demo-visitor-"+strconv.Itoa(visitor), visitor)
+	_ = p.Activity.introduce(r.Context(), user) // the buttons also work during an outage
+	token, err := p.Tokens.MintText(user, auth.User, 24*time.Hour)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	_ = page.Execute(w, map[string]any{"Token": token, "Visitor": visitor, "Type": p.ItemType, "Posts": []post{ // the client may be gone
+	_ = page.Execute(w, map[string]any{"Token": token, "Visitor": visitor, "Type": p.ItemType, "Posts": p.posts()}) // the client may be gone
+}
+
+func (p Page) posts() []post {
+	return []post{
 		{p.id(ids.Items, "https://example.com/demo/live?a=1,2", 1), "Counts are live", "Like this in one window and watch the other."},
 		{p.id(ids.Items, "demo-rapid-clicks", 2), "Click as fast as you can", "The button responds at once, and the count ends up right."},
 		{p.id(ids.Items, "<img src=x onerror=alert(1)>", 3), "No mouse needed", "Tab to a button and press Space or Enter."},
-	}})
+	}
 }

@@ -147,6 +147,11 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 			unions = append(unions, replayOf(theirs[i], now))
 		}
 	}
+	for _, ms := range [][]likes.Mutation{unions, removals} {
+		for i := 0; into != 0 && i < len(ms); i++ {
+			ms[i].Cause = likes.ByMerge
+		}
+	}
 	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, unions, nil); err != nil {
 		return err
 	}

@@ -134,6 +134,7 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 			if *result = (store.Written{Erased: floors[n] == store.Erased}); applied && !result.Erased {
 				*result = store.Written{Applied: true, Was: old[n].Liked, Clock: now.Clock}
 				ms = append(ms, replayOf(w.Edge, now))
+				ms[len(ms)-1].Cause = w.Cause
 			}
 		}
 		return err

@@ -8,6 +8,7 @@ import (
 	"likectl/pkg/killpoint"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 )
 
 // CommitWindow implements [store.Ledger] by the steps of the package's documentation. After
@@ -60,6 +61,7 @@ func (l *Ledger) decide(w store.Window, floors []store.Floor, old []likes.Regist
 		e, partition := store.SlotEdge{Edge: write.Edge, Register: now}, l.cfg.Layout.Partition(write.Edge)
 		at, _ := slices.BinarySearchFunc(w.Advances, partition, func(a store.Advance, p int) int { return a.Partition - p })
 		c.Redo[at], changed = redo(c.Redo[at]).add(e), append(changed, e)
+		c.Changes = outbox.Written(e.Edge, old[i], now, write.Cause).Append(c.Changes)
 		if now.Liked != old[i].Liked {
 			c.Deltas = append(c.Deltas, store.Delta{Key: store.KeyOf(e.Edge), Stripe: l.cfg.Layout.StripeOf(partition), N: one(now.Liked) - one(old[i].Liked)})
 		}

@@ -1,4 +1,6 @@
 import {
+  type Changes,
+  type FollowedLikers,
   headersWith,
   type Item,
   keyOf,
@@ -6,6 +8,8 @@ import {
   query,
   type Reactions,
   type Token,
+  type Top,
+  type TopOptions,
   type Update,
   type Written,
   wire,
@@ -14,6 +18,11 @@ import { Stream } from "./stream.js";
 
 const maxVersions = 16;
 const requestTimeout = 15_000;
+
+const parameters = (values: Record<string, unknown>) =>
+  new URLSearchParams(
+    Object.entries(values).flatMap(([name, value]) => [value ?? []].flat().map((one) => [name, String(one)])),
+  );
 
 /** A client of likectl's HTTP API. Its reads include its own earlier writes. */
 export class Client {
@@ -50,6 +59,21 @@ export class Client {
     return this.#call("POST", "reactions", query(items, counters), items);
   }
 
+  /** Returns the most liked or the trending items of a type. */
+  top(type: string, options: TopOptions = {}): Promise<Top> {
+    return this.#call("GET", "top", { item_type: type, ...options }, []);
+  }
+
+  /** Returns, for each of up to 50 items, up to three likers whom the visitor follows. */
+  followedLikers(type: string, ids: string[], counter = "likes"): Promise<FollowedLikers> {
+    return this.#call("GET", "followed_likers", { item_type: type, item_ids: ids, counter }, []);
+  }
+
+  /** Returns the next changes, waiting up to `wait` seconds for one. It needs a service token, so call it on a server. */
+  changes(options: { cursor?: string; limit?: number; wait?: number } = {}): Promise<Changes> {
+    return this.#call("GET", "changes", { ...options, wait: Math.min(options.wait ?? 0, 10) }, []);
+  }
+
   /**
    * Calls `update` with the current counts of up to 500 items and then with their changes, until the returned
    * function is called. It reconnects by itself, and calls `lost` each time it has to.
@@ -78,7 +102,7 @@ export class Client {
       if (version) headers.append("Like-Min-Version", version);
     }
     // Some gateways drop the body of DELETE.
-    const search = method === "DELETE" ? `?${new URLSearchParams(body as Record<string, string>)}` : "";
+    const search = method === "POST" ? "" : `?${parameters(body)}`;
     let response: Response;
     let answer: T & { error?: string; detail?: string; retry_after?: number };
     try {
@@ -87,7 +111,7 @@ export class Client {
         headers,
         body: search ? null : JSON.stringify(body),
         signal: AbortSignal.timeout(requestTimeout),
-        keepalive: route !== "reactions", // a click survives leaving the page
+        keepalive: method !== "GET" && route !== "reactions", // a click survives leaving the page
       });
       answer = await response.json();
     } catch (cause) {

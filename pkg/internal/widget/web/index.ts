@@ -6,7 +6,19 @@ import { Page } from "./page.js";
 import { LikeError, type Token } from "./protocol.js";
 import { LikeViews } from "./views.js";
 
-export type { Counts, Item, Reactions, Token, Update, Written } from "./protocol.js";
+export type {
+  Change,
+  Changes,
+  Counts,
+  FollowedLikers,
+  Item,
+  Reactions,
+  Token,
+  Top,
+  TopOptions,
+  Update,
+  Written,
+} from "./protocol.js";
 export { Client, type LikeButton, LikeError, type LikeViews };
 
 declare global {

@@ -25,6 +25,44 @@ export interface Written {
   hidden?: true;
 }
 
+export interface TopOptions {
+  counter?: string;
+  window?: "all" | "1h" | "24h" | "7d";
+  order?: "count" | "trending";
+  limit?: number;
+}
+
+export interface Top {
+  items: { item_id: string; item_type: string; count: number }[];
+  since?: string;
+}
+
+export interface FollowedLikers {
+  /** User ids by item id. */
+  likers: Record<string, string[]>;
+  partial: boolean;
+}
+
+export interface Change {
+  id: string;
+  edge_id: string;
+  user_id: string | null;
+  item_id: string;
+  item_type: string;
+  counter: string;
+  action: "like" | "unlike";
+  owner_id: string | null;
+  count: number | null;
+  time: string;
+  cause: "request" | "import" | "merge" | "erasure";
+}
+
+export interface Changes {
+  changes: Change[];
+  next_cursor: string;
+  more: boolean;
+}
+
 export class LikeError extends Error {
   constructor(
     /** The HTTP status, or 0 without a response. */

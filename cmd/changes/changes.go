@@ -1,0 +1,107 @@
+// Package changes is the command `likectl changes`.
+package changes
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"likectl/cmd/app"
+	"likectl/cmd/cli"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+)
+
+type options struct {
+	cursor, cursorFile string
+	follow             bool
+}
+
+// NewCmd returns the command.
+func NewCmd() *cobra.Command {
+	var o options
+	var admin string
+	cmd := &cobra.Command{
+		Use:   "changes [--follow]",
+		Short: "Print the change feed as JSON lines",
+		Long: `Print each like and unlike as one line of JSON, oldest first. The servers need
+changes.enabled. The cursor to continue from goes to standard error, or to --cursor-file.
+
+If a server is running on the data folder, use --admin.`,
+		Example: `  likectl changes --follow --cursor now --admin http://127.0.0.1:9090
+  likectl changes --cursor-file changes.cursor -c likectl.yaml >> changes.jsonl`,
+		Args: cobra.NoArgs,
+	}
+	stores := app.AddStoreFlags(cmd)
+	set := cmd.Flags()
+	set.BoolVarP(&o.follow, "follow", "f", false, "keep printing new changes until interrupted")
+	set.StringVar(&o.cursor, "cursor", "", "start after this `CURSOR`, or now (default: the oldest change)")
+	set.StringVar(&o.cursorFile, "cursor-file", "", "keep the cursor in this `FILE`; if it exists, it overrides --cursor")
+	set.StringVar(&admin, "admin", "", "ask the server with this admin listener, such as http://127.0.0.1:9090")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		cfg, err := stores.LoadFor(admin)
+		if err != nil {
+			return err
+		}
+		if saved, err := os.ReadFile(o.cursorFile); err == nil {
+			o.cursor = strings.TrimSpace(string(saved))
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return cli.Usagef("--cursor-file: %w", err)
+		}
+		ctx := cmd.Context()
+		err = app.With(ctx, cfg, admin, func(in *app.Installation) error { return o.print(ctx, in, cmd.OutOrStdout(), cmd.ErrOrStderr()) })
+		if errors.Is(err, likes.ErrInvalid) {
+			return cli.WithCode(cli.Usage, err)
+		}
+		if o.cursorFile == "" && o.cursor != "" {
+			cmd.PrintErrln("Continue with --cursor", o.cursor)
+		}
+		if o.follow && ctx.Err() != nil {
+			err = nil
+		}
+		return err
+	}
+	return cmd
+}
+
+func (o *options) print(ctx context.Context, in *app.Installation, out, messages io.Writer) error {
+	lines := json.NewEncoder(out)
+	lines.SetEscapeHTML(false)
+	for {
+		page, err := in.ReadChanges(ctx, o.cursor)
+		if o.follow && retry.Temporary(err) && retry.Sleep(ctx, 2*time.Second) == nil {
+			_, _ = fmt.Fprintln(messages, "Retrying:", err)
+			continue
+		}
+		for i := 0; err == nil && i < len(page.Changes); i++ {
+			err = lines.Encode(page.Changes[i])
+		}
+		if err == nil && page.NextCursor != o.cursor {
+			err = o.advance(page.NextCursor)
+		}
+		if err == nil && o.follow && !page.More {
+			err = retry.Sleep(ctx, 200*time.Millisecond)
+		}
+		if err != nil || !o.follow && !page.More {
+			return err
+		}
+	}
+}
+
+func (o *options) advance(cursor string) error {
+	if o.cursor = cursor; o.cursorFile == "" {
+		return nil
+	}
+	if err := os.WriteFile(o.cursorFile+".tmp", []byte(cursor+"\n"), 0o600); err != nil {
+		return err
+	}
+	return os.Rename(o.cursorFile+".tmp", o.cursorFile)
+}

@@ -1,0 +1,160 @@
+// Package changes is the change feed: one ordered list of likes and unlikes, at every tier.
+//
+// Writes reach each database's outbox in their own transaction (pkg/store/outbox). The sequencer
+// moves them to pages in the first database, which gives each a position after it has committed.
+// The API, webhooks and top lists read those pages, so none of them can slow a write down.
+//
+// All background work runs as a [Job], which saves its progress in the transaction of its results.
+package changes
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/visibility"
+)
+
+// Database is one of a service's SQL databases.
+type Database interface {
+	outbox.Store
+	Tables() tables.Store
+	HashUser(likes.UserID) store.UserHash
+}
+
+// Feed is one process's access to the feed. It must not be copied.
+type Feed struct {
+	Databases []Database
+	// Registers reports whether a new feed follows the edges of tier 4, not those in SQL.
+	Registers func() bool
+	// Instance names the process in leases. Alone means that no other one can open the store.
+	Instance  string
+	Alone     bool
+	Retention time.Duration
+	Log       *slog.Logger
+
+	Edges store.Edges
+	// StartingTotals has the tally that is added to a set's count, if there is one.
+	StartingTotals map[likes.Counter]likes.Counter
+	Catalog        visibility.Source
+	IDs            ids.Codec
+	Types          likes.ItemTypes
+
+	behind sync.Map // by job: the time of the oldest work that it has not done
+}
+
+// pollEvery is how often idle jobs check for changes.
+const pollEvery = 200 * time.Millisecond
+
+// Record makes all databases record their writes.
+func (f *Feed) Record(ctx context.Context) error {
+	for n, db := range f.Databases {
+		if err := db.Record(ctx, true, false); err != nil {
+			return fmt.Errorf("start the change feed in database %d: %w", n, err)
+		}
+	}
+	return nil
+}
+
+// Remove stops recording, and deletes the feed and the top lists.
+func (f *Feed) Remove(ctx context.Context) error {
+	for n := len(f.Databases) - 1; n >= 0; n-- { // the first database shows whether this is done
+		if err := f.Databases[n].Record(ctx, false, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Run maintains the feed and sends it to the webhooks until the context ends.
+func (f *Feed) Run(ctx context.Context, hooks []Webhook) {
+	var jobs sync.WaitGroup
+	defer jobs.Wait()
+	_, _ = f.head(ctx) // the jobs would race to start a new feed; they report any error
+	for _, h := range hooks {
+		_ = runOnce(ctx, f, h.job(), startAtEnd) // before this instance sequences anything; the job repeats it
+		jobs.Go(func() { RunJob(ctx, f, h.job(), "webhook "+h.host(), h.deliver) })
+	}
+	jobs.Go(func() { RunJob(ctx, f, cleanerJob, "change feed cleanup", f.clean) })
+	RunJob(ctx, f, sequencerJob, "change feed", f.sequence)
+}
+
+// Settle empties the outboxes and removes erased users from the feed, unless a server does that.
+func (f *Feed) Settle(ctx context.Context) error {
+	if on, err := f.Databases[0].Recording(ctx); !on {
+		return err
+	}
+	err := runOnce(ctx, f, sequencerJob, func(ctx context.Context, j *Job[head]) error {
+		// The second round deletes the rows that the first one has taken from other databases.
+		if err := f.catchUp(ctx, j); err != nil {
+			return err
+		}
+		return f.catchUp(ctx, j)
+	})
+	if err != nil {
+		return err
+	}
+	return runOnce(ctx, f, cleanerJob, f.scrub)
+}
+
+// unusedFor lets a feed survive a rolling restart, and a short start with the wrong configuration.
+const unusedFor = 10 * time.Minute
+
+// RemoveIfUnused is the part of a server that has the feed disabled. It removes a feed that no
+// other instance maintains, whose outboxes would grow forever.
+func (f *Feed) RemoveIfUnused(ctx context.Context) {
+	last := "not read yet"
+	for {
+		on, err := f.Databases[0].Recording(ctx)
+		if err == nil && !on {
+			return
+		}
+		switch lease, err := outbox.Get(ctx, f.Databases[0], tables.ChangeJobs, sequencerJob); {
+		case err != nil || !on:
+			last = "not read"
+		case string(lease) != last:
+			last = string(lease)
+			f.Log.Warn("the store has a change feed, but changes.enabled and top.enabled are off here; it is deleted unless another instance uses it", "in", unusedFor)
+		default:
+			f.Log.Warn("deleting the unused change feed and top lists", "error", f.Remove(ctx))
+		}
+		if retry.Sleep(ctx, unusedFor) != nil {
+			return
+		}
+	}
+}
+
+// Sync returns the end of the feed once it has every write that committed before the call.
+func (f *Feed) Sync(ctx context.Context) (Cursor, error) {
+	if err := f.Record(ctx); err != nil {
+		return Cursor{}, err
+	}
+	for _, db := range f.Databases {
+		if err := outbox.Drain(ctx, db, context.Context.Err); err != nil {
+			return Cursor{}, err
+		}
+	}
+	h, err := f.head(ctx)
+	return h.End, err
+}
+
+// Lag returns how far behind this instance's jobs are: the feed and the top lists, and the webhooks.
+func (f *Feed) Lag() (feed, webhooks time.Duration) {
+	for job, since := range f.behind.Range {
+		id, _ := job.(int64)
+		if at, _ := since.(time.Time); id < firstWebhookJob {
+			feed = max(feed, time.Since(at))
+		} else {
+			webhooks = max(webhooks, time.Since(at))
+		}
+	}
+	return feed, webhooks
+}

@@ -1,0 +1,82 @@
+package changes
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+)
+
+// handover decides whose entries count while tiers 3 and 4 both apply every like, each at its own pace.
+//
+// The old tier's count until it closes. Shortly before, the migration marks the outbox twice, and
+// after each marker waits until both tiers have what either had before it. From HoldOld on, the old
+// tier's entries are also kept aside, and from HoldBoth on the new tier's. The last marker then
+// releases exactly those writes that the old tier never applied.
+type handover struct {
+	// Registers says that the entries of tier 4 count.
+	Registers bool
+	// Holding is the latest marker, and Held the number of rows kept aside.
+	Holding outbox.Kind
+	Held    int64
+}
+
+func (h *handover) counts(k outbox.Kind) bool { return h.Registers == (k == outbox.Registers) }
+
+// admit returns the entries of database n's outbox rows that go into the feed.
+func (h *handover) admit(ctx context.Context, first Database, n int, rows []outbox.Row, edit *outbox.Edit) (admitted []outbox.Entry, err error) {
+	held := outbox.Range{Table: tables.HeldChanges, From: int64(n)<<48 + 1, To: int64(n)<<48 + h.Held}
+	for _, row := range rows {
+		switch kind, entries := outbox.Decode(row.Data); kind {
+		case outbox.Barrier:
+		case outbox.HoldOld, outbox.HoldBoth:
+			h.Holding = max(h.Holding, kind)
+		case outbox.UseSQL, outbox.UseRegisters:
+			if kind != outbox.Use(h.Registers) {
+				var all []outbox.Row
+				if err := outbox.Walk(ctx, first, held, func(r outbox.Row) error { all = append(all, r); return nil }); err != nil {
+					return nil, err
+				}
+				admitted = append(admitted, h.missed(append(all, edit.Put...))...)
+			}
+			edit.Delete, edit.Put = append(edit.Delete, held), nil
+			*h, held.To = handover{Registers: kind == outbox.UseRegisters}, 0
+		default:
+			if h.Holding == outbox.HoldBoth || h.Holding == outbox.HoldOld && h.counts(kind) {
+				edit.Put = append(edit.Put, outbox.Row{Table: held.Table, ID: held.From + h.Held, Data: row.Data})
+				h.Held++
+			}
+			// The tiers share the tables of tallies, which count each event once.
+			admitted = append(admitted, slices.DeleteFunc(entries, func(e outbox.Entry) bool { return !h.counts(kind) && !e.Counter.IsTally() })...)
+		}
+	}
+	return admitted, nil
+}
+
+// missed returns the new tier's held entries that are later than the old tier's last.
+func (h *handover) missed(held []outbox.Row) (missed []outbox.Entry) {
+	last := map[likes.Edge]outbox.Entry{}
+	var candidates []outbox.Entry
+	for _, row := range held {
+		kind, entries := outbox.Decode(row.Data)
+		for _, e := range entries {
+			if h.counts(kind) {
+				last[e.Edge] = e
+			} else if !e.Counter.IsTally() {
+				candidates = append(candidates, e)
+			}
+		}
+	}
+	for _, e := range candidates {
+		if old, ok := last[e.Edge]; ok {
+			if _, newer := (likes.Register{Liked: old.After.Liked(), Clock: old.Clock}).Replay(e.After.Liked(), e.Clock, e.After.Time()); !newer {
+				continue
+			}
+			e.Before = old.After
+		}
+		last[e.Edge], missed = e, append(missed, e)
+	}
+	return missed
+}

@@ -1,0 +1,162 @@
+package changes
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+)
+
+// The ids of the jobs.
+const (
+	sequencerJob int64 = iota + 1
+	cleanerJob
+	TopJob
+	firstWebhookJob = 1 << 32
+)
+
+// A lease has expired when its row has not changed for leaseTTL, which needs no common clock.
+const leaseTTL = 8 * time.Second
+
+var errTakenOver = errors.New("another instance has taken the job over")
+
+// Job is work that one instance does at a time. The lease only avoids wasted work: every write is
+// a compare-and-set on the job's row, so a second worker can do no harm.
+type Job[S any] struct {
+	State S
+
+	feed   *Feed
+	id     int64
+	mu     sync.Mutex
+	stored []byte
+	row    jobRow
+}
+
+type jobRow struct {
+	Holder string
+	Nonce  int64
+	State  json.RawMessage
+}
+
+// LoadJob reads a job's saved state, which is zero if it has never run.
+func LoadJob[S any](ctx context.Context, f *Feed, id int64) (j *Job[S], err error) {
+	j = &Job[S]{feed: f, id: id}
+	if j.stored, err = outbox.Get(ctx, f.Databases[0], tables.ChangeJobs, id); j.stored == nil {
+		return j, err
+	}
+	if err := json.Unmarshal(j.stored, &j.row); err != nil {
+		return j, err
+	}
+	return j, json.Unmarshal(j.row.State, &j.State)
+}
+
+// Save stores the state and applies an edit of the first database, both or neither. After an
+// error the work must return, to start again from the saved state.
+func (j *Job[S]) Save(ctx context.Context, e outbox.Edit) error {
+	state, err := json.Marshal(j.State)
+	if err != nil {
+		return err
+	}
+	return j.write(ctx, e, func(r *jobRow) { r.State = state })
+}
+
+// Behind reports the time of the oldest work that is left, for [Feed.Lag].
+func (j *Job[S]) Behind(since time.Time) { j.feed.behind.Store(j.id, since) }
+
+func (j *Job[S]) setHolder(ctx context.Context, name string) error {
+	return j.write(ctx, outbox.Edit{}, func(r *jobRow) { r.Holder = name })
+}
+
+func (j *Job[S]) write(ctx context.Context, e outbox.Edit, change func(*jobRow)) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	row := jobRow{j.row.Holder, rand.Int64(), j.row.State}
+	change(&row)
+	data, err := json.Marshal(row)
+	if err != nil {
+		return err
+	}
+	e.If = &outbox.Row{Table: tables.ChangeJobs, ID: j.id, Data: j.stored}
+	e.Put = append(e.Put, outbox.Row{Table: tables.ChangeJobs, ID: j.id, Data: data})
+	if ok, err := j.feed.Databases[0].EditRows(ctx, e); err != nil {
+		return err
+	} else if !ok {
+		return errTakenOver
+	}
+	j.stored, j.row = data, row
+	return nil
+}
+
+func (j *Job[S]) free() bool {
+	return j.feed.Alone || j.row.Holder == "" || j.row.Holder == j.feed.Instance
+}
+
+// run does the work under the lease.
+func (j *Job[S]) run(ctx context.Context, work func(context.Context, *Job[S]) error) error {
+	if j.feed.Alone {
+		return work(ctx, j)
+	}
+	if err := j.setHolder(ctx, j.feed.Instance); err != nil {
+		return err
+	}
+	held, stop := context.WithCancelCause(ctx)
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for retry.Sleep(held, leaseTTL/4) == nil {
+			if err := j.setHolder(held, j.feed.Instance); errors.Is(err, errTakenOver) {
+				stop(err)
+			}
+		}
+	})
+	err := work(held, j)
+	if held.Err() != nil {
+		err = context.Cause(held)
+	}
+	stop(nil)
+	renewing.Wait()
+	releasing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_ = j.setHolder(releasing, "") // otherwise it expires
+	return err
+}
+
+// RunJob runs work whenever this instance gets the job's lease, until the context ends.
+func RunJob[S any](ctx context.Context, f *Feed, id int64, name string, work func(context.Context, *Job[S]) error) {
+	var nonce int64
+	var changed, logged time.Time
+	for ; ctx.Err() == nil; _ = retry.Sleep(ctx, time.Second) {
+		j, err := LoadJob[S](ctx, f, id)
+		if j.row.Nonce != nonce {
+			nonce, changed = j.row.Nonce, time.Now()
+		}
+		if err == nil && (j.free() || time.Since(changed) > leaseTTL) {
+			err = j.run(ctx, work)
+		}
+		if err == nil || errors.Is(err, errTakenOver) || ctx.Err() != nil {
+			f.behind.Delete(id)
+			continue
+		}
+		if f.behind.LoadOrStore(id, time.Now()); time.Since(logged) > time.Minute {
+			logged = time.Now()
+			f.Log.Warn("a background job failed and is retried; likes are not affected", "job", name, "error", err)
+		}
+	}
+}
+
+// runOnce runs work unless another instance has the job.
+func runOnce[S any](ctx context.Context, f *Feed, id int64, work func(context.Context, *Job[S]) error) error {
+	j, err := LoadJob[S](ctx, f, id)
+	if err == nil && j.free() {
+		err = j.run(ctx, work)
+	}
+	if errors.Is(err, errTakenOver) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,111 @@
+package changes
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+)
+
+// ErrExpired means that the feed cannot continue from a cursor without a gap.
+var ErrExpired = errors.New("the changes after this cursor are older than changes.retention, or belong to another store or region; " +
+	"to catch up, get the cursor `now`, reload your copy from `likectl export`, and continue from that cursor")
+
+// Cursor is the position after an entry. The zero Cursor is the oldest position that is kept.
+type Cursor struct {
+	// Feed tells feeds apart, such as that of a restored store.
+	Feed     int64
+	Position int64
+	// Stamp is that of the entry's page. It differs if a failover has lost the page and reused its positions.
+	Stamp int64
+}
+
+// String returns the cursor as clients see it.
+func (c Cursor) String() string {
+	b, _ := binary.Append(nil, binary.BigEndian, c) // its size is fixed
+	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+}
+
+// ParseCursor reads a client's cursor, which may also be "now", or "" for the oldest change.
+func (f *Feed) ParseCursor(ctx context.Context, text string) (c Cursor, err error) {
+	if text == "now" {
+		h, err := f.head(ctx)
+		return h.End, err
+	}
+	b, _ := base64.RawURLEncoding.DecodeString(text) // the comparison finds every error
+	if _, _ = binary.Decode(b, binary.BigEndian, &c); text != "" && c.String() != text {
+		return c, likes.Errorf(likes.ErrInvalid, "cursor: want the next_cursor of an earlier response, or now")
+	}
+	return c, nil
+}
+
+const pageSize = 500
+
+// page is consecutive entries. Its row's id is the position of the last one.
+type page struct {
+	end int64
+	// stamp is when it was written, in Unix microseconds.
+	stamp   int64
+	entries []outbox.Entry
+}
+
+func pageOf(r outbox.Row) page {
+	return page{r.ID, int64(binary.BigEndian.Uint64(r.Data)), outbox.Entries(r.Data[8:])}
+}
+
+func (p page) start() int64 { return p.end - int64(len(p.entries)) }
+
+func (p page) row() outbox.Row {
+	data := binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(p.entries)*outbox.EntrySize), uint64(p.stamp))
+	for _, e := range p.entries {
+		data = e.Append(data)
+	}
+	return outbox.Row{Table: tables.ChangePages, ID: p.end, Data: data}
+}
+
+// Scan passes up to limit entries after a cursor to visit, with the time at which they entered the
+// feed. It stops after an entry for which visit returns false, and reports whether more follow.
+func (f *Feed) Scan(ctx context.Context, c Cursor, limit int, visit func(outbox.Entry, time.Time) bool) (next Cursor, more bool, err error) {
+	h, err := f.head(ctx)
+	if err == nil && c == (Cursor{}) {
+		c, err = f.oldest(ctx, h.End)
+	}
+	if err != nil || c == h.End {
+		return c, false, err
+	}
+	if c.Feed != h.End.Feed || c.Position >= h.End.Position {
+		return c, false, ErrExpired
+	}
+	last := min(h.End.Position, c.Position+int64(limit))
+	rows, err := f.Databases[0].ReadRows(ctx, outbox.Range{Table: tables.ChangePages, From: c.Position, To: last + pageSize}, limit+1)
+	if err != nil {
+		return c, false, err
+	}
+	for _, row := range rows {
+		p := pageOf(row)
+		if p.start() > c.Position || p.start() < c.Position && p.stamp != c.Stamp {
+			break
+		}
+		for _, e := range p.entries[c.Position-p.start():] {
+			c.Position, c.Stamp = c.Position+1, p.stamp
+			if !visit(e, time.UnixMicro(p.stamp).UTC()) || c.Position == last {
+				return c, c != h.End, nil
+			}
+		}
+	}
+	return c, false, ErrExpired
+}
+
+func (f *Feed) oldest(ctx context.Context, end Cursor) (Cursor, error) {
+	rows, err := f.Databases[0].ReadRows(ctx, outbox.Range{Table: tables.ChangePages, To: end.Position}, 1)
+	if len(rows) == 0 {
+		return end, err
+	}
+	return Cursor{Feed: end.Feed, Position: pageOf(rows[0]).start()}, err
+}

@@ -1,0 +1,201 @@
+package changes
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/visibility"
+)
+
+// Change is a like or an unlike, as consumers get it.
+type Change struct {
+	ID string `json:"id"`
+	// EdgeID is the same in all changes of one user, item and counter.
+	EdgeID string `json:"edge_id"`
+	// UserID is nil once the user is erased or merged into another.
+	UserID   *string `json:"user_id"`
+	ItemID   string  `json:"item_id"`
+	ItemType string  `json:"item_type"`
+	Counter  string  `json:"counter"`
+	Action   string  `json:"action"`
+	// OwnerID and Count are the item's when the change is read. A hidden count is nil.
+	OwnerID *string   `json:"owner_id"`
+	Count   *int64    `json:"count"`
+	Time    time.Time `json:"time"`
+	Cause   string    `json:"cause"`
+}
+
+// Page is the result of a read.
+type Page struct {
+	Changes    []Change `json:"changes"`
+	NextCursor string   `json:"next_cursor"`
+	// More says that the feed goes on after NextCursor.
+	More bool `json:"more"`
+}
+
+// maxScans bounds a read that finds mostly views, which are in the feed for the top lists.
+const maxScans, scanSize = 100, 1000
+
+// Read returns up to limit changes after a cursor of [Feed.ParseCursor].
+func (f *Feed) Read(ctx context.Context, cursor string, limit int) (Page, error) {
+	from, err := f.ParseCursor(ctx, cursor)
+	if err != nil {
+		return Page{}, err
+	}
+	b, err := f.read(ctx, from, limit)
+	return Page{b.changes, b.next.String(), b.more}, err
+}
+
+type batch struct {
+	changes []Change
+	// entered has the time at which each change entered the feed.
+	entered []time.Time
+	next    Cursor
+	more    bool
+}
+
+func (f *Feed) read(ctx context.Context, from Cursor, limit int) (b batch, err error) {
+	var entries []outbox.Entry
+	b = batch{changes: []Change{}, next: from, more: true}
+	for n := 0; b.more && n < maxScans && len(entries) < limit; n++ {
+		b.next, b.more, err = f.Scan(ctx, b.next, scanSize, func(e outbox.Entry, at time.Time) bool {
+			if e.Flipped() {
+				entries, b.entered = append(entries, e), append(b.entered, at)
+			}
+			return len(entries) < limit
+		})
+	}
+	if err == nil && len(entries) > 0 {
+		b.changes, err = f.describe(ctx, entries, b.entered)
+	}
+	return b, err
+}
+
+// describe looks up the names, owners and counts of entries.
+func (f *Feed) describe(ctx context.Context, entries []outbox.Entry, entered []time.Time) ([]Change, error) {
+	keys := tables.Map(entries, func(e outbox.Entry) store.Key { return store.KeyOf(e.Edge) })
+	slices.SortFunc(keys, store.Key.Compare)
+	keys = slices.Compact(keys)
+	counts, err := f.Counts(ctx, keys)
+	items, facts := tables.Map(keys, func(k store.Key) likes.Item { return k.Item }), make([]visibility.Facts, len(keys))
+	for i := 0; err == nil && i < len(items); i += likes.MaxRead {
+		end := min(i+likes.MaxRead, len(items))
+		err = f.Catalog.Facts(ctx, visibility.Anonymous, items[i:end], facts[i:end])
+	}
+	if err != nil {
+		return nil, err
+	}
+	itemNames, err := f.names(ctx, ids.Items, tables.Map(items, func(i likes.Item) int64 { return int64(i.ID) }))
+	if err != nil {
+		return nil, err
+	}
+	userNames, err := f.userNames(ctx, append(tables.Map(entries, userOf), tables.Map(facts, func(f visibility.Facts) int64 { return int64(f.Owner) })...))
+	if err != nil {
+		return nil, err
+	}
+	all, hash := make([]Change, len(entries)), f.Hasher()
+	for i, e := range entries {
+		k, _ := slices.BinarySearchFunc(keys, store.KeyOf(e.Edge), store.Key.Compare)
+		op := likes.Clear
+		if e.After.Liked() {
+			op = likes.Set
+		}
+		edge := fmt.Sprintf("%016x%016x", hash(outbox.Entry{Edge: store.CellOf(keys[k])}), hash(e))
+		all[i] = Change{
+			ID: fmt.Sprintf("%s-%016x%d", edge, int64(e.Clock), op), EdgeID: edge, UserID: orNil(userNames[userOf(e)]),
+			ItemID: itemNames[int64(e.Item.ID)], ItemType: f.Types.Name(e.Item.Type), Counter: f.Types.Counters.Name(e.Counter), Action: op.String(),
+			OwnerID: orNil(userNames[int64(facts[k].Owner)]), Time: timeOf(e, entered[i]), Cause: e.Cause.String(),
+		}
+		if !facts[k].HideCounts {
+			all[i].Count = &counts[k]
+		}
+	}
+	return all, nil
+}
+
+// Counts reads the stored counts of sorted keys, with their starting totals.
+func (f *Feed) Counts(ctx context.Context, keys []store.Key) ([]int64, error) {
+	counts := make([]int64, len(keys))
+	for from := 0; from < len(keys); {
+		var items []likes.Item
+		counter := keys[from].Counter
+		for i := from; i < len(keys) && keys[i].Counter == counter && len(items) < likes.MaxRead; i++ {
+			items = append(items, keys[i].Item)
+		}
+		for ; counter != 0; counter = f.StartingTotals[counter] {
+			rows := make([]store.CountRow, len(items))
+			if err := f.Edges.Counts(ctx, counter, items, rows); err != nil {
+				return nil, err
+			}
+			for i, row := range rows {
+				counts[from+i] += row.N
+			}
+		}
+		from += len(items)
+	}
+	return counts, nil
+}
+
+func userOf(e outbox.Entry) int64 {
+	if e.Anonymous {
+		return 0
+	}
+	return int64(e.User)
+}
+
+// timeOf returns when the user acted, if that is known.
+func timeOf(e outbox.Entry, otherwise time.Time) time.Time {
+	switch {
+	case e.After.Liked() && likes.Member{LikedAt: e.After.Time()}.Dated():
+		return e.After.Time()
+	case !e.After.Liked() && e.Cause == likes.ByRequest:
+		return e.Clock.Time()
+	default:
+		return otherwise
+	}
+}
+
+func orNil(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}
+
+// userNames leaves out erased users, whom the pages name until the next scrub.
+func (f *Feed) userNames(ctx context.Context, users []int64) (map[int64]string, error) {
+	byHash := map[tables.Row]int64{}
+	for _, u := range users {
+		if hash := f.Databases[0].HashUser(likes.UserID(u)); u != 0 {
+			byHash[tables.Row{Bytes: string(hash[:])}] = u
+		}
+	}
+	erased, err := f.Databases[0].Tables().Get(ctx, tables.Erasures, slices.Collect(maps.Keys(byHash)))
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range erased {
+		delete(byHash, tables.Erasures.Key(row))
+	}
+	return f.names(ctx, ids.Users, slices.Collect(maps.Values(byHash)))
+}
+
+func (f *Feed) names(ctx context.Context, kind ids.Kind, keys []int64) (map[int64]string, error) {
+	if f.IDs.Of(kind) {
+		return f.IDs.Texts(ctx, keys)
+	}
+	names := make(map[int64]string, len(keys))
+	for _, k := range keys {
+		names[k] = strconv.FormatInt(k, 10)
+	}
+	return names, nil
+}

@@ -1,0 +1,140 @@
+package changes
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+)
+
+// head is the sequencer's state.
+type head struct {
+	End Cursor
+	// LastErased is the end of the last page that has an erased user's deleted edge.
+	LastErased int64
+	Sources    []source
+}
+
+// source is the state of one database's outbox.
+type source struct {
+	// Taken has the ranges of ids that are in the feed and may still be in the outbox.
+	Taken [][2]int64
+	handover
+}
+
+// outboxRows is how many rows are moved at once. They must come from one snapshot: a second read
+// could see an edge's later row, although the first one has passed over its uncommitted earlier one.
+const outboxRows = 500
+
+// head returns the sequencer's state. It starts a new feed if there is none.
+func (f *Feed) head(ctx context.Context) (head, error) {
+	for {
+		j, err := LoadJob[head](ctx, f, sequencerJob)
+		if err == nil {
+			err = begin(ctx, j)
+		}
+		if !errors.Is(err, errTakenOver) {
+			return j.State, err
+		}
+	}
+}
+
+func begin(ctx context.Context, j *Job[head]) error {
+	if j.State.End.Feed != 0 {
+		return nil
+	}
+	j.State.End.Feed = rand.Int64() | 1
+	return j.Save(ctx, outbox.Edit{})
+}
+
+func (f *Feed) sequence(ctx context.Context, j *Job[head]) error {
+	err := errors.Join(f.Record(ctx), f.catchUp(ctx, j))
+	for err == nil {
+		j.Behind(time.Now())
+		if err = retry.Sleep(ctx, pollEvery); err == nil {
+			err = f.catchUp(ctx, j)
+		}
+	}
+	return err
+}
+
+func (f *Feed) catchUp(ctx context.Context, j *Job[head]) error {
+	for {
+		if more, err := f.sequenceAll(ctx, j); !more {
+			return err
+		}
+	}
+}
+
+// sequenceAll takes rows from each outbox. A database that is down does not hold up the others.
+func (f *Feed) sequenceAll(ctx context.Context, j *Job[head]) (more bool, down error) {
+	if err := begin(ctx, j); err != nil {
+		return false, err
+	}
+	for n, db := range f.Databases {
+		if n == len(j.State.Sources) {
+			j.State.Sources = append(j.State.Sources, source{handover: handover{Registers: f.Registers()}})
+		}
+		s := &j.State.Sources[n]
+		if len(s.Taken) > 0 {
+			if _, err := db.EditRows(ctx, outbox.Edit{Delete: s.takenRows()}); err != nil {
+				down = err
+				continue
+			}
+		}
+		rows, err := db.ReadRows(ctx, outbox.All(tables.Outbox), outboxRows)
+		if err != nil {
+			down = err
+			continue
+		}
+		if len(rows)+len(s.Taken) > 0 {
+			if err := f.move(ctx, j, n, rows); err != nil {
+				return false, err
+			}
+		}
+		more = more || len(rows) == outboxRows
+	}
+	if more {
+		return true, nil
+	}
+	return false, down
+}
+
+// move appends the entries of a database's outbox rows to the feed.
+func (f *Feed) move(ctx context.Context, j *Job[head], n int, rows []outbox.Row) error {
+	h, s := &j.State, &j.State.Sources[n]
+	var edit outbox.Edit
+	entries, err := s.admit(ctx, f.Databases[0], n, rows, &edit)
+	if err != nil {
+		return err
+	}
+	entries = slices.DeleteFunc(entries, func(e outbox.Entry) bool { return e.Before == e.After && !e.Erased() })
+	for part := range slices.Chunk(entries, pageSize) {
+		h.End.Position, h.End.Stamp = h.End.Position+int64(len(part)), max(h.End.Stamp, time.Now().UnixMicro())
+		edit.Put = append(edit.Put, page{h.End.Position, h.End.Stamp, part}.row())
+		if slices.ContainsFunc(part, outbox.Entry.Erased) {
+			h.LastErased = h.End.Position
+		}
+	}
+	s.Taken = nil
+	for _, r := range rows {
+		if last := len(s.Taken) - 1; last >= 0 && s.Taken[last][1]+1 == r.ID {
+			s.Taken[last][1] = r.ID
+		} else {
+			s.Taken = append(s.Taken, [2]int64{r.ID, r.ID})
+		}
+	}
+	if n == 0 {
+		edit.Delete, s.Taken = append(edit.Delete, s.takenRows()...), nil
+	}
+	return j.Save(ctx, edit)
+}
+
+func (s *source) takenRows() []outbox.Range {
+	return tables.Map(s.Taken, func(ids [2]int64) outbox.Range { return outbox.Range{Table: tables.Outbox, From: ids[0], To: ids[1]} })
+}

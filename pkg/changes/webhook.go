@@ -1,0 +1,182 @@
+package changes
+
+import (
+	"bytes"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/store/outbox"
+)
+
+// Webhook is a receiver of the feed, by the Standard Webhooks specification.
+type Webhook struct {
+	URL string
+	// SecretFile has one secret, or several during a rotation. It is read for each message.
+	SecretFile string
+	MaxBatch   int
+	Timeout    time.Duration
+}
+
+const firstRetry, lastRetry = time.Second, 5 * time.Minute
+
+// subscription is the state of a webhook's job.
+type subscription struct {
+	Sent Cursor
+	// Gap says that changes have expired unsent, and the receiver has not been told.
+	Gap bool
+}
+
+func (h Webhook) job() int64 {
+	sum := sha256.Sum256([]byte(h.URL))
+	return int64(binary.BigEndian.Uint64(sum[:])>>2) + firstWebhookJob
+}
+
+// host names the webhook in logs. The rest of a URL may be a secret.
+func (h Webhook) host() string {
+	u, err := url.Parse(h.URL)
+	if err != nil {
+		return ""
+	}
+	return u.Host
+}
+
+// Secrets reads the signing keys.
+func (h Webhook) Secrets() (keys [][]byte, err error) {
+	text, err := os.ReadFile(h.SecretFile)
+	if err != nil {
+		return nil, err
+	}
+	words := strings.Fields(string(text))
+	for _, word := range words {
+		if key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(word, "whsec_")); err == nil && len(key) >= 24 && len(key) <= 64 {
+			keys = append(keys, key)
+		}
+	}
+	if len(keys) == 0 || len(keys) < len(words) {
+		return nil, fmt.Errorf("%s: want whsec_ and 24 to 64 bytes in base64; make one with `echo whsec_$(openssl rand -base64 32)`", h.SecretFile)
+	}
+	return keys, nil
+}
+
+// startAtEnd starts a new webhook at the end of the feed.
+func startAtEnd(ctx context.Context, j *Job[subscription]) error {
+	if j.State != (subscription{}) {
+		return nil
+	}
+	h, err := j.feed.head(ctx)
+	if err != nil {
+		return err
+	}
+	j.State.Sent = h.End
+	return j.Save(ctx, outbox.Edit{})
+}
+
+// deliver sends one batch at a time, and repeats it until the receiver accepts it.
+func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
+	client := &http.Client{
+		Timeout: h.Timeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	defer client.CloseIdleConnections()
+	f, limit, backoff := j.feed, h.MaxBatch, firstRetry
+	err := startAtEnd(ctx, j)
+	for err == nil {
+		var b batch
+		// A retry reads its batch again, so that it names no user who was erased meanwhile.
+		if b, err = f.read(ctx, j.State.Sent, limit); errors.Is(err, ErrExpired) {
+			f.Log.Error("changes expired before a webhook accepted them; it continues with the oldest that is left, and gets gap: true", "webhook", h.host())
+			j.State, err = subscription{Gap: true}, nil
+			continue
+		} else if err != nil {
+			break
+		}
+		if len(b.changes) > 0 {
+			j.Behind(b.entered[0])
+		} else if !j.State.Gap {
+			f.behind.Delete(j.id)
+		}
+		if asked, failed := h.send(ctx, client, b, j.State.Gap); failed != nil && ctx.Err() == nil {
+			pause := min(max(backoff-rand.N(backoff/4), asked), lastRetry)
+			f.Log.Warn("a webhook failed; its changes are kept and sent again", "webhook", h.host(), "in", pause.Round(time.Second), "error", failed)
+			limit, backoff, err = max(1, len(b.changes)), min(2*backoff, lastRetry), retry.Sleep(ctx, pause)
+			continue
+		}
+		if limit, backoff, err = h.MaxBatch, firstRetry, ctx.Err(); err == nil && b.next != j.State.Sent {
+			j.State = subscription{Sent: b.next}
+			err = j.Save(ctx, outbox.Edit{})
+		}
+		if err == nil && !b.more {
+			err = retry.Sleep(ctx, pollEvery)
+		}
+	}
+	return err
+}
+
+// send posts a batch, if there is anything to say. With an error it returns the receiver's Retry-After.
+func (h Webhook) send(ctx context.Context, client *http.Client, b batch, gap bool) (time.Duration, error) {
+	if len(b.changes) == 0 && !gap {
+		return 0, nil
+	}
+	req, err := h.request(ctx, b, gap)
+	if err != nil {
+		return 0, err
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return 0, errors.Unwrap(err) // without the URL
+	}
+	defer func() { _ = resp.Body.Close() }()
+	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // lets the connection be reused
+	if resp.StatusCode/100 == 2 {
+		return 0, nil
+	}
+	seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
+	return time.Duration(seconds) * time.Second, fmt.Errorf("status %d", resp.StatusCode)
+}
+
+func (h Webhook) request(ctx context.Context, b batch, gap bool) (*http.Request, error) {
+	keys, err := h.Secrets()
+	if err != nil {
+		return nil, err
+	}
+	at, content := time.Now().UTC(), b.next.String()
+	if n := len(b.changes); n > 0 {
+		at, content = b.entered[n-1], b.changes[0].ID+b.changes[n-1].ID
+	}
+	body, err := json.Marshal(map[string]any{"type": "likes.changed", "timestamp": at, "data": map[string]any{"changes": b.changes, "gap": gap}})
+	if err != nil {
+		return nil, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, h.URL, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	id, now := fmt.Sprintf("msg_%.16x", sha256.Sum256([]byte(content))), strconv.FormatInt(time.Now().Unix(), 10)
+	signatures := make([]string, len(keys))
+	for i, key := range keys {
+		mac := hmac.New(sha256.New, key)
+		mac.Write([]byte(id + "." + now + "."))
+		mac.Write(body)
+		signatures[i] = "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
+	}
+	req.Header = http.Header{
+		"Content-Type": {"application/json"}, "User-Agent": {"likectl"},
+		"Webhook-Id": {id}, "Webhook-Timestamp": {now}, "Webhook-Signature": {strings.Join(signatures, " ")},
+	}
+	return req, nil
+}

@@ -1,0 +1,73 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"regexp"
+	"strconv"
+	"time"
+
+	"likectl/pkg/changes"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/top"
+)
+
+// Activity has the sources of the routes that show what is being liked. Without its source a route is off.
+type Activity struct {
+	Changes  func(ctx context.Context, cursor string, limit int) (changes.Page, error)
+	Top      func(context.Context, top.Query) (top.List, error)
+	Followed func(context.Context, likes.Counter, likes.UserID, []likes.Item) (found []likes.Member, partial bool, err error)
+	// Draining reports whether long polls have to end. It may be nil.
+	Draining func() bool
+}
+
+var waitPattern = regexp.MustCompile(`^([1-5]?[0-9]|60)s?$`)
+
+func disabled(key string) error {
+	return &problemError{kind: errRoute, detail: "this route is off; set " + key + ": true in the server's configuration"}
+}
+
+// changes answers GET /v1/changes.
+func (a *API) changes(ctx context.Context, c *call) error {
+	q, err := c.query("cursor", "limit", "wait")
+	if err != nil {
+		return err
+	}
+	from, limit, err := q.page()
+	if err != nil {
+		return err
+	}
+	seconds := 0
+	if text, given := q.get("wait"); given {
+		match := waitPattern.FindStringSubmatch(text)
+		if match == nil {
+			return likes.Errorf(likes.ErrInvalid, "wait: want 0 to 60 seconds, such as 4 or 4s")
+		}
+		seconds, _ = strconv.Atoi(match[1])
+	}
+	if a.cfg.Changes == nil {
+		return disabled("changes.enabled")
+	}
+	// Proxies and shutdowns expect no request to outlast the timeout.
+	began, wait := time.Now(), min(time.Duration(seconds)*time.Second, a.cfg.Limits.RequestTimeout*4/5)
+	page, err := a.cfg.Changes(ctx, string(from), limit)
+	for err == nil && len(page.Changes) == 0 && !page.More && time.Since(began) < wait && a.idle(ctx) {
+		c.waited = time.Since(began)
+		page, err = a.cfg.Changes(ctx, page.NextCursor, limit)
+	}
+	if err == nil {
+		c.out, err = json.Marshal(page)
+	}
+	return err
+}
+
+// idle pauses a long poll. It returns false as soon as other requests or a migration wait for it.
+func (a *API) idle(ctx context.Context) bool {
+	for range 10 {
+		if a.gate.Waiting() > 0 || a.cfg.Draining != nil && a.cfg.Draining() || retry.Sleep(ctx, 10*time.Millisecond) != nil {
+			return false
+		}
+	}
+	return true
+}

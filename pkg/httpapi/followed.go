@@ -1,0 +1,72 @@
+package httpapi
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/followed"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+)
+
+// followedLikers answers GET /v1/followed_likers.
+func (a *API) followedLikers(ctx context.Context, c *call) error {
+	body, err := a.hasInput(c)
+	if err != nil {
+		return err
+	}
+	if len(body.items) > followed.MaxItems {
+		return likes.Errorf(likes.ErrInvalid, "item_ids: want 1 to %d ids", followed.MaxItems)
+	}
+	user, err := c.actor(body.user)
+	if err != nil {
+		return err
+	}
+	if a.cfg.Followed == nil {
+		return errRoute
+	}
+	items, users := unique(body.items), []likes.UserID{user}
+	asked := c.names.spellings(items)
+	if err := c.resolve(ctx, c.reading(), users, items); err != nil {
+		return err
+	}
+	listable, err := c.listable(ctx, body.counter, users[0], unique(slices.Clone(items)))
+	if err != nil {
+		return err
+	}
+	found, partial, err := a.cfg.Followed(ctx, body.counter, users[0], listable)
+	if err == nil {
+		found, err = c.spell(ctx, ids.Users, found)
+	}
+	if err != nil {
+		return err
+	}
+	b := c.out
+	b = append(b, `{"likers":{`...)
+	for i, item := range items {
+		b = append(c.appendItem(separate(b), asked[i].ID), ":["...)
+		for _, m := range found {
+			if m.Edge.Item == item {
+				b = c.appendUser(separate(b), m.Edge.User)
+			}
+		}
+		b = append(b, ']')
+	}
+	c.out = append(appendBool(append(b, "},"...), "partial", partial), '}')
+	return nil
+}
+
+// listable returns the items whose likers the viewer could get from /v1/likers.
+func (c *call) listable(ctx context.Context, counter likes.Counter, viewer likes.UserID, items []likes.Item) (listable []likes.Item, err error) {
+	look, err := c.look(ctx, viewer, items)
+	for i := 0; err == nil && i < len(items); i++ {
+		allowed := look.At(i).CountsShown
+		if allowed {
+			allowed, err = c.listsLikers(ctx, counter, viewer, items[i])
+		}
+		if allowed {
+			listable = append(listable, items[i])
+		}
+	}
+	return listable, err
+}

@@ -1,0 +1,173 @@
+// Package top keeps the lists of the most liked and the trending items.
+//
+// One instance follows the change feed and stores each list as a single row, so reading a list costs
+// the same for any number of items. An index on the counts would instead slow every like down.
+//
+// A window counts the likes that began in it and still stand. The worker has these sums in memory,
+// and stores them by minute to expire them and to survive a restart. The all-time list keeps
+// candidates, and reads the stored count of each item that changes.
+package top
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"likectl/pkg/changes"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+)
+
+// Depth is the length of a stored list.
+const Depth = 1000
+
+// Window is the period that a list covers.
+type Window int
+
+// The windows.
+const (
+	Hour Window = iota
+	Day
+	Week
+	AllTime
+)
+
+// minutes has the length of each window.
+var minutes = [AllTime]int64{60, 24 * 60, 7 * 24 * 60}
+
+// ParseWindow reads a window's name.
+func ParseWindow(name string) (Window, bool) {
+	i := slices.Index([]string{"1h", "24h", "7d", "all"}, name)
+	return Window(i), i >= 0
+}
+
+// Board is the items that are ranked against each other.
+type Board struct {
+	Counter likes.Counter
+	Type    likes.ItemType
+}
+
+// Query names a list.
+type Query struct {
+	Board
+	Window Window
+	// Trending halves a like's weight for each quarter of the window. AllTime has no such list.
+	Trending bool
+}
+
+func (q Query) id() int64 {
+	id := int64(q.Counter)<<24 | int64(q.Type)<<8 | int64(q.Window)<<1
+	if q.Trending {
+		id++
+	}
+	return id
+}
+
+func queryOf(id int64) Query {
+	return Query{Board{likes.Counter(id >> 24), likes.ItemType(id >> 8)}, Window(id >> 1 & 3), id&1 == 1}
+}
+
+// Item is an entry of a list.
+type Item struct {
+	ID    likes.ItemID
+	Count int64
+}
+
+// Compare orders items by descending count, then by descending id.
+func (a Item) Compare(b Item) int {
+	return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(b.ID, a.ID))
+}
+
+// List is up to [Depth] items in order, whoever may see them.
+type List struct {
+	Items []Item
+	// Since is the start of the window; zero for AllTime.
+	Since time.Time
+}
+
+// Lists is one process's access to the top lists.
+type Lists struct {
+	Feed *changes.Feed
+	// Stores returns the data to fill the lists from.
+	Stores func(context.Context) (Stores, error)
+	Now    func() time.Time
+}
+
+// New returns the lists of a feed.
+func New(feed *changes.Feed, stores func(context.Context) (Stores, error)) *Lists {
+	return &Lists{feed, stores, time.Now}
+}
+
+// progress is the worker's saved state.
+type progress struct {
+	// Cursor is zero until the buckets are filled.
+	Cursor changes.Cursor
+	// Minute is the time of the stored lists, 0 before the first.
+	Minute int64
+	// Rows numbers the rows of buckets.
+	Rows uint32
+}
+
+// Read returns a list. It waits a moment for the first fill, which is quick on a new store.
+func (l *Lists) Read(ctx context.Context, q Query) (List, error) {
+	j, err := changes.LoadJob[progress](ctx, l.Feed, changes.TopJob)
+	for tries := 0; err == nil && j.State.Minute == 0; tries++ {
+		if tries == 20 || retry.Sleep(ctx, 100*time.Millisecond) != nil {
+			return List{}, likes.Errorf(likes.ErrUnavailable, "%w", ErrFilling)
+		}
+		j, err = changes.LoadJob[progress](ctx, l.Feed, changes.TopJob)
+	}
+	if err != nil {
+		return List{}, err
+	}
+	data, err := outbox.Get(ctx, l.Feed.Databases[0], tables.TopLists, q.id())
+	stored := decodeRanking(data)
+	list := List{Items: stored.items[:min(Depth, len(stored.items))]}
+	if q.Window != AllTime {
+		list.Since = time.Unix((j.State.Minute-minutes[q.Window])*60, 0).UTC()
+	}
+	return list, err
+}
+
+// ranking is a stored list.
+type ranking struct {
+	items []Item
+	// floor, in an all-time list, ranks at least as high as every item that is not listed.
+	floor Item
+}
+
+func (r ranking) encode() []byte {
+	b := appendNumbers(nil, int64(r.floor.ID), r.floor.Count)
+	for _, item := range r.items {
+		b = appendNumbers(b, int64(item.ID), item.Count)
+	}
+	return b
+}
+
+func decodeRanking(data []byte) (r ranking) {
+	for n := range slices.Chunk(numbers(data), 2) {
+		r.items = append(r.items, Item{likes.ItemID(n[0]), n[1]})
+	}
+	if len(r.items) > 0 {
+		r.floor, r.items = r.items[0], r.items[1:]
+	}
+	return r
+}
+
+func appendNumbers(b []byte, all ...int64) []byte {
+	for _, n := range all {
+		b = binary.AppendVarint(b, n)
+	}
+	return b
+}
+
+func numbers(b []byte) (all []int64) {
+	for n, size := binary.Varint(b); size > 0; n, size = binary.Varint(b) {
+		all, b = append(all, n), b[size:]
+	}
+	return all
+}

@@ -1,0 +1,207 @@
+package top_test
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/changes"
+	"likectl/pkg/internal/feedtest"
+	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
+	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/top"
+	containers "likectl/testcontainers"
+)
+
+func TestMain(m *testing.M) { containers.Main(m) }
+
+var posts = top.Board{Counter: likes.Likes, Type: 1}
+
+func start(r feedtest.Rig) *top.Lists {
+	r.Go(func(ctx context.Context) { r.Feed.Run(ctx, nil) })
+	return top.New(r.Feed, func(context.Context) (top.Stores, error) { return top.Stores{}, nil })
+}
+
+func requireList(t *testing.T, lists *top.Lists, q top.Query, want []top.Item) {
+	t.Helper()
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		got, err := lists.Read(t.Context(), q)
+		require.NoError(c, err)
+		require.Equal(c, want, append([]top.Item{}, got.Items[:min(100, len(got.Items))]...), "%+v", q)
+	}, longtest.Pick(time.Minute, 5*time.Minute), 50*time.Millisecond)
+}
+
+// history generates events, and keeps the latest of each edge to count them by itself.
+type history struct {
+	feedtest.Rig
+	random *rand.Rand
+	users  int
+	began  time.Time
+	latest map[likes.Edge]likes.Mutation
+	purged map[likes.UserID]bool
+}
+
+func (h *history) generate(n int) {
+	for ; n > 0; n -= 500 {
+		var ms []likes.Mutation
+		var views []store.Add
+		for range 500 {
+			age := time.Duration(math.Pow(h.random.Float64(), 3)*float64(10*24*time.Hour)) - 5*time.Minute
+			m := feedtest.Write(likes.Set, 1+h.random.IntN(h.users), int(math.Pow(float64(10*h.users), h.random.Float64())), h.began.Add(-age))
+			switch h.random.IntN(10) {
+			case 0:
+				m.Edge.Counter, m.Edge.User = likes.Views, likes.UserID(-len(h.latest))
+				views = append(views, store.Add{Key: store.KeyOf(m.Edge), Event: likes.NewEventID(h.began), At: m.Fixed.Time()})
+			case 1, 2:
+				m.Op = likes.Clear
+				fallthrough
+			default:
+				ms = append(ms, m)
+			}
+			if old := h.latest[m.Edge]; m.Fixed > old.Fixed || m.Fixed == old.Fixed && m.Op == likes.Clear {
+				h.latest[m.Edge] = m
+			}
+		}
+		h.Replay(ms...)
+		slices.SortFunc(views, store.Add.Compare)
+		require.NoError(h.T, h.DB.Add(h.T.Context(), views, nil, make([]store.Added, len(views))))
+	}
+}
+
+func (h *history) purge(n int) {
+	for range n {
+		user := likes.UserID(len(h.purged) + 1)
+		h.Erase(user, 0)
+		h.purged[user] = true
+	}
+}
+
+func (h *history) recount(q top.Query, now time.Time) []top.Item {
+	length := map[top.Window]time.Duration{top.Hour: time.Hour, top.Day: 24 * time.Hour, top.Week: 7 * 24 * time.Hour}[q.Window]
+	counts, scores := map[likes.ItemID]int64{}, map[likes.ItemID]float64{}
+	for e, m := range h.latest {
+		age := now.Truncate(time.Minute).Sub(m.Fixed.Time().Truncate(time.Minute))
+		if e.Counter != q.Counter || m.Op == likes.Clear || h.purged[e.User] || length > 0 && (age > length || age < -time.Minute) {
+			continue
+		}
+		if counts[e.Item.ID]++; q.Trending {
+			scores[e.Item.ID] += math.Pow(0.5, float64(age)/float64(length/4))
+		} else {
+			scores[e.Item.ID]++
+		}
+	}
+	list := []top.Item{}
+	for id, n := range counts {
+		list, scores[id] = append(list, top.Item{ID: id, Count: n}), math.Round(scores[id]*1e6)
+	}
+	slices.SortFunc(list, func(a, b top.Item) int {
+		return cmp.Or(cmp.Compare(scores[b.ID], scores[a.ID]), cmp.Compare(b.ID, a.ID))
+	})
+	return list[:min(100, len(list))]
+}
+
+func TestListsEqualARecount(t *testing.T) {
+	feedtest.Each(t, func(t *testing.T, r feedtest.Rig) {
+		events := longtest.Pick(8000, 1_000_000)
+		h := &history{r, rand.New(rand.NewPCG(longtest.Seed(), 0)), events / 100, time.Now(), map[likes.Edge]likes.Mutation{}, map[likes.UserID]bool{}}
+		h.generate(events / 2) // before the lists are enabled
+
+		var passed, scans atomic.Int64
+		lists, pause := start(r), make(chan struct{})
+		lists.Now = func() time.Time { return h.began.Add(time.Duration(passed.Load())) }
+		lists.Stores = func(context.Context) (top.Stores, error) {
+			if scans.Add(1) <= 2 {
+				pause <- struct{}{}
+				<-pause
+			}
+			return top.Stores{}, nil
+		}
+		stop := r.Go(lists.Run)
+		for range 2 { // while the fill runs: before and after it reads the edges
+			<-pause
+			h.generate(events / 16)
+			h.purge(2)
+			pause <- struct{}{}
+		}
+		check := func(later time.Duration) {
+			passed.Add(int64(later))
+			for _, counter := range []likes.Counter{likes.Likes, likes.Views} {
+				for n := range 7 {
+					q := top.Query{Board: top.Board{Counter: counter, Type: 1}, Window: top.Window(n / 2), Trending: n%2 == 1}
+					requireList(t, lists, q, h.recount(q, lists.Now()))
+				}
+			}
+		}
+		h.generate(events / 4)
+		h.purge(longtest.Pick(5, 100))
+		check(0)
+		check(time.Minute)
+		check(10 * time.Minute)
+		stop()
+		h.generate(events / 8)
+		r.Go(lists.Run)
+		check(0)
+		check(8 * 24 * time.Hour)
+	})
+}
+
+// countingReads counts the rows that are read.
+type countingReads struct {
+	changes.Database
+	rows int
+}
+
+func (c *countingReads) ReadRows(ctx context.Context, r outbox.Range, limit int) ([]outbox.Row, error) {
+	rows, err := c.Database.ReadRows(ctx, r, limit)
+	c.rows += len(rows)
+	return rows, err
+}
+
+func TestAListIsTwoRowsAndSurvivesAPurgeOfAllItsItems(t *testing.T) {
+	t.Parallel()
+	r := feedtest.SQLite(t)
+	r.Replay(feedtest.Write(likes.Set, 2, 1, time.Now()))
+	lists, q := start(r), top.Query{Board: posts, Window: top.AllTime}
+	r.Go(lists.Run)
+	for _, items := range []int{300, 3000} {
+		var ms []likes.Mutation
+		var want []top.Item
+		for item := items; item > 1; item-- {
+			ms, want = append(ms, feedtest.Write(likes.Set, 1, item, time.Now())), append(want, top.Item{ID: likes.ItemID(item), Count: 1})
+		}
+		r.Replay(ms...)
+		requireList(t, lists, q, want[:100])
+		db := &countingReads{Database: r.DB}
+		_, err := top.New(&changes.Feed{Databases: []changes.Database{db}}, nil).Read(t.Context(), q)
+		require.NoError(t, err)
+		require.Equal(t, 2, db.rows)
+	}
+	r.Erase(1, 0)
+	requireList(t, lists, q, []top.Item{{ID: 1, Count: 1}})
+}
+
+func TestStartingTotalsRankButDoNotTrend(t *testing.T) {
+	feedtest.Each(t, func(t *testing.T, r feedtest.Rig) {
+		earlier := likes.ConfiguredCounter(10, true)
+		r.Feed.StartingTotals = map[likes.Counter]likes.Counter{likes.Likes: earlier}
+		r.Replay(feedtest.Write(likes.Set, 1, 1, time.Now()))
+		lists := start(r)
+		r.Go(lists.Run)
+		for _, n := range []int64{50, 70} {
+			requireList(t, lists, top.Query{Board: posts, Trending: true}, []top.Item{{ID: 1, Count: 1}})
+			_, err := r.DB.SetStartingTotals(t.Context(), []store.StartingTotal{{Key: store.Key{Counter: earlier, Item: likes.Item{Type: 1, ID: 2}}, N: n}})
+			require.NoError(t, err)
+			requireList(t, lists, top.Query{Board: posts, Window: top.AllTime}, []top.Item{{ID: 2, Count: n}, {ID: 1, Count: 1}})
+		}
+	})
+}
