@@ -17,9 +17,10 @@ func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item
 	}
 	mine := make([][]likes.Counter, len(items))
 	sets := slices.DeleteFunc(slices.Clone(t.counters), likes.Counter.IsTally)
-	for n, members := range c.memberships(ctx, sets, viewer, items, t.look, seen) {
-		for i, m := range members {
-			if m.Err != nil && t.err(i) == nil {
+	members := c.memberships(ctx, sets, viewer, items, t.look, seen)
+	for n := range sets {
+		for i := range items {
+			if m := members.at(n, i); m.Err != nil && t.err(i) == nil {
 				t.fail(i, m.Err)
 			} else if m.Liked {
 				mine[i] = append(mine[i], sets[n])
@@ -29,10 +30,10 @@ func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item
 	return mine, nil
 }
 
-// memberships reads whether the user has the items that are visible, by counter and then by item.
+// memberships reads whether the user has the items that are visible.
 func (c *call) memberships(
 	ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, look visibility.Decisions, seen []likes.Version,
-) [][]likes.Membership {
+) grid[likes.Membership] {
 	some, at := those(look, items, visible)
 	var members []likes.Membership
 	if len(some) > 0 && len(counters) > 0 {
@@ -42,14 +43,10 @@ func (c *call) memberships(
 			return likes.Pages(c.api.cfg.Service).PageHas(ctx, counters, user, items, seen)
 		}, func(m likes.Membership) error { return m.Err })
 	}
-	for _, m := range members {
-		c.stale = c.stale || m.Stale
+	for i := range members {
+		c.stale = c.stale || members[i].Stale
 	}
-	all := make([][]likes.Membership, len(counters))
-	for i := range all {
-		all[i] = spread(len(items), at, members[i*len(some):][:len(some)], likes.Membership{Err: likes.ErrNotFound})
-	}
-	return all
+	return newGrid(len(items), at, members, likes.Membership{Err: likes.ErrNotFound})
 }
 
 // appendReactions appends the viewer's reactions, if there is a viewer, and the groups of the

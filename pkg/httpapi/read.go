@@ -144,7 +144,7 @@ func (a *API) countsInput(c *call) (countsBody, error) {
 type totals struct {
 	configured counters
 	counters   []likes.Counter
-	counts     [][]likes.Count // by counter, then by item
+	counts     grid[likes.Count]
 	look       visibility.Decisions
 	failed     map[int]error // of items, apart from their counts
 }
@@ -160,7 +160,7 @@ func (t *totals) fail(item int, err error) {
 func (c *call) totals(
 	ctx context.Context, counters []likes.Counter, items []likes.Item, look visibility.Decisions, seen []likes.Version,
 ) totals {
-	t := totals{configured: c.api.cfg.Counters, counters: counters, counts: make([][]likes.Count, len(counters)), look: look}
+	t := totals{configured: c.api.cfg.Counters, counters: counters, look: look}
 	shown, at := those(look, items, countsShown)
 	w := c.waiter(seen)
 	defer w.stop()
@@ -177,8 +177,8 @@ func (c *call) totals(
 	}
 	for i := range counters {
 		c.api.addStartingTotals(ctx, counters[i], shown, counts[i*len(shown):])
-		t.counts[i] = spread(len(items), at, counts[i*len(shown):][:len(shown)], likes.Count{Err: likes.ErrNotFound})
 	}
+	t.counts = newGrid(len(items), at, counts, likes.Count{Err: likes.ErrNotFound})
 	for i, item := range items {
 		if err := c.names.missing(ids.Items, int64(item.ID)); err != nil {
 			t.fail(i, err)
@@ -198,8 +198,8 @@ func (t *totals) err(item int) error {
 	if err := t.failed[item]; err != nil || t.hidden(item) {
 		return err
 	}
-	for _, counts := range t.counts {
-		if err := counts[item].Err; err != nil {
+	for i := range t.counters {
+		if err := t.counts.at(i, item).Err; err != nil {
 			return err
 		}
 	}
@@ -217,9 +217,9 @@ func (t *totals) append(b []byte, item int) []byte {
 			open = '{'
 		}
 		b = append(append(append(b, open, '"'), t.configured.name(counter)...), `":`...)
-		b = strconv.AppendInt(b, t.counts[i][item].N, 10)
+		b = strconv.AppendInt(b, t.counts.at(i, item).N, 10)
 	}
-	b = t.configured.appendScores(b, t.counters, func(i int) int64 { return t.counts[i][item].N })
+	b = t.configured.appendScores(b, t.counters, func(i int) int64 { return t.counts.at(i, item).N })
 	return append(b, '}')
 }
 
@@ -227,11 +227,8 @@ func (t *totals) append(b []byte, item int) []byte {
 func (t *totals) appendOrigin(b []byte, c *call) []byte {
 	var oldest time.Time
 	cached := false
-	for _, counts := range t.counts {
-		for _, n := range counts {
-			if n.Err != nil {
-				continue
-			}
+	for i := range t.counts.answers {
+		if n := &t.counts.answers[i]; n.Err == nil {
 			cached = cached || n.Source != likes.FromStore
 			c.stale = c.stale || n.Source == likes.FromStale
 			if oldest.IsZero() || n.AsOf.Before(oldest) {
@@ -275,14 +272,17 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 	if err != nil && look == nil {
 		return err
 	}
-	members := c.memberships(ctx, []likes.Counter{body.counter}, user, items, look, seen)[0]
+	members := c.memberships(ctx, []likes.Counter{body.counter}, user, items, look, seen)
+	undecided := make(map[int]error, len(unknown))
 	for _, i := range unknown {
-		members[i].Err = err
+		undecided[i] = err
 	}
 	b, err := appendKeyed(ctx, c, `{"liked":{`, len(items),
 		func(b []byte, i int) []byte { return c.appendItem(b, asked[i].ID) },
-		func(b []byte, i int) []byte { return strconv.AppendBool(b, members[i].Liked) },
-		func(i int) error { return cmp.Or(c.names.missing(ids.Items, int64(items[i].ID)), members[i].Err) })
+		func(b []byte, i int) []byte { return strconv.AppendBool(b, members.at(0, i).Liked) },
+		func(i int) error {
+			return cmp.Or(c.names.missing(ids.Items, int64(items[i].ID)), undecided[i], members.at(0, i).Err)
+		})
 	if err != nil {
 		return err
 	}

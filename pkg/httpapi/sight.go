@@ -79,18 +79,6 @@ func those[T any](look visibility.Decisions, all []T, want func(visibility.Decis
 	return some, at
 }
 
-// spread returns n entries, with got[i] at index at[i] and the value none elsewhere.
-func spread[T any](n int, at []int, got []T, none T) []T {
-	if at == nil {
-		return got
-	}
-	all := slices.Repeat([]T{none}, n)
-	for j, i := range at {
-		all[i] = got[j]
-	}
-	return all
-}
-
 // unblocked removes the users who block, or are blocked by, the viewer.
 func (a *API) unblocked(ctx context.Context, viewer likes.UserID, page []likes.Member) ([]likes.Member, error) {
 	if a.cfg.Catalog == nil || viewer <= 0 || len(page) == 0 {

@@ -119,7 +119,7 @@ func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.U
 		current := c.totals(ctx, []likes.Counter{which.Counter}, items, nil, nil)
 		for i, item := range items {
 			if current.err(i) == nil {
-				counts[item.ID] = current.counts[0][i].N
+				counts[item.ID] = current.counts.at(0, i).N
 			}
 		}
 	}

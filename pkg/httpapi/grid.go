@@ -1,0 +1,32 @@
+package httpapi
+
+// grid is the answers for a page, by counter and item, of which only some items were read.
+type grid[T any] struct {
+	answers []T // as a [likes.PageReader] returns them
+	read    int // the number of items in answers
+	// column is each item's position in answers plus 1, or 0 if it was not read; nil if all were.
+	column []int
+	unread T
+}
+
+// newGrid takes the answers for the positions at, or for all items if that is nil.
+func newGrid[T any](items int, at []int, answers []T, unread T) grid[T] {
+	g := grid[T]{answers: answers, read: items, unread: unread}
+	if at != nil {
+		g.read, g.column = len(at), make([]int, items)
+		for n, i := range at {
+			g.column[i] = n + 1
+		}
+	}
+	return g
+}
+
+// at returns an answer, which the caller must not change.
+func (g *grid[T]) at(counter, item int) *T {
+	if g.column != nil {
+		if item = g.column[item] - 1; item < 0 {
+			return &g.unread
+		}
+	}
+	return &g.answers[counter*g.read+item]
+}
