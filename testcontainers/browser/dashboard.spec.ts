@@ -115,13 +115,19 @@ test("the figures are those of the bench, also with Redis killed", async ({ page
   expect(faults).toEqual([]);
 });
 
-test("a running migration is shown", async ({ page, serve }) => {
+test("a migration is shown, and adds the new tier's tiles", async ({ page, serve }) => {
   const server = await serve();
   await likectl("migrate", "start", "--to", "2", "--execute", ...online(server));
   await page.goto(`${server.admin}/dashboard#token=expired`);
   await expect(card(page, "Migration")).toContainText(/prepared.*Tier 1 → 2/);
   await expect(card(page, "Top 10 items")).toContainText("The token was refused");
   expect(page.url()).toBe(`${server.admin}/dashboard`);
+
+  await expect(card(page, "Likes")).toBeVisible();
+  for (const tile of ["Cache hit rate", "Spooled writes", "Kafka lag"]) await expect(card(page, tile)).toBeHidden();
+  await likectl("migrate", "cutover", "--execute", ...online(server));
+  for (const tile of ["Cache hit rate", "Spooled writes"]) await expect(card(page, tile)).toBeVisible();
+  await expect(card(page, "Kafka lag")).toBeHidden();
 });
 
 test("tier 5 shows regions and shards, and answers Grafana's queries", async ({ page, serve, prometheus }, info) => {
@@ -131,6 +137,7 @@ test("tier 5 shows regions and shards, and answers Grafana's queries", async ({ 
   await page.goto(`${server.admin}/dashboard#token=${await adminToken(server)}`);
   await expect(card(page, "Regions").getByRole("row", { name: "eu-west" })).toContainText(/\d s/);
   await expect(card(page, "Top 10 items").getByRole("row", { name: "post:7" })).toContainText(/16$/);
+  await expect(card(page, "Kafka lag")).toBeVisible();
   await page.screenshot({ path: info.outputPath("regions.png") });
 
   const { panels } = JSON.parse(readFileSync(file("../../configs/grafana/likectl.json"), "utf8"));
