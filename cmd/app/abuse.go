@@ -34,9 +34,8 @@ func openGuard(ctx context.Context, cfg config.Config, metrics *telemetry.Metric
 	return g, err
 }
 
-// ownersFrom returns who owns items. It is asked only about items that the caller has
-// been found to see, so a limit on an owner's items tells nothing of others. While nobody
-// can say who owns them, likes are not limited by it: they are worth more than a limit.
+// ownersFrom returns a lookup of items' owners. It only gets items that the caller may see, so an
+// owner's limit reveals nothing. While the lookup fails, that limit does not apply.
 func ownersFrom(source visibility.Source) abuse.OwnerFunc {
 	return func(ctx context.Context, items []likes.Item) ([]likes.UserID, error) {
 		facts, owners := make([]visibility.Facts, len(items)), make([]likes.UserID, len(items))

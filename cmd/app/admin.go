@@ -17,9 +17,8 @@ import (
 // the clocks and no more.
 const adminTTL = time.Minute
 
-// AdminClient returns a client of the admin listener at a URL. It makes its
-// tokens itself, from the secret in the configured data folder: whoever can read
-// that file could also open the store.
+// AdminClient returns a client of the admin listener at a URL. It signs its own tokens with the data
+// folder's secret: a user who can read that file could also open the store.
 func AdminClient(cfg config.Config, url string) (*adminapi.Client, error) {
 	tokens, err := Minter(cfg)
 	if err != nil {

@@ -64,7 +64,7 @@ func (t *Tier) backupSource(ctx context.Context, noWait bool) backup.Source {
 	}
 }
 
-// RecordIDs records the kinds of ids of a backup that is about to be restored.
+// RecordIDs records the kinds of ids and their normal forms.
 func (t *Tier) RecordIDs(ctx context.Context, text ids.Text) error {
 	return t.editProfile(ctx, func(p *profile) { p.IDs = text })
 }

@@ -15,8 +15,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// StoreFlags are the flags with which a command that opens the stores itself
-// finds them: a configuration file, and what overrides it.
+// StoreFlags are a command's configuration file and the flags that override it.
 type StoreFlags struct {
 	File string
 	// overrides maps keys of the configuration to flags that set them.
@@ -43,7 +42,7 @@ func AddStoreFlags(cmd *cobra.Command) *StoreFlags {
 // Override makes a flag, if it is given, override a key.
 func (f *StoreFlags) Override(key string, flag *pflag.Flag) { f.overrides[key] = flag }
 
-// AddServeFlags adds the flags that override more of what a server is told.
+// AddServeFlags adds the flags that only a server takes.
 func AddServeFlags(cmd *cobra.Command, f *StoreFlags) {
 	d := config.Default()
 	set := cmd.PersistentFlags()

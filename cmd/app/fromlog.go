@@ -12,7 +12,7 @@ import (
 	"likectl/tiers"
 )
 
-// LogTier is what a command works on that compares databases with the log.
+// LogTier is a tier with its log, for commands that compare the two.
 type LogTier struct {
 	*Tier
 	fromlog.Stores

@@ -55,7 +55,7 @@ func (t *Tier) publisher(cfg config.Config) *tier5.Publisher {
 	return p
 }
 
-// OpenPublished opens a region's databases and what is derived from them, for reading.
+// OpenPublished opens a region's databases, sketches and global counter store for reading.
 func OpenPublished(ctx context.Context, cfg config.Config) (*tier5.Publisher, func(context.Context) error, error) {
 	r, err := OpenRegion(ctx, cfg, false)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"likectl/pkg/telemetry"
 )
 
-// newHot returns the tracker of what is written most often, and shows how many
-// of it are above the configured threshold.
+// newHot returns the tracker of the most written counters, with a metric for those above the
+// threshold.
 func newHot(cfg config.Config, metrics *telemetry.Metrics) (*hot.Tracker, error) {
 	tracker, err := hot.New(cfg.Write.Lanes)
 	if err != nil {

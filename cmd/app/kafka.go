@@ -15,8 +15,7 @@ import (
 	"likectl/tiers"
 )
 
-// logConfig returns where the log is, with a stand-in in this process if the command line
-// has asked for it.
+// logConfig returns the log's configuration. Without brokers it starts the in-process substitute.
 func (t *Tier) logConfig(ctx context.Context, cfg config.Config) (kafka.Config, error) {
 	c := cfg.Kafka.Store()
 	c.Create, c.Logger = true, t.log
@@ -37,12 +36,11 @@ func (t *Tier) logConfig(ctx context.Context, cfg config.Config) (kafka.Config, 
 	return c, nil
 }
 
-// logFolder is where in the data folder the stand-in for Kafka has what it keeps.
+// logFolder is the Kafka substitute's folder within the data folder.
 const logFolder = "kafka"
 
-// OpenLogs opens the log of the configuration and that of its dead letters. Unlike a tier
-// it makes no topics that are missing: a command that looks at what is there must not
-// answer a misspelt topic with an empty one.
+// OpenLogs opens the log and the dead-letter topic. It creates neither, so that a misspelled topic is
+// an error and not an empty result.
 func OpenLogs(ctx context.Context, cfg config.Config) (main, dead *kafka.Log, closeBoth func(context.Context) error, err error) {
 	c := cfg.Kafka.Store()
 	if main, err = kafka.Open(ctx, c); err != nil {

@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/store/sqlite"
 )
 
-// local is what a process can open only once. During a migration two tiers share it, and the last
-// one closes it. Each part is nil or empty until a tier needs it.
+// local holds the resources that a process can open only once. During a migration two tiers share it,
+// and the last one closes it. Each part is nil or empty until a tier needs it.
 type local struct {
 	dir      *datadir.Dir
 	db       *sqlite.Store

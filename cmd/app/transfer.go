@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Transfer returns what import and export need of the tier besides edges.
+// Transfer returns the tier's starting totals and table of contents, for import and export.
 func (t *Tier) Transfer() store.Transfer { return transfer{t} }
 
 type transfer struct{ t *Tier }

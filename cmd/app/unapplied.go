@@ -10,9 +10,8 @@ import (
 	"likectl/pkg/config"
 )
 
-// warnUnapplied says what a higher tier has acknowledged and left in the data folder, where
-// this one does not read it. That is no reason not to serve: it can be applied later, and a
-// lower tier is what one falls back to.
+// warnUnapplied warns of operations that a higher tier has left in the data folder. The server still
+// starts: a lower tier is a fallback, and they can be applied later.
 func (t *Tier) warnUnapplied(ctx context.Context, cfg config.Config) {
 	if !cfg.Needs().Log && cfg.Postgres.DSN == "" {
 		topic, ends, endsErr := t.logEnds(ctx)

@@ -14,8 +14,8 @@ import (
 	"likectl/tiers"
 )
 
-// openAuthorizer opens the outside service that decides who sees what, nil if there
-// is none. Its errors carry the exit code 2.
+// openAuthorizer opens the external visibility service, or returns nil. Its errors carry the exit code
+// 2.
 func openAuthorizer(ctx context.Context, cfg config.Config, log *slog.Logger) (*visibility.Authorizer, error) {
 	if cfg.Visibility.Authorizer.URL == "" {
 		return nil, nil //nolint:nilnil // there is none, which is no error
@@ -31,8 +31,7 @@ func openAuthorizer(ctx context.Context, cfg config.Config, log *slog.Logger) (*
 	return a, err
 }
 
-// catalog is the tier's, as requests ask it: behind the circuit breaker of the database,
-// and while that is away of its standby.
+// catalog is the tier's catalog behind the database's circuit breaker. It falls back to the standby.
 type catalog struct {
 	store.Catalog
 	t *Tier
@@ -59,7 +58,7 @@ func (c catalog) ask(ctx context.Context, question func(context.Context, tiers.V
 	return err
 }
 
-// openSight returns what decides who sees what, from the tier's store or an authorizer.
+// openSight returns the visibility check, backed by the store or an authorizer.
 func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (*visibility.Guard, error) {
 	cfg, t := s.cfg, s.tier
 	s.followJournal(ctx)

@@ -46,11 +46,10 @@ func Unchanged(err error) error {
 	return fmt.Errorf(text+": %w", err)
 }
 
-// Reported returns err as one that the command itself has told of, in a form
-// that what reads it understands: main prints nothing more.
+// Reported marks an error that the command has already printed, so that main does not repeat it.
 func Reported(err error) error { return &reportedError{err} }
 
-// IsReported says whether an error has been told of.
+// IsReported reports whether an error was marked by [Reported].
 func IsReported(err error) bool {
 	var e *reportedError
 	return errors.As(err, &e)

@@ -5,10 +5,8 @@ import (
 	"io"
 )
 
-// Interruptible returns a reader that gives up when the context ends. Opening a
-// named pipe and reading a terminal or pipe cannot be taken back: its goroutine
-// lives on until more comes, or the process ends, which is what an interrupted
-// command does next.
+// Interruptible returns a reader that gives up when the context ends. Opening or reading a pipe cannot
+// be cancelled, so its goroutine lives until more input comes or the process exits.
 func Interruptible(ctx context.Context, open func() (io.ReadCloser, error)) *io.PipeReader {
 	out, in := io.Pipe()
 	go func() {

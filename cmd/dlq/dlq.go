@@ -22,12 +22,12 @@ import (
 // maxLimit is the most letters of one answer, which is held in memory.
 const maxLimit = 100_000
 
-// Options are what the subcommands are told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	Config config.Config
 	Output cli.Output
 	deadletter.Filter
-	// After and Limit are the page of what is listed.
+	// After and Limit select the page.
 	After deadletter.Cursor
 	Limit int
 	// DryRun replays nothing.

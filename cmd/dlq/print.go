@@ -97,7 +97,7 @@ func plain(s string) string {
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// replayed is what became of a letter, for scripts.
+// replayed is a dead letter's outcome in JSON.
 type replayed struct {
 	Place      string `json:"place"`
 	Topic      string `json:"topic"`
@@ -117,15 +117,14 @@ type summary struct {
 	Complete   bool  `json:"complete"`
 }
 
-// printer prints what becomes of letters as it becomes of them: of a replay that breaks off
-// what was done is not lost.
+// printer prints each outcome at once, so that an interrupted replay still shows its work.
 type printer struct {
 	w   io.Writer
 	o   Options
 	err error
 }
 
-// letter tells of one.
+// letter prints one outcome.
 func (p *printer) letter(l *deadletter.Letter, why error) {
 	var err error
 	switch {

@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/doctor"
 )
 
-// Options are what `likectl doctor` is told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	Config config.Config
 	// Instances is the number of servers that will share the backends, 1 or more.
@@ -25,7 +25,7 @@ type Options struct {
 	Output    cli.Output
 }
 
-// maxInstances is what the ids of instances leave room for.
+// maxInstances is the number of instance ids.
 const maxInstances = 512
 
 // NewCmd returns the command.

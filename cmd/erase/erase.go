@@ -19,7 +19,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Options are what the commands are told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	// User is erased, or merged into Into unless that is 0.
 	User, Into likes.UserID
@@ -38,7 +38,7 @@ type Options struct {
 	Config config.Config
 }
 
-// runFunc does what a command was told.
+// runFunc runs a command.
 type runFunc func(ctx context.Context, out, errOut io.Writer, o Options) error
 
 // NewCmd returns the command erase.

@@ -53,7 +53,7 @@ func stamp(t time.Time) string {
 
 func number(n int64) string { return strconv.FormatInt(n, 10) }
 
-// preview is what a dry run prints.
+// preview is the output of a dry run.
 type preview struct {
 	User       string `json:"user_id"`
 	Into       string `json:"into_user_id,omitempty"`
@@ -115,7 +115,7 @@ func stateOf(at store.Erasure, begun bool) string {
 
 func id(u likes.UserID) string { return strconv.FormatInt(int64(u), 10) }
 
-// verdict is what verify prints.
+// verdict is the output of verify.
 type verdict struct {
 	User     string          `json:"user_id"`
 	Target   string          `json:"target"`
@@ -194,7 +194,7 @@ type summaryJSON struct {
 	Relations  int64  `json:"relations"`
 }
 
-// PrintSummary prints what a run over many users did.
+// PrintSummary prints the totals of a run over many users.
 func PrintSummary(w io.Writer, output cli.Output, target string, sum erase.Summary) error {
 	if output == cli.JSON {
 		return writeJSON(w, summaryJSON{target, sum.Users, sum.Already, sum.Removed.Edges, sum.Removed.Tombstones, sum.Removed.Relations})

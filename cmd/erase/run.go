@@ -165,9 +165,8 @@ func verify(ctx context.Context, out, _ io.Writer, o Options) error {
 	})
 }
 
-// notErased says what the first finding means and what to do. Whoever mistyped the
-// id must not be told to erase a user of whom nobody asked it: an erasure cannot be
-// undone.
+// notErased explains the first finding. It never advises erasing an unknown user: the id may be
+// mistyped, and an erasure cannot be undone.
 func notErased(user string, first erase.Finding) error {
 	switch first.What {
 	case "record":

@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/progress"
 )
 
-// Options are what `likectl export` is told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	// Path is the file, - for standard output.
 	Path   string
@@ -114,8 +114,8 @@ While a server runs on the data folder, export through it with --admin.
 	return cmd
 }
 
-// formatOf returns the named format, or the one that the file's name tells, for
-// an output that takes it.
+// formatOf returns the named format, or the one of the file's extension. It refuses a format that does
+// not suit the output.
 func formatOf(name, path string, out io.Writer) (f export.Format, err error) {
 	f = export.FormatOf(path)
 	if name != "" {
@@ -133,7 +133,7 @@ func formatOf(name, path string, out io.Writer) (f export.Format, err error) {
 	return f, nil
 }
 
-// name is what messages call the output.
+// name names the output in messages.
 func (o Options) name() string {
 	if o.Path == "-" {
 		return "standard output"

@@ -38,8 +38,7 @@ so a user who is known to like a few rare items can be recognised by them. Treat
 export as personal data. It cannot be imported.
 `
 
-// addPseudonymise adds the flags, and returns what they say together with the
-// others'.
+// addPseudonymise adds the flags, and returns a function that checks them against the other options.
 func addPseudonymise(cmd *cobra.Command) func(o Options) (Pseudonymise, error) {
 	set := cmd.Flags()
 	const month = 30 * 24 * time.Hour

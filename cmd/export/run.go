@@ -93,7 +93,7 @@ func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Install
 	return work.Run(ctx)
 }
 
-// explain says what is left of an export that failed, and what to do.
+// explain adds the state of the output and the next step to an error.
 func explain(ctx context.Context, o Options, sum export.Summary, err error) error {
 	if cli.CodeOf(err) == cli.Usage { // it was refused before it began
 		return err

@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Options are what `likectl import` is told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	// Path is the file, - for standard input.
 	Path   string
@@ -168,7 +168,7 @@ func (o *Options) setSource(args []string) error {
 	}
 }
 
-// name is what messages call the input.
+// name names the input in messages.
 func (o Options) name() string {
 	if o.From != "" {
 		return o.database

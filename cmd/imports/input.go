@@ -98,8 +98,7 @@ type readAtFunc func([]byte, int64) (int, error)
 
 func (f readAtFunc) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }
 
-// sample tells how far the import is. How many lines the file has is estimated
-// from the lines in the part that was read.
+// sample returns the progress. It estimates the total from the part that was read.
 func (in *input) sample(done, lines int64) progress.Sample {
 	s := progress.Sample{Done: done}
 	if read := min(in.read.Load(), in.size); read > 0 {

@@ -14,8 +14,7 @@ import (
 	"likectl/pkg/store/bulk"
 )
 
-// report is what the command prints. Lines are the likes and unlikes applied,
-// which the outcomes add up to; in a dry run those that could be.
+// report is the command's output. Lines counts the applied rows, or in a dry run the valid ones.
 type report struct {
 	File       string    `json:"file"`
 	Target     string    `json:"target,omitempty"`
@@ -145,7 +144,7 @@ func ignoredAdvice(table bulk.Table) string {
 	}
 }
 
-// notices returns what the import assumed or passed over, a line each.
+// notices returns a line for each assumption and each kind of skipped row.
 func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 	found := reader.Findings()
 	var b strings.Builder

@@ -41,7 +41,7 @@ func widen(c *config.Config) (lanes int) {
 	return max(8, 2*c.Replay.MaxBatch/likes.MaxApply)
 }
 
-// run imports and prints what it did, also when it fails half-way.
+// run imports and prints a report, also after a failure.
 func run(ctx context.Context, s streams, o Options) (err error) {
 	var in *input
 	if o.From != "" {

@@ -1,4 +1,4 @@
-// Package man is the command `likectl man`, for those who make packages.
+// Package man is the command `likectl man`, for packagers.
 package man
 
 import (

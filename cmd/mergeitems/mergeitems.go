@@ -19,7 +19,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// report is what the command is told and prints.
+// report holds the command's options and its output.
 type report struct {
 	From     string            `json:"from"`
 	Into     string            `json:"into"`

@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/ingest"
 )
 
-// Options are what `likectl purge` is told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	// Path is the list of users, - for standard input.
 	Path   string
@@ -32,7 +32,7 @@ type Options struct {
 	Config config.Config
 }
 
-// name is what messages call the list.
+// name names the list in messages.
 func (o Options) name() string {
 	if o.Path == "-" {
 		return "standard input"

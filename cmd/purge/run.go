@@ -22,8 +22,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// run reads the list, then erases its users and prints what it did, also when it
-// fails half-way.
+// run erases the listed users and prints a report, also after a failure.
 func run(ctx context.Context, s streams, o Options) (err error) {
 	_, text, err := app.Describe(ctx, o.Config, o.Admin)
 	if err != nil {
@@ -142,7 +141,7 @@ func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *app
 	return sum, nil
 }
 
-// explain says what a purge that broke off means for the data and what to do next.
+// explain adds the state of the data and the next step to an error.
 func explain(ctx context.Context, o Options, sum erase.Summary, err error) error {
 	left := "nothing was changed: it was a dry run"
 	if !o.DryRun {
@@ -159,7 +158,7 @@ func explain(ctx context.Context, o Options, sum erase.Summary, err error) error
 	}
 }
 
-// report is what the command prints.
+// report is the command's output.
 type report struct {
 	File       string        `json:"file"`
 	Target     string        `json:"target"`

@@ -20,7 +20,7 @@ import (
 	"likectl/pkg/config"
 )
 
-// Options are what `likectl ready` is told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	// URL is the base URL of a listener of the server.
 	URL string
@@ -32,7 +32,7 @@ type Options struct {
 const (
 	// maxWait is longer than any start takes.
 	maxWait = time.Hour
-	// patience is for one answer, which asks nobody and takes less than a millisecond.
+	// patience is the timeout of one request, which the server answers from memory.
 	patience = 2 * time.Second
 	// askEvery is the time between two questions.
 	askEvery = 100 * time.Millisecond
@@ -40,7 +40,7 @@ const (
 	maxAnswer = 1 << 20
 )
 
-// NewCmd returns the command; its run is what it does with its options.
+// NewCmd returns the command.
 func NewCmd() *cobra.Command { return newCmd(Run) }
 
 func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command {
@@ -132,7 +132,7 @@ type spool struct {
 	Full          bool `json:"full"`
 }
 
-// ask returns what the server says of itself.
+// ask returns the server's readiness.
 func ask(ctx context.Context, client *http.Client, base string) (s status, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/readyz", nil)
 	if err != nil {

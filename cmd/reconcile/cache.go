@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/reconcile"
 )
 
-// cacheLine is what was found in the cache, in JSON.
+// cacheLine is the result of the cache check in JSON.
 type cacheLine struct {
 	Compared int         `json:"compared"`
 	Skipped  int         `json:"skipped"`

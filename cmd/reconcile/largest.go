@@ -9,8 +9,7 @@ import (
 // largestShown is how many of the largest differences are listed once more.
 const largestShown = 10
 
-// largest keeps the largest differences of a walk, which finds them in the order
-// of keys: of thousands, these are to be looked at first.
+// largest keeps the largest differences, which matter most in a long list.
 type largest []reconcile.Found
 
 func size(f reconcile.Found) int64 { return max(f.Difference(), -f.Difference()) }

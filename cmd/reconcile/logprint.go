@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// logPrinter lists what a comparison with the log finds as it finds it: of one that breaks
-// off what was found is not lost, and millions of differences need no memory.
+// logPrinter prints each difference at once, so that an interrupted run loses none and memory stays
+// constant.
 type logPrinter struct {
 	w      io.Writer
 	o      Options
@@ -211,7 +211,7 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 	return err
 }
 
-// rewinding is what a rewind has done.
+// rewinding is the result of a rewind.
 type rewinding struct {
 	rewound []fromlog.Rewound // or would be
 	applied int64
@@ -228,7 +228,7 @@ type rewoundLine struct {
 	Records   int64 `json:"records"`
 }
 
-// rewound prints what a rewind has done; complete says whether it did all that it was to.
+// rewound prints the result of a rewind; complete is false if it ended early.
 func (p *logPrinter) rewound(r rewinding, complete bool) error {
 	lines := make([]rewoundLine, len(r.rewound))
 	for i, one := range r.rewound {

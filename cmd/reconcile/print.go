@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/reconcile"
 )
 
-// printer lists what a walk finds as it finds it: of a long walk that breaks off
-// what was found is not lost, and millions of drifts need no memory.
+// printer prints each difference at once, so that an interrupted run loses none and memory stays
+// constant.
 type printer struct {
 	w      io.Writer
 	output cli.Output
@@ -80,8 +80,7 @@ func (p *printer) found(f reconcile.Found) error {
 	return p.row(f)
 }
 
-// element writes the n-th element of a JSON list as it is found, and what is before the list
-// with the first.
+// element writes the n-th element of a JSON list. The first also opens the list.
 func element(w io.Writer, n int, list string, line any) error {
 	before := ","
 	if n == 1 {

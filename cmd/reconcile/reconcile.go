@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/reconcile"
 )
 
-// Options are what `likectl reconcile` is told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	// Items are the TYPE:ID of the items to check; none: all counters.
 	Items   []string
@@ -114,7 +114,7 @@ If a server is running on the data folder, use --admin.`,
 	return cmd
 }
 
-// check refuses to guess whether counters are to be changed.
+// check requires an explicit choice between a dry run and a repair.
 func check(o Options, all, counter bool) error {
 	switch {
 	case o.FromLog && (all || len(o.Items) > 0 || counter):

@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// run walks and prints what was found, also when it fails half-way.
+// run compares the counters and prints a report, also after a failure.
 func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	if o.FromLog {
 		return runFromLog(ctx, out, errOut, o)

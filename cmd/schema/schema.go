@@ -135,8 +135,8 @@ func Status(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	return sqlite.SchemaStatus(ctx, dir.Database())
 }
 
-// upAll migrates all databases. The others get from the first one what they must have in
-// common: the key under which erased users are remembered, and who is erased.
+// upAll migrates all databases, and copies the user hash key and the erasures from the first to the
+// others.
 func upAll(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	done, err := each(cfg, func(dsn string) ([]store.Migration, error) {
 		return postgres.SchemaUpPartitioned(ctx, dsn, cfg.Postgres.Partitions)

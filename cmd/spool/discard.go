@@ -21,7 +21,7 @@ import (
 	"likectl/pkg/spool"
 )
 
-// discard is what the command is told.
+// discard holds the command's options.
 type discard struct {
 	cfg    config.Config
 	admin  string

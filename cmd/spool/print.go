@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/spool"
 )
 
-// status is what is in the spool, for scripts.
+// status is the spool's state in JSON.
 type status struct {
 	Spool    string `json:"spool"`
 	Entries  int    `json:"entries"`

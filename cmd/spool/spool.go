@@ -18,13 +18,13 @@ import (
 // maxLimit is the most entries of one answer, which is held in memory.
 const maxLimit = 100_000
 
-// Options are what the subcommands are told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	// Data is the data folder that the spool is in.
 	Data   string
 	Types  likes.ItemTypes
 	Output cli.Output
-	// After and Limit are the page of what is listed.
+	// After and Limit select the page.
 	After int64
 	Limit int
 }
@@ -87,7 +87,7 @@ marked as rejected. It takes space in the spool until likectl spool discard dele
 	return cmd
 }
 
-// Status prints what is in the spool.
+// Status prints the spool's state.
 func Status(ctx context.Context, w io.Writer, o Options) error {
 	return look(ctx, o, func(v *spool.View) error {
 		st, err := v.Status(ctx)
@@ -113,7 +113,7 @@ func List(ctx context.Context, w io.Writer, o Options) error {
 	})
 }
 
-// ListRejected prints a page of operations that were moved aside.
+// ListRejected prints a page of rejected operations.
 func ListRejected(ctx context.Context, w io.Writer, o Options) error {
 	return look(ctx, o, func(v *spool.View) error {
 		all, err := v.Rejected(ctx, o.After, o.Limit)

@@ -20,7 +20,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Options are what `likectl token` is told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	User likes.UserID
 	// Name is a text id, in place of User.

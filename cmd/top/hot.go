@@ -13,7 +13,7 @@ import (
 // hotShown is how many hot items a view has.
 const hotShown = 10
 
-// view is what is shown of an interval.
+// view is the output for one interval.
 type view struct {
 	scrape.View
 	// Hot is null if it is not known, and HotError says why.

@@ -20,7 +20,7 @@ import (
 	"likectl/pkg/scrape"
 )
 
-// Options are what `likectl top` is told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	// Admin is the base URL of the server's admin listener.
 	Admin string
@@ -230,7 +230,7 @@ func screen(admin string, v scrape.View) string {
 		fmt.Sprintf("  %-8s %10s/s   refused %s/s, failed commits %s/s\n", "errors", rate(v.Errors), rate(v.Refused), rate(v.FailedCommits))
 }
 
-// away are the backends that are away, - if none is.
+// away lists the backends that are down, or returns "-".
 func away(v scrape.View) string {
 	if len(v.Away) == 0 {
 		return "-"

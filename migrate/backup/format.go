@@ -160,7 +160,7 @@ type decoder struct {
 	summary Summary
 }
 
-// watched tells a failure to read from what the decompressor makes of it.
+// watched records read errors, which the decompressor would report as damage.
 type watched struct {
 	io.Reader
 	err error

@@ -15,9 +15,8 @@ import (
 // laterVotes is a section of version 2 that is restored like edges.
 var laterVotes = &tables.Table{Name: "later_votes", Keys: tables.Edges.Keys, Columns: tables.Edges.Columns}
 
-// Votes is what a backup without a snapshot needs to keep exclusive groups. A vote that is switched
-// during the scan could be read in both counters or in neither, so the backup adds the log's votes
-// of that time.
+// Votes keeps exclusive groups in a backup without a snapshot. A vote that is switched during the scan
+// could be read in both counters or in neither, so the backup adds the log's votes of that time.
 type Votes struct {
 	Groups rules.Groups
 	Log    store.Log

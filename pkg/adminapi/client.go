@@ -100,8 +100,7 @@ func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	return out
 }
 
-// Reconcile runs a walk in the server; see [reconcile.New] and [reconcile.Walk].
-// at is told where the walk is, about once a second.
+// Reconcile runs a [reconcile.Walk] in the server. It calls at with the progress about once a second.
 func (c *Client) Reconcile(ctx context.Context, config reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error) {
 	request := reconcileRequest{All: len(config.Keys) == 0, DryRun: config.DryRun, PerSecond: config.PerSecond}
 	for _, k := range config.Keys {
@@ -139,7 +138,7 @@ func (c *Client) Reconcile(ctx context.Context, config reconcile.Config, at func
 	}
 }
 
-// ended prefers the context's error to what it made of the connection.
+// ended prefers the context's error to the connection error that it caused.
 func ended(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -189,7 +188,7 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 	return nil, c.refused(path, response)
 }
 
-// transport tells a server that was never reached from one that may have acted.
+// transport distinguishes a server that was never reached from one that may have acted.
 func transport(err error) error {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {

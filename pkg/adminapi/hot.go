@@ -31,7 +31,7 @@ type hotAnswer struct {
 	Items         []HotItem `json:"items"`
 }
 
-// hot answers the most written counters, hidden ones too: who asks is an
+// hot returns the most written counters. It includes hidden ones, since the client is an
 // administrator.
 func (h *Handler) hot(w http.ResponseWriter, r *http.Request) {
 	n := 10

@@ -22,7 +22,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Config is what the handler works on.
+// Config holds the handler's dependencies.
 type Config struct {
 	Service likes.Service
 	Auditor store.Auditor
@@ -52,8 +52,7 @@ type Config struct {
 	Authorize func(*http.Request) error
 	Log       *slog.Logger
 
-	// Drifted is told of every counter that a reconcile found different, and
-	// Reconciled of every one that ended. Nil: nobody is told.
+	// Drifted is called for each counter that differs, and Reconciled after each run. Both may be nil.
 	Drifted    func(reconcile.Found)
 	Reconciled func(reconcile.Config, reconcile.Summary, error)
 }
@@ -86,8 +85,7 @@ type Handler struct {
 	// walking holds a value while a reconcile runs: two at a time would only
 	// double the load.
 	walking chan struct{}
-	// rightAt is when the last walk began that left no counter different; zero if
-	// there was none in this process. It belongs to who is walking.
+	// rightAt is the start of the last run that left no difference, or zero. It is guarded by walking.
 	rightAt time.Time
 }
 

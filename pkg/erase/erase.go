@@ -90,12 +90,12 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Summary is what a run did.
+// Summary is the result of a run.
 type Summary struct {
 	// Users counts the erasures that this run finished, and Already the ones that
 	// had finished before.
 	Users, Already int64
-	// Removed are the rows that went away, or to the other user, during the run.
+	// Removed counts the rows deleted or moved to the other user.
 	Removed store.Remains
 }
 

@@ -28,15 +28,15 @@ type Request struct {
 	DryRun bool       `json:"dry_run"`
 }
 
-// Moved is what a merge has done to one counter, or would do.
+// Moved is a merge's effect on one counter.
 type Moved struct {
 	Counter string `json:"counter"`
-	// Added is what the second item gains. Both is the number of users who had both items.
+	// Added is the second item's gain. Both is the number of users who had both items.
 	Added int64 `json:"added"`
 	Both  int64 `json:"both"`
 }
 
-// Stores is what a merge works on.
+// Stores holds the dependencies of a merge.
 type Stores struct {
 	Edges   store.Edges
 	Catalog store.Catalog

@@ -33,7 +33,7 @@ type Options struct {
 	// MaxViews is how many views and configured tallies an unused item may have.
 	MaxViews int64
 	DryRun   bool
-	// Read is told the number of rows in each page.
+	// Read is called with the number of rows in each page.
 	Read func(rows int)
 }
 
