@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -17,7 +18,8 @@ import (
 )
 
 func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) {
-	ctx, dsn := t.Context(), containers.StartPostgres(t).Database(t)
+	ctx, pg := t.Context(), containers.StartPostgres(t)
+	dsn := pg.Database(t)
 	_, err := postgres.SchemaUpPartitioned(ctx, dsn, 2)
 	require.NoError(t, err)
 
@@ -29,6 +31,21 @@ func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) 
 		require.NoError(t, err)
 		require.False(t, status.Plan.Feasible())
 		require.Contains(t, fmt.Sprint(status.Plan.Findings), "lacks the index for lists.latest_likers")
+	})
+
+	t.Run("the normal form of migrated ids", func(t *testing.T) {
+		target, dsn := filepath.Join(t.TempDir(), "target.yaml"), pg.Database(t)
+		_, err := postgres.SchemaUpPartitioned(ctx, dsn, 2)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(target, fmt.Appendf(nil, "postgres: {dsn: %q}\nids: {users: text, items: text, nfc: true}", dsn), 0o600))
+		s := serveText(t, "1", map[string]any{"ids.nfc": true})[0]
+		caller{t, s, "ann"}.write("POST", "/v1/like", post("a"))
+		_, err = s.migrate(ctx, migrate.Request{Action: migrate.ActionRun, Target: target, Execute: true})
+		require.NoError(t, err)
+		require.Eventually(t, func() bool { return s.tier().shared != nil && !s.node.Record().Active() }, time.Minute, 20*time.Millisecond)
+		without := s.tier().cfg
+		without.IDs.NFC = false
+		require.ErrorContains(t, With(ctx, without, "", func(in *Installation) error { _, err := in.IDs(ctx); return err }), "set ids.nfc to true")
 	})
 
 	cfg := byFolder(t.TempDir())
