@@ -5,7 +5,7 @@
 #   likectl serve -c configs/tier5.yaml --region us-west
 #   likectl regions join -c configs/tier5.yaml --region eu-west   # each region but the first, once
 #   likectl serve -c configs/tier5.yaml --region eu-west
-#   likectl regions mirror-config -c configs/tier5.yaml --from us-west > mm2.properties
+#   likectl regions mirror-config -c configs/tier5.yaml --from us-west --to eu-west > mm2.properties   # for each flow
 #   likectl regions -c configs/tier5.yaml
 #
 # This file shows what tier 5 adds. Every key of the lower tiers applies too, in all regions alike,
@@ -19,8 +19,8 @@ likers: {service: [saves]}
 # The region of this process (no default). Set it with --region or LIKECTL_REGION.
 region: ""
 
-# Up to 8 (not defaults). The first is the home region: it takes changes of items, blocks and
-# follows, and erasures. Passwords of Postgres belong in PGPASSWORD or a file named by PGPASSFILE.
+# Up to 8 (not defaults). The first is the home region, until likectl regions promote names
+# another. Passwords of Postgres belong in PGPASSWORD or a file named by PGPASSFILE.
 regions:
   - name: us-west
     # One database or several, as postgres.clusters. The other regions connect to them too.

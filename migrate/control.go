@@ -140,7 +140,7 @@ func (c Control) serving(r *Record) Side {
 	if !r.Exists() {
 		return c.Current
 	}
-	return r.Side(r.Serving())
+	return r.Running(r.Side(r.Serving()), c.Current.Tier)
 }
 
 // begin plans a migration and, if asked to, starts it.
@@ -212,7 +212,7 @@ func (r *Record) order(q Request) error {
 }
 
 // goalOf returns the goal after a request, which is never one that lies behind. A request stops
-// where it says, also after a `run` that was interrupted: who asks for less wants the way back.
+// at its own step even after an interrupted `run`, so that a rollback stays possible.
 func (r *Record) goalOf(q Request) (Goal, error) {
 	switch q.Action {
 	case ActionStart:

@@ -21,7 +21,8 @@
 //	closing    target   closed       read          the source is retired
 //
 // Instances are at most one step apart. A rollback walks the same steps backwards and ends in
-// aborting, the mirror of closing. A jump over several tiers is a route of such moves.
+// aborting, the mirror of closing. A jump over several tiers is a route of such moves. Moves
+// that involve tier 5 take the same steps without a standby: see [Record.Open].
 //
 // # Invariants
 //

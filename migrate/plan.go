@@ -20,6 +20,28 @@ type Plan struct {
 	Counts  int64      `json:"counts"`
 	MaxRate int        `json:"max_rate"`
 	Steps   []PlanStep `json:"steps"`
+	// SQL and Registers are the measured costs of the two kinds of edge store.
+	SQL       Cost `json:"-"`
+	Registers Cost `json:"-"`
+}
+
+// Cost is the time that a store takes to look up one edge, and to compare one count with its edges.
+type Cost struct{ Lookup, Count time.Duration }
+
+// write estimates the copying of an edge, since a plan writes nothing. The edge passes through a
+// log or a copier, and is then read once and written twice.
+func (c Cost) write() time.Duration { return 30*time.Microsecond + 4*c.Lookup }
+
+func (p *Plan) cost(s Side) Cost {
+	if s.Needs().Registers {
+		return p.Registers
+	}
+	return p.SQL
+}
+
+// time returns how long some rows take at a cost each, or at the rate limit if that is slower.
+func (p *Plan) time(rows int64, each time.Duration) time.Duration {
+	return (time.Duration(rows) * max(each, time.Second/time.Duration(p.MaxRate))).Round(time.Second)
 }
 
 // PlanStep is one command's work in one move.
@@ -28,7 +50,7 @@ type PlanStep struct {
 	Command Action `json:"command"`
 	Does    string `json:"does"`
 	Undo    string `json:"undo"`
-	// Estimate assumes that the backends keep up with MaxRate.
+	// Estimate comes from a short measurement. It leaves out the time that the operator takes.
 	Estimate time.Duration `json:"estimate_ns"`
 }
 
@@ -59,9 +81,12 @@ func Route(from, to Side) []Side {
 	route := []Side{from}
 	add := func(tier int, like Side) {
 		if like.Tier != tier {
-			like = Side{Tier: tier, Embedded: like.Embedded, File: like.File}
+			like = Side{Tier: tier, Embedded: like.Embedded, File: like.File, Region: like.Region}
 		}
 		route = append(route, like)
+	}
+	if from.Needs().Regions && from.Tier == to.Tier && from.Embedded == to.Embedded && len(from.RegionsBeyond(to))+len(to.RegionsBeyond(from)) > 0 {
+		return append(route, to)
 	}
 	turn := min(from.Tier, to.Tier)
 	if from.Embedded != to.Embedded {
@@ -83,23 +108,47 @@ func Route(from, to Side) []Side {
 	return route
 }
 
-// Explain fills in the steps from the route and the sizes.
+// Explain fills in the steps from the route, the sizes and the costs.
 func (p *Plan) Explain() {
-	rows := func(n int64) time.Duration { return time.Second + time.Duration(n/int64(p.MaxRate))*time.Second }
 	for i := range len(p.Route) - 1 {
 		from, to := p.Route[i], p.Route[i+1]
-		prepare, check, copied := fmt.Sprintf("open tier %d on every instance; no data is copied", to.Tier), "compare counts with edges", int64(0)
-		if copies(from, to) {
-			prepare, check, copied = "copy the data and keep passing changes on", "compare both sides", p.Edges
-		}
-		swap := "switch the instances over; counts are read from the database meanwhile"
-		if from.Embedded != to.Embedded {
-			swap = fmt.Sprintf("hold requests for at most %v and switch over", holdLimit)
-		}
 		move := fmt.Sprintf("%v to %v", from, to)
-		p.Steps = append(p.Steps,
-			PlanStep{move, ActionStart, prepare, "rollback", rows(copied)},
-			PlanStep{move, ActionCutover, check + ", then " + swap, "rollback; it keeps what was written since", rows(2*copied+p.Counts) + time.Second},
-			PlanStep{move, ActionFinish, fmt.Sprintf("close %v and refuse its writes", from), "migrate back", rows(0)})
+		start := PlanStep{move, ActionStart, "", "rollback", time.Second}
+		cutover := PlanStep{move, ActionCutover, "", "rollback; it keeps what was written since", 2 * time.Second}
+		finish := PlanStep{move, ActionFinish, fmt.Sprintf("close %v and refuse its writes", from), "migrate back", time.Second}
+		if changesRegions(from, to) {
+			p.explainRegions(from, to, &start, &cutover, &finish)
+		} else {
+			p.explainTiers(from, to, &start, &cutover)
+		}
+		p.Steps = append(p.Steps, start, cutover, finish)
 	}
+}
+
+func (p *Plan) explainTiers(from, to Side, start, cutover *PlanStep) {
+	start.Does, cutover.Does = fmt.Sprintf("open tier %d on every instance; no data is copied", to.Tier), "compare counts with edges"
+	cutover.Estimate += p.time(p.Counts, p.cost(from).Count)
+	if copies(from, to) {
+		start.Does, cutover.Does = "copy the data and keep passing changes on", "compare both sides"
+		start.Estimate += p.time(p.Edges, p.cost(to).write())
+		cutover.Estimate += p.time(p.Edges, p.cost(from).Lookup) + p.time(p.Edges, p.cost(to).Lookup) + p.time(p.Counts, p.cost(to).Count)
+	}
+	if from.Embedded != to.Embedded {
+		cutover.Does += fmt.Sprintf(", then hold requests for at most %v and switch over", holdLimit)
+	} else {
+		cutover.Does += ", then switch the instances over; counts are read from the database meanwhile"
+	}
+}
+
+func (p *Plan) explainRegions(from, to Side, start, cutover, finish *PlanStep) {
+	joining, leaving := to.RegionsBeyond(from), from.RegionsBeyond(to)
+	start.Does, cutover.Does, finish.Does = "no region joins, and no data is copied", "compare the regions", "end the migration"
+	if len(joining) > 0 {
+		start.Does = fmt.Sprintf("fill %s from %s, and wait for the new servers and mirrors", strings.Join(joining, " and "), to.Region)
+	}
+	if len(leaving) > 0 {
+		finish.Does = fmt.Sprintf("remove %s once their servers have stopped; their likes stay", strings.Join(leaving, " and "))
+	}
+	start.Estimate += p.time(p.Edges*int64(len(joining)), p.Registers.write())
+	cutover.Estimate += p.time(p.Edges*int64(len(joining)+len(leaving)*max(1, len(to.RegionNames()))), p.Registers.Lookup)
 }

@@ -55,6 +55,10 @@ type Side struct {
 	Topic string `json:"topic,omitempty"`
 	// Generation names its keys in the cache.
 	Generation int `json:"generation,omitempty"`
+	// Region is the home region's name in a configuration of tier 5. Regions has the names of all
+	// regions, separated by spaces, if the side is of tier 5.
+	Region  string `json:"region,omitempty"`
+	Regions string `json:"regions,omitempty"`
 }
 
 // Needs returns the backends that the side runs on.
@@ -75,6 +79,7 @@ func (s Side) CachePrefix() string {
 
 // Writer is the name under which the fence knows a process of this side.
 func (s Side) Writer(command bool) string {
+	s.Tier = min(s.Tier, RegionTier)
 	if command {
 		return strconv.Itoa(s.Tier) + " command"
 	}
@@ -119,6 +124,8 @@ type Record struct {
 	MaxRate   int       `json:"max_rate"`
 	Started   time.Time `json:"started"`
 
+	// Regional says that this or an earlier migration involved tier 5.
+	Regional bool `json:"regional,omitempty"`
 	// Generations is the last generation given to a side, and Retired are topics no longer read.
 	Generations int      `json:"generations"`
 	Retired     []string `json:"retired,omitempty"`
@@ -259,13 +266,18 @@ func (r *Record) enter(s Step) {
 // begin starts the move of a rung.
 func (r *Record) begin(rung int) {
 	r.Rung, r.Lag, r.Asked, r.Verified, r.Checkpoints = rung, 0, nil, nil, nil
-	r.renew(Target)
+	if r.renew(Target); r.ChangesRegions() {
+		r.Regional, r.Route[rung+1].Generation = true, r.Route[rung].Generation
+	}
 	r.enter(Starting)
 }
 
 // renew gives an end empty cache keys. Counting from the time keeps a database that was restored
 // or made anew from meeting keys of its past.
 func (r *Record) renew(e End) {
+	if r.ChangesRegions() {
+		return
+	}
 	r.Generations = max(r.Generations+1, int(r.Started.Unix()))
 	r.Route[r.Rung+int(e)].Generation = r.Generations
 }
@@ -276,6 +288,9 @@ func (r *Record) settle() {
 	r.Retired = slices.DeleteFunc(append(r.Retired, r.Side(kept.Other()).Topic), func(t string) bool { return t == "" || t == r.Side(kept).Topic })
 	r.Lag, r.Asked, r.Checkpoints = 0, nil, nil
 	switch {
+	case kept == Target && !r.lastRung() && r.Side(Source).Needs().Regions && !r.Side(Source).Embedded:
+		r.Route = r.Route[1:] // regions cannot rejoin on used backends, so a rollback ends at tier 4
+		r.begin(0)
 	case kept == Target && !r.lastRung():
 		r.begin(r.Rung + 1)
 	case kept == Target:

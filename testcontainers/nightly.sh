@@ -20,8 +20,9 @@ shard_simulations() { LIKECTL_RUNS=500 long -run '^Test(Split)?Simulation$' $(pa
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
 shard_tiers() { long -skip "$simulations|ThreeSecuredNodes" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
 shard_cassandra() { long -run ThreeSecuredNodes ./tiers/tier4; }
-shard_regions() { long -skip 'Flink|Datacenters' ./tiers/tier5; }
+shard_regions() { long -skip 'Flink|Datacenters|Failover' ./tiers/tier5; }
 shard_datacenters() { long -run Datacenters ./tiers/tier5; }
+shard_failover() { long -run Failover ./tiers/tier5; }
 shard_flink() { testcontainers/images/setup.sh likectl/flink:2.2 && long -run Flink ./tiers/tier5; }
 shard_stores() { long ./pkg/store/... ./testcontainers/...; }
 shard_ids() { long -run TestTextIDsConform ./cmd/app; }

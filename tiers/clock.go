@@ -35,6 +35,7 @@ func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Ed
 			}
 		})
 	})
+	t.Clock = clk
 	return clk
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/clock"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
 	"likectl/pkg/fromlog"
@@ -80,6 +81,8 @@ type Tier struct {
 	// Behind says how far the databases are behind the log, for the partitions that this process
 	// applies; nil: it applies none.
 	Behind func() []logtier.Behind
+	// Clock stamps this process's operations.
+	Clock *clock.Clock
 	// Held says how long the instance's id remains its own; nil: the tier leases none.
 	Held func() time.Duration
 

@@ -1,8 +1,10 @@
 package tiers
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"likectl/pkg/config"
@@ -25,7 +27,7 @@ func Tier5() likes.Contract {
 		Lost:    "after longer than the log's retention (7 days): views and shares of that time; `likectl regions verify --repair` restores the likes",
 	}, likes.Loss{
 		Backend: "a region",
-		Away:    "the others go on; no erasure gets its receipt; without the home region, items, blocks and follows cannot be changed",
+		Away:    "the others go on; no erasure gets its receipt; without the home region, items, blocks and follows cannot be changed until `likectl regions promote` names another",
 		Lost:    "the operations that it had acknowledged and no other region had received",
 	})
 	return c
@@ -33,13 +35,32 @@ func Tier5() likes.Contract {
 
 // startTier5 starts a region.
 func (t *Tier) startTier5(ctx context.Context, o Options) error {
+	own := t.stores.Region(t.cfg)
+	if t.stores.Regions == nil {
+		t.stores.Regions = fixedRegions(own, t.cfg.Home(), t.stores.Peers)
+	}
 	err := t.WhenAnswered(ctx, func(ctx context.Context) error {
-		return tier5.CheckMember(ctx, t.stores.Region(t.cfg).Databases[0], t.cfg.Region, t.cfg.Home())
+		return tier5.CheckMember(ctx, own.Databases[0], t.cfg.Region, t.cfg.Home())
 	})
 	if err != nil {
 		return err
 	}
 	return t.startTier4(ctx, o)
+}
+
+// fixedRegions is for a caller that has opened the peers itself.
+func fixedRegions(own *tier5.Stores, home string, peers []*tier5.Peer) *tier5.Regions {
+	names, byName := []string{home}, map[string]*tier5.Peer{}
+	for _, p := range peers {
+		if byName[p.Name] = p; p.Name != home {
+			names = append(names, p.Name)
+		}
+	}
+	return tier5.NewRegions(own, names, func(name string) *tier5.Peer {
+		return cmp.Or(byName[name], &tier5.Peer{Name: name, Open: func(context.Context) (*tier5.Stores, error) {
+			return nil, fmt.Errorf("region %s is not among the tier's peers", name)
+		}})
+	})
 }
 
 // contract returns what a tier with registers promises.
@@ -52,8 +73,8 @@ func (t *Tier) contract() likes.Contract {
 
 // databases returns all databases as one, for the registers to be joined with.
 func (t *Tier) databases() clusters.DB {
-	if t.cfg.Needs().Regions && t.cfg.Region == t.cfg.Home() {
-		return tier5.AtHome(t.stores.All, t.stores.Peers)
+	if t.cfg.Needs().Regions {
+		return t.stores.Regions.Databases()
 	}
 	return t.stores.All
 }
@@ -76,12 +97,11 @@ func (o observers) Committed(writes []store.Write) {
 	o.changes.Committed(writes)
 }
 
-// followHome leaves the changes of catalog and erasures to the home region.
+// followHome passes changes of the catalog and erasures to the home region.
 func (t *Tier) followHome() {
-	if t.LocalErasures = t.Erasures; t.cfg.Region != t.cfg.Home() {
-		t.Catalog, t.Erasures = tier5.CatalogCopy{Catalog: t.Catalog, Home: t.cfg.Home()}, tier5.ErasuresCopy{Store: t.Erasures, Home: t.cfg.Home()}
-	} else if len(t.stores.Peers) > 0 {
-		t.Erasures = tier5.HomeErasures{Store: t.Erasures, Peers: t.stores.Peers}
+	t.LocalErasures = t.Erasures
+	if r := t.stores.Regions; r != nil {
+		t.Catalog, t.Erasures = r.Catalog(t.Catalog), r.Erasures(t.Erasures)
 	}
 }
 
@@ -114,7 +134,7 @@ func (r regionalIDs) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (
 // Region returns the stores as other regions, and the work between regions, see them.
 func (s Stores) Region(cfg config.Config) *tier5.Stores {
 	r := &tier5.Stores{
-		Region: cfg.Region, Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Slots: s.Ledgers("").Slots, Registers: s.Registers, Log: s.Log,
+		Region: cfg.Region, Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Slots: s.Ledgers("").Slots, All: s.All, Registers: s.Registers, Log: s.Log,
 	}
 	for _, db := range s.Databases {
 		r.Databases = append(r.Databases, db.(tier5.Database)) //nolint:forcetypeassert // both SQL stores have tables

@@ -66,8 +66,9 @@ type Stores struct {
 	Registers      store.Registers
 	RegistersFound bool
 
-	// Peers are the other regions of tier 5, in the order of the configuration.
-	Peers []*tier5.Peer
+	// Regions follows the topology of tier 5. If it is nil, the other regions are Peers.
+	Regions *tier5.Regions
+	Peers   []*tier5.Peer
 
 	// Log and Dead are the topics of the operations and of the dead letters.
 	Log, Dead Log

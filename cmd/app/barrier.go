@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"likectl/migrate"
@@ -37,8 +36,8 @@ func (t *Tier) Barrier(ctx context.Context) error {
 // localBarrier covers this machine's spool, the log, and all embedded regions.
 func (t *Tier) localBarrier(ctx context.Context) error {
 	stages := []func(context.Context) error{t.awaitSpool}
-	if all := t.embeddedRegions.Load(); all != nil {
-		stages = slices.Clone(*all)
+	if all := t.embedded.Load(); all != nil {
+		stages = append(stages, all.awaitMirrors)
 	}
 	for _, await := range append(stages, t.awaitLog) {
 		if err := await(ctx); err != nil {

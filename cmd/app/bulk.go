@@ -3,17 +3,22 @@ package app
 import (
 	"context"
 
-	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
+	"likectl/tiers/tier5"
 )
 
-// WriteCatalog implements [bulk.Writer] in the first database, which has the catalog at every tier.
-func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
-	if awayFromHome(t.cfg) {
-		return bulk.Result{}, likes.Errorf(likes.ErrInvalid,
-			"%s are changed in the home region, %s, and reach this one from there; nothing was changed", b.Table, t.cfg.Home())
+// WriteCatalog implements [bulk.Writer] in the first database, at tier 5 in that of the home region.
+func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Result, err error) {
+	write := func(ctx context.Context, s *tier5.Stores) (err error) {
+		result, err = s.Databases[0].(bulk.Writer).WriteCatalog(ctx, b) //nolint:forcetypeassert // both SQL stores are one
+		return err
 	}
-	return t.stores.Databases[0].(bulk.Writer).WriteCatalog(ctx, b) //nolint:forcetypeassert // both SQL stores are one
+	if t.stores.Regions == nil {
+		err = write(ctx, t.stores.Region(t.cfg))
+	} else {
+		err = t.stores.Regions.ChangeCatalog(ctx, write)
+	}
+	return result, err
 }
 
 // WriteCatalog gives the API its batch routes.

@@ -37,7 +37,8 @@ func TestCatalogBatches(t *testing.T) {
 			sees("404", "bob", "a")
 			sees("404", "cat", "b")
 			if backend.s = servers[len(servers)-1]; len(servers) > 1 {
-				require.Regexp(t, `^400 .*home region`, post("blocks", blocks))
+				require.Contains(t, post("blocks", `{"blocker_id":"ann","blocked_id":"dan"}`), `200 {"changed":1,`)
+				caller{t, servers[0], "dan"}.until("404 {", "GET", "/v1/count?item_type=post&item_id=b", "")
 			}
 		})
 	}

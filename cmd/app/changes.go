@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/top"
+	"likectl/tiers/tier5"
 )
 
 // records reports whether a configuration needs the change feed, which the top lists also read.
@@ -85,7 +86,7 @@ func (s *stack) openFeed(ctx context.Context) error {
 // webhooks returns none outside the home region, since every region has every change.
 func (s *stack) webhooks() []changes.Webhook {
 	c := s.cfg.Changes
-	if awayFromHome(s.tier.cfg) || s.tokens == nil {
+	if !s.tier.stores.Regions.IsHome() || s.tokens == nil {
 		return nil
 	}
 	return tables.Map(c.Webhooks, func(h config.Webhook) changes.Webhook {
@@ -94,7 +95,11 @@ func (s *stack) webhooks() []changes.Webhook {
 }
 
 func (s *stack) startFeed(ctx context.Context) {
-	switch {
+	switch regions := s.tier.stores.Regions; {
+	case records(s.cfg) && regions != nil: // the webhooks move with the home region
+		s.workers.Go(ctx, "change feed", func(ctx context.Context) {
+			regions.EachView(ctx, func(ctx context.Context, _ *tier5.View) { s.feed.Run(ctx, s.webhooks()) })
+		})
 	case records(s.cfg):
 		s.workers.Go(ctx, "change feed", func(ctx context.Context) { s.feed.Run(ctx, s.webhooks()) })
 	case s.tokens != nil:

@@ -28,13 +28,13 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		return sum, refusef("ids cannot be collected during a migration; finish it or roll it back first")
 	}
 	c := collect.Collector{Options: o, Dictionary: ids.Config{Secret: func() [16]byte { return t.stores.All.HashUser(0) }, Collide: collide}}
-	add := func(_ *peer, region *tier5.Stores) (int64, error) {
+	add := func(_ config.Config, region *tier5.Stores) (int64, error) {
 		for _, db := range region.Databases {
 			c.Databases = append(c.Databases, db)
 		}
 		return 0, nil
 	}
-	_, _ = add(nil, t.stores.Region(t.cfg))
+	_, _ = add(t.cfg, t.stores.Region(t.cfg))
 	if _, err := t.sumOverPeers(ctx, add); err != nil {
 		return sum, err
 	}

@@ -20,7 +20,7 @@ func (s *Server) startDashboard(ctx context.Context) *dashboard.Dashboard {
 		cfg := serving.tier.cfg
 		in := dashboard.Instance{
 			Host: host, Version: version, Architecture: serving.tier.Service.Contract().Name, Tier: cfg.Tier, Roles: s.cfg.Roles,
-			Region: cfg.Region, Regions: cfg.RegionNames(), Migration: migrationOf(s.node.Record()), Status: serving.ladder.Status(),
+			Region: cfg.Region, Regions: serving.tier.regionNames(), Migration: migrationOf(s.node.Record()), Status: serving.ladder.Status(),
 			Admin: "http://" + s.cfg.AdminListen, Data: shellPath(s.cfg.Data), Changes: records(s.cfg),
 		}
 		in.Store = "--data " + in.Data

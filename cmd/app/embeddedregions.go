@@ -2,118 +2,236 @@ package app
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"math"
 	"net"
 	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
-	"time"
 
+	"likectl/migrate"
 	"likectl/migrate/regionsync"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/mirror"
-	"likectl/pkg/retry"
-	"likectl/pkg/store"
 	"likectl/tiers/tier5"
 )
 
-// EmbeddedRegions are all regions of tier 5 in one process, each a whole server.
-type EmbeddedRegions struct {
-	servers []*Server // the home region first
-	mirrors lifecycle.Stack
-	log     *slog.Logger
+// embeddedRegions runs the further regions of a data folder beside the first one, which owns them.
+// It is their [regionsync.Operator] in a migration.
+type embeddedRegions struct {
+	first *Tier
+	// server is the first region's. If it is nil or only migrates, no region has listeners.
+	server *Server
+	// running has the first region first. A stored slice is never changed.
+	running atomic.Pointer[[]embeddedRegion]
+	started atomic.Bool
+
+	mu         sync.RWMutex // held while regions start or stop
+	mirrors    lifecycle.Stack
+	forwarders []*mirror.Forwarder // of the likes, in the order of running
 }
 
-// OpenEmbeddedRegions opens the home region on the configured addresses, and the others on the
-// ports after them if those are free.
-func OpenEmbeddedRegions(ctx context.Context, cfg config.Config, log *slog.Logger) (*EmbeddedRegions, error) {
-	e := &EmbeddedRegions{log: log}
-	if err := e.open(ctx, cfg); err != nil {
-		ended, end := context.WithCancel(ctx)
-		end()
-		return nil, errors.Join(err, e.Serve(ended))
-	}
-	return e, nil
+type embeddedRegion struct {
+	*Tier
+	server *Server
 }
 
-func (e *EmbeddedRegions) open(ctx context.Context, cfg config.Config) error {
-	for i, r := range cfg.Regions {
-		in, log := cfg.In(r), e.log.With("region", r.Name)
-		if i > 0 {
-			in.Listen, in.AdminListen, in.StopDelay = portAfter(cfg.Listen, i), portAfter(cfg.AdminListen, i), 0
-			if err := joinEmbedded(ctx, in, e.servers[0].tier(), log); err != nil {
-				return err
-			}
-		}
-		s, err := Open(ctx, in, log, false)
-		if i > 0 && errors.Is(err, syscall.EADDRINUSE) { // checking first would race with outgoing connections
-			in.Listen, in.AdminListen = anyPort(in.Listen), anyPort(in.AdminListen)
-			s, err = Open(ctx, in, log, false)
-		}
-		if err != nil {
-			return err
-		}
-		e.servers, cfg.Kafka.Topic = append(e.servers, s), s.tier().cfg.Kafka.Topic // a migration may have changed it
+// startEmbedded starts the other regions of the data folder, until the tier closes.
+func (t *Tier) startEmbedded(ctx context.Context, s *Server) error {
+	e := &embeddedRegions{first: t, server: s}
+	e.running.Store(&[]embeddedRegion{{t, s}})
+	t.embedded.Store(e)
+	defer e.started.Store(true)
+	t.opened.Push("embedded regions", e.close)
+	record, err := migrate.Load(ctx, t.registry())
+	names := t.stores.Regions.View().Regions
+	if !record.Regional { // then the configuration may add regions
+		names = slices.Concat(names, t.cfg.RegionNames())
 	}
-	return linkRegions(ctx, &e.mirrors, e.tiers())
+	for _, name := range names {
+		if err == nil && e.tier(name) == nil {
+			err = e.joinAndOpen(ctx, name)
+		}
+	}
+	if err != nil {
+		return asUsage(err)
+	}
+	return e.link(ctx)
 }
 
-func (e *EmbeddedRegions) tiers() []*Tier {
-	all := make([]*Tier, len(e.servers))
-	for i, s := range e.servers {
-		all[i] = s.tier()
+// tier returns a running region, or nil.
+func (e *embeddedRegions) tier(name string) *Tier {
+	if e == nil {
+		return nil
 	}
-	return all
-}
-
-// linkRegions gives the regions of one process each other's stores, and starts their mirrors.
-func linkRegions(ctx context.Context, mirrors *lifecycle.Stack, all []*Tier) error {
-	stages := make([]func(context.Context) error, 0, 2*len(all))
-	for _, t := range all {
-		var logs, probes []store.Log
-		for _, other := range all {
-			if other != t {
-				p := t.peers[len(logs)]
-				p.stores.Store(other.stores.Region(other.cfg))
-				close(p.linked)
-				logs, probes = append(logs, other.stores.Log), append(probes, other.probes)
-			}
+	for _, r := range *e.running.Load() {
+		if r.cfg.Region == name {
+			return r.Tier
 		}
-		events, err := t.mirror(ctx, mirrors, logs, probes)
-		if err != nil {
-			return err
-		}
-		stages = append(stages, t.awaitSpool, func(ctx context.Context) error { return t.awaitMirror(ctx, events) })
-	}
-	for _, t := range all {
-		t.embeddedRegions.Store(&stages)
 	}
 	return nil
 }
 
-// awaitMirror returns when the other regions' logs have every record that this one's has now.
-func (t *Tier) awaitMirror(ctx context.Context, f *mirror.Forwarder) error {
-	ends, err := t.stores.Log.Bounds(ctx)
-	if err == nil {
-		err = t.await(ctx, true, func() (left int64, _ error) {
-			for p, next := range f.Offsets() {
-				left += max(0, ends[p].End-max(ends[p].First, next))
-			}
-			return left, nil
+// joinAndOpen leaves a region that has not joined to the migration that is filling it, if there is one.
+func (e *embeddedRegions) joinAndOpen(ctx context.Context, name string) error {
+	first, joined := e.first, false
+	with := func(stores sides.RegionStores, f func(*tier5.Stores) error) error {
+		s, release, err := first.openOther(ctx, e.config(name), stores)
+		if err != nil {
+			return err
+		}
+		defer release()
+		return f(s)
+	}
+	err := with(sides.Databases, func(s *tier5.Stores) (err error) { joined, err = regionsync.HasJoined(ctx, s); return err })
+	if err != nil || !joined && first.record.Active() {
+		return err
+	}
+	if home := cmp.Or(e.tier(first.stores.Regions.View().Home), first); !joined {
+		err = with(sides.WithLog, func(s *tier5.Stores) error {
+			_, err := regionsync.Join(ctx, s, home.stores.Region(home.cfg), func(int) {})
+			return err
 		})
 	}
 	if err != nil {
-		return fmt.Errorf("operations that region %s acknowledged are not mirrored yet: %w", t.cfg.Region, err)
+		return err
 	}
-	return nil
+	return e.open(ctx, name)
+}
+
+// config returns a region's configuration: the server's, with the backends of the tier that it has migrated to.
+func (e *embeddedRegions) config(name string) config.Config {
+	of, _ := e.first.regionConfig(name) // every embedded name is known
+	if e.server == nil {
+		return of
+	}
+	cfg := e.server.cfg
+	cfg.Tier, cfg.Embedded, cfg.Data, cfg.Roles, cfg.Region, cfg.Regions = of.Tier, true, of.Data, of.Roles, of.Region, of.Regions
+	cfg.Postgres, cfg.Redis, cfg.Kafka, cfg.Cassandra = of.Postgres, of.Redis, of.Kafka, of.Cassandra
+	return cfg
+}
+
+func (e *embeddedRegions) open(ctx context.Context, name string) (err error) {
+	var r embeddedRegion
+	if e.server == nil || e.server.tokens == nil {
+		r.Tier, err = openHeadless(ctx, e.config(name))
+	} else if r.server, err = e.serve(ctx, e.config(name)); err == nil {
+		r.Tier = r.server.tier()
+	}
+	if err == nil {
+		r.embedded.Store(e)
+		e.running.Store(new(append(slices.Clone(*e.running.Load()), r)))
+	}
+	return err
+}
+
+// serve opens a region's server on the ports after the first region's, if those are free.
+func (e *embeddedRegions) serve(ctx context.Context, cfg config.Config) (s *Server, err error) {
+	n, first, log := len(*e.running.Load()), cfg, e.server.log.With("region", cfg.Region)
+	cfg.Listen, cfg.AdminListen, err = portAfter(cfg.Listen, n), portAfter(cfg.AdminListen, n), syscall.EADDRINUSE
+	if cfg.Listen != first.AdminListen && cfg.AdminListen != first.Listen { // which may not be bound yet
+		s, err = openServer(ctx, cfg, log, false)
+	}
+	if errors.Is(err, syscall.EADDRINUSE) { // checking first would race with outgoing connections
+		cfg.Listen, cfg.AdminListen = anyPort(cfg.Listen), anyPort(cfg.AdminListen)
+		s, err = openServer(ctx, cfg, log, false)
+	}
+	if err == nil {
+		log.Info("region started", "api", s.Addr(), "admin", s.AdminAddr())
+	}
+	return s, err
+}
+
+// Start implements [regionsync.Operator].
+func (e *embeddedRegions) Start(ctx context.Context, name string) (string, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if ctx = context.WithoutCancel(ctx); e.tier(name) == nil { // the region outlives this step
+		if err := e.open(ctx, name); err != nil {
+			return "", err
+		}
+	}
+	return "", e.link(ctx)
+}
+
+// Mirror implements [regionsync.Operator].
+func (e *embeddedRegions) Mirror(ctx context.Context) (string, error) { return "", e.awaitMirrors(ctx) }
+
+// Stop implements [regionsync.Operator].
+func (e *embeddedRegions) Stop(ctx context.Context, name string) (string, error) {
+	if err := e.stop(context.WithoutCancel(ctx), name); err != nil {
+		return "", err
+	}
+	if left, err := leftInSpool(ctx, e.config(name).Data); left == 0 {
+		return "", err
+	}
+	_, err := e.Start(ctx, name)
+	return name + " is applying its spool", err
+}
+
+func (e *embeddedRegions) stop(ctx context.Context, name string) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	all := *e.running.Load()
+	i := slices.IndexFunc(all, func(r embeddedRegion) bool { return r.cfg.Region == name })
+	if i < 0 {
+		return nil
+	}
+	e.running.Store(new(slices.Concat(all[:i], all[i+1:])))
+	ctx, cancel := context.WithTimeout(ctx, e.first.cfg.Stop)
+	defer cancel()
+	return errors.Join(e.link(ctx), all[i].stop(ctx))
+}
+
+func (r embeddedRegion) stop(ctx context.Context) error {
+	if r.server != nil {
+		return r.server.opened.Close(ctx, r.log)
+	}
+	return r.opened.Close(ctx, r.log)
+}
+
+// Discard implements [regionsync.Operator].
+func (e *embeddedRegions) Discard(name string) error {
+	folder := filepath.Join(e.first.cfg.Data, "regions")
+	defer func() { _ = os.Remove(folder) }() // only if it is empty
+	return os.RemoveAll(filepath.Join(folder, name))
+}
+
+// close first stops the mirrors and the workers, which use other regions' stores.
+func (e *embeddedRegions) close(ctx context.Context) error {
+	all, err := *e.running.Load(), e.mirrors.Close(ctx, e.first.log)
+	for _, r := range all {
+		r.stopRegionWorkers()
+	}
+	for _, r := range all[1:] {
+		err = errors.Join(err, r.stop(ctx))
+	}
+	return err
+}
+
+// banner lists the addresses of all regions.
+func (e *embeddedRegions) banner() string {
+	var b strings.Builder
+	b.WriteString("  then read the count in another region; all accept the same tokens:\n\n")
+	for _, r := range *e.running.Load() {
+		fmt.Fprintf(&b, "  %-9s http://%s, admin http://%s", r.cfg.Region, r.server.Addr(), r.server.AdminAddr())
+		if r.stores.Regions.IsHome() {
+			b.WriteString(" (home)")
+		}
+		b.WriteString("\n")
+	}
+	return b.String()
 }
 
 // portAfter returns the address n ports after another. Port 0 stays 0.
@@ -130,101 +248,11 @@ func anyPort(address string) string {
 	return net.JoinHostPort(host, "0")
 }
 
-// joinEmbedded gives a region the home region's secret and, the first time, its data.
-func joinEmbedded(ctx context.Context, cfg config.Config, home *Tier, log *slog.Logger) error {
-	secret, err := datadir.Secret(cfg.Data)
-	if err == nil && !bytes.Equal(secret, home.Secret) {
-		err = os.WriteFile(datadir.SecretIn(cfg.Data), home.Secret, 0o600)
+// shareSecret creates a region's folder, and gives it the first region's secret.
+func shareSecret(data string, secret []byte) error {
+	has, err := datadir.Secret(data)
+	if err == nil && !bytes.Equal(has, secret) {
+		err = os.WriteFile(datadir.SecretIn(data), secret, 0o600)
 	}
-	if err != nil {
-		return err
-	}
-	r, err := openRegion(ctx, cfg, false, log)
-	if err != nil {
-		return err
-	}
-	member, err := tier5.Member(ctx, r.Databases[0])
-	if err == nil && member == "" {
-		if err = r.t.openLog(ctx, cfg); err == nil {
-			_, err = regionsync.Join(ctx, r.t.stores.Region(cfg), home.stores.Region(home.cfg), func(int) {})
-		}
-	}
-	return errors.Join(asUsage(err), r.Close(context.WithoutCancel(ctx)))
-}
-
-// mirrorNote is the note in which a region keeps how far its log has been copied.
-const mirrorNote = "mirror"
-
-// mirror copies a region's topics to those of the others.
-func (t *Tier) mirror(ctx context.Context, mirrors *lifecycle.Stack, logs, probes []store.Log) (*mirror.Forwarder, error) {
-	notes := t.tables()[0]
-	saved, err := notes.Note(ctx, mirrorNote)
-	if err != nil {
-		return nil, err
-	}
-	var offsets [2][]int64
-	_ = json.Unmarshal([]byte(saved), &offsets) // without them it starts over, which changes no count
-	events, beats := mirror.NewForwarder(t.cfg.Region, t.stores.Log, offsets[0], logs...), mirror.NewForwarder(t.cfg.Region, t.probes, offsets[1], probes...)
-	mirrors.Go(ctx, "mirror of likes", events.Run)
-	mirrors.Go(ctx, "mirror of heartbeats", beats.Run)
-	mirrors.Go(ctx, "offsets of the mirror", func(ctx context.Context) {
-		// Saving what was copied a round earlier leaves the targets time to write it to disk.
-		for text := saved; retry.Sleep(ctx, 5*time.Second) == nil; {
-			_ = notes.SetNote(ctx, mirrorNote, text) // older offsets do as well
-			now, _ := json.Marshal([2][]int64{events.Offsets(), beats.Offsets()})
-			text = string(now)
-		}
-	})
-	return events, nil
-}
-
-// Serve is [Server.Serve] for all regions.
-func (e *EmbeddedRegions) Serve(ctx context.Context) error {
-	ctx, fail := context.WithCancel(ctx)
-	defer fail()
-	stops, ended := make([]context.CancelFunc, len(e.servers)), make([]chan error, len(e.servers))
-	for i, s := range e.servers {
-		own, stop := context.WithCancel(context.WithoutCancel(ctx))
-		stops[i], ended[i] = stop, make(chan error, 1)
-		go func() { ended[i] <- s.Serve(own); fail() }()
-	}
-	<-ctx.Done()
-	// First whatever uses another region's stores: the mirror, the workers, the home region.
-	last := context.WithoutCancel(ctx)
-	err := e.mirrors.Close(last, e.log)
-	for _, t := range e.tiers() {
-		if t.stopRegionWorkers != nil {
-			t.stopRegionWorkers()
-		}
-	}
-	for i, stop := range stops {
-		stop()
-		err = errors.Join(err, <-ended[i])
-	}
-	return err
-}
-
-// Announce is [Server.Announce] for all regions.
-func (e *EmbeddedRegions) Announce() {
-	for _, s := range e.servers {
-		s.Announce()
-	}
-}
-
-// Banner is the home region's banner, followed by the addresses of all regions.
-func (e *EmbeddedRegions) Banner(w io.Writer, terminal bool) error {
-	var b bytes.Buffer
-	if err := e.servers[0].Banner(&b, terminal); err != nil {
-		return err
-	}
-	b.WriteString("  then read the count in another region; all accept the same tokens:\n\n")
-	for i, s := range e.servers {
-		fmt.Fprintf(&b, "  %-9s http://%s, admin http://%s", s.cfg.Region, s.Addr(), s.AdminAddr())
-		if i == 0 {
-			b.WriteString(" (home: takes items, blocks, follows and erasures)")
-		}
-		b.WriteString("\n")
-	}
-	_, err := fmt.Fprintln(w, b.String())
 	return err
 }

@@ -37,14 +37,14 @@ func TestARegionStartsIfItsPortIsTakenWhileItOpens(t *testing.T) {
 			t.Cleanup(func() { _ = l.Close() })
 		}
 	})
-	all, err := OpenEmbeddedRegions(t.Context(), cfg, slog.New(slog.NewTextHandler(logWatcher(func(line []byte) {
+	all, err := Open(t.Context(), cfg, slog.New(slog.NewTextHandler(logWatcher(func(line []byte) {
 		if bytes.Contains(line, []byte("region="+cfg.Regions[1].Name)) {
 			take()
 		}
-	}), nil)))
+	}), nil)), false)
 	require.NoError(t, err)
 	ended := make(chan error, 1)
 	go func() { ended <- all.Serve(t.Context()) }()
 	t.Cleanup(func() { require.NoError(t, <-ended) })
-	require.NotEqual(t, portAfter(wanted, 1), all.servers[1].Addr())
+	require.NotEqual(t, portAfter(wanted, 1), serversOf(all)[1].Addr())
 }

@@ -227,10 +227,7 @@ func checkErase(home, far caller) {
 	home.until(`{"likes":1,"up":1}`, "GET", page, "")
 	account := "/v1/users/" + url.PathEscape(user)
 	require.Contains(home.t, home.as(user).call("DELETE", account, ""), "403 ")
-	if far.s.cfg.Region != home.s.cfg.Region {
-		require.Contains(home.t, far.as("backend").call("DELETE", account, ""), "home region")
-	}
-	home.until(`"status":"eras`, "DELETE", account, "")
+	far.as("backend").until(`"status":"eras`, "DELETE", account, "")
 	home.until(`{"likes":0,"up":0}`, "GET", page, "") // one request is enough
 	receipt := home.until(`200 {"status":"erased"`, "DELETE", account, "")
 	home.until(receipt, "DELETE", account, "") // which must not store the name again

@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/spool"
+	"likectl/pkg/telemetry"
 	"likectl/tiers"
 )
 
@@ -33,6 +34,8 @@ type host struct {
 	striped atomic.Pointer[Tier]
 	// followed is the record that Follow was last given.
 	followed atomic.Pointer[migrate.Record]
+	// regionMetrics is registered by the first stack of tier 5.
+	regionMetrics *telemetry.Regions
 }
 
 var _ migrate.Host = (*host)(nil)
@@ -64,10 +67,7 @@ func (h *host) Describe() migrate.Member {
 // Follow implements [migrate.Host].
 func (h *host) Follow(ctx context.Context, r migrate.Record) error {
 	h.followed.Store(&r)
-	wanted := []migrate.Side{r.Side(r.Serving())}
-	if r.BothOpen() {
-		wanted = append(wanted, r.Side(r.Serving().Other()))
-	}
+	wanted := sides.Open(h.s.cfg, &r)
 	h.keep(ctx, wanted)
 	serving, err := h.open(ctx, &r, wanted[0])
 	if err != nil {
@@ -81,7 +81,7 @@ func (h *host) Follow(ctx context.Context, r migrate.Record) error {
 	if err := h.takeOver(ctx, &r, serving); err != nil {
 		return err
 	}
-	serving.tier.SetRole(roleIn(&r))
+	serving.tier.SetRole(sides.Role(&r))
 	if err := h.serve(ctx, serving); err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (h *host) Follow(ctx context.Context, r migrate.Record) error {
 		text, _ := json.Marshal(r)
 		_ = os.WriteFile(hintIn(h.s.cfg.Data), text, 0o600) // the folder of tier 1 may be read-only
 	}
-	if r.BothOpen() {
+	if len(wanted) > 1 {
 		_, err = h.open(ctx, &r, wanted[1])
 	} else if serving.tier.placed && h.s.tokens != nil { // a command may lack the servers' ids and counters
 		err = serving.tier.recordProfile(ctx)
@@ -111,14 +111,6 @@ func (h *host) Move(r migrate.Record) (migrate.Move, error) {
 }
 
 func (h *host) record() *migrate.Record { return h.followed.Load() }
-
-// roleIn returns the role of the tier that serves.
-func roleIn(r *migrate.Record) tiers.Role {
-	if r.Mixed() {
-		return tiers.Mixed
-	}
-	return tiers.Alone
-}
 
 // serve sends the requests to a stack, and makes the one before a standby.
 func (h *host) serve(ctx context.Context, to *stack) error {
@@ -206,36 +198,21 @@ func (h *host) add(s *stack) {
 }
 
 func (h *host) openSide(ctx context.Context, r *migrate.Record, side migrate.Side) (*stack, error) {
-	cfg, err := sides.Config(h.s.cfg, r, side)
-	if err == nil {
-		err = sides.CheckBackends(cfg, !side.Embedded)
-	}
+	cfg, err := sides.Checked(h.s.cfg, r, side)
 	if err != nil {
 		return nil, err
-	}
-	if r.Step == migrate.Copying && side.Fingerprint != "" && side.Fingerprint != sides.Fingerprint(cfg) {
-		return nil, errors.New("its configuration here names other Redis or Kafka servers than where the migration was started")
 	}
 	t := &Tier{log: h.s.log, local: h.local, side: side, placed: true}
 	err = t.open(ctx, cfg, tiers.Options{Serve: true, Hooks: h.s.hooks, Log: h.s.log, Role: tiers.Standby, Migrating: r.Active()}, !r.Exclusive()) // item types are copied
 	serving := h.serving.Load().tier
 	if err == nil && side.Embedded == serving.side.Embedded {
-		err = sameService(ctx, t, r)
+		err = sides.CheckSameService(ctx, t.registry(), r)
 	}
 	if err != nil {
 		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
 	t.Secret = serving.Secret
 	return h.s.newStack(ctx, t)
-}
-
-// sameService refuses a tier whose first database is not the one that has the record.
-func sameService(ctx context.Context, t *Tier, r *migrate.Record) error {
-	there, err := migrate.Load(ctx, t.registry())
-	if err == nil && !there.Started.Equal(r.Started) {
-		err = errors.New("its configuration here names another database than the one that serves")
-	}
-	return err
 }
 
 // close closes all stacks, the one that serves first.

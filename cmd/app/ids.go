@@ -15,9 +15,9 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
+	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
-	"likectl/tiers/tier5"
 )
 
 // collide is [ids.Config.Collide], for tests.
@@ -47,8 +47,6 @@ func (g guardedNames) AddNames(ctx context.Context, entries []ids.Entry) (found 
 	return found, err
 }
 
-func awayFromHome(cfg config.Config) bool { return cfg.Needs().Regions && cfg.Region != cfg.Home() }
-
 // openIDs starts the dictionary of text ids, if there are any.
 func (t *Tier) openIDs(cfg config.Config) error {
 	t.journal = journal.New()
@@ -61,13 +59,16 @@ func (t *Tier) openIDs(cfg config.Config) error {
 	if cfg.Needs().Cache {
 		c.Absent = min(cfg.Near.Fresh, cfg.Visibility.Cache)
 	}
-	if awayFromHome(cfg) && len(t.stores.Peers) > 0 {
-		c.Store = tier5.NamesCopy{Own: own, Home: t.stores.Peers[0]}
+	if regions := t.stores.Regions; regions != nil {
+		c.Store = regions.Names(own)
 	}
 	dictionary, err := ids.Start(c)
 	if err == nil {
 		t.ids.Resolver = t.ids.Normalizing(dictionary)
 		t.opened.Push("text ids", dictionary.Close)
+		if t.stores.Spool != nil {
+			t.deferrer = spool.Deferrer{Spool: t.stores.Spool, Clock: t.Clock, Dictionary: dictionary}
+		}
 	}
 	return err
 }
@@ -85,7 +86,7 @@ func (t *Tier) checkIDs(ctx context.Context, starting bool) error {
 	for _, kind := range []ids.Kind{ids.Users, ids.Items} {
 		text, used := t.cfg.IDs.Text().Of(kind), false
 		// Data first: a name is stored before the rows that use it. A copy may get them in any order.
-		if text && !p.IDs.Of(kind) && !awayFromHome(t.cfg) && !t.placed {
+		if text && !p.IDs.Of(kind) && t.cfg.Region == t.cfg.Home() && !t.placed {
 			if used, err = t.uses(ctx, kind); err != nil {
 				return err
 			}

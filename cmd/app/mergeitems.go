@@ -5,15 +5,14 @@ import (
 	"fmt"
 
 	"likectl/pkg/itemmerge"
-	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 
 // MergeItems merges one item into another.
 func (t *Tier) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge.Moved, error) {
-	if awayFromHome(t.cfg) && !r.DryRun {
-		return nil, likes.Errorf(likes.ErrInvalid, "items are merged in the home region, %s", t.cfg.Home())
+	if err := t.stores.Regions.RequireHome("items are merged"); err != nil && !r.DryRun {
+		return nil, err
 	}
 	if err := t.checkUpstream(ctx); err != nil {
 		return nil, err
@@ -33,7 +32,7 @@ func (t *Tier) itemMerges() itemmerge.Stores {
 
 // resumeItemMerges finishes interrupted merges, since nobody may run their command again.
 func (t *Tier) resumeItemMerges(ctx context.Context) {
-	for !awayFromHome(t.cfg) {
+	for t.stores.Regions.IsHome() {
 		merges, err := t.itemMerges().Records.Unfinished(ctx)
 		for _, r := range merges {
 			if _, failed := t.MergeItems(ctx, r); failed != nil && ctx.Err() == nil {
@@ -53,7 +52,7 @@ func (t *Tier) setTotalEverywhere(ctx context.Context, total store.StartingTotal
 	if _, err := (transfer{t}).setTotals(ctx, totals); err != nil {
 		return err
 	}
-	for _, p := range t.stores.Peers {
+	for _, p := range t.stores.Regions.Peers() {
 		there, err := p.Open(ctx)
 		if err == nil {
 			_, err = there.Databases[there.Slots.Cluster(total.Item)].(store.Transfer).SetStartingTotals(ctx, totals) //nolint:forcetypeassert // both SQL stores are one

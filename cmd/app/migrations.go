@@ -37,10 +37,13 @@ func openForMigration(ctx context.Context, cfg config.Config, work bool) (*Tier,
 	}
 	if err == nil && (!work || len(status.Instances) > 0) {
 		t.migrate = sides.ThroughServer(cfg, c).Do
-return t, nil
+		return t, nil
 	}
 	if err := errors.Join(err, t.Close(ctx)); err != nil {
 		return nil, err
+	}
+	if t.cfg.Needs().Regions { // the data folder may have named them
+		cfg = t.cfg
 	}
 	cfg.Roles = []string{config.RoleAggregator}
 	s := &Server{cfg: cfg, log: Quiet(), metrics: telemetry.New()}
@@ -51,7 +54,7 @@ return t, nil
 		return nil, errors.Join(err, s.opened.Close(context.WithoutCancel(ctx), s.log))
 	}
 	t.migrate, t.driver = s.migrate, s
-return t, nil
+	return t, nil
 }
 
 // start puts the first stack over a tier, which it takes over, and follows migrations from then on.

@@ -7,7 +7,6 @@ import (
 
 	"likectl/pkg/config"
 	"likectl/pkg/ladder"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/telemetry"
 	"likectl/tiers"
 )
@@ -48,50 +47,46 @@ func openSettled(ctx context.Context, cfg config.Config, register bool) (*Tier, 
 
 // runOffline runs a data folder's tier, with all its regions, as a server without listeners would.
 // It returns the configuration's region, whose Close stops them all.
-func runOffline(ctx context.Context, cfg config.Config) (_ *Tier, err error) {
-	var running lifecycle.Stack
-	log := Quiet()
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, running.Close(context.WithoutCancel(ctx), log))
-		}
-	}()
+func runOffline(ctx context.Context, cfg config.Config) (*Tier, error) {
+	if !cfg.Needs().Regions {
+		return openHeadless(ctx, cfg)
+	}
+	first, err := openHeadless(ctx, cfg.In(cfg.Regions[0]))
+	if err != nil {
+		return nil, err
+	}
+	closeAll := func(ctx context.Context) error { return first.opened.Close(ctx, first.log) }
+	err = first.startEmbedded(ctx, nil)
+	own := first.embedded.Load().tier(cfg.Region)
+	if err == nil && own == nil {
+		err = refusef("the data folder has no region %s", cfg.Region)
+	}
+	if err != nil {
+		return nil, errors.Join(err, closeAll(context.WithoutCancel(ctx)))
+	}
+	own.offline.Push("regions", closeAll)
+	return own, nil
+}
+
+// openHeadless runs one tier with its background work.
+func openHeadless(ctx context.Context, cfg config.Config) (*Tier, error) {
 	cfg.Roles, cfg.Filter.Enabled = []string{config.RoleAPI, config.RoleAggregator}, false
 	cfg.HTTP.RequestTimeout = 0 // a merge has no requests in flight to wait for
-	all := make([]*Tier, max(1, len(cfg.Regions)))
-	for i := range all {
-		in := cfg
-		if cfg.Needs().Regions {
-			in = cfg.In(cfg.Regions[i])
-		}
-		if i > 0 {
-			if err := joinEmbedded(ctx, in, all[0], log); err != nil {
-				return nil, err
-			}
-		}
-		t, err := openTier(ctx, in, tiers.Options{Serve: true, Log: log}, false)
-		if err != nil {
-			return nil, err
-		}
-		running.Push("tier", func(ctx context.Context) error { return t.opened.Close(ctx, log) })
-		probes, err := ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Spool: t.Spool, Log: slog.New(slog.DiscardHandler)}, t.Backends...)
-		if err != nil {
-			return nil, err
-		}
-		running.Push("probes", probes.Close)
-		running.Push("change feed", t.newFeed().Settle)
-		all[i] = t
+	t, err := openTier(ctx, cfg, tiers.Options{Serve: true, Log: Quiet()}, false)
+	if err != nil {
+		return nil, err
 	}
-	if cfg.Needs().Regions {
-		if err := linkRegions(ctx, &running, all); err != nil {
-			return nil, err
-		}
-		for _, t := range all {
-			t.startRegionWorkers(ctx, t.cfg, telemetry.New().Regions())
-			running.Push("work between regions", func(context.Context) error { t.stopRegionWorkers(); return nil })
-		}
+	probes, err := ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Spool: t.Spool, Log: slog.New(slog.DiscardHandler)}, t.Backends...)
+	if err != nil {
+		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
-	own := all[cfg.RegionNumber()]
-	own.offline = running
-	return own, nil
+	if t.stores.Spool != nil {
+		t.stores.Spool.ResolveWith(t.ids.Resolver)
+	}
+	t.opened.Push("probes", probes.Close)
+	t.opened.Push("change feed", t.newFeed().Settle)
+	if t.cfg.Needs().Regions {
+		t.startRegionWorkers(ctx, telemetry.New().Regions(), func() {})
+	}
+	return t, nil
 }

@@ -3,6 +3,7 @@ package app
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"slices"
 	"testing"
@@ -20,6 +21,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 	"likectl/tiers"
+	"likectl/tiers/tier5"
 )
 
 // stoppedRegions returns the configuration of a stopped tier 5 in which only the spool of the
@@ -33,9 +35,9 @@ func stoppedRegions(t *testing.T) (config.Config, likes.UserID) {
 	})
 	require.NoError(t, err)
 	cfg.Regions, cfg.Counters = cfg.Regions[:2], config.Counters{"heart": {ID: 10, Kind: "set"}}
-	all, err := OpenEmbeddedRegions(ctx, cfg, Quiet())
+	all, err := Open(ctx, cfg, Quiet(), false)
 	require.NoError(t, err)
-	ann, err := Key(ctx, all.tiers()[1].ids, ids.Users, ids.Create, likes.UserID(0), "ann@example.com")
+	ann, err := Key(ctx, serversOf(all)[1].tier().ids, ids.Users, ids.Create, likes.UserID(0), "ann@example.com")
 	require.NoError(t, err)
 	ended, end := context.WithCancel(ctx)
 	end()
@@ -87,6 +89,7 @@ func dropProfile(t *testing.T, cfg config.Config) {
 	r, err := OpenRegion(t.Context(), cfg, false)
 	require.NoError(t, err)
 	require.NoError(t, r.Databases[0].Tables().SetNote(t.Context(), profileNote, ""))
+	require.NoError(t, r.Tables().SetNote(t.Context(), tier5.TopologyNote, ""))
 	require.NoError(t, r.Close(t.Context()))
 }
 
@@ -100,10 +103,11 @@ func TestACommandOnStoppedRegionsReachesAllOfThem(t *testing.T) {
 		lower.Tier, lower.Region, lower.Regions = 4, "", nil
 		_, err := Open(t.Context(), lower, Quiet(), false)
 		require.ErrorContains(t, err, "one region of tier 5")
-		fewer := cfg
-		fewer.Regions = cfg.Regions[:1]
-		_, err = OpenExisting(t.Context(), fewer)
-		require.Equal(t, cli.Usage, cli.CodeOf(err))
+		if fewer := cfg; !recorded { // a recorded topology names the missing region
+			fewer.Regions = cfg.Regions[:1]
+			_, err = OpenExisting(t.Context(), fewer)
+			require.Equal(t, cli.Usage, cli.CodeOf(err))
+		}
 
 		home, err := OpenExisting(t.Context(), byFolder(cfg.Data))
 		require.NoError(t, err)
@@ -136,19 +140,25 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 	home, err := OpenExisting(ctx, cfg)
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
-		counts, err := home.peers[0].stores.Load().Counts(ctx, []store.Key{{Counter: cfg.Counters["heart"].Stored(), Item: likes.Item{Type: 1, ID: 1}}})
+		counts, err := home.embedded.Load().tier("eu-west").stores.Region(cfg).Counts(ctx, []store.Key{{Counter: cfg.Counters["heart"].Stored(), Item: likes.Item{Type: 1, ID: 1}}})
 		return err == nil && counts[0].N == 1
 	}, time.Minute, 20*time.Millisecond)
 	// An earlier release let a command that knew only the home region erase.
 	alone := cfg
 	alone.Regions = cfg.Regions[:1]
-	require.NoError(t, home.editProfile(ctx, func(p *profile) { p.Regions = alone.RegionNames() }))
-	require.NoError(t, home.Close(ctx))
+	closeWith := func(revision int64, regions config.Config) {
+		require.NoError(t, home.Close(ctx))
+		r, err := OpenRegion(ctx, cfg, false)
+		require.NoError(t, err)
+		_, err = r.Adopt(ctx, tier5.Topology{Revision: revision, Home: cfg.Home(), Regions: regions.RegionNames()})
+		require.NoError(t, errors.Join(err, r.Close(ctx)))
+	}
+	closeWith(1, alone)
 	home, err = OpenExisting(ctx, alone)
 	require.NoError(t, err)
 	eraseUser(t, home.Erasures, ann)
 	eraseUser(t, home.Erasures, idle)
-	require.NoError(t, home.Close(ctx))
+	closeWith(2, cfg)
 
 	home, err = openTier(ctx, cfg, tiers.Options{Log: Quiet()}, false) // the other region is not running
 	require.NoError(t, err)

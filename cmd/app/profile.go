@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"likectl/migrate/sides"
@@ -151,7 +150,7 @@ func (t *Tier) followProfile(ctx context.Context) error {
 			cfg.Kafka.Topic, cfg.Kafka.Partitions, cfg.Kafka.Stripes = at.Topic, at.Partitions, at.Stripes
 		}
 	}
-	if len(p.Regions) > 0 && !cfg.Needs().Regions {
+	if len(p.Regions) > 0 && !cfg.Needs().Regions && !t.record.Regional {
 		for _, name := range p.Regions {
 			cfg.Regions = append(cfg.Regions, config.Region{Name: name})
 		}
@@ -162,27 +161,6 @@ func (t *Tier) followProfile(ctx context.Context) error {
 		return &reopenError{cfg}
 	}
 	return err
-}
-
-// checkRegions refuses a configuration that leaves out regions of the service, since an erasure
-// would miss them. Only a starting server of tier 5 may change the list.
-func (t *Tier) checkRegions(ctx context.Context, starting bool) error {
-	p, err := t.profile(ctx)
-	if err != nil || !config.NeedsOf(p.Tier).Regions || len(p.Regions) == 1 {
-		return err
-	}
-	const advice = "nothing was changed; use the configuration that the servers of tier 5 run with; docs/tier-5.md says how to remove a region"
-	lacks := func(name string) bool { return !slices.Contains(t.cfg.RegionNames(), name) }
-	switch {
-	case starting && (t.cfg.Needs().Regions || len(p.Regions) == 0):
-		return nil
-	case !t.cfg.Needs().Regions:
-		return refusef("this store is one region of tier 5, and tier %d would miss the others; %s", t.cfg.Tier, advice)
-	case len(p.Regions) > 0 && (p.Regions[0] != t.cfg.Home() || slices.ContainsFunc(p.Regions, lacks)):
-		return refusef("the service has the regions %v, home first, but the configuration has %v; %s", p.Regions, t.cfg.RegionNames(), advice)
-	default:
-		return nil
-	}
 }
 
 // refusef returns an error that is exit code 2 in a command, and status 400 on the admin listener.

@@ -86,7 +86,7 @@ func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, 
 	if err != nil {
 		return err
 	}
-	if record.Exists() && !sides.Matches(cfg, &record, record.Side(record.Serving())) {
+	if record.Exists() && !sides.Matches(cfg, &record, record.Open()[0]) {
 		moved, err := sides.MovedConfig(cfg, &record, true)
 		if err != nil || moved.Postgres.DSN != cfg.Postgres.DSN { // then these databases are not served
 			return err

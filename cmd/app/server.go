@@ -61,7 +61,14 @@ type Server struct {
 
 // Open opens the tier and both listeners. Requests are answered from then on.
 // With adopt, the secret here becomes the one of all instances on the store.
-func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (s *Server, err error) {
+func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
+	if cfg.Embedded && cfg.Needs().Regions { // the first region runs the others
+		cfg = cfg.In(cfg.Regions[0])
+	}
+	return openServer(ctx, cfg, log, adopt)
+}
+
+func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (s *Server, err error) {
 	s = &Server{cfg: cfg, log: log, failed: make(chan error, 2)}
 	opened := &s.opened // returning an error sets s to nil before the deferred call
 	defer func() {
@@ -120,9 +127,6 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	t.warnMoved(cfg)
 	if err := s.start(ctx, t); err != nil {
 		return nil, err
-	}
-	if t.cfg.Needs().Regions && cfg.Has(config.RoleAggregator) {
-		t.startRegionWorkers(ctx, t.cfg, metrics.Regions())
 	}
 	gauges(metrics, s.tier)
 	s.feedGauges()
@@ -328,6 +332,9 @@ func (s *Server) Banner(w io.Writer, terminal bool) error {
 `, c.Tier, c.Name, s.tier().Backend, promise(c), s.cfg.Data, s.cfg.Data, s.Addr(), s.admin.Addr(), s.Addr(), token, s.itemType())
 	if err == nil && s.cfg.Demo {
 		_, err = fmt.Fprintf(w, "  or open http://%s/demo in two windows\n\n", s.Addr())
+	}
+	if all := s.tier().embedded.Load(); err == nil && all != nil {
+		_, err = fmt.Fprintln(w, all.banner())
 	}
 	return err
 }

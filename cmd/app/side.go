@@ -44,7 +44,7 @@ func (t *Tier) findSide(ctx context.Context, cfg config.Config, serve bool) (err
 	if err != nil || !t.record.Exists() {
 		return err
 	}
-	side := t.record.Side(t.record.Serving())
+	side := sides.Open(cfg, &t.record)[0]
 	if !sides.Matches(cfg, &t.record, side) {
 		if err := t.forwardRecord(ctx, cfg); err != nil {
 			t.log.Debug("the record of the migration was not passed on", "error", err) // opening that store reports it
@@ -67,5 +67,9 @@ func (t *Tier) warnMoved(own config.Config) {
 }
 
 func (t *Tier) asSide() *sides.Tier {
-	return &sides.Tier{Tier: t.Tier, Side: t.side, Config: t.cfg, Stores: &t.stores, Postgres: t.postgres}
+	s := &sides.Tier{Tier: t.Tier, Side: t.side, Config: t.cfg, Stores: &t.stores, Postgres: t.postgres, OpenRegion: t.openOther}
+	if e := t.embedded.Load(); e != nil {
+		s.Embedded = e
+	}
+	return s
 }

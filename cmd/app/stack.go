@@ -57,6 +57,9 @@ func (s *Server) newStack(ctx context.Context, t *Tier) (_ *stack, err error) {
 	if err := st.openFeed(ctx); err != nil {
 		return nil, err
 	}
+	if err := st.startRegion(ctx); err != nil {
+		return nil, err
+	}
 	if s.tokens == nil { // it only carries out a migration
 		return st, nil
 	}
@@ -97,6 +100,7 @@ func (s *stack) startWorkers(ctx context.Context) error {
 		s.workers.Go(ctx, "erased users", func(ctx context.Context) { s.tier.ErasedUsers.Follow(ctx, s.tier.tables()[0]) })
 	}
 	if waiting := s.tier.local.spool; waiting != nil {
+		waiting.ResolveWith(s.tier.ids.Resolver)
 		s.workers.Go(ctx, "spool's erasures", func(ctx context.Context) { waiting.ForgetErased(ctx, s.tier.People, s.log) })
 		if !s.tier.side.Needs().Cache {
 			s.workers.Go(ctx, "spool", func(ctx context.Context) {
@@ -171,6 +175,7 @@ func (s *stack) apiHandler(ctx context.Context, guard *visibility.Guard) (*httpa
 			MaxInFlight: s.cfg.HTTP.MaxInFlight, MaxWait: s.cfg.HTTP.MaxWait,
 		},
 		IDs: s.tier.ids, Counters: apiCounters(s.cfg), ByTime: byTime, Live: httpapi.Live(s.cfg.Live), Demo: page,
+		Deferrer: s.tier.deferrer, LateRegions: s.tier.lateRegions,
 		Rates: rates, Writer: s.tier.Writer(), Likers: audiences(s.cfg),
 		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),
 		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},

@@ -12,6 +12,7 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
+	"likectl/pkg/httpapi"
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
 	"likectl/pkg/lifecycle"
@@ -57,6 +58,7 @@ type Tier struct {
 	driver  *Server
 
 	regional
+	deferrer httpapi.Deferrer // nil without text ids or a spool
 	peerLogs peerLogs
 	counters atomic.Pointer[likes.CounterNames]
 	ids      ids.Codec
@@ -109,7 +111,7 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 	err = t.openDatabases(ctx, cfg, o.Serve)
 	if err == nil && !t.placed {
 		err = t.findSide(ctx, cfg, o.Serve)
-		o.Role, o.Migrating = roleIn(&t.record), t.record.Active()
+		o.Role, o.Migrating = sides.Role(&t.record), t.record.Active()
 	}
 	if err == nil && !t.placed && !o.Serve && !t.evenIfClosed {
 		err = t.followProfile(ctx)
@@ -152,6 +154,9 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 		return asUsage(err)
 	}
 	t.opened.Push("tier", t.Tier.Close)
+	if err := t.followTopology(ctx, o.Serve); err != nil {
+		return err
+	}
 	t.Erasures = checkedErasures{t.Erasures, t, !o.Serve && t.record.Active()}
 	if err := t.openIDs(cfg); err != nil {
 		return err
@@ -207,7 +212,7 @@ func (t *Tier) openOthers(ctx context.Context, cfg config.Config, serve bool) er
 			return err
 		}
 	}
-	t.addPeers(cfg, serve)
+	t.addPeers(serve)
 	t.nameBackends(cfg)
 	return nil
 }

@@ -24,6 +24,7 @@ import (
 	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
 )
@@ -55,21 +56,23 @@ func serveText(t *testing.T, setup string, more map[string]any) []*Server {
 	}
 	cfg, err := config.Load("", settings)
 	require.NoError(t, err)
-	all := &EmbeddedRegions{log: slog.New(slog.DiscardHandler)}
-	if setup == "5" {
-		all, err = OpenEmbeddedRegions(t.Context(), cfg, all.log)
-	} else {
-		all.servers = make([]*Server, 1)
-		all.servers[0], err = Open(t.Context(), cfg, all.log, false)
-	}
+	first, err := Open(t.Context(), cfg, slog.New(slog.DiscardHandler), false)
 	require.NoError(t, err)
 	ended := make(chan error, 1)
-	go func() { ended <- all.Serve(t.Context()) }()
+	go func() { ended <- first.Serve(t.Context()) }()
 	t.Cleanup(func() { require.NoError(t, <-ended) })
-	for _, s := range all.servers {
+	for _, s := range serversOf(first) {
 		require.Eventually(t, func() bool { return s.host.serving.Load().ready(t.Context()) == nil }, 2*time.Minute, 20*time.Millisecond)
 	}
-	return all.servers
+	return serversOf(first)
+}
+
+// serversOf returns a server and those of its embedded regions.
+func serversOf(first *Server) []*Server {
+	if all := first.tier().embedded.Load(); all != nil {
+		return tables.Map(*all.running.Load(), func(r embeddedRegion) *Server { return r.server })
+	}
+	return []*Server{first}
 }
 
 func collideHashes(t *testing.T) {

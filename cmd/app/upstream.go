@@ -75,16 +75,16 @@ func (t *Tier) upstream(confirmed bool) []stage {
 	}
 	all := []stage{{"the operations in the spools of all instances", func(ctx context.Context, since time.Time) (int64, error) {
 		n, err := spooled(ctx, t.cfg, t.stores.Databases[0], since)
-		others, peerErr := t.sumOverPeers(ctx, func(p *peer, there *tier5.Stores) (int64, error) {
-			return spooled(ctx, p.cfg, there.Databases[0], since)
+		others, peerErr := t.sumOverPeers(ctx, func(cfg config.Config, there *tier5.Stores) (int64, error) {
+			return spooled(ctx, cfg, there.Databases[0], since)
 		})
 		return n + others, errors.Join(err, peerErr)
 	}}}
 	deliveries := map[string]*mirror.Delivery{}
 	return append(all, stage{"the records that MirrorMaker has yet to deliver (see `likectl regions`)", func(ctx context.Context, _ time.Time) (int64, error) {
-		return t.sumOverPeers(ctx, func(p *peer, there *tier5.Stores) (int64, error) {
+		return t.sumOverPeers(ctx, func(cfg config.Config, there *tier5.Stores) (int64, error) {
 			if deliveries[there.Region] == nil {
-				from, err := t.peerLogs.open(ctx, p.cfg, there)
+				from, err := t.peerLogs.open(ctx, cfg, there)
 				if err != nil {
 					return 0, err
 				}
@@ -101,15 +101,16 @@ func sameFolder(a, b string) bool {
 	return x[0] == y[0] && x[len(x)-1] == y[len(y)-1]
 }
 
-func (t *Tier) sumOverPeers(ctx context.Context, f func(*peer, *tier5.Stores) (int64, error)) (sum int64, err error) {
-	for _, p := range t.peers {
+func (t *Tier) sumOverPeers(ctx context.Context, f func(config.Config, *tier5.Stores) (int64, error)) (sum int64, err error) {
+	for _, p := range t.stores.Regions.Peers() {
 		var n int64
-		there, err := p.open(ctx)
-		if err == nil {
-			n, err = f(p, there)
+		there, err := p.Open(ctx)
+		cfg, unknown := t.regionConfig(p.Name)
+		if err = cmp.Or(err, unknown); err == nil {
+			n, err = f(cfg, there)
 		}
 		if sum += n; err != nil {
-			return 0, fmt.Errorf("region %s: %w", p.cfg.Region, err)
+			return 0, fmt.Errorf("region %s: %w", p.Name, err)
 		}
 	}
 	return sum, nil
@@ -118,7 +119,7 @@ func (t *Tier) sumOverPeers(ctx context.Context, f func(*peer, *tier5.Stores) (i
 // closedEverywhere waits until the other regions refuse writes for a merged user or item.
 func (t *Tier) closedEverywhere(closed func(context.Context, tier5.Database) (bool, error)) stage {
 	return stage{"the regions that have yet to learn of the merge", func(ctx context.Context, _ time.Time) (int64, error) {
-		return t.sumOverPeers(ctx, func(_ *peer, there *tier5.Stores) (int64, error) {
+		return t.sumOverPeers(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
 			if is, err := closed(ctx, there.Databases[0]); !is {
 				return 1, err
 			}

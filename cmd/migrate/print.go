@@ -48,7 +48,7 @@ func planText(p *migrate.Plan) string {
 		}
 		fmt.Fprintf(&b, "  %-8s %s\n           about %v; undo: %s\n", step.Command, step.Does, step.Estimate, step.Undo)
 	}
-	fmt.Fprintf(&b, "\nEstimated for about %s and %s at %d rows/s.\nNothing was changed. `likectl migrate start` or `run` with --execute begins.\n",
+	fmt.Fprintf(&b, "\nEstimated for about %s and %s from a short measurement, at up to %d rows/s.\nNothing was changed. `likectl migrate start` or `run` with --execute begins.\n",
 		cli.Count(p.Edges, "edge"), cli.Count(p.Counts, "count"), p.MaxRate)
 	return b.String()
 }
@@ -126,7 +126,7 @@ func printStatus(w io.Writer, output cli.Output, s *migrate.Status) error {
 		}
 	}
 	if r.Exists() {
-		fmt.Fprintf(&b, "Tier %d serves.%s\n", s.Tier, advice(r))
+		fmt.Fprintf(&b, "Tier %d serves.%s\n%s", s.Tier, advice(r), regionsAdvice(r))
 	}
 	if len(s.Instances) > 0 && (r.Active() || len(s.Instances) > 1) {
 		b.WriteString("\n")
@@ -152,6 +152,21 @@ func advice(r *migrate.Record) string {
 	default:
 		return " Next: `likectl migrate finish --execute`, or `rollback`."
 	}
+}
+
+// regionsAdvice says what to do about the regions that join or leave.
+func regionsAdvice(r *migrate.Record) (text string) {
+	kept, other := r.Side(r.Serving()), r.Side(r.Serving().Other())
+	joined, left := strings.Join(kept.RegionsBeyond(other), ", "), strings.Join(other.RegionsBeyond(kept), ", ")
+	if joined != "" && r.Arrived() && r.Serving() == migrate.Target {
+		if text = "New regions, ready for traffic: " + joined + ".\n"; kept.Embedded {
+			text += "They listen on the ports after the home region's, if free; the server's log names them.\n"
+		}
+	}
+	if left != "" && !r.Active() && !kept.Embedded {
+		text += "Removed regions: " + left + ". Stop their MirrorMakers and delete their data, which erasures no longer reach.\n"
+	}
+	return text
 }
 
 func instanceRows(s *migrate.Status) [][]string {

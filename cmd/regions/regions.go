@@ -18,7 +18,6 @@ import (
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
 	"likectl/pkg/progress"
-	"likectl/tiers/tier5"
 )
 
 // NewCmd returns the command with its subcommands.
@@ -26,7 +25,7 @@ func NewCmd() *cobra.Command {
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "regions",
-		Short: "Show lag and divergence between regions; add, remove and repair regions (tier 5)",
+		Short: "Show lag and divergence between regions; add, remove, promote and repair regions (tier 5)",
 		Long: `Show, for each pair of regions, how long a probe takes through the mirror, and how many
 counters of a sample differ although no like for them is arriving.
 
@@ -34,6 +33,7 @@ The exit code is 1 if a flow does not work or a region is out of reach, 4 if cou
 		Example: `  likectl regions -c configs/tier5.yaml
   likectl regions mirror-config -c configs/tier5.yaml --from us-west --to eu-west > mm2.properties
   likectl regions join -c configs/tier5.yaml --region eu-west
+  likectl regions promote eu-west -c configs/tier5.yaml
   likectl regions verify -c configs/tier5.yaml --repair`,
 		Args: cobra.NoArgs,
 	}
@@ -47,7 +47,7 @@ The exit code is 1 if a flow does not work or a region is out of reach, 4 if cou
 		}
 		return printStatus(cmd.OutOrStdout(), output, status(cmd.Context(), cfg, *timeout, *sample))
 	})
-	cmd.AddCommand(mirrorConfigCmd(flags), joinCmd(flags), leaveCmd(flags), verifyCmd(flags), seedCmd(flags))
+	cmd.AddCommand(mirrorConfigCmd(flags), joinCmd(flags), leaveCmd(flags), promoteCmd(flags), verifyCmd(flags), seedCmd(flags))
 	return cmd
 }
 
@@ -60,7 +60,7 @@ func run(flags *app.StoreFlags, do func(*cobra.Command, config.Config, []string)
 		case cfg.Embedded:
 			return cli.Usagef("embedded regions join and are mirrored inside `likectl serve`; each one's admin listener shows lag and divergence under /metrics")
 		case len(cfg.Regions) == 0:
-			return cli.Usagef("no regions are configured; give the configuration of a tier 5 service with -c; configs/tier5.yaml is an example")
+			return app.ErrNoRegions
 		default:
 			return do(cmd, cfg, args)
 		}
@@ -83,18 +83,17 @@ func joinCmd(flags *app.StoreFlags) *cobra.Command {
 erasures, and create its topics. Every region but the first must join before it can serve.
 
 It needs the region's schema (likectl schema up), and the secret of the other regions in the
-data folder. If it is interrupted, run it again.`,
+data folder. If it is interrupted, run it again to resume. likectl migrate does this and the
+other steps of adding a region.`,
 		Example: `  likectl schema up -c configs/tier5.yaml --region eu-west
   likectl regions join -c configs/tier5.yaml --region eu-west`,
 		Args: cobra.NoArgs,
 	}
 	cli.OutputFlag(cmd, &output)
 	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) error {
-		if cfg.Region == "" || cfg.Region == cfg.Home() {
-			return cli.Usagef("name the region that joins with --region, one of %v; %s is the home region, which the others join", cfg.RegionNames()[1:], cfg.Home())
-		}
 		add, stop := counting(cmd.ErrOrStderr(), "rows")
-		j, err := app.JoinRegion(cmd.Context(), cfg, add)
+		var j regionsync.Joined
+		err := app.WithRegions(cmd.Context(), cfg, func(all *app.AllRegions) (err error) { j, err = all.Join(cmd.Context(), add); return err })
 		if stop(); err != nil {
 			return err
 		}
@@ -115,12 +114,11 @@ data folder. If it is interrupted, run it again.`,
 func leaveCmd(flags *app.StoreFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "leave NAME",
-		Short: "Make the home region forget a region that was removed from the configuration",
-		Long: `Make the home region stop recording changes of items, blocks and follows for a region that is
-gone. It deletes no likes, here or there.
+		Short: "Remove a region that is lost for good",
+		Long: `Remove a region from the service, so that erasures no longer wait for it. Remove it from the
+configuration first. Nothing is copied from it or deleted, and it cannot come back with its data.
 
-Before: take the region's traffic away, wait until its spools are empty, run
-likectl regions verify --repair, stop its servers, and remove it from regions everywhere.`,
+To remove a region that still runs, use likectl migrate, which first copies its last likes.`,
 		Example: "  likectl regions leave ap-south -c configs/tier5.yaml",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -128,14 +126,13 @@ likectl regions verify --repair, stop its servers, and remove it from regions ev
 		if slices.Contains(cfg.RegionNames(), args[0]) {
 			return cli.Usagef("%s is still in regions; remove it from the configuration first; nothing was changed", args[0])
 		}
-		home, err := app.OpenRegion(cmd.Context(), cfg.In(cfg.Regions[0]), false)
-		if err != nil {
+		return app.WithRegions(cmd.Context(), cfg, func(all *app.AllRegions) error {
+			err := all.Leave(cmd.Context(), args[0])
+			if err == nil {
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s records no changes for %s\n", all.Home, args[0])
+			}
 			return err
-		}
-		if err = home.Forget(cmd.Context(), args[0]); err == nil {
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s records no changes for %s\n", cfg.Home(), args[0])
-		}
-		return errors.Join(err, home.Close(context.WithoutCancel(cmd.Context())))
+		})
 	})
 	return cmd
 }
@@ -168,66 +165,4 @@ It changes no count, is not mirrored, and is safe under traffic.`,
 		return errors.Join(err, own.Close(context.WithoutCancel(cmd.Context())))
 	})
 	return cmd
-}
-
-func verifyCmd(flags *app.StoreFlags) *cobra.Command {
-	var output cli.Output
-	var v regionsync.Verification
-	cmd := &cobra.Command{
-		Use:   "verify",
-		Short: "Compare every like and save between all regions, and copy what one lacks",
-		Long: `Read every edge of every region and look it up in the others. It is safe under traffic.
-Run it with --repair after a region was lost, or a mirror was down for longer than
-kafka.retention. A repair never undoes a newer like or unlike. Views and shares are not compared.
-
-The exit code is 4 if edges are missing and were not repaired.`,
-		Example: `  likectl regions verify -c configs/tier5.yaml
-  likectl regions verify -c configs/tier5.yaml --repair`,
-		Args: cobra.NoArgs,
-	}
-	cli.OutputFlag(cmd, &output)
-	cmd.Flags().BoolVar(&v.Repair, "repair", false, "copy the missing edges")
-	cmd.Flags().DurationVar(&v.Grace, "grace", 5*time.Second, "how long an edge may take to arrive before it counts as missing")
-	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) (err error) {
-		if v.Grace < 0 {
-			return cli.Usagef("--grace is %v, want 0s or more", v.Grace)
-		}
-		ctx := cmd.Context()
-		v.Regions = make([]*tier5.Stores, len(cfg.Regions))
-		for i, r := range cfg.Regions {
-			region, failed := app.OpenRegion(ctx, cfg.In(r), true)
-			if failed != nil {
-				return fmt.Errorf("%w; nothing was compared or changed", failed)
-			}
-			defer func() { err = errors.Join(err, region.Close(context.WithoutCancel(ctx))) }()
-			v.Regions[i] = region.Stores
-		}
-		add, stop := counting(cmd.ErrOrStderr(), "edges")
-		v.Progress = add
-		all, err := v.Run(ctx)
-		if stop(); err != nil {
-			return err
-		}
-		return printComparisons(cmd.OutOrStdout(), output, all, v.Repair)
-	})
-	return cmd
-}
-
-func printComparisons(w io.Writer, output cli.Output, all []regionsync.Comparison, repaired bool) (err error) {
-	table, missing := append(make([][]string, 0, 1+len(all)), []string{"FROM", "TO", "EDGES", "MISSING"}), int64(0)
-	if repaired {
-		table[0][3] = "REPAIRED"
-	}
-	for _, c := range all {
-		table, missing = append(table, []string{c.From, c.To, fmt.Sprint(c.Edges), fmt.Sprint(c.Missing)}), missing+c.Missing
-	}
-	if output == cli.JSON {
-		err = json.NewEncoder(w).Encode(append([]regionsync.Comparison{}, all...))
-	} else {
-		err = cli.PrintTable(w, table)
-	}
-	if err == nil && missing > 0 && !repaired {
-		return cli.WithCode(cli.Difference, fmt.Errorf("regions lack %s; if `likectl regions` shows that all flows work, run this again with --repair", cli.Count(missing, "edge")))
-	}
-	return err
 }

@@ -85,17 +85,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 }
 
 func run(ctx context.Context, w io.Writer, o Options, log *slog.Logger) error {
-	var server interface {
-		Announce()
-		Banner(w io.Writer, terminal bool) error
-		Serve(context.Context) error
-	}
-	var err error
-	if o.Config.Embedded && o.Config.Needs().Regions {
-		server, err = app.OpenEmbeddedRegions(ctx, o.Config, log)
-	} else {
-		server, err = app.Open(ctx, o.Config, log, o.AdoptSecret)
-	}
+	server, err := app.Open(ctx, o.Config, log, o.AdoptSecret)
 	if err != nil {
 		return err
 	}

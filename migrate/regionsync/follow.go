@@ -8,6 +8,7 @@ import (
 
 	"likectl/migrate/copier"
 	"likectl/pkg/erase"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
@@ -15,35 +16,97 @@ import (
 )
 
 const (
-	// compareEvery is the pause between two comparisons of the whole catalog. They repair what the
-	// feed cannot know, such as a restored database or a write of a former leader.
+	// compareEvery is the pause between two comparisons of the whole catalog. They repair differences
+	// that the feed misses, as after a restored database or a write of a former leader.
 	compareEvery = time.Hour
 	// compareFor is how long one step continues a comparison.
 	compareFor = 200 * time.Millisecond
+	// idlePositionEvery is how often the position is saved while nothing changes.
+	idlePositionEvery = 5 * time.Second
 )
 
-func followerName(region string) string { return "region " + region }
-
-func catalogCopier(own, home *tier5.Stores) *copier.Copier {
-	return &copier.Copier{
-		Name: followerName(own.Region), From: home.Databases[0].Tables(), To: own.Databases[0].Tables(),
-		Tables: tables.Where(func(t *tables.Table) bool { return t.Regions == tables.Followed }),
-	}
+func followedTables() []*tables.Table {
+	return tables.Where(func(t *tables.Table) bool { return t.Regions == tables.Followed })
 }
 
-// follower keeps a region's catalog and erasures those of the home region.
+// catalogCopier copies for as long as the region's own topology is the given one.
+func catalogCopier(own, home *tier5.Stores, under tier5.Topology) *copier.Copier {
+	return &copier.Copier{Name: tier5.FollowerName(own.Region), From: home.Tables(), To: replica{own.Tables(), home, under}, Tables: followedTables()}
+}
+
+// replica is a region's copy of the catalog.
+type replica struct {
+	tables.Store
+	home  *tier5.Stores
+	under tier5.Topology
+}
+
+// fenced is implemented by both SQL stores.
+type fenced interface {
+	WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (bool, error)
+}
+
+var errTopologyChanged = likes.Errorf(likes.ErrUnavailable, "the regions or their home have changed meanwhile")
+
+// Write fails once the topology has changed, so that no process copies from a former home.
+func (r replica) Write(ctx context.Context, batches ...tables.Batch) error {
+	for i := range batches {
+		if err := r.keepNames(ctx, &batches[i]); err != nil {
+			return err
+		}
+	}
+	if !r.under.Exists() {
+		return r.Store.Write(ctx, batches...)
+	}
+	written, err := r.Store.(fenced).WriteIf(ctx, tier5.TopologyNote, r.under.Text(), batches...) //nolint:forcetypeassert // see fenced
+	if err == nil && !written {
+		return errTopologyChanged
+	}
+	return err
+}
+
+// keepNames gives home the text ids that a comparison would delete. A former home gave them out, and
+// likes refer to them. A deletion from the feed has only the key, and passes.
+func (r replica) keepNames(ctx context.Context, b *tables.Batch) error {
+	if b.Table != tables.TextIDs || len(b.Delete) == 0 || b.Delete[0] == b.Table.Key(b.Delete[0]) {
+		return nil
+	}
+	entries := tables.Map(b.Delete, func(row tables.Row) ids.Entry { return ids.Entry{Key: row.N[0], Digest: row.N[1], Text: row.Bytes} })
+	b.Delete = nil
+	_, err := r.home.Databases[0].(ids.Store).AddNames(ctx, entries) //nolint:forcetypeassert // both SQL stores are one
+	return err
+}
+
+// position says that a region has every change that the home of an epoch made before a time.
+type position struct {
+	Epoch int64
+	At    time.Time
+}
+
+const positionNote = "followed"
+
+func (p position) in(t tier5.Topology) bool { return p.Epoch == t.Epoch && !p.At.IsZero() }
+
+// follower keeps a region's catalog and erasures equal to the home region's.
 type follower struct {
 	own      *tier5.Stores
 	home     *tier5.Peer
 	erasures erase.Store
 
-	catalog *copier.Copier // nil until the home region has responded
-	at      copier.Position
-	due     time.Time // of the next comparison
+	catalog  *copier.Copier // nil until the home region has responded
+	topology tier5.Topology
+	copied   position
+	at       copier.Position
+	due      time.Time // of the next comparison
 }
 
 // step copies the changes of the catalog and begins the erasures that the home region has begun.
-func (f *follower) step(ctx context.Context) error {
+func (f *follower) step(ctx context.Context) (err error) {
+	defer func() {
+		if errors.Is(err, errTopologyChanged) {
+			f.catalog = nil
+		}
+	}()
 	home, err := f.home.Open(ctx)
 	if err != nil {
 		return err
@@ -58,72 +121,60 @@ func (f *follower) step(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := f.catalog.Drain(ctx); err != nil {
+	if err := f.drain(ctx); err != nil {
 		return err
 	}
 	return errors.Join(f.begin(ctx, home, users), f.compare(ctx))
 }
 
+// drain copies the recorded changes. It saves the position once the region has been compared with this home.
+func (f *follower) drain(ctx context.Context) error {
+	now, compared := position{f.topology.Epoch, time.Now()}, f.copied.in(f.topology)
+	n, err := f.catalog.Drain(ctx)
+	if err != nil || !compared && f.due.IsZero() || compared && n == 0 && now.At.Sub(f.copied.At) < idlePositionEvery {
+		return err
+	}
+	f.copied = now
+	return writeNote(ctx, f.own, positionNote, now)
+}
+
 // start refuses to follow a database of another service, such as an empty one in place of a lost
 // home region: the catalog here would be deleted.
-func (f *follower) start(ctx context.Context, home *tier5.Stores) error {
-	c := catalogCopier(f.own, home)
-	theirs, err := c.From.HashKey(ctx)
-	if err != nil {
+func (f *follower) start(ctx context.Context, home *tier5.Stores) (err error) {
+	member, err1 := tier5.Member(ctx, home.Databases[0])
+	theirs, err2 := home.Tables().HashKey(ctx)
+	ours, err3 := f.own.Tables().HashKey(ctx)
+	f.topology, err = f.own.Topology(ctx)
+	switch err := errors.Join(err, err1, err2, err3, readNote(ctx, f.own, positionNote, &f.copied)); {
+	case err != nil:
 		return err
+	case theirs != ours || member != home.Region:
+		return fmt.Errorf("the database of %s is not one that this region has joined; if it was lost, run `likectl regions promote %s --lost`", home.Region, f.own.Region)
+	case !f.topology.TakesChanges(home.Region):
+		return errTopologyChanged
 	}
-	ours, err := c.To.HashKey(ctx)
-	if err != nil {
-		return err
+	if f.topology.Epoch > 0 && !f.copied.in(f.topology) { // this region may have been home
+		for _, name := range f.topology.Regions {
+			err = errors.Join(err, f.own.Tables().Unfollow(ctx, tier5.FollowerName(name)))
+		}
 	}
-	if member, err := tier5.Member(ctx, home.Databases[0]); err != nil {
-		return err
-	} else if theirs != ours || member != home.Region {
-		return fmt.Errorf("the database of %s is not one that this region has joined; if it was lost, put a region that has the data first in regions, and let %[1]s join", home.Region)
+	c := catalogCopier(f.own, home, f.topology)
+	if err = errors.Join(err, c.Start(ctx)); err == nil {
+		f.catalog = c
 	}
-	if err := c.Start(ctx); err != nil {
-		return err
-	}
-	f.catalog = c
-	return nil
+	return err
 }
 
 func (f *follower) begin(ctx context.Context, home *tier5.Stores, users []likes.UserID) error {
 	if len(users) == 0 {
 		return nil
 	}
-	keys := make([]tables.Row, len(users))
-	for i, u := range users {
-		hash := home.Databases[0].HashUser(u)
-		keys[i].Bytes = string(hash[:])
-	}
-	here, err := f.catalog.To.Get(ctx, tables.Erasures, keys)
-	if err != nil || len(here) == len(keys) {
+	keys, err := lackingErasures(ctx, f.own, tables.Map(users, func(u likes.UserID) tables.Row { return erasureKey(home, u) }))
+	if err != nil || len(keys) == 0 {
 		return err
 	}
-	known := make(map[string]bool, len(here))
-	for _, r := range here {
-		known[r.Bytes] = true
-	}
-	there, err := f.catalog.From.Get(ctx, tables.Erasures, keys)
-	if err != nil {
-		return err
-	}
-	var erased []likes.UserID
-	for _, r := range there {
-		user, into := likes.UserID(r.N[tables.Erasures.Index("user_id")]), likes.UserID(r.N[tables.Erasures.Index("into_id")])
-		switch {
-		case known[r.Bytes] || tables.IsFinished(r):
-		case into == 0:
-			erased = append(erased, user)
-		default:
-			err = errors.Join(err, f.erasures.BeginErase(ctx, []likes.UserID{user}, into))
-		}
-	}
-	if len(erased) > 0 {
-		err = errors.Join(err, f.erasures.BeginErase(ctx, erased, 0))
-	}
-	return err
+	records, err := home.Tables().Get(ctx, tables.Erasures, keys)
+	return errors.Join(err, adopter{f.own, f.erasures.BeginErase}.beginUnfinished(ctx, records))
 }
 
 var errLater = errors.New("the comparison continues in the next step")

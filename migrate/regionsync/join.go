@@ -1,18 +1,20 @@
 package regionsync
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 
-	"likectl/migrate/copier"
+	"likectl/migrate/internal/ranges"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
 
-// Joined is what a region was given.
+// Joined counts the rows that a region was given.
 type Joined struct {
 	// Already: it had joined before, and nothing was copied.
 	Already bool `json:"already"`
@@ -23,17 +25,31 @@ type Joined struct {
 	Edges    int64 `json:"edges"`
 }
 
-// Join fills a region that has never served with what the home region has, while that one serves.
-// If it is interrupted it starts over. progress is told of the rows as they are copied.
+// Join fills a region that has never served from the home region, which keeps serving. After an
+// interruption it resumes. progress receives the number of rows as they are copied.
 //
-// Edges go to the region's log, so that its aggregators derive the counts. Whatever happens
-// meanwhile arrives through the mirror, which begins at the start of each log; what it repeats
-// changes nothing.
+// Edges go to the region's log, so that its aggregators derive the counts. Later operations arrive
+// through the mirror, which begins at the start of each log. Repeated records change nothing.
 func Join(ctx context.Context, own, home *tier5.Stores, progress func(rows int)) (j Joined, err error) {
-	if is, err := tier5.Member(ctx, own.Databases[0]); err != nil {
+	err = resumable(ctx, own, "joining", progress, func(r ranges.Runner) (err error) {
+		j, err = join(ctx, own, home, r)
+		return err
+	})
+	return j, err
+}
+
+// HasJoined reports whether a region's stores belong to the service. It needs no other region.
+func HasJoined(ctx context.Context, own *tier5.Stores) (bool, error) {
+	if is, err := tier5.Member(ctx, own.Databases[0]); err != nil || is == "" {
+		return false, err
+	}
+	t, err := own.Topology(ctx)
+	return true, cmp.Or(err, tier5.CheckMember(ctx, own.Databases[0], own.Region, ""), t.CheckRemoved(own.Region))
+}
+
+func join(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Joined, err error) {
+	if j.Already, err = HasJoined(ctx, own); err != nil || j.Already {
 		return j, err
-	} else if is != "" {
-		return Joined{Already: true}, tier5.CheckMember(ctx, own.Databases[0], own.Region, home.Region)
 	}
 	if err := tier5.CheckMember(ctx, home.Databases[0], home.Region, home.Region); err != nil {
 		return j, fmt.Errorf("home region: %w", err)
@@ -41,36 +57,67 @@ func Join(ctx context.Context, own, home *tier5.Stores, progress func(rows int))
 	if err := adoptKey(ctx, own, home); err != nil {
 		return j, err
 	}
-	counting := func(sum *int64) func(int) { return func(n int) { *sum += int64(n); progress(n) } }
-	if err := seed(ctx, own, home, false, counting(&j.Erasures)); err != nil {
-		return j, fmt.Errorf("copy erasures: %w", err)
-	}
-	if err := copyCatalog(ctx, catalogCopier(own, home), counting(&j.Catalog)); err != nil {
-		return j, fmt.Errorf("copy items, blocks and follows: %w", err)
-	}
-	// The home region's log may have records of this region's earlier life, which no mirror brings back.
-	if err := awaitApplied(ctx, home); err != nil {
-		return j, err
-	}
-	if err := seed(ctx, own, home, true, counting(&j.Tallies)); err != nil {
-		return j, fmt.Errorf("copy views and shares: %w", err)
-	}
-	err = scan(ctx, home, func(rs []store.SlotEdge) error {
-		counting(&j.Edges)(len(rs))
-		return replay(ctx, own, home.Region, rs)
+	// From here on, erasures wait for the region.
+	topology, err := editTopology(ctx, home, func(t *tier5.Topology) {
+		if !t.Has(own.Region) {
+			t.Regions = append(t.Regions, own.Region)
+		}
 	})
-	if err != nil {
-		return j, fmt.Errorf("copy edges: %w", err)
+	if err == nil {
+		j, err = fill(ctx, own, home, r)
 	}
-	ends, err := own.Log.Bounds(ctx)
 	if err != nil {
 		return j, err
 	}
-	text, _ := json.Marshal(ends)
-	if err := own.Databases[0].Tables().SetNote(ctx, joinedNote, string(text)); err != nil {
+	ends, err1 := own.Log.Bounds(ctx)
+	_, err2 := own.Adopt(ctx, topology)
+	if err := errors.Join(err1, err2, writeNote(ctx, own, joinedNote, ends)); err != nil {
 		return j, err
 	}
 	return j, tier5.SetMember(ctx, own.Databases[0], own.Region)
+}
+
+func fill(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Joined, err error) {
+	catalog := catalogCopier(own, home, tier5.Topology{})
+	// The home region's log may have records of a lost region, which no mirror passes on.
+	if err := errors.Join(catalog.Start(ctx), awaitApplied(ctx, home)); err != nil {
+		return j, err
+	}
+	for _, part := range []struct {
+		rows *int64
+		work ranges.Work
+	}{
+		{&j.Erasures, seeding("erasures", own, home, false)},
+		{&j.Catalog, catalog.Copying()},
+		{&j.Tallies, seeding("views and shares", own, home, true)},
+		{&j.Edges, ranges.Edges("edges", home.Registers, scanPage, func(ctx context.Context, rs []store.SlotEdge, _ *ranges.Totals) error {
+			return replay(ctx, own, home.Region, rs)
+		})},
+	} {
+		t, err := r.Run(ctx, part.work)
+		if err != nil {
+			return j, fmt.Errorf("copy %s: %w", part.work.Name, err)
+		}
+		*part.rows = t.Rows
+	}
+	_, err = catalog.Drain(ctx)
+	return j, err
+}
+
+// editTopology changes the home region's topology, from where the other regions take it.
+func editTopology(ctx context.Context, home *tier5.Stores, edit func(*tier5.Topology)) (tier5.Topology, error) {
+	t, err := home.Topology(ctx)
+	if err != nil || !t.Exists() {
+		return t, err
+	}
+	if !t.TakesChanges(home.Region) {
+		return t, likes.Errorf(likes.ErrInvalid, "%s has been promoted to home meanwhile, or that promotion is unfinished; the regions were not changed", t.Home)
+	}
+	before := t.Text()
+	if edit(&t); t.Text() != before {
+		t.Revision++
+	}
+	return home.Adopt(ctx, t)
 }
 
 // joinedNote has where the region's log ended when it had joined.
@@ -79,12 +126,8 @@ const joinedNote = "joined"
 // Uncounted returns how many of the records that a region was given on joining it has yet to apply.
 // With an error the number is above 0 if the region is known not to have finished.
 func Uncounted(ctx context.Context, own *tier5.Stores) (int64, error) {
-	text, err := own.Databases[0].Tables().Note(ctx, joinedNote)
-	if err != nil || text == "" {
-		return 0, err
-	}
 	var ends []store.LogBounds
-	if err := json.Unmarshal([]byte(text), &ends); err != nil {
+	if err := readNote(ctx, own, joinedNote, &ends); err != nil || ends == nil {
 		return 0, err
 	}
 	left, err := unapplied(ctx, own, ends)
@@ -106,61 +149,57 @@ func Seed(ctx context.Context, own *tier5.Stores, progress func(edges int)) erro
 	})
 }
 
-// Leave makes the home region stop recording changes for a region.
+// Leave removes a region from the service: home records no more changes for it, and erasures no
+// longer wait for it.
 func Leave(ctx context.Context, home *tier5.Stores, region string) error {
-	return home.Databases[0].Tables().Unfollow(ctx, followerName(region))
-}
-
-// adoptKey gives empty databases the home region's key for the hashes of erased users.
-func adoptKey(ctx context.Context, own, home *tier5.Stores) error {
-	key, err := home.Databases[0].Tables().HashKey(ctx)
+	_, err := editTopology(ctx, home, func(t *tier5.Topology) {
+		t.Regions = slices.DeleteFunc(t.Regions, func(name string) bool { return name == region && name != t.Home })
+	})
 	if err != nil {
 		return err
 	}
-	var others []tables.Store
+	return home.Tables().Unfollow(ctx, tier5.FollowerName(region))
+}
+
+// CheckEmpty refuses a region that has data, except from an interrupted join.
+func CheckEmpty(ctx context.Context, own, home *tier5.Stores) error {
 	for _, db := range own.Databases {
-		has, err := db.Tables().HashKey(ctx)
-		if err != nil {
+		used, err1 := tables.FirstUsed(ctx, db.Tables())
+		counts, err2 := db.CountKeys(ctx, store.Key{}, 1)
+		if err := errors.Join(err1, err2); err != nil {
 			return err
 		}
-		if has != key { // or else an earlier try has come this far
-			others = append(others, db.Tables())
-		}
-		used, err := tables.FirstUsed(ctx, db.Tables())
-		if err != nil {
-			return err
-		}
-		counts, err := db.CountKeys(ctx, store.Key{}, 1)
-		if err != nil {
-			return err
-		}
-		if len(counts) > 0 || used != nil && has != key {
+		if len(counts) > 0 || used != nil && db.HashUser(1) != home.Databases[0].HashUser(1) {
 			return likes.Errorf(likes.ErrInvalid, "region %s has data of its own, and only an empty region can join; nothing was changed", own.Region)
 		}
 	}
 	// Edges that the counts do not include would never be counted.
-	if items, err := own.Registers.ScanItems(ctx, store.Key{}, 1); err != nil {
-		return err
-	} else if len(items) > 0 {
+	items, err := own.Registers.ScanItems(ctx, store.Key{}, 1)
+	if len(items) > 0 {
 		return likes.Errorf(likes.ErrInvalid, "the keyspace of region %s has edges, and only an empty region can join; nothing was changed; give it a new keyspace", own.Region)
 	}
-	for _, t := range others {
-		if err := t.Adopt(ctx, key); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
-func copyCatalog(ctx context.Context, c *copier.Copier, copied func(int)) error {
-	if err := c.Start(ctx); err != nil {
-		return err
+// adoptKey gives empty databases the home region's key for the hashes of erased users.
+func adoptKey(ctx context.Context, own, home *tier5.Stores) error {
+	key, err := home.Tables().HashKey(ctx)
+	if err == nil {
+		err = CheckEmpty(ctx, own, home)
 	}
-	if err := c.Copy(ctx, copier.Position{}, func(p copier.Page) error { copied(p.Rows); return nil }); err != nil {
-		return err
+	for _, db := range own.Databases {
+		if err == nil {
+			err = db.Tables().Adopt(ctx, key)
+		}
 	}
-	_, err := c.Drain(ctx)
 	return err
+}
+
+// seeding is a single range, because it needs one snapshot.
+func seeding(name string, own, home *tier5.Stores, bySlot bool) ranges.Work {
+	return ranges.Work{Name: name, Ranges: 1, Page: func(ctx context.Context, _ int, _ []byte, t *ranges.Totals) ([]byte, error) {
+		return nil, seed(ctx, own, home, bySlot, func(n int) { t.Rows += int64(n) })
+	}}
 }
 
 func databasesOf(s *tier5.Stores) tables.Databases {

@@ -1,29 +1,26 @@
 package regionsync
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
-	"likectl/pkg/event"
+	"likectl/migrate/internal/ranges"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
-	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
 
 const (
-	// scanPage is how many registers are read at a time.
+	// scanPage is how many rows are read at a time.
 	scanPage = 1000
 	// maxSuspects is how many differences are gathered before they are checked again.
 	maxSuspects = 100_000
-	// stalledAfter is how long a log that is not being applied is waited for.
-	stalledAfter = time.Minute
 )
 
-// Comparison is how one region's edges compare with another's.
+// Comparison counts the data that one region has and another lacks.
 type Comparison struct {
 	From string `json:"from"`
 	To   string `json:"to"`
@@ -31,155 +28,153 @@ type Comparison struct {
 	// in an older state.
 	Edges   int64 `json:"edges"`
 	Missing int64 `json:"missing"`
+
+	Erasures int64 `json:"missing_erasures"`
+	// Catalog counts differing items, blocks, follows and text ids, if From is the home region.
+	Catalog int64 `json:"differing_catalog_rows"`
+	// Events are single views and shares, and starting totals.
+	Events int64 `json:"missing_events"`
+	// Tallies counts the totals of views and shares that are lower in To, even after a repair.
+	Tallies int64 `json:"lower_tallies"`
 }
 
-// Verification compares the edges of all regions.
+// Verification compares all regions.
 type Verification struct {
 	Regions []*tier5.Stores
-	// Grace is how long an edge may take to arrive before it counts as missing.
+	// Grace is how long a row may take to arrive before it counts as missing.
 	Grace time.Duration
-	// Repair appends what a region lacks to its log. These are replays under their own clocks, so
-	// they never undo a newer operation.
+	// Repair copies the missing rows. Edges are replayed under their own clocks, so they never undo
+	// a newer operation.
 	Repair bool
-	// Progress is told of the edges as they are read.
+	// Progress receives the number of rows as they are read.
 	Progress func(edges int)
+	// EventRetention is how long the regions remember the ids of views and shares.
+	EventRetention time.Duration
+	// Restart ignores the checkpoints of an interrupted run.
+	Restart bool
 }
 
-// Run returns a comparison for each ordered pair of regions.
+// Run returns a comparison for each ordered pair of regions. It resumes an interrupted run.
 func (v Verification) Run(ctx context.Context) (all []Comparison, err error) {
-	for _, from := range v.Regions {
-		var pairs []*pair
-		for _, to := range v.Regions {
-			if to != from {
-				pairs = append(pairs, &pair{Comparison: Comparison{From: from.Region, To: to.Region}, to: to})
-			}
-		}
-		if err := awaitApplied(ctx, from); err != nil {
-			return all, err
-		}
-		err := scan(ctx, from, func(rs []store.SlotEdge) error {
-			v.Progress(len(rs))
-			for _, p := range pairs {
-				some, err := missing(ctx, p.to, rs)
-				if p.Edges, p.suspects = p.Edges+int64(len(rs)), append(p.suspects, some...); err == nil && len(p.suspects) >= maxSuspects {
-					err = v.judge(ctx, p)
-				}
-				if err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-		for _, p := range pairs {
-			if err == nil {
-				err = v.judge(ctx, p)
-			}
-		}
-		if err != nil {
-			return all, err
-		}
-		for _, p := range pairs {
-			all = append(all, p.Comparison)
+	const note = "verifying"
+	if len(v.Regions) == 0 {
+		return nil, nil
+	}
+	if v.Restart {
+		if err := v.Regions[0].Tables().SetNote(ctx, note, ""); err != nil {
+			return nil, err
 		}
 	}
-	return all, nil
-}
-
-type pair struct {
-	Comparison
-	to       *tier5.Stores
-	suspects []store.SlotEdge
-}
-
-// judge counts and repairs the suspects that are still missing after the grace period.
-func (v Verification) judge(ctx context.Context, p *pair) error {
-	if len(p.suspects) == 0 {
+	err = resumable(ctx, v.Regions[0], note, v.Progress, func(r ranges.Runner) error {
+		all, r.Prefix = nil, fmt.Sprintf("repair=%t ", v.Repair)
+		for _, p := range v.pairs() {
+			c, err := p.compare(ctx, r.Run)
+			if all = append(all, c); err != nil {
+				return err
+			}
+		}
 		return nil
-	}
-	if err := retry.Sleep(ctx, v.Grace); err != nil {
-		return err
-	}
-	if err := awaitApplied(ctx, p.to); err != nil {
-		return err
-	}
-	for some := range slices.Chunk(p.suspects, scanPage) {
-		some, err := missing(ctx, p.to, some)
-		if p.Missing += int64(len(some)); err == nil && v.Repair {
-			err = replay(ctx, p.to, p.From, some)
+	})
+	return all, err
+}
+
+// pair is the comparison of one region with another.
+type pair struct {
+	Verification
+	from, to *tier5.Stores
+	topology tier5.Topology // of to
+}
+
+func (v Verification) pairs() (all []pair) {
+	for _, from := range v.Regions {
+		for _, to := range v.Regions {
+			if from != to {
+				all = append(all, pair{Verification: v, from: from, to: to})
+			}
 		}
+	}
+	return all
+}
+
+func (p pair) fromHome() bool { return p.topology.Exists() && p.topology.TakesChanges(p.from.Region) }
+
+func (p pair) compare(ctx context.Context, run func(context.Context, ranges.Work) (ranges.Totals, error)) (c Comparison, err error) {
+	c = Comparison{From: p.from.Region, To: p.to.Region}
+	if !p.from.SameService(p.to) {
+		return c, likes.Errorf(likes.ErrInvalid, "the databases of %s and %s are not of one service; check that both regions have joined", c.From, c.To)
+	}
+	if p.topology, err = p.to.Topology(ctx); err == nil {
+		err = awaitApplied(ctx, p.from)
+	}
+	check := func(w ranges.Work) (t ranges.Totals) {
+		if w.Name = fmt.Sprintf("%s %s %s", c.From, c.To, w.Name); err == nil {
+			t, err = run(ctx, w)
+		}
+		return t
+	}
+	if c.Erasures = check(p.erasures()).Differences; p.fromHome() {
+		for _, t := range followedTables() {
+			c.Catalog += check(p.catalog(t)).Differences
+		}
+	}
+	edges := check(p.edges())
+	c.Edges, c.Missing = edges.Rows, edges.Differences
+	c.Events = check(p.events()).Differences
+	c.Tallies = check(p.tallies()).Differences
+	return c, err
+}
+
+// suspects gathers rows that a region lacks. Under traffic many are only late, so one counts as a
+// difference only after the grace period.
+type suspects[T any] struct {
+	pair
+	lacking  func(context.Context, []T) ([]T, error)
+	repair   func(context.Context, []T) error // nil: there is no repair
+	describe func(T) string
+
+	rows []T
+}
+
+// add checks a page of rows.
+func (s *suspects[T]) add(ctx context.Context, page []T, t *ranges.Totals) error {
+	if err := s.keepLacking(ctx, page); err != nil || len(s.rows) < maxSuspects {
+		return err
+	}
+	return s.settle(ctx, t)
+}
+
+func (s *suspects[T]) keepLacking(ctx context.Context, rows []T) error {
+	for some := range slices.Chunk(rows, scanPage) {
+		some, err := s.lacking(ctx, some)
 		if err != nil {
-			return err
+			return fmt.Errorf("region %s: %w", s.to.Region, err)
 		}
-	}
-	if p.suspects = nil; v.Repair {
-		return awaitApplied(ctx, p.to)
+		s.rows = append(s.rows, some...)
 	}
 	return nil
 }
 
-// missing returns the registers that would change a region's edges.
-func missing(ctx context.Context, s *tier5.Stores, rs []store.SlotEdge) (newer []store.SlotEdge, err error) {
-	differ, err := tables.Newer(ctx, rs, func(edges []likes.Edge, at []store.EdgeAt) error {
-		has := make([]likes.Register, len(edges))
-		err := s.Registers.Get(ctx, edges, has)
-		for i := range has {
-			at[i].Register = has[i]
-		}
-		return err
-	})
-	if len(differ) == 0 {
-		return nil, err
-	}
-	q := store.CountQuery{Topic: s.Topic, Users: tables.Map(differ, func(r store.SlotEdge) likes.UserID { return r.User })}
-	snap, err := s.Databases[0].ReadCounts(ctx, q)
-	if err != nil {
-		return nil, fmt.Errorf("region %s: %w", s.Region, err)
-	}
-	for i, r := range differ {
-		if snap.Floors[i] == store.NotErased {
-			newer = append(newer, r)
+// settle counts and repairs the rows that do not arrive.
+func (s *suspects[T]) settle(ctx context.Context, t *ranges.Totals) error {
+	end := time.Now().Add(s.Grace)
+	for pause, last := 100*time.Millisecond, false; len(s.rows) > 0 && !last; pause *= 2 {
+		rows := s.rows
+		s.rows, last = nil, time.Until(end) <= pause
+		if err := cmp.Or(retry.Sleep(ctx, min(pause, time.Until(end))), awaitApplied(ctx, s.to), s.keepLacking(ctx, rows)); err != nil {
+			return err
 		}
 	}
-	return newer, nil
-}
-
-// scan calls f with every page of a region's registers.
-func scan(ctx context.Context, s *tier5.Stores, f func([]store.SlotEdge) error) error {
-	return tables.WalkEdges(ctx, s.Registers, nil, scanPage, func(rs []store.SlotEdge, _ []byte) error { return f(rs) })
-}
-
-// replay appends another region's registers to a region's log, marked so that they stay there.
-func replay(ctx context.Context, to *tier5.Stores, origin string, rs []store.SlotEdge) error {
-	return retry.Do(ctx, func() error {
-		return event.AppendTo(ctx, to.Log, to.Layout, tables.Map(rs, tables.Replay), map[string]string{store.Mirrored: origin})
-	})
-}
-
-// awaitApplied returns when a region's registers have all that its log has now.
-func awaitApplied(ctx context.Context, s *tier5.Stores) error {
-	ends, err := s.Log.Bounds(ctx)
-	for before, moved := int64(0), time.Now(); err == nil; err = retry.Sleep(ctx, 100*time.Millisecond) {
-		var left int64
-		if left, err = unapplied(ctx, s, ends); err != nil {
-			break
-		}
-		switch {
-		case left == 0:
-			return nil
-		case left != before:
-			before, moved = left, time.Now()
-		case time.Since(moved) > stalledAfter:
-			return likes.Errorf(likes.ErrUnavailable, "region %s has %d records in its log and has applied none for %v; check that an aggregator runs there", s.Region, left, stalledAfter)
-		}
+	rows, repair := s.rows, s.Repair && s.repair != nil
+	for _, r := range rows {
+		t.Found(repair, "%s differs from %s: %s", s.to.Region, s.from.Region, s.describe(r))
 	}
-	return fmt.Errorf("region %s: %w", s.Region, err)
+	if s.rows = nil; !repair || len(rows) == 0 {
+		return nil
+	}
+	return cmp.Or(s.repair(ctx, rows), awaitApplied(ctx, s.to))
 }
 
-// unapplied returns how many records before these ends of its log a region's registers lack.
-func unapplied(ctx context.Context, s *tier5.Stores, ends []store.LogBounds) (left int64, err error) {
-	applied, err := s.Flush(ctx)
-	for p := range min(len(ends), len(applied)) {
-		left += max(0, ends[p].End-max(ends[p].First, applied[p]))
-	}
-	return left, err
+func (s *suspects[T]) settling(w ranges.Work) ranges.Work {
+	w.Settle = s.settle
+	return w
 }

@@ -1,6 +1,6 @@
-// Package regionsync moves between the regions of tier 5 what the mirror does not carry. It fills
-// a region that joins, keeps its catalog and erasures those of the home region, and compares and
-// repairs edges.
+// Package regionsync does the work between the regions of tier 5 that the mirror does not. It adds,
+// removes and promotes regions, copies the home region's catalog and erasures, and compares and
+// repairs regions.
 package regionsync
 
 import (
@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// stepEvery is the pause between two heartbeats, copies of changes, and checks of who leads.
+	// stepEvery is the pause between two heartbeats or checks of leadership. Changes are copied twice as often.
 	stepEvery = 500 * time.Millisecond
 	// stepTimeout ends a step that hangs on a connection to another region.
 	stepTimeout = time.Minute
@@ -31,7 +31,7 @@ const (
 	eraseStep = 500
 )
 
-// Metrics receives what the workers measure.
+// Metrics receives the workers' measurements.
 type Metrics interface {
 	MirrorLag(from string, lag time.Duration)
 	CatalogLag(time.Duration)
@@ -49,6 +49,8 @@ type Workers struct {
 	Home  *tier5.Peer
 	// Probes is the region's topic of heartbeats.
 	Probes store.Log
+	// Monitor is a running monitor of Probes. If it is nil, the workers start their own.
+	Monitor *mirror.Monitor
 	// Erasures are the region's own, carried out at EraseRate rows a second.
 	Erasures  erase.Store
 	EraseRate int
@@ -65,10 +67,13 @@ func (w *Workers) Run(ctx context.Context) {
 	for i, p := range w.Peers {
 		names[i] = p.Name
 	}
-	monitor := mirror.NewMonitor(w.Probes, names)
 	var all sync.WaitGroup
 	defer all.Wait()
-	all.Go(func() { monitor.Run(ctx) })
+	monitor := w.Monitor
+	if monitor == nil {
+		monitor = mirror.NewMonitor(w.Probes, names)
+		all.Go(func() { monitor.Run(ctx) })
+	}
 	all.Go(func() {
 		every(ctx, stepEvery, func() {
 			for _, name := range names {
@@ -140,13 +145,15 @@ func (w *Workers) lead(ctx context.Context) {
 	repeat(stepEvery, "erasures are unfinished; they are tried again", w.erase)
 	for _, p := range w.Peers {
 		repeat(divergeEvery, "counts not compared with region "+p.Name, func(ctx context.Context) error { return w.diverge(ctx, p) })
+		if w.Home == nil || w.Home == p {
+			repeat(divergePause, "erasures not compared with region "+p.Name, hourly(func(ctx context.Context) error { return w.eraseMissed(ctx, p) }))
+		}
 	}
 	var copied atomic.Int64 // when the last complete copy began
 	copied.Store(time.Now().UnixNano())
 	if w.Home != nil {
-		repeat(divergePause, "erasures were not compared with those of the home region; it is tried again", hourly(w.eraseMissed))
 		f := &follower{own: w.Own, home: w.Home, erasures: w.Erasures}
-		repeat(stepEvery, "changes of items, blocks, follows and erasures are not arriving from the home region; likes go on", func(ctx context.Context) error {
+		repeat(stepEvery/2, "changes of items, blocks, follows and erasures are not arriving from the home region; likes go on", func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 			defer cancel()
 			began := time.Now()

@@ -3,6 +3,8 @@
 package sides
 
 import (
+	"cmp"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -13,6 +15,7 @@ import (
 	"likectl/migrate"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
+	"likectl/tiers"
 )
 
 // RecordIn returns the path of an embedded service's record.
@@ -21,15 +24,15 @@ func RecordIn(data string) string { return filepath.Join(data, "migration.json")
 // Matches reports whether a configuration is that of a side.
 func Matches(cfg config.Config, r *migrate.Record, side migrate.Side) bool {
 	own := Of(cfg)
-	return own.Tier == side.Tier && own.Embedded == side.Embedded && (own.Topic == side.Topic || !r.Active() && !slices.Contains(r.Retired, own.Topic))
+	return own.Tier == r.Running(side, own.Tier).Tier && own.Embedded == side.Embedded && (own.Topic == side.Topic || !r.Active() && !slices.Contains(r.Retired, own.Topic))
 }
 
-// RegionTier is what a region of tier 5 is to a migration: it has the same data in the same stores.
-const RegionTier = 4
+// RegionTier is the tier that each region of tier 5 runs.
+const RegionTier = migrate.RegionTier
 
 // Of describes a configuration.
 func Of(cfg config.Config) migrate.Side {
-	side := migrate.Side{Tier: min(cfg.Tier, RegionTier), Embedded: cfg.Postgres.DSN == ""}
+	side := migrate.Side{Tier: cfg.Tier, Region: cfg.Region, Embedded: cfg.Postgres.DSN == ""}
 	if cfg.Needs().Log {
 		side.Topic = cfg.Kafka.Topic
 	}
@@ -63,20 +66,54 @@ func Config(own config.Config, r *migrate.Record, side migrate.Side) (config.Con
 	return Load(own, side)
 }
 
-// Load returns a side's backends with what belongs to this process.
-func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
-	if own.Needs().Regions {
-		if side.Tier != RegionTier {
-			return own, errors.New("tier 5 is reached from tier 4")
-		}
-		own.Kafka.Topic = side.Topic
-		return own, nil
+// Checked is [Config] for a server, which needs all backends and the same ones as the other instances.
+func Checked(own config.Config, r *migrate.Record, side migrate.Side) (config.Config, error) {
+	cfg, err := Config(own, r, side)
+	if err == nil {
+		err = CheckBackends(cfg, !side.Embedded)
 	}
-	if cfg = own; side.File != "" && side.File != Of(own).File { // own has what flags have set
-		if cfg, err = config.Load(side.File, nil); err != nil {
+	if err == nil && r.Step == migrate.Copying && side.Fingerprint != "" && side.Fingerprint != Fingerprint(cfg) {
+		err = errors.New("its configuration here names other Redis or Kafka servers than where the migration was started")
+	}
+	return cfg, err
+}
+
+// Role returns the role of the tier that serves.
+func Role(r *migrate.Record) tiers.Role {
+	if r.Mixed() && !r.ChangesRegions() {
+		return tiers.Mixed
+	}
+	return tiers.Alone
+}
+
+// CheckSameService refuses a side whose first database is not the one that has the record.
+func CheckSameService(ctx context.Context, side migrate.Registry, r *migrate.Record) error {
+	there, err := migrate.Load(ctx, side)
+	if err == nil && !there.Started.Equal(r.Started) {
+		err = errors.New("its configuration here names another database than the one that serves")
+	}
+	return err
+}
+
+// Open returns the sides that a process opens for a record, first the one that answers requests.
+func Open(own config.Config, r *migrate.Record) []migrate.Side {
+	all := r.Open()
+	if all[0].Tier != r.Running(all[0], own.Tier).Tier {
+		all[0].Tier, all[0].File = own.Tier, Of(own).File
+	}
+	return all
+}
+
+// Load returns a side's configuration, with this process's own folder, roles and API settings.
+func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
+	// Unlike its file, own has the values of flags. The file may have gained a region since.
+	lacks := slices.ContainsFunc(side.RegionNames(), func(name string) bool { return !side.Embedded && !slices.Contains(own.RegionNames(), name) })
+	if cfg = own; side.File != "" && (side.File != Of(own).File || lacks) {
+		if cfg, err = loadFile(side.File); err != nil {
 			return cfg, err
 		}
 	}
+	cfg = inRegion(cfg, side, cmp.Or(side.Region, own.Region))
 	// A tier without a log says nothing about who applies one.
 	aggregates := own.Has(config.RoleAggregator) || !own.Needs().Log && (side.File == "" || cfg.Has(config.RoleAggregator))
 	cfg.Roles = slices.DeleteFunc(slices.Clone(own.Roles), func(role string) bool { return role == config.RoleAggregator })
@@ -97,7 +134,10 @@ func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 
 // MovedConfig returns the configuration to open instead of one from before a migration.
 func MovedConfig(own config.Config, r *migrate.Record, serve bool) (config.Config, error) {
-	side := r.Side(r.Serving())
+	side := Open(own, r)[0]
+	if own.Needs().Regions && !side.Needs().Regions && !r.Regional {
+		return own, invalid("this service has been migrated to %v; take it to tier 5 with `likectl migrate run --to 5 --execute`", side)
+	}
 	cfg, err := Load(own, side)
 	if err == nil && serve {
 		err = CheckBackends(cfg, true)
@@ -116,6 +156,10 @@ func MovedConfig(own config.Config, r *migrate.Record, serve bool) (config.Confi
 // RestartAdvice says how to start the instances of a side.
 func RestartAdvice(side migrate.Side) string {
 	switch {
+	case side.File != "" && side.Region != "" && !side.Embedded:
+		return fmt.Sprintf("start likectl with `-c %s --region %s` from now on", side.File, side.Region)
+	case side.File != "" && side.Region != "":
+		return fmt.Sprintf("start likectl with `-c %s --embedded` from now on", side.File)
 	case side.File != "":
 		if side.Embedded {
 			return fmt.Sprintf("start likectl with `-c %s --tier %d --embedded` from now on", side.File, side.Tier)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"likectl/migrate"
+	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -13,6 +14,7 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
 	"likectl/tiers"
+	"likectl/tiers/tier5"
 )
 
 // Tier is an open side.
@@ -23,6 +25,10 @@ type Tier struct {
 	Stores *tiers.Stores
 	// Postgres are the databases, unless the side is embedded.
 	Postgres []*postgres.Store
+	// OpenRegion opens the stores of a configuration's region. Embedded runs the other regions of a
+	// data folder, and is nil on real servers.
+	OpenRegion func(context.Context, config.Config, RegionStores) (s *tier5.Stores, release func(), err error)
+	Embedded   regionsync.Operator
 }
 
 // database has the methods that moves need beyond those of [tiers.Database].
@@ -41,6 +47,9 @@ func (t *Tier) database(i int) database {
 // Move returns the record's move between two sides that share the databases of t, which serves.
 // In the first and the last step only one of them is open.
 func (t *Tier) Move(own config.Config, r *migrate.Record, open []*Tier) migrate.Move {
+	if r.ChangesRegions() {
+		return t.regionsMove(own, r)
+	}
 	allow := func(ctx context.Context) error { return t.allowTopic(ctx, r.Side(migrate.Target).Topic) }
 	var ends [2]migrate.Logged
 	for end, side := range []migrate.Side{r.Side(migrate.Source), r.Side(migrate.Target)} {

@@ -15,9 +15,9 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
-	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
+	"likectl/tiers"
 )
 
 // Control returns the control of the migrations of the service that a tier belongs to. own is the
@@ -45,6 +45,9 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	// The configuration in use may have changed since the record was written.
 	now := Of(p.t.Config)
 	from.File, from.Topic, from.Fingerprint = now.File, now.Topic, ""
+	if err := p.describeRegions(ctx, &from); err != nil {
+		return err
+	}
 	to, err := p.target(from, q)
 	if err != nil {
 		return err
@@ -79,25 +82,21 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	} else if len(users) > 0 {
 		p.Fail("erasures", "an erasure or a merge is not finished", "a merge cannot be continued during a migration", "run `likectl erase resume` first")
 	}
+	if err := p.measure(ctx); err != nil {
+		return err
+	}
 	p.Explain()
 	return p.checkOlder(ctx)
 }
 
-const regionsAdvice = "no data moves between tiers 4 and 5: a service of tier 4 becomes the first region by its configuration, " +
-	"and other regions come and go with `likectl regions join` and `leave`; docs/tier-5.md has the steps"
-
 // target returns the side that a request names.
 func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, error) {
-	to := migrate.Side{Tier: q.To, Embedded: from.Embedded, File: from.File}
-	if config.NeedsOf(q.To).Regions || p.t.Config.Needs().Regions {
-		return to, invalid(regionsAdvice)
-	}
+	to := migrate.Side{Tier: q.To, Embedded: from.Embedded, File: from.File, Region: from.Region}
+	names := from.RegionNames()
 	if q.Target != "" {
-		cfg, err := config.Load(q.Target, nil)
-		if err == nil && cfg.Needs().Regions {
-			return to, invalid(regionsAdvice)
-		}
-		if err == nil {
+		cfg, err := loadFile(q.Target)
+		if names = cfg.RegionNames(); err == nil {
+			cfg = inRegion(cfg, migrate.Side{Tier: cfg.Tier}, from.Region)
 			err = CheckBackends(cfg, true)
 		}
 		if err != nil {
@@ -109,10 +108,10 @@ func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, err
 		to = Of(cfg)
 		to.Topic = ""
 	}
-	if to.Tier < 1 || to.Tier > RegionTier {
-		return to, invalid("name the tier to move to with --to, 1 to %d, or its configuration with --target", RegionTier)
+	if to.Tier < 1 || to.Tier > tiers.Built {
+		return to, invalid("name the tier to move to with --to, 1 to %d, or its configuration with --target", tiers.Built)
 	}
-	return to, nil
+	return p.withRegions(from, to, names)
 }
 
 // nameTopics gives each side with a log its topic. Tiers 3 and 4 cannot share one, so a side that
@@ -136,7 +135,7 @@ func (p planner) nameTopics(q migrate.Request) error {
 		if q.Target != "" && i == len(p.Route)-1 && !side.Embedded {
 			return invalid("%s names the topic %s, which the service uses now; tiers 3 and 4 divide a topic differently, so set kafka.topic to a new name", q.Target, side.Topic)
 		}
-		side.Topic = fmt.Sprintf("%s-%d", side.Topic, side.Tier)
+		side.Topic = fmt.Sprintf("%s-%d", side.Topic, min(side.Tier, RegionTier))
 	}
 	return nil
 }
@@ -160,6 +159,10 @@ func (p planner) avoidRetiredTopics(ctx context.Context) error {
 
 // checkSide completes a side of the route and checks its backends.
 func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migrate.Side) error {
+	regional := before.Needs().Regions || side.Needs().Regions
+	if regional && (side.Embedded || side.File == before.File) {
+		side.Topic = before.Topic
+	}
 	cfg, err := Load(p.own, *side)
 	if err != nil {
 		return invalid("%v", err)
@@ -178,6 +181,9 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 		if err := p.checkDatabase(ctx, before, *side); err != nil || !p.Feasible() {
 			return err
 		}
+	}
+	if regional {
+		return p.checkRegions(ctx, cfg, before, *side)
 	}
 	if *side != p.Route[len(p.Route)-1] && !side.Needs().Log { // the last side has these backends too, or none
 		return nil
@@ -203,11 +209,7 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 
 // checkKeyspace demands an empty keyspace. A rollback empties it again.
 func (p planner) checkKeyspace(ctx context.Context, cfg config.Config) error {
-	c, err := cfg.CassandraStore()
-	if err != nil {
-		return err
-	}
-	edges, err := cassandra.Open(ctx, c)
+	edges, err := openEdges(ctx, cfg)
 	if err != nil {
 		return err
 	}

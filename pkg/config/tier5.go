@@ -63,7 +63,7 @@ func (c Config) RegionNumber() int {
 	return max(0, slices.IndexFunc(c.Regions, func(r Region) bool { return r.Name == c.Region }))
 }
 
-// Home returns the name of the region that takes changes of items, blocks, follows and erasures.
+// Home returns the first region, which is home until another is promoted.
 func (c Config) Home() string {
 	if len(c.Regions) == 0 {
 		return ""
@@ -106,13 +106,18 @@ func (c Config) Mesh() mirror.Mesh {
 	return m
 }
 
+// EmbeddedRegions returns the regions of an embedded service that configures none.
+func EmbeddedRegions() []string { return []string{"us-west", "eu-west", "ap-south"} }
+
 // enterRegion gives the configuration the backends of its own region.
 func (c *Config) enterRegion() (bad []Problem) {
 	if !c.Needs().Regions {
 		return nil
 	}
 	if c.Embedded && len(c.Regions) == 0 {
-		c.Regions = []Region{{Name: "us-west"}, {Name: "eu-west"}, {Name: "ap-south"}}
+		for _, name := range EmbeddedRegions() {
+			c.Regions = append(c.Regions, Region{Name: name})
+		}
 	}
 	for _, key := range []struct {
 		name string

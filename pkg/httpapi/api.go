@@ -79,6 +79,10 @@ type Config struct {
 	Likers map[likes.Counter]Audience
 	// Writer applies all writes. It defaults to Service, with the exclusive groups of Counters.
 	Writer *rules.Writer
+	// Deferrer may be nil: then a like gets 503 if its text ids cannot be resolved.
+	Deferrer Deferrer
+	// LateRegions lists the regions whose likes are not arriving. It may be nil.
+	LateRegions func() string
 	// ByTime lists the latest likers from an index. If it is nil, all likers are scanned.
 	ByTime pages.ByTime
 	// Erase lets service tokens erase users. If it is nil, they get 403.
@@ -229,10 +233,10 @@ func (a *API) catalogRoutes() []route {
 	return []route{
 		{"PUT", "/v1/items", service, jsonBody, a.putItem},
 		{"DELETE", "/v1/items", service, bodyOrQuery, a.deleteItem},
-		{"PUT", "/v1/blocks", service, jsonBody, a.block(true)},
-		{"DELETE", "/v1/blocks", service, bodyOrQuery, a.block(false)},
-		{"PUT", "/v1/follows", service, jsonBody, a.follow(true)},
-		{"DELETE", "/v1/follows", service, bodyOrQuery, a.follow(false)},
+		{"PUT", "/v1/blocks", service, jsonBody, a.relation(bulk.Blocks, true)},
+		{"DELETE", "/v1/blocks", service, bodyOrQuery, a.relation(bulk.Blocks, false)},
+		{"PUT", "/v1/follows", service, jsonBody, a.relation(bulk.Follows, true)},
+		{"DELETE", "/v1/follows", service, bodyOrQuery, a.relation(bulk.Follows, false)},
 		{"POST", "/v1/items:batch", service, jsonBody, a.catalogBatch(bulk.Items)},
 		{"POST", "/v1/blocks:batch", service, jsonBody, a.catalogBatch(bulk.Blocks)},
 		{"POST", "/v1/follows:batch", service, jsonBody, a.catalogBatch(bulk.Follows)},

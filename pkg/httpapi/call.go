@@ -254,6 +254,11 @@ func (c *call) answer(ctx context.Context, err error) {
 	if c.stale {
 		h["X-Stale-Data"] = staleData
 	}
+	if late := c.api.cfg.LateRegions; late != nil {
+		if regions := late(); regions != "" {
+			h["Like-Late-Regions"] = []string{regions}
+		}
+	}
 	if mode := c.api.cfg.Health.Mode(); mode > ladder.Full {
 		h["Like-Mode"] = likeModes[mode]
 	}

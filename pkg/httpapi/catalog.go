@@ -11,8 +11,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// These routes tell the API about items and users. They are the product's
-// backend's: whoever may write here decides who sees what.
+// These routes control visibility, so only the product's backend may call them.
 
 // putItem answers PUT /v1/items.
 func (a *API) putItem(ctx context.Context, c *call) error {
@@ -69,7 +68,7 @@ func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange) 
 	return nil
 }
 
-// resolveRelation replaces the handles of what is to be stored, or removed. Removing creates no keys.
+// resolveRelation replaces the handles of a row. A removal creates no keys.
 func (c *call) resolveRelation(ctx context.Context, on bool, item *likes.Item, users ...*likes.UserID) error {
 	mode, items, keys := ids.Fresh, []likes.Item{*item}, make([]likes.UserID, len(users))
 	if on {
@@ -86,7 +85,7 @@ func (c *call) resolveRelation(ctx context.Context, on bool, item *likes.Item, u
 	return err
 }
 
-// countsName is what HideCounts is called on the wire.
+// countsName returns the JSON value for HideCounts.
 func countsName(hide bool) string {
 	if hide {
 		return "hidden"
@@ -94,48 +93,26 @@ func countsName(hide bool) string {
 	return "shown"
 }
 
-// block returns the handler of PUT and DELETE /v1/blocks.
-func (a *API) block(on bool) func(context.Context, *call) error {
+// relation returns the handler of PUT and DELETE on /v1/blocks and /v1/follows.
+func (a *API) relation(table bulk.Table, on bool) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
 		d := c.decoder()
-		row, err := d.catalogRow(bulk.Blocks)
-		b := row.Block()
+		row, err := d.catalogRow(table)
 		if err == nil {
-			err = c.resolveRelation(ctx, on, &b.Item, &b.Blocker, &b.Blocked)
+			err = c.resolveRelation(ctx, on, &row.Item, &row.User, &row.Target)
 		}
 		if err != nil {
 			return err
 		}
-		if b.Blocker == 0 {
-			defer a.cfg.Guard.ForgetItem(b.Item)
-			defer a.cfg.Guard.ForgetUsers(b.Blocked)
-		} else {
-			defer a.cfg.Guard.ForgetUsers(b.Blocker, b.Blocked)
+		defer bulk.Batch{Table: table, Rows: []bulk.Row{row}}.Invalidate(a.cfg.Guard)
+		if table == bulk.Blocks {
+			return c.changed(a.cfg.Catalog.PutBlock(ctx, row.Block(), on))
 		}
-		changed, err := a.cfg.Catalog.PutBlock(ctx, b, on)
-		return c.changed(changed, err)
+		return c.changed(a.cfg.Catalog.PutFollow(ctx, row.Follow(), on))
 	}
 }
 
-// follow returns the handler of PUT and DELETE /v1/follows.
-func (a *API) follow(on bool) func(context.Context, *call) error {
-	return func(ctx context.Context, c *call) error {
-		d := c.decoder()
-		row, err := d.catalogRow(bulk.Follows)
-		f := row.Follow()
-		if err == nil {
-			err = c.resolveRelation(ctx, on, new(likes.Item), &f.Follower, &f.Followee)
-		}
-		if err != nil {
-			return err
-		}
-		defer a.cfg.Guard.ForgetUsers(f.Follower)
-		changed, err := a.cfg.Catalog.PutFollow(ctx, f, on)
-		return c.changed(changed, err)
-	}
-}
-
-// changed answers a change that has nothing else to say.
+// changed writes a response that only says whether the row changed.
 func (c *call) changed(changed bool, err error) error {
 	if err != nil {
 		return err

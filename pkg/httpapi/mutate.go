@@ -35,7 +35,9 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 		if r.Err != nil {
 			return r.Err
 		}
-		c.version(r.Version)
+		if !w.deferred { // no read could honor its token
+			c.version(r.Version)
+		}
 		if r.Outcome == likes.Accepted {
 			c.status = http.StatusAccepted
 		}

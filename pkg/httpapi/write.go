@@ -16,6 +16,8 @@ type write struct {
 	// viewer must be able to see the item. For a like it is the user.
 	viewer       likes.UserID
 	countsHidden bool
+	// deferred writes wait for the dictionary of text ids.
+	deferred bool
 	// result has an error once a step has refused the write. Later steps skip it.
 	result likes.Result
 }
@@ -30,6 +32,7 @@ func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch
 	c.limitNewItems(ctx, ws)
 	c.createIDs(ctx, ws) // last, so that a refused write stores nothing
 	c.apply(ctx, ws)
+	c.applyDeferred(ctx, ws)
 	c.api.addStartingTotalsToResults(ctx, ws)
 }
 
@@ -83,7 +86,7 @@ func (c *call) lookUpIDs(ctx context.Context, ws []write) {
 		}
 		userMatters := w.Op != likes.Add || w.Edge.Counter == likes.Shares || !guard.Open() && !guard.Unrestricted()
 		if c.isNewItem(w.Edge.Item) || userMatters && c.isNewUser(w.viewer) {
-			w.result.Err = err
+			c.deferOrFail(w, err)
 		}
 	}
 }
@@ -176,7 +179,7 @@ func (c *call) createIDs(ctx context.Context, ws []write) {
 	err := c.resolve(ctx, ids.Create, users, items)
 	for i, w := range remaining(ws) {
 		if w.Edge.User, w.Edge.Item = users[i], items[i]; c.isNewUser(users[i]) || c.isNewItem(items[i]) {
-			w.result.Err = err
+			c.deferOrFail(w, err)
 		}
 	}
 }
@@ -184,13 +187,17 @@ func (c *call) createIDs(ctx context.Context, ws []write) {
 func (c *call) apply(ctx context.Context, ws []write) {
 	ms := make([]likes.Mutation, 0, len(ws))
 	for _, w := range remaining(ws) {
-		ms = append(ms, w.Mutation)
+		if !w.deferred {
+			ms = append(ms, w.Mutation)
+		}
 	}
 	if len(ms) == 0 {
 		return
 	}
 	results := c.api.cfg.Writer.Apply(ctx, ms)
-	for i, w := range remaining(ws) {
-		w.result = results[i]
+	for _, w := range remaining(ws) {
+		if !w.deferred {
+			w.result, results = results[0], results[1:]
+		}
 	}
 }

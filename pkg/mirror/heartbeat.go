@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -84,4 +85,21 @@ func (m *Monitor) Lag(origin string) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return max(0, time.Since(slices.MinFunc(m.newest[origin], time.Time.Compare)))
+}
+
+// lateAfter is ten missed heartbeats.
+const lateAfter = 5 * time.Second
+
+// Late returns the sorted origins whose heartbeats are overdue.
+func (m *Monitor) Late() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.newest)), func(origin string) bool { return m.Lag(origin) < lateAfter })
+}
+
+// Following returns a new monitor that continues from the heartbeats of m, which has stopped or is nil.
+func (m *Monitor) Following(log store.Log, origins []string) *Monitor {
+	next := NewMonitor(log, origins)
+	for i := 0; m != nil && i < len(origins); i++ {
+		copy(next.newest[origins[i]], m.newest[origins[i]])
+	}
+	return next
 }

@@ -1,9 +1,11 @@
 package spool
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,18 +81,17 @@ func (s *Spool) Drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 		return 0, likes.Errorf(likes.ErrUnavailable, "drain the spool: nothing was applied: %w", sqlite.Explain(s.path, err))
 	}
 	var v verdict
-	var ms []likes.Mutation
 	var whole []Entry
 	for _, e := range batch {
 		if e.Err != nil {
 			v.reject(e, e.Err)
 			continue
 		}
-		whole, ms = append(whole, e), append(ms, e.Mutation)
+		whole = append(whole, e)
 	}
-	var failed error
+	whole, ms, failed := s.resolve(ctx, whole)
 	if len(ms) > 0 {
-		failed = v.judge(whole, apply(ctx, ms))
+		failed = cmp.Or(v.judge(whole, apply(ctx, ms)), failed)
 	}
 	s.after = 0
 	if failed != nil && len(batch) == max {
@@ -103,6 +104,9 @@ func (s *Spool) Drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 	defer s.writing.Unlock()
 	if err := s.settle(ctx, v); err != nil {
 		return 0, errors.Join(failed, err)
+	}
+	if slices.ContainsFunc(whole, func(e Entry) bool { return e.texts != texts{} }) {
+		failed = cmp.Or(failed, s.emptyWAL(ctx)) // an erasure through another instance would not reach these copies
 	}
 	return len(v.all), failed
 }

@@ -41,6 +41,7 @@ type Entry struct {
 	Err error
 
 	bytes int64
+	texts texts
 }
 
 // Rejected is an entry that can never be applied.
@@ -131,6 +132,7 @@ func rejected(ctx context.Context, q querier, after int64, limit int) (all []Rej
 
 func newEntry(id, at int64, data []byte) Entry {
 	e := Entry{ID: id, At: time.UnixMicro(at).UTC(), bytes: size(data)}
+	e.texts, data = unwrap(data)
 	e.Mutation, e.Err = decode(data)
 	return e
 }

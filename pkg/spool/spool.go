@@ -32,6 +32,7 @@ import (
 
 	"likectl/pkg/batch"
 	"likectl/pkg/datadir"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlite"
 )
@@ -98,7 +99,8 @@ type Spool struct {
 	// saidFull is when a full spool was last logged. Guarded by writing.
 	saidFull time.Time
 	// failed is the time of the last append if it failed, and otherwise nil.
-	failed atomic.Pointer[time.Time]
+	failed     atomic.Pointer[time.Time]
+	dictionary atomic.Pointer[ids.Resolver]
 }
 
 // request is one call of Append.
@@ -184,6 +186,10 @@ func (s *Spool) drop() error {
 // spool is full) or ErrUnavailable, nothing was stored. After ErrUncertain, it
 // is safe to append them again.
 func (s *Spool) Append(ctx context.Context, ms []likes.Mutation) error {
+	return s.append(ctx, ms, ids.Known{})
+}
+
+func (s *Spool) append(ctx context.Context, ms []likes.Mutation, known ids.Known) error {
 	if err := likes.CheckApply(len(ms)); err != nil {
 		return err
 	}
@@ -195,7 +201,8 @@ func (s *Spool) Append(ctx context.Context, ms []likes.Mutation) error {
 		if r.ms[i].Op == likes.Add {
 			r.ms[i].Edge.User = 0
 		}
-		r.data[i] = encode(r.ms[i])
+		e := r.ms[i].Edge
+		r.data[i] = texts{known[ids.Users][int64(e.User)], known[ids.Items][int64(e.Item.ID)]}.wrap(encode(r.ms[i]))
 	}
 	if err := ctx.Err(); err != nil {
 		return likes.Errorf(likes.ErrUnavailable, "spool: nothing was kept: %w", err)

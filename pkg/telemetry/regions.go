@@ -41,3 +41,6 @@ func (r *Regions) ForgetLeader() {
 	r.catalog.Reset()
 	r.diverged.Reset()
 }
+
+// ForgetMirror removes the lags, when the regions change.
+func (r *Regions) ForgetMirror() { r.mirror.Reset() }

@@ -1,9 +1,9 @@
-// Package tier5 is what several active regions need beyond tier 4.
+// Package tier5 turns several services of tier 4 into the active regions of one.
 //
 // Each region is a whole tier 4 and answers every request from its own backends. MirrorMaker 2
 // copies each region's log to the others (package mirror), and every region applies all records.
 // Registers commute and events of tallies have ids, so regions that have the same records have the
-// same counts, whatever the order and however often a record came. There is no lease or failover
+// same counts, whatever the order and however often a record came. Likes need no lease or failover
 // between regions; the price is that each like is processed once in every region.
 //
 // # Invariants
@@ -14,8 +14,9 @@
 //     the user's next operation.
 //   - A keyspace of edges belongs to one region. A register that Cassandra replicated ahead of its
 //     record would make that record count nothing.
-//   - Only the home region takes changes of the catalog and erasures; the others follow it
-//     (package regionsync). Its record of an erasure keeps the user's id, and stays unfinished,
+//   - Only the home region takes changes of the catalog and erasures; the others forward theirs
+//     and follow it (package regionsync). The [Topology] with the greatest epoch names it.
+//   - The home region's record of an erasure keeps the user's id, and stays unfinished,
 //     until every region has finished.
 //
 // # What a failure loses

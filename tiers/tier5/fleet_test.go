@@ -122,10 +122,10 @@ func (f *fleet) startMirror(t *testing.T) {
 }
 
 // tier4 returns the configuration that the first region had before there were regions.
-func (f *fleet) tier4(t *testing.T) string {
+func (f *fleet) tier4(t *testing.T, more ...string) string {
 	r, file := f.regions[0], filepath.Join(t.TempDir(), "tier4.yaml")
 	addrs := func(list []string) string { return fmt.Sprintf(", addrs: %q", list) }
-	text := "tier: 4\ndata: " + r.data +
+	text := strings.Join(more, "") + "tier: 4\ndata: " + r.data +
 		fmt.Sprintf(common, f.name, addrs(r.Kafka), addrs(r.Cassandra)+", keyspace: "+r.Keyspace+", datacenter: "+r.Datacenter, fmt.Sprintf(", dsn: %q", r.Postgres[0].Reveal()), addrs(r.Redis))
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	return file
@@ -160,13 +160,13 @@ func (f *fleet) serve(t *testing.T, r *region, file string) {
 	t.Cleanup(r.client.Close)
 }
 
-// call sends a request, with the service's token if it has a body.
+// call sends a request, with the service's token unless it is a GET.
 func (f *fleet) call(ctx context.Context, method, url, body string) (int, string, error) {
 	req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
 		return 0, "", err
 	}
-	if req.Close = true; body != "" {
+	if req.Close = true; method != http.MethodGet {
 		req.Header.Set("Authorization", "Bearer "+f.token)
 		req.Header.Set("Content-Type", "application/json")
 	}

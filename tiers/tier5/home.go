@@ -11,47 +11,44 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
-	"likectl/pkg/visibility"
 )
 
 // erasePatience is how long a caller waits for other regions before it is told to come back.
 const erasePatience = time.Minute
 
-// HomeStore is the home region's databases. It holds back the last step of an erasure, which
-// forgets the user's id, until all other regions have finished theirs.
+// HomeStore is a region's databases. In the home region it holds back the last step of an erasure,
+// which forgets the user's id, until all other regions have finished theirs.
 type HomeStore struct {
 	clusters.DB
-	peers []*Peer
-
-	mu    sync.Mutex
-	since map[likes.UserID]time.Time
+	peers func() []*Peer
+	waits waits
 }
 
-// AtHome returns the home region's databases.
+// AtHome returns the databases of a home region whose peers never change.
 func AtHome(db clusters.DB, peers []*Peer) *HomeStore {
-	return &HomeStore{DB: db, peers: peers, since: map[likes.UserID]time.Time{}}
+	return &HomeStore{DB: db, peers: func() []*Peer { return peers }}
+}
+
+// Databases returns the region's databases, whose erasures wait for the others while it is home.
+func (r *Regions) Databases() *HomeStore {
+	return &HomeStore{DB: r.own.All, peers: func() []*Peer {
+		if v := r.View(); v.HomePeer == nil {
+			return v.Peers
+		}
+		return nil
+	}}
 }
 
 // StepErase implements [store.People]. While it waits, Waits is the number of regions.
 func (h *HomeStore) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	at, _, err := h.Erasure(ctx, user)
-	if err != nil {
-		return store.Erasure{}, err
+	if err == nil && !at.Begun.IsZero() && at.Finished.IsZero() {
+		at.Waits, err = h.waits.count(user, pendingIn(ctx, h.peers(), user))
 	}
-	var pending []string
-	if !at.Begun.IsZero() && at.Finished.IsZero() {
-		pending = pendingIn(ctx, h.peers, user)
+	if err != nil || at.Waits > 0 {
+		return at, err
 	}
-	switch waited := h.waited(user, len(pending) > 0); {
-	case len(pending) == 0:
-		return h.DB.StepErase(ctx, user, limit)
-	case waited > erasePatience:
-		return store.Erasure{}, likes.Errorf(likes.ErrUnavailable, "the user's likes are gone in this region, but there is no receipt until all regions have finished: %s; "+
-			"the servers continue by themselves; repeat the command later for the receipt", strings.Join(pending, "; "))
-	default:
-		at.Waits = int64(len(pending))
-		return at, nil
-	}
+	return h.DB.StepErase(ctx, user, limit)
 }
 
 // pendingIn describes the regions that are not known to have finished an erasure.
@@ -71,79 +68,80 @@ func pendingIn(ctx context.Context, peers []*Peer, user likes.UserID) (pending [
 	return pending
 }
 
-func (h *HomeStore) waited(user likes.UserID, waits bool) time.Duration {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if !waits {
-		delete(h.since, user)
-		return 0
+// waits has the time at which each erasure began to wait for other regions.
+type waits struct{ since sync.Map }
+
+// count returns the number of pending regions, or an error once erasePatience has passed.
+func (w *waits) count(user likes.UserID, pending []string) (int64, error) {
+	if len(pending) == 0 {
+		w.since.Delete(user)
+		return 0, nil
 	}
-	if h.since[user].IsZero() {
-		h.since[user] = time.Now()
+	stored, _ := w.since.LoadOrStore(user, time.Now())
+	if since, _ := stored.(time.Time); time.Since(since) > erasePatience {
+		return 0, likes.Errorf(likes.ErrUnavailable, "the user's likes are gone in this region, but there is no receipt until all regions have finished: %s; "+
+			"the servers continue by themselves; repeat the command later for the receipt; if a region is lost for good, run `likectl regions leave`", strings.Join(pending, "; "))
 	}
-	return time.Since(h.since[user])
+	return int64(len(pending)), nil
 }
 
-// HomeErasures is the erasures in the home region. It reports one as finished only if every region
-// confirms it, so that neither a receipt nor a check overlooks a region that missed it.
-type HomeErasures struct {
+// Erasures returns erasures that begin in the home region. One counts as finished only if every
+// region confirms it, so that neither a receipt nor a check overlooks a region.
+func (r *Regions) Erasures(own erase.Store) erase.Store { return &erasures{Store: own, regions: r} }
+
+type erasures struct {
 	erase.Store
-	Peers []*Peer
+	regions *Regions
+	waits   waits
 }
 
-// Erasure implements [erase.Store].
-func (h HomeErasures) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, bool, error) {
-	at, begun, err := h.Store.Erasure(ctx, user)
-	return h.confirmed(ctx, user, at), begun, err
-}
-
-// StepErase implements [erase.Store].
-func (h HomeErasures) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
-	at, err := h.Store.StepErase(ctx, user, limit)
-	return h.confirmed(ctx, user, at), err
-}
-
-func (h HomeErasures) confirmed(ctx context.Context, user likes.UserID, at store.Erasure) store.Erasure {
-	if !at.Finished.IsZero() {
-		if at.Waits = int64(len(pendingIn(ctx, h.Peers, user))); at.Waits > 0 {
-			at.Finished = time.Time{}
+func (e *erasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
+	if err := e.regions.RequireHome("users are merged"); err != nil && into != 0 {
+		return err
+	}
+	return e.regions.atHome(ctx, func(ctx context.Context, home *Stores) error {
+		if home != e.regions.own && into == 0 {
+			if err := home.All.BeginErase(ctx, users, 0); err != nil {
+				return err
+			}
 		}
+		return e.Store.BeginErase(ctx, users, into)
+	})
+}
+
+func (e *erasures) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, bool, error) {
+	at, begun, err := e.Store.Erasure(ctx, user)
+	e.confirm(ctx, user, &at)
+	return at, begun, err
+}
+
+func (e *erasures) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
+	at, err := e.Store.StepErase(ctx, user, limit)
+	if err == nil {
+		_, err = e.waits.count(user, e.confirm(ctx, user, &at))
 	}
-	return at
+	return at, err
 }
 
-func notHome(what, home string) error {
-	return likes.Errorf(likes.ErrInvalid, "%s in the home region, %s, and reach this one from there; nothing was changed", what, home)
+// confirm marks a finished erasure as waiting if other regions have not finished it.
+func (e *erasures) confirm(ctx context.Context, user likes.UserID, at *store.Erasure) (pending []string) {
+	if !at.Finished.IsZero() {
+		pending = pendingIn(ctx, e.regions.Peers(), user)
+	}
+	if len(pending) > 0 {
+		at.Finished, at.Waits = time.Time{}, int64(len(pending))
+	}
+	return pending
 }
 
-// CatalogCopy is the catalog outside the home region, where it is read-only.
-type CatalogCopy struct {
-	store.Catalog
-	Home string
+// RequireHome refuses an action, such as "items are merged", outside the home region.
+func (r *Regions) RequireHome(action string) error {
+	if r.IsHome() {
+		return nil
+	}
+	return notHome(action, r.View().Home)
 }
 
-// PutItem implements [store.Catalog].
-func (c CatalogCopy) PutItem(context.Context, store.ItemChange) (visibility.Item, bool, error) {
-	return visibility.Item{}, false, notHome("items are changed", c.Home)
-}
-
-// PutBlock implements [store.Catalog].
-func (c CatalogCopy) PutBlock(context.Context, store.Block, bool) (bool, error) {
-	return false, notHome("blocks are changed", c.Home)
-}
-
-// PutFollow implements [store.Catalog].
-func (c CatalogCopy) PutFollow(context.Context, store.Follow, bool) (bool, error) {
-	return false, notHome("follows are changed", c.Home)
-}
-
-// ErasuresCopy is the erasures outside the home region, where none is begun.
-type ErasuresCopy struct {
-	erase.Store
-	Home string
-}
-
-// BeginErase implements [erase.Store].
-func (e ErasuresCopy) BeginErase(context.Context, []likes.UserID, likes.UserID) error {
-	return notHome("erasures and merges begin", e.Home)
+func notHome(action, home string) error {
+	return likes.Errorf(likes.ErrInvalid, "%s in the home region, %s; nothing was changed", action, home)
 }

@@ -14,10 +14,18 @@ import (
 type NamesCopy struct {
 	Own  ids.Store
 	Home *Peer
+
+	regions *Regions // if set, it decides which region is home
 }
 
-// Names implements [ids.Store]. It asks the home region for what has not been copied yet.
+// Names returns the dictionary of a region, whichever region is home.
+func (r *Regions) Names(own ids.Store) ids.Store { return NamesCopy{Own: own, regions: r} }
+
+// Names implements [ids.Store]. It asks the home region for names that have not been copied yet.
 func (n NamesCopy) Names(ctx context.Context, keys []int64) ([]ids.Entry, error) {
+	if n.regions != nil && n.regions.IsHome() {
+		return n.Own.Names(ctx, keys)
+	}
 	entries := make([]ids.Entry, len(keys))
 	for i, key := range keys {
 		entries[i].Key = key
@@ -31,6 +39,9 @@ func (n NamesCopy) Names(ctx context.Context, keys []int64) ([]ids.Entry, error)
 // AddNames implements [ids.Store]. It copies the home region's answer, so that a read that follows
 // in this region finds it.
 func (n NamesCopy) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry, error) {
+	if n.regions != nil && n.regions.IsHome() { // not fenced: a former home passes its names to the new one
+		return n.Own.AddNames(ctx, entries)
+	}
 	own, home, err := n.find(ctx, entries, func(ctx context.Context, home ids.Store, missing []ids.Entry) ([]ids.Entry, error) {
 		return home.AddNames(ctx, missing)
 	})
@@ -49,12 +60,16 @@ func (n NamesCopy) find(
 		return own, nil, err
 	}
 	_, missing := ids.Split(entries, ids.KeysOf(own))
-	err = n.Home.ask(ctx, func(ctx context.Context, s *Stores) (err error) {
+	atHome := n.Home.ask
+	if n.regions != nil {
+		atHome = n.regions.atHome
+	}
+	err = atHome(ctx, func(ctx context.Context, s *Stores) (err error) {
 		home, err = ask(ctx, s.Databases[0].(ids.Store), missing) //nolint:forcetypeassert // both SQL stores are one
 		return err
 	})
 	if err != nil {
-		return own, nil, likes.Errorf(likes.ErrUnavailable, "new text ids need the home region, %s: %s", n.Home.Name, err.Error())
+		return own, nil, likes.Errorf(likes.ErrUnavailable, "new text ids need the home region: %s", err.Error())
 	}
 	return own, home, nil
 }

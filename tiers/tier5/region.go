@@ -2,13 +2,16 @@ package tier5
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/tables"
 )
 
@@ -26,6 +29,8 @@ type Stores struct {
 	Layout    shard.Layout
 	Databases []Database
 	Slots     shard.Map
+	// All is Databases as one store.
+	All clusters.DB
 
 	// Registers and Log are nil in a server's view of a remote region. Flush
 	// writes committed edges to Registers, and returns the offsets up to which
@@ -33,6 +38,14 @@ type Stores struct {
 	Registers store.Registers
 	Log       store.Log
 	Flush     func(context.Context) ([]int64, error)
+}
+
+// Tables returns the first database, which has the catalog and the notes.
+func (s *Stores) Tables() tables.Store { return s.Databases[0].Tables() }
+
+// SameService reports whether two regions share their data. Joining gives them one hash key.
+func (s *Stores) SameService(o *Stores) bool {
+	return s.Databases[0].HashUser(1) == o.Databases[0].HashUser(1)
 }
 
 // Counts reads counters from the databases; the result answers keys by position.
@@ -94,6 +107,7 @@ type Peer struct {
 	// Open returns its stores. It is called for each use, and remembers a success.
 	Open func(context.Context) (*Stores, error)
 
+	polls  atomic.Int32 // under way
 	mu     sync.Mutex
 	err    error
 	failed time.Time
@@ -102,24 +116,33 @@ type Peer struct {
 // askTimeout ends a short query to another region. After a failure, none is sent for askAgain.
 const askTimeout, askAgain = 10 * time.Second, 2 * time.Second
 
-// ask runs a short query.
+// ask runs a short query. It fails at once while the peer is known to be out of reach.
 func (p *Peer) ask(ctx context.Context, query func(context.Context, *Stores) error) error {
 	p.mu.Lock()
 	err, failed := p.err, p.failed
 	p.mu.Unlock()
-	if err != nil && time.Since(failed) < askAgain {
+	if err != nil && (time.Since(failed) < askAgain || p.polls.Load() > 0) {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, askTimeout)
+	return p.try(ctx, askTimeout, query)
+}
+
+// try runs a query, and remembers whether the peer responded.
+func (p *Peer) try(ctx context.Context, timeout time.Duration, query func(context.Context, *Stores) error) error {
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	s, err := p.Open(limited)
-	if err == nil {
+	if err != nil { // not wrapped: a fault in the configuration is not the client's
+		err = likes.Errorf(likes.ErrUnavailable, "%s", err.Error())
+	} else {
 		err = query(limited, s)
 	}
 	if ctx.Err() == nil {
 		p.mu.Lock()
-		p.err, p.failed = err, time.Now()
-		p.mu.Unlock()
+		defer p.mu.Unlock()
+		if p.err = nil; err != nil && (errors.Is(err, likes.ErrUnavailable) || limited.Err() != nil) {
+			p.err, p.failed = likes.Errorf(likes.ErrUnavailable, "%s", err.Error()), time.Now()
+		}
 	}
 	return err
 }

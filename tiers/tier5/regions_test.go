@@ -29,6 +29,7 @@ import (
 // Items and users of the story below; the suites have others.
 const (
 	oldItem, privateItem, blockedItem, erasedItem, lostItem = 7001, 7002, 7003, 7004, 7005
+	forwardedItem                                           = 7006
 	busyItems, firstBusy                                    = 10, 7100
 	erasedEarly, erasedLater, erasedInCut, remains          = firstUser + 1, firstUser + 2, firstUser + 3, firstUser + 4
 	firstUser                                               = 9_000_000
@@ -117,7 +118,9 @@ func story(t *testing.T, f *fleet) {
 		tiertest.Run(t, harness)
 	})
 
+	merged := mergeBeforeTheMirror(t, f)
 	f.startMirror(t)
+	step("merges wait for the mirror", merged)
 	step("a region that has joined has what was there before", func(t *testing.T) {
 		require.NoError(t, converge(t.Context()))
 		counts(t, 3, likes.Likes, oldItem, f.regions...)
@@ -137,14 +140,14 @@ func story(t *testing.T, f *fleet) {
 		tiertest.Metamorphic(t, harness)
 	})
 
-	step("the home region's catalog and erasures reach the others", func(t *testing.T) {
-		require.Contains(t, f.answers(t, http.StatusBadRequest, http.MethodPut, other.server.URL+"/v1/items", hide(blockedItem)), home.Name)
-		require.Contains(t, f.expect(t, 2, other, "erase", "--user", fmt.Sprint(erasedLater), "--admin", other.server.AdminURL), home.Name)
+	step("changes of the catalog and erasures reach all regions", func(t *testing.T) {
+		f.answers(t, http.StatusOK, http.MethodPut, other.server.URL+"/v1/items", hide(forwardedItem))
+		f.answers(t, http.StatusNotFound, http.MethodGet, home.count(forwardedItem), "")
 		for _, r := range f.regions {
 			r.apply(t, op(likes.Set, erasedLater, erasedItem), op(likes.Set, erasedInCut, erasedItem), op(likes.Set, remains, erasedItem))
 		}
 		counts(t, 3, likes.Likes, erasedItem, f.regions...)
-		f.expect(t, 0, home, "erase", "--user", fmt.Sprint(erasedLater), "--admin", home.server.AdminURL)
+		f.expect(t, 0, other, "erase", "--user", fmt.Sprint(erasedLater), "--admin", other.server.AdminURL)
 		for _, n := range instances { // at once: the receipt says so
 			e, _, err := n.People.Erasure(t.Context(), erasedLater)
 			require.NoError(t, err)
@@ -167,6 +170,7 @@ func story(t *testing.T, f *fleet) {
 		}
 		f.answers(t, http.StatusOK, http.MethodPut, home.server.URL+"/v1/items", hide(blockedItem))
 		f.answers(t, http.StatusOK, http.MethodGet, other.count(blockedItem), "")
+		f.answers(t, http.StatusServiceUnavailable, http.MethodPut, other.server.URL+"/v1/items", hide(blockedItem))
 		require.NoError(t, here.Erasures.BeginErase(t.Context(), []likes.UserID{erasedInCut}, 0))
 		counts(t, 1, likes.Likes, erasedItem, home)
 		require.Contains(t, f.expect(t, 4, home, "erase", "verify", "--user", fmt.Sprint(erasedInCut), "--admin", home.server.AdminURL), "not finished")

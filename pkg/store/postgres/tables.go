@@ -207,7 +207,18 @@ func (ts tableStore) Estimate(ctx context.Context, t *tables.Table) (n int64, er
 }
 
 func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
-	return ts.s.transact(ctx, "write copied rows", func(tx pgx.Tx) error {
+	_, err := ts.WriteIf(ctx, "", "", batches...)
+	return err
+}
+
+// WriteIf is Write on the condition that a note has a text, unless that is empty. SetNote waits for it.
+func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (written bool, err error) {
+	err = ts.s.transact(ctx, "write copied rows", func(tx pgx.Tx) error {
+		if written = text == ""; !written {
+			if err := tx.QueryRow(ctx, "select text = $2 from likectl_notes where name = $1 for share", note, text).Scan(&written); err != nil || !written {
+				return err
+			}
+		}
 		var all pgx.Batch
 		all.Queue("select set_config('" + copierSetting + "', 'on', true)")
 		for _, b := range batches {
@@ -229,6 +240,7 @@ func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
 		}
 		return tx.SendBatch(ctx, &all).Close()
 	})
+	return written, err
 }
 
 func upsertSQL(t *tables.Table, rows []tables.Row, onConflict string) (string, []any) {

@@ -135,7 +135,19 @@ func (ts tableStore) Estimate(ctx context.Context, t *tables.Table) (n int64, er
 }
 
 func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
-	return ts.s.write(ctx, "write copied rows", func(ctx context.Context, w *conn) error {
+	_, err := ts.WriteIf(ctx, "", "", batches...)
+	return err
+}
+
+// WriteIf is Write on the condition that a note has a text, unless that is empty.
+func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (written bool, err error) {
+	err = ts.s.write(ctx, "write copied rows", func(ctx context.Context, w *conn) error {
+		if written = text == ""; !written {
+			w.bindText(note, text)
+			if err := w.query(ctx, "SELECT 1 FROM likectl_notes WHERE name = ? AND text = ?", 1, func([]driver.Value) { written = true }); err != nil || !written {
+				return err
+			}
+		}
 		if err := w.setNote(ctx, copierNote, "on"); err != nil {
 			return err
 		}
@@ -146,6 +158,7 @@ func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
 		}
 		return w.setNote(ctx, copierNote, "")
 	})
+	return written, err
 }
 
 func (ts tableStore) write(ctx context.Context, w *conn, b tables.Batch) error {

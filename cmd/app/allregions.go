@@ -1,0 +1,195 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"likectl/cmd/cli"
+	"likectl/migrate"
+	"likectl/migrate/regionsync"
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/datadir"
+	"likectl/pkg/lifecycle"
+	"likectl/tiers/tier5"
+)
+
+// AllRegions is a command's access to the regions of a service, some of which may be down.
+type AllRegions struct {
+	// Topology is the newest that a region in reach has.
+	tier5.Topology
+	cfg     config.Config
+	reached map[string]*Tier
+	failed  map[string]error
+	opened  lifecycle.Stack
+}
+
+// reachTimeout is how long a region's databases may take to open.
+const reachTimeout = 20 * time.Second
+
+// WithRegions opens the databases of all regions in reach for as long as do takes. It runs the
+// regions of a stopped data folder.
+func WithRegions(ctx context.Context, cfg config.Config, do func(*AllRegions) error) (err error) {
+	a := &AllRegions{cfg: cfg, reached: map[string]*Tier{}, failed: map[string]error{}}
+	if cfg.Embedded || len(cfg.Regions) == 0 {
+		err = a.runEmbedded(ctx)
+	} else {
+		a.reachAll(ctx)
+	}
+	if err == nil {
+		err = do(a)
+	}
+	return errors.Join(asUsage(err), a.opened.Close(context.WithoutCancel(ctx), Quiet()))
+}
+
+// ErrNoRegions refuses a service below tier 5.
+var ErrNoRegions = cli.Usagef("no regions are configured; give the configuration of a tier 5 service with -c; configs/tier5.yaml is an example")
+
+func (a *AllRegions) runEmbedded(ctx context.Context) error {
+	if a.cfg.Postgres.DSN != "" || RequireStore(a.cfg) != nil {
+		return ErrNoRegions
+	}
+	t, err := OpenExisting(ctx, a.cfg)
+	if locked := (*datadir.LockedError)(nil); errors.As(err, &locked) {
+		return cli.Usagef("a server is using the data folder %s; stop it first; nothing was changed", a.cfg.Data)
+	} else if err != nil {
+		return err
+	}
+	if a.opened.Push("regions", t.Close); t.embedded.Load() == nil {
+		return ErrNoRegions
+	}
+	a.cfg, a.Topology = t.cfg, t.stores.Regions.View().Topology
+	for _, r := range *t.embedded.Load().running.Load() {
+		a.reached[r.cfg.Region] = r.Tier
+	}
+	return nil
+}
+
+func (a *AllRegions) reachAll(ctx context.Context) {
+	for names := a.cfg.RegionNames(); len(names) > 0; names = names[1:] {
+		if _, tried := a.failed[names[0]]; !tried {
+			a.failed[names[0]] = a.reach(ctx, names[0])
+			names = append(names, a.Regions...) // the configuration may lack some
+		}
+	}
+	if !a.Exists() {
+		a.Home, a.Regions = a.cfg.Home(), a.cfg.RegionNames()
+	}
+}
+
+func (a *AllRegions) reach(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	cfg, err := sides.Region(a.cfg, a.Topology, name)
+	if err != nil {
+		return err
+	}
+	r, err := OpenRegion(ctx, cfg, false)
+	if err != nil {
+		return err
+	}
+	a.opened.Push("region "+name, r.Close)
+	t, err := r.Topology(ctx)
+	if err != nil {
+		return fmt.Errorf("region %s: %w", name, err)
+	}
+	if a.reached[name] = r.t; t.After(a.Topology) {
+		a.Topology = t
+	}
+	return nil
+}
+
+// Whole returns a region with its log and its edges.
+func (a *AllRegions) Whole(ctx context.Context, name string) (*tier5.Stores, error) {
+	t := a.reached[name]
+	if t == nil {
+		return nil, cmp.Or(a.failed[name], refusef("%q is not one of the regions %v", name, a.Regions))
+	}
+	if t.stores.Log == nil {
+		if err := errors.Join(t.openLog(ctx, t.cfg), t.openProbes(ctx, t.cfg), t.openCassandra(ctx, t.cfg)); err != nil {
+			return nil, fmt.Errorf("region %s: %w", name, err)
+		}
+	}
+	return t.stores.Region(t.cfg), nil
+}
+
+// home returns the home region's databases. A service that has no topology yet gets one.
+func (a *AllRegions) home(ctx context.Context) (*tier5.Stores, error) {
+	t := a.reached[a.Home]
+	if t == nil {
+		return nil, fmt.Errorf("the home region is out of reach; if it is lost, run `likectl regions promote NAME --lost` first: %w", a.failed[a.Home])
+	}
+	home := t.stores.Region(t.cfg)
+	_, err := home.Adopt(ctx, a.Topology)
+	return home, err
+}
+
+// Join fills the configuration's region from the home region. One that has joined needs no other.
+func (a *AllRegions) Join(ctx context.Context, progress func(rows int)) (j regionsync.Joined, err error) {
+	name := a.cfg.Region
+	if name == "" || name == a.Home && a.Epoch == 0 {
+		return j, refusef("name the region that joins with --region; %s is the home region, which the others join", a.Home)
+	}
+	if t := a.reached[name]; t != nil {
+		if j.Already, err = regionsync.HasJoined(ctx, t.stores.Region(t.cfg)); j.Already || err != nil {
+			return j, err
+		}
+	}
+	if _, err := a.home(ctx); err != nil {
+		return j, err
+	}
+	if r, err := migrate.Load(ctx, a.reached[a.Home].registry()); err != nil || r.Regional && !r.Open()[0].Needs().Regions {
+		return j, cmp.Or(err, refusef("the service has been migrated away from tier 5; add regions with `likectl migrate`; nothing was changed"))
+	}
+	var both [2]*tier5.Stores
+	for i, name := range []string{a.Home, name} {
+		if both[i], err = a.Whole(ctx, name); err != nil {
+			return j, err
+		}
+		// Tokens and versions of one region are presented in the others.
+		if err := a.reached[name].requireSecret(ctx, a.cfg); err != nil {
+			return j, fmt.Errorf("all regions need the same secret; copy it from an instance in %s: %w", a.Home, err)
+		}
+	}
+	return regionsync.Join(ctx, both[1], both[0], progress)
+}
+
+// Leave removes a region without copying anything from it.
+func (a *AllRegions) Leave(ctx context.Context, name string) error {
+	if name == a.Home {
+		return refusef("%s is the home region; run `likectl regions promote NAME` first; nothing was changed", name)
+	}
+	home, err := a.home(ctx)
+	if err != nil {
+		return err
+	}
+	return regionsync.Leave(ctx, home, name)
+}
+
+// Promote makes a region home; see [regionsync.Promotion].
+func (a *AllRegions) Promote(ctx context.Context, name string, lost, execute bool) (out regionsync.Promoted, err error) {
+	p := regionsync.Promotion{Topology: a.Topology, Lost: lost, Execute: execute}
+	if !a.Has(name) {
+		return out, refusef("%q is not one of the regions %v; nothing was changed", name, a.Regions)
+	}
+	if p.Home, err = a.Whole(ctx, name); err != nil {
+		return out, err
+	}
+	if joined, err := regionsync.HasJoined(ctx, p.Home); !joined || err != nil {
+		return out, cmp.Or(err, refusef("region %s has not joined yet; nothing was changed", name))
+	}
+	for _, region := range a.Regions {
+		t := a.reached[region]
+		if t == nil {
+			continue
+		}
+		if r, err := migrate.Load(ctx, t.registry()); region == a.Home && (err != nil || r.Active()) {
+			return out, cmp.Or(err, refusef("a migration is under way; finish it or roll it back first; nothing was changed"))
+		}
+		p.Regions = append(p.Regions, t.stores.Region(t.cfg))
+	}
+	return p.Run(ctx)
+}

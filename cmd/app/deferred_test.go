@@ -1,0 +1,61 @@
+package app
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/config"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/spool"
+	"likectl/pkg/store/postgres"
+	containers "likectl/testcontainers"
+)
+
+func TestLikesWaitForTheDictionary(t *testing.T) {
+	db := containers.StartPostgres(t)
+	for _, tier := range []string{"2", "3"} {
+		t.Run(tier, func(t *testing.T) {
+			proxy, dsn := containers.NewProxy(t, db.Addr()), db.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+			s := serveText(t, tier, map[string]any{
+				"postgres.dsn": strings.Replace(dsn, db.Addr(), proxy.Addr(), 1), "erase.api": true,
+				"counters": map[string]any{"up": map[string]any{"id": 10, "kind": "set", "group": "vote"}, "down": map[string]any{"id": 11, "kind": "set", "group": "vote"}},
+			})[0]
+			const erased = "erased@example.com"
+			c, ann := caller{t, s, "backend"}, caller{t, s, "ann"}
+			elsewhere := s.cfg // so that the server has not cached the user
+			elsewhere.Postgres.DSN = config.Secret(dsn)
+			command, err := OpenExisting(t.Context(), elsewhere)
+			require.NoError(t, err)
+			defer func() { require.NoError(t, command.Close(t.Context())) }()
+			require.Eventually(t, s.host.serving.Load().visibility.Unrestricted, time.Minute, 20*time.Millisecond)
+
+			proxy.Down(t)
+			ann.until("202 ", "POST", "/v1/like", post("new"))
+			for _, vote := range []string{"up", "down"} {
+				ann.until("202 ", "POST", "/v1/like", `{"item_type":"post","item_id":"new","counter":"`+vote+`"}`)
+			}
+			c.as(erased).until("202 ", "POST", "/v1/like", post("new"))
+			user, err := Key(t.Context(), command.ids, ids.Users, ids.Create, likes.UserID(0), erased)
+			require.NoError(t, err)
+			eraseUser(t, command.Erasures, user)
+			proxy.Up(t)
+
+			require.NoError(t, s.tier().awaitSpool(t.Context()))
+			require.NoError(t, s.tier().awaitLog(t.Context()))
+			c.until(`{"likes":1,"up":0,"down":1}`, "GET", "/v1/count?item_type=post&item_id=new&counter_types=likes,up,down", "")
+			c.until(`"user_id":"ann"`, "GET", "/v1/likers?item_type=post&item_id=new", "")
+			require.Eventually(t, func() bool {
+				file, err1 := os.ReadFile(spool.PathIn(s.cfg.Data))
+				wal, err2 := os.ReadFile(spool.PathIn(s.cfg.Data) + "-wal")
+				return errors.Join(err1, err2) == nil && !bytes.Contains(append(file, wal...), []byte(erased))
+			}, time.Minute, 20*time.Millisecond, "the spool keeps the erased user's id")
+		})
+	}
+}

@@ -1,0 +1,88 @@
+package regions
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"likectl/cmd/app"
+	"likectl/cmd/cli"
+	"likectl/migrate/regionsync"
+	"likectl/pkg/likes"
+)
+
+func promoteCmd(flags *app.StoreFlags) *cobra.Command {
+	var output cli.Output
+	cmd := &cobra.Command{
+		Use:   "promote NAME",
+		Short: "Make another region the home region, planned or after a loss",
+		Long: `Make a region the home region, which stores changes of items, blocks and follows, begins erasures
+and registers text ids. Running servers follow within seconds, and no configuration changes.
+
+If the old home is in reach, nothing is lost. Otherwise --lost is needed. When the old home comes
+back, it follows the new one.
+
+Without --execute it only says what would happen. If it is interrupted, run it again: until it has
+finished, those changes get 503. Likes go on.`,
+		Example: `  likectl regions promote eu-west -c configs/tier5.yaml
+  likectl regions promote eu-west -c configs/tier5.yaml --lost --execute`,
+		Args: cobra.ExactArgs(1),
+	}
+	cli.OutputFlag(cmd, &output)
+	lost := cmd.Flags().Bool("lost", false, "promote even if the old home is out of reach")
+	execute := cmd.Flags().Bool("execute", false, "carry the promotion out")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		cfg, err := flags.LoadAny()
+		if err != nil {
+			return err
+		}
+		return app.WithRegions(cmd.Context(), cfg, func(all *app.AllRegions) error {
+			p, err := all.Promote(cmd.Context(), args[0], *lost, *execute)
+			switch {
+			case err != nil && *execute && !errors.Is(err, likes.ErrInvalid):
+				return fmt.Errorf("%w; the promotion is not complete; run the command again", err)
+			case err != nil:
+				return err
+			case output == cli.JSON:
+				return json.NewEncoder(cmd.OutOrStdout()).Encode(p)
+			}
+			_, err = io.WriteString(cmd.OutOrStdout(), promotionText(p, all.Epoch))
+			return err
+		})
+	}
+	return cmd
+}
+
+func promotionText(p regionsync.Promoted, epochBefore int64) string {
+	if p.Epoch == epochBefore {
+		return fmt.Sprintf("%s is the home region already (epoch %d). Nothing was changed.\n", p.To, p.Epoch)
+	}
+	var b strings.Builder
+	verb, flags := "would replace", "--execute"
+	if p.Executed {
+		verb = "has replaced"
+	}
+	fmt.Fprintf(&b, "%s %s %s as the home region (epoch %d).\n", p.To, verb, p.From, p.Epoch)
+	if len(p.Unreachable) > 0 {
+		fmt.Fprintf(&b, "Out of reach: %s. Erasures get no receipt until they are back or removed with `likectl regions leave`.\n", strings.Join(p.Unreachable, ", "))
+	}
+	if since := "that no region in reach has copied"; p.Lost {
+		if flags = "--lost --execute"; !p.LostAfter.IsZero() {
+			since = "after " + p.LostAfter.UTC().Format(time.RFC3339) + ", at most"
+		}
+		fmt.Fprintf(&b, "Lost: changes of items, blocks and follows made in %s %s. Send them again.\n"+
+			"Lost unless %[1]s comes back: its last erasures, and the likes that it had not mirrored.\n"+
+			"Taken from the other regions: %[3]s and %[4]s.\n", p.From, since, cli.Count(int64(p.Rows), "row"), cli.Count(int64(p.Erasures), "erasure"))
+	} else {
+		fmt.Fprintf(&b, "Nothing is lost, since %s is in reach.\n", p.From)
+	}
+	if !p.Executed {
+		fmt.Fprintf(&b, "Nothing was changed. Add %s to promote.\n", flags)
+	}
+	return b.String()
+}

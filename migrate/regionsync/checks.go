@@ -1,0 +1,151 @@
+package regionsync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"likectl/migrate"
+	"likectl/migrate/internal/ranges"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+	"likectl/tiers/tier5"
+)
+
+// Each kind of data has its own rule for when a region lacks a row, and its own repair.
+
+func (p pair) edges() ranges.Work {
+	s := &suspects[store.SlotEdge]{
+		pair: p,
+		lacking: func(ctx context.Context, rs []store.SlotEdge) ([]store.SlotEdge, error) {
+			return newerEdges(ctx, p.to, rs)
+		},
+		repair:   func(ctx context.Context, rs []store.SlotEdge) error { return replay(ctx, p.to, p.from.Region, rs) },
+		describe: func(r store.SlotEdge) string { return "an edge of " + migrate.Describe(r.Edge) },
+	}
+	return s.settling(ranges.Edges("edges", p.from.Registers, scanPage, s.add))
+}
+
+// newerEdges returns the registers that would change a region's edges.
+func newerEdges(ctx context.Context, s *tier5.Stores, rs []store.SlotEdge) (newer []store.SlotEdge, err error) {
+	differ, err := tables.Newer(ctx, rs, func(edges []likes.Edge, at []store.EdgeAt) error {
+		has := make([]likes.Register, len(edges))
+		err := s.Registers.Get(ctx, edges, has)
+		for i := range has {
+			at[i].Register = has[i]
+		}
+		return err
+	})
+	if len(differ) == 0 {
+		return nil, err
+	}
+	q := store.CountQuery{Topic: s.Topic, Users: tables.Map(differ, func(r store.SlotEdge) likes.UserID { return r.User })}
+	snap, err := s.Databases[0].ReadCounts(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	for i, r := range differ {
+		if snap.Floors[i] == store.NotErased {
+			newer = append(newer, r)
+		}
+	}
+	return newer, nil
+}
+
+// rowsByKey reads the rows that a store has for the keys of some rows.
+func rowsByKey(ctx context.Context, db tables.Reader, t *tables.Table, rows []tables.Row) (map[tables.Row]*tables.Row, error) {
+	found, err := db.Get(ctx, t, tables.Map(rows, t.Key))
+	byKey := make(map[tables.Row]*tables.Row, len(found))
+	for i, r := range found {
+		byKey[t.Key(r)] = &found[i]
+	}
+	return byKey, err
+}
+
+// rowsBySlot is rowsByKey for a table that is divided among a region's databases.
+func rowsBySlot(ctx context.Context, s *tier5.Stores, t *tables.Table, rows []tables.Row) (map[tables.Row]*tables.Row, error) {
+	all := map[tables.Row]*tables.Row{}
+	for n, db := range s.Databases {
+		some, err := rowsByKey(ctx, db.Tables(), t, inDatabase(s, n, t, rows))
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(all, some)
+	}
+	return all, nil
+}
+
+func inDatabase(s *tier5.Stores, n int, t *tables.Table, rows []tables.Row) []tables.Row {
+	return slices.DeleteFunc(slices.Clone(rows), func(r tables.Row) bool { return t.Home == tables.BySlot && s.Slots.Cluster(t.ItemOf(r)) != n })
+}
+
+// scanning checks every row of a table, with a range for each database that has a part of it.
+func (p pair) scanning(t *tables.Table, s *suspects[tables.Row]) ranges.Work {
+	databases := 1
+	if s.pair, s.describe = p, t.Describe; t.Home == tables.BySlot {
+		databases = len(p.from.Databases)
+	}
+	return s.settling(ranges.Keyed(t.Name, databases, func(ctx context.Context, n int, after *tables.Row, sum *ranges.Totals) (next *tables.Row, err error) {
+		rows, err := p.from.Databases[n].Tables().Scan(ctx, t, after, scanPage)
+		if err != nil {
+			return nil, fmt.Errorf("region %s: %w", p.from.Region, err)
+		}
+		if sum.Rows += int64(len(rows)); len(rows) == scanPage {
+			next = new(t.Key(rows[scanPage-1]))
+		}
+		return next, s.add(ctx, inDatabase(p.from, n, t, rows), sum)
+	}))
+}
+
+func (p pair) erasures() ranges.Work {
+	return p.scanning(tables.Erasures, &suspects[tables.Row]{
+		lacking: func(ctx context.Context, rows []tables.Row) ([]tables.Row, error) {
+			return lackingErasures(ctx, p.to, rows)
+		},
+		repair: adopterOf(p.to).adopt,
+	})
+}
+
+// catalog compares a table with the home region's.
+func (p pair) catalog(t *tables.Table) ranges.Work {
+	differences := func(ctx context.Context, keys []tables.Row) (tables.Batch, error) {
+		source, err1 := rowsByKey(ctx, p.from.Tables(), t, keys)
+		target, err2 := rowsByKey(ctx, p.to.Tables(), t, keys)
+		b := tables.Batch{Table: t}
+		for _, key := range slices.SortedFunc(slices.Values(tables.Map(keys, t.Key)), t.Compare) {
+			if want, has := source[key], target[key]; want != has && (want == nil || has == nil || *want != *has) {
+				b.Repair(want, has)
+			}
+		}
+		return b, errors.Join(err1, err2)
+	}
+	s := &suspects[tables.Row]{pair: p, describe: t.Describe}
+	s.lacking = func(ctx context.Context, keys []tables.Row) ([]tables.Row, error) {
+		b, err := differences(ctx, keys)
+		return slices.Concat(b.Put, b.Delete), err
+	}
+	// The follower may copy a newer row between a read and a write here, so each write is checked again.
+	s.repair = func(ctx context.Context, keys []tables.Row) error {
+		for len(keys) > 0 {
+			n := min(len(keys), scanPage)
+			b, err := differences(ctx, keys[:n])
+			if keys = slices.Concat(b.Put, b.Delete, keys[n:]); err == nil {
+				err = replica{p.to.Tables(), p.from, p.topology}.Write(ctx, b)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return s.settling(ranges.Keyed(t.Name, 1, func(ctx context.Context, _ int, after *tables.Row, sum *ranges.Totals) (*tables.Row, error) {
+		var keys []tables.Row
+		n, next, err := tables.Diff(ctx, p.from.Tables(), p.to.Tables(), t, after, func(source, target *tables.Row) { keys = append(keys, *cmp.Or(source, target)) })
+		sum.Rows += int64(n)
+		return next, cmp.Or(err, s.add(ctx, keys, sum))
+	}))
+}

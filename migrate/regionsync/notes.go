@@ -1,0 +1,79 @@
+package regionsync
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"likectl/migrate/internal/ranges"
+	"likectl/pkg/retry"
+	"likectl/tiers/tier5"
+)
+
+// readNote decodes a note of a region's first database. Without one it leaves the value unchanged.
+func readNote(ctx context.Context, s *tier5.Stores, name string, value any) error {
+	text, err := s.Tables().Note(ctx, name)
+	if err != nil || text == "" {
+		return err
+	}
+	return json.Unmarshal([]byte(text), value)
+}
+
+func writeNote(ctx context.Context, s *tier5.Stores, name string, value any) error {
+	text, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return s.Tables().SetNote(ctx, name, string(text))
+}
+
+// resumeWithin is how long the checkpoints of an interrupted command stay valid.
+const resumeWithin = 12 * time.Hour
+
+// checkpoints keeps a command's checkpoints in one note.
+type checkpoints struct {
+	region *tier5.Stores
+	note   string
+
+	Saved  time.Time
+	Ranges map[string]json.RawMessage
+}
+
+func (c *checkpoints) Load(_ context.Context, name string, value any) error {
+	if c.Ranges[name] == nil {
+		return nil
+	}
+	return json.Unmarshal(c.Ranges[name], value)
+}
+
+func (c *checkpoints) Save(ctx context.Context, name string, value any) (err error) {
+	if c.Ranges[name], err = json.Marshal(value); err != nil {
+		return err
+	}
+	c.Saved = time.Now()
+	return writeNote(ctx, c.region, c.note, c)
+}
+
+// resumable runs a command's work with checkpoints in a note. After a backend's failure it retries
+// for as long as the checkpoints advance.
+func resumable(ctx context.Context, s *tier5.Stores, note string, progress func(rows int), work func(ranges.Runner) error) error {
+	c := &checkpoints{region: s, note: note}
+	if err := readNote(ctx, s, note, c); err != nil {
+		return err
+	}
+	if time.Since(c.Saved) > resumeWithin {
+		c.Ranges = map[string]json.RawMessage{}
+	}
+	runner := ranges.Runner{Checkpoints: c, Pace: func(ctx context.Context, n int) error { progress(n); return ctx.Err() }, Resumed: func(int64) {}}
+	for began := time.Now(); ; {
+		switch err := work(runner); {
+		case err == nil:
+			return s.Tables().SetNote(ctx, note, "")
+		case !retry.Temporary(err):
+			return err
+		case min(time.Since(began), time.Since(c.Saved)) > stalledAfter || retry.Sleep(ctx, time.Second) != nil:
+			return fmt.Errorf("%w; run the command again to resume", err)
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package regionsync
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"likectl/migrate/copier"
+	"likectl/pkg/likes"
+	"likectl/tiers/tier5"
+)
+
+// Promotion makes a region the home region.
+//
+// It first records the next epoch in every region in reach, which stops all changes and all copying
+// from the old home. It then completes the new home's data, and records that it takes changes. If it
+// is interrupted, running it again finishes it.
+type Promotion struct {
+	// Regions are all that are in reach, and Topology is the newest among them.
+	Regions  []*tier5.Stores
+	Topology tier5.Topology
+	// Home is the new home region, with its log and its edges.
+	Home *tier5.Stores
+	// Lost allows the promotion while the old home is out of reach. Without Execute nothing changes.
+	Lost, Execute bool
+}
+
+// Promoted is the result of a promotion or its dry run.
+type Promoted struct {
+	From  string `json:"from"`
+	To    string `json:"to"`
+	Epoch int64  `json:"epoch"`
+	// Lost says that the old home is out of reach. Its changes after LostAfter are lost; that time is
+	// zero if unknown.
+	Lost        bool      `json:"lost"`
+	LostAfter   time.Time `json:"lost_after,omitzero"`
+	Unreachable []string  `json:"unreachable"`
+	// Rows and Erasures are taken from other regions.
+	Rows     int  `json:"rows"`
+	Erasures int  `json:"erasures"`
+	Executed bool `json:"executed"`
+}
+
+func named(all []*tier5.Stores, name string) *tier5.Stores {
+	if i := slices.IndexFunc(all, func(s *tier5.Stores) bool { return s.Region == name }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// Run promotes the region. For the present home it does nothing, and From equals To.
+func (p Promotion) Run(ctx context.Context) (Promoted, error) {
+	next := p.Topology
+	out := Promoted{From: cmp.Or(next.Replacing, next.Home), To: p.Home.Region, Epoch: next.Epoch}
+	p.Regions = slices.DeleteFunc(slices.Clone(p.Regions), func(s *tier5.Stores) bool { return !s.SameService(p.Home) })
+	out.Unreachable = slices.DeleteFunc(slices.Clone(next.Regions), func(name string) bool { return named(p.Regions, name) != nil })
+	if next.TakesChanges(out.To) {
+		return out, nil
+	}
+	next.Epoch, next.Revision, next.Home, next.Replacing = next.Epoch+1, next.Revision+1, out.To, out.From
+	old := named(p.Regions, out.From)
+	if out.Epoch, out.Lost = next.Epoch, old == nil; out.Lost && p.Execute && !p.Lost {
+		return out, likes.Errorf(likes.ErrInvalid, "the home region, %s, is out of reach; nothing was changed; "+
+			"run this without --execute to see what would be lost, and add --lost to accept that", out.From)
+	}
+	if err := p.publish(ctx, next); err != nil {
+		return out, err
+	}
+	err := p.complete(ctx, old, next, &out)
+	if next.Revision, next.Replacing = next.Revision+1, ""; err == nil {
+		err = p.publish(ctx, next)
+	}
+	out.Executed = p.Execute && err == nil
+	return out, err
+}
+
+func (p Promotion) publish(ctx context.Context, t tier5.Topology) error {
+	if !p.Execute {
+		return nil
+	}
+	for _, s := range p.Regions {
+		now, err := s.Adopt(ctx, t)
+		if err == nil && now.After(t) {
+			err = fmt.Errorf("%s has been promoted meanwhile", now.Home)
+		}
+		if err != nil {
+			return fmt.Errorf("region %s: %w", s.Region, err)
+		}
+	}
+	return nil
+}
+
+// complete gives the new home the data that it lacks, and has it record changes for the others.
+func (p Promotion) complete(ctx context.Context, old *tier5.Stores, next tier5.Topology, out *Promoted) error {
+	var own position
+	if err := readNote(ctx, p.Home, positionNote, &own); err != nil {
+		return err
+	}
+	if out.Lost {
+		out.LostAfter = own.At
+	}
+	for _, s := range p.Regions {
+		if s.Region == out.To {
+			continue
+		}
+		var err error
+		if out.Lost {
+			err = p.salvage(ctx, s, out)
+		} else if s == old && p.Execute {
+			out.Rows, err = catchUp(ctx, catalogCopier(p.Home, old, next), own.in(p.Topology))
+		}
+		if err == nil {
+			err = p.adoptErasures(ctx, s, out)
+		}
+		if err == nil && p.Execute {
+			err = catalogCopier(s, p.Home, next).Start(ctx)
+		}
+		if err != nil {
+			return fmt.Errorf("region %s: %w", s.Region, err)
+		}
+	}
+	return nil
+}
+
+// catchUp copies the old home's last changes, or everything if the region has never been compared with it.
+func catchUp(ctx context.Context, c *copier.Copier, compared bool) (rows int, err error) {
+	if compared {
+		return c.Drain(ctx)
+	}
+	err = c.Copy(ctx, copier.Position{}, func(p copier.Page) error { rows += len(p.Differences); return nil })
+	return rows, err
+}
+
+func (p Promotion) adoptErasures(ctx context.Context, from *tier5.Stores, out *Promoted) error {
+	missed, err := missedErasures(ctx, from, p.Home)
+	if out.Erasures += len(missed); err != nil || !p.Execute {
+		return err
+	}
+	return adopterOf(p.Home).adopt(ctx, missed)
+}

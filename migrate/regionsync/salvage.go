@@ -1,0 +1,95 @@
+package regionsync
+
+import (
+	"cmp"
+	"context"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
+	"likectl/tiers/tier5"
+)
+
+// salvage gives the new home the changes of a lost home that reached only another survivor.
+func (p Promotion) salvage(ctx context.Context, from *tier5.Stores, out *Promoted) error {
+	var theirs position
+	if err := readNote(ctx, from, positionNote, &theirs); err != nil {
+		return err
+	}
+	fresher := theirs.At.After(out.LostAfter)
+	if fresher {
+		out.LostAfter = theirs.At
+	}
+	for _, t := range followedTables() {
+		for after, more := (*tables.Row)(nil), true; more; more = after != nil {
+			b := tables.Batch{Table: t}
+			_, next, err := tables.Diff(ctx, from.Tables(), p.Home.Tables(), t, after, func(other, own *tables.Row) {
+				if keep := survivor(t, own, other, fresher); keep != own && (keep == nil || own == nil || *keep != *own) {
+					b.Repair(keep, own)
+				}
+			})
+			if err == nil {
+				b.Put, err = withoutErased(ctx, p.Home, t, b.Put)
+			}
+			changed := len(b.Put) + len(b.Delete)
+			if out.Rows, after = out.Rows+changed, next; err == nil && p.Execute && changed > 0 {
+				err = p.Home.Tables().Write(ctx, b)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// survivor chooses between two regions' versions of a row; nil means that there is none. The fresher
+// region wins, except that a restriction in either one stands.
+func survivor(t *tables.Table, own, other *tables.Row, otherIsFresher bool) *tables.Row {
+	newer, older := own, other
+	if otherIsFresher {
+		newer, older = other, own
+	}
+	switch {
+	case t == tables.Follows: // a follow grants access
+		return newer
+	case newer == nil || older == nil:
+		return cmp.Or(newer, older)
+	case t == tables.TextIDs && older.Bytes == "": // erased
+		return older
+	case t == tables.Items:
+		item := *newer
+		for _, i := range tables.Map([]string{"level", "state", "hide_counts"}, t.Index) {
+			item.N[i] = max(item.N[i], older.N[i])
+		}
+		return &item
+	default:
+		return newer
+	}
+}
+
+// withoutErased removes the users that a region has erased from rows, as their erasure did.
+func withoutErased(ctx context.Context, s *tier5.Stores, t *tables.Table, rows []tables.Row) (kept []tables.Row, err error) {
+rows:
+	for _, r := range rows {
+		for i, c := range t.Columns {
+			isName := t == tables.TextIDs && i == 0 && r.N[i] < ids.FirstItem
+			if !c.IsUser() && !isName || r.N[i] == 0 {
+				continue
+			}
+			switch e, _, err := s.Databases[0].Erasure(ctx, likes.UserID(r.N[i])); {
+			case err != nil:
+				return nil, err
+			case e.Finished.IsZero():
+			case isName:
+				r.Bytes = ""
+			case i < t.Keys:
+				continue rows
+			default:
+				r.N[i] = 0
+			}
+		}
+		kept = append(kept, r)
+	}
+	return kept, nil
+}

@@ -1,0 +1,112 @@
+package regionsync
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"likectl/migrate/internal/ranges"
+	"likectl/pkg/event"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+)
+
+// tallies finds totals of views and shares that are lower than in the other region. They cannot be
+// repaired: without their events, nothing says which ones each region has counted.
+func (p pair) tallies() ranges.Work {
+	return p.scanning(tables.Counters, &suspects[tables.Row]{lacking: p.lowerTallies})
+}
+
+func (p pair) lowerTallies(ctx context.Context, rows []tables.Row) ([]tables.Row, error) {
+	has, err := rowsBySlot(ctx, p.to, tables.Counters, rows)
+	return slices.DeleteFunc(slices.Clone(rows), func(r tables.Row) bool {
+		want := tables.CountOf(r)
+		return !want.Counter.IsTally() || tables.CountOf(*cmp.Or(has[tables.Counters.Key(r)], &tables.Row{})).N >= want.N
+	}), err
+}
+
+// events finds single views and shares that a region lacks.
+func (p pair) events() ranges.Work {
+	return p.scanning(tables.Events, &suspects[tables.Row]{lacking: p.lackingEvents, repair: p.copyEvents})
+}
+
+// tallyEvent is a row of [tables.Events].
+type tallyEvent struct {
+	store.Key
+	id      likes.EventID
+	applied time.Time
+}
+
+func eventOf(r tables.Row) tallyEvent {
+	return tallyEvent{store.Key{Counter: likes.Counter(r.N[1]), Item: tables.Events.ItemOf(r)}, likes.EventID([]byte(r.Bytes)), time.UnixMicro(r.N[4])}
+}
+
+func (e tallyEvent) counter() tables.Row {
+	return tables.Counters.Key(tables.CountRow(store.Counted{Key: e.Key}))
+}
+
+// made returns the time in a UUID of version 7, and the zero time for other ids.
+func (e tallyEvent) made() time.Time {
+	if e.id[6]>>4 != 7 {
+		return time.Time{}
+	}
+	return time.UnixMilli(int64(binary.BigEndian.Uint64(e.id[:]) >> 16))
+}
+
+// startingTotal is the inverse of [store.StartingTotal.Event].
+func (e tallyEvent) startingTotal() (t store.StartingTotal, ok bool) {
+	if t = (store.StartingTotal{Key: e.Key, N: store.StartingTotalAt(e.applied)}); e.id != store.StartingEvent() {
+		t.From = likes.Item{Type: likes.ItemType(binary.BigEndian.Uint16(e.id[6:])), ID: likes.ItemID(binary.BigEndian.Uint64(e.id[8:]))}
+	}
+	return t, t.At().Equal(e.applied)
+}
+
+// lackingEvents leaves out events that the region may have counted and since forgotten. If the id
+// does not show the event's age, the region's total must be too low as well.
+func (p pair) lackingEvents(ctx context.Context, rows []tables.Row) (lacking []tables.Row, err error) {
+	has, err := rowsBySlot(ctx, p.to, tables.Events, rows)
+	if err != nil {
+		return nil, err
+	}
+	doubtful := map[tables.Row][]tables.Row{} // by counter
+	for _, r := range rows {
+		e, there := eventOf(r), has[tables.Events.Key(r)]
+		switch _, isTotal := e.startingTotal(); {
+		case there != nil && (!isTotal || *there == r || !p.fromHome()):
+		case isTotal, max(time.Since(e.made()), time.Since(e.applied)) < p.EventRetention/10*9:
+			lacking = append(lacking, r)
+		case e.made().IsZero() && time.Since(e.applied) < p.EventRetention/2:
+			doubtful[e.counter()] = append(doubtful[e.counter()], r)
+		}
+	}
+	if len(doubtful) == 0 {
+		return lacking, nil
+	}
+	totals, err1 := rowsBySlot(ctx, p.from, tables.Counters, slices.Collect(maps.Keys(doubtful)))
+	lower, err2 := p.lowerTallies(ctx, tables.Map(slices.Collect(maps.Values(totals)), func(r *tables.Row) tables.Row { return *r }))
+	for _, r := range lower {
+		lacking = append(lacking, doubtful[tables.Counters.Key(r)]...)
+	}
+	return lacking, errors.Join(err1, err2)
+}
+
+func (p pair) copyEvents(ctx context.Context, rows []tables.Row) error {
+	var adds []likes.Mutation
+	for _, e := range tables.Map(rows, eventOf) {
+		total, isTotal := e.startingTotal()
+		if !isTotal {
+			adds = append(adds, likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: e.Counter, Item: e.Item}, Event: e.id})
+			continue
+		}
+		db := p.to.Databases[p.to.Slots.Cluster(e.Item)].(store.Transfer) //nolint:forcetypeassert // both SQL stores are one
+		if _, err := db.SetStartingTotals(ctx, []store.StartingTotal{total}); err != nil {
+			return err
+		}
+	}
+	return event.AppendTo(ctx, p.to.Log, p.to.Layout, adds, map[string]string{store.Mirrored: p.from.Region})
+}

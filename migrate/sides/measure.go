@@ -1,0 +1,87 @@
+package sides
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/tables"
+)
+
+// measureFor is how long each cost is measured.
+const measureFor = 500 * time.Millisecond
+
+// perRow repeats a step until it has no more rows or measureFor has passed, and returns the mean time of a row.
+func perRow(step func() (rows int, more bool, err error)) (time.Duration, error) {
+	for began, total := time.Now(), 0; ; {
+		rows, more, err := step()
+		if total += rows; err != nil || !more || time.Since(began) > measureFor {
+			return time.Since(began) / time.Duration(max(total, 1)), err
+		}
+	}
+}
+
+// measure times the reads of a verification: in the stores that serve, and in a target's Cassandra.
+func (p planner) measure(ctx context.Context) error {
+	if !p.Feasible() {
+		return nil
+	}
+	source, after := logged{p.t}, store.Key{}
+	lookup, err1 := p.timeLookups(ctx, func(edges []likes.Edge) error { return source.Get(ctx, edges, make([]store.EdgeAt, len(edges))) })
+	count, err2 := perRow(func() (int, bool, error) {
+		page, err := p.t.Auditor.Audit(ctx, after, 100)
+		after = page.Next
+		return page.Checked, after != store.Key{}, err
+	})
+	p.SQL = migrate.Cost{Lookup: lookup, Count: count}
+	p.Registers = p.SQL
+	last := p.Route[len(p.Route)-1]
+	if err := errors.Join(err1, err2); err != nil || last.Embedded || !last.Needs().Registers || p.t.Side.Needs().Registers {
+		return err
+	}
+	return p.measureCassandra(ctx, last)
+}
+
+func (p planner) timeLookups(ctx context.Context, get func([]likes.Edge) error) (time.Duration, error) {
+	var cursor []byte
+	return perRow(func() (int, bool, error) {
+		rs, next, err := logged{p.t}.Scan(ctx, cursor, likes.MaxRead)
+		if cursor = next; err == nil && len(rs) > 0 {
+			err = get(tables.Map(rs[:min(len(rs), likes.MaxRead)], func(r store.SlotEdge) likes.Edge { return r.Edge }))
+		}
+		return len(rs), next != nil, err
+	})
+}
+
+func (p planner) measureCassandra(ctx context.Context, side migrate.Side) error {
+	cfg, err := Load(p.own, side)
+	if err != nil {
+		return err
+	}
+	target, err := openEdges(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	lookup, err1 := p.timeLookups(ctx, func(edges []likes.Edge) error { return target.Get(ctx, edges, make([]likes.Register, len(edges))) })
+	key := store.Key{Counter: likes.Likes, Item: likes.Item{Type: 1}}
+	count, err2 := perRow(func() (int, bool, error) {
+		key.Item.ID++
+		_, _, err := target.ByItem(ctx, key, 0, likes.MaxRead)
+		return 1, int64(key.Item.ID) < p.Counts, err
+	})
+	p.Registers = migrate.Cost{Lookup: lookup, Count: count + p.SQL.Count}
+	return errors.Join(err1, err2, target.Close())
+}
+
+func openEdges(ctx context.Context, cfg config.Config) (*cassandra.Store, error) {
+	c, err := cfg.CassandraStore()
+	if err != nil {
+		return nil, err
+	}
+	return cassandra.Open(ctx, c)
+}

@@ -1,0 +1,104 @@
+package sides
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"likectl/migrate"
+	"likectl/migrate/regionsync"
+	"likectl/pkg/config"
+	"likectl/pkg/mirror"
+	"likectl/pkg/store/tables"
+	"likectl/tiers/tier5"
+)
+
+// RegionStores says which stores of a region are opened.
+type RegionStores int
+
+// Each includes the one before.
+const (
+	Databases RegionStores = iota
+	WithEdges
+	// WithLog creates missing topics.
+	WithLog
+)
+
+// loadFile ignores LIKECTL_REGION, which a file of a lower tier would refuse.
+func loadFile(path string) (config.Config, error) {
+	return config.Load(path, map[string]any{"region": ""})
+}
+
+// inRegion gives a side the backends of one region of a configuration, by default the first.
+func inRegion(cfg config.Config, side migrate.Side, region string) config.Config {
+	if side.Embedded && side.Regions != "" {
+		cfg.Regions = named(side.RegionNames())
+	}
+	if len(cfg.Regions) > 0 {
+		cfg = cfg.In(cfg.Regions[max(0, slices.Index(cfg.RegionNames(), region))])
+	}
+	if !side.Needs().Regions {
+		cfg.Region, cfg.Regions, cfg.Global = "", nil, config.Default().Global
+	}
+	return cfg
+}
+
+func named(names []string) []config.Region {
+	return tables.Map(names, func(name string) config.Region { return config.Region{Name: name} })
+}
+
+// Region returns the configuration of a region. One that has joined since own was loaded is looked
+// up in own's file and in the topology's.
+func Region(own config.Config, t tier5.Topology, name string) (config.Config, error) {
+	if i := slices.Index(own.RegionNames(), name); i >= 0 {
+		return own.In(own.Regions[i]), nil
+	}
+	if own.Embedded {
+		own.Regions = append(slices.Clone(own.Regions), config.Region{Name: name})
+		return Region(own, t, name)
+	}
+	for _, file := range append([]string{own.File()}, t.Files...) {
+		cfg, _ := loadFile(file) // a file that is gone has no regions
+		if i := slices.Index(cfg.RegionNames(), name); i >= 0 {
+			return own.In(cfg.Regions[i]), nil
+		}
+	}
+	return own, fmt.Errorf("the service has the region %s, but the configuration does not; add it or, if it is gone for good, run `likectl regions leave %[1]s`", name)
+}
+
+func (t *Tier) regionsMove(own config.Config, r *migrate.Record) migrate.Move {
+	source, target := r.Side(migrate.Source), r.Side(migrate.Target)
+	open := func(ctx context.Context, name string, stores RegionStores) (*tier5.Stores, func(), error) {
+		cfg, err := Region(t.Config, tier5.Topology{Files: []string{target.File, source.File}}, name)
+		if err != nil {
+			return nil, nil, err
+		}
+		return t.OpenRegion(ctx, cfg, stores)
+	}
+	m := regionsync.Move{
+		Home: t.Stores.Region(t.Config), Operator: t.Embedded, EventRetention: t.Config.Events.Retention, Estimate: logged{t}.Estimate,
+		Open: func(ctx context.Context, name string) (*tier5.Stores, func(), error) { return open(ctx, name, WithLog) },
+	}
+	if m.Home.Region = cmp.Or(m.Home.Region, target.Region); m.Operator != nil {
+		return m
+	}
+	m.Operator = regionsync.Manual{
+		File: target.File,
+		Mesh: func() (mirror.Mesh, error) {
+			cfg, err := Load(own, target)
+			cfg.Regions = slices.DeleteFunc(slices.Clone(cfg.Regions), func(r config.Region) bool { return !slices.Contains(target.RegionNames(), r.Name) })
+			return cfg.Mesh(), err
+		},
+		Instances: func(ctx context.Context, name string) ([]migrate.Member, error) {
+			s, release, err := open(ctx, name, Databases)
+			if err != nil {
+				return nil, fmt.Errorf("%w; if it is lost for good, run `likectl regions leave %s`", err, name)
+			}
+			defer release()
+			status, err := migrate.Control{Registry: s.Databases[0].(migrate.Registry)}.Do(ctx, migrate.Request{Action: migrate.ActionStatus}) //nolint:forcetypeassert // Postgres is one
+			return status.Instances, err
+		},
+	}
+	return m
+}

@@ -1,0 +1,66 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/rules"
+)
+
+// Deferrer durably accepts likes and unlikes while the dictionary of text ids is out of reach.
+type Deferrer interface {
+	// LikelyKey returns a key under which a name can be checked meanwhile, or 0.
+	LikelyKey(ids.Name) int64
+	// Defer stores mutations with the texts of their keys, and applies them later.
+	Defer(ctx context.Context, ms []likes.Mutation, texts ids.Known) error
+}
+
+// deferOrFail handles a write whose text ids were not resolved. A deferred one passes the remaining
+// checks under their likely keys.
+func (c *call) deferOrFail(w *write, err error) {
+	d := c.api.cfg.Deferrer
+	if d == nil || w.Op == likes.Add || errors.Is(err, likes.ErrOverloaded) {
+		w.result.Err = err
+		return
+	}
+	likely := func(kind ids.Kind, id int64) int64 {
+		if !c.names.isHandle(kind, id) {
+			return id
+		}
+		text := c.names.known[kind][id]
+		key := d.LikelyKey(ids.Name{Kind: kind, Text: c.names.text.Normalize(text)})
+		if c.names.remember(kind, key, text); key == 0 {
+			w.result.Err = err
+		}
+		return key
+	}
+	w.viewer, w.Edge.Item.ID = likes.UserID(likely(ids.Users, int64(w.viewer))), likes.ItemID(likely(ids.Items, int64(w.Edge.Item.ID)))
+	w.Edge.User, w.deferred = w.viewer, true
+}
+
+// applyDeferred accepts the deferred writes, even if the dictionary has used up the request's time.
+func (c *call) applyDeferred(ctx context.Context, ws []write) {
+	var ms []likes.Mutation
+	for _, w := range remaining(ws) {
+		if w.deferred {
+			ms = append(ms, w.Mutation)
+		}
+	}
+	if len(ms) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.api.cfg.Limits.RequestTimeout)
+	defer cancel()
+	writer := rules.Writer{Groups: c.api.cfg.Writer.Groups, Next: func(ctx context.Context, ms []likes.Mutation) []likes.Result {
+		return slices.Repeat([]likes.Result{{Outcome: likes.Accepted, Err: c.api.cfg.Deferrer.Defer(ctx, ms, c.names.known)}}, len(ms))
+	}}
+	results := writer.Apply(ctx, ms)
+	for _, w := range remaining(ws) {
+		if w.deferred {
+			w.result, results = results[0], results[1:]
+		}
+	}
+}

@@ -1,0 +1,115 @@
+package tier5
+
+import (
+	"context"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/visibility"
+)
+
+// atHome makes a change in the home region's stores, and then checks there that the region is
+// still home. A promotion records itself before it copies, so it has every change that passes.
+func (r *Regions) atHome(ctx context.Context, change func(context.Context, *Stores) error) error {
+	v := r.View()
+	if !v.TakesChanges(v.Home) {
+		return errPromotion
+	}
+	checked := func(ctx context.Context, home *Stores) error {
+		if !home.SameService(r.own) {
+			return likes.Errorf(likes.ErrUnavailable, "the database of the home region, %s, does not have this service's data", home.Region)
+		}
+		if err := change(ctx, home); err != nil {
+			return err
+		}
+		if err := r.checkHome(ctx, home); err != nil {
+			return likes.Errorf(likes.ErrUncertain, "the change may not last: %w", err)
+		}
+		return nil
+	}
+	if v.HomePeer == nil {
+		return checked(ctx, r.own)
+	}
+	return v.HomePeer.ask(ctx, checked)
+}
+
+var errPromotion = likes.Errorf(likes.ErrUnavailable, "the home region is changing; if this lasts, run `likectl regions promote` again")
+
+func (r *Regions) checkHome(ctx context.Context, home *Stores) error {
+	t, err := home.Topology(ctx)
+	if err == nil && !r.learn(t).TakesChanges(home.Region) {
+		return errPromotion
+	}
+	return err
+}
+
+// FollowerName returns the name under which the home region records changes for a region.
+func FollowerName(region string) string { return "region " + region }
+
+// copyWait is how long a response waits for its change to come back from the home region.
+const copyWait = 2 * time.Second
+
+// ChangeCatalog makes a change in the home region. In another region it then waits for the copy,
+// so that the client reads its own write and the change outlives a loss of home.
+func (r *Regions) ChangeCatalog(ctx context.Context, change func(context.Context, *Stores) error) error {
+	var changed *Stores
+	err := r.atHome(ctx, func(ctx context.Context, home *Stores) error {
+		if err := r.checkHome(ctx, home); err != nil {
+			return err
+		}
+		changed = home
+		return change(ctx, home)
+	})
+	if err == nil && changed != r.own {
+		ctx, cancel := context.WithTimeout(ctx, copyWait)
+		defer cancel()
+		awaitCopied(ctx, changed.Tables(), FollowerName(r.own.Region))
+	}
+	return err
+}
+
+// awaitCopied gives up silently: the change is stored in any case.
+func awaitCopied(ctx context.Context, home tables.Feed, follower string) {
+	pending, _ := home.Changes(ctx, follower, 0, tables.Page)
+	if len(pending) == 0 {
+		return
+	}
+	for last := pending[len(pending)-1].ID; len(pending) > 0 && pending[0].ID <= last && retry.Sleep(ctx, 50*time.Millisecond) == nil; {
+		pending, _ = home.Changes(ctx, follower, 0, 1)
+	}
+}
+
+// Catalog returns a catalog that reads the region's own and writes in the home region.
+func (r *Regions) Catalog(own store.Catalog) store.Catalog { return catalog{own, r} }
+
+type catalog struct {
+	store.Catalog
+	regions *Regions
+}
+
+func (c catalog) PutItem(ctx context.Context, change store.ItemChange) (item visibility.Item, changed bool, err error) {
+	err = c.regions.ChangeCatalog(ctx, func(ctx context.Context, home *Stores) (err error) {
+		item, changed, err = home.All.PutItem(ctx, change)
+		return err
+	})
+	return item, changed, err
+}
+
+func (c catalog) PutBlock(ctx context.Context, b store.Block, on bool) (changed bool, err error) {
+	err = c.regions.ChangeCatalog(ctx, func(ctx context.Context, home *Stores) (err error) {
+		changed, err = home.All.PutBlock(ctx, b, on)
+		return err
+	})
+	return changed, err
+}
+
+func (c catalog) PutFollow(ctx context.Context, f store.Follow, on bool) (changed bool, err error) {
+	err = c.regions.ChangeCatalog(ctx, func(ctx context.Context, home *Stores) (err error) {
+		changed, err = home.All.PutFollow(ctx, f, on)
+		return err
+	})
+	return changed, err
+}

@@ -1,0 +1,164 @@
+package tier5
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/retry"
+)
+
+const (
+	// pollEvery is how often a process reads the topology of a region.
+	pollEvery = 500 * time.Millisecond
+	// pollTimeout is how long a region may take before it counts as out of reach.
+	pollTimeout = 5 * time.Second
+)
+
+// View is one topology as a process of one region uses it.
+type View struct {
+	Topology
+	// Peers are the other regions. HomePeer is among them, or nil in the home region.
+	Peers    []*Peer
+	HomePeer *Peer
+
+	replaced chan struct{}
+}
+
+// Regions keeps a process's view of the topology current. It is safe for concurrent use.
+type Regions struct {
+	own     *Stores
+	newPeer func(name string) *Peer
+	view    atomic.Pointer[View]
+
+	mu       sync.Mutex
+	recorded Topology // the newest one read
+}
+
+// NewRegions starts from the configured names, home first, until it has read a recorded topology.
+func NewRegions(own *Stores, names []string, newPeer func(name string) *Peer) *Regions {
+	r := &Regions{own: own, newPeer: newPeer}
+	r.view.Store(&View{replaced: make(chan struct{})})
+	r.use(Topology{Home: names[0], Regions: names})
+	return r
+}
+
+// View returns the current view.
+func (r *Regions) View() *View { return r.view.Load() }
+
+// Peers returns the other regions. Below tier 5, where r is nil, there are none.
+func (r *Regions) Peers() []*Peer {
+	if r == nil {
+		return nil
+	}
+	return r.View().Peers
+}
+
+// IsHome reports whether this is the home region. It is true below tier 5.
+func (r *Regions) IsHome() bool { return r == nil || r.View().HomePeer == nil }
+
+func (r *Regions) use(t Topology) {
+	old, v := r.View(), &View{Topology: t, replaced: make(chan struct{})}
+	for _, name := range t.Regions {
+		if i := slices.IndexFunc(old.Peers, func(p *Peer) bool { return p.Name == name }); i >= 0 {
+			v.Peers = append(v.Peers, old.Peers[i])
+		} else if name != r.own.Region {
+			v.Peers = append(v.Peers, r.newPeer(name))
+		}
+		if name == t.Home && name != r.own.Region {
+			v.HomePeer = v.Peers[len(v.Peers)-1]
+		}
+	}
+	r.view.Store(v)
+	close(old.replaced)
+}
+
+// learn uses a recorded topology if it is newer, and returns the newest.
+func (r *Regions) learn(t Topology) Topology {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if t.After(r.recorded) {
+		r.recorded = t
+		r.use(t)
+	}
+	return r.recorded
+}
+
+// Refresh reads the region's own topology, and stores a newer one that this process has seen.
+func (r *Regions) Refresh(ctx context.Context) error {
+	t, err := r.own.Adopt(ctx, r.learn(Topology{}))
+	r.learn(t)
+	return err
+}
+
+// Start reads the topology. With consult, a home region also asks the others, which may have
+// replaced it while it was down. With record, a store without a topology gets the configured one.
+func (r *Regions) Start(ctx context.Context, consult, record bool) error {
+	if err := r.Refresh(ctx); err != nil {
+		return err
+	}
+	if consult && r.IsHome() {
+		var all sync.WaitGroup
+		for _, p := range r.Peers() {
+			all.Go(func() { r.poll(ctx, p) })
+		}
+		all.Wait()
+	}
+	if record {
+		r.learn(r.View().Topology)
+		_ = r.Refresh(ctx) // a read-only database still serves; Run tries again
+	}
+	return r.View().CheckRemoved(r.own.Region)
+}
+
+// poll reads a peer's topology, which also shows whether the peer is in reach.
+func (r *Regions) poll(ctx context.Context, p *Peer) {
+	p.polls.Add(1)
+	defer p.polls.Add(-1)
+	_ = p.try(ctx, pollTimeout, func(ctx context.Context, s *Stores) error { // the peer remembers the error
+		t, err := s.Topology(ctx)
+		if s.SameService(r.own) {
+			r.learn(t)
+		}
+		return err
+	})
+}
+
+// Run follows the topology until the context ends. Outside the home region it polls only home,
+// unless all is set.
+func (r *Regions) Run(ctx context.Context, all bool) {
+	r.EachView(ctx, func(ctx context.Context, v *View) {
+		var polls sync.WaitGroup
+		defer polls.Wait()
+		for _, p := range v.Peers {
+			if all || v.HomePeer == nil || v.HomePeer == p {
+				polls.Go(func() {
+					for retry.Sleep(ctx, 2*pollEvery) == nil {
+						r.poll(ctx, p)
+					}
+				})
+			}
+		}
+		for err := error(nil); err == nil; err = retry.Sleep(ctx, pollEvery) {
+			_ = r.Refresh(ctx) // the tier reports a database that is down
+		}
+	})
+}
+
+// EachView runs work for each view, and cancels it when the view is replaced or the context ends.
+func (r *Regions) EachView(ctx context.Context, work func(context.Context, *View)) {
+	for ctx.Err() == nil {
+		v := r.View()
+		current, cancel := context.WithCancel(ctx)
+		var running sync.WaitGroup
+		running.Go(func() { work(current, v) })
+		select {
+		case <-ctx.Done():
+		case <-v.replaced:
+		}
+		cancel()
+		running.Wait()
+	}
+}
