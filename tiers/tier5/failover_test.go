@@ -117,9 +117,16 @@ func (o *outage) add(r *region, from, to string) {
 	o.run(0, to, "schema", "up", "--region", r.Name)
 	o.migrate([]string{"-c", from, "--target", to},
 		instruction{"likectl serve -c " + to + " --region " + r.Name, func() {
-			r.server = tiertest.StartServer(o.t, o.bin, nil, "-c", to, "--region", r.Name, "--data", r.data)
+			r.server = tiertest.NewServer(o.t, o.bin, nil, "-c", to, "--region", r.Name, "--data", r.data)
+			o.start(r)
 		}},
 		instruction{"--to " + r.Name, func() { o.restartMirrors(to, nil) }})
+}
+
+// start allows for a server that shares the machine with starting JVMs.
+func (o *outage) start(r *region) {
+	require.NoError(o.t, r.server.Launch())
+	o.answers(o.t, http.StatusOK, http.MethodGet, r.server.URL+"/readyz", "")
 }
 
 func likeOf(user, item string) string {
@@ -143,7 +150,7 @@ func (o *outage) traffic(r *region) (stop func()) {
 	ctx, cancel := context.WithCancel(o.t.Context())
 	var client sync.WaitGroup
 	client.Go(func() {
-		for n := 0; retry.Sleep(ctx, 200*time.Millisecond) == nil; n++ {
+		for n := 0; retry.Sleep(ctx, 500*time.Millisecond) == nil; n++ {
 			user, item := fmt.Sprint(r.Name, "-", n), fmt.Sprint("story-", n/20)
 			if o.like(r, http.MethodPost, user, item); n%3 == 0 {
 				o.like(r, http.MethodDelete, user, item)
@@ -257,10 +264,11 @@ func TestFailover(t *testing.T) {
 	// Home comes back with the file of tier 4, and eu-west restarts with one that lacks the new home.
 	o.postgres.Start(t)
 	us.broker.Start(t)
-	require.NoError(t, us.server.Start(t.Context()))
+	o.start(us)
 	o.restartMirrors(three, nil)
 	stopEU()
-	require.NoError(t, errors.Join(eu.server.Stop(), eu.server.Start(t.Context())))
+	require.NoError(t, eu.server.Stop())
+	o.start(eu)
 	o.restrict(us, "late")
 	stopAP()
 	o.requireOracle(us, eu, ap)
