@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"likectl/cmd/cli"
@@ -192,4 +194,10 @@ func (a *AllRegions) Promote(ctx context.Context, name string, lost, execute boo
 		p.Regions = append(p.Regions, t.stores.Region(t.cfg))
 	}
 	return p.Run(ctx)
+}
+
+// HasEmbeddedRegions reports whether the data folder has those of further regions.
+func HasEmbeddedRegions(cfg config.Config) bool {
+	_, err := os.Stat(filepath.Join(cfg.Data, "regions"))
+	return err == nil
 }

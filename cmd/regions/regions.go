@@ -57,7 +57,7 @@ func run(flags *app.StoreFlags, do func(*cobra.Command, config.Config, []string)
 		switch cfg, err := flags.LoadAny(); {
 		case err != nil:
 			return err
-		case cfg.Embedded:
+		case cfg.Embedded, len(cfg.Regions) == 0 && app.HasEmbeddedRegions(cfg):
 			return cli.Usagef("embedded regions join and are mirrored inside `likectl serve`; each one's admin listener shows lag and divergence under /metrics")
 		case len(cfg.Regions) == 0:
 			return app.ErrNoRegions

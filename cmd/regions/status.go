@@ -21,7 +21,7 @@ import (
 // settle is how long a difference must stay the same to count as divergence.
 const settle = 3 * time.Second
 
-// pair is the state of the flow from one region to another. What could not be measured is null.
+// pair is the state of the flow from one region to another. Values that could not be measured are null.
 type pair struct {
 	From       string   `json:"from"`
 	To         string   `json:"to"`
@@ -31,6 +31,8 @@ type pair struct {
 	// Likes is the sum of the diverged counters' differences.
 	Likes    *int64   `json:"diverged_likes"`
 	Problems []string `json:"problems"`
+	// Home is the service's home region; "" if no region in reach has recorded it.
+	Home string `json:"home"`
 }
 
 // status probes all flows, and then compares each two regions.
@@ -47,9 +49,9 @@ func status(ctx context.Context, cfg config.Config, timeout time.Duration, sampl
 		})
 	}
 	all.Wait()
-	pairs := make([]pair, len(flows))
+	pairs, home := make([]pair, len(flows)), homeOf(ctx, regions)
 	for i, f := range flows {
-		if pairs[i] = (pair{From: f.From, To: f.To, Problems: []string{}}); f.Err != nil {
+		if pairs[i] = (pair{From: f.From, To: f.To, Problems: []string{}, Home: home}); f.Err != nil {
 			pairs[i].Problems = append(pairs[i].Problems, f.Err.Error())
 		} else {
 			pairs[i].LagSeconds = new(f.Lag.Round(time.Millisecond).Seconds())
@@ -86,6 +88,19 @@ func status(ctx context.Context, cfg config.Config, timeout time.Duration, sampl
 	return pairs
 }
 
+func homeOf(ctx context.Context, regions []*app.Region) string {
+	var newest tier5.Topology
+	for _, r := range regions {
+		if r == nil {
+			continue
+		}
+		if t, _ := r.Topology(ctx); t.After(newest) { // the comparison reports a database that fails
+			newest = t
+		}
+	}
+	return newest.Home
+}
+
 func printStatus(w io.Writer, output cli.Output, pairs []pair) (err error) {
 	table, diverged := append(make([][]string, 0, 1+len(pairs)), []string{"FROM", "TO", "LAG", "DIVERGED COUNTERS"}), false
 	var problems []string
@@ -110,7 +125,9 @@ func printStatus(w io.Writer, output cli.Output, pairs []pair) (err error) {
 	case len(pairs) == 0:
 		_, err = fmt.Fprintln(w, "there is only one region")
 	default:
-		err = cli.PrintTable(w, table)
+		if err = cli.PrintTable(w, table); err == nil && pairs[0].Home != "" {
+			_, err = fmt.Fprintf(w, "The home region is %s.\n", pairs[0].Home)
+		}
 	}
 	switch {
 	case err != nil:

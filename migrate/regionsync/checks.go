@@ -121,7 +121,9 @@ func (p pair) catalog(t *tables.Table) ranges.Work {
 				b.Repair(want, has)
 			}
 		}
-		return b, errors.Join(err1, err2)
+		put, err3 := withoutErased(ctx, p.to, t, b.Put)
+		b.Put = slices.DeleteFunc(put, func(r tables.Row) bool { has := target[t.Key(r)]; return has != nil && *has == r })
+		return b, errors.Join(err1, err2, err3)
 	}
 	s := &suspects[tables.Row]{pair: p, describe: t.Describe}
 	s.lacking = func(ctx context.Context, keys []tables.Row) ([]tables.Row, error) {
@@ -134,7 +136,7 @@ func (p pair) catalog(t *tables.Table) ranges.Work {
 			n := min(len(keys), scanPage)
 			b, err := differences(ctx, keys[:n])
 			if keys = slices.Concat(b.Put, b.Delete, keys[n:]); err == nil {
-				err = replica{p.to.Tables(), p.from, p.topology}.Write(ctx, b)
+				err = replica{p.to.Tables(), p.to, p.from, p.topology}.Write(ctx, b)
 			}
 			if err != nil {
 				return err

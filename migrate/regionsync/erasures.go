@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
@@ -155,4 +156,43 @@ func (a adopter) writeEverywhere(ctx context.Context, b tables.Batch) error {
 		}
 	}
 	return nil
+}
+
+// withoutErased removes from copied rows the users that a region has finished erasing. Home keeps
+// such rows until all regions have finished, and may be lost before it deletes them.
+func withoutErased(ctx context.Context, s *tier5.Stores, t *tables.Table, rows []tables.Row) (kept []tables.Row, err error) {
+	var columns []int
+	users := map[tables.Row]bool{}
+	for i, c := range t.Columns {
+		if c.IsUser() || t == tables.TextIDs && i == 0 {
+			columns = append(columns, i)
+			for _, r := range rows {
+				users[erasureKey(s, likes.UserID(r.N[i]))] = true
+			}
+		}
+	}
+	if len(users) == 0 {
+		return rows, nil
+	}
+	erased, err := rowsByKey(ctx, s.Tables(), tables.Erasures, slices.Collect(maps.Keys(users)))
+	for _, r := range rows {
+		keep := true
+		for _, i := range columns {
+			switch e := erased[erasureKey(s, likes.UserID(r.N[i]))]; {
+			case e == nil || !tables.IsFinished(*e):
+			case t == tables.TextIDs:
+				if r.N[i] < ids.FirstItem {
+					r.Bytes = ""
+				}
+			case i < t.Keys:
+				keep = false
+			case !tables.IsMerge(*e): // after a merge, home sends the new owner
+				r.N[i] = 0
+			}
+		}
+		if keep {
+			kept = append(kept, r)
+		}
+	}
+	return kept, err
 }

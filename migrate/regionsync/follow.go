@@ -31,14 +31,14 @@ func followedTables() []*tables.Table {
 
 // catalogCopier copies for as long as the region's own topology is the given one.
 func catalogCopier(own, home *tier5.Stores, under tier5.Topology) *copier.Copier {
-	return &copier.Copier{Name: tier5.FollowerName(own.Region), From: home.Tables(), To: replica{own.Tables(), home, under}, Tables: followedTables()}
+	return &copier.Copier{Name: tier5.FollowerName(own.Region), From: home.Tables(), To: replica{own.Tables(), own, home, under}, Tables: followedTables()}
 }
 
 // replica is a region's copy of the catalog.
 type replica struct {
 	tables.Store
-	home  *tier5.Stores
-	under tier5.Topology
+	own, home *tier5.Stores
+	under     tier5.Topology
 }
 
 // fenced is implemented by both SQL stores.
@@ -49,9 +49,13 @@ type fenced interface {
 var errTopologyChanged = likes.Errorf(likes.ErrUnavailable, "the regions or their home have changed meanwhile")
 
 // Write fails once the topology has changed, so that no process copies from a former home.
-func (r replica) Write(ctx context.Context, batches ...tables.Batch) error {
+func (r replica) Write(ctx context.Context, batches ...tables.Batch) (err error) {
 	for i := range batches {
-		if err := r.keepNames(ctx, &batches[i]); err != nil {
+		b := &batches[i]
+		if b.Put, err = withoutErased(ctx, r.own, b.Table, b.Put); err == nil {
+			err = r.keepNames(ctx, b)
+		}
+		if err != nil {
 			return err
 		}
 	}

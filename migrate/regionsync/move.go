@@ -45,6 +45,13 @@ type Move struct {
 	Estimate func(context.Context) (int64, error)
 }
 
+// rows returns about how many rows a region has.
+func (m Move) rows(ctx context.Context) (int64, error) {
+	edges, err1 := m.Estimate(ctx)
+	catalog, err2 := catalogCopier(m.Home, m.Home, tier5.Topology{}).Estimate(ctx)
+	return edges + catalog, errors.Join(err1, err2)
+}
+
 // only returns the regions of one end that the other lacks.
 func only(j *migrate.Job, e migrate.End) []string {
 	return j.Record.Side(e).RegionsBeyond(j.Record.Side(e.Other()))
@@ -87,12 +94,12 @@ func (m Move) Copy(ctx context.Context, j *migrate.Job) error {
 		return err
 	}
 	joining := only(j, migrate.Target)
-	edges, err := m.Estimate(ctx)
+	rows, err := m.rows(ctx)
 	if err != nil || len(joining) == 0 {
 		return err
 	}
 	for _, name := range joining {
-		j.Begin(ctx, "filling "+name, 0, edges)
+		j.Begin(ctx, "filling "+name, 0, rows)
 		err := m.with(ctx, []string{name}, func(s ...*tier5.Stores) error {
 			_, err := join(ctx, s[0], m.Home, j.Runner("join "+name+" "))
 			return err
@@ -158,7 +165,7 @@ const moveGrace = 30 * time.Second
 // that the remaining regions have the data of those that leave.
 func (m Move) Verify(ctx context.Context, j *migrate.Job, v *migrate.Verification) error {
 	t, err1 := m.Home.Topology(ctx)
-	edges, err2 := m.Estimate(ctx)
+	rows, err2 := m.rows(ctx)
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
@@ -170,7 +177,7 @@ func (m Move) Verify(ctx context.Context, j *migrate.Job, v *migrate.Verificatio
 		for _, p := range (Verification{Regions: all, Grace: moveGrace, Repair: v.Repair, EventRetention: m.EventRetention}).pairs() {
 			from, to := p.from.Region, p.to.Region
 			if p.from == m.Home && slices.Contains(joining, to) || slices.Contains(leaving, from) && !slices.Contains(leaving, to) {
-				j.Begin(ctx, fmt.Sprintf("comparing %s with %s", to, from), 0, edges)
+				j.Begin(ctx, fmt.Sprintf("comparing %s with %s", to, from), 0, rows)
 				if _, err := p.compare(ctx, run); err != nil {
 					return err
 				}

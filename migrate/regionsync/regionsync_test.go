@@ -125,3 +125,21 @@ func TestJoinResumes(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, len(edges), ends[0].End, "no edge was copied twice")
 }
+
+func TestACopyDoesNotRestoreAnErasedUser(t *testing.T) {
+	ctx, home, own := t.Context(), onSQLite(t, "home"), onSQLite(t, "other")
+	require.NoError(t, home.Tables().Write(ctx,
+		tables.Batch{Table: tables.TextIDs, Put: []tables.Row{{N: [9]int64{5, 6}, Bytes: "ann"}}},
+		tables.Batch{Table: tables.Blocks, Put: []tables.Row{{N: [9]int64{1, 2}}, {N: [9]int64{1, 5}}}}))
+	require.NoError(t, home.All.BeginErase(ctx, []likes.UserID{5}, 0))
+	_, err := Join(ctx, own, home, func(int) {})
+	require.NoError(t, err)
+	for e := (store.Erasure{}); e.Finished.IsZero(); require.NoError(t, err) {
+		e, err = own.All.StepErase(ctx, 5, store.MaxErase)
+	}
+	for f := following(own, home); f.due.IsZero(); {
+		require.NoError(t, f.step(ctx))
+	}
+	require.Equal(t, []tables.Row{{N: [9]int64{5, 6}}}, rowsOf(t, own, tables.TextIDs))
+	require.Equal(t, []tables.Row{{N: [9]int64{1, 2}}}, rowsOf(t, own, tables.Blocks))
+}

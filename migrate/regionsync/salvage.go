@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	"likectl/pkg/ids"
-	"likectl/pkg/likes"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -66,30 +64,4 @@ func survivor(t *tables.Table, own, other *tables.Row, otherIsFresher bool) *tab
 	default:
 		return newer
 	}
-}
-
-// withoutErased removes the users that a region has erased from rows, as their erasure did.
-func withoutErased(ctx context.Context, s *tier5.Stores, t *tables.Table, rows []tables.Row) (kept []tables.Row, err error) {
-rows:
-	for _, r := range rows {
-		for i, c := range t.Columns {
-			isName := t == tables.TextIDs && i == 0 && r.N[i] < ids.FirstItem
-			if !c.IsUser() && !isName || r.N[i] == 0 {
-				continue
-			}
-			switch e, _, err := s.Databases[0].Erasure(ctx, likes.UserID(r.N[i])); {
-			case err != nil:
-				return nil, err
-			case e.Finished.IsZero():
-			case isName:
-				r.Bytes = ""
-			case i < t.Keys:
-				continue rows
-			default:
-				r.N[i] = 0
-			}
-		}
-		kept = append(kept, r)
-	}
-	return kept, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/pkg/config"
+	"likectl/pkg/doctor"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
@@ -20,8 +21,11 @@ const measureFor = 500 * time.Millisecond
 func perRow(step func() (rows int, more bool, err error)) (time.Duration, error) {
 	for began, total := time.Now(), 0; ; {
 		rows, more, err := step()
-		if total += rows; err != nil || !more || time.Since(began) > measureFor {
-			return time.Since(began) / time.Duration(max(total, 1)), err
+		if err != nil {
+			return 0, err
+		}
+		if total += rows; !more || time.Since(began) > measureFor {
+			return time.Since(began) / time.Duration(max(total, 1)), nil
 		}
 	}
 }
@@ -31,6 +35,17 @@ func (p planner) measure(ctx context.Context) error {
 	if !p.Feasible() {
 		return nil
 	}
+	limited, cancel := context.WithTimeout(ctx, 20*measureFor) // a single count may have millions of edges
+	defer cancel()
+	if err := p.measureAll(limited); err != nil {
+		p.Findings = append(p.Findings, doctor.Finding{
+			Check: "estimate", State: doctor.Warn, Found: err.Error(), Means: "the stores were not measured, so the times below are too short", Do: "watch `likectl migrate status`",
+		})
+	}
+	return ctx.Err()
+}
+
+func (p planner) measureAll(ctx context.Context) error {
 	source, after := logged{p.t}, store.Key{}
 	lookup, err1 := p.timeLookups(ctx, func(edges []likes.Edge) error { return source.Get(ctx, edges, make([]store.EdgeAt, len(edges))) })
 	count, err2 := perRow(func() (int, bool, error) {
