@@ -55,12 +55,11 @@ cassandra:
   allow_unsafe: false
 
 filter:
-  # Each API instance keeps a Bloom filter of all edges, at 10 bits for each that it has room for.
+  # Redis keeps Bloom filters of all edges, at 10 bits for each that they have room for.
   enabled: true
-  # The users that this instance's filter covers, by the last three digits of their ids. Narrow it
-  # only where a load balancer routes users the same way: others are read from Cassandra.
+  # Ignored: the filters cover all users.
   users: 0-999
-  # It starts with room for min_keys edges, and doubles when it is full, up to max_bytes.
+  # Together they start with room for min_keys edges, and double when full, up to max_bytes.
   min_keys: 1000000
   max_bytes: 1073741824
 

@@ -189,7 +189,7 @@ func (n *Node) follow(ctx context.Context, r Record) bool {
 // heartbeat reports the instance's state if that has changed or a report is due.
 func (n *Node) heartbeat(ctx context.Context) error {
 	m := n.host.Describe()
-	m.Name, m.Confirmed, m.Problem = n.name, n.self.Confirmed, n.self.Problem
+	m.Name, m.Confirmed, m.Problem, m.Grows = n.name, n.self.Confirmed, n.self.Problem, true
 	every := idleHeartbeat
 	if n.Record().Active() {
 		every = activeHeartbeat

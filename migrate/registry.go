@@ -25,6 +25,8 @@ type Member struct {
 	Confirmed int64 `json:"confirmed"`
 	// Aggregates: it applies the log of every open tier that has one.
 	Aggregates bool `json:"aggregates"`
+	// Grows: its version can follow a slot move and a change of topic at tier 4.
+	Grows bool `json:"grows,omitempty"`
 	// Spooled is how many operations wait on its disk.
 	Spooled int `json:"spooled,omitempty"`
 	// Problem says why it cannot follow the record.

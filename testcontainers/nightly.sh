@@ -28,6 +28,7 @@ shard_stores() { long ./pkg/store/... ./testcontainers/...; }
 shard_ids() { long -run TestTextIDsConform ./cmd/app; }
 shard_walk() { long -run '^TestWalk' ./cmd/likectl; }
 shard_commands() { long -skip 'TestTextIDsConform|^TestWalk(WithSlotMoves)?$' $(go list ./... | grep -E '^likectl/(cmd|pkg)(/|$)' | grep -v /pkg/store); }
+shard_growth() { long -run 'WorkIsDivided|NeitherAStart|SlotsMove|TwoTopics' ./tiers/tier4 ./tiers/internal/splitledger; }
 shard_migrate() { long ./migrate/...; }
 shard_million() {
   LIKECTL_TEST_EVENTS=1000000 long -run TestImportEqualsRecount ./benchmarks/recount &&

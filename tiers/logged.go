@@ -69,7 +69,7 @@ func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func
 		t.log.Warn("reference clock not read; likes are refused until it is", "error", err)
 	}
 	if t.cfg.Has(config.RoleAPI) {
-		instanceid.Hold(ctx, &t.opened, regionalIDs{s.Databases[0], t.cfg.RegionNumber()}, clk, s.Answered(), t.log)
+		instanceid.Hold(ctx, &t.opened, t.instanceIDs(), clk, s.Answered(), t.log)
 		t.Held = clk.Held
 	}
 	b = t.unguarded(clk)

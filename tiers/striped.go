@@ -18,7 +18,7 @@ import (
 
 // From tier 4 on the edges are in Cassandra, and the log has stripes.
 
-// striped is the ledgers of a tier with what follows them.
+// striped holds a tier's ledgers and their detectors of hot items.
 type striped struct {
 	*splitledger.Store
 	stripes   int
@@ -38,7 +38,10 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	c := splitledger.Config{Looked: o.Hooks.Looked}
+	if err := t.spread(ctx, &b); err != nil {
+		return err
+	}
+	c := splitledger.Config{Looked: o.Hooks.Looked, Alone: func() bool { return t.role.is(Alone) }}
 	if c.Guard, err = t.guardRegisters(ctx); err != nil {
 		return err
 	}
@@ -54,6 +57,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 			t.opened.Go(ctx, "hot items", d.Run)
 		}
 		t.Sharded = s.count
+		t.recoverMoves(ctx, s.ledgers[0].Leads)
 	}
 	return t.startInstance(b, t.contract(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // its flushes outlive the callers; Close ends them
 }
@@ -63,6 +67,9 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
 	db := t.stores.Databases[0]
 	b := t.unguarded(t.followClock(ctx, clock.NewUnheld(), db, closeClockEvery))
+	if err := t.spread(ctx, &b); err != nil {
+		return err
+	}
 	t.split(&b, splitledger.Config{}, hooks)
 	leases, err := db.Progress(ctx, b.Topic)
 	if err != nil {
@@ -165,7 +172,7 @@ func (s *striped) Sharded(ctx context.Context) (all []store.Shape, err error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, some...)
+		all = append(all, slices.DeleteFunc(some, func(c store.Shape) bool { return s.Of(c.Item) != l })...)
 	}
 	return all, nil
 }

@@ -5,7 +5,6 @@ package capacity
 import (
 	"fmt"
 	"math"
-	"slices"
 )
 
 // Load is what a service must carry. Rates are per second, at the peak.
@@ -49,7 +48,10 @@ type Plan struct {
 	Services int `json:"services"`
 	// Lower says why each lower tier does not carry it.
 	Lower []string `json:"lower_tiers"`
-	Parts []Part   `json:"parts"`
+	// Ceilings begin with the one that saturates first.
+	Ceilings []Ceiling `json:"ceilings"`
+	Notes    []string  `json:"notes"`
+	Parts    []Part    `json:"parts"`
 	// Knee is the highest rate of requests in this mix on one machine that also runs all backends
 	// and the load generator.
 	Knee  float64 `json:"one_machine_knee"`
@@ -77,11 +79,14 @@ const (
 	copies        = 3
 	day           = 24 * 60 * 60
 	logDays       = 7
+	// unfiltered is the cost of three reads and two writes in Cassandra, over that of two writes.
+	unfiltered = 2.5
 )
 
 // Limits and defaults of likectl.
 const (
-	maxDatabases, maxPartitions, maxStripes, maxInstances = 256, 256, 64, 512
+	maxDatabases, maxPartitions, maxStripes, maxInstances = 256, 4096, 64, 4096
+	regionInstances                                       = 512
 	defaultPartitions, defaultStripes, defaultFilterBytes = 64, 16, 1 << 30
 	topTier                                               = 5
 )
@@ -100,6 +105,9 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("Cores, memory and disks are %.0f %% used at the peak. The day's average is 1/%d of the peak.", 100*headroom, peakToAverage),
 		fmt.Sprintf("An item has %d likes, %.0f %% of the counts are cached, and databases cache a day's likes.", edgesPerItem, 100*cachedShare),
 		fmt.Sprintf("Kafka (for %d days) and Cassandra keep %d copies, each at the full cost. A like in Cassandra is as large as in Postgres.", logDays, copies),
+		fmt.Sprintf("A poll costs a database %d µs and a lease %d µs; a heartbeat costs Redis %d µs. Batches stay as large as on one machine.", pollCPU, leaseRowCPU, beatCPU),
+		fmt.Sprintf("An item and its text id take %d B, and %.1f %% of the requests look one up, for %d µs.", itemBytes, 100*itemMisses, itemCPU),
+		fmt.Sprintf("Without Bloom filters a like costs Cassandra %.1f times as much.", unfiltered),
 		"Standbys, load balancers and MirrorMaker are not counted.",
 	}
 	return measured, extrapolated
@@ -121,7 +129,7 @@ func Lowest(l Load, m Machine, own *Measured) Plan {
 
 // Size sizes one tier for a load. own may be nil.
 func Size(tier int, l Load, m Machine, own *Measured) Plan {
-	p := Plan{Load: l, Machine: m, Tier: tier, Costs: own.costs(tier), Exceeds: []string{}, Lower: []string{}, Services: 1}
+	p := Plan{Load: l, Machine: m, Tier: tier, Costs: own.costs(tier), Exceeds: []string{}, Lower: []string{}, Notes: []string{}, Services: 1}
 	var cores float64
 	for _, part := range Parts {
 		cores += p.Costs.cores(part, l.Likes, l.Reads)
@@ -129,6 +137,7 @@ func Size(tier int, l Load, m Machine, own *Measured) Plan {
 	p.Knee = math.Round((l.Likes + l.Reads) * m.Cores / cores)
 	p.addParts()
 	p.checkLimits()
+	p.addNotes()
 	return p
 }
 
@@ -140,6 +149,9 @@ func (p *Plan) part(name string, memory, disk float64) Part {
 		if reads /= others; name == api {
 			likes /= others
 		}
+	}
+	if name == cassandra && !p.filtered() {
+		likes *= unfiltered
 	}
 	least := 1
 	if name == kafka || name == cassandra {
@@ -159,71 +171,35 @@ func (p *Plan) addParts() {
 		part.Memory = math.Round(min(float64(part.Machines)*p.Machine.Memory, 1e9*float64(part.Machines)+min(cache, disk)))
 		return part
 	}
-	process := func(name string, filter float64) Part {
-		instances := float64(p.part(name, 0, 0).Machines)
-		// A filter beyond its default size is divided between the instances, by filter.users.
-		return p.part(name, instances*instanceBytes+max(filter, instances*min(filter, defaultFilterBytes)), 0)
-	}
+	process := func(name string) Part { return p.part(name, float64(p.part(name, 0, 0).Machines)*instanceBytes, 0) }
 	counters, edges, filter := l.Edges/edgesPerItem, l.Edges, 0.0
 	if p.Tier >= 4 {
-		edges, filter = 0, l.Edges*filterBytes
+		edges = 0
+	}
+	if p.filtered() {
+		filter = 2 * l.Edges * filterBytes
 	}
 	databases := store(postgres, daily*edgeBytes, (edges+counters)*edgeBytes)
 	databases.Partitions = databases.Machines
-	p.Parts = []Part{process(api, filter), databases}
+	p.Parts = []Part{process(api), databases}
 	if p.Tier >= 2 {
-		cache := p.part(redis, counters*cachedShare*counterBytes+min(daily, l.Edges)*recentBytes, 0)
+		cache := p.part(redis, filter+counters*cachedShare*counterBytes+min(daily, l.Edges)*recentBytes, 0)
 		cache.Partitions = max(cache.Machines, ceil(cache.Cores)) // a master uses one core
 		p.Parts = append(p.Parts, cache)
 	}
 	if p.Tier >= 3 {
-		aggregators, log := process(aggregator, 0), store(kafka, 0, daily*logDays*recordBytes)
+		aggregators, log := process(aggregator), store(kafka, 0, daily*logDays*recordBytes)
 		if p.Tier >= 4 {
 			aggregators.Partitions = max(defaultStripes, partitionsFor(l.Hot))
 		}
 		log.Partitions = max(defaultPartitions, partitionsFor(l.Likes))
+		if p.Tier >= 4 { // a group of partitions for each database, so that none reads another's records
+			log.Partitions = max(log.Partitions, min(aggregators.Partitions<<ceil(math.Log2(float64(databases.Machines))), maxPartitions))
+		}
 		p.Parts = append(p.Parts, log, aggregators)
 	}
 	if p.Tier >= 4 {
 		p.Parts = append(p.Parts, store(cassandra, daily*edgeBytes*copies, l.Edges*edgeBytes))
-	}
-}
-
-func (p *Plan) checkLimits() {
-	of := func(name string) Part {
-		if i := slices.IndexFunc(p.Parts, func(part Part) bool { return part.Name == name }); i >= 0 {
-			return p.Parts[i]
-		}
-		return Part{}
-	}
-	exceeds := func(what string, needs, has int) bool {
-		if needs > has {
-			p.Exceeds = append(p.Exceeds, fmt.Sprintf("it needs %d %s, and can have %d", needs, what, has))
-		}
-		return needs > has
-	}
-	divisible := func(what string, needs, has int) {
-		if exceeds(what, needs, has) {
-			p.Services = max(p.Services, ceil(float64(needs)/float64(has)))
-		}
-	}
-	stripes, regions := 1, 1
-	if p.Tier >= 4 {
-		stripes = maxStripes
-	}
-	if p.Tier == topTier {
-		regions = p.Load.Regions
-	}
-	if p.Tier < 3 {
-		divisible("Postgres machines", of(postgres).Machines, 1)
-	} else {
-		divisible("Postgres machines", of(postgres).Machines, maxDatabases)
-		divisible("Kafka partitions", of(kafka).Partitions, maxPartitions)
-		divisible("instances", of(api).Machines+of(aggregator).Machines, maxInstances)
-	}
-	// Below tier 3 an item's writes queue for its row, at a similar rate.
-	if exceeds("regions", p.Load.Regions, regions) || exceeds("shards of the busiest item", partitionsFor(p.Load.Hot), stripes) {
-		p.Services = 0
 	}
 }
 

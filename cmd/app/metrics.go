@@ -86,6 +86,6 @@ func gauges(m *telemetry.Metrics, t func() *Tier) {
 		}
 		return t.FilterSize()
 	}
-	m.Gauge("likectl_filter_edges", "Edges in this instance's Bloom filter.", func() float64 { keys, _ := filter(); return float64(keys) })
-	m.Gauge("likectl_filter_bytes", "Size of this instance's Bloom filter; 0 until it is built.", func() float64 { _, bytes := filter(); return float64(bytes) })
+	m.Gauge("likectl_filter_edges", "Edges in the service's Bloom filters.", func() float64 { keys, _ := filter(); return float64(keys) })
+	m.Gauge("likectl_filter_bytes", "Size of the service's Bloom filters; 0 while one is missing.", func() float64 { _, bytes := filter(); return float64(bytes) })
 }

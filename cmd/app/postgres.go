@@ -55,6 +55,9 @@ func (t *Tier) openPostgres(ctx context.Context, cfg config.Config, serve bool) 
 
 // followSlots follows the map of slots that the databases have, if any instance has given them one.
 func (t *Tier) followSlots(ctx context.Context, cfg config.Config, maps []store.SlotMaps, serve bool) error {
+	if err := t.alignSlots(ctx, cfg, maps); err != nil {
+		return asUsage(err)
+	}
 	follow, run, err := slots.Join(ctx, maps, t.stores.Slots, serve, t.log)
 	if err != nil || follow == nil {
 		return asUsage(err)

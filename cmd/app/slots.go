@@ -9,6 +9,7 @@ import (
 	"likectl/migrate"
 	"likectl/pkg/config"
 	"likectl/pkg/lifecycle"
+	"likectl/pkg/placement"
 	"likectl/pkg/slots"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
@@ -20,8 +21,8 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 	if !cfg.Needs().Log || cfg.Postgres.DSN == "" {
 		return nil, nil, nil, cli.Usagef("slots exist only from tier 3 on: pass the configuration of the service, as in -c configs/tier3.yaml")
 	}
-	if log && cfg.Needs().Registers {
-		return nil, nil, nil, cli.Usagef("slots cannot be moved at tier %d; nothing was changed; move them at tier 3, before `likectl migrate run --to 4`", cfg.Tier)
+	if log && cfg.Needs().Regions {
+		return nil, nil, nil, cli.Usagef("slots cannot be moved at tier 5; nothing was changed; join a region with more databases, and let this one leave")
 	}
 	var opened lifecycle.Stack
 	closeAll = func(ctx context.Context) error { return opened.Close(ctx, Quiet()) }
@@ -31,7 +32,7 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 		}
 	}()
 	var first *postgres.Store
-	m = &slots.Mover{Topic: cfg.Kafka.Topic}
+	m = &slots.Mover{Topic: cfg.Kafka.Topic, Stripes: cfg.Layout().Stripes}
 	for i, dsn := range cfg.Postgres.DSNs() {
 		// Not Cached: no cache knows anything of the rows that it writes.
 		db, err := postgres.Open(ctx, postgres.Config{
@@ -54,6 +55,14 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 		return nil, nil, nil, err
 	} else if r.Active() {
 		return nil, nil, nil, cli.Usagef("slots cannot be moved during a migration; nothing was changed; finish it or roll it back first")
+	}
+	if _, err := placement.Check(ctx, cfg, first, first, false); err != nil { // another tier's move would lose the counts
+		return nil, nil, nil, asUsage(err)
+	}
+	if m.Stripes > 0 {
+		if err := migrate.RequireGrowth(ctx, first); err != nil {
+			return nil, nil, nil, asUsage(err)
+		}
 	}
 	l, err := kafka.Open(ctx, cfg.Kafka.Store())
 	if err != nil {

@@ -123,6 +123,11 @@ func printPlan(w io.Writer, output cli.Output, p *capacity.Plan) error {
 	section(fmt.Sprintf("On machines with %s cores, %s of memory and %s of disk%s:", short(p.Machine.Cores), size(p.Machine.Memory), size(p.Machine.Disk), where),
 		"part machines cores memory disk partitions", partRows(p))
 	fmt.Fprintf(&b, "\nOne such machine that runs everything, and likectl bench too, has its knee at %s requests/s.\n", short(p.Knee))
+	ceilings := make([][]string, len(p.Ceilings))
+	for i, c := range p.Ceilings {
+		ceilings[i] = []string{fmt.Sprintf("%.0f %%", 100*c.Used), strings.TrimPrefix(c.Name, "% of ")}
+	}
+	section("Limits that more machines do not raise; the first saturates first:", "used limit", ceilings)
 	section("Rules of thumb, not measured; * marks their tier for this load:", "tier likes/s stored servers backends", referenceRows(p.Load))
 	section("CPU time of a request, in microseconds:", "request "+strings.Join(capacity.Parts, " ")+" basis", costRows(&p.Costs))
 	fmt.Fprintf(&b, "\nMeasured:\n  %s\nExtrapolated or assumed:\n  %s\n", strings.Join(measured, "\n  "), strings.Join(extrapolated, "\n  "))
@@ -141,6 +146,9 @@ func planVerdict(p *capacity.Plan) string {
 	}
 	for _, why := range p.Lower {
 		text += "  not " + why + "\n"
+	}
+	for _, note := range p.Notes {
+		text += note + "\n"
 	}
 	return text
 }

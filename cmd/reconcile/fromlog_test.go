@@ -359,7 +359,7 @@ func (s *service) badInput() {
 		{`"x" is not a partition`, "--partitions x"},
 		{`"" is not a partition`, "--partitions 1,"},
 		{`"7-3" is not a partition`, "--partitions 7-3"},
-		{`"256" is not a partition`, "--partitions 256"},
+		{`"4096" is not a partition`, "--partitions 4096"},
 		{`"1-3" is named twice`, "--partitions 2,1-3"},
 		{"partition 8: the log has partitions 0 to 7", "--partitions 8"},
 		{"partition 8: the log has partitions 0 to 7", "--rewind --partitions 8"},

@@ -76,7 +76,7 @@ func (g *given) complete(o *Options, now time.Time) (err error) {
 // parsePartitions reads numbers and ranges.
 func parsePartitions(text string) (all []int, err error) {
 	bad := func(part, why string) error {
-		return cli.Usagef("--partitions %s: %q %s; want numbers and ranges from 0 to %d, such as 0-7,63", text, part, why, shard.Slots-1)
+		return cli.Usagef("--partitions %s: %q %s; want numbers and ranges from 0 to %d, such as 0-7,63", text, part, why, shard.MaxPartitions-1)
 	}
 	known := map[int]bool{}
 	for part := range strings.SplitSeq(text, ",") {
@@ -86,7 +86,7 @@ func parsePartitions(text string) (all []int, err error) {
 		if err == nil && isRange {
 			to, err = strconv.Atoi(high)
 		}
-		if err != nil || from < 0 || from > to || to >= shard.Slots {
+		if err != nil || from < 0 || from > to || to >= shard.MaxPartitions {
 			return nil, bad(part, "is not a partition")
 		}
 		for p := from; p <= to; p++ {

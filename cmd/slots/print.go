@@ -123,7 +123,7 @@ func printList(w io.Writer, o Options, l list) error {
 	}
 	table := [][]string{header}
 	for _, r := range l.Databases {
-		cells := []string{strconv.Itoa(r.Database), r.Place, cmp.Or(r.Slots, "none"), strconv.Itoa(r.Number)}
+		cells := []string{strconv.Itoa(r.Database), r.Place, cmp.Or(short(r.Slots), "none"), strconv.Itoa(r.Number)}
 		if !o.Fast {
 			cells = append(cells, strconv.FormatInt(*r.Counters, 10), strconv.FormatInt(*r.Edges, 10), kib(*r.Bytes))
 		}
@@ -132,10 +132,16 @@ func printList(w io.Writer, o Options, l list) error {
 	err := cli.PrintTable(w, table)
 	if r := l.Move; r != nil {
 		_, e := fmt.Fprintf(w, "\nslots %s are being moved from database %d to %d since %s, in phase %s: resume with `likectl slots move`, or cancel with --abort\n",
-			r.Slots, r.Source, r.Target, r.Started.Format(time.RFC3339), r.Phase)
+			short(r.Slots), r.Source, r.Target, r.Started.Format(time.RFC3339), r.Phase)
 		err = errors.Join(err, e)
 	}
 	return err
+}
+
+// short abbreviates a list of slots for people.
+func short(list string) string {
+	set, _ := shard.ParseSet(list) // only the empty list fails
+	return set.Short()
 }
 
 // kib writes a number of bytes as people do.
@@ -179,7 +185,7 @@ func Move(ctx context.Context, w, talk io.Writer, open open, o Options) error {
 			return plan(ctx, w, m, &now, want, o)
 		}
 		m.Say = func(p slots.Phase, r *slots.Record) {
-			_, _ = fmt.Fprintf(talk, "slots %s from database %d to %d: %s\n", r.Slots, r.Source, r.Target, doing[p]) // talk is only that
+			_, _ = fmt.Fprintf(talk, "slots %s from database %d to %d: %s\n", short(r.Slots), r.Source, r.Target, doing[p]) // talk is only that
 		}
 		done, err := m.Move(ctx, want)
 		return errors.Join(err, printDone(w, o, done, err))
@@ -224,7 +230,7 @@ func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, 
 	table := [][]string{{"SLOTS", "FROM", "TO", "COUNTERS", "EDGES", "BYTES"}}
 	for _, p := range all {
 		table = append(table, []string{
-			p.Slots, strconv.Itoa(p.Source), strconv.Itoa(p.Target),
+			short(p.Slots), strconv.Itoa(p.Source), strconv.Itoa(p.Target),
 			strconv.FormatInt(p.Counters, 10), strconv.FormatInt(p.Edges, 10), kib(p.Bytes),
 		})
 	}
@@ -267,7 +273,7 @@ func printDone(w io.Writer, o Options, done []slots.Report, failed error) error 
 	table := [][]string{{"SLOTS", "FROM", "TO", "EDGES", "EVENTS", "FROM THE LOG", "EQUAL COUNTERS", "EQUAL EDGES", "STOOD STILL"}}
 	for _, r := range rows {
 		table = append(table, []string{
-			r.Slots, strconv.Itoa(r.Source), strconv.Itoa(r.Target), strconv.FormatInt(r.Edges, 10), strconv.FormatInt(r.Events, 10),
+			short(r.Slots), strconv.Itoa(r.Source), strconv.Itoa(r.Target), strconv.FormatInt(r.Edges, 10), strconv.FormatInt(r.Events, 10),
 			strconv.FormatInt(r.Records, 10), strconv.FormatInt(r.Counters, 10), strconv.FormatInt(r.Registers, 10), r.Frozen,
 		})
 	}
@@ -288,7 +294,7 @@ func abort(ctx context.Context, w io.Writer, m *slots.Mover, o Options) error {
 		_, err = fmt.Fprintln(w, "no move is under way")
 		return err
 	}
-	_, err = fmt.Fprintf(w, "given up: slots %s of database %d to %d, in phase %s\n", r.Slots, r.Source, r.Target, r.Phase)
+	_, err = fmt.Fprintf(w, "given up: slots %s of database %d to %d, in phase %s\n", short(r.Slots), r.Source, r.Target, r.Phase)
 	return err
 }
 
@@ -310,7 +316,7 @@ func printCleaned(w io.Writer, o Options, names []string, all []slots.Cleaned) e
 		if o.DryRun {
 			n = "-"
 		}
-		table = append(table, []string{strconv.Itoa(c.Database), names[c.Database], c.Slots, n})
+		table = append(table, []string{strconv.Itoa(c.Database), names[c.Database], short(c.Slots), n})
 	}
 	if o.Output == cli.JSON {
 		return json.NewEncoder(w).Encode(rows)

@@ -1,5 +1,5 @@
 // Package slots is the command `likectl slots`: which database has which part of the items
-// at tier 3, and moving parts from one to another while the service runs.
+// from tier 3 on, and moving parts from one to another while the service runs.
 package slots
 
 import (
@@ -104,11 +104,12 @@ removes it.
 The exit code is 4 if the copy differs from the original. The slots then stay where they were.`,
 		Example: `  likectl slots move -c configs/tier3.yaml --slots 64-127 --to 2 --dry-run
   likectl slots move -c configs/tier3.yaml --slots 64-127 --to 2
+  likectl slots move -c configs/tier4.yaml --slots 1-255/2 --to 1
   likectl slots move -c configs/tier3.yaml --abort`,
 		Args: cobra.NoArgs,
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&set, "slots", "", "slots to move, such as 0-63 or 0-9,20; those already in the target are skipped")
+	flags.StringVar(&set, "slots", "", "slots to move, such as 0-63, 0-9,20, or 1-255/2 for every second one; those already in the target are skipped")
 	flags.StringVar(&o.To, "to", "", "target database: its number, or HOST:PORT/NAME as listed")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would be moved and its size, change nothing")
 	flags.BoolVar(&o.Abort, "abort", false, "cancel the move in progress; its slots stay where they are")

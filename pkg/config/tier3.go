@@ -20,7 +20,7 @@ type Kafka struct {
 	Addrs           []string      `mapstructure:"addrs" doc:"HOST:PORT of some brokers"`
 	Topic           string        `mapstructure:"topic" doc:"topic of the operations; tiers 3 and 4 never share one"`
 	DeadLetterTopic string        `mapstructure:"dead_letter_topic" doc:"topic of what could not be applied"`
-	Partitions      int           `mapstructure:"partitions" doc:"partitions of both topics, a power of two up to 256; a topic keeps the number it was created with"`
+	Partitions      int           `mapstructure:"partitions" doc:"partitions of both topics, a power of two up to 256, or 4096 from tier 4 on; a topic keeps the number it was created with"`
 	Stripes         int           `mapstructure:"stripes" doc:"from tier 4 on: partitions that one item is spread over, and shards of a hot counter; a power of two that never changes"`
 	Replication     int           `mapstructure:"replication" doc:"replicas of each partition, when a topic is created"`
 	MinISR          int           `mapstructure:"min_isr" doc:"replicas that have an operation before it is acknowledged, when a topic is created"`
@@ -105,7 +105,11 @@ func (c Config) checkTier3(report func(ok bool, key, want string)) {
 	for i, a := range c.Kafka.Addrs {
 		report(isAddress(a), "kafka.addrs", notAnAddress(i, a, "9092"))
 	}
-	if err := shard.CheckPartitions(c.Kafka.Partitions); err != nil {
+	checkPartitions := shard.CheckPartitions
+	if c.Needs().Registers {
+		checkPartitions = shard.CheckTopic
+	}
+	if err := checkPartitions(c.Kafka.Partitions); err != nil {
 		report(false, "kafka.partitions", err.Error())
 	}
 	report(c.Kafka.TLS || c.Kafka.CAFile+c.Kafka.CertFile+c.Kafka.KeyFile == "", "kafka.tls", needsTLS)

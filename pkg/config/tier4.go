@@ -26,10 +26,10 @@ type Cassandra struct {
 	AllowUnsafe bool          `mapstructure:"allow_unsafe" doc:"serve although commitlog_sync is periodic and a crash loses edges"`
 }
 
-// Filter is the Bloom filter of an instance from tier 4 on.
+// Filter configures the Bloom filters in Redis, from tier 4 on.
 type Filter struct {
 	Enabled  bool   `mapstructure:"enabled" doc:"false: every like and has_liked reads Cassandra"`
-	Users    string `mapstructure:"users" doc:"the users that it covers, by the last three digits of their ids, such as 0-499"`
+	Users    string `mapstructure:"users" doc:"ignored: the filters cover all users"`
 	MinKeys  int    `mapstructure:"min_keys" doc:"edges that it is first built for, at 10 bits each; it doubles when it is full"`
 	MaxBytes int    `mapstructure:"max_bytes" doc:"size beyond which it does not grow; false positives then become more frequent"`
 }
@@ -87,7 +87,7 @@ func (c Config) checkTier4(report func(ok bool, key, want string)) {
 	report(!f.Enabled || f.MaxBytes < 1 || f.MaxBytes-f.MinKeys >= f.MinKeys/4, "filter.max_bytes",
 		fmt.Sprintf("is too small for the %d edges of filter.min_keys, at 10 bits each: raise it, or lower filter.min_keys", f.MinKeys))
 	report(c.Hot.Window >= time.Second && c.Hot.Window <= time.Hour, "hot.window", "want 1s to 1h")
-	if c.Needs().Registers && shard.CheckPartitions(c.Kafka.Partitions) == nil {
+	if c.Needs().Registers && shard.CheckTopic(c.Kafka.Partitions) == nil {
 		check("kafka.stripes", c.Layout().Check())
 		report(c.Hot.FoldBelow < c.Hot.Threshold, "hot.fold_below", "want less than hot.threshold")
 	}

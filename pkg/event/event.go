@@ -174,7 +174,7 @@ func EventIn(l shard.Layout, item likes.Item, value []byte, partition int) (Even
 		return Event{}, err
 	case e.Edge.Item != item:
 		return Event{}, likes.Errorf(likes.ErrInvalid, "the key names item %d:%d and the event item %d:%d", item.Type, item.ID, e.Edge.Item.Type, e.Edge.Item.ID)
-	case l.Partition(e.Edge) != partition:
+	case !l.Accepts(partition, e.Edge):
 		return Event{}, likes.Errorf(likes.ErrInvalid, "item %d:%d belongs to partition %d", item.Type, item.ID, l.Partition(e.Edge))
 	}
 	return e, nil

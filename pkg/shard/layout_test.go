@@ -36,11 +36,43 @@ func TestStripesNeverChange(t *testing.T) {
 }
 
 func TestBadLayoutsAndRangesAreRefused(t *testing.T) {
-	for _, l := range []shard.Layout{{Partitions: 8, Stripes: 16}, {Partitions: 8, Stripes: 3}, {Partitions: 256, Stripes: 128}, {Partitions: 8, Stripes: -1}} {
+	for _, l := range []shard.Layout{{Partitions: 8, Stripes: 16}, {Partitions: 8, Stripes: 3}, {Partitions: 256, Stripes: 128}, {Partitions: 8, Stripes: -1}, {Partitions: 512, Stripes: 1}, {Partitions: 512}} {
 		require.ErrorIs(t, l.Check(), likes.ErrInvalid, "%+v", l)
 	}
 	for _, text := range []string{"", "5", "9-1", "0-1000", "-1-5", "a-b"} {
 		_, err := shard.ParseUserRanges(text)
+		require.ErrorIs(t, err, likes.ErrInvalid, text)
+	}
+}
+
+func TestOneItemsViewsAreSpreadEvenlyOverItsGroup(t *testing.T) {
+	l, view := shard.Layout{Partitions: 4096, Stripes: 16}, likes.Edge{Counter: likes.Views, Item: likes.Item{Type: 1, ID: 7}}
+	require.NoError(t, l.Check())
+	views := map[int]int{}
+	for n := range 16_000 {
+		views[l.EventPartition(view.Item, likes.EventID{14: byte(n >> 8), 15: byte(n)})]++
+	}
+	for p, n := range views {
+		require.InDelta(t, 1000, n, 200)
+		require.True(t, l.Accepts(p, view))
+		require.False(t, l.Accepts(p+1, view))
+	}
+}
+
+func TestAlignedDatabasesShareNoPartition(t *testing.T) {
+	home, err := shard.Aligned(4)
+	require.NoError(t, err)
+	for n, want := range []string{"0-255/4", "2-255/4", "1-255/4", "3-255/4"} {
+		set, err := shard.ParseSet(want)
+		require.NoError(t, err)
+		require.Equal(t, home.Of(n), set)
+		require.Equal(t, want, set.Short())
+		for p := range 128 {
+			require.Equal(t, int(home[p%4]) == n, shard.Layout{Partitions: 128, Stripes: 16}.Holds(&home, n, p))
+		}
+	}
+	for _, text := range []string{"1/2", "0-9/0", "0-9/", "0-9/-1", "0-9/9223372036854775807"} {
+		_, err := shard.ParseSet(text)
 		require.ErrorIs(t, err, likes.ErrInvalid, text)
 	}
 }

@@ -31,6 +31,8 @@
 // the first database. Aborting before the switch changes nothing; afterwards,
 // going back is a new move.
 //
+// From tier 4 on the edges stay where they are, and counts are copied: see striped.go.
+//
 // # Consistency of reads
 //
 // The target has everything that the frozen source has counted before it serves

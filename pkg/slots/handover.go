@@ -37,9 +37,7 @@ func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 	if r.Phase != Switch { // otherwise the switch may have happened; the next call checks
 		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 		defer cancel()
-		err = errors.Join(err, m.thaw(undo, r))
-		r.Phase = Follow
-		err = errors.Join(err, m.keep(undo, r))
+		err = errors.Join(err, m.undoFreeze(undo, r))
 	}
 	return Report{}, fmt.Errorf("move slots %s of database %d to %d, %s: %w", r.Slots, r.Source, r.Target, r.Phase, err)
 }
@@ -47,13 +45,14 @@ func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 // hold is the state of a freeze.
 type hold struct {
 	*Mover
-	r     *Record
-	since time.Time // just before its last renewal
-	next  []int64   // the source's offsets
+	r       *Record
+	since   time.Time // just before its last renewal
+	version int64     // of the map that was placed
+	next    []int64   // the source's offsets
 }
 
 // freeze pauses the slots' partitions at the source, or renews the pause when
-// it is due. It expires after [store.FreezeLife], in case this process dies.
+// it is due. At tier 3 it expires after [store.FreezeLife], in case this process dies.
 func (h *hold) freeze(ctx context.Context) error {
 	if !h.since.IsZero() && time.Since(h.since) < holdEvery {
 		return nil
@@ -61,6 +60,9 @@ func (h *hold) freeze(ctx context.Context) error {
 	newest, _, err := Newest(ctx, h.maps())
 	if err != nil {
 		return err
+	}
+	if h.r.switched(&newest) {
+		return errOvertaken
 	}
 	placing := store.Placing{Map: h.r.frozen(newest), Topic: h.r.Topic, Partitions: h.r.Partitions, Fence: h.r.fence(nil, nil)}
 	began := time.Now()
@@ -73,11 +75,11 @@ func (h *hold) freeze(ctx context.Context) error {
 		return err
 	}
 	for p := range h.next {
-		if h.r.set.In(p, h.r.Partitions) && h.next[p] != placed.Next[p] {
+		if h.r.touches(p) && h.next[p] != placed.Next[p] {
 			return likes.Errorf(likes.ErrFenced, "the source advanced while it was frozen, from offset %d of partition %d to %d: repeat the move", h.next[p], p, placed.Next[p])
 		}
 	}
-	h.since, h.next = began, placed.Next
+	h.since, h.version, h.next = began, placing.Map.Version, placed.Next
 	return nil
 }
 
@@ -129,27 +131,34 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	if err != nil {
 		return report, err
 	}
-	_, above, err := m.Databases[r.Source].SlotMap(ctx)
+	frozen, above, err := m.Databases[r.Source].SlotMap(ctx)
 	if err != nil {
 		return report, err
 	}
 	was := newest.Home
 	moved := r.marked(newest, store.SlotSettled)
+	if r.striped() {
+		if newest.Version != h.version || !r.in(&frozen, store.SlotFrozen) {
+			return report, errOvertaken
+		}
+		_, own, err := m.Databases[r.Target].SlotMap(ctx)
+		if err != nil {
+			return report, err
+		}
+		// The target's epoch must change in any case, because its Bloom filters lack the slots' latest edges.
+		moved, above = r.marked(newest, store.SlotFrozen), max(above, own)
+	}
 	moved.Home, moved.Cluster = was.With(r.set, r.Target), r.Target
 	r.Phase = Switch
 	if err := m.keep(ctx, r); err != nil {
 		return report, err
 	}
 	placing := store.Placing{Map: moved, Topic: r.Topic, Partitions: r.Partitions, LeastEpoch: above, Fence: r.fence(h.next, func(p int) bool {
-		return !was.Holds(r.Target, p, r.Partitions)
+		return !r.layout().Holds(&was, r.Target, p)
 	})}
 	limited, cancel := context.WithDeadline(ctx, h.since.Add(switchBefore))
 	defer cancel()
-	err = try(limited, func() (err error) {
-		_, err = m.Databases[r.Target].PlaceSlots(limited, placing)
-		return err
-	})
-	if err != nil {
+	if err := m.decide(limited, r, placing); err != nil {
 		return report, err
 	}
 	killpoint.Here("slots switched")
@@ -165,17 +174,22 @@ func (m *Mover) end(ctx context.Context, r *Record, moved store.SlotMap) (Report
 	if err != nil {
 		return Report{}, err
 	}
-	if moved.Epoch(r.Target) < epoch {
+	if moved.Epoch(r.Target) < epoch || !r.in(&moved, store.SlotSettled) {
 		epochs := make([]likes.Epoch, max(len(moved.Epochs), r.Target+1))
 		copy(epochs, moved.Epochs)
 		epochs[r.Target] = epoch
 		moved.Epochs = epochs
-		moved.Version++
+		moved = r.marked(moved, store.SlotSettled)
 	}
 	if err := m.spread(ctx, moved, map[int][]store.SlotOffset{r.Source: r.fence(nil, nil)}); err != nil {
 		return Report{}, err
 	}
 	killpoint.Here("slots told")
+	if r.striped() {
+		if err := m.restoreShards(ctx, r); err != nil {
+			return Report{}, err
+		}
+	}
 	report := Report{Copied: r.Copied, Slots: r.Slots, Source: r.Source, Target: r.Target, Version: moved.Version}
 	return report, try(ctx, func() error { return m.First.PutMove(ctx, nil) })
 }
@@ -187,6 +201,14 @@ func (m *Mover) thaw(ctx context.Context, r *Record) error {
 		return err
 	}
 	again := r.marked(newest, store.SlotMoving)
+	if r.striped() {
+		if r.switched(&newest) {
+			return errOvertaken
+		}
+		if err := m.decide(ctx, r, store.Placing{Map: again, Topic: r.Topic, Partitions: r.Partitions}); err != nil {
+			return err
+		}
+	}
 	again.Cluster = r.Source
 	return try(ctx, func() error {
 		_, err := m.Databases[r.Source].PlaceSlots(ctx, store.Placing{Map: again, Topic: r.Topic, Partitions: r.Partitions, Fence: r.fence(nil, nil)})
@@ -235,6 +257,11 @@ func (h *hold) verify(ctx context.Context) (report Report, err error) {
 	}
 	if err := h.counters(ctx, to, &target, nil); err != nil {
 		return report, err
+	}
+	if h.r.striped() {
+		if err := h.finishCounts(ctx, &source, &target); err != nil {
+			return report, err
+		}
 	}
 	differ := differences("counters", &source, &target)
 	report.Counters = source.rows()

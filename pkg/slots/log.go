@@ -96,7 +96,7 @@ func (a *applied) take(r *Record, rec *store.Record) {
 	switch {
 	case e.Op == likes.Add:
 		a.adds = append(a.adds, e.Mutation)
-	case e.Fixed != 0:
+	case e.Fixed != 0 && !r.striped():
 		a.ops = append(a.ops, e.Mutation)
 	}
 }

@@ -60,6 +60,8 @@ type Mover struct {
 	// used.
 	Log   store.Log
 	Topic string
+	// Stripes is that of [shard.Layout]. From 1 on, each database must also be a [store.CountLedger] with tables.
+	Stripes int
 	// MaxFrozen is the largest number of edges, over all slots of the two
 	// databases, for which registers are compared again during the freeze. A
 	// million take about 5 s.
@@ -173,7 +175,7 @@ func (m *Mover) Move(ctx context.Context, want Want) (done []Report, err error) 
 		}
 		if r != nil {
 			for s, in := range r.set {
-				if in && !want.Slots[s] || r.Target != want.Target || r.Topic != m.Topic || r.Partitions != m.Log.Partitions() {
+				if in && !want.Slots[s] || r.Target != want.Target || r.Topic != m.Topic || r.Stripes != m.Stripes || r.Partitions != m.Log.Partitions() {
 					return done, likes.Errorf(likes.ErrInvalid, "a move of slots %s of database %d to %d is under way (%s, since %s): resume it with the same command, or cancel it with "+
 						"--abort", r.Slots, r.Source, r.Target, r.Phase, r.Started.Format(time.RFC3339))
 				}
@@ -192,7 +194,7 @@ func (m *Mover) Move(ctx context.Context, want Want) (done []Report, err error) 
 				return done, err
 			}
 			r = &moves[0]
-			r.Topic, r.Partitions, r.Started = m.Topic, m.Log.Partitions(), time.Now().UTC()
+			r.Topic, r.Partitions, r.Stripes, r.Started = m.Topic, m.Log.Partitions(), m.Stripes, time.Now().UTC()
 			if err := m.keep(ctx, r); err != nil {
 				return done, err
 			}
@@ -264,7 +266,7 @@ func (r *Record) marked(m store.SlotMap, state store.SlotState) store.SlotMap {
 func (r *Record) frozen(m store.SlotMap) store.SlotMap {
 	m = r.marked(m, store.SlotFrozen)
 	for s, home := range m.Home {
-		if int(home) == r.Source && r.set.In(s%r.Partitions, r.Partitions) {
+		if int(home) == r.Source && r.touches(s%r.Partitions) {
 			m.States[s] = store.SlotFrozen
 		}
 	}
@@ -509,6 +511,9 @@ func (m *Mover) follow(ctx context.Context, r *Record) error {
 
 // compare reads every register of the source and writes those that the target lacks or has in an older state.
 func (m *Mover) compare(ctx context.Context, r *Record) error {
+	if r.striped() {
+		return m.copyCounts(ctx, r)
+	}
 	from, to := m.Databases[r.Source], m.Databases[r.Target]
 	err := walk(ctx, from.SlotEdges, &r.set, &r.Edge, m.checkpoint(r), func(rows []store.SlotEdge) error {
 		newer, err := tables.Newer(ctx, rows, func(edges []likes.Edge, at []store.EdgeAt) error {

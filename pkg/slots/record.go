@@ -35,6 +35,7 @@ type Record struct {
 	// Partitions is the log's partition count. Offsets holds, per partition, how far the log has been applied to the
 	// target.
 	Partitions int     `json:"partitions"`
+	Stripes    int     `json:"stripes,omitempty"`
 	Offsets    []int64 `json:"offsets,omitempty"`
 	// Edge and Event are the current phase's scan positions.
 	Edge  likes.Edge `json:"edge"`
@@ -67,10 +68,19 @@ func parseRecord(text []byte) (*Record, error) {
 	return &r, nil
 }
 
+func (r *Record) layout() shard.Layout {
+	return shard.Layout{Partitions: r.Partitions, Stripes: r.Stripes}
+}
+
+// touches reports whether a partition has a slot of the move.
+func (r *Record) touches(partition int) bool {
+	return r.set.In(r.layout().GroupOf(partition), r.layout().Groups())
+}
+
 // parts returns the partitions that have slots of the move.
 func (r *Record) parts() (all []int) {
 	for p := range r.Partitions {
-		if r.set.In(p, r.Partitions) {
+		if r.touches(p) {
 			all = append(all, p)
 		}
 	}

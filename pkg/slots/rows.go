@@ -35,7 +35,11 @@ func walk[Row, Key any](ctx context.Context, read func(context.Context, *shard.S
 func syncPlain(ctx context.Context, from, to Database, of *shard.Set, tick func(context.Context) error) (removed int64, err error) {
 	type plain interface{ Tables() tables.Store }
 	var source tables.Reader = noRows{}
-	for _, t := range tables.All() {
+	all := tables.All()
+	if _, ok := to.(countDatabase); ok && from == nil {
+		all = append(all, edgeCounts)
+	}
+	for _, t := range all {
 		if t.Home != tables.BySlot || t == tables.Edges || t == tables.Counters || t == tables.Events {
 			continue
 		}

@@ -10,14 +10,14 @@ type edgeStore struct {
 func newEdgeStore(r prometheus.Registerer) edgeStore {
 	e := edgeStore{
 		lookups: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "likectl_edge_lookups_total", Help: "Edges looked up for a write or for has_liked, by what answered: the Bloom filter or Cassandra.",
+			Name: "likectl_edge_lookups_total", Help: "Edges looked up for a write, for has_liked or for counting, by what answered: the Bloom filter or Cassandra.",
 		}, []string{"kind", "source"}),
 		resharded: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "likectl_hot_reshards_total", Help: "Counters that this process promoted to shards, by cause (rate, trend), or folded.",
 		}, []string{"cause"}),
 	}
 	r.MustRegister(e.lookups, e.resharded)
-	for _, kind := range []string{"write", "has_liked"} {
+	for _, kind := range []string{"write", "has_liked", "count"} {
 		e.lookups.WithLabelValues(kind, "filter")
 		e.lookups.WithLabelValues(kind, "cassandra")
 	}

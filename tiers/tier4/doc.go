@@ -5,7 +5,7 @@
 // own, which tiers.Open assembles:
 //
 //	splitledger  counts exactly although edges and counts share no transaction
-//	edgefilter   a Bloom filter, fed from the log, that spares most reads of Cassandra
+//	edgefilter   Bloom filters in Redis, which spare most reads of Cassandra
 //	hotitems     promotes busy counters to a row and a cache entry for each stripe
 //
 // The API never writes Cassandra: it appends to the log, as at tier 3, and aggregators do the rest.

@@ -39,11 +39,13 @@ const patience = time.Minute
 
 // newConfig prepares two databases, a keyspace, and the names of a topic and of keys, on servers
 // that the tests share. Timeouts are long, for a busy machine.
-func newConfig(tb testing.TB) config.Config {
+func newConfig(tb testing.TB) config.Config { return configWith(tb, 2) }
+
+func configWith(tb testing.TB, databases int) config.Config {
 	tb.Helper()
 	cfg, name := config.Default(), tiertest.NameOf(tb)
 	cfg.Tier, cfg.Data = 4, tb.TempDir()
-	for range 2 {
+	for range databases {
 		dsn := containers.SharedPostgres(tb).MigratedDatabase(tb, "likectl_schema", postgres.SchemaUp)
 		cfg.Postgres.Clusters = append(cfg.Postgres.Clusters, config.Cluster{DSN: config.Secret(dsn)})
 	}
@@ -111,11 +113,14 @@ func (p *process) openStores(tb testing.TB, cfg config.Config) {
 
 // start opens a process, until close or the end of the test. Its backends are not probed: on a busy
 // machine probes time out, and outages are tested with fleets.
-func start(tb testing.TB, cfg config.Config, o tiers.Options) *process {
+func start(tb testing.TB, cfg config.Config, o tiers.Options, wrap ...func(*tiers.Stores)) *process {
 	tb.Helper()
 	p, ctx := &process{}, context.WithoutCancel(tb.Context())
 	tb.Cleanup(func() { require.NoError(tb, p.close(ctx)) })
 	p.openStores(tb, cfg)
+	for _, w := range wrap {
+		w(&p.stores)
+	}
 	var err error
 	o.Log = quiet
 	p.Tier, err = tiers.Open(ctx, cfg, p.stores, o)

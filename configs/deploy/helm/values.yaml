@@ -25,7 +25,7 @@ envSecret: ""
 # Below tier 3 the API pods have all roles, and the other two workloads do not exist.
 api:
   replicas: 3
-  # The Bloom filter of tier 4 takes up to filter.max_bytes of this.
+  # At tier 4, an aggregator takes up to filter.max_bytes while it rebuilds the Bloom filters.
   resources: {requests: {cpu: "1", memory: 512Mi}, limits: {memory: 2Gi}}
 aggregator:
   replicas: 2

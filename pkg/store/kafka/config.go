@@ -22,7 +22,7 @@ import (
 type Config struct {
 	// Addrs are some of the brokers, as HOST:PORT.
 	Addrs []string
-	// Topic has Partitions, a power of two up to 256: [shard.CheckPartitions].
+	// Topic has Partitions, a power of two up to 4096: [shard.CheckTopic].
 	Topic      string
 	Partitions int
 	// Create creates a missing topic, with the replication, MinISR and Retention given here.
@@ -105,7 +105,7 @@ func (c *Config) check() error {
 	case c.MaxFetch < 1<<10:
 		return likes.Errorf(likes.ErrInvalid, "a read from kafka of %d bytes, want at least 1024", c.MaxFetch)
 	}
-	return shard.CheckPartitions(c.Partitions)
+	return shard.CheckTopic(c.Partitions)
 }
 
 func (c *Config) login() (sasl.Mechanism, error) {

@@ -128,8 +128,8 @@ func (l *Log) bootstrap(ctx context.Context) (*driver.MetadataResponse, error) {
 
 // Remedy returns advice for a topic whose partition count differs from the configuration.
 func Remedy(partitions int) string {
-	if shard.CheckPartitions(partitions) != nil {
-		return "likectl needs a power of two up to 256: set kafka.topic to a new name, and the topic is created"
+	if shard.CheckTopic(partitions) != nil {
+		return "likectl needs a power of two up to 256, or 4096 from tier 4 on: set kafka.topic to a new name, and the topic is created"
 	}
 	return fmt.Sprintf("set kafka.partitions to %d, or kafka.topic and kafka.dead_letter_topic to new names (see docs/tier-3.md#changing-the-topic)", partitions)
 }

@@ -104,7 +104,7 @@ func (s *Store) ReadCounts(ctx context.Context, q store.CountQuery) (store.Count
 		}
 		switch i := bigint(v[1]) - 1; smallint(v[0]) {
 		case 0:
-			out.Epoch = on.epochOf(bigint(v[2]))
+			out.Epoch, out.Turn = on.epochOf(bigint(v[2])), string(v[4])
 		case 1:
 			out.Counts[i].N, out.Counts[i].Version = bigint(v[2]), bigint(v[3])
 		case 2:

@@ -56,7 +56,8 @@ where e.user_hash = r.h`
 
 	// The first column says what a row is, and the second its position in the query, from 1.
 	readCountsSQL = `
-select 0::smallint, 0::bigint, epoch, 0::bigint, null::bytea from likectl_meta where id
+select 0::smallint, 0::bigint, epoch, 0::bigint, (select convert_to(topic, 'UTF8') from likectl_placements where topic > '' and turn_since is not null)
+from likectl_meta where id
 union all
 select 1::smallint, n, k.count, k.version, null
 from unnest($2::smallint[], $3::smallint[], $4::bigint[], $5::smallint[], $6::bool[]) with ordinality as i(c, t, id, s, tally, n)
@@ -120,5 +121,5 @@ where shard = 0 limit $1::int`
 	placementsSQL = "select topic, partitions, stripes, keyspace from likectl_placements order by topic"
 	placeSQL      = `
 with gone as (delete from likectl_placements where topic = $1::text and $2::smallint = 0)
-insert into likectl_placements select $1, $2, $3::smallint, $4::text where $2 > 0 on conflict do nothing`
+insert into likectl_placements (topic, partitions, stripes, keyspace, spread) select $1, $2, $3::smallint, $4::text, true where $2 > 0 on conflict do nothing`
 )

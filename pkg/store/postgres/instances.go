@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
@@ -44,6 +45,9 @@ func (s *Store) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (id ui
 			return err
 		}
 		none, err = noRow(tx.QueryRow(ctx, takeInstanceSQL, ask.Holder, ask.Life, ask.Rest, store.InstanceIDs).Scan(&id))
+		if none && ask.NoRegions {
+			none, err = noRow(tx.QueryRow(ctx, takeInstanceSQL, ask.Holder, ask.Life, ask.Rest, likes.MaxInstance+1).Scan(&id))
+		}
 		if none {
 			return &refusedError{store.ErrNoInstance()}
 		}

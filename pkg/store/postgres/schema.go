@@ -29,7 +29,7 @@ var migrations embed.FS
 
 const (
 	// schemaVersion is the schema version that this program requires.
-	schemaVersion = 18
+	schemaVersion = 19
 	// A migration that waits for a table, such as for the end of a dump, blocks everybody
 	// behind it. So it waits only briefly, and tries again for up to a minute.
 	tableWait, tablePause, tablePatience = "500ms", 2 * time.Second, time.Minute

@@ -20,9 +20,10 @@ const (
 	homeSQL = "select home, cluster from likectl_slots for share"
 
 	slotSizesSQL = `
-select likectl_slot(item_type, item_id), count(*), coalesce(sum(count) filter (where counter = any($1::int[])), 0)::bigint from counters group by 1`
+select likectl_slot(item_type, item_id), count(*) filter (where shard = 0), coalesce(sum(count) filter (where counter = any($1::int[])), 0)::bigint
+from (select counter, item_type, item_id, 0 as shard, count from counters union all select counter, item_type, item_id, shard, count from edge_counts) c group by 1`
 	slotBytesSQL = `
-select (pg_total_relation_size('counters') + pg_total_relation_size('tally_events')
+select (pg_total_relation_size('counters') + pg_total_relation_size('edge_counts') + pg_total_relation_size('tally_events')
 	+ (select coalesce(sum(pg_total_relation_size(oid)), 0) from (` + edgeTablesSQL + `) t))::bigint`
 )
 

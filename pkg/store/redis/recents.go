@@ -65,6 +65,10 @@ var _ store.Beats = (*Store)(nil)
 
 // Beat implements [store.Beats].
 func (s *Store) Beat(ctx context.Context, beats []store.Beat) error {
+	return s.beatIn(ctx, s.beatsKey(), beats)
+}
+
+func (s *Store) beatIn(ctx context.Context, key string, beats []store.Beat) error {
 	if len(beats) == 0 {
 		return nil
 	}
@@ -84,7 +88,7 @@ func (s *Store) Beat(ctx context.Context, beats []store.Beat) error {
 		args = append(args, strconv.Itoa(b.Cluster)+":"+strconv.Itoa(b.Partition),
 			at+":"+strconv.FormatInt(int64(b.Epoch), 10), at+":"+strconv.FormatInt(applied, 10), at+":"+strconv.FormatInt(b.SetRun, 10))
 	}
-	if err := beatScript.Run(ctx, s.client, []string{s.beatsKey()}, args...).Err(); err != nil {
+	if err := beatScript.Run(ctx, s.client, []string{key}, args...).Err(); err != nil {
 		s.client.ReloadState(ctx)
 		return likes.Errorf(likes.ErrUncertain, "write %d heartbeats to %s: %w", len(beats), s, err)
 	}
@@ -101,6 +105,10 @@ func (s *Store) Beats(ctx context.Context) ([]store.Beat, error) {
 		s.client.ReloadState(ctx)
 		return nil, likes.Errorf(likes.ErrUnavailable, "read heartbeats in %s: %w", s, err)
 	}
+	return parseBeats(fields), nil
+}
+
+func parseBeats(fields map[string]string) []store.Beat {
 	beats := make([]store.Beat, 0, len(fields)/2)
 	for field, value := range fields {
 		cluster, partition, ok1 := pair(field)
@@ -120,7 +128,7 @@ func (s *Store) Beats(ctx context.Context) ([]store.Beat, error) {
 		}
 		beats = append(beats, b)
 	}
-	return beats, nil
+	return beats
 }
 
 func (s *Store) beatsKey() string { return s.cfg.Prefix + "beats" }

@@ -38,15 +38,15 @@ func Fold(ctx context.Context, db store.CountLedger, k store.Key, quietSince tim
 	return changed && err == nil, err
 }
 
-// Folded is what Config.Changed is told of a fold, in place of a cause.
+// Folded is passed to Config.Changed for a fold, in place of a cause.
 const Folded = "folded"
 
-// Config is what a detector works with.
+// Config configures a detector.
 type Config struct {
 	Rule
 	Layout shard.Layout
 	Log    *slog.Logger
-	// Changed, unless nil, is told of each promotion, with its cause, and of each fold.
+	// Changed, if set, is called for each promotion and fold.
 	Changed func(cause string)
 }
 
@@ -97,8 +97,8 @@ func (d *Detector) Sharded() int {
 	return len(d.sharded)
 }
 
-// Run promotes and folds until the context ends. What fails is tried again at a later step: a
-// counter is exact with or without shards.
+// Run promotes and folds until the context ends. Failures are retried later, since a counter is exact with or
+// without shards.
 func (d *Detector) Run(ctx context.Context) {
 	const reviewEvery = steps / 4
 	step := d.cfg.Window / steps

@@ -82,8 +82,8 @@ const (
 // omit disables protocol rules, so that tests can show that each is needed.
 type omit struct {
 	redo, unite bool
-	lease       bool // signs of life do not need the lease
-	applied     bool // they say of the log that it is applied up to now
+	lease       bool // heartbeats do not need the lease
+	applied     bool // heartbeats claim that the log is fully applied
 }
 
 // Aggregator applies the log to the databases and updates the cache. Any number
@@ -224,8 +224,8 @@ type applier struct {
 	lanes   []*lane
 	sweeper *sweeper
 
-	leasing chan struct{} // taken by the call under way: answers arrive in their order
-	blindAt time.Time     // when the log was first found away; zero: it is not. Of who has taken leasing
+	leasing chan struct{} // serializes renewals, so that their results apply in order
+	blindAt time.Time     // start of the log's outage, or zero; guarded by leasing
 	mu      sync.Mutex
 	intakes map[int]*intake // of the partitions that are held
 	looked  []bool          // of each partition: see replaced
@@ -286,7 +286,7 @@ func (p *applier) keepLeases(ctx context.Context) {
 	every := time.NewTicker(min(p.cfg.Life/4, leaseEvery))
 	defer every.Stop()
 	for {
-		_ = p.lease(ctx) // told to the hooks; what is held stays held until a window is fenced
+		_ = p.lease(ctx) // the hooks report it; leases are kept until a window is fenced
 		select {
 		case <-ctx.Done():
 			return
@@ -384,6 +384,9 @@ func (p *applier) readSlots(ctx context.Context) (epoch likes.Epoch, of *owned, 
 	}
 	if err == nil {
 		err = p.regain(ctx, newest, &m)
+	}
+	if p.layout.Stripes > 0 { // the freeze must not expire: the new owner may be writing the same edges
+		m.Age = 0
 	}
 	o := ownedIn(&m, p.n)
 	return epoch, &o, err

@@ -149,7 +149,7 @@ func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 	c.edges, c.lanes, c.known = size(c.edges, n), size(c.lanes, n), size(c.known, n)
 	for i := range c.ops {
 		e := c.ops[i].Edge
-		if c.ops[i].Op == likes.Add { // who caused an event is nobody's edge
+		if c.ops[i].Op == likes.Add { // an event has no edge
 			e.User = 0
 		}
 		c.edges[i], c.lanes[i] = e, s.cluster(e.Item)*s.readLanes+s.group(e.Item)%s.readLanes
@@ -380,8 +380,8 @@ func (s *Service) result(o *operation, bound int64) likes.Result {
 	if o.Op != likes.Add { // events have no order
 		r.Version.Clock = o.Fixed
 	}
-	r.Version.Mark = s.mark(o.Op == likes.Set, s.partition(o.Edge), o.offset)
-	if o.offset < 0 || o.known.err != nil { // what it changes is not known
+	r.Version.Mark = s.mark(o.Op == likes.Set, s.markedPartition(o.Edge, o.record.partition), o.offset)
+	if o.offset < 0 || o.known.err != nil { // its effect is unknown
 		return r
 	}
 	r.Version.Epoch = o.known.Count.Version.Epoch

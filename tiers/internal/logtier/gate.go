@@ -2,12 +2,12 @@ package logtier
 
 import "sync"
 
-// gate counts calls under way, so that an instance ends after them.
+// gate counts running calls, so that shutdown can wait for them.
 type gate struct {
 	mu   sync.Mutex
 	n    int
 	shut bool
-	idle chan struct{} // closed when it is shut and nobody is inside
+	idle chan struct{} // closed when the last call ends after shutdown began
 }
 
 func newGate() gate { return gate{idle: make(chan struct{})} }

@@ -261,7 +261,7 @@ func (in *intake) peek(w *spare, most int) (n int, to int64) {
 	for i := range in.events[:n] {
 		e := &in.events[i]
 		if e.Op == likes.Add {
-			w.adds = append(w.adds, e.Mutation)
+			w.adds, w.tallied[store.KeyOf(e.Edge)] = append(w.adds, e.Mutation), in.partition
 			continue
 		}
 		if w.ops = append(w.ops, e.Mutation); !e.first {

@@ -41,7 +41,30 @@ func (s *Service) recordOf(m *likes.Mutation, first bool) record {
 	e := event.Of(*m, id, name, s.own.Region)
 	e.First = first && m.Op == likes.Set && s.Stripes == 0 // with stripes, nobody uses it
 	b = event.Append(b, e)
-	return record{partition: s.partition(m.Edge), key: b[:n:n], value: b[n:]}
+	return record{partition: s.partitionOf(m), key: b[:n:n], value: b[n:]}
+}
+
+func (s *Service) partitionOf(m *likes.Mutation) int {
+	if m.Op == likes.Add && s.SpreadEvents != nil && s.SpreadEvents() {
+		return s.layout.EventPartition(m.Edge.Item, m.Event)
+	}
+	return s.partition(m.Edge)
+}
+
+// markedPartition returns the byte by which a version token names the partition of an edge's record.
+// For an event it adds the stripe, which does not follow from the edge.
+func (s *Service) markedPartition(e likes.Edge, partition int) int {
+	return (s.partition(e) + s.layout.StripeOf(partition) - s.layout.StripeOf(s.partition(e))) & 0xff
+}
+
+// partitionMarked is the inverse of markedPartition. For a byte that does not fit the edge, it returns
+// the edge's own partition and false.
+func (s *Service) partitionMarked(e likes.Edge, mark byte) (int, bool) {
+	stripe := (int(mark) - s.partition(e)) & 0xff
+	if e.Counter.IsTally() && stripe < s.Stripes {
+		return s.layout.At(e.Item, stripe), true
+	}
+	return s.partition(e), stripe == 0
 }
 
 // keep makes operations durable in the log, or else in the spool. An operation
@@ -141,13 +164,13 @@ func (s *Service) append(ctx context.Context, c *call) (left int) {
 // precedes them.
 func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) error {
 	began, now := time.Now(), time.UnixMicro(s.passed())
-	var at [shard.Slots]int16 // where a partition's part is, from 1 on
+	var at [shard.MaxPartitions]int16 // where a partition's part is, from 1 on
 	parts := make([]store.Part, 0, min(len(rs), s.parts))
 	for i := range rs {
 		p := rs[i].partition
 		if at[p] == 0 {
 			parts = append(parts, store.Part{Partition: p})
-			at[p] = int16(len(parts)) //nolint:gosec // at most 256
+			at[p] = int16(len(parts)) //nolint:gosec // at most 4096
 		}
 		part := &parts[at[p]-1]
 		out[i].offset = int64(len(part.Records)) // within its part

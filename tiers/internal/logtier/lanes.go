@@ -21,7 +21,7 @@ type lane struct {
 
 	mu      sync.Mutex
 	granted []grant // of the ledger's last answer, by partition
-	fresh   bool    // nobody has looked at them yet
+	fresh   bool    // the grants are not adopted yet
 
 	shares []*share // by partition
 	of     []*share // the same by number, and some that are no longer held
@@ -31,14 +31,14 @@ type lane struct {
 	// databases' records.
 	passing bool
 	epoch   likes.Epoch // the database's newest that is known
-	over    bool        // another one was before it, and the ledger is to say what is left
+	over    bool        // the epoch changed, so the offsets must be reloaded
 	wait    pause       // after a window that failed
 	due     time.Time   // when it is tried again
 	lingers time.Time   // until when the next window may grow
 
 	leftWait  pause          // after a publication that failed
-	leftDue   time.Time      // when what is left is tried again
-	beaten    time.Time      // when the last signs of life were given
+	leftDue   time.Time      // when to retry the unpublished counters
+	beaten    time.Time      // time of the last heartbeats
 	undropped []likes.UserID // whose sets may lack a committed write
 	readers   sync.WaitGroup
 	spare
@@ -63,13 +63,14 @@ type share struct {
 
 	intake *intake
 	stop   context.CancelFunc
-	keys   []store.Key // counters that the window under way may change, and left
+	keys   []store.Key // counters that the current window may change, plus the unpublished ones
 }
 
 // spare is memory that windows use again.
 type spare struct {
 	ops, adds []likes.Mutation
 	notFirst  map[likes.Edge]bool // of ops
+	tallied   map[store.Key]int   // for each counter of adds, a partition that has one of its events
 	folder    fold.Folder
 	tally     fold.Tally
 	advances  []store.Advance
@@ -81,7 +82,7 @@ type spare struct {
 }
 
 func newLane(p *applier) *lane {
-	return &lane{applier: p, ready: make(chan struct{}, 1), most: p.cfg.MaxEvents, of: make([]*share, p.parts), spare: spare{notFirst: map[likes.Edge]bool{}}}
+	return &lane{applier: p, ready: make(chan struct{}, 1), most: p.cfg.MaxEvents, of: make([]*share, p.parts), spare: spare{tallied: map[store.Key]int{}, notFirst: map[likes.Edge]bool{}}}
 }
 
 // grant passes the latest leases to the lane.
@@ -92,7 +93,7 @@ func (l *lane) grant(gs []grant) {
 	wake(l.ready)
 }
 
-// run applies windows until the context ends; one under way is ended first.
+// run applies windows until the context ends, and finishes the current one.
 func (l *lane) run(ctx context.Context) {
 	defer func() {
 		for _, s := range l.shares {
@@ -296,7 +297,7 @@ func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
 	l.drop(s)
 	l.shares[i] = l.take(ctx, g)
 	l.of[g.Partition] = l.shares[i]
-	l.shares[i].leave(slices.Collect(maps.Keys(s.left))) // what this process has not told is untold still
+	l.shares[i].leave(slices.Collect(maps.Keys(s.left))) // they are still unpublished
 }
 
 // leave marks counters as unpublished. It skips slots that have moved, which

@@ -24,7 +24,7 @@ type Database interface {
 	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
 }
 
-// Cluster is a database, and who knows whether it is away; nil: it is always asked.
+// Cluster is a database with an optional circuit breaker.
 type Cluster struct {
 	Database
 	Guard ladder.Guard
@@ -34,8 +34,7 @@ type Cluster struct {
 	Sets store.SetSource
 }
 
-// Backends is what instances and aggregators stand on. Everything stays the caller's
-// to close.
+// Backends holds the stores of instances and aggregators. The caller closes them.
 type Backends struct {
 	// Clusters are the databases, in the order of Slots.
 	Clusters []Cluster
@@ -47,11 +46,13 @@ type Backends struct {
 	// Stripes is over how many partitions an item's likes are spread ([shard.Layout]). From 1 on,
 	// the databases give counts versions of their own, and may shard them ([store.CountLedger]).
 	Stripes int
-	Log     store.Log
-	Cells   store.Cells
-	Recents store.Recents
-	Beats   store.Beats
-	Clock   *clock.Clock
+	// SpreadEvents reports whether views and shares go to all stripes; nil: to stripe 0.
+	SpreadEvents func() bool
+	Log          store.Log
+	Cells        store.Cells
+	Recents      store.Recents
+	Beats        store.Beats
+	Clock        *clock.Clock
 	// SetCache, unless it is nil, keeps each active user's edges.
 	SetCache store.SetCache
 	// Feed is ignored.

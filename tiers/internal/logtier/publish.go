@@ -26,6 +26,9 @@ func (l *lane) publish(ctx context.Context, done store.Committed) {
 	for _, c := range done.Changed {
 		k, _ := c.Whole()
 		s := l.of[l.layout.At(k.Item, c.Stripe)]
+		if k.Counter.IsTally() {
+			s = l.of[l.tallied[k]]
+		}
 		s.left[k] = struct{}{}
 		if l.layout.Stripes == 0 {
 			c.Version = s.next

@@ -210,7 +210,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	cluster, part := s.cluster(k.Item), s.group(k.Item)
 	edges, parts := make([]likes.Edge, len(own)), make([]int, len(own))
 	for i := range own {
-		edges[i], parts[i] = own[i].Edge, s.partition(own[i].Edge)
+		edges[i], parts[i] = own[i].Edge, own[i].partition
 		if own[i].Clock == 0 { // of an event: there is no edge
 			edges[i].User = 0
 		}

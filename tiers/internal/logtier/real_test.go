@@ -23,6 +23,7 @@ func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *logtie
 	b := logtier.Backends{
 		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
 		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: ladder.Trusted{}, SetCache: k.setCache(),
+		SpreadEvents: func() bool { return k.N == 0 || k.Seed%2 == 0 },
 	}
 	for _, db := range k.dbs {
 		b.Clusters = append(b.Clusters, k.cluster(db))

@@ -14,8 +14,8 @@ import (
 // known is the state of an edge and its item before an operation.
 type known struct {
 	store.EdgeAt
-	recent likes.Clock // the clock of the newest operation that instances have told of
-	liked  bool        // what that asked for
+	recent likes.Clock // clock of the newest operation in recents
+	liked  bool        // the state that it requested
 	asOf   int64       // of the count, as a [count]'s
 	err    error       // the database did not say
 	// refused means that the read was shed to protect the database.

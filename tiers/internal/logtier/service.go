@@ -25,9 +25,9 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// Own is what an instance has besides what all share.
+// Own holds the resources and settings of a single instance.
 type Own struct {
-	// Spool, if there is one, takes operations while the log is away.
+	// Spool, if set, takes operations while the log is down.
 	Spool spool.Queue
 	// Region is where the instance is, 0 to 7.
 	Region uint8
@@ -44,13 +44,11 @@ type Config struct {
 	Read batch.Config
 	// Append bounds requests to the log, among whose Lanes the partitions are divided.
 	Append batch.Config
-	// NearCounters is the largest number of counters cached in this process, and
-	// NearBytes the most memory of what is, some bookkeeping included: what the
-	// counters leave is for edges.
+	// NearCounters limits the counters in the in-process cache, and NearBytes its memory. Edges get the memory that
+	// counters leave.
 	NearCounters int
 	NearBytes    int64
-	// NearFresh is how long what is cached in this process is an answer: at most a
-	// second, which it is if 0.
+	// NearFresh is the TTL of the in-process cache. The default and maximum is a second.
 	NearFresh time.Duration
 }
 
@@ -203,8 +201,8 @@ func (s *Service) group(item likes.Item) int   { return s.layout.Group(item) }
 func (s *Service) partition(e likes.Edge) int  { return s.layout.Partition(e) }
 func (s *Service) cluster(item likes.Item) int { return s.slots.Map().Home.Cluster(item) }
 
-// placed notes what a map, and a database that was asked for one, say about epochs: what
-// caches hold of slots from before they came to their database is of an epoch that is over.
+// placed records the epochs from a slot map and from its database. That invalidates the cache entries of a
+// slot's previous owner.
 func (s *Service) placed(m *store.SlotMap, cluster int, epoch likes.Epoch) {
 	s.newEpoch(cluster, epoch)
 	for c := range s.Clusters {
@@ -212,8 +210,8 @@ func (s *Service) placed(m *store.SlotMap, cluster int, epoch likes.Epoch) {
 	}
 }
 
-// on runs a question to a database behind its guard. One that may have given slots away
-// without this instance's knowledge is not asked.
+// on queries a database through its circuit breaker. It refuses one that has not confirmed the slot map
+// recently.
 func (s *Service) on(ctx context.Context, cluster int, ask func(context.Context, Database) error) error {
 	c := &s.Clusters[cluster]
 	if err := s.slots.Sure(cluster); err != nil {
@@ -222,7 +220,7 @@ func (s *Service) on(ctx context.Context, cluster int, ask func(context.Context,
 	return c.Guard.Do(ctx, func(ctx context.Context) error { return ask(ctx, c.Database) })
 }
 
-// edgesAt asks a database as [store.Ledger] does, and others for what has moved to them.
+// edgesAt is [store.Ledger.EdgesAt], and follows slots that have moved.
 func (s *Service) edgesAt(ctx context.Context, cluster int, edges []likes.Edge, parts []int, out []store.EdgeAt) error {
 	return readAt(ctx, s, cluster, edges, parts, out, Database.EdgesAt,
 		func(e likes.Edge) likes.Item { return e.Item }, func(r store.EdgeAt) likes.Epoch { return r.Count.Version.Epoch })
@@ -234,10 +232,8 @@ func (s *Service) countsAt(ctx context.Context, cluster int, keys []store.Key, p
 		func(k store.Key) likes.Item { return k.Item }, func(r store.CountRow) likes.Epoch { return r.Version.Epoch })
 }
 
-// readAt reads rows by keys, and notes the epoch that a database answers in. What it says of
-// items that belong to others may be over, and the offset beside it is not theirs: these are
-// asked. A database that gives slots away goes on in another epoch; the answers from before,
-// which this instance may still be given, are right.
+// readAt reads rows and records the database's epoch. A database raises its epoch when it gives up slots, so a
+// new epoch reloads the slot map. Rows of moved items are then read from their new owner.
 func readAt[K, R any](ctx context.Context, s *Service, cluster int, keys []K, parts []int, out []R,
 	read func(db Database, ctx context.Context, topic string, keys []K, parts []int, out []R) error, item func(K) likes.Item, epoch func(R) likes.Epoch,
 ) error {
@@ -335,9 +331,11 @@ func (l lister) Likers(ctx context.Context, c likes.Counter, item likes.Item, af
 	return page, err
 }
 
-// LikedBy asks all databases, each for a whole page, and takes the first of all. One that
-// is away fails the page: a part of it would look like the whole.
+// LikedBy merges a page from each database. It fails if one is down, because a partial page would look complete.
 func (l lister) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
+	if l.s.Stripes > 0 { // all databases share the edges
+		return l.s.Clusters[0].LikedBy(ctx, c, user, after, limit)
+	}
 	pages := make([][]likes.Member, len(l.s.Clusters))
 	home := &l.s.slots.Map().Home
 	err := l.s.each(func(cluster int) error {
@@ -354,8 +352,7 @@ func (l lister) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 	return all[:min(len(all), limit)], nil
 }
 
-// likedHere returns a page of what a user likes of a database's own slots. It may have rows of
-// others, which came or went.
+// likedHere returns a page of a user's likes in one database, without the rows of slots that it does not own.
 func likedHere(ctx context.Context, db Database, home *shard.Map, cluster int, c likes.Counter, user likes.UserID, after likes.Item, limit int) (page []likes.Member, err error) {
 	for {
 		all, err := db.LikedBy(ctx, c, user, after, limit)
@@ -385,7 +382,7 @@ func (s *Service) each(f func(cluster int) error) error {
 	return errors.Join(errs...)
 }
 
-// Lag is what has been acknowledged and is not everywhere yet.
+// Lag measures the acknowledged operations that have not reached every store.
 type Lag struct {
 	// Records of the log are not applied to a database that they are for.
 	Records int64
@@ -395,8 +392,7 @@ type Lag struct {
 	Spooled int
 	// Blind: this instance does not believe the cache about some partition.
 	Blind bool
-	// Told is up to when, by the reference clock, the cache knows all that the databases
-	// had.
+	// Told is the reference time up to which the cache is current.
 	Told time.Time
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/usersets"
 )
@@ -63,6 +64,15 @@ func (s *Service) setGeneration() usersets.Generation {
 
 // readUserSet implements [usersets.Read].
 func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error) {
+	if s.Stripes > 0 { // all databases share the edges, and each knows the erased users
+		var edges []store.SlotEdge
+		cluster := shard.Stripe(user, len(s.Clusters))
+		err := s.on(ctx, cluster, func(ctx context.Context, _ Database) (err error) {
+			edges, err = s.Clusters[cluster].Sets.UserEdges(ctx, user, limit)
+			return err
+		})
+		return edges, err
+	}
 	home, parts := &s.slots.Map().Home, make([][]store.SlotEdge, len(s.Clusters))
 	err := s.each(func(cluster int) error {
 		return s.on(ctx, cluster, func(ctx context.Context, _ Database) (err error) {

@@ -111,20 +111,24 @@ type token struct {
 	says, liked bool
 	// offset is the record's offset. If unknown it is the maximum, which no count
 	// has passed.
-	offset int64
+	offset    int64
+	partition int
 }
 
 // tokenOf reads a version. The marks of other tiers say nothing, and offsets in another
 // topic or partition than the edge's say nothing about this log: then the edge's clock decides.
 func (s *Service) tokenOf(v likes.Version) token {
-	t, m := token{Version: v, offset: math.MaxInt64}, v.Mark
+	t, m := token{Version: v, offset: math.MaxInt64, partition: s.partition(v.Edge)}, v.Mark
 	if len(m) != shortMark && len(m) != oldMark && len(m) != longMark || m[0]&^markLiked != markKind {
 		return t
 	}
 	here := len(m) == oldMark && s.Stripes == 0 || len(m) == longMark && string(m[oldMark:]) == string(s.topicSum[:])
 	// An event of another log has no clock to fall back on: it counts as that of another tier.
 	t.says, t.liked = here || v.Clock != 0 || len(m) == shortMark, m[0]&markLiked != 0
-	if here && int(m[1]) == s.partition(v.Edge) {
+	if here {
+		t.partition, here = s.partitionMarked(v.Edge, m[1])
+	}
+	if here {
 		if n := int64(binary.BigEndian.Uint64([]byte(m[2:]))); n >= 0 { //nolint:gosec // checked
 			t.offset = n
 		}

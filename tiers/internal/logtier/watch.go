@@ -13,7 +13,7 @@ import (
 // changes that bypass the log.
 type beats struct {
 	at      []atomic.Int64 // microseconds since 1970
-	epoch   atomic.Int64   // the newest that was told, or read
+	epoch   atomic.Int64   // the newest seen in a heartbeat or a read
 	applied []atomic.Pointer[progress]
 	// polled is the progress read from the database while heartbeats were
 	// missing. It says nothing about the cache.

@@ -98,6 +98,7 @@ func (l *lane) commit(ctx context.Context, step func(context.Context) error) err
 func (l *lane) gather() (w store.Window, stats WindowStats) {
 	l.ops, l.adds = l.ops[:0], l.adds[:0]
 	clear(l.notFirst)
+	clear(l.tallied)
 	left := l.most
 	l.from++
 	for i := range l.shares {
@@ -113,7 +114,7 @@ func (l *lane) gather() (w store.Window, stats WindowStats) {
 		l.touches(store.KeyOf(w.Writes[i].Edge), l.layout.Partition(w.Writes[i].Edge))
 	}
 	for i := range w.Adds {
-		l.touches(w.Adds[i].Key, l.layout.Group(w.Adds[i].Item))
+		l.touches(w.Adds[i].Key, l.tallied[w.Adds[i].Key])
 	}
 	l.advances = l.advances[:0]
 	for _, s := range l.shares {

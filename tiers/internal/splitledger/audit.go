@@ -11,12 +11,22 @@ import (
 
 // keysAfter returns up to limit counters of all databases, in key order.
 func (s *Store) keysAfter(ctx context.Context, after store.Key, limit int) (keys []store.Key, err error) {
-	for _, l := range s.ledgers {
-		some, err := l.CountKeys(ctx, after, limit)
-		if err != nil {
-			return nil, err
+	home := s.Slots()
+	for n, l := range s.ledgers {
+		for from, enough := after, len(keys)+limit; len(keys) < enough; {
+			some, err := l.CountKeys(ctx, from, limit)
+			if err != nil {
+				return nil, err
+			}
+			for _, from = range some {
+				if home.Cluster(from.Item) == n { // not left behind by a slot move
+					keys = append(keys, from)
+				}
+			}
+			if len(some) < limit {
+				break
+			}
 		}
-		keys = append(keys, some...)
 	}
 	slices.SortFunc(keys, store.Key.Compare)
 	return keys[:min(len(keys), limit)], nil
@@ -121,7 +131,9 @@ func (s *Store) sample(ctx context.Context, n int) (keys []store.Key, total int6
 		if err != nil {
 			return nil, 0, err
 		}
-		keys, total = append(keys, some...), total+of
+		sampled := int64(len(some))
+		some = slices.DeleteFunc(some, func(k store.Key) bool { return s.Of(k.Item) != l })
+		keys, total = append(keys, some...), total+of*int64(len(some))/max(1, sampled)
 	}
 	return keys, total, nil
 }

@@ -2,12 +2,14 @@ package splitledger
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 )
@@ -72,6 +74,9 @@ func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit i
 	s.mu.Unlock()
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if open, err := s.otherTopicOpen(ctx); err != nil || open { // the user's registers may not be final
+		return false, 1, errors.Join(err, retry.Sleep(ctx, stepWait))
+	}
 	if e.ends == nil {
 		// Whoever began it may have died before every database had the floor.
 		if err := s.BeginErase(ctx, []likes.UserID{user}, into); err != nil {

@@ -21,8 +21,14 @@ func (l *Ledger) Position(ctx context.Context, flush bool) (likes.Epoch, []int64
 	return l.filterEpoch(&snap), snap.Next, l.writeRedo(ctx, snap.Redo)
 }
 
-// filterEpoch returns the epoch that a filter needs to answer for a snapshot.
-func (l *Ledger) filterEpoch(snap *store.CountSnapshot) likes.Epoch { return snap.Epoch }
+// filterEpoch returns the epoch that a filter needs to answer for a snapshot. It is 0 in another
+// topic's turn, whose windows the filters do not have.
+func (l *Ledger) filterEpoch(snap *store.CountSnapshot) likes.Epoch {
+	if !l.hasTurn(snap) {
+		return 0
+	}
+	return snap.Epoch
+}
 
 // Absent reports which edges the filter shows to have had no register when the call began.
 func (l *Ledger) Absent(ctx context.Context, edges []likes.Edge) []bool {

@@ -24,13 +24,13 @@ type Database interface {
 
 // Observer is notified of a ledger's leases and commits.
 type Observer interface {
-	// Leased is told which partitions this process holds.
+	// Leased receives the partitions that this process holds.
 	Leased(shares []store.Share)
-	// Committed is told the writes of a window.
+	// Committed receives the writes of a window.
 	Committed(writes []store.Write)
 }
 
-// Config is what a ledger needs besides its database. Only the first three fields are required.
+// Config configures a ledger. Only the first three fields are required.
 type Config struct {
 	Topic     string
 	Layout    shard.Layout
@@ -39,6 +39,8 @@ type Config struct {
 	Guard    ladder.Guard
 	Filter   *edgefilter.Filter
 	Observer Observer
+	// Alone reports that no migration lets another side take writes.
+	Alone func() bool
 	// Looked receives, per kind of request, the numbers of edges resolved by the
 	// Bloom filter and read from the registers.
 	Looked func(kind string, filtered, read int)
@@ -59,11 +61,13 @@ type Ledger struct {
 	mu   sync.Mutex
 	held []progress // by partition
 
-	leads   atomic.Bool
-	tidying atomic.Bool
-	workers sync.WaitGroup
-	open    context.Context //nolint:containedctx // ends the background work
-	close   context.CancelFunc
+	leads atomic.Bool
+	// flushedIn is the epoch in which the redo records of other topics were last written.
+	flushedIn atomic.Int64
+	tidying   atomic.Bool
+	workers   sync.WaitGroup
+	open      context.Context //nolint:containedctx // ends the background work
+	close     context.CancelFunc
 }
 
 // New returns a ledger. Close it after its aggregator.

@@ -18,7 +18,11 @@ func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Fl
 	for i := range w.Writes {
 		edges[i], q.Users = w.Writes[i].Edge, append(q.Users, w.Writes[i].Edge.User)
 	}
-	snap, err := l.ReadCounts(ctx, q)
+	read := l.readInTurn
+	if len(edges) == 0 {
+		read = l.Database.ReadCounts
+	}
+	snap, err := read(ctx, q)
 	if err != nil {
 		return nil, nil, nil, err
 	}

@@ -93,8 +93,10 @@ func (l *Ledger) Flush(ctx context.Context) ([]int64, error) {
 }
 
 // partitions returns all of them, in order.
-func (l *Ledger) partitions() []int {
-	all := make([]int, l.cfg.Layout.Partitions)
+func (l *Ledger) partitions() []int { return upTo(l.cfg.Layout.Partitions) }
+
+func upTo(n int) []int {
+	all := make([]int, n)
 	for p := range all {
 		all[p] = p
 	}
@@ -162,7 +164,7 @@ func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
 	for _, s := range shares {
 		q.Partitions = append(q.Partitions, s.Partition)
 	}
-	snap, err := l.ReadCounts(ctx, q)
+	snap, err := l.Database.ReadCounts(ctx, q)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,190 @@
+package slots
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+)
+
+// From tier 4 on, all databases share the edges in Cassandra, so a move copies only counts. A like
+// is counted by the first database that applies it, and two must never apply a slot at once:
+//
+//   - A freeze does not expire. If the mover dies, [Mover.Recover] ends it.
+//   - The source's redo records are in Cassandra before the switch.
+//   - The slots arrive frozen, and the target starts only after the source has the new map.
+//   - A switch and a thaw both write the next version of the map to the target, where the first wins.
+
+// countDatabase is a [Database] that has the counts of tier 4.
+type countDatabase interface {
+	store.CountLedger
+	Tables() tables.Store
+}
+
+// edgeCounts has the columns of an unsharded counter. The table is not declared, because backups and
+// migrations derive it from the edges.
+var edgeCounts = &tables.Table{Name: "edge_counts", Home: tables.BySlot, Keys: 4, Columns: []tables.Column{
+	{Name: "counter", Kind: tables.Small},
+	{Name: "item_type", Kind: tables.Small},
+	{Name: "item_id", Kind: tables.Int},
+	{Name: "shard", Kind: tables.Small},
+	{Name: "count", Kind: tables.Int},
+	{Name: "changes", Kind: tables.Int},
+}}
+
+// redoTimeout bounds the wait for the source's aggregators.
+const redoTimeout = 20 * time.Second
+
+func (r *Record) striped() bool { return r.Stripes > 0 }
+
+func (m *Mover) countsOf(database int) countDatabase {
+	return m.Databases[database].(countDatabase) //nolint:forcetypeassert // as Mover.Stripes demands
+}
+
+// walkCounts calls f with every page of a database's set counters in the moving slots.
+func walkCounts(ctx context.Context, db countDatabase, r *Record, tick func(context.Context) error, f func([]store.Counted) error) error {
+	read := func(ctx context.Context, of *shard.Set, after store.Key, limit int) (page store.SlotPage[store.Counted, store.Key], err error) {
+		keys, err := db.CountKeys(ctx, after, limit)
+		if err != nil || len(keys) == 0 {
+			return page, err
+		}
+		page.Next, page.More = keys[len(keys)-1], len(keys) == limit
+		snap, err := db.ReadCounts(ctx, store.CountQuery{Topic: r.Topic, Keys: slices.DeleteFunc(keys, func(k store.Key) bool { return !of.Has(k.Item) })})
+		page.Rows = snap.Counts
+		return page, err
+	}
+	return walk(ctx, read, &r.set, new(store.Key), tick, f)
+}
+
+// putCounts writes those counts that differ in the target. A hot counter arrives without shards.
+func (m *Mover) putCounts(ctx context.Context, r *Record, counts []store.Counted) error {
+	to := m.countsOf(r.Target)
+	return try(ctx, func() error {
+		has, err := to.ReadCounts(ctx, store.CountQuery{Topic: r.Topic, Keys: tables.Map(counts, func(c store.Counted) store.Key { return c.Key })})
+		if err != nil {
+			return err
+		}
+		b := tables.Batch{Table: edgeCounts}
+		for i, c := range counts {
+			if old := has.Counts[i]; old.Version == 0 || old.N != c.N {
+				b.Put = append(b.Put, tables.Row{N: [9]int64{int64(c.Counter), int64(c.Item.Type), int64(c.Item.ID), 0, c.N, 1}})
+			}
+		}
+		return to.Tables().Write(ctx, b)
+	})
+}
+
+// copyCounts copies the counts before the freeze, which then has to write only those that changed.
+func (m *Mover) copyCounts(ctx context.Context, r *Record) error {
+	err := walkCounts(ctx, m.countsOf(r.Source), r, m.checkpoint(r), func(counts []store.Counted) error { return m.putCounts(ctx, r, counts) })
+	if err != nil {
+		return err
+	}
+	return m.follow(ctx, r)
+}
+
+// finishCounts copies the frozen counts, and adds those of both databases to their digests.
+func (h *hold) finishCounts(ctx context.Context, source, target *digest) error {
+	note := func(d *digest, counts []store.Counted) {
+		for _, c := range counts {
+			d.add(c.Item, tables.CountRow(store.Counted{Key: c.Key, N: c.N}))
+		}
+	}
+	err := walkCounts(ctx, h.countsOf(h.r.Source), h.r, h.freeze, func(counts []store.Counted) error {
+		note(source, counts)
+		return h.putCounts(ctx, h.r, counts)
+	})
+	if err != nil {
+		return err
+	}
+	if err := h.awaitRedo(ctx); err != nil {
+		return err
+	}
+	return walkCounts(ctx, h.countsOf(h.r.Target), h.r, h.freeze, func(counts []store.Counted) error { note(target, counts); return nil })
+}
+
+// awaitRedo waits until the source's aggregators have written and cleared the frozen partitions' redo records.
+func (h *hold) awaitRedo(ctx context.Context) error {
+	for began := time.Now(); time.Since(began) < redoTimeout; _ = retry.Sleep(ctx, 50*time.Millisecond) {
+		snap, err := h.countsOf(h.r.Source).ReadCounts(ctx, store.CountQuery{Topic: h.r.Topic, Partitions: h.r.parts(), Redo: true})
+		if err != nil || len(slices.Concat(snap.Redo...)) == 0 {
+			return err
+		}
+	}
+	return likes.Errorf(likes.ErrUnavailable, "the last likes that database %d counted are not in Cassandra yet; the slots stay where they are; "+
+		"check that an aggregator runs and Cassandra is up, then repeat the move", h.r.Source)
+}
+
+// decide offers the target the map of a switch or of a thaw, and fails if the other came first.
+func (m *Mover) decide(ctx context.Context, r *Record, p store.Placing) error {
+	p.Map.Cluster = r.Target
+	return try(ctx, func() error {
+		if _, err := m.Databases[r.Target].PlaceSlots(ctx, p); err != nil || !r.striped() {
+			return err
+		}
+		has, _, err := m.Databases[r.Target].SlotMap(ctx)
+		if err == nil && has.Home != p.Map.Home {
+			return errOvertaken
+		}
+		return err
+	})
+}
+
+var errOvertaken = likes.Errorf(likes.ErrFenced, "another process has changed the slot map meanwhile; no like is lost; repeat the move")
+
+// restoreShards shards the counters that were hot in the source.
+func (m *Mover) restoreShards(ctx context.Context, r *Record) error {
+	all, err := m.countsOf(r.Source).ShardedCounts(ctx)
+	for _, was := range all {
+		if err == nil && r.set.Has(was.Item) {
+			err = m.countsOf(r.Target).Reshape(ctx, was.Key, func(s *store.Shape) (bool, error) {
+				s.Shards, s.Cause, s.Rate, s.BusyAt = was.Shards, was.Cause, was.Rate, was.BusyAt
+				return true, nil
+			})
+		}
+	}
+	return err
+}
+
+// Recover lets counting resume after a mover has died in the last phases. It finishes a move that has
+// switched, and otherwise leaves it to be resumed. It reports whether there was such a move, and
+// returns ErrOverloaded while the mover is alive.
+func (m *Mover) Recover(ctx context.Context) (bool, error) {
+	due := func(r *Record) bool { return r != nil && (r.Phase == Freeze || r.Phase == Switch) }
+	if r, err := m.Pending(ctx); err != nil || !due(r) {
+		return false, err
+	}
+	release, err := m.First.LockMove(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer release()
+	r, err := m.Pending(ctx)
+	if err != nil || !due(r) {
+		return false, err
+	}
+	newest, _, err := Newest(ctx, m.maps())
+	if err != nil {
+		return false, err
+	}
+	if r.switched(&newest) {
+		_, err = m.end(ctx, r, newest)
+	} else {
+		err = m.undoFreeze(ctx, r)
+	}
+	return true, err
+}
+
+// undoFreeze thaws the source, and only then records that: [Mover.Recover] goes by the phase.
+func (m *Mover) undoFreeze(ctx context.Context, r *Record) error {
+	if err := m.thaw(ctx, r); err != nil {
+		return err
+	}
+	r.Phase = Follow
+	return m.keep(ctx, r)
+}

@@ -1,0 +1,61 @@
+package postgres
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/pkg/store"
+)
+
+var _ store.TopicTurns = (*Store)(nil)
+
+const (
+	// A turn that begins in the future is from before the clock went back.
+	topicTurnSQL = `
+select turn_since is not null, not exists (
+	select from likectl_placements where turn_since between clock_timestamp() - $2::interval and clock_timestamp())
+from likectl_placements where topic = $1::text`
+
+	// Rows are locked in the order in which lease renewals lock them.
+	takeTopicTurnSQL = `
+with fenced as materialized (
+	select topic, partition from likectl_log where topic <> $1::text order by topic, partition for update),
+leases as (update likectl_log set epoch = epoch + 1 where (topic, partition) in (select * from fenced)),
+counts as (update likectl_meta set epoch = epoch + 1 where exists (select from likectl_placements where turn_since is not null))
+update likectl_placements set turn_since = case when topic = $1 then clock_timestamp() end`
+)
+
+// TakeTurn implements [store.TopicTurns]. The very first turn leaves the database's epoch as it is.
+func (s *Store) TakeTurn(ctx context.Context, topic string, least time.Duration) (has bool, err error) {
+	err = s.transact(ctx, "give the turn to topic "+topic, func(tx pgx.Tx) error {
+		var free bool
+		look := func() error {
+			has, free = false, false
+			_, err := noRow(tx.QueryRow(ctx, topicTurnSQL, topic, least).Scan(&has, &free))
+			return err
+		}
+		if err := look(); err != nil || has || !free { // without pausing the other topic's windows
+			return err
+		}
+		if _, err := tx.Exec(ctx, pauseWindowsSQL); err != nil {
+			return err
+		}
+		if err := look(); err != nil || has || !free {
+			return err
+		}
+		has = true
+		_, err := tx.Exec(ctx, takeTopicTurnSQL, topic)
+		return err
+	})
+	return has && err == nil, err
+}
+
+// Spread reports whether all readers of a placed topic accept views in any stripe, and heartbeats
+// under a key for each database.
+func (s *Store) Spread(ctx context.Context, topic string) (bool, error) {
+	found, err := list(ctx, s, "read the topic's layout", func(b *bool) []any { return []any{b} }, "select spread from likectl_placements where topic = $1::text", topic)
+	return slices.Contains(found, true), err
+}

@@ -1,0 +1,72 @@
+package tiers
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/slots"
+	"likectl/pkg/store"
+	"likectl/tiers/internal/logtier"
+)
+
+// spread divides views over stripes and heartbeats over keys, unless an older version may still be
+// reading the topic.
+func (t *Tier) spread(ctx context.Context, b *logtier.Backends) error {
+	var allowed atomic.Bool
+	if b.SpreadEvents = allowed.Load; len(b.Clusters) > 1 {
+		b.Beats = t.stores.Cache.BeatsByDatabase(len(b.Clusters), allowed.Load)
+	}
+	db, ok := t.stores.Databases[0].(interface {
+		Spread(ctx context.Context, topic string) (bool, error)
+	})
+	if !ok { // a single process gains nothing
+		return nil
+	}
+	return t.WhenAnswered(ctx, func(ctx context.Context) error {
+		yes, err := db.Spread(ctx, t.cfg.Kafka.Topic)
+		allowed.Store(yes)
+		return err
+	})
+}
+
+// recoverMoves ends the freeze of a slot move whose command has died, whenever this process leads.
+func (t *Tier) recoverMoves(ctx context.Context, leads func() bool) {
+	first, ok := t.stores.Databases[0].(store.SlotMover)
+	if !ok || len(t.stores.Databases) == 1 {
+		return
+	}
+	m := &slots.Mover{First: first, Log: t.stores.Log, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Kafka.Stripes}
+	for _, db := range t.stores.Databases {
+		m.Databases = append(m.Databases, db.(slots.Database)) //nolint:forcetypeassert // all are like the first
+	}
+	t.opened.Go(ctx, "slot moves", func(ctx context.Context) {
+		for retry.Sleep(ctx, time.Second) == nil {
+			if !leads() {
+				continue
+			}
+			if found, err := m.Recover(ctx); found && err == nil {
+				t.log.Warn("a slot move was interrupted, and counting has resumed; `likectl slots list` shows whether the move is finished")
+			} else if found {
+				t.log.Warn("a slot move was interrupted, and its slots are not counted; will retry", "error", err)
+			}
+		}
+	})
+}
+
+// instanceIDs returns the source of this instance's id.
+func (t *Tier) instanceIDs() store.Instances {
+	if t.cfg.Needs().Regions {
+		return regionalIDs{t.stores.Databases[0], t.cfg.RegionNumber()}
+	}
+	return allIDs{t.stores.Databases[0]}
+}
+
+// allIDs also leases the ids that regions would take.
+type allIDs struct{ store.Instances }
+
+func (a allIDs) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (uint16, error) {
+	ask.NoRegions = true
+	return a.Instances.LeaseInstance(ctx, ask)
+}

@@ -1,0 +1,85 @@
+package splitledger
+
+import (
+	"context"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// While a service moves to a topic with more partitions, both topics have records of the same edges.
+// Two windows that read the same register would both count it, so the topics take turns in each
+// database:
+//
+//   - A window with edges needs its topic's turn in the snapshot that it is prepared from.
+//   - Taking the turn fences the other topic's windows ([store.TopicTurns]).
+//   - Whoever reads registers first writes the other topic's redo records.
+
+// minTurn gives a topic time to commit some windows before the other fences them.
+const minTurn = 500 * time.Millisecond
+
+// errNoTurn is no failure of the database, and must not open its circuit breaker.
+var errNoTurn = registersError{likes.Errorf(likes.ErrOverloaded, "another topic is being counted; nothing was applied")}
+
+func (l *Ledger) hasTurn(snap *store.CountSnapshot) bool {
+	return snap.Turn == "" || snap.Turn == l.cfg.Topic
+}
+
+// ReadCounts implements [store.CountLedger]. With q.Redo, the registers then have all that other
+// topics had committed in the snapshot.
+func (l *Ledger) ReadCounts(ctx context.Context, q store.CountQuery) (store.CountSnapshot, error) {
+	snap, err := l.Database.ReadCounts(ctx, q)
+	if err == nil && q.Redo {
+		err = l.flushOthers(ctx, &snap)
+	}
+	return snap, err
+}
+
+// readInTurn reads the snapshot for a window with edges.
+func (l *Ledger) readInTurn(ctx context.Context, q store.CountQuery) (store.CountSnapshot, error) {
+	snap, err := l.Database.ReadCounts(ctx, q)
+	if turns, ok := l.Database.(store.TopicTurns); ok && err == nil && !l.hasTurn(&snap) {
+		if ok, err = turns.TakeTurn(ctx, l.cfg.Topic, minTurn); ok {
+			snap, err = l.Database.ReadCounts(ctx, q)
+		}
+	}
+	switch {
+	case err != nil:
+		return snap, err
+	case !l.hasTurn(&snap):
+		return snap, errNoTurn
+	default:
+		return snap, l.flushOthers(ctx, &snap)
+	}
+}
+
+// flushOthers writes the redo records of other topics. In this topic's turn, once is enough.
+func (l *Ledger) flushOthers(ctx context.Context, snap *store.CountSnapshot) error {
+	if snap.Turn == "" || l.hasTurn(snap) && l.flushedIn.Load() == int64(snap.Epoch) {
+		return nil
+	}
+	all, err := l.Placements(ctx)
+	for _, other := range all {
+		if err != nil || other.Topic == l.cfg.Topic {
+			continue
+		}
+		var theirs store.CountSnapshot
+		if theirs, err = l.Database.ReadCounts(ctx, store.CountQuery{Topic: other.Topic, Partitions: upTo(other.Partitions), Redo: true}); err == nil {
+			err = l.writeRedo(ctx, theirs.Redo)
+		}
+	}
+	if err == nil && l.hasTurn(snap) {
+		l.flushedIn.Store(int64(snap.Epoch))
+	}
+	return err
+}
+
+// otherTopicOpen reports whether another topic may have unapplied records of the same edges.
+func (s *Store) otherTopicOpen(ctx context.Context) (bool, error) {
+	if s.cfg.Alone == nil || s.cfg.Alone() {
+		return false, nil
+	}
+	all, err := s.ledgers[0].Placements(ctx)
+	return len(all) > 1, err
+}

@@ -1,0 +1,339 @@
+package tier4_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+	"likectl/pkg/store/postgres"
+	"likectl/tiers"
+	"likectl/tiers/internal/logtier"
+)
+
+// work counts records and rows, by kind and by the instance or database that handled them.
+type work struct {
+	mu sync.Mutex
+	n  map[string][4]int
+}
+
+const (
+	recordsRead    = "log records read by an instance"
+	recordsWritten = "log records appended by an instance"
+	edgesRead      = "Cassandra rows read by an instance"
+	edgesWritten   = "Cassandra rows written by an instance"
+	rowsRead       = "counts and users read in a database"
+	rowsWritten    = "counts and events written in a database"
+)
+
+func (w *work) add(kind string, who, n int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	of := w.n[kind]
+	of[who] += n
+	w.n[kind] = of
+}
+
+// take returns the counts and starts again at 0.
+func (w *work) take() (n map[string][4]int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	n, w.n = w.n, map[string][4]int{}
+	return n
+}
+
+type meter func(kind string, n int)
+
+type meteredLog struct {
+	tiers.Log
+	meter
+}
+
+func (l meteredLog) Append(ctx context.Context, parts []store.Part) {
+	for _, p := range parts {
+		l.meter(recordsWritten, len(p.Records))
+	}
+	l.Log.Append(ctx, parts)
+}
+
+func (l meteredLog) Read(ctx context.Context, partition int, from int64) (store.LogReader, error) {
+	r, err := l.Log.Read(ctx, partition, from)
+	return meteredReader{r, l.meter}, err
+}
+
+type meteredReader struct {
+	store.LogReader
+	meter
+}
+
+func (r meteredReader) Next(ctx context.Context) ([]store.Record, int64, error) {
+	rs, end, err := r.LogReader.Next(ctx)
+	r.meter(recordsRead, len(rs))
+	return rs, end, err
+}
+
+type meteredRegisters struct {
+	store.Registers
+	meter
+}
+
+func (r meteredRegisters) Get(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	r.meter(edgesRead, len(edges))
+	return r.Registers.Get(ctx, edges, out)
+}
+
+func (r meteredRegisters) GetOfUser(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
+	r.meter(edgesRead, len(items))
+	return r.Registers.GetOfUser(ctx, c, user, items, out)
+}
+
+func (r meteredRegisters) UserEdges(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error) {
+	rs, err := r.Registers.(store.UserEdges).UserEdges(ctx, user, limit) //nolint:forcetypeassert // Cassandra has it
+	r.meter(edgesRead, max(1, len(rs)))
+	return rs, err
+}
+
+func (r meteredRegisters) Scan(ctx context.Context, cursor []byte, limit int) ([]store.SlotEdge, []byte, error) {
+	rs, next, err := r.Registers.Scan(ctx, cursor, limit)
+	r.meter(edgesRead, len(rs))
+	return rs, next, err
+}
+
+func (r meteredRegisters) Put(ctx context.Context, rs []store.SlotEdge) error {
+	r.meter(edgesWritten, 2*len(rs))
+	return r.Registers.Put(ctx, rs)
+}
+
+type meteredDatabase struct {
+	*postgres.Store
+	meter
+}
+
+func (d meteredDatabase) ReadCounts(ctx context.Context, q store.CountQuery) (store.CountSnapshot, error) {
+	if len(q.Users) > 0 { // polls depend on the duration of the test
+		d.meter(rowsRead, len(q.Keys)+len(q.Users))
+	}
+	return d.Store.ReadCounts(ctx, q)
+}
+
+func (d meteredDatabase) CommitCounts(ctx context.Context, w store.CountWindow) (store.Committed, error) {
+	d.meter(rowsWritten, len(w.Deltas)+len(w.Adds))
+	return d.Store.CommitCounts(ctx, w)
+}
+
+// logWindows returns the options of a server that logs its failed windows.
+func logWindows(t *testing.T) tiers.Options {
+	o := tiers.Options{Serve: true}
+	o.Hooks.Aggregator.Window = func(database int, _ logtier.WindowStats, _ time.Duration, err error) {
+		if err != nil {
+			t.Log("database", database, err)
+		}
+	}
+	return o
+}
+
+// start starts an instance whose work is counted, and waits for the filters.
+func (w *work) start(t *testing.T, cfg config.Config, instance int) *process {
+	of := func(who int) meter { return func(kind string, n int) { w.add(kind, who, n) } }
+	p := start(t, cfg, logWindows(t), func(s *tiers.Stores) {
+		s.Log, s.Registers = meteredLog{s.Log, of(instance)}, meteredRegisters{s.Registers, of(instance)}
+		for n, db := range s.Databases {
+			s.Databases[n] = meteredDatabase{db.(*postgres.Store), of(n)} //nolint:forcetypeassert // as opened
+		}
+	})
+	require.Eventually(t, func() bool { keys, bytes := p.FilterSize(); return bytes > keys }, 10*patience, 100*time.Millisecond)
+	return p
+}
+
+// measure sends the same reactions, views and feeds to so many instances and databases.
+func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.LogBounds) {
+	cfg, ctx, w := configWith(t, n), t.Context(), &work{n: map[string][4]int{}}
+	cfg.Kafka.Partitions, cfg.Kafka.Stripes, cfg.Filter.MinKeys, cfg.Aggregate.Life = 64, 16, 100_000, 30*time.Second
+	cfg.Aggregate.MaxEvents = 256 // no timeouts on a busy machine, whose retries would count as work
+	home, err := shard.Aligned(n)
+	require.NoError(t, err)
+	for i := range n {
+		of := home.Of(i)
+		cfg.Postgres.Clusters[i].Slots = of.Short()
+	}
+	fleet := make([]*process, n)
+	for i := range fleet {
+		fleet[i] = w.start(t, cfg, i)
+	}
+	require.NoError(t, until(ctx, func() error {
+		for _, p := range fleet {
+			for _, b := range p.Behind() {
+				if b.Held < 64/n/n-1 {
+					return errors.New("the partitions are not divided yet")
+				}
+			}
+		}
+		return nil
+	}))
+	require.NoError(t, settled(ctx, fleet...))
+	w.take()
+	rng := rand.New(rand.NewPCG(1, 1))
+	item := func() int { return 1 + rng.IntN([]int{100, 30_000}[rng.IntN(2)]) }
+	for call := range 64 {
+		ms := make([]likes.Mutation, 200)
+		for i := range ms {
+			switch ms[i] = op(likes.Set, 1+rng.IntN(20_000), item()); {
+			case i%2 == 0:
+				ms[i] = likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: likes.Views, Item: ms[i].Edge.Item}}
+				copy(ms[i].Event[:], fmt.Sprintf("%016x", rng.Uint64()))
+			case i%10 == 1:
+				ms[i].Op = likes.Clear
+			case i%10 == 3:
+				ms[i].Edge.Counter = likes.Saves
+			}
+		}
+		require.NoError(t, fleet[call%n].apply(ctx, ms...))
+		fleet[call%n].Service.Has(ctx, likes.Likes, ms[1].Edge.User, []likes.Item{post(1), post(2), post(3), post(4), post(5)}, nil)
+	}
+	require.NoError(t, settled(ctx, fleet...))
+	done = w.take()
+	partitions, err = fleet[0].stores.Log.Bounds(ctx)
+	require.NoError(t, err)
+	for _, p := range fleet {
+		require.NoError(t, p.close(ctx))
+	}
+	return done, partitions
+}
+
+func TestWorkIsDividedAmongInstancesAndDatabases(t *testing.T) {
+	longtest.Only(t, "growth")
+	alone, _ := measure(t, 1)
+	require.Len(t, alone, 6)
+	for _, n := range longtest.Pick([]int{4}, []int{2, 4}) {
+		done, partitions := measure(t, n)
+		var over []string
+		for kind, each := range done {
+			share := float64(slices.Max(each[:])) / float64(alone[kind][0])
+			if t.Logf("%s: %d alone, %v of %d: %.2f", kind, alone[kind][0], each[:n], n, share); share > 1.4/float64(n) {
+				over = append(over, kind)
+			}
+		}
+		var most, all int64
+		for _, p := range partitions {
+			most, all = max(most, p.End), all+p.End
+		}
+		busiest := float64(most) * float64(len(partitions)) / float64(all)
+		t.Logf("the busiest partition has %.2f times its share", busiest)
+		require.Empty(t, over)
+		require.LessOrEqual(t, busiest, 1.3)
+	}
+}
+
+func TestNeitherAStartNorAFirstLikeReadsTheEdges(t *testing.T) {
+	t.Parallel()
+	cfg, ctx, w := newConfig(t), t.Context(), &work{n: map[string][4]int{}}
+	stored, loader := longtest.Pick(10_000, 1_000_000), &process{}
+	cfg.Filter.MinKeys, cfg.Aggregate.Life = stored*3/2, 30*time.Second
+	loader.openStores(t, cfg)
+	for from := 0; from < stored; from += 10_000 {
+		rs := make([]store.SlotEdge, 10_000)
+		for i := range rs {
+			rs[i] = store.SlotEdge{Edge: op(likes.Set, 1+from/50+i/50, 1+i%50).Edge, Register: likes.Register{Liked: true, Clock: 1, LikedAt: time.Now()}}
+		}
+		require.NoError(t, until(ctx, func() error { return loader.stores.Registers.Put(ctx, rs) }))
+	}
+	require.NoError(t, loader.close(ctx))
+	require.NoError(t, w.start(t, cfg, 0).close(ctx))
+	require.GreaterOrEqual(t, w.take()[edgesRead][0], stored, "the first start builds the filters")
+
+	p := w.start(t, cfg, 0)
+	require.NoError(t, settled(ctx, p))
+	require.Zero(t, w.take()[edgesRead])
+
+	const firstLikes, checks = 1000, 200
+	for item := range firstLikes / 50 {
+		var ms []likes.Mutation
+		for user := range 50 {
+			ms = append(ms, op(likes.Set, 1+user, 100+item))
+		}
+		require.NoError(t, p.apply(ctx, ms...))
+	}
+	require.Equal(t, []int64{50}, p.counts(t, 100))
+	forLikes := w.take()[edgesRead][0]
+	for user := range likes.UserID(checks) {
+		require.Zero(t, p.Service.Has(ctx, likes.Likes, 1+user, []likes.Item{post(999)}, nil)[0])
+	}
+	forChecks := w.take()[edgesRead][0]
+	t.Logf("at %d edges, %d first likes read %d rows, and %d negative checks %d", stored, firstLikes, forLikes, checks, forChecks)
+	require.LessOrEqual(t, forLikes, firstLikes/10)
+	require.LessOrEqual(t, forChecks, checks/20)
+
+	require.NoError(t, p.apply(ctx, op(likes.Set, 1, 100), op(likes.Set, 1, 1)))
+	require.Equal(t, []int64{50, 0}, p.counts(t, 100, 1), "likes that exist are not counted")
+}
+
+func TestBlocksInRedis(t *testing.T) {
+	t.Parallel()
+	p, ctx := &process{}, t.Context()
+	p.openStores(t, newConfig(t))
+	defer func() { require.NoError(t, p.close(ctx)) }()
+	type block = store.FilterBlock
+	blocks := make([]block, 10_000) // several parts
+	blocks[9999] = block{63: 7}
+	require.NoError(t, p.stores.Cache.PutBlocks(ctx, "a", block{1}, blocks))
+	p.stores.Cache.WriteBlocks(ctx, []store.BlockWrite{
+		{Name: "a", Old: block{1}, Header: block{2}, Blocks: map[uint32]*block{5: {5}}},
+		{Name: "a", Old: block{1}, Header: block{3}, Blocks: map[uint32]*block{6: {6}}},
+		{Name: "missing", Header: block{3}, Blocks: map[uint32]*block{0: {6}}},
+	})
+	reads := []store.BlockRead{{Name: "a", At: []uint32{5, 6, 4_000_009_999}}, {Name: "missing", At: []uint32{0}}}
+	want := slices.Clone(reads)
+	want[0].Header, want[0].Blocks = block{2}, []block{{5}, {}, {63: 7}}
+	p.stores.Cache.ReadBlocks(ctx, reads)
+	require.Equal(t, want, reads)
+}
+
+func TestMoreThan512InstancesGetIDs(t *testing.T) {
+	t.Parallel()
+	cfg, ctx := configWith(t, 1), t.Context()
+	require.NoError(t, execute(ctx, cfg, post(1), "insert into likectl_instances select n, n, now() + interval '1 hour' from generate_series(0, 4094) n"))
+	p := start(t, cfg, tiers.Options{Serve: true})
+	require.EqualValues(t, likes.MaxInstance, p.Service.Apply(ctx, []likes.Mutation{op(likes.Set, 1, 1)})[0].Version.Clock.Instance())
+}
+
+// The database's part of two topics that take turns.
+func TestATurnFencesTheOtherTopic(t *testing.T) {
+	t.Parallel()
+	cfg, p, ctx := configWith(t, 1), &process{}, t.Context()
+	p.openStores(t, cfg)
+	defer func() { require.NoError(t, p.close(ctx)) }()
+	db := p.stores.Databases[0].(*postgres.Store) //nolint:forcetypeassert // as opened
+	take := func(topic string, least time.Duration, want string) likes.Epoch {
+		has, err := db.TakeTurn(ctx, topic, least)
+		require.NoError(t, err)
+		require.Equal(t, topic == want, has)
+		snap, err := db.ReadCounts(ctx, store.CountQuery{Topic: topic})
+		require.NoError(t, err)
+		require.Equal(t, want, snap.Turn)
+		return snap.Epoch
+	}
+	epoch := take("not placed", 0, "")
+	for _, topic := range []string{"a", "b"} {
+		require.NoError(t, db.Place(ctx, store.Placement{Topic: topic, Layout: cfg.Layout()}))
+		require.Equal(t, epoch, take(topic, time.Hour, "a"))
+	}
+	shares, err := db.Lease(ctx, store.LeaseAsk{Topic: "a", Partitions: 1, Member: "m", Life: time.Minute})
+	require.NoError(t, err)
+	w := store.CountWindow{Window: store.Window{Topic: "a", Life: time.Minute, Advances: []store.Advance{{Epoch: shares[0].Epoch}}}, Redo: make([][]byte, 1)}
+	_, err = db.CommitCounts(ctx, w)
+	require.NoError(t, err)
+	require.Greater(t, take("b", 0, "b"), epoch)
+	_, err = db.CommitCounts(ctx, w)
+	require.ErrorIs(t, err, likes.ErrFenced)
+}
