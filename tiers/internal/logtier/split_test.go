@@ -34,9 +34,9 @@ func TestSplitRulesAreNeeded(t *testing.T) {
 		{Rule: writeFirst, With: "lost+crash", Seed: 7},
 		{Rule: skipRedo, With: "lost+crash"},
 		{Rule: filterTorn, With: "failover"},
-		{Rule: noSetLease, With: "stall", Seed: 1577},
+		{Rule: noSetLease, With: "stall", Seed: 379},
 		{Rule: missedDrop, With: "cut", Seed: 5},
-		{Rule: oneSetRun, With: "lost+crash", Seed: 139},
+		{Rule: oneSetRun, With: "lost+crash", Seed: 213},
 	})
 }
 

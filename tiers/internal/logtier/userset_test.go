@@ -35,7 +35,20 @@ func (k *node) setCache() store.SetCache {
 	if !k.sets {
 		return nil
 	}
-	return simtest.Sets{Node: k.Node, NoLease: k.broken == noSetLease, NoConfirm: k.broken == missedDrop}
+	return slowSets{simtest.Sets{Node: k.Node, NoLease: k.broken == noSetLease, NoConfirm: k.broken == missedDrop}, k.On("stall")}
+}
+
+// slowSets delays fills, which would otherwise race a window in only one run of thousands.
+type slowSets struct {
+	simtest.Sets
+	stalls bool
+}
+
+func (s slowSets) PutSet(ctx context.Context, user likes.UserID, lease store.MarkID, data string) error {
+	if s.stalls {
+		<-time.After(s.Between("put", 0, time.Second))
+	}
+	return s.Sets.PutSet(ctx, user, lease, data)
 }
 
 const (
