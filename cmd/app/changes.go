@@ -61,9 +61,11 @@ func (s *stack) openFeed(ctx context.Context) error {
 			return cli.Usagef("changes.webhooks: %w", err)
 		}
 	}
-	if t.placed { // the other side of a migration records if the one that serves does
+	if t.placed && t.side.Embedded == s.Server.tier().side.Embedded {
+		return nil
+	} else if t.placed { // the other store of a migration records if the one that serves does
 		on, err := s.host.serving.Load().feed.Databases[0].Recording(ctx)
-		if err != nil || t.side.Embedded == s.Server.tier().side.Embedded {
+		if err != nil {
 			return err
 		}
 		return s.feed.Databases[0].Record(ctx, on, true)
@@ -77,20 +79,22 @@ func (s *stack) openFeed(ctx context.Context) error {
 			_, err = db.Mark(ctx, outbox.Use(t.side.Needs().Registers))
 		}
 	}
-	if err != nil {
+	if errors.Is(err, likes.ErrInvalid) {
+		return asUsage(err)
+	} else if err != nil {
 		s.log.Warn("the change feed has not started yet, and is retried", "error", err)
 	}
 	return nil
 }
 
-// webhooks returns none outside the home region, since every region has every change.
+// webhooks are on standby outside the home region, since every region has every change.
 func (s *stack) webhooks() []changes.Webhook {
 	c := s.cfg.Changes
-	if !s.tier.stores.Regions.IsHome() || s.tokens == nil {
+	if s.tokens == nil {
 		return nil
 	}
 	return tables.Map(c.Webhooks, func(h config.Webhook) changes.Webhook {
-		return changes.Webhook{URL: h.URL, SecretFile: h.SecretFile, MaxBatch: c.WebhookBatch, Timeout: c.WebhookTimeout}
+		return changes.Webhook{URL: h.URL, SecretFile: h.SecretFile, MaxBatch: c.WebhookBatch, Timeout: c.WebhookTimeout, Standby: !s.tier.stores.Regions.IsHome()}
 	})
 }
 

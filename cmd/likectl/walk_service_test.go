@@ -27,6 +27,8 @@ counters:
   up: {id: 10, kind: set, group: vote}
   down: {id: 11, kind: set, group: vote}
 limits: {enabled: false}
+changes: {enabled: true}
+top: {enabled: true}
 log: {format: json}
 near: {fresh: 20ms}
 visibility: {cache: 20ms}

@@ -60,6 +60,7 @@ func commonSteps() []step {
 func takeWalk(s *service, rounds int, steps []step) {
 	s.t.Logf("LIKECTL_SEED=%d", longtest.Seed())
 	w := &walk{service: s, model: newModel(s.t), random: rand.New(rand.NewPCG(longtest.Seed(), uint64(s.tier)))}
+	w.changed = map[string]edge{}
 	for range 3 {
 		w.users, w.items = append(w.users, w.name("user")), append(w.items, w.name("/item"))
 	}
@@ -68,13 +69,16 @@ func takeWalk(s *service, rounds int, steps []step) {
 			w.prepare()
 			steps[i](w)
 			w.checkExport()
+			w.checkChanges()
 		}
 	}
 	w.checkCounts()
+	w.checkTop()
 }
 
 type walk struct {
 	*service
+	consumer
 	model  *model
 	random *rand.Rand
 	// users and items are in use. The former ones are erased, merged or private.
@@ -291,11 +295,13 @@ func (w *walk) hideItem() {
 }
 
 func (w *walk) backUpAndRestore() {
+	w.checkChanges()
 	file := w.name("backup")
 	w.run("backup", "-o", file)
 	w.stop(os.Kill)
 	w.data, w.token = w.name("data"), ""
 	w.run("restore", file)
+	w.reload()
 }
 
 func (w *walk) migrate() {

@@ -111,23 +111,24 @@ const unusedFor = 10 * time.Minute
 // RemoveIfUnused is the part of a server that has the feed disabled. It removes a feed that no
 // other instance maintains, whose outboxes would grow forever.
 func (f *Feed) RemoveIfUnused(ctx context.Context) {
-	last := "not read yet"
-	for {
+	var last *string
+	for ; ctx.Err() == nil; _ = retry.Sleep(ctx, unusedFor) {
+		var lease []byte
 		on, err := f.Databases[0].Recording(ctx)
-		if err == nil && !on {
-			return
+		if on {
+			lease, err = outbox.Get(ctx, f.Databases[0], tables.ChangeJobs, sequencerJob)
 		}
-		switch lease, err := outbox.Get(ctx, f.Databases[0], tables.ChangeJobs, sequencerJob); {
+		switch {
 		case err != nil || !on:
-			last = "not read"
-		case string(lease) != last:
-			last = string(lease)
+			last = nil
+		case last == nil || *last != string(lease):
+			last = new(string(lease))
 			f.Log.Warn("the store has a change feed, but changes.enabled and top.enabled are off here; it is deleted unless another instance uses it", "in", unusedFor)
 		default:
-			f.Log.Warn("deleting the unused change feed and top lists", "error", f.Remove(ctx))
-		}
-		if retry.Sleep(ctx, unusedFor) != nil {
-			return
+			f.Log.Warn("deleting the unused change feed and top lists")
+			if err := f.Remove(ctx); err != nil {
+				f.Log.Warn("the unused change feed was not deleted; this is retried", "error", err)
+			}
 		}
 	}
 }

@@ -151,8 +151,9 @@ func TestAFeedIsRemovedOnceNobodyUsesIt(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		time.Sleep(time.Until(likes.ClockEpoch())) // a bubble starts in 2000
 		r := feedtest.SQLite(t)
-		require.NoError(t, r.Feed.Record(t.Context()))
 		r.Go(r.Feed.RemoveIfUnused)
+		time.Sleep(time.Minute)
+		require.NoError(t, r.Feed.Record(t.Context()))
 		for user := range 4 {
 			time.Sleep(7 * time.Minute)
 			r.Replay(like(user+1, 1))

@@ -2,6 +2,7 @@ package changes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -30,6 +31,8 @@ type Webhook struct {
 	SecretFile string
 	MaxBatch   int
 	Timeout    time.Duration
+	// Standby means that another region sends the changes.
+	Standby bool
 }
 
 const firstRetry, lastRetry = time.Second, 5 * time.Minute
@@ -37,7 +40,7 @@ const firstRetry, lastRetry = time.Second, 5 * time.Minute
 // subscription is the state of a webhook's job.
 type subscription struct {
 	Sent Cursor
-	// Gap says that changes have expired unsent, and the receiver has not been told.
+	// Gap says that changes may have been skipped, and the receiver has not been told.
 	Gap bool
 }
 
@@ -86,6 +89,18 @@ func startAtEnd(ctx context.Context, j *Job[subscription]) error {
 	return j.Save(ctx, outbox.Edit{})
 }
 
+// trail keeps a standby's cursor one to two minutes behind. If its region becomes home, it repeats
+// those changes, and reports a gap because the old home may have been further behind.
+func trail(ctx context.Context, j *Job[subscription]) error {
+	j.feed.behind.Delete(j.id)
+	h, err := j.feed.head(ctx)
+	if err := cmp.Or(err, retry.Sleep(ctx, time.Minute)); err != nil {
+		return err
+	}
+	j.State = subscription{Sent: h.End, Gap: true}
+	return j.Save(ctx, outbox.Edit{})
+}
+
 // deliver sends one batch at a time, and repeats it until the receiver accepts it.
 func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 	client := &http.Client{
@@ -95,6 +110,9 @@ func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 	defer client.CloseIdleConnections()
 	f, limit, backoff := j.feed, h.MaxBatch, firstRetry
 	err := startAtEnd(ctx, j)
+	for err == nil && h.Standby {
+		err = trail(ctx, j)
+	}
 	for err == nil {
 		var b batch
 		// A retry reads its batch again, so that it names no user who was erased meanwhile.

@@ -51,6 +51,7 @@ func TestPrivateItemsAndHiddenCountsHaveNoRankAndNoLikers(t *testing.T) {
 	}
 	const list, likers = "/v1/top?item_type=post&window=1h&limit=", "/v1/followed_likers?item_type=post&item_ids=1,2,3"
 	require.Contains(t, get(userA, list+"1"), `[{"item_id":"3","item_type":"post","count":10}]`)
+	require.Equal(t, 1, strings.Count(f.do(f.request("GET", list+"5", "", f.token(backend, auth.Service))).raw, "item_id"))
 	require.Equal(t, 3, strings.Count(get(owner, list+"5"), "item_id"))
 	require.Contains(t, get(userA, likers), `{"1":[],"2":[],"3":["102"]}`)
 	require.Contains(t, get(owner, likers), `{"1":["102"],"2":["102"],"3":["102"]}`)

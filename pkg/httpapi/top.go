@@ -34,6 +34,9 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if viewer == visibility.Anonymous {
 		c.cache, c.vary = shared, varyCount
 	}
+	if viewer == visibility.Backend { // it would pass private items on without having asked for them
+		viewer = visibility.Anonymous
+	}
 	if viewer, err = c.find(ctx, viewer, nil); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
@@ -70,6 +71,10 @@ func (s *Store) Record(ctx context.Context, on, keep bool) error {
 			return err
 		}
 		_, err := tx.Exec(ctx, change)
+		if pgErr, ok := rolledBack(err); ok && pgErr.Code == "42501" { // insufficient_privilege
+			return &refusedError{likes.Errorf(likes.ErrInvalid, "%s: %w; nothing was changed; the change feed and the top lists need triggers, "+
+				"so start one server with the role that owns the tables", s.place, err)}
+		}
 		return err
 	})
 }

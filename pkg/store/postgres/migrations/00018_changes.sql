@@ -6,11 +6,16 @@
 do $$
 declare
     name text;
+    granted record;
 begin
     foreach name in array array['change_outbox', 'change_pages', 'change_held', 'change_jobs', 'top_buckets', 'top_lists'] loop
         execute format('create table %I (id bigint primary key, data bytea not null) with (toast_tuple_target = 8160, '
             'autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_threshold = 500, vacuum_truncate = off, toast.vacuum_truncate = off)', name);
         execute format('alter table %I alter column data set storage external', name);
+        -- A role that writes likes goes on working without new grants.
+        for granted in select a.* from pg_class c, aclexplode(c.relacl) a where c.oid = 'edges'::regclass and a.grantee <> 0 loop
+            execute format('grant %s on %I to %s', granted.privilege_type, name, granted.grantee::regrole);
+        end loop;
     end loop;
 end
 $$;

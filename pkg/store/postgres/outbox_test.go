@@ -1,0 +1,43 @@
+package postgres_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/tables"
+	containers "likectl/testcontainers"
+)
+
+func TestARoleFromBeforeTheOutboxRecordsIntoPartitions(t *testing.T) {
+	owner := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	conn := connect(t, owner)
+	const grant = "grant select, insert, update, delete on "
+	execute(t, conn, "drop role if exists writer; create role writer login password 'likectl';"+grant+"all tables in schema public to writer")
+	for _, table := range tables.Derived() {
+		execute(t, conn, "drop table "+table.Name)
+	}
+	migration, err := os.ReadFile("migrations/00018_changes.sql")
+	require.NoError(t, err)
+	execute(t, conn, "drop function likectl_record;"+string(migration))
+
+	s := open(t, strings.Replace(owner, "postgres:likectl", "writer:likectl", 1))
+	require.ErrorIs(t, s.Record(t.Context(), true, false), likes.ErrInvalid)
+	require.NoError(t, open(t, owner).Record(t.Context(), true, false))
+	require.NoError(t, s.Record(t.Context(), true, false))
+	_, err = postgres.SchemaUpPartitioned(t.Context(), owner, 2)
+	require.NoError(t, err)
+	execute(t, conn, grant+"edges to writer")
+
+	for range 2 {
+		require.NoError(t, commit(t.Context(), s, like(1, 7)))
+	}
+	rows, err := s.ReadRows(t.Context(), outbox.All(tables.Outbox), 10)
+	require.NoError(t, err)
+	require.Equal(t, []bool{true, false}, tables.Map(rows, func(r outbox.Row) bool { _, entries := outbox.Decode(r.Data); return entries[0].Flipped() }))
+}
