@@ -17,7 +17,8 @@ service=$(bin/likectl token --data "$work/data" --user 1 --scope service)
 : >"$work/log" # before anybody looks for it
 # A busy machine may stand still for longer than the 5 s that a request has.
 export LIKECTL_HTTP_REQUEST_TIMEOUT=1m LIKECTL_HTTP_WRITE_TIMEOUT=2m LIKECTL_WRITE_TIMEOUT=1m LIKECTL_TALLY_TIMEOUT=1m
-LIKECTL_LIMITS_ENABLED=false LIKECTL_ERASE_API=true bin/likectl serve --data "$work/data" --listen 127.0.0.1:0 --admin-listen 127.0.0.1:0 >"$work/log" 2>&1 &
+export LIKECTL_LIMITS_ENABLED=false LIKECTL_ERASE_API=true LIKECTL_CHANGES_ENABLED=true LIKECTL_TOP_ENABLED=true
+bin/likectl serve --data "$work/data" --listen 127.0.0.1:0 --admin-listen 127.0.0.1:0 >"$work/log" 2>&1 &
 server=$!
 api=$(timeout 60 grep -m1 -oE 'API +http://[0-9.:]+' <(tail -n +1 -f --pid=$server "$work/log") | grep -oE 'http:.*') 
 curl -fsS "$api/openapi.json" >"$work/openapi.json" # from a file, since schemathesis leaves out the address it loads from
@@ -31,7 +32,10 @@ cat >"$work/config.toml" <<END
 values = ["$token"]
 [dictionaries.ids]
 values = ["1", "42", "9223372036854775807"]
+[dictionaries.waits] # a long poll would only cost time
+values = ["0", "1s"]
 [parameters]
+"query.wait" = {dictionary = "waits", probability = 1.0}
 "header.Like-Version" = {dictionary = "versions", probability = 0.9}
 "header.Like-Min-Version" = {dictionary = "versions", probability = 0.9}
 "query.user_id" = {dictionary = "ids", probability = 0.9}

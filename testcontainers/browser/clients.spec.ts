@@ -84,7 +84,11 @@ test.skip(!process.env.LIKECTL_TEST_LONG, "runs in the nightly shard clients");
 for (const [name, generate] of Object.entries(generators)) {
   test(`${name} calls every route`, async ({ request, serve }, info) => {
     const app = new Project(info);
-    const server = await serve(["-c", app.path("likectl.yaml")], { LIKECTL_ERASE_API: "true" });
+    const server = await serve(["-c", app.path("likectl.yaml")], {
+      LIKECTL_ERASE_API: "true",
+      LIKECTL_CHANGES_ENABLED: "true",
+      LIKECTL_TOP_ENABLED: "true",
+    });
     const spec: Spec = await (await request.get(`${server.url}/openapi.json`)).json();
     app.write("openapi.json", JSON.stringify(spec));
     const token = (scope: string) => likectl("token", "--user", "5", "--scope", scope, "--data", server.data);
