@@ -260,6 +260,7 @@ func TestTier2WhilePostgresGoesWrong(t *testing.T) {
 // An old copy of the cache comes back: every node is killed and loads what it had
 // saved before the writes since.
 func TestTier2WithAnOldCopyOfRedis(t *testing.T) {
+	longtest.Only(t, "outages2")
 	t.Parallel()
 	cluster := containers.StartRedisCluster(t, "--appendonly", "no")
 	f := start2(t, tiertest.Build(t), containers.SharedPostgres(t).Database(t), cluster)

@@ -269,6 +269,7 @@ func TestTier3WhileRedisGoesWrong(t *testing.T) {
 }
 
 func TestTier3WhileAggregatorsGoWrong(t *testing.T) {
+	longtest.Only(t, "outages3")
 	t.Parallel()
 	f := start3(t, tiertest.Build(t))
 	tiertest.Case(t, 68)
@@ -419,6 +420,7 @@ func (f *fleet3) rewindGroup(ctx context.Context) (func(context.Context) error, 
 
 // An aggregator dies at a certain place of the protocol, again and again.
 func TestTier3DiesAroundItsCommit(t *testing.T) {
+	longtest.Only(t, "outages3")
 	t.Parallel()
 	kills := longtest.Pick(2, 10)
 	f := start3(t, tiertest.Build(t, "killpoints"))

@@ -51,6 +51,11 @@ func TestTier4WhileCassandraAndAggregatorsDie(t *testing.T) {
 	}
 	outages := []tiertest.Outage{
 		down("Cassandra killed (SIGKILL)", longtest.Pick(4*time.Second, 20*time.Second), cassandra.Kill, cassandra.Start),
+		// Writes time out, and arrive when it goes on.
+		down("Cassandra paused", 4*time.Second, cassandra.Pause, cassandra.Unpause),
+	}
+	// In make test, TestTier4Kills and the simulations cover crashes of aggregators.
+	nightly := []tiertest.Outage{
 		{
 			Name: "an aggregator killed between its commit and Cassandra",
 			Start: func(ctx context.Context) (func(context.Context) error, error) {
@@ -62,13 +67,11 @@ func TestTier4WhileCassandraAndAggregatorsDie(t *testing.T) {
 				ctx, cancel := context.WithCancel(ctx)
 				defer cancel()
 				go f.feed(ctx, api)
-				return nil, dieAndRise(ctx, victim, longtest.Pick(2, 10))
+				return nil, dieAndRise(ctx, victim, 10)
 			},
 		},
-		// Writes time out, and arrive when it goes on.
-		down("Cassandra paused", 4*time.Second, cassandra.Pause, cassandra.Unpause),
 	}
-	tiertest.Outages(t, f.fleet, append(outages, longtest.Pick(nil, f.redisOutages(t))...)...)
+	tiertest.Outages(t, f.fleet, append(outages, longtest.Pick(nil, append(nightly, f.redisOutages(t)...))...)...)
 	require.NoError(t, f.settled(t.Context()))
 	tiertest.Likectl(t, f.world3.bin, f.world3.env, "reconcile", "--all", "--dry-run", "-c", f.world3.file, "--data", f.world3.first)
 }
