@@ -28,7 +28,7 @@ type driver struct {
 
 // drive does the work of the record's step and runs the feeds, until the context ends.
 func (n *Node) drive(ctx context.Context, r Record) {
-	d := &driver{Node: n, job: &Job{Record: r, reg: n.reg, latest: n.Record, reported: time.Now()}, r: &r}
+	d := &driver{Node: n, job: &Job{Record: r, reg: n.reg, latest: n.Record, name: n.name, log: n.log, reported: time.Now()}, r: &r}
 	d.persist(ctx, func() (err error) { d.move, err = n.host.Move(r); return err })
 	if d.move == nil {
 		return

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -65,6 +66,9 @@ type Job struct {
 
 	reg    Registry
 	latest func() *Record
+	name   string // of this instance
+	log    *slog.Logger
+	quiet  bool // another instance reports the progress
 
 	mu        sync.Mutex
 	pacer     *pace.Pacer
@@ -187,7 +191,7 @@ func (j *Job) save(ctx context.Context, waiting string) {
 		p.Rate = float64(p.Done-j.from) / max(time.Since(j.since).Seconds(), 0.001)
 	}
 	j.reported, j.throttled = time.Now(), false
-	if p != j.latest().Progress {
+	if !j.quiet && p != j.latest().Progress {
 		_ = j.change(ctx, func(r *Record) { r.Progress = p }) // only for display
 	}
 }

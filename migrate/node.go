@@ -57,7 +57,8 @@ type Node struct {
 	failedAt time.Time
 	backoff  time.Duration
 	release  *func()
-	driving  *Record // nil: another instance drives
+	driving  *Record // nil: it neither drives nor helps
+	helping  bool
 	stop     context.CancelFunc
 	driver   sync.WaitGroup
 }
@@ -207,24 +208,29 @@ func (n *Node) heartbeat(ctx context.Context) error {
 	return err
 }
 
-// elect starts or stops the driver. It is the first instance by name that is able to.
+// elect starts or stops the driver. It is the first instance by name that is able to. The others
+// help with a backfill.
 func (n *Node) elect(ctx context.Context, r Record, all []Member) {
+	work, helping := n.drive, false
 	for _, m := range all {
 		if m.Name == n.name {
 			break
 		}
 		if m.Silent < driverSilence && m.Problem == "" {
-			n.resign()
-			return
+			work, helping = n.help, true
 		}
 	}
-	if n.driving != nil && n.driving.Orders == r.Orders {
+	if helping && (r.Step != Copying || r.Checkpoints[boundsCheckpoint] == nil) {
+		n.resign()
+		return
+	}
+	if n.driving != nil && n.helping == helping && n.driving.Orders == r.Orders {
 		return
 	}
 	n.resign()
-	n.driving = &r
+	n.driving, n.helping = &r, helping
 	ctx, n.stop = context.WithCancel(ctx)
-	n.driver.Go(func() { n.drive(ctx, r) })
+	n.driver.Go(func() { work(ctx, r) })
 }
 
 // resign stops the driver, if it runs.

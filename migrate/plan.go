@@ -118,6 +118,8 @@ func (p *Plan) Explain() {
 		finish := PlanStep{move, ActionFinish, fmt.Sprintf("close %v and refuse its writes", from), "migrate back", time.Second}
 		if changesRegions(from, to) {
 			p.explainRegions(from, to, &start, &cutover, &finish)
+		} else if repartitions(from, to) {
+			explainRepartition(from, to, &start, &cutover, &finish)
 		} else {
 			p.explainTiers(from, to, &start, &cutover)
 		}

@@ -106,15 +106,27 @@ func (m *Relayed) backfill(ctx context.Context, j *Job) error {
 		return err
 	}
 	j.Begin(ctx, "copying edges", 0, total)
+	bounds, err := m.divide(ctx, j)
+	if err != nil {
+		return err
+	}
+	if bounds != nil {
+		return m.copyShare(ctx, j, bounds)
+	}
+	_, err = j.Runner("").Run(ctx, m.copying(j, backfillCheckpoint, m.Ends[Source]))
+	return err
+}
+
+// copying returns the work that appends a scan's registers to the target's log.
+func (m *Relayed) copying(j *Job, name string, from tables.EdgeScanner) ranges.Work {
 	unchecked := 0
-	_, err = j.Runner("").Run(ctx, ranges.Edges(backfillCheckpoint, m.Ends[Source], min(scanPage, j.Record.MaxRate), func(ctx context.Context, rs []store.SlotEdge, _ *ranges.Totals) error {
+	return ranges.Edges(name, from, min(scanPage, j.Record.MaxRate), func(ctx context.Context, rs []store.SlotEdge, _ *ranges.Totals) error {
 		err := m.send(ctx, Target, tables.Map(rs, tables.Replay))
 		if unchecked += len(rs); err == nil && unchecked >= maxBacklog/4 {
 			err, unchecked = j.Await(ctx, func() (string, error) { return m.backlog(ctx, j.Record.Side(Target)) }), 0
 		}
 		return err
-	}))
-	return err
+	})
 }
 
 // backlog says why the backfill has to wait for the target; "" if it does not.

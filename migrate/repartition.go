@@ -2,6 +2,13 @@ package migrate
 
 import "context"
 
+// Repartitions reports whether the present move is to another topic within tier 4.
+func (r *Record) Repartitions() bool { return repartitions(r.Side(Source), r.Side(Target)) }
+
+func repartitions(a, b Side) bool {
+	return a.Tier == RegionTier && b.Tier == RegionTier && !copies(a, b) && a.Topic != b.Topic
+}
+
 // RequireGrowth returns ErrInvalid while an instance runs that lacks [Member.Grows].
 func RequireGrowth(ctx context.Context, reg Registry) error {
 	all, err := members(ctx, reg)
@@ -11,4 +18,10 @@ func RequireGrowth(ctx context.Context, reg Registry) error {
 		}
 	}
 	return err
+}
+
+func explainRepartition(from, to Side, start, cutover, finish *PlanStep) {
+	start.Does = "open topic " + to.Topic + " on every instance; no data is copied"
+	cutover.Does = "switch the instances over; counts are read from the database meanwhile"
+	finish.Does, finish.Undo = "close topic "+from.Topic, "migrate to another topic"
 }

@@ -51,8 +51,8 @@ func (t *Tier) findSide(ctx context.Context, cfg config.Config, serve bool) (err
 		}
 		return &movedError{t.record}
 	}
-	if !serve && t.record.Active() && t.record.Copies() && !t.forMigrate {
-		return cli.Usagef("a migration to %v is copying this store, and would miss what a command writes to it directly; "+
+	if !serve && t.record.Active() && (t.record.Copies() || t.record.Repartitions()) && !t.forMigrate {
+		return cli.Usagef("a migration to %v is under way, and would miss what a command writes to the store directly; "+
 			"go through a running server with --admin URL, or wait until it has finished; nothing was changed", t.record.Side(migrate.Target))
 	}
 	t.side = side

@@ -57,6 +57,9 @@ func (t *Tier) Move(own config.Config, r *migrate.Record, open []*Tier) migrate.
 			ends[end] = logged{open[i]}
 		}
 	}
+	if r.Repartitions() {
+		return repartition{migrate.InPlace{Auditor: t.Auditor, Logs: [2]migrate.Log{ends[0], ends[1]}, Allow: allow}, t, own}
+	}
 	if r.Copies() {
 		return feedHandover{&migrate.Relayed{Ends: ends, Allow: allow, Drop: func(ctx context.Context, _ *migrate.Job, e migrate.End) error {
 			return t.dropEdges(ctx, own, r, r.Side(e))

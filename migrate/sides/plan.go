@@ -52,7 +52,11 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	if err != nil {
 		return err
 	}
-	if p.Route = migrate.Route(from, to); len(p.Route) == 1 {
+	p.Route = migrate.Route(from, to)
+	if err := errors.Join(p.checkSlotMove(ctx), p.addRepartition(ctx, to, q)); err != nil {
+		return err
+	}
+	if len(p.Route) == 1 {
 		return p.checkDatabase(ctx, from, to)
 	}
 	if err := p.nameTopics(q); err != nil {

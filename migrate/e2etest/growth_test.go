@@ -1,0 +1,121 @@
+package e2etest
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
+	"likectl/pkg/shard"
+)
+
+// await returns within a moment of when a condition holds in the first database.
+func (f *fleet) await(condition string) {
+	f.t.Helper()
+	require.NoError(f.t, f.sql("set statement_timeout = '3min'; do $$ begin while not ("+condition+") loop perform pg_sleep(0.005); end loop; end $$"))
+}
+
+// Tier 4 gains a database and doubles its partitions under load, with a hot item and a kill -9 in each move.
+func TestTier4Grows(t *testing.T) {
+	longtest.Only(t, "migrate")
+	f := newFleet(t)
+	f.dsn = newDatabase(t)
+	f.env = slices.DeleteFunc(f.env, func(v string) bool { return strings.HasPrefix(v, "LIKECTL_KAFKA_PARTITIONS") })
+	rewrite := func(from, name string, pairs ...string) string {
+		text, err := os.ReadFile(from)
+		require.NoError(t, err)
+		return f.write(name, strings.NewReplacer(pairs...).Replace(string(text)))
+	}
+	file := rewrite(f.config(4), "tier4.yaml", "kafka: {", "kafka: {partitions: 4, ")
+	f.serve("-c", file)
+	f.serve("-c", file)
+	f.flags = []string{"--data", f.data(0), "-c", file}
+	run := func(want int, args ...string) string {
+		t.Helper()
+		code, out := f.try(append(args, "-c", file)...)
+		require.Equal(t, want, code, "%s: %s", args, out)
+		return out
+	}
+	l := startLoad(f)
+	l.crashes.Store(true)
+	f.admin(0, "hot", "promote", fmt.Sprint("post:", l.base))
+
+	rewrite(file, "tier4.yaml", fmt.Sprintf("dsn: %q", f.dsn), fmt.Sprintf("clusters: [{dsn: %q}, {dsn: %q}]", f.dsn, newDatabase(t)))
+	run(0, "schema", "up")
+	for _, s := range f.servers {
+		require.NoError(t, s.Stop())
+		require.NoError(t, s.Start(t.Context()))
+	}
+	half := fmt.Sprintf("%d-255/2", shard.Slot(likes.Item{Type: 1, ID: likes.ItemID(l.base)})%2) // with the hot item
+	frozen := "exists (select from likectl_slots where position('\\x02' in states) > 0)"
+	move := f.command(t.Context(), "slots", "move", "--slots", half, "--to", "1", "-c", file)
+	move.Stderr = t.Output()
+	require.NoError(t, move.Start())
+	f.await(frozen)
+	require.NoError(t, move.Process.Kill())
+	require.Error(t, move.Wait())
+	f.await("not " + frozen)
+	l.more()
+	t.Log(run(0, "slots", "move", "--slots", half, "--to", "1"))
+	require.Contains(t, run(0, "slots", "list"), half)
+	l.more()
+
+	require.Contains(t, f.migrate(2, "plan", "--target", rewrite(file, "same.yaml", "partitions: 4", "partitions: 8")), "new names")
+	f.do("start", "--target", rewrite(file, "wider.yaml", "partitions: 4", "partitions: 8", "likes4-", "wider-", "dead-", "dead8-"))
+	f.do("cutover")
+	l.more()
+	f.do("rollback")
+	f.requireAt("rolled back", 4)
+
+	wider := rewrite(file, "again.yaml", "partitions: 4", "partitions: 8", "likes4-", "again-", "dead-", "dead8-")
+	f.do("start", "--target", wider)
+	cutover := f.command(t.Context(), append([]string{"migrate", "cutover", "--execute"}, f.flags...)...)
+	require.NoError(t, cutover.Start())
+	f.await("exists (select from likectl_migration where record->>'step' = 'mixed-new')")
+	require.NoError(t, f.servers[1].Kill())
+	l.more()
+	require.NoError(t, f.servers[1].Start(t.Context()))
+	require.NoError(t, cutover.Wait())
+	f.do("finish")
+	f.requireAt("finished", 4)
+
+	file = wider
+	f.await("(select clock_timestamp() - changed_at > '15s' from likectl_slots)")
+	t.Log(run(0, "slots", "clean"), run(0, "slots", "list"))
+	require.Contains(t, f.admin(0, "hot"), fmt.Sprint(l.base))
+	l.finish()
+}
+
+func TestInstancesShareTheCopyIntoTier4(t *testing.T) {
+	longtest.Only(t, "migrate")
+	const edges = 2000
+	f := onServers(t, 3)
+	f.serve("-c", f.config(3))
+	f.serve("-c", f.config(3))
+	l := startLoad(f)
+	l.stop()
+	l.seed(edges, 10_000, func(i int) int { return items + 1 + i/10 })
+	f.do("run", f.to(4)...)
+	f.requireAt("finished", 4)
+	l.settle()
+	require.Equal(t, l.total()+edges, strings.Count(f.admin(0, "export"), ",post"))
+	for n, s := range f.servers {
+		copied := 0
+		log, err := s.Log()
+		require.NoError(t, err)
+		for _, found := range regexp.MustCompile(`part of the copy.*edges\W+(\d+)`).FindAllStringSubmatch(log, -1) {
+			some, _ := strconv.Atoi(found[1]) // digits
+			copied += some
+		}
+		t.Logf("instance %d copied %d of %d edges", n, copied, edges)
+		require.Positive(t, copied)
+		require.LessOrEqual(t, copied, edges*35/100)
+	}
+}
