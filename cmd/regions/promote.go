@@ -24,7 +24,7 @@ func promoteCmd(flags *app.StoreFlags) *cobra.Command {
 		Long: `Make a region the home region, which stores changes of items, blocks and follows, begins erasures
 and registers text ids. Running servers follow within seconds, and no configuration changes.
 
-If the old home is in reach, nothing is lost. Otherwise --lost is needed. When the old home comes
+If the old home is in reach, no data is lost. Otherwise --lost is needed. When the old home comes
 back, it follows the new one.
 
 Without --execute it only says what would happen. If it is interrupted, run it again: until it has
@@ -79,7 +79,7 @@ func promotionText(p regionsync.Promoted, epochBefore int64) string {
 			"Lost unless %[1]s comes back: its last erasures, and the likes that it had not mirrored.\n"+
 			"Taken from the other regions: %[3]s and %[4]s.\n", p.From, since, cli.Count(int64(p.Rows), "row"), cli.Count(int64(p.Erasures), "erasure"))
 	} else {
-		fmt.Fprintf(&b, "Nothing is lost, since %s is in reach.\n", p.From)
+		fmt.Fprintf(&b, "No data is lost, since %s is in reach.\n", p.From)
 	}
 	if !p.Executed {
 		fmt.Fprintf(&b, "Nothing was changed. Add %s to promote.\n", flags)

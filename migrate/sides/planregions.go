@@ -28,7 +28,7 @@ func (p planner) describeRegions(ctx context.Context, from *migrate.Side) error 
 	case v.Replacing != "":
 		return invalid("a promotion is unfinished; run `likectl regions promote %s --execute` first", v.Home)
 	case cfg.Embedded && v.Home != cfg.Home():
-		return invalid("the data folder belongs to %s; make that region home again with `likectl regions promote %[1]s --execute`", cfg.Home())
+		return invalid("the data folder belongs to %s, which must be home for a migration; stop the server and run `likectl regions promote %[1]s --data %s --execute`", cfg.Home(), cfg.Data)
 	case v.Home != cfg.Region:
 		return invalid("migrations run in the home region; use --region %s, or --admin with an instance there", v.Home)
 	default:

@@ -285,7 +285,7 @@ func TestFailover(t *testing.T) {
 
 	// A planned promotion, and back to tier 4. The last likes arrive without any mirror.
 	require.Contains(t, o.run(2, four, "migrate", "plan", "--to", "4"), "--region ap-south")
-	require.Contains(t, o.run(0, three, "regions", "promote", us.Name, "--execute"), "Nothing is lost")
+	require.Contains(t, o.run(0, three, "regions", "promote", us.Name, "--execute"), "No data is lost")
 	o.restartMirrors(three)
 	stop := func(r *region) instruction {
 		return instruction{"away from " + r.Name, func() {
