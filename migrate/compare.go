@@ -49,8 +49,8 @@ func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 	return nil
 }
 
-// suspect adds the edges whose registers differ in an end. Unless it is the first scan, only
-// those that the end lacks: the first has compared the others.
+// suspect collects edges whose state differs in one tier. After the first scan it collects only missing edges, since
+// the others were already compared.
 func (m *Relayed) suspect(ctx context.Context, suspects []likes.Edge, rs []store.SlotEdge, in End, first bool) ([]likes.Edge, error) {
 	edges := tables.Map(rs, func(r store.SlotEdge) likes.Edge { return r.Edge })
 	there, err := m.get(ctx, in, edges)
@@ -78,7 +78,7 @@ func (m *Relayed) get(ctx context.Context, in End, edges []likes.Edge) ([]store.
 	return out, nil
 }
 
-// both reads edges in the end that serves and in the standby.
+// both reads edges from the serving tier and from the standby.
 func (m *Relayed) both(ctx context.Context, serving End, edges []likes.Edge) (own, other []store.EdgeAt, err error) {
 	if own, err = m.get(ctx, serving, edges); err == nil {
 		other, err = m.get(ctx, serving.Other(), edges)
@@ -114,7 +114,7 @@ func (m *Relayed) judge(ctx context.Context, j *Job, repair bool, t *ranges.Tota
 			continue
 		}
 		t.Found(repair, "%s: %s in tier %d", Describe(e), difference(a, b), j.Record.Side(serving.Other()).Tier)
-		if b.Clock >= a.Clock { // the state that serves has to win in both
+		if b.Clock >= a.Clock { // the serving tier's state must win in both
 			a.Clock = min(b.Clock.Next(), likes.MaxClock)
 		}
 		repairs = append(repairs, store.SlotEdge{Edge: e, Register: a})

@@ -38,7 +38,7 @@ type Request struct {
 	// To and Target name the last side: its tier, and the absolute path of its configuration.
 	To     int    `json:"to,omitempty"`
 	Target string `json:"target,omitempty"`
-	// Execute: without it the request is only checked.
+	// Execute carries the request out. Otherwise it is only checked.
 	Execute  bool   `json:"execute,omitempty"`
 	Repair   bool   `json:"repair,omitempty"`
 	MaxRate  int    `json:"max_rate,omitempty"`
@@ -52,7 +52,7 @@ type Status struct {
 	Phase     string   `json:"phase"`
 	Record    Record   `json:"migration,omitzero"`
 	Instances []Member `json:"instances"`
-	// Plan is set where a migration would begin.
+	// Plan is set if the request would start a migration.
 	Plan *Plan `json:"plan,omitempty"`
 }
 

@@ -26,7 +26,7 @@ const (
 	// tablesCheckpoint has the number of tables whose changes both stores record.
 	tablesCheckpoint = "tables"
 
-	// feedEvery bounds what is left to copy while requests are held.
+	// feedEvery is the copy interval. It limits the backlog that must be drained while requests are held.
 	feedEvery = 20 * time.Millisecond
 )
 
@@ -39,7 +39,7 @@ type CrossStore struct {
 	serving End
 	// copier copies from the store that serves. It has no target in the first and last steps.
 	copier *copier.Copier
-	// withTarget lends the target's store before its tier is open.
+	// withTarget gives access to the target's store before its tier is open.
 	withTarget func(context.Context, func(tables.Store) error) error
 }
 
@@ -101,7 +101,7 @@ func (m *CrossStore) Prepare(ctx context.Context, j *Job) error {
 
 // addNewTables follows and copies the tables that an upgrade has added since the move began.
 func (m *CrossStore) addNewTables(ctx context.Context, j *Job) error {
-	c, known := m.copier, slices.Index(m.copier.Tables, tables.Events)+1 // the release without this checkpoint had these
+	c, known := m.copier, slices.Index(m.copier.Tables, tables.Events)+1 // the tables of the release that predates this checkpoint
 	if err := j.Load(ctx, tablesCheckpoint, &known); err != nil || known >= len(c.Tables) {
 		return err
 	}
@@ -191,9 +191,8 @@ func TakeOver(ctx context.Context, next tables.Store, before func() (tables.Stor
 	return next.SetNote(ctx, tables.Closed, "")
 }
 
-// HandOver gives the record to the registry of the store that it names to serve, unless that has
-// this step or a later one. A record lives with the store that serves; the other keeps the last one
-// that it had, which points here.
+// HandOver copies the record to the store that is about to serve, unless that store already has this step or a later
+// one. The previous store keeps its last record, which points to the new store.
 func HandOver(ctx context.Context, r Record, to Registry) error {
 	there, err := Load(ctx, to)
 	if err != nil || there.Sequence >= r.Sequence {

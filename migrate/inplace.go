@@ -16,7 +16,7 @@ import (
 type Log interface {
 	// Ends returns where the log ends now.
 	Ends(ctx context.Context) ([]store.LogBounds, error)
-	// Left returns how many records before these ends are not applied.
+	// Left returns how many records below the given offsets are not applied.
 	Left(ctx context.Context, ends []store.LogBounds) (int64, error)
 }
 
@@ -25,7 +25,7 @@ type Log interface {
 type InPlace struct {
 	Nothing
 	Auditor store.Auditor
-	// Logs are those of the ends; nil for one without.
+	// Logs holds the source's and the target's log, or nil for a tier without one.
 	Logs [2]Log
 	// Allow lets the databases be opened for the target's topic.
 	Allow func(context.Context) error

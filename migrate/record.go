@@ -31,7 +31,7 @@ const (
 // Goal is the step at which a migration stops and waits for the operator.
 type Goal = Step
 
-// End is one of the two ends of a move.
+// End selects the source or the target of a move.
 type End int
 
 // The ends.
@@ -47,9 +47,9 @@ func (e End) Other() End { return 1 - e }
 type Side struct {
 	Tier     int  `json:"tier"`
 	Embedded bool `json:"embedded,omitempty"`
-	// File is its configuration; "": each instance's own, with the tier changed.
+	// File is the side's configuration. If it is empty, each instance uses its own with the tier changed.
 	File string `json:"file,omitempty"`
-	// Fingerprint identifies its backends; "": instances are not asked to agree.
+	// Fingerprint identifies the side's backends. If it is empty, they are not compared between instances.
 	Fingerprint string `json:"fingerprint,omitempty"`
 	// Topic is its log, if it has one.
 	Topic string `json:"topic,omitempty"`
@@ -64,7 +64,7 @@ type Side struct {
 // Needs returns the backends that the side runs on.
 func (s Side) Needs() config.Needs { return config.NeedsOf(s.Tier) }
 
-// Same reports whether an open tier of one side serves for the other.
+// Same reports whether two sides can share an open tier.
 func (s Side) Same(o Side) bool {
 	return s.Tier == o.Tier && s.Embedded == o.Embedded && s.Generation == o.Generation
 }
@@ -118,7 +118,7 @@ type Record struct {
 	Rung  int    `json:"rung"`
 	Step  Step   `json:"step"`
 	Goal  Goal   `json:"goal"`
-	// Returning: Route leads back to where a jump that was rolled back began.
+	// Returning means that Route undoes a multi-tier migration that was rolled back.
 	Returning bool      `json:"returning,omitempty"`
 	Paused    bool      `json:"paused,omitempty"`
 	MaxRate   int       `json:"max_rate"`
@@ -136,7 +136,7 @@ type Record struct {
 	// Asked is a verification that is due; Verified is the last one of this move.
 	Asked    *Verification `json:"asked,omitempty"`
 	Verified *Verification `json:"verified,omitempty"`
-	// Checkpoints are the move's own.
+	// Checkpoints holds the state saved by [Job.Save].
 	Checkpoints map[string]json.RawMessage `json:"checkpoints,omitempty"`
 }
 
@@ -182,8 +182,7 @@ func (v *Verification) add(t ranges.Totals) {
 // Left returns how many differences remain.
 func (v *Verification) Left() int64 { return v.Differences - v.Repaired }
 
-// recent reports whether a cutover can rely on the verification: it has passed, and repeating it
-// would take longer than it is old.
+// recent reports whether a cutover can reuse the verification: it passed, and its age is less than its duration.
 func (v *Verification) recent() bool {
 	return v != nil && v.Left() == 0 && time.Since(v.Ended) < v.Ended.Sub(v.Began)
 }
@@ -224,9 +223,8 @@ func copies(a, b Side) bool {
 	return a.Embedded != b.Embedded || a.Needs().Registers != b.Needs().Registers
 }
 
-// Fence returns the writers ([Side.Writer]) that Postgres accepts. It covers instances that are
-// still in the step before. A standby with a log keeps applying it. What commands write directly
-// would not be copied.
+// Fence returns the writers ([Side.Writer]) that Postgres accepts. It covers instances that are still in the step
+// before. A standby with a log keeps applying it. Commands are fenced if their direct writes would not be copied.
 func (r *Record) Fence() []string {
 	writers := []string{}
 	for _, e := range []End{Source, Target} {
@@ -246,7 +244,7 @@ func (r *Record) Fence() []string {
 // lastRung reports whether the present move ends the route.
 func (r *Record) lastRung() bool { return r.Rung+2 == len(r.Route) }
 
-// goal returns how far the present move goes: those before the last are passed through.
+// goal returns the current move's goal. All moves but the last run to completion.
 func (r *Record) goal() Goal {
 	if r.Goal == Switched && !r.lastRung() {
 		return Finished
@@ -263,7 +261,7 @@ func (r *Record) enter(s Step) {
 	r.Sequence++
 }
 
-// begin starts the move of a rung.
+// begin starts one move of the route.
 func (r *Record) begin(rung int) {
 	r.Rung, r.Lag, r.Asked, r.Verified, r.Checkpoints = rung, 0, nil, nil, nil
 	if r.renew(Target); r.ChangesRegions() {
@@ -272,8 +270,8 @@ func (r *Record) begin(rung int) {
 	r.enter(Starting)
 }
 
-// renew gives an end empty cache keys. Counting from the time keeps a database that was restored
-// or made anew from meeting keys of its past.
+// renew gives a side a new cache key prefix. It derives from the time, so that a restored database never reuses an old
+// prefix.
 func (r *Record) renew(e End) {
 	if r.ChangesRegions() {
 		return
@@ -305,7 +303,7 @@ func (r *Record) settle() {
 	}
 }
 
-// Phase returns the step in the words of the manual.
+// Phase returns the step's name as the manual uses it.
 func (r *Record) Phase() string {
 	switch {
 	case !r.Exists():

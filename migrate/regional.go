@@ -24,7 +24,7 @@ func (s Side) RegionsBeyond(o Side) []string {
 
 func changesRegions(a, b Side) bool { return a.Needs().Regions || b.Needs().Regions }
 
-// ChangesRegions reports whether an end of the present move is of tier 5.
+// ChangesRegions reports whether the current move's source or target is tier 5.
 func (r *Record) ChangesRegions() bool {
 	return r.Exists() && changesRegions(r.Side(Source), r.Side(Target))
 }

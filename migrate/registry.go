@@ -16,7 +16,7 @@ type Registry = registry.Registry
 // Peer is an entry of that list.
 type Peer = registry.Peer
 
-// Member is what an instance says of itself.
+// Member is an instance's reported state.
 type Member struct {
 	// Name stays the same when the instance restarts.
 	Name string `json:"name"`
@@ -70,7 +70,7 @@ func Parse(text []byte) (r Record, err error) {
 	return r, nil
 }
 
-// update changes the record by compare-and-set. An error of change leaves it as it is.
+// update changes the record by compare-and-set. If change fails, nothing is saved.
 func update(ctx context.Context, reg Registry, change func(*Record) error) error {
 	for {
 		r, err := Load(ctx, reg)

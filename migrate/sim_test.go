@@ -34,7 +34,7 @@ type world struct {
 
 	text   []byte
 	record Record
-	fence  []string // nil: there is none
+	fence  []string // may be nil
 	peers  map[string]heard
 	hosts  map[string]*simHost
 

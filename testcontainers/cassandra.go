@@ -84,7 +84,7 @@ func openCassandra(ctx context.Context) (*Cassandra, error) {
 
 func cassandraEnv(host, options string) map[string]string {
 	return map[string]string{
-		"CASSANDRA_BROADCAST_RPC_ADDRESS": host, // what clients are told; they keep the port they were given
+		"CASSANDRA_BROADCAST_RPC_ADDRESS": host, // the address advertised to clients, who keep their original port
 		"MAX_HEAP_SIZE":                   "512M",
 		// The substitute image leaves out the optimising compiler, which pays only in long runs.
 		"CASSANDRA_TIER": longtest.Pick("1", "4"),

@@ -22,7 +22,7 @@ func cassandraSession(t *testing.T, addr, keyspace string) *gocql.Session {
 	config.Port, err = strconv.Atoi(port)
 	require.NoError(t, err)
 	config.Keyspace, config.Timeout, config.ConnectTimeout = keyspace, 10*time.Second, 5*time.Second
-	config.Logger = slog.NewLogLogger(slog.DiscardHandler, 0) // it tells of every lost connection, and the test means to lose them
+	config.Logger = slog.NewLogLogger(slog.DiscardHandler, 0) // it logs every lost connection, which this test causes on purpose
 	s, err := config.CreateSession()
 	require.NoError(t, err)
 	t.Cleanup(s.Close)

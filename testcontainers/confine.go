@@ -14,12 +14,12 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// confinePeriod is the period of the processor's bandwidth control: in each, the confined may run for their share of it.
-// With the kernel's usual 100 ms they would stand still for most of that at a time.
+// confinePeriod is the cgroup CPU period. With the default of 100 ms, throttled processes would stall for long
+// stretches.
 const confinePeriod = 10 * time.Millisecond
 
-// Confine gives the server and further processes of this machine together a part of a processor, such as 0.5. Further
-// processes join the server's control group, which root may do, and stay in it.
+// Confine limits the server and other local processes to a shared fraction of a core, such as 0.5. Those processes
+// join the server's cgroup permanently, which needs root.
 func (c *Container) Confine(tb testing.TB, cpus float64, pids ...int) {
 	tb.Helper()
 	server := c.PID(tb)
@@ -51,8 +51,7 @@ func (c *Container) LimitCPU(ctx context.Context, cpus float64) error {
 	return nil
 }
 
-// cpuGroup returns the folder of the control group that limits a process's processor: the one of the controller cpu in
-// the first version of control groups, the only one in the second (cgroups(7), /proc/PID/cgroup).
+// cpuGroup returns the directory of the cgroup that limits a process's CPU, for cgroups v1 or v2.
 func cpuGroup(pid int) (string, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
 	if err != nil {

@@ -106,14 +106,14 @@ func run(ctx context.Context, s spec) (*Container, error) {
 	return c, nil
 }
 
-// sharedMemory bounds /dev/shm of a container: of Docker's 64 MB a parallel vacuum of Postgres asks for more.
+// sharedMemory is the size of a container's /dev/shm. A parallel vacuum needs more than Docker's default of 64 MB.
 const sharedMemory = 1 << 30
 
 // settleEnvironment sets what testcontainers reads from the environment, where the caller has not set it:
 // no reaper container (its image may be out of reach; Main and clean.sh do its work), and loopback as the address of
 // published ports (inside a container or VM it would guess the default gateway and hang).
 var settleEnvironment = sync.OnceValue(func() error {
-	log.SetDefault(log.NewNoopLogger()) // it tells of every step; errors come back as values
+	log.SetDefault(log.NewNoopLogger()) // it logs every step, and errors are returned anyway
 	for name, value := range map[string]string{
 		"TESTCONTAINERS_RYUK_DISABLED": "true",
 		"TESTCONTAINERS_HOST_OVERRIDE": "127.0.0.1",
@@ -128,7 +128,7 @@ var settleEnvironment = sync.OnceValue(func() error {
 	return nil
 })
 
-// poll calls try until it returns nil; when ctx ends first, the error tells what try said last.
+// poll calls try until it succeeds. If ctx ends first, the error includes the last failure.
 func poll(ctx context.Context, try func(context.Context) error) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()

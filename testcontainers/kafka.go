@@ -18,7 +18,7 @@ import (
 
 const (
 	kafkaImage = "apache/kafka:4.1.2"
-	// A broker that stands still for a session, as it may on a busy machine, loses its partitions for a moment.
+	// Broker session timeouts. A broker that stalls for that long briefly loses its partitions.
 	shortSession, sharedSession = 2 * time.Second, 10 * time.Second
 )
 
@@ -132,7 +132,7 @@ func kafkaReady(ctx context.Context, addr string) error {
 	})
 }
 
-// onKafka lends a client with connections of its own to f and closes them.
+// onKafka calls f with a temporary client.
 func onKafka(addr string, f func(*kafka.Client) error) error {
 	transport := &kafka.Transport{}
 	defer transport.CloseIdleConnections()
@@ -152,7 +152,7 @@ func (k *Kafka) Topic(tb testing.TB, partitions int) (name string) {
 func (k *Kafka) createTopic(ctx context.Context, partitions int) (string, error) {
 	name := fmt.Sprintf("test-%d-%d", os.Getpid(), k.topics.Add(1))
 	return name, onKafka(k.Addr(), func(cl *kafka.Client) error {
-		if err := poll(ctx, func(ctx context.Context) error { // a busy broker may answer too late, and have it all the same
+		if err := poll(ctx, func(ctx context.Context) error { // a timed-out request may still have created the topic
 			r, err := cl.CreateTopics(ctx, &kafka.CreateTopicsRequest{
 				Addr: cl.Addr, Topics: []kafka.TopicConfig{{Topic: name, NumPartitions: partitions, ReplicationFactor: 1}},
 			})
@@ -166,7 +166,7 @@ func (k *Kafka) createTopic(ctx context.Context, partitions int) (string, error)
 		}); err != nil {
 			return err
 		}
-		return poll(ctx, func(ctx context.Context) error { // created is not yet served
+		return poll(ctx, func(ctx context.Context) error { // wait until the topic is served
 			m, err := cl.Metadata(ctx, &kafka.MetadataRequest{Addr: cl.Addr, Topics: []string{name}})
 			if err == nil {
 				err = m.Topics[0].Error

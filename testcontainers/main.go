@@ -72,8 +72,8 @@ func (r *registry) removeAll(passed bool) error {
 // interrupt), and then fails the package when goroutines are left.
 func Main(m *testing.M, leakOptions ...goleak.Option) {
 	leakOptions = append(leakOptions,
-		// The HTTP server's clock for the header Date runs for as long as the process, and
-		// what clears its idle workers up to a second longer than the server.
+		// Ignore fasthttp's Date header clock, which never stops, and its worker cleaner, which stops up to a second
+		// late.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
 	if os.Getenv(poolVariable) != "" {

@@ -32,7 +32,7 @@ type kind[T server] struct {
 // pause or flush its server while other packages run.
 type slot struct{ *os.File }
 
-// handover is what a slot contains while its server is free.
+// handover is the content of a slot file while its server is free.
 type handover struct {
 	ID    string
 	Ports []int

@@ -114,7 +114,7 @@ func postgresDSN(port int, database string) string {
 	return fmt.Sprintf("postgres://postgres:likectl@127.0.0.1:%d/%s?sslmode=disable", port, database)
 }
 
-// onPostgres lends a connection to f and closes it.
+// onPostgres calls f with a temporary connection.
 func onPostgres(ctx context.Context, dsn string, f func(*pgx.Conn) error) error {
 	conn, err := pgx.Connect(ctx, dsn)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/porttest"
 )
 
-// The servers of a program are measured, so they listen on the machine's own loopback interface: the proxy behind a
-// published port would cost as much processor time as the server. Whoever opens one closes it.
+// These servers are for benchmarks. They use the host network, because Docker's port proxy would cost as much CPU as
+// the server. The caller must close them.
 
 // OpenPostgres is [StartPostgres] for a program.
 func OpenPostgres(ctx context.Context, settings ...string) (*Postgres, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Proxy stands between a client and a server, in this process, and spoils their connection (toxiproxy).
+// Proxy is an in-process toxiproxy that injects faults between a client and a server.
 type Proxy struct{ proxy *toxiproxy.Proxy }
 
 // NewProxy forwards a loopback port to the upstream address until the test ends.
@@ -40,8 +40,7 @@ func (p *Proxy) DelayRequests(tb testing.TB, d time.Duration) {
 	p.spoil(tb, "latency", "upstream", fmt.Sprintf(`{"latency":%d}`, d.Milliseconds()))
 }
 
-// Reset ends every connection, open or new, with a TCP reset when data next flows: towards the server the request is lost
-// or not, as in life.
+// Reset resets every connection when data next flows. The request may or may not reach the server.
 func (p *Proxy) Reset(tb testing.TB) {
 	tb.Helper()
 	p.spoil(tb, "reset_peer", "downstream", `{"timeout":0}`)
@@ -61,7 +60,7 @@ func (p *Proxy) BlackHole(tb testing.TB) {
 	p.spoil(tb, "timeout", "upstream", `{"timeout":0}`)
 }
 
-// Clear takes all of it away.
+// Clear removes all faults.
 func (p *Proxy) Clear(tb testing.TB) {
 	tb.Helper()
 	p.proxy.Toxics.ResetToxics(context.Background())

@@ -62,7 +62,7 @@ func openRedis(ctx context.Context, args []string) (*Redis, error) {
 	return &Redis{c}, nil
 }
 
-// onRedis lends a client of one node to f once the node answers PING (it refuses while it loads its data).
+// onRedis calls f with a client for one node, once the node has loaded its data and answers PING.
 func onRedis(ctx context.Context, port int, f func(*redis.Client) error) error {
 	r := redis.NewClient(&redis.Options{Addr: loopback(port), MaxRetries: -1, ContextTimeoutEnabled: true})
 	defer func() { _ = r.Close() }()

@@ -41,8 +41,8 @@ func StartRedisCluster(tb testing.TB, args ...string) *RedisCluster {
 	return start(tb, func(ctx context.Context) (*RedisCluster, error) { return openRedisCluster(ctx, args) })
 }
 
-// SharedRedisCluster returns the package's cluster; tests separate themselves by key prefix. A node that a busy machine lets
-// stand still for a few seconds is not replaced, which would cost cells.
+// SharedRedisCluster returns the package's cluster; tests separate themselves by key prefix. Its node timeout is long,
+// so that a stall on a busy machine causes no failover.
 func SharedRedisCluster(tb testing.TB) *RedisCluster {
 	tb.Helper()
 	return share(tb, kind[*RedisCluster]{"redis-cluster", openSharedRedisCluster, adoptRedisCluster})
@@ -68,7 +68,8 @@ func adoptRedisCluster(ctx context.Context, container *Container) (*RedisCluster
 	return c, c.prepare(ctx)
 }
 
-// prepare readies a cluster for sharing. It must be formed: that takes longer with such a timeout.
+// prepare readies a cluster for sharing. Call it after the cluster has formed, which the longer node timeout would
+// slow down.
 func (c *RedisCluster) prepare(ctx context.Context) error {
 	return eachRedis(ctx, c.ports, func(ctx context.Context, r *redis.Client) error {
 		return errors.Join(r.ConfigSet(ctx, "cluster-node-timeout", "15000").Err(), emptyRedis(ctx, r))
@@ -84,7 +85,7 @@ func eachRedis(ctx context.Context, ports []int, f func(context.Context, *redis.
 	return nil
 }
 
-// errNotFormed is of nodes that run and did not become a cluster.
+// errNotFormed means that the nodes started but did not form a cluster.
 var errNotFormed = errors.New("the nodes did not join")
 
 // openRedisCluster tries twice: nodes are introduced once, and give up on one that stands still for the node timeout.

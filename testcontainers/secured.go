@@ -28,8 +28,7 @@ import (
 	"likectl/pkg/porttest"
 )
 
-// Certificate is its own authority, and good for servers on 127.0.0.1 and for the client
-// CN=likectl.
+// Certificate is self-signed, and valid for servers on 127.0.0.1 and for the client CN=likectl.
 type Certificate struct {
 	// Cert and Key are PEM files.
 	Cert, Key string

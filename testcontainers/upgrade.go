@@ -12,8 +12,8 @@ type Promoted struct {
 	box       *Postgres
 }
 
-// StartPromoted starts one for this test alone. It runs beside the container's own server, whose
-// end would end the container.
+// StartPromoted starts a promoted server for this test. It runs beside the container's main server, so that it can be
+// stopped without ending the container.
 func StartPromoted(tb testing.TB) *Promoted {
 	tb.Helper()
 	p := &Promoted{box: StartPostgres(tb)}

@@ -14,17 +14,15 @@ import (
 // bound grows by 2 ms in between.
 const clockEvery = 10 * time.Second
 
-// closeClockEvery is how often it is where every like waits for twice the bound: 0.4 ms
-// of drift.
+// closeClockEvery replaces clockEvery at tiers where each like waits for twice the clock error. It allows 0.4 ms of
+// drift.
 const closeClockEvery = 2 * time.Second
 
-// clockSaidEvery is the least time between two lines of the log on a reference that does not
-// answer: while a database is away it is asked every second or two.
+// clockSaidEvery rate-limits the log message about an unreachable reference clock.
 const clockSaidEvery = time.Minute
 
-// followClock has a clock follow the store's, by a reading every so often, until the tier
-// closes. Tier 1 is right with any clock (the row orders the operations), so it does not
-// wait for the first reading.
+// followClock synchronizes a clock with the store's until the tier closes. It does not wait for the first reading,
+// because at tier 1 the row lock orders operations.
 func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Edges, every time.Duration) *clock.Clock {
 	t.opened.Go(ctx, "clock", func(ctx context.Context) {
 		var said time.Time

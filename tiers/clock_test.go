@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// timeless is a store that does not say what time it is.
+// timeless is a store whose clock cannot be read.
 type timeless struct{ store.Edges }
 
 func (timeless) Now(context.Context) (time.Time, error) {

@@ -43,7 +43,7 @@ func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guar
 	c.Role, c.Policy = ladder.Primary, ladder.CounterDBPolicy()
 	c.Probe = func(ctx context.Context) error {
 		ask := writes.Check
-		if !guard.Up() { // reads may have failed alone, and would again
+		if !guard.Up() { // during an outage, check reads too: they may be the only thing failing
 			ask = writes.Ask
 		}
 		if err := ask(ctx); err != nil || then == nil {
@@ -87,7 +87,7 @@ type flushed = func(kind string, n int, took time.Duration, err error)
 // breaker, so that callers see the store's own errors.
 func (t *Tier) watch(name, means string, probe func(context.Context) error) error {
 	policy := ladder.CounterDBPolicy()
-	policy.TripAfter = 1 // nothing but what is shown depends on it
+	policy.TripAfter = 1 // this breaker only affects the reported status
 	b, err := ladder.NewBackend(ladder.BackendConfig{
 		Name: name, Role: ladder.Primary, Means: means, Vital: true, Policy: policy, Probe: probe,
 	})

@@ -19,8 +19,8 @@ import (
 	"likectl/pkg/telemetry"
 )
 
-// TestOneLateProbeAtTheStart: what was opened has answered, so that the first probe, among
-// all that starts at once, may be late; what never has answered is away.
+// TestOneLateProbeAtTheStart: a backend that responded at startup may miss its first probe. One that never responded
+// is down.
 func TestOneLateProbeAtTheStart(t *testing.T) {
 	for _, opened := range []bool{true, false} {
 		tier := &Tier{log: slog.New(slog.DiscardHandler)}
@@ -39,7 +39,7 @@ func TestOneLateProbeAtTheStart(t *testing.T) {
 	}
 }
 
-// writable is a database that takes writes, unless it is away.
+// writable is a database that takes writes, unless it is down.
 type writable struct{ away atomic.Bool }
 
 func (w *writable) ProbeWrite(context.Context) error {
@@ -49,8 +49,8 @@ func (w *writable) ProbeWrite(context.Context) error {
 	return nil
 }
 
-// TestADatabaseThatComesBack is away for as long as it is, although it has just taken a
-// write, and no longer, although what waits for it is tried again and again.
+// TestADatabaseThatComesBack counts as down exactly while it is, despite a recent successful write and despite
+// constant retries.
 func TestADatabaseThatComesBack(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		tier := &Tier{log: slog.New(slog.DiscardHandler)}

@@ -21,7 +21,7 @@ type lateSteps struct {
 
 	mu    sync.Mutex
 	steps []func(context.Context) error
-	said  string // of the last failure that somebody has to mend
+	said  string // the last logged failure that needs an operator
 }
 
 func (l *lateSteps) add(step func(context.Context) error) {

@@ -42,7 +42,7 @@ func reading(b config.Batch, stripes int) batch.Config {
 	return batching(b)
 }
 
-// startTier3 starts what the roles ask for. It needs no backend to be up.
+// startTier3 starts the components for the configured roles. It needs no backend to be up.
 func (t *Tier) startTier3(ctx context.Context, hooks Hooks) error {
 	b, done, err := t.logBackends(ctx)
 	if err != nil {
@@ -97,7 +97,7 @@ func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func
 	return b, done, nil
 }
 
-// unguarded returns the stores as the engine takes them.
+// unguarded returns the engine's backends, without circuit breakers.
 func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 	s := t.stores
 	b := logtier.Backends{
@@ -127,7 +127,7 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 			Name: string(s.Engine), Part: true,
 			Means: "likes of its items are in the log and answered 202 accepted, counted when it is back; reads of them give the last known values, marked stale",
 		}
-		if i == 0 { // it has what is not divided
+		if i == 0 { // the first database also holds the shared data
 			c.Probe, c.Instead = t.late.do, func() string { return cmp.Or(t.withoutID(), t.withoutSight()) }
 		}
 		if len(s.Databases) > 1 {
@@ -175,7 +175,7 @@ func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks lo
 	for i := range b.Clusters {
 		b.Clusters[i].Database = roleDatabase{b.Clusters[i].Database, &t.role}
 	}
-	host, _ := os.Hostname() // only to be recognised by
+	host, _ := os.Hostname() // only for display
 	t.member = fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6])
 	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // its windows are nobody's call; Close ends them
 		Member: t.member,
@@ -224,14 +224,14 @@ func (t *Tier) merges() *logtier.Merges {
 	}
 }
 
-// left returns how many records before these ends of the log are not applied.
+// left returns how many records below the given offsets are not applied.
 func (t *Tier) left(ctx context.Context, ends []store.LogBounds) (int64, error) {
 	ledgers := t.stores.Ledgers(t.cfg.Kafka.Topic) // slots may have moved
 	ledgers.Stripes = t.cfg.Layout().Stripes
 	return ledgers.Left(ctx, ends)
 }
 
-// probed has windows say whether a database takes writes: one that is busy is not probed.
+// probed feeds window commits to the write probes, so that a busy database needs no probe.
 func probed(h logtier.AggregatorHooks, done []func(error)) logtier.AggregatorHooks {
 	next := h.Window
 	h.Window = func(cluster int, w logtier.WindowStats, took time.Duration, err error) {

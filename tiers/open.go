@@ -29,9 +29,9 @@ type Options struct {
 	// Serve opens all that the configured roles need. Without it the tier is for a command that
 	// works beside the servers.
 	Serve bool
-	// Migrating allows a database that another tier has its edges in or counts for.
+	// Migrating allows a database that holds another tier's edges or counts.
 	Migrating bool
-	// Role is the one that it begins in; see [Tier.SetRole].
+	// Role is the initial role; see [Tier.SetRole].
 	Role  Role
 	Hooks Hooks
 	Log   *slog.Logger
@@ -42,8 +42,8 @@ type Hooks struct {
 	tier2.Hooks
 	Instance   logtier.Hooks
 	Aggregator logtier.AggregatorHooks
-	// Looked is told how many edges of a request the Bloom filter answered and how many were read;
-	// Resharded of each promotion of a hot counter, with its cause, and each fold.
+	// Looked receives the numbers of edges resolved by the Bloom filter and read from the store. Resharded receives
+	// the cause of each promotion or fold.
 	Looked    func(kind string, filtered, read int)
 	Resharded func(cause string)
 }
@@ -58,19 +58,17 @@ type Tier struct {
 	Catalog store.Catalog
 	// Cache compares cached counts with the store; nil: there is no cache.
 	Cache reconcile.Cache
-	// People erases and merges users in the stores. Erasures is the same for those who must not
-	// overtake the log.
+	// People erases and merges users directly in the stores. Erasures does the same, but waits for the log.
 	People   People
 	Erasures erase.Store
-	// LocalErasures is Erasures for those who follow the home region: it begins them in any region.
+	// LocalErasures is like Erasures, but works in any region. It is for replicating the home region's erasures.
 	LocalErasures erase.Store
 
-	// Backends are what the tier runs on, for a ladder to probe.
+	// Backends holds the circuit breakers for a ladder to probe.
 	Backends []*ladder.Backend
 	// Guarded runs queries to the first database behind its circuit breaker; nil: it has none.
 	Guarded func(context.Context, func(context.Context) error) error
-	// Standby says who may see what while the database is down, behind StandbyGuarded; nil:
-	// there is none.
+	// Standby, if not nil, serves visibility checks while the database is down. StandbyGuarded is its circuit breaker.
 	Standby        Visibility
 	StandbyGuarded func(context.Context, func(context.Context) error) error
 	// Spool is where operations wait during an outage; nil: they are refused.
@@ -83,7 +81,7 @@ type Tier struct {
 	Behind func() []logtier.Behind
 	// Clock stamps this process's operations.
 	Clock *clock.Clock
-	// Held says how long the instance's id remains its own; nil: the tier leases none.
+	// Held returns the time left on the instance id's lease. It is nil if the tier leases no id.
 	Held func() time.Duration
 
 	// From tier 4 on: Shards promotes and folds counters, and Sharded returns how many have shards,
@@ -100,7 +98,7 @@ type Tier struct {
 	Changes tier5.Changes
 	// ErasedUsers answers for the first database while that is down, if the caller makes it follow.
 	ErasedUsers rules.ErasedUsers
-	// Ledgers are the databases as those see them who compare them with the log.
+	// Ledgers holds the databases in the form needed to compare them with the log.
 	Ledgers fromlog.Stores
 
 	cfg     config.Config
@@ -111,7 +109,7 @@ type Tier struct {
 	late    lateSteps
 	role    role
 	sight   atomic.Pointer[visibility.Guard] // nil: the API asks no database that may be down
-	replica *ladder.Backend                  // nil: there is none
+	replica *ladder.Backend                  // may be nil
 	behind  atomic.Int64                     // the replica's lag, in nanoseconds
 }
 

@@ -17,7 +17,7 @@ import (
 
 // At tier 5 a process runs tier 4 for its own region.
 
-// Tier5 returns what tier 5 promises: within a region, what tier 4 does.
+// Tier5 returns the guarantees of tier 5. Within a region they equal tier 4's.
 func Tier5() likes.Contract {
 	c := Tier4()
 	c.Tier, c.Name = 5, "active regions of tier 4, mirrored by MirrorMaker 2"
@@ -63,7 +63,7 @@ func fixedRegions(own *tier5.Stores, home string, peers []*tier5.Peer) *tier5.Re
 	})
 }
 
-// contract returns what a tier with registers promises.
+// contract returns the guarantees of tier 4 or 5.
 func (t *Tier) contract() likes.Contract {
 	if t.cfg.Needs().Regions {
 		return Tier5()
@@ -71,7 +71,7 @@ func (t *Tier) contract() likes.Contract {
 	return Tier4()
 }
 
-// databases returns all databases as one, for the registers to be joined with.
+// databases returns all databases as one store, to be combined with the edge store.
 func (t *Tier) databases() clusters.DB {
 	if t.cfg.Needs().Regions {
 		return t.stores.Regions.Databases()
@@ -79,7 +79,7 @@ func (t *Tier) databases() clusters.DB {
 	return t.stores.All
 }
 
-// observed adds what follows a ledger at tier 5.
+// observed adds tier 5's observer to a ledger.
 func (t *Tier) observed(o splitledger.Observer) splitledger.Observer {
 	if !t.cfg.Needs().Regions {
 		return o
@@ -105,8 +105,8 @@ func (t *Tier) followHome() {
 	}
 }
 
-// Leads says whether this process is the aggregator that holds the first partition that any holds.
-// While leases change hands it may be true of two, or of none.
+// Leads reports whether this process holds the lowest leased partition. While leases move, it may be true for two
+// processes or for none.
 func (t *Tier) Leads(ctx context.Context) bool {
 	for _, db := range t.stores.Databases {
 		leases, err := db.Progress(ctx, t.cfg.Kafka.Topic)
@@ -120,7 +120,7 @@ func (t *Tier) Leads(ctx context.Context) bool {
 	return false
 }
 
-// regionalIDs puts a region's number above the ids that its first database leases.
+// regionalIDs adds the region's number to the high bits of leased instance ids.
 type regionalIDs struct {
 	store.Instances
 	region int
@@ -131,7 +131,7 @@ func (r regionalIDs) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (
 	return id + uint16(r.region*store.InstanceIDs), err //nolint:gosec // of at most 8 regions
 }
 
-// Region returns the stores as other regions, and the work between regions, see them.
+// Region returns the stores for cross-region work.
 func (s Stores) Region(cfg config.Config) *tier5.Stores {
 	r := &tier5.Stores{
 		Region: cfg.Region, Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Slots: s.Ledgers("").Slots, All: s.All, Registers: s.Registers, Log: s.Log,

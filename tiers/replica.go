@@ -12,7 +12,7 @@ import (
 	"likectl/tiers/tier2"
 )
 
-// proofEvery is the time between two questions how far the replica is.
+// proofEvery is the interval for polling the replica's position.
 const proofEvery = 250 * time.Millisecond
 
 // followReplica polls the replica until the tier closes. The returned function
@@ -24,8 +24,8 @@ func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, pri
 	t.opened.Go(ctx, "replica's place", func(ctx context.Context) {
 		tick := time.NewTicker(proofEvery)
 		defer tick.Stop()
-		var end postgres.Place // what the primary had reached at
-		var at time.Time       // zero: it has to be asked
+		var end postgres.Place // the primary's position at the time in at
+		var at time.Time       // zero if end must be read again
 		for {
 			if at.IsZero() {
 				now := time.Now()
@@ -35,9 +35,9 @@ func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, pri
 			}
 			if !at.IsZero() {
 				switch lag, err := replica.Lag(ctx); {
-				case err != nil: // its guard's probe says so
+				case err != nil: // the replica's health probe reports it
 				case lag.Promoted, lag.Replayed.Timeline != end.Timeline:
-					at = time.Time{} // one of the two is in another history now, or both
+					at = time.Time{} // a timeline changed, so the positions are not comparable
 				case lag.Replayed.Reached(end):
 					proven := at
 					asOf.Store(&proven)

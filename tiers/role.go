@@ -20,8 +20,8 @@ type Role int32
 const (
 	// Alone: no other tier takes writes.
 	Alone Role = iota
-	// Mixed: other instances may serve another tier, whose writes this one's cache does not hear
-	// of. The cache is kept up to date, but neither read nor filled.
+	// Mixed: other instances may serve another tier, whose writes bypass this tier's cache. The cache is kept up to
+	// date, but neither read nor filled.
 	Mixed
 	// Standby is Mixed for a tier that gets no requests. It leaves the spool and the dirty rows
 	// to the tier that does.
@@ -35,8 +35,8 @@ func (r *role) is(o Role) bool { return Role(r.Load()) == o }
 // SetRole changes the role that the tier was opened with.
 func (t *Tier) SetRole(r Role) { t.role.Store(int32(r)) }
 
-// roleCells is the count cache, which seems empty and stays so unless the tier is alone. Without
-// a lease nothing is put into an empty entry.
+// roleCells wraps the count cache. Unless the role is Alone, every read misses and no leases are granted, so nothing
+// is filled.
 type roleCells struct {
 	store.Cells
 	role *role
@@ -58,7 +58,7 @@ func (c roleCells) Mark(ctx context.Context, id store.MarkID, keys []store.CellK
 	clear(out[:len(keys)])
 }
 
-// roleSets is the cache of users' sets, which cannot be read, and so is not filled, unless the tier is alone.
+// roleSets wraps the user set cache. It is neither read nor filled unless the role is Alone.
 type roleSets struct {
 	store.SetCache
 	role *role
@@ -87,7 +87,7 @@ func (s roleSpool) Drain(ctx context.Context, limit int, apply spool.ApplyFunc) 
 	return s.Queue.Drain(ctx, limit, apply)
 }
 
-// dirty returns no rows to a standby, which would remove them without telling the cache in use.
+// dirty returns no rows to a standby, which would remove them without updating the active cache.
 func (r *role) dirty(ctx context.Context, db store.DirtyLog, age time.Duration, limit int) ([]store.Dirty, error) {
 	if r.is(Standby) {
 		return nil, nil
@@ -95,7 +95,7 @@ func (r *role) dirty(ctx context.Context, db store.DirtyLog, age time.Duration, 
 	return db.Dirty(ctx, age, limit)
 }
 
-// roleStore is tier 2's database in a role.
+// roleStore wraps tier 2's database to respect the migration role.
 type roleStore struct {
 	Store
 	role *role
@@ -105,7 +105,7 @@ func (s roleStore) Dirty(ctx context.Context, age time.Duration, limit int) ([]s
 	return s.role.dirty(ctx, s.Store, age, limit)
 }
 
-// roleDatabase is a database behind a log in a role.
+// roleDatabase wraps a log tier's database to respect the migration role.
 type roleDatabase struct {
 	logtier.Database
 	role *role

@@ -8,9 +8,9 @@ import (
 // Built is the highest tier there is.
 const Built = 5
 
-// Spec is a tier as data.
+// Spec describes a tier.
 type Spec struct {
-	// Contract is what it promises.
+	// Contract holds its guarantees.
 	Contract likes.Contract
 	// Needs are the backends that it runs on.
 	config.Needs

@@ -26,7 +26,7 @@ type striped struct {
 	detectors []*hotitems.Detector
 }
 
-// startTier4 starts what the roles ask for, or the write path of a command.
+// startTier4 starts the components for the configured roles, or the write path of a command.
 func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	if err := t.cfg.Layout().Check(); err != nil { // a migration's target has not been validated for this tier
 		return err
@@ -116,8 +116,7 @@ func (t *Tier) buildFilters(ctx context.Context, s *striped) {
 	}
 }
 
-// split joins each database with the registers, and gives the engine and the tier the result in
-// the databases' place.
+// split combines each database with the edge store, and replaces the databases with the resulting ledgers.
 func (t *Tier) split(b *logtier.Backends, c splitledger.Config, hooks Hooks) *striped {
 	h := t.cfg.Hot
 	c.Topic, c.Layout, c.Registers = b.Topic, t.cfg.Layout(), t.stores.Registers

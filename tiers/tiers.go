@@ -45,7 +45,7 @@ func Contract(engine Engine) likes.Contract {
 	return c
 }
 
-// Tier2 returns what tier 2 promises.
+// Tier2 returns the guarantees of tier 2.
 func Tier2() likes.Contract {
 	return likes.Contract{
 		Tier:           2,

@@ -13,8 +13,8 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// Pgbench measures a scheme with Postgres's own load generator, inside the server's
-// container and over its socket: statements are prepared, no network is between.
+// Pgbench measures a scheme with pgbench. It runs inside the server's container, over the Unix socket, with prepared
+// statements.
 func (d *Postgres) Pgbench(ctx context.Context, s Scheme, t runner.Traffic, clients int, length time.Duration) (runner.Sample, error) {
 	return d.Round(ctx, s, func(name string) (runner.Sample, int64, error) {
 		out, err := d.RunScript(ctx, name, pick(t)+s.like, clients, length)
@@ -47,12 +47,11 @@ func (d *Postgres) RunScript(ctx context.Context, name, script string, clients i
 	return out, nil
 }
 
-// connectsPerSecond is how many sessions Postgres opens in a second at least, on a
-// machine that is busy with other things.
+// connectsPerSecond is a lower bound on the sessions that Postgres opens per second on a busy machine.
 const connectsPerSecond = 40
 
-// pick is the head of a script, which draws what is liked. pgbench's Zipf
-// distribution is that of [rand.Zipf] with the same exponent.
+// pick returns the start of a script, which draws the item and the user. pgbench's Zipf distribution is that of
+// [rand.Zipf] with the same exponent.
 func pick(t runner.Traffic) string {
 	item := fmt.Sprintf("random(1, %d)", runner.Items)
 	switch t {
@@ -72,13 +71,13 @@ var (
 	pgbenchDone    = regexp.MustCompile(`(?m)^number of transactions actually processed: ([0-9]+)`)
 	pgbenchFailed  = regexp.MustCompile(`(?m)^number of failed transactions: ([0-9]+)`)
 	pgbenchLatency = regexp.MustCompile(`(?m)^latency average = ([0-9.]+) ms`)
-	// shellTimes is the line of the shell's children: user and system time.
+	// shellTimes matches the user and system time of child processes in the output of times.
 	shellTimes = regexp.MustCompile(`(?m)^([0-9]+)m([0-9.]+)s ([0-9]+)m([0-9.]+)s\n?\z`)
 )
 
 var errNoTime = errors.New("pgbench had no time for a single transaction: its sessions took it all to open")
 
-// parsePgbench reads what pgbench and the shell's times print.
+// parsePgbench parses the output of pgbench and of the shell's times builtin.
 func parsePgbench(text string) (s runner.Sample, err error) {
 	number := func(re *regexp.Regexp, group int) float64 {
 		found := re.FindStringSubmatch(text)

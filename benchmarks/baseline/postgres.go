@@ -16,19 +16,18 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// postgresSettings are those of all systems on Postgres: what keeps commits, and
-// what a server of this size has rather than the defaults for one of 1 GB. They are
-// read back and printed.
+// postgresSettings apply to every system on Postgres: full durability, and memory settings for this size of machine.
+// They are read back for the report.
 var postgresSettings = []string{"shared_buffers=1GB", "max_wal_size=8GB", "checkpoint_timeout=15min", "wal_compression=lz4"}
 
-// Setting is what a server says of itself.
+// Setting is a setting as reported by a server.
 type Setting struct {
 	Server string `json:"server"`
 	Name   string `json:"name"`
 	Value  string `json:"value"`
 }
 
-// Postgres is a server with those settings.
+// Postgres is a server that runs with postgresSettings.
 type Postgres struct {
 	*containers.Postgres
 
@@ -61,8 +60,7 @@ func (d *Postgres) Do(ctx context.Context, name string, statements ...string) er
 	})
 }
 
-// Durability returns the settings that decide what an acknowledged like is worth,
-// and an error unless it is worth the same as everywhere else.
+// Durability returns the durability settings. It fails unless commits are as durable as in the other systems.
 func (d *Postgres) Durability(ctx context.Context) (all []Setting, err error) {
 	err = d.On(ctx, "postgres", func(conn *pgx.Conn) error {
 		rows, _ := conn.Query(ctx, `select name, current_setting(name) from pg_settings where name in
@@ -79,8 +77,7 @@ func (d *Postgres) Durability(ctx context.Context) (all []Setting, err error) {
 	return all, demand(all, "fsync", "on", "synchronous_commit", "on", "full_page_writes", "on")
 }
 
-// Fresh makes an empty database with a scheme and writes back whatever rounds before
-// have left dirty.
+// Fresh creates an empty database for a scheme, and flushes the dirty pages of earlier rounds.
 func (d *Postgres) Fresh(ctx context.Context, s Scheme) (name string, err error) {
 	d.made++
 	name = fmt.Sprintf("peers_%d", d.made)
@@ -105,7 +102,7 @@ func (d *Postgres) drop(ctx context.Context, name string) error {
 	return d.Do(context.WithoutCancel(ctx), "postgres", "drop database "+name+" with (force)")
 }
 
-// On lends a connection to a database.
+// On runs a function with a connection to a database.
 func (d *Postgres) On(ctx context.Context, name string, do func(*pgx.Conn) error) error {
 	conn, err := pgx.Connect(ctx, d.DSN(name))
 	if err != nil {
@@ -114,11 +111,11 @@ func (d *Postgres) On(ctx context.Context, name string, do func(*pgx.Conn) error
 	return errors.Join(do(conn), conn.Close(context.WithoutCancel(ctx)))
 }
 
-// Log is how much has been written to the server's log.
+// Log holds the server's WAL statistics.
 type Log struct{ Bytes, Syncs int64 }
 
-// ReadLog reads it once nobody is connected to a database: sessions publish their
-// fsyncs when they end (src/backend/utils/activity/pgstat.c).
+// ReadLog reads the WAL statistics once a database has no sessions, because sessions publish their fsync counts when
+// they end.
 func (d *Postgres) ReadLog(ctx context.Context, name string) (l Log, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
@@ -152,8 +149,8 @@ func (d *Postgres) Audit(ctx context.Context, name string, s Scheme) (a runner.A
 	return a, err
 }
 
-// Round measures a system on a database of its own: run does the likes and has ended
-// all of its sessions when it returns. unsure are likes that may be there or not.
+// Round measures a system on a new database. run sends the likes, and must close its sessions before returning. unsure
+// counts the likes with an unknown outcome.
 func (d *Postgres) Round(ctx context.Context, s Scheme, run func(name string) (runner.Sample, int64, error)) (out runner.Sample, err error) {
 	name, err := d.Fresh(ctx, s)
 	if err != nil {
@@ -171,7 +168,7 @@ func (d *Postgres) Round(ctx context.Context, s Scheme, run func(name string) (r
 	return out, d.finish(ctx, name, s, before, &out, unsure)
 }
 
-// finish fills in what the log says and compares counts, edges and answers.
+// finish records the WAL statistics, and compares counts, edges and acknowledgements.
 func (d *Postgres) finish(ctx context.Context, name string, s Scheme, before Log, out *runner.Sample, unsure int64) error {
 	after, err := d.ReadLog(ctx, name)
 	if err != nil {
@@ -189,8 +186,7 @@ func (d *Postgres) finish(ctx context.Context, name string, s Scheme, before Log
 	return a.Settle(out.Done, unsure)
 }
 
-// demand returns an error unless settings have the wanted values, given by turns
-// with their names.
+// demand checks settings against alternating names and required values.
 func demand(all []Setting, want ...string) error {
 	var wrong []string
 	for i := 0; i < len(want); i += 2 {

@@ -13,8 +13,8 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// likeScript likes KEYS[1]'s item as ARGV[1]: the set of its users and its count are
-// changed together, and only by a first like. It returns the count.
+// likeScript adds user ARGV[1] to the likers of item KEYS[1], increments the count if the like is new, and returns the
+// count.
 var likeScript = redis.NewScript(`if redis.call('sadd', KEYS[1], ARGV[1]) == 1 then return redis.call('incr', KEYS[2]) end
 return tonumber(redis.call('get', KEYS[2]))`)
 
@@ -47,7 +47,7 @@ func OpenRedis(ctx context.Context, fsync string) (*Redis, error) {
 	return &Redis{server, pid}, nil
 }
 
-// RedisClient returns a client with so many connections; close it.
+// RedisClient returns a client with the given pool size. The caller must close it.
 func RedisClient(addr string, connections int) *redis.Client {
 	return redis.NewClient(&redis.Options{Addr: addr, PoolSize: connections, MaxRetries: -1, ReadTimeout: 30 * time.Second, PoolTimeout: 30 * time.Second})
 }
@@ -91,8 +91,8 @@ func (r *Redis) Direct(ctx context.Context, t runner.Traffic, n int, d time.Dura
 	})
 }
 
-// Round measures on an empty server and compares counts with sets. Nobody counts
-// Redis's fsyncs; the log is its append-only file.
+// Round measures on an empty server and compares counts with sets. It reports the append-only file's growth as log
+// bytes, and no fsyncs.
 func (r *Redis) Round(ctx context.Context, run func(*redis.Client) (runner.Sample, int64, error)) (s runner.Sample, err error) {
 	c := RedisClient(r.Addr(), 1)
 	defer func() { err = errors.Join(err, c.Close()) }()

@@ -11,7 +11,7 @@ type Scheme struct {
 	// Edges and Counters select (item, n): how many likes each item has, and what
 	// is counted for it.
 	Edges, Counters string
-	// drifts: counts may be wrong, which is what the scheme is shown for.
+	// drifts is set for a scheme that is known to miscount.
 	drifts bool
 }
 
@@ -44,8 +44,8 @@ const (
 	countersByItem = `select item_id as item, like_count as n from counters`
 )
 
-// TwoStatements is what a like counter usually begins with: the edge and the counter,
-// in two statements between begin and commit.
+// TwoStatements is the usual first implementation: the edge and the counter, in two statements between begin and
+// commit.
 func TwoStatements() Scheme {
 	return Scheme{
 		name: "two statements", schema: usualTables,
@@ -54,8 +54,8 @@ func TwoStatements() Scheme {
 	}
 }
 
-// OneStatement is the strongest that plain SQL has: one round trip, one implicit
-// transaction, lean tables; the count changes only if the like is new.
+// OneStatement is the fastest plain SQL: one round trip, one implicit transaction, lean tables; the count changes only
+// if the like is new.
 func OneStatement() Scheme {
 	return Scheme{
 		name: "one statement", schema: leanTables,
@@ -82,8 +82,8 @@ create trigger count_likes after insert on user_likes for each row execute funct
 	}
 }
 
-// Recount counts all likes of the item after each one. It crawls on a popular item;
-// and it drifts, since no transaction sees the likes of those that run beside it.
+// Recount recounts an item's likes after each like. It is slow on a popular item, and miscounts because concurrent
+// transactions miss each other's likes.
 func Recount() Scheme {
 	return Scheme{
 		name: "recount", schema: usualTables, drifts: true,

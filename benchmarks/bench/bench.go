@@ -1,7 +1,5 @@
-// Package bench runs a workload against a running server and says what came of it:
-// it fills the server, warms it up, measures, and compares every count with its
-// edges at the end. A run whose counts are wrong, or in which the generator itself
-// was what was slow, is invalid, whatever its numbers.
+// Package bench runs a workload against a server: it preloads data, warms up, measures, and then compares every count
+// with its edges. A run is invalid if counts are wrong or the load generator was the bottleneck.
 package bench
 
 import (
@@ -21,7 +19,7 @@ import (
 	"likectl/pkg/scrape"
 )
 
-// Admin is what a run asks of the server's admin listener.
+// Admin is the part of the admin API that a run uses.
 type Admin interface {
 	Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 	Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error)
@@ -29,7 +27,7 @@ type Admin interface {
 
 // Config is one run.
 type Config struct {
-	// URL is the API, http alone: what is measured is the server.
+	// URL is the API's address. Only plain HTTP is supported, so that TLS is not measured.
 	URL   *url.URL
 	Admin Admin
 	// Metrics reads the server's metrics; nil: they are left out.
@@ -44,7 +42,7 @@ type Config struct {
 	// Product stores owners, private items, blocks and follows first. Requests then carry UserTokens.
 	Product    bool
 	UserTokens []string
-	// cataloged: an earlier run has stored them.
+	// cataloged is set once an earlier run has stored the product's catalog.
 	cataloged bool
 
 	Mix        workload.Mix
@@ -61,25 +59,23 @@ type Config struct {
 	Seed             uint64
 	// Watch are processes whose processor time is noted, by name.
 	Watch map[string]int
-	// Log reads how many bytes the database has written to its log and how often it
-	// has flushed it; nil: nobody looks.
+	// Log, if not nil, returns the database's WAL bytes and flush count.
 	Log func(context.Context) (bytes, flushes int64, err error)
 	// Unchecked leaves out the comparison of counts with edges.
 	Unchecked bool
 
-	// Phase is told what begins: preload, measure, check.
+	// Phase is called at the start of each phase: preload, measure and check.
 	Phase func(name string)
-	// Progress is told how far the preload or the check is, Tick of each second.
+	// Progress is called during the preload and the check, and Tick once a second during the measurement.
 	Progress func(done, total int64)
 	Tick     func(load.Interval)
 }
 
-// Bounds of validity.
+// Thresholds for a valid run.
 const (
-	// minAchieved is the part of the wanted rate that must be answered in time for
-	// the load to have been the one that was asked for.
+	// minAchieved is the fraction of the target rate that a valid run must reach.
 	minAchieved = 0.99
-	// maxLate bounds by how much the generator's own fault may falsify a quantile.
+	// maxLate limits how much the generator's own delay may distort a quantile.
 	maxLate = time.Millisecond
 )
 
@@ -102,7 +98,7 @@ func (c *Config) Validate() error {
 	return l.Validate()
 }
 
-// Load returns the run as the generator sees it.
+// Load returns the load generator's configuration.
 func (c *Config) Load() load.Config {
 	address := c.URL.Host
 	if c.URL.Port() == "" {
@@ -116,7 +112,7 @@ func (c *Config) Load() load.Config {
 	}
 }
 
-// Run performs the run. With an error it is not complete.
+// Run performs the run. After an error the result is incomplete.
 func Run(ctx context.Context, c Config) (r result.Run, err error) {
 	if err := c.Validate(); err != nil {
 		return r, err
@@ -169,7 +165,7 @@ func (c *Config) progress(done, total int64) {
 	}
 }
 
-// measure generates the load and fills in what it found.
+// measure generates the load and records the results.
 func (c *Config) measure(ctx context.Context, r *result.Run) error {
 	l := c.Load()
 	watch, wal := newWatch(c.Watch), newLogWatch(ctx, c.Log)
@@ -219,7 +215,7 @@ func (c *Config) measure(ctx context.Context, r *result.Run) error {
 	return nil
 }
 
-// judge says what makes a run invalid.
+// judge finds the reasons why a run is invalid, if any.
 func judge(r *result.Run, got load.Result, sent, ok int64) {
 	add := func(format string, args ...any) { r.Invalid = append(r.Invalid, fmt.Sprintf(format, args...)) }
 	if sent == 0 {
@@ -229,7 +225,7 @@ func judge(r *result.Run, got load.Result, sent, ok int64) {
 	if got.Unsent > 0 {
 		add("%d requests were due and never sent: the backlog was full", got.Unsent)
 	}
-	for k, s := range got.Kinds { // a kind may be a hundredth of all
+	for k, s := range got.Kinds { // check each kind, since one may be only 1% of the requests
 		if failed := s.Sent - s.OK; s.Sent > 0 && (s.OK == 0 || failed > 1 && float64(failed) > (1-minAchieved)*float64(s.Sent)) {
 			add("%d of %d requests of the kind %s failed", failed, s.Sent, workload.KindName(load.Kind(k))) //nolint:gosec // few kinds
 		}

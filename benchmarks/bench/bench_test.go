@@ -49,7 +49,7 @@ func TestFindStopsAtTheKnee(t *testing.T) {
 	}
 }
 
-// Where the generator is what is slow from the first rate on, nothing is known.
+// If the generator is the bottleneck at the first rate, the search has no result.
 func TestFindEndsWhereTheGeneratorIsTheLimit(t *testing.T) {
 	_, err := Find(t.Context(), Config{}, Search{
 		From: 100, To: 1000, Precision: 0.1,

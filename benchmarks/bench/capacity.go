@@ -8,15 +8,14 @@ import (
 	"likectl/benchmarks/result"
 )
 
-// Capacity is what a set-up carries within limits.
+// Capacity is the result of a search for the highest sustainable rate.
 type Capacity struct {
 	// Runs are all runs, in the order of their rates; the last one, if Knee is not
 	// 0, is at 70 % of the knee.
 	Runs []result.Run
-	// Knee is the greatest rate that was carried, 0: none was. The next greater one
-	// that was tried is Missed, 0: MaxRate was carried.
+	// Knee is the highest rate that met the limits, or 0. Missed is the lowest rate that failed, or 0 if none did.
 	Knee, Missed float64
-	// Why says what was missed there.
+	// Why names the limit that failed at Missed.
 	Why string
 }
 
@@ -24,21 +23,20 @@ type Capacity struct {
 type Search struct {
 	// From is the first rate, To the greatest to be tried.
 	From, To float64
-	// Precision ends the search: the knee is known to this part of itself.
+	// Precision is the relative error at which the search stops.
 	Precision float64
-	// Within says what a run misses, "" if it is within the limits.
+	// Within describes the limit that a run missed, or returns "".
 	Within func(*result.Run) string
-	// Tried is told of every run.
+	// Tried is called after every run.
 	Tried func(r *result.Run, missed string)
-	// run performs a run; tests have a server of their own.
+	// run performs one run. Tests replace it.
 	run func(context.Context, Config) (result.Run, error)
 }
 
 const (
-	// growth is by how much the rate grows as long as it is carried.
+	// growth is the factor by which the rate rises after each successful run.
 	growth = 1.6
-	// comfortable is the part of the knee at which a system is run: latencies
-	// are promised there.
+	// comfortable is the fraction of the knee at which latencies are reported.
 	comfortable = 0.7
 	// tries is how often a rate is tried until it counts as missed: on a shared
 	// machine one run may be unlucky.
@@ -48,9 +46,9 @@ const (
 // ErrLimited says that a search ended at the generator's own limit.
 var ErrLimited = errors.New("the generator or the machine was the limit, not the server")
 
-// Find searches the knee: it doubles the rate, roughly, until a limit is missed, and
-// halves the gap then. A run in which the generator was the limit ends the search
-// with an error, since nothing is known about the server.
+// Find searches for the highest sustainable rate (the knee): it doubles the rate, roughly, until a limit is missed,
+// and then bisects. A run in which the generator was the limit ends the search with an error, since nothing is known
+// about the server.
 func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 	if s.From <= 0 || s.To < s.From || s.Precision <= 0 || s.Precision >= 1 {
 		return out, errors.New("the search needs a first rate above 0, a last one not below it and a precision between 0 and 1")
@@ -79,7 +77,7 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 				limited++
 			}
 		}
-		if limited == tries && out.Knee == 0 { // above the knee the server leaves it no processor either
+		if limited == tries && out.Knee == 0 { // above the knee, an overloaded server starves the generator too
 			return "", fmt.Errorf("%w: %s", ErrLimited, missed)
 		}
 		return missed, nil

@@ -22,17 +22,17 @@ func newLogWatch(ctx context.Context, read func(context.Context) (bytes, flushes
 	return &logWatch{ctx: ctx, read: read, ready: make(chan struct{})}
 }
 
-// start notes the state after a while.
+// start takes the first reading after a delay.
 func (w *logWatch) start(after time.Duration) {
 	go func() {
 		defer close(w.ready)
-		_ = retry.Sleep(w.ctx, after) // a context that ends ends the run too
+		_ = retry.Sleep(w.ctx, after) // cancellation also stops the run
 		w.from, _ = w.now()
 		w.last = w.from
 	}()
 }
 
-// now reads the log; false if it cannot be read, on which no run depends.
+// now reads the WAL statistics. It returns false on failure, which does not fail the run.
 func (w *logWatch) now() (logState, bool) {
 	if w.read == nil {
 		return logState{}, false
@@ -41,7 +41,7 @@ func (w *logWatch) now() (logState, bool) {
 	return logState{bytes, flushes}, err == nil
 }
 
-// step returns what was written since the last step, 0 if unknown.
+// step returns the WAL written since the last step, or 0 if unknown.
 func (w *logWatch) step() (bytes, flushes int64) {
 	<-w.ready
 	now, ok := w.now()
@@ -53,7 +53,7 @@ func (w *logWatch) step() (bytes, flushes int64) {
 	return since(now, before)
 }
 
-// stop returns what was written in all.
+// stop returns the total WAL written.
 func (w *logWatch) stop() (bytes, flushes int64) {
 	<-w.ready
 	now, ok := w.now()

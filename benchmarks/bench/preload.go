@@ -11,12 +11,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// preloaders is how many batches are under way at once: enough to fill the replay
-// lane while the others travel.
+// preloaders is the number of concurrent batches, enough to keep the server's replay lane full.
 const preloaders = 4
 
-// preload makes edge number 0 to Preload-1. Each has a fixed clock, so that doing it
-// again changes nothing: a server that has been filled is quickly found to be.
+// preload creates edges 0 to Preload-1. They have fixed clocks, so repeating it changes nothing.
 func (c *Config) preload(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -104,8 +102,8 @@ func (c *Config) edge(i int64) likes.Edge {
 	}
 }
 
-// stride is a step that visits all items in a scattered order: near the golden
-// section of their number, and without a divisor in common with it.
+// stride returns a step size that visits all items in a scattered order. It is coprime with the item count, and near
+// its golden section.
 func stride(items int64) int64 {
 	step := max(1, items*618/1000)
 	for gcd(step, items) != 1 {

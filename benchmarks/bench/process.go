@@ -34,17 +34,17 @@ func newWatch(pids map[string]int) *watch {
 	return w
 }
 
-// start notes the state after a while.
+// start takes the first reading after a delay.
 func (w *watch) start(ctx context.Context, after time.Duration) {
 	go func() {
 		defer close(w.ready)
-		_ = retry.Sleep(ctx, after) // a context that ends ends the run too
+		_ = retry.Sleep(ctx, after) // cancellation also stops the run
 		w.from, w.lastAt = w.read(), time.Now()
 		w.last = w.from
 	}()
 }
 
-// step returns the processors that each process used since the last step.
+// step returns the cores that each process used since the last step.
 func (w *watch) step() map[string]float64 {
 	<-w.ready
 	if len(w.names) == 0 {
@@ -59,7 +59,7 @@ func (w *watch) step() map[string]float64 {
 	return used
 }
 
-// stop returns what each process used in all.
+// stop returns each process's total CPU time.
 func (w *watch) stop(requests int64) []result.Process {
 	<-w.ready
 	now := w.read()
@@ -84,7 +84,7 @@ func (w *watch) read() map[string]time.Duration {
 	return out
 }
 
-// processTime is what /proc/PID/stat says.
+// processTime holds fields of /proc/PID/stat.
 type processTime struct {
 	parent int
 	cpu    time.Duration
@@ -96,7 +96,7 @@ func CPU(pid int) time.Duration {
 	return w.read()[""]
 }
 
-// tick is the unit of /proc/PID/stat: USER_HZ, 100 on every Linux there is.
+// tick is the unit of /proc/PID/stat. USER_HZ is 100 on Linux.
 const tick = 10 * time.Millisecond
 
 // processTimes reads all processes. Time of children that have ended is their
@@ -145,7 +145,7 @@ func (c *Config) readMetrics(ctx context.Context, after time.Duration) <-chan *s
 		return out
 	}
 	go func() {
-		_ = retry.Sleep(ctx, after) // a context that ends ends the run too
+		_ = retry.Sleep(ctx, after) // cancellation also stops the run
 		r, err := c.Metrics.Read(ctx)
 		if err != nil {
 			r = nil
@@ -155,7 +155,7 @@ func (c *Config) readMetrics(ctx context.Context, after time.Duration) <-chan *s
 	return out
 }
 
-// readServer fills in what the metrics say since an older reading.
+// readServer records the change in the server's metrics since an earlier reading.
 func (c *Config) readServer(ctx context.Context, r *result.Run, before *scrape.Reading) {
 	if before == nil {
 		return

@@ -34,12 +34,12 @@ type Cost struct {
 	Basis string             `json:"basis"`
 }
 
-// Costs are those of a like, and then of each kind of read.
+// Costs holds the cost of a like, followed by each kind of read.
 type Costs [len(kinds)]Cost
 
 var kinds = [...]string{"write", "count", "counts", "has", "feed"}
 
-// feed is the position of that kind.
+// feed is the index of feed requests in Costs.
 const feed = 4
 
 // The share of a saturated machine's rate at which P99 passes its goal. See benchmarks/results/knees.md.
@@ -88,7 +88,7 @@ func shipped(tier int) Costs {
 	return costs
 }
 
-// Measured are a user's own costs of one tier.
+// Measured holds one tier's costs as measured by the user.
 type Measured struct {
 	tier int
 	cpu  [len(kinds)]map[string]float64 // as in Costs; nil where there was no run
@@ -168,7 +168,7 @@ const yourRun = "your run"
 
 func (c Cost) own() bool { return strings.HasPrefix(c.Basis, yourRun) }
 
-// cores returns how many cores of a part have their knee at these rates.
+// cores returns the cores that a component needs to meet its latency goal at these rates.
 func (c *Costs) cores(part string, likes, reads float64) float64 {
 	return (likes*c[0].CPU[part]/writeKnee + reads*c.read(part)/readKnee) / 1e6
 }

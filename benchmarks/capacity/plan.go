@@ -7,7 +7,7 @@ import (
 	"math"
 )
 
-// Load is what a service must carry. Rates are per second, at the peak.
+// Load is the traffic to plan for, in peak rates per second.
 type Load struct {
 	Likes float64 `json:"likes_per_s"`
 	// Reads are requests, most of them for a page of 50 items.
@@ -25,7 +25,7 @@ type Machine struct {
 	Disk   float64 `json:"disk_bytes"`
 }
 
-// Part is what one part of a service needs in one region.
+// Part holds one component's requirements in one region.
 type Part struct {
 	Name     string  `json:"name"`
 	Cores    float64 `json:"cores"`
@@ -66,7 +66,7 @@ const (
 	recordBytes   = 240 // in Kafka
 	filterBytes   = 10.0 / 8
 	instanceBytes = 256e6
-	// partitionRate is what an aggregator applies. A partition has only one.
+	// partitionRate is the rate at which one aggregator applies a partition.
 	partitionRate = 33_744
 )
 
@@ -79,7 +79,8 @@ const (
 	copies        = 3
 	day           = 24 * 60 * 60
 	logDays       = 7
-	// unfiltered is the cost of three reads and two writes in Cassandra, over that of two writes.
+	// unfiltered is the factor by which a like costs Cassandra more without the filter, which adds three reads to its
+	// two writes.
 	unfiltered = 2.5
 )
 
@@ -91,7 +92,7 @@ const (
 	topTier                                               = 5
 )
 
-// Basis says what a plan rests on besides its costs.
+// Basis lists a plan's assumptions.
 func Basis() (measured, extrapolated []string) {
 	measured = []string{
 		"The shipped CPU times, on one machine with 2 cores.",
@@ -165,7 +166,7 @@ func (p *Plan) part(name string, memory, disk float64) Part {
 func (p *Plan) addParts() {
 	l := p.Load
 	daily := l.Likes / peakToAverage * day
-	// store is a part whose memory is a cache: it takes what its machines have, and needs none more.
+	// store sizes a database. Its memory is only a cache, so it never adds machines.
 	store := func(name string, cache, disk float64) Part {
 		part := p.part(name, 0, disk)
 		part.Memory = math.Round(min(float64(part.Machines)*p.Machine.Memory, 1e9*float64(part.Machines)+min(cache, disk)))

@@ -19,7 +19,8 @@ const (
 	pollCPU, leaseRowCPU, beatCPU = 50, 20, 1
 	// An item's row with its text id, and the share of requests that look one up in the database.
 	itemBytes, itemMisses, itemCPU = 250, 0.005, 20
-	// poolSize is the default of postgres.max_conns, and maxConnections what Postgres takes without a pooler.
+	// poolSize is the default of postgres.max_conns. maxConnections is the practical limit of Postgres without a
+	// pooler.
 	poolSize, maxConnections = 8, 1000
 	// The loads up to which SQLite is offered.
 	sqliteRate, sqliteEdges = 1000, 1e8

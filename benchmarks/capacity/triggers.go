@@ -6,7 +6,7 @@ import (
 	"likectl/pkg/scrape"
 )
 
-// Observation is what is known about a running instance.
+// Observation holds measurements of a running instance.
 type Observation struct {
 	// Before and Now are its metrics at the start and over the whole of a window.
 	Before, Now scrape.Signals
@@ -30,7 +30,7 @@ type Trigger struct {
 }
 
 const (
-	// minWrites is the number of requests below which a P99 says too little.
+	// minWrites is the minimum number of requests for a meaningful P99.
 	minWrites = 100
 	// maxWriteP99 is in milliseconds.
 	maxWriteP99 = 100
@@ -46,7 +46,7 @@ func Triggers(o *Observation) []Trigger {
 		}
 		all = append(all, Trigger{name, value, limit, unit, value != nil && *value > limit, hint})
 	}
-	// A gauge counts only as far as it holds at both ends of the window.
+	// Use the lower of a gauge's values at the start and the end of the window.
 	held := func(of func(*scrape.Signals) float64) *float64 { return new(min(of(&o.Before), of(s))) }
 	hot := *held(func(s *scrape.Signals) float64 { return s.HotItems }) > 0
 	busy := s.Writes*s.Seconds >= minWrites
@@ -68,7 +68,7 @@ func Triggers(o *Observation) []Trigger {
 			perMinute = new(*o.Hottest * 60 * float64(o.Instances))
 		}
 		add("likes of the busiest item", perMinute, 1e6, "/min", "it needs the server's secret; pass --data")
-		// An API instance sees the lag only in the age of heartbeats, which is up to 1 s without any.
+		// An API instance infers lag from the age of heartbeats, which reaches 1 s even without lag.
 		lag := held(func(s *scrape.Signals) float64 { return max(s.LagSeconds, s.Told-1) })
 		add("delay of counts while an item is hot", only(hot, lag), 1, "s", notHot)
 	}

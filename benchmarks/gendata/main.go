@@ -1,5 +1,5 @@
-// Command gendata writes likes and unlikes for imports to be tried with: items
-// and users by a Zipf distribution, some lines repeated, some likes taken back.
+// Command gendata writes likes and unlikes for testing imports: items
+// and users by a Zipf distribution, some lines repeated, some likes undone.
 // The same flags give the same file, byte by byte.
 //
 //	go run ./benchmarks/gendata -n 1000000 -seed 7 > events.csv
@@ -50,8 +50,8 @@ type event struct {
 	likesUnmarked bool // action is left out: it is the default
 }
 
-// The shares of special lines, in percent. Repeats and unlikes are those of the
-// default workload; the others make every rule of an import matter.
+// Percentages of special lines. Repeats and unlikes match the default workload. The others exercise the import's
+// ordering rules.
 const (
 	repeats  = 5
 	unlikes  = 10
@@ -90,7 +90,7 @@ type generator struct {
 	r            *rand.Rand
 	users, items *rand.Zipf
 	clock        time.Time
-	sent         []event // a window to repeat and take back from
+	sent         []event // recent events, for repeats and unlikes
 }
 
 const window = 1 << 14
@@ -134,7 +134,7 @@ func (g *generator) next() event {
 	return e
 }
 
-// date gives the event a time; the clock goes forward unless it is to tie.
+// date gives the event a time. The clock advances, except to create a tie.
 func (g *generator) date(e *event) {
 	if !g.percent(ties) {
 		g.clock = g.clock.Add(time.Duration(1+g.r.IntN(100_000_000)) * time.Microsecond)
@@ -158,7 +158,7 @@ func (e event) csv() string {
 	return fmt.Sprintf("%d,%s,%d,%s,%s\n", e.user, e.kind, e.item, action, e.likedAt)
 }
 
-// json writes ids as strings and numbers by turns.
+// json writes ids alternately as strings and numbers.
 func (e event) json() string {
 	id := func(n uint64) string {
 		if n%2 == 0 {

@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// maxAnswer bounds an answer: the largest that likectl gives, 500 counts, is some
-// 40 KB.
+// maxAnswer limits a response. The largest, with 500 counts, is about 40 KB.
 const maxAnswer = 4 << 20
 
 // conn is one keep-alive HTTP/1.1 connection, used by one goroutine.
@@ -126,7 +125,7 @@ func parseHead(head []byte) (status, length int, err error) {
 	return status, length, nil
 }
 
-// lastAnswer says whether the server closes the connection behind this answer.
+// lastAnswer reports whether the server closes the connection after this response.
 func lastAnswer(head []byte) bool {
 	at := bytes.IndexByte(head, '\n')
 	for i := at - 1; i >= 0 && i < len(head)-len(closeLine); {

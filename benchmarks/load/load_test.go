@@ -49,8 +49,7 @@ func config(address string, rate float64, connections int, d time.Duration) Conf
 	}
 }
 
-// stalling answers after delay, and stands still for all once, at a time, for a
-// while.
+// stalling responds after a delay, and stalls all requests once.
 func stalling(delay, at, stall time.Duration) http.HandlerFunc {
 	start := time.Now()
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -63,13 +62,9 @@ func stalling(delay, at, stall time.Duration) http.HandlerFunc {
 	}
 }
 
-// At 500 a second, a stall of 500 ms within 4 s meets one request in eight: those
-// that were due in it wait from 500 ms down to nothing, and those behind it until
-// the 250 that wait are answered too. So the whole run's quantile 95 is some 300 ms
-// at least, its 99 some 460 ms. A closed loop with the same connections has 16
-// requests in the stall, one in some hundreds. The connections could carry six times as
-// much: on a machine with other work hardly a line forms but that of the stall. What else
-// stands still there is charged as well, so the longest is compared with the longest answer.
+// At 500 requests a second, a 500 ms stall in a 4 s run delays one request in eight. P95 is then at least 300 ms, and
+// P99 about 460 ms. A closed loop would have only 16 requests in the stall. The connections have ample spare capacity,
+// so no other queue forms. Machine stalls count too, so the maximum is compared with the slowest response.
 func TestAStallIsChargedToAllWhoCameInIt(t *testing.T) {
 	longtest.Only(t, "benchmarks")
 	const delay, at, stall, connections = 5 * time.Millisecond, 2 * time.Second, 500 * time.Millisecond, 16
@@ -123,8 +118,8 @@ func TestErrorsAreApartFromLatency(t *testing.T) {
 	require.Zero(t, got.Unsent)
 }
 
-// With answers that take 20 ms, one connection has room for 50 requests a second, a
-// third of those that are due; the impatient are not sent, and nobody waits longer.
+// With 20 ms responses, one connection carries a third of the scheduled requests. The rest must be dropped when their
+// patience ends.
 func TestTheImpatientAreNotSent(t *testing.T) {
 	longtest.Only(t, "benchmarks")
 	cfg := config(serve(t, stalling(20*time.Millisecond, time.Hour, 0)), 150, 1, 2*time.Second)

@@ -7,8 +7,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Latencies are kept in microseconds from 1 to a minute, with three digits: an error
-// of at most 0.1 %. An interval's, for a curve, has two.
+// Latencies are recorded from 1 µs to a minute, with three significant digits. Per-second histograms use two.
 const (
 	maxLatency     = int64(time.Minute / time.Microsecond)
 	digits         = 3
@@ -20,13 +19,11 @@ type Kind uint8
 
 // Stats are the requests of one kind.
 type Stats struct {
-	// Sent is how many were sent, OK how many were answered as wanted. The rest is
-	// in Errors, by status, or by "connection" where there was no answer. Their
-	// latencies are not in Latency.
+	// Sent counts all requests, and OK the successful ones. Errors counts the rest by status, or as "connection" if
+	// there was no response. Latency excludes errors.
 	Sent, OK int64
 	Errors   map[string]int64
-	// Latency is from the instant at which a request was due to its answer, Service
-	// from its sending; in microseconds.
+	// Latency is measured from when a request was due, and Service from when it was sent, in microseconds.
 	Latency, Service *hdrhistogram.Histogram
 }
 
@@ -37,8 +34,7 @@ type Interval struct {
 	P50, P99   time.Duration
 }
 
-// shard is the part of the record that some of the connections share, so that they
-// seldom meet at a lock.
+// shard holds the statistics of some connections, to reduce lock contention.
 type shard struct {
 	mu       sync.Mutex
 	kinds    []Stats
@@ -58,7 +54,7 @@ func newShard(kinds int) *shard {
 
 func histogram(digits int) *hdrhistogram.Histogram { return hdrhistogram.New(1, maxLatency, digits) }
 
-// record notes an answer. fault is "" for one as wanted.
+// record counts a response. fault is "" for a success.
 func (s *shard) record(k Kind, latency, service, late time.Duration, idle bool, fault string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,7 +75,7 @@ func (s *shard) record(k Kind, latency, service, late time.Duration, idle bool, 
 	note(s.interval, latency)
 }
 
-// note records a duration; the first microsecond counts as one.
+// note records a duration of at least 1 µs.
 func note(h *hdrhistogram.Histogram, d time.Duration) {
 	_ = h.RecordValue(min(max(1, int64(d/time.Microsecond)), maxLatency)) // always in range
 }

@@ -21,8 +21,7 @@ import (
 type Source interface {
 	// Next appends a whole HTTP/1.1 request to b and says of which kind it is.
 	Next(b []byte) ([]byte, Kind)
-	// Answered is told what came back for it, and says what is wrong with an
-	// answer, "" if nothing. body is valid during the call alone.
+	// Answered checks a response and describes its fault, or returns "". body is valid only during the call.
 	Answered(k Kind, status int, body []byte) (fault string)
 }
 
@@ -32,8 +31,7 @@ type Config struct {
 	Network, Address string
 	// Connections is how many there are, 1 or more.
 	Connections int
-	// Rate is in requests per second; 0: as fast as the connections go (a closed
-	// loop, for finding out how much that is; latency is then from the sending).
+	// Rate is in requests per second. 0 runs a closed loop at full speed, with latency measured from sending.
 	Rate float64
 	// Poisson makes the gaps between requests random, as those of many users are.
 	Poisson bool
@@ -44,8 +42,7 @@ type Config struct {
 	Requests int64
 	// Threads is GOMAXPROCS during the run; 0: one more than the cores. With 1, a closed loop costs least.
 	Threads int
-	// Patience is for how long a request that is due waits for a connection; then it
-	// is not sent, as when a user has gone. 0: for ever.
+	// Patience is how long a due request waits for a connection before it is dropped. 0 means no limit.
 	Patience time.Duration
 	// Timeout is for one request, from its sending.
 	Timeout time.Duration
@@ -67,11 +64,9 @@ type Result struct {
 	// Kinds are the statistics by Kind.
 	Kinds     []Stats
 	Intervals []Interval
-	// Late is by how much idle connections sent after the instant that a request
-	// was due, in microseconds: the generator's own fault, not the server's.
+	// Late is the generator's own delay in sending due requests on idle connections, in microseconds.
 	Late *hdrhistogram.Histogram
-	// Unsent is how many were due and never sent: the backlog was full, or no
-	// connection was free for as long as they had patience.
+	// Unsent counts requests dropped because the backlog was full or Patience ran out.
 	Unsent int64
 	// CPU is the processor time that this process took in Took.
 	CPU time.Duration
@@ -105,13 +100,13 @@ type run struct {
 	start  time.Time
 	due    chan time.Duration
 	shards []*shard
-	stop   context.Context // its end ends closed loops
+	stop   context.Context // stops closed loops
 	unsent atomic.Int64
 	taken  atomic.Int64 // of cfg.Requests
 	count  int64
 }
 
-// Run performs a run. It returns what it measured also with an error of the context.
+// Run performs a run. If the context ends, it returns the partial result with the error.
 func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := cfg.Validate(); err != nil {
 		return Result{}, err
@@ -181,7 +176,7 @@ func (r *run) dispatch(ctx context.Context, end time.Duration) error {
 	return nil
 }
 
-// connection sends what is due until there is no more.
+// connection sends due requests until the run ends.
 func (r *run) connection(ctx context.Context, i int) {
 	c := &conn{network: r.cfg.Network, addr: r.cfg.Address, timeout: r.cfg.Timeout, in: make([]byte, 0, 4096)}
 	defer c.close()
@@ -233,7 +228,7 @@ func (r *run) take(ctx context.Context) (at time.Duration, idle, ok bool) {
 	}
 }
 
-// intervals notes every second until done; the rest of one at the end is left out.
+// intervals records each full second until done.
 func (r *run) intervals(done <-chan struct{}) (all []Interval) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -296,7 +291,7 @@ func quantile(h *hdrhistogram.Histogram, q float64) time.Duration {
 func cpuAt(ctx context.Context, after time.Duration) <-chan time.Duration {
 	out := make(chan time.Duration, 1)
 	go func() {
-		_ = retry.Sleep(ctx, after) // a context that ends ends the run too
+		_ = retry.Sleep(ctx, after) // cancellation also stops the run
 		out <- cpuTime()
 	}()
 	return out

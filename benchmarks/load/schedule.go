@@ -15,7 +15,7 @@ type schedule struct {
 
 // Burst multiplies the rate at times.
 type Burst struct {
-	// Factor is by how much, 1 or more; 0: no bursts.
+	// Factor multiplies the rate during a burst. 0 disables bursts.
 	Factor float64
 	// Every is from the start of one burst to the next, Length how long each
 	// takes; the first one begins after Every.

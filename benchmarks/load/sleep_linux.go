@@ -7,10 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sleeper wakes at instants of the monotonic clock. Timers of the runtime are late
-// by up to a millisecond on an idle process, since epoll counts in milliseconds; the
-// kernel's own sleep, with the thread's timer slack at its least, by some 10 to 60
-// microseconds. Its user has locked the goroutine to its thread.
+// sleeper uses the kernel's sleep, which is accurate to 10 to 60 µs with minimal timer slack. Go's timers can be a
+// millisecond late in an idle process. The caller must lock its goroutine to a thread.
 type sleeper struct{ offset time.Duration }
 
 // newSleeper returns a sleeper for instants counted from start.

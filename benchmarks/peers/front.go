@@ -21,11 +21,10 @@ import (
 // likeFunc likes once and returns the count.
 type likeFunc func(ctx context.Context, item, user int64) (count int64, err error)
 
-// frontPatience is for a request's headers, and for requests at a front's end.
+// frontPatience is the timeout for request headers and for shutdown.
 const frontPatience = 30 * time.Second
 
-// The pools of the fronts: 16 was the best number of sessions for two
-// statements; Redis likes them many.
+// Connection pool sizes. Postgres was fastest with 16; Redis benefits from more.
 const (
 	naiveSessions = 16
 	redisSessions = 64
@@ -38,9 +37,8 @@ func (l *lab) front(ctx context.Context, kind, backend string) (*process.Process
 	})
 }
 
-// front is what that process does: a plain handler with net/http, without
-// authentication, over naive=DSN or redis=ADDRESS; or nothing=, a server that does
-// nothing.
+// front runs in the child process. It serves a plain net/http handler without authentication, for naive=DSN,
+// redis=ADDRESS, or nothing= (a no-op server).
 func front(ctx context.Context, backend, addr string) error {
 	if backend == "nothing=" {
 		return serveNothing(ctx, addr)
@@ -84,7 +82,7 @@ func openFront(ctx context.Context, backend string) (like likeFunc, end func(), 
 	return func(ctx context.Context, item, user int64) (int64, error) { return naiveLike(ctx, pool, item, user) }, pool.Close, nil
 }
 
-// naiveLike is what a handler for likes usually begins with.
+// naiveLike is the usual first implementation of a like.
 func naiveLike(ctx context.Context, pool *pgxpool.Pool, item, user int64) (count int64, err error) {
 	err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		added, err := tx.Exec(ctx, `insert into user_likes (user_id, item_id, item_type) values ($1, $2, 1) on conflict do nothing`, user, item)
@@ -116,12 +114,12 @@ func likeHandler(like likeFunc) http.Handler {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(map[string]int64{"count": count}) // a client that is gone needs none
+		_ = json.NewEncoder(w).Encode(map[string]int64{"count": count}) // fails only if the client has left
 	})
 	return mux
 }
 
-// frontScript likes through a front.
+// frontScript sends likes to the plain HTTP handler.
 func frontScript(addr string, t runner.Traffic) func(int) runner.Script {
 	return func(int) runner.Script {
 		p := runner.NewPicker(t)

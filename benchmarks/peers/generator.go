@@ -64,8 +64,7 @@ func (l *lab) generated(ctx context.Context, connections int, rate float64, d ti
 	return s, err
 }
 
-// raw measures the least that a client can do: write the same bytes, read as many as
-// the answer has.
+// raw measures a minimal client, which writes fixed bytes and reads a fixed-length response.
 func (l *lab) raw(ctx context.Context, connections int, d time.Duration) (s runner.Sample, err error) {
 	p, err := l.front(ctx, "nothing", "")
 	if err != nil {

@@ -18,8 +18,7 @@ type grown struct {
 	rows int64
 }
 
-// grow makes a database with so many likes. Item 1 has a tenth of them; of the rest
-// each item has ten.
+// grow makes a database with the given number of likes. Item 1 has a tenth of them; of the rest each item has ten.
 func (l *lab) grow(ctx context.Context, rows int64) (g grown, err error) {
 	g.rows = rows
 	if g.name, err = l.pg.Fresh(ctx, baseline.Registers()); err != nil {
@@ -40,7 +39,7 @@ const (
 	readConnections = 8
 )
 
-// onGrown lends a process on a grown database.
+// onGrown runs a function against a server on a large database.
 func (l *lab) onGrown(ctx context.Context, g grown, do func(p *process.Process) (runner.Sample, error)) (runner.Sample, error) {
 	p, err := l.serve(ctx, g.name)
 	if err != nil {
@@ -76,7 +75,7 @@ func (l *lab) growing(ctx context.Context, g grown, connections int, d time.Dura
 	return s, err
 }
 
-// logged measures the default workload's writes, with what they cost in log.
+// logged measures the default workload's writes, and their WAL volume.
 func (l *lab) logged(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
 	before, err := l.pg.ReadLog(ctx, g.name)
 	if err != nil {
@@ -95,11 +94,11 @@ func (l *lab) logged(ctx context.Context, g grown, connections int, d time.Durat
 	return s, err
 }
 
-// writes are those of the default workload.
+// writes returns the default workload's writes.
 func (l *lab) writes(addr string, g grown) func(int) runner.Script {
 	mix, err := workload.Named("write")
 	if err != nil {
-		panic(err) // it is one of ours
+		panic(err) // a built-in workload
 	}
 	target := workload.Target{Host: addr, Token: l.Token, ItemType: "post"}
 	of := workload.Population{Users: runner.Users - 1, Items: g.rows / 10}
@@ -120,7 +119,7 @@ func (l *lab) writes(addr string, g grown) func(int) runner.Script {
 func (l *lab) ofWorkload(addr, name string, g grown) func(int) runner.Script {
 	mix, err := workload.Named(name)
 	if err != nil {
-		panic(err) // it is one of ours
+		panic(err) // a built-in workload
 	}
 	target := workload.Target{Host: addr, Token: l.Token, ItemType: "post"}
 	return func(connection int) runner.Script {

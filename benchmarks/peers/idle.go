@@ -16,13 +16,11 @@ import (
 	"likectl/tiers/tier1"
 )
 
-// turn is how many likes one way makes before the other has its turn: so few that
-// whatever else happens on the machine meets both.
+// turn is the number of likes after which the two variants alternate. It is small, so that noise affects both equally.
 const turn = 50
 
-// alone measures one caller by turns: through the batcher, and with a call of the
-// same single statement that knows of no batcher. The sample is the first; Extra has
-// the other's quantiles.
+// alone measures a single caller, alternately through the batcher and with the same statement sent directly. Extra
+// holds the direct variant's quantiles.
 func (l *lab) alone(ctx context.Context, d time.Duration) (runner.Sample, error) {
 	return l.pg.Round(ctx, baseline.Registers(), func(name string) (s runner.Sample, unsure int64, err error) {
 		service, db, err := l.openService(ctx, name)
@@ -37,7 +35,7 @@ func (l *lab) alone(ctx context.Context, d time.Duration) (runner.Sample, error)
 }
 
 func takeTurns(ctx context.Context, service *tier1.Service, db *postgres.Store, d time.Duration) (s runner.Sample, err error) {
-	ctx, cancel := context.WithTimeout(ctx, d+time.Minute) // as requests have
+	ctx, cancel := context.WithTimeout(ctx, d+time.Minute) // like a real request
 	defer cancel()
 	pick, clk := runner.NewPicker(runner.Uniform), clock.New(2)
 	batched := func() error {
@@ -55,7 +53,7 @@ func takeTurns(ctx context.Context, service *tier1.Service, db *postgres.Store, 
 		latency[i] = hdrhistogram.New(1, int64(time.Minute/time.Microsecond), 3)
 	}
 	start := time.Now()
-	for i := 0; time.Since(start) < d || s.Done < 2*turn; i = 1 - i { // each has a turn, however slow
+	for i := 0; time.Since(start) < d || s.Done < 2*turn; i = 1 - i { // run each variant at least once
 		for range turn {
 			from := time.Now()
 			if err := ways[i](); err != nil {

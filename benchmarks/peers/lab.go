@@ -17,7 +17,7 @@ import (
 	"likectl/benchmarks/process"
 )
 
-// lab is what all cases share: the servers, the programs, a folder.
+// lab holds the servers, programs and folder that all cases share.
 type lab struct {
 	process.Lab
 
@@ -87,8 +87,7 @@ func (l *lab) buildBase(ctx context.Context) error {
 	return process.Build(ctx, module, l.base, ".", "GOTOOLCHAIN="+pocketToolchain, "GOWORK=off")
 }
 
-// measureFdatasync returns the median time of a flush of 8 kB in a folder: what a
-// commit costs on this machine at least.
+// measureFdatasync returns the median time to flush 8 kB, a lower bound on a commit's latency.
 func measureFdatasync(dir string) (time.Duration, error) {
 	f, err := os.CreateTemp(dir, "fdatasync")
 	if err != nil {

@@ -48,8 +48,7 @@ func edge(item, user int64) likes.Edge {
 	return likes.Edge{Counter: likes.Likes, User: likes.UserID(user), Item: likes.Item{Type: 1, ID: likes.ItemID(item)}}
 }
 
-// interfaced measures callers of the service in this process: every like is a call
-// of its own, and durable when it is answered.
+// interfaced measures in-process callers of the service. Each like is a separate, durable call.
 func (l *lab) interfaced(ctx context.Context, t runner.Traffic, n int, d time.Duration) (runner.Sample, error) {
 	return l.pg.Round(ctx, baseline.Registers(), func(name string) (s runner.Sample, unsure int64, err error) {
 		service, db, err := l.openService(ctx, name)

@@ -25,7 +25,7 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// options are what the program is told.
+// options holds the parsed command line.
 type options struct {
 	full bool
 	only *regexp.Regexp
@@ -59,7 +59,7 @@ func run(ctx context.Context, o options) (err error) {
 	p.only = o.only
 	r := Report{Report: runner.NewReport(p.rounds, p.length), Full: o.full}
 	if err := os.MkdirAll(o.out, 0o755); err != nil { //nolint:gosec // results are for everybody
-		return err // better now than at the end
+		return err // fail before the long run
 	}
 	l, err := openLab(ctx)
 	if err != nil {

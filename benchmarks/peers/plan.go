@@ -51,7 +51,7 @@ type plan struct {
 	few, many int64
 }
 
-// A smoke run shows that everything works; its numbers are worth little.
+// shortPlan is a smoke test. Its numbers are not meaningful.
 func shortPlan() plan {
 	return plan{length: 600 * time.Millisecond, scan: time.Second, cycle: 2 * time.Second, rounds: 1, few: 20_000, many: 200_000}
 }
@@ -61,8 +61,8 @@ func fullPlan() plan {
 	return plan{length: 2 * time.Second, scan: 2 * time.Second, cycle: time.Minute, rounds: 6, few: 100_000, many: 10_000_000}
 }
 
-// scanned are the ways to use Postgres, each with all numbers of clients that are
-// tried. The best one and the last take part in the rounds.
+// scanned returns the Postgres schemes with every client count to try. The fastest and the largest count enter the
+// rounds.
 func (l *lab) scanned() []*runner.Case {
 	clients := [...]int{1, 4, 16, 64}
 	var all []*runner.Case
@@ -130,7 +130,7 @@ func (l *lab) fixed(few, many *grown) []*runner.Case {
 		})
 	}
 	add(Alone, runner.Uniform, 1, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.alone(ctx, 5*d) // one caller at a time: a P99 of a usual round would stand on a dozen likes
+		return l.alone(ctx, 5*d) // run longer, or a single caller's P99 would rest on a dozen likes
 	})
 	add(Small, "default", 256, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.growing(ctx, *few, 256, d)

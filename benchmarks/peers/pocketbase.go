@@ -44,7 +44,7 @@ func (l *lab) startBase(ctx context.Context, synchronous string, hot int) (p *pr
 	return p, func() error { return errors.Join(p.Stop(), os.RemoveAll(dir)) }, nil
 }
 
-// baseSettings reads back what PocketBase says of itself.
+// baseSettings reads PocketBase's effective settings.
 func (l *lab) baseSettings(ctx context.Context) (all []baseline.Setting, err error) {
 	for _, s := range []struct{ setting, number string }{{durable, "2"}, {asShipped, "1"}} { // pragma synchronous
 		setting, number := s.setting, s.number

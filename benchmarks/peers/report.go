@@ -11,15 +11,15 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// Report is what a run of this program has found.
+// Report holds a run's results.
 type Report struct {
 	runner.Report
 
-	// Full is false for a smoke run, whose numbers are worth little.
+	// Full is false for a smoke test, whose numbers are not meaningful.
 	Full bool `json:"full"`
 	// Fdatasync is the median time of a flush of 8 kB.
 	Fdatasync time.Duration `json:"fdatasync_ns"`
-	// Settings are what the servers say of their durability.
+	// Settings holds the servers' durability settings.
 	Settings []baseline.Setting `json:"settings"`
 }
 
@@ -32,7 +32,7 @@ func (r *Report) name() string {
 	return name
 }
 
-// markdown writes the report for people.
+// markdown writes the report as text.
 func (r *Report) markdown() string {
 	var b strings.Builder
 	b.WriteString(r.Head("Tier 1 beside what people use instead"))
@@ -89,7 +89,7 @@ func (r *Report) table(b *strings.Builder) {
 	}
 }
 
-// processors are the CPU of all processes of a case.
+// processors returns the CPU time of all processes in a case.
 func processors(c *runner.Case) string {
 	names := map[string]bool{}
 	for _, s := range c.Samples {

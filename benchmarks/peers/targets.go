@@ -9,10 +9,10 @@ import (
 // measures judges the cases of a run.
 type measures struct{ runner.Judge }
 
-// serverAndDatabase is what a like costs without the load generator.
+// serverAndDatabase is a like's CPU time, excluding the load generator.
 var serverAndDatabase = runner.CPU(runner.Server, runner.Database)
 
-// judge holds everything that was measured against the targets.
+// judge compares the measurements with their goals.
 func judge(cases []*runner.Case) []runner.Target {
 	m := &measures{runner.Judge{Cases: cases}}
 	m.postgres()
@@ -25,7 +25,7 @@ func judge(cases []*runner.Case) []runner.Target {
 	return m.Targets
 }
 
-// postgres are P1 to P3: likes per second beside plain Postgres.
+// postgres compares likes per second with plain Postgres.
 func (m *measures) postgres() {
 	for _, t := range []struct {
 		id, what string
@@ -54,7 +54,7 @@ func (m *measures) postgres() {
 	}
 }
 
-// costs is P4: processor time of server and database.
+// costs checks the CPU time of server and database.
 func (m *measures) costs() {
 	for _, t := range []runner.Traffic{runner.Hot, runner.Uniform, runner.Zipf} {
 		m.Absolute(runner.Target{ID: "P4", What: "CPU of server and database per like, single requests", Unit: "us", Bound: 30}, m.Find(HTTP, t, 0), serverAndDatabase)
@@ -64,7 +64,7 @@ func (m *measures) costs() {
 	}
 }
 
-// idle is P5: what batching costs who is alone, and gives who is not.
+// idle checks the cost of batching for a single caller, and its gain for many.
 func (m *measures) idle() {
 	c := m.Find(Alone, runner.Uniform, 0)
 	m.Absolute(runner.Target{ID: "P5", What: "one caller: median batched over unbatched", Unit: "x", Bound: 1.05}, c,
@@ -77,8 +77,7 @@ func (m *measures) idle() {
 	}
 }
 
-// growth is P6. "Flat" is taken as within a quarter: so much do the quantiles 99 of two
-// equal runs of this length differ.
+// growth checks that latency stays flat as data grows. It allows 25%, the variation in P99 between identical runs.
 func (m *measures) growth() {
 	few, many := m.Find(Small, "default", 0), m.Find(Large, "default", 0)
 	m.Ratio(runner.Target{ID: "P6", What: "CPU of server and database per like, many rows over few", Bound: 1.15}, many, few, serverAndDatabase)
@@ -93,7 +92,7 @@ func (m *measures) growth() {
 	m.Absolute(runner.Target{ID: "P6", What: "log per like, default workload", Unit: "B", Bound: 300, Note: note}, c, func(s runner.Sample) float64 { return s.WAL })
 }
 
-// reads is P8. Its first line is a goal of tier 2 and is printed for comparison.
+// reads checks the read rates. The first goal belongs to tier 2, and is shown for comparison.
 func (m *measures) reads() {
 	page, one := m.Find(Counts, "default", 0), m.Find(Count, runner.Hot, 0)
 	m.Ratio(runner.Target{ID: "P8", What: "CPU of a page of 50 counts over one count", Bound: 1.5, Note: "a goal of tier 2, where reads are cached"}, page, one, serverAndDatabase)
@@ -101,7 +100,7 @@ func (m *measures) reads() {
 	m.Absolute(runner.Target{ID: "P8", What: "counts per second in pages of 50", Unit: "/s", AtLeast: true, Bound: 1e6}, page, func(s runner.Sample) float64 { return 50 * s.Rate })
 }
 
-// others is P15: beside Redis and PocketBase.
+// others compares likectl with Redis and PocketBase.
 func (m *measures) others() {
 	for _, t := range []runner.Traffic{runner.Hot, runner.Uniform} {
 		redis := m.Find(RedisAlways, t, 0)
@@ -114,7 +113,7 @@ func (m *measures) others() {
 	m.Ratio(runner.Target{ID: "P15", What: "counts of a hot item over HTTP, over PocketBase", AtLeast: true, Bound: 10}, m.Find(Count, runner.Hot, 0), m.Find(BaseCount, runner.Hot, 0), runner.Rate)
 }
 
-// generator is P14.
+// generator checks the load generator's own speed.
 func (m *measures) generator() {
 	m.Ratio(runner.Target{ID: "P14", What: "CPU of the load generator per request over a raw socket client", Bound: 1.5}, m.Find(Load, "", 0), m.Find(Raw, "", 0),
 		func(s runner.Sample) float64 { return s.CPU[runner.Own] })

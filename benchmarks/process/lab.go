@@ -13,18 +13,18 @@ import (
 	"syscall"
 )
 
-// Lab is what benchmarks of likectl's processes share.
+// Lab holds the binary, folders and token that benchmarks share.
 type Lab struct {
-	Dir     string // a folder for whatever there is
+	Dir     string // scratch folder
 	Self    string // the running binary, which may serve too
 	Likectl string // the binary
 	Data    string // likectl's data folder
-	Token   string // of a service
+	Token   string // a service token
 
 	closers []func() error
 }
 
-// Open builds likectl and makes a token. After an error too, Close ends what was opened.
+// Open builds likectl and mints a token. Call Close even after an error.
 func (l *Lab) Open(ctx context.Context) (err error) {
 	if l.Dir, err = os.MkdirTemp("", "likectl-benchmark"); err != nil {
 		return err
@@ -54,10 +54,10 @@ func (l *Lab) Command(ctx context.Context, env []string, args ...string) (string
 	return strings.TrimSpace(string(out)), nil
 }
 
-// Opened adds how to end what was opened last.
+// Opened registers a cleanup function for Close.
 func (l *Lab) Opened(end func() error) { l.closers = append(l.closers, end) }
 
-// Close ends everything, in reverse.
+// Close runs the cleanup functions in reverse order.
 func (l *Lab) Close() error {
 	var errs []error
 	for _, end := range slices.Backward(l.closers) {

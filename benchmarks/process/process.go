@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/porttest"
 )
 
-// Process is a server program of this machine.
+// Process is a locally running server.
 type Process struct {
 	// Addr is where it accepts connections, HOST:PORT.
 	Addr string
@@ -26,7 +26,7 @@ type Process struct {
 	done chan error
 }
 
-// patience is for a server's start and end.
+// patience is the timeout for starting and stopping a server.
 const patience = 30 * time.Second
 
 // Start starts a program and returns once it accepts connections. args gets
@@ -76,7 +76,7 @@ func (p *Process) accepts(ctx context.Context) error {
 	}
 }
 
-// Stop ends the program in good order: it closes its sessions.
+// Stop shuts the program down gracefully.
 func (p *Process) Stop() error {
 	_ = p.cmd.Process.Signal(syscall.SIGTERM) // it may have ended
 	select {

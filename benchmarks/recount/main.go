@@ -1,6 +1,5 @@
 // Command recount counts the likes in an import file without likectl: it shares
-// no code with it, only the written rule, so that both can be held against each
-// other. It reads CSV or JSONL and writes item_type,item_id,likes of every item
+// no code with it, only the written rule, so that it is an independent check. It reads CSV or JSONL and writes item_type,item_id,likes of every item
 // that the file names, sorted; items without likes have 0.
 //
 //	go run ./benchmarks/recount events.csv > counts.csv
@@ -66,7 +65,7 @@ type edge struct {
 	user int64
 }
 
-// state is what the winning line says.
+// state holds an edge's winning line.
 type state struct {
 	micros int64
 	liked  bool
@@ -74,7 +73,7 @@ type state struct {
 
 type fold map[edge]state
 
-// add takes a line. Lines come in order, so of equal times the newcomer wins.
+// add applies a line. On equal times the later line wins.
 func (f fold) add(fields map[string]string) error {
 	if c := fields["counter"]; c != "" && c != "likes" {
 		return nil

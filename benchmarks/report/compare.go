@@ -1,5 +1,4 @@
-// Package report turns runs into what people read: comparisons, Markdown, HTML with
-// plots, and lines for benchstat.
+// Package report formats benchmark results: comparisons, Markdown, HTML with plots, and lines for benchstat.
 package report
 
 import (
@@ -17,7 +16,7 @@ import (
 	"likectl/benchmarks/result"
 )
 
-// Difference is one measure of two sets of runs.
+// Difference compares one metric between two sets of runs.
 type Difference struct {
 	Measure string `json:"measure"`
 	Unit    string `json:"unit"`
@@ -34,13 +33,11 @@ type Difference struct {
 	// P is the probability of samples this different from equal servers
 	// (Mann-Whitney U test).
 	P float64 `json:"p"`
-	// Differs: P is small for so many measures, and the change large enough to
-	// matter.
+	// Differs is true if the change is statistically significant and large enough to matter.
 	Differs bool `json:"differs"`
 }
 
-// Bound is one of an interval; infinite, which is null in JSON, if there are too few values
-// to say.
+// Bound is one end of a confidence interval. With too few values it is infinite, which is null in JSON.
 type Bound float64
 
 // MarshalJSON implements [json.Marshaler].
@@ -51,7 +48,7 @@ func (b Bound) MarshalJSON() ([]byte, error) {
 	return json.Marshal(float64(b))
 }
 
-// Comparison is all of them.
+// Comparison holds the differences of all metrics.
 type Comparison struct {
 	// Samples says what was compared: whole runs, or the seconds of runs.
 	Samples     string       `json:"samples"`
@@ -64,13 +61,13 @@ const (
 	// alpha is the probability of finding any difference between equal servers; it
 	// is shared by the measures (Bonferroni).
 	alpha = 0.01
-	// minChange is what a change must be at least: seconds of one run resemble
-	// each other more than chance would have it, and nobody acts on less.
+	// minChange is the smallest change reported. The seconds of one run are correlated, so smaller changes can look
+	// significant.
 	minChange = 0.03
-	// minRuns is how many runs on each side are compared as such. With fewer, their
-	// seconds are: of five against five the test finds nothing rarer than 1 in 126.
+	// minRuns is the number of runs per side needed to compare whole runs. With fewer, their seconds are compared,
+	// because five against five cannot give a P below 1/126.
 	minRuns = 8
-	// confidence is that of the intervals.
+	// confidence is the level of the confidence intervals.
 	confidence = 0.95
 )
 
@@ -123,8 +120,7 @@ func Compare(old, now []result.Run) (c Comparison, err error) {
 	return c, nil
 }
 
-// rarest is the least P that the test can give for so many values: that of all of one side
-// below all of the other, either way.
+// rarest returns the smallest P possible for these sample sizes, which occurs when the samples do not overlap.
 func rarest(n1, n2 int) float64 {
 	p := 2.0
 	for i := range n1 { // by the binomial coefficient of n1+n2 over n1
@@ -213,7 +209,7 @@ func (c *Comparison) Different() bool {
 	return slices.ContainsFunc(c.Differences, func(d Difference) bool { return d.Differs })
 }
 
-// Text prints the comparison for people.
+// Text prints the comparison as text.
 func (c *Comparison) Text(out io.Writer) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	row := func(format string, args ...any) { _, _ = fmt.Fprintf(t, format, args...) } // Flush returns its errors

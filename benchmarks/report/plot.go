@@ -10,8 +10,7 @@ import (
 	"likectl/benchmarks/result"
 )
 
-// distribution shows latencies by how rare they are: the x of quantile q is
-// 1/(1-q), so that 90, 99 and 99.9 % are as far from each other.
+// distribution plots tail latency. Quantile q is at x = 1/(1-q), so that 90%, 99% and 99.9% are evenly spaced.
 func distribution(runs []result.Run) (chart, error) {
 	c := chart{title: "Latency by quantile", x: "1 / (1 - quantile): 10 is P90, 100 is P99", y: "ms", logX: true, logY: true}
 	for i := range runs {

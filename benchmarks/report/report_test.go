@@ -61,7 +61,7 @@ func measure(ctx context.Context, delay time.Duration, rate float64, d time.Dura
 func TestCompareSeesAFifthMoreDelayAndNothingElse(t *testing.T) {
 	longtest.Only(t, "benchmarks")
 	var old, same, slower result.Run
-	var runs errgroup.Group // at once: what else the machine does meets all of them
+	var runs errgroup.Group // concurrently, so that noise affects all equally
 	for run, delay := range map[*result.Run]time.Duration{&old: 30 * time.Millisecond, &same: 30 * time.Millisecond, &slower: 36 * time.Millisecond} {
 		runs.Go(func() (err error) {
 			*run, err = measure(t.Context(), delay, 200, 16*time.Second)

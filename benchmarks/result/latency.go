@@ -15,8 +15,7 @@ type Latency struct {
 	P99   float64 `json:"p99_ms"`
 	P999  float64 `json:"p999_ms"`
 	Max   float64 `json:"max_ms"`
-	// HDR is the whole of it: an HdrHistogram of microseconds in its V2 encoding,
-	// compressed, in base64.
+	// HDR is the full distribution: an HdrHistogram of microseconds in its V2 encoding, compressed, in base64.
 	HDR string `json:"hdr,omitempty"`
 }
 

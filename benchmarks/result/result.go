@@ -1,5 +1,4 @@
-// Package result is what a benchmark run found, as it is kept in a file, printed and
-// compared.
+// Package result defines benchmark results and their file format.
 package result
 
 import (
@@ -23,22 +22,19 @@ type Run struct {
 	Machine  Machine   `json:"machine"`
 	Workload Workload  `json:"workload"`
 
-	// Wanted is the rate of requests that was asked for, 0: as fast as possible.
-	// Achieved is that of the answers as wanted.
+	// Wanted is the target request rate, or 0 for unlimited. Achieved is the rate of successful responses.
 	Wanted   float64 `json:"wanted"`
 	Achieved float64 `json:"achieved"`
 	// Seconds is how long the measurement took.
 	Seconds float64 `json:"seconds"`
-	// Invalid are the reasons for which the run says nothing about the server: none
-	// if it is valid.
+	// Invalid lists the reasons why the run is invalid, if any.
 	Invalid []string `json:"invalid"`
-	// Limited: one of them is that the generator itself, or the machine, was what was
-	// slow; nothing is known about the server then.
+	// Limited means that the generator or the machine was the bottleneck, so the server's limit is unknown.
 	Limited bool `json:"generator_limited,omitempty"`
 
 	Kinds  []Kind  `json:"kinds"`
 	Series []Point `json:"series"`
-	// Late is by how much the generator itself was late.
+	// Late is the generator's own delay in sending requests.
 	Late      Latency   `json:"late"`
 	Processes []Process `json:"processes"`
 	Server    Server    `json:"server"`
@@ -46,13 +42,13 @@ type Run struct {
 	Check *Check `json:"check"`
 }
 
-// Target is what was measured.
+// Target describes the measured server.
 type Target struct {
 	URL     string `json:"url"`
 	Version string `json:"version"`
 }
 
-// Workload is what was sent.
+// Workload describes the traffic.
 type Workload struct {
 	Name        string  `json:"name"`
 	Seed        uint64  `json:"seed"`
@@ -65,13 +61,13 @@ type Workload struct {
 	Duration    float64 `json:"duration_s"`
 }
 
-// Kind are the requests of one kind.
+// Kind holds the statistics for one kind of request.
 type Kind struct {
 	Name   string           `json:"name"`
 	Sent   int64            `json:"sent"`
 	OK     int64            `json:"ok"`
 	Errors map[string]int64 `json:"errors,omitempty"`
-	// Rate is that of the answers as wanted.
+	// Rate counts successful responses.
 	Rate float64 `json:"rate"`
 	// Latency counts from when a request was due, Service from its sending.
 	Latency Latency `json:"latency"`
@@ -85,7 +81,7 @@ type Point struct {
 	Failed int64   `json:"failed"`
 	P50    float64 `json:"p50_ms"`
 	P99    float64 `json:"p99_ms"`
-	// Log and Flushes are those of Server, in this second.
+	// Log and Flushes are this second's WAL bytes and flushes.
 	Log     int64 `json:"log_bytes,omitempty"`
 	Flushes int64 `json:"log_flushes,omitempty"`
 	// CPU is the processors that each process used, by its name.
@@ -96,17 +92,17 @@ type Point struct {
 type Process struct {
 	Name string  `json:"name"`
 	CPU  float64 `json:"cpu_s"`
-	// PerRequest is in microseconds per answer as wanted.
+	// PerRequest is in microseconds per successful response.
 	PerRequest float64 `json:"cpu_us_per_request"`
 }
 
-// Server is what the server's own metrics say about the measurement.
+// Server holds figures from the server's own metrics.
 type Server struct {
 	// Commits are durable transactions of writes, Operations the likes in them.
 	Commits    float64 `json:"commits"`
 	Operations float64 `json:"operations"`
-	// Log is what the database wrote to its log, in bytes, and Flushes how often it
-	// flushed it; 0 if nobody looked, Flushes -1 if the server does not tell.
+	// Log and Flushes are the database's WAL bytes and flush count, or 0 if not measured. Flushes is -1 if Postgres
+	// does not report it.
 	Log     int64 `json:"log_bytes"`
 	Flushes int64 `json:"log_flushes"`
 }
@@ -117,7 +113,7 @@ type Check struct {
 	Different int64 `json:"different"`
 }
 
-// Valid says whether the run says anything.
+// Valid reports whether the run's results can be trusted.
 func (r *Run) Valid() bool { return len(r.Invalid) == 0 }
 
 // Kind returns the requests of a kind.
@@ -130,11 +126,10 @@ func (r *Run) Kind(name string) (Kind, bool) {
 	return Kind{}, false
 }
 
-// Failed returns how many requests had no answer as wanted.
+// Failed returns the number of unsuccessful requests.
 func (k *Kind) Failed() int64 { return k.Sent - k.OK }
 
-// CheckPath returns an error if a file could not be stored at the path later: before
-// minutes are spent on what is in it.
+// CheckPath checks that a result can be written to path, before a long run starts.
 func CheckPath(path string) error {
 	if path == "" {
 		return nil
@@ -150,8 +145,7 @@ func CheckPath(path string) error {
 	return nil
 }
 
-// Write stores runs in a file, a line of JSON each. The file appears at once and
-// whole.
+// Write atomically stores runs in a file, one JSON line each.
 func Write(path string, runs ...Run) (err error) {
 	if err := CheckPath(path); err != nil {
 		return err

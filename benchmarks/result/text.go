@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 )
 
-// Text prints a run for people.
+// Text prints a run as text.
 func (r *Run) Text(out io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s on %s (likectl %s), %s\n", r.Workload.Name, r.Target.URL, r.Target.Version, r.Started.Format("2006-01-02 15:04:05 MST"))

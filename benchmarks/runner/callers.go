@@ -12,8 +12,7 @@ import (
 // Warmup is the part of a round that is not in the rate.
 const Warmup = 0.15
 
-// Callers runs do from so many goroutines for a while, each after its last call has
-// returned. It fails with the first error.
+// Callers calls do in a closed loop from several goroutines, and stops at the first error.
 func Callers(ctx context.Context, n int, d time.Duration, do func(ctx context.Context, caller int) error) (Sample, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -83,7 +83,7 @@ func Drive(ctx context.Context, l Load) (s Sample, unsure int64, err error) {
 // tally counts the likes or reads of a run over all connections.
 type tally struct{ good, bad, answers atomic.Int64 }
 
-// source is a script that counts.
+// source wraps a script and counts its results.
 type source struct {
 	Script
 
@@ -94,7 +94,7 @@ type source struct {
 // Next implements [load.Source].
 func (s *source) Next(b []byte) ([]byte, load.Kind) {
 	b, s.size = s.Script.Next(b)
-	s.to.bad.Add(s.size) // until it is answered
+	s.to.bad.Add(s.size) // counted as failed until the response arrives
 	return b, 0
 }
 

@@ -1,6 +1,5 @@
-// Package runner is what the benchmarks of peers and tiers share: it runs cases in
-// interleaved rounds, sends their load, counts the CPU time of each process, and judges
-// targets by ratios within a round.
+// Package runner is shared by the benchmarks of peers and tiers: it runs cases in interleaved rounds, sends their
+// load, counts the CPU time of each process, and judges targets by ratios within a round.
 package runner
 
 import (
@@ -72,8 +71,8 @@ type turn struct {
 	round int
 }
 
-// Run runs all cases N times, there and back, so that whatever drifts on the machine meets both
-// ends. A case that fails is noted in its Missing. The error is ErrWrong or that of the context.
+// Run runs all cases N times, alternating their order, so that changes in machine speed affect all equally. A case
+// that fails is noted in its Missing. The error is ErrWrong or that of the context.
 func (r Rounds) Run(ctx context.Context, cases []*Case) error {
 	order := slices.Clone(cases)
 	rest := make([]turn, 0, r.N*len(cases))
@@ -146,7 +145,7 @@ func (r Rounds) visit(ctx context.Context, cases []turn, up, again bool) (stays 
 	return stays, nil
 }
 
-// try runs a step. Neither a hang nor a panic of it loses what the others have measured.
+// try runs a step, and converts a hang or panic into an error.
 func (r Rounds) try(ctx context.Context, step func(context.Context) error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()

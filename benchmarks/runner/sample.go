@@ -10,26 +10,23 @@ import (
 	"likectl/benchmarks/bench"
 )
 
-// Sample is what one case did in one round.
+// Sample is one case's result in one round.
 type Sample struct {
 	// Round counts from 0.
 	Round int `json:"round"`
 	// Rate is in likes, or reads, per second.
 	Rate float64 `json:"per_s"`
-	// Done is how many were answered as wanted in the whole round.
+	// Done counts the round's successful operations.
 	Done int64 `json:"done"`
-	// CPU is the processor time by process, in microseconds per like or read. The
-	// load generator is one of them, or the own process where both are one.
+	// CPU is the processor time by process, in microseconds per like or read. It includes the load generator.
 	CPU map[string]float64 `json:"cpu_us"`
-	// Syncs are fsyncs of the database's log per like, WAL bytes of log; 0 where
-	// nobody counts them.
+	// Syncs and WAL are the log's fsyncs and bytes per like, or 0 if not measured.
 	Syncs float64 `json:"fsyncs,omitempty"`
 	WAL   float64 `json:"wal_bytes,omitempty"`
 	// P50 and P99 are latencies in milliseconds, 0 where none are taken.
 	P50 float64 `json:"p50_ms,omitempty"`
 	P99 float64 `json:"p99_ms,omitempty"`
-	// Drifted is how many counts differ from their edges; only a system that is
-	// shown for it may have any.
+	// Drifted counts wrong counters. Only systems known to miscount may have any.
 	Drifted int64 `json:"drifted,omitempty"`
 	// Extra are measures of one case alone, by name.
 	Extra map[string]float64 `json:"extra,omitempty"`
@@ -46,7 +43,7 @@ func (s *Sample) Set(name string, v float64) {
 // Roles of processes in Sample.CPU.
 const (
 	Own      = "load"     // this process: the load generator, or the callers
-	Server   = "server"   // what answers HTTP
+	Server   = "server"   // the HTTP server
 	Database = "database" // Postgres or Redis
 	Client   = "client"   // pgbench
 )
@@ -89,7 +86,7 @@ func (m *Meter) PerLike(n int64) map[string]float64 {
 func selfCPU() time.Duration {
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
-		return 0 // never with these arguments (getrusage(2))
+		return 0 // cannot fail with these arguments
 	}
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
@@ -102,7 +99,7 @@ func PerOne(cpu time.Duration, n int64) float64 {
 // ErrWrong means that a store lost or miscounted likes. It ends the benchmark.
 var ErrWrong = errors.New("wrong counts")
 
-// Account is what a store holds after a round.
+// Account summarizes a store's contents after a round.
 type Account struct {
 	Edges, Counted, Drifted int64
 }

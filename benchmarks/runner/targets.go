@@ -19,15 +19,15 @@ type Target struct {
 	Low   float64 `json:"low"`
 	High  float64 `json:"high"`
 	Unit  string  `json:"unit"`
-	// AtLeast says which way Bound goes.
+	// AtLeast is true if Bound is a minimum.
 	AtLeast bool    `json:"at_least"`
 	Bound   float64 `json:"bound"`
 	Pass    bool    `json:"pass"`
-	// Upper: the bound is one for High, not for the median.
+	// Upper applies the bound to High instead of the median.
 	Upper bool `json:"upper,omitempty"`
 	// Missing: its cases were run, and gave no figure.
 	Missing bool `json:"missing,omitempty"`
-	// Note says what to know about it.
+	// Note is a remark for the report.
 	Note string `json:"note,omitempty"`
 }
 
@@ -75,7 +75,7 @@ func Summary(values []float64) (center, low, high float64) {
 	}
 	thresholds := benchmath.DefaultThresholds
 	s := benchmath.AssumeNothing.Summary(benchmath.NewSample(slices.Clone(values), &thresholds), 0.95)
-	// Too few values bound nothing: their range is all that is known.
+	// With too few values the interval is infinite, so clamp it to their range.
 	return s.Center, max(s.Lo, slices.Min(values)), min(s.Hi, slices.Max(values))
 }
 
@@ -85,8 +85,7 @@ type Judge struct {
 	Targets []Target
 }
 
-// Find returns the case of a system under a traffic: with so many clients, or with
-// 0 the one with the greatest rate. nil: it was not run.
+// Find returns the case for a system, traffic and client count, or nil. A count of 0 selects the fastest case.
 func (j *Judge) Find(system string, t Traffic, clients int) (found *Case) {
 	for _, c := range j.Cases {
 		if c.Scan || c.System != system || c.Traffic != t || clients > 0 && c.Clients != clients {

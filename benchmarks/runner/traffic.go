@@ -2,7 +2,7 @@ package runner
 
 import "math/rand/v2"
 
-// Traffic is which items are liked, or another name of a load.
+// Traffic names an item distribution or another kind of load.
 type Traffic string
 
 // The kinds of traffic, alike for all systems.
@@ -19,9 +19,8 @@ const (
 	Exponent    = 1.1
 	SpreadItems = 100_000
 	Popular     = 100
-	// Users are so many that nobody likes an item twice by chance: then every like
-	// is a first one in all systems. They fit into a double, since some systems
-	// read numbers so.
+	// Users is large enough that no user likes an item twice by chance. Ids fit in a float64, which some systems use
+	// for numbers.
 	Users = 1 << 53
 )
 

@@ -63,7 +63,7 @@ func (s *system) putEdges(ctx context.Context) (n int64, err error) {
 	return n, s.compacted(ctx)
 }
 
-// compacted waits until Cassandra, if there is one, leaves the cores to a measurement.
+// compacted waits for Cassandra's compactions to finish, if it is running.
 func (s *system) compacted(ctx context.Context) error {
 	if s.tier < 4 {
 		return nil

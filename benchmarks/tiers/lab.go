@@ -90,7 +90,7 @@ func (l *lab) thaw(ctx context.Context, name string) error {
 // Enter implements [runner.Stage].
 func (l *lab) Enter(context.Context) error { return nil }
 
-// Leave freezes all servers, so that their background work meets no other measurement.
+// Leave freezes all servers, so that their background work disturbs no other measurement.
 func (l *lab) Leave(ctx context.Context) error {
 	for name, s := range l.servers {
 		if !l.frozen[name] {

@@ -9,7 +9,7 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// aroundTier1 orders systems so that each is measured soon before or after tier 1, its reference.
+// aroundTier1 orders systems so that each is measured just before or after tier 1, its reference.
 func aroundTier1(systems []*system) (ordered []*system) {
 	for _, tier := range []int{2, 4, 1, 5, 3} {
 		if tier <= len(systems) {

@@ -79,7 +79,7 @@ func run(ctx context.Context, o options) (err error) {
 	}
 	for _, folder := range []string{filepath.Dir(o.out), filepath.Clean(o.profile)} {
 		if err := os.MkdirAll(folder, 0o755); err != nil {
-			return err // better now than at the end
+			return err // fail before the long run
 		}
 	}
 	r := runner.NewReport(o.rounds, o.length)

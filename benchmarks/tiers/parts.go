@@ -16,7 +16,7 @@ type part struct {
 	name, about string
 	// optional parts are too slow for the default run.
 	optional bool
-	// rounds is the most that it has.
+	// rounds limits the part's number of rounds.
 	rounds  int
 	timeout time.Duration
 	cases   []*runner.Case
@@ -32,7 +32,7 @@ func (p *part) add(system string, load runner.Traffic, stage runner.Stage, run m
 	p.cases = append(p.cases, &runner.Case{System: system, Traffic: load, Stage: stage, Run: run})
 }
 
-// tiers are all that there are.
+// tiers lists every tier.
 var tiers = []int{1, 2, 3, 4, 5}
 
 // Systems and variants of a tier, as they are called in results.

@@ -11,7 +11,7 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// withoutDatabase is the name in Sample.Extra of the answers that no database was asked for.
+// withoutDatabase is the Sample.Extra key for results served without a database query.
 const withoutDatabase = "without_database_%"
 
 func (s *system) read(ctx context.Context, l runner.Load) (runner.Sample, error) {

@@ -18,7 +18,7 @@ const startQuota = 0.5
 
 func scaledOut(databases int) string { return fmt.Sprint("scale-out to ", databases) }
 
-// scaleOut is tier 3 over 1, 2 and 4 Postgres servers, each too slow to be held up by the machine.
+// scaleOut is tier 3 over 1, 2 and 4 Postgres servers, each with a CPU quota that makes it the bottleneck.
 func (l *lab) scaleOut() part {
 	p := part{name: "scale-out", rounds: fewRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Tier 3 over 1, 2 and 4 Postgres servers, each confined to %g of a core. One aggregator applies a backlog of %s likes

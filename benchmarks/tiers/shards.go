@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/config"
 )
 
-// shards is what only tier 4 has: how a hot item is spread, and what the filter spares.
+// shards measures tier 4's hot item sharding and Bloom filter.
 func (l *lab) shards() part {
 	p := part{name: "shards", optional: true, rounds: 1, timeout: 3 * time.Minute, about: `Tier 4 without the predictor. *hot*: one item at 1.25 times hot.threshold. It is due for promotion once its average over
 hot.window reaches the threshold. A skew is the busiest partition or counter row over their mean. *spread*: first likes at 500 a second.`}

@@ -20,7 +20,7 @@ var sizedTiers = []int{1, 3, 4}
 
 func sized(tier, edges int) string { return fmt.Sprintf("size, tier %d with %d edges", tier, edges) }
 
-// size is whether cost, latency and memory stay flat as the stores grow. It has a part for each tier.
+// size measures whether cost, latency and memory stay flat as the stores grow. It has a part for each tier.
 func (l *lab) size() (parts []part) {
 	var shared *contents
 	for _, tier := range sizedTiers {

@@ -19,7 +19,7 @@ const (
 	spaceSuffix                = " space"
 )
 
-// space is what edges take in Postgres.
+// space measures the size of edges in Postgres.
 func (l *lab) space(tier1 *system) part {
 	p := part{name: "space", rounds: 1, timeout: time.Minute, about: "Edges in Postgres with their indexes, after the runs above."}
 	p.add(tierName(1)+spaceSuffix, edgeBytes, tier1, func(ctx context.Context, _ time.Duration) (got runner.Sample, _ error) {
@@ -31,7 +31,7 @@ func (l *lab) space(tier1 *system) part {
 	return p
 }
 
-// itemSpace is what the four counts of an item take in Redis.
+// itemSpace measures the Redis memory of an item's four counts.
 func (l *lab) itemSpace(s *site) part {
 	p := part{name: "space in Redis", rounds: 1, timeout: 10 * time.Minute, about: "The growth of used_memory while four counts of every item are read, with `redis.key_per_item`."}
 	p.add(s.title(), cacheBytes, s, s.cacheSize)

@@ -29,7 +29,7 @@ func (v *verdicts) of(system string, load runner.Traffic) *runner.Case {
 	return v.Find(system, load, 0)
 }
 
-// judge holds what was measured against the targets.
+// judge compares the measurements with their goals.
 func judge(cases []*runner.Case, o options) []runner.Target {
 	v := &verdicts{runner.Judge{Cases: cases}}
 	v.sites()

@@ -59,7 +59,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 	require.FileExists(t, path)
 }
 
-// One short round of the tier that has the most parts: that they work, not what they say.
+// One short round of the most complex tier, to check that the benchmark runs.
 func TestTier4IsMeasuredAndChecked(t *testing.T) {
 	longtest.Only(t, "benchmarks")
 	l := newLab(testOptions("tier 4, (batch|has)"))

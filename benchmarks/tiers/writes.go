@@ -52,7 +52,7 @@ func (s *system) writes(load runner.Traffic, d time.Duration) (l runner.Load, si
 func (s *system) likes(size int, draw func() (item, user int64)) runner.Script {
 	script := runner.Likes(s.api.Addr, s.Token, size, draw)
 	script.Good = func(status int, body []byte) bool {
-		return runner.EveryEntry(status, body) && !bytes.Contains(body, []byte("pted")) // "accepted", from a rare letter
+		return runner.EveryEntry(status, body) && !bytes.Contains(body, []byte("pted")) // matches "accepted"; starting at a rare letter is faster
 	}
 	return script
 }

@@ -2,7 +2,7 @@ package workload
 
 import "math/rand/v2"
 
-// Population is who likes what: users and items are numbers from 1.
+// Population holds the numbers of users and items. Both are numbered from 1.
 type Population struct{ Users, Items int64 }
 
 // picker draws items and users of one connection.
@@ -11,7 +11,7 @@ type picker struct {
 	mix   Mix
 	of    Population
 	hot   int64 // items 1 to hot are the popular ones
-	every int64 // of the others every how many-th is ever liked
+	every int64 // only one in this many other items is ever liked
 }
 
 func newPicker(mix Mix, of Population, r *rand.Rand) picker {
@@ -48,8 +48,7 @@ func (p *picker) liked() int64 {
 // edge is one user liking one item.
 type edge struct{ user, item int64 }
 
-// memory is how many of its own likes a connection remembers to take back or to
-// repeat.
+// memory is the number of recent likes that a connection keeps, to repeat or undo them.
 const memory = 4096
 
 // recent are the last likes of a connection.

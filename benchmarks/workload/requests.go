@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/ids"
 )
 
-// Target is where requests go and in whose name.
+// Target holds the host and credentials for requests.
 type Target struct {
 	// Host is the Host header, Token a service token, ItemType the type of all
 	// items.
@@ -28,7 +28,7 @@ type source struct {
 	recent recent
 	body   []byte
 	user   int64 // of the request being made; 0: the service
-	liked  bool  // what the write in flight asks for
+	liked  bool  // the state that the pending write requests
 }
 
 var _ load.Source = (*source)(nil)
@@ -97,7 +97,7 @@ func (s *source) kind() load.Kind {
 	return Write
 }
 
-// edge draws what a write is about.
+// edge draws the user and item for a write.
 func (s *source) edge() (e edge, liked bool) {
 	switch x := s.pick.r.Float64(); {
 	case x < s.mix.Unlike:
@@ -192,8 +192,7 @@ var (
 	userLiked   = [...][]byte{[]byte(`"user_liked":false`), []byte(`"user_liked":true`)}
 )
 
-// Answered implements [load.Source]: an answer is right if its status is 200, no
-// entry of it failed, and a write left what it asked for.
+// Answered implements [load.Source]. It requires status 200, no failed entry, and the requested state after a write.
 func (s *source) Answered(k load.Kind, status int, body []byte) string {
 	switch {
 	case status != 200:

@@ -1,11 +1,7 @@
-// Package workload says what users of a like service do: which items and users
-// requests are about, what they ask, and what their answers must look like. It makes
-// the requests of [likectl/benchmarks/load] for likectl's API.
+// Package workload generates and checks likectl API requests for [likectl/benchmarks/load].
 //
-// The default is that of a social network: a thousandth of the items takes half
-// of the traffic, reads outnumber writes 100 to 1 and come for pages of 50 items, of
-// the writes a tenth takes a like back and a twentieth repeats one, and four items
-// of five are never liked.
+// The default models a social network. 0.1% of the items get half of the traffic, and 80% are never liked. Reads
+// outnumber writes 100 to 1, and ask for pages of 50 items. 10% of writes are unlikes, and 5% are repeats.
 package workload
 
 import (
@@ -30,12 +26,12 @@ const (
 // Kinds is how many kinds there are.
 const Kinds = int(kinds)
 
-// KindName returns what a kind is called in results and in --expect.
+// KindName returns a kind's name in results and in --expect.
 func KindName(k load.Kind) string {
 	return [...]string{Write: "write", Batch: "batch", Count: "count", Counts: "counts", Has: "has", Feed: "feed"}[k]
 }
 
-// KindNames returns all of them, in the order of the kinds.
+// KindNames returns the names of all kinds, in order.
 func KindNames() []string {
 	names := make([]string, Kinds)
 	for k := range names {
@@ -44,19 +40,17 @@ func KindNames() []string {
 	return names
 }
 
-// Mix is a workload: what part of the requests is of each kind, and which edges the
-// writes are about.
+// Mix defines a workload: the share of each kind of request, and the distribution of writes.
 type Mix struct {
-	// Name is what the workload is called, About says what it shows.
+	// Name identifies the workload, and About describes it.
 	Name, About string
-	// Weights are by load.Kind; their sum is what counts.
+	// Weights holds the relative frequency of each load.Kind.
 	Weights [kinds]float64
-	// Hot is the part of the traffic that goes to HotItems of the items.
+	// Hot is the fraction of traffic that goes to the popular items, and HotItems their fraction of all items.
 	Hot, HotItems float64
 	// Liked is the part of the items that are ever liked.
 	Liked float64
-	// Unlike and Repeat are the parts of the writes that take back a like of
-	// before, or send it again. The rest are first likes.
+	// Unlike and Repeat are the fractions of writes that undo or repeat an earlier like. The rest are new likes.
 	Unlike, Repeat float64
 	// Burst multiplies the rate at times.
 	Burst load.Burst
@@ -68,7 +62,7 @@ const page = 50
 // FeedSize is the number of items in a feed.
 const FeedSize = 20
 
-// mixes are the workloads that there are.
+// mixes lists the built-in workloads.
 func mixes() []Mix {
 	popular := Mix{Hot: 0.5, HotItems: 0.001, Liked: 0.2, Unlike: 0.10, Repeat: 0.05}
 	with := func(name, about string, change func(*Mix)) Mix {

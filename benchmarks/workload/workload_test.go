@@ -13,7 +13,7 @@ import (
 	"likectl/benchmarks/load"
 )
 
-// tally is what a thousand requests of a workload were.
+// tally summarizes a thousand requests of a workload.
 type tally struct {
 	kinds          map[load.Kind]int
 	likes, unlikes int

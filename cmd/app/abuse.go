@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// openGuard returns the guard against fake likes, nil if nothing of it is configured.
-// Its files are read before any store is opened, so that exit code 2 is true.
+// openGuard returns the abuse guard, or nil if no rule is configured. It runs before any store is opened, because exit
+// code 2 promises that nothing changed.
 func openGuard(ctx context.Context, cfg config.Config, metrics *telemetry.Metrics, log *slog.Logger) (*abuse.Guard, error) {
 	c := cfg.Guard()
 	if c.Empty() {

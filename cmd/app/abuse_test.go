@@ -20,8 +20,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// A served API keeps out what the configuration says, believes its proxies though
-// limits are off, counts refusals, and follows the file.
+// A server applies the configured abuse rules, trusts its proxies even with limits off, counts rejections, and reloads
+// the list.
 func TestServer_GuardsAgainstAbuse(t *testing.T) {
 	dir := t.TempDir()
 	list := filepath.Join(dir, "reputation")

@@ -13,8 +13,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// adminTTL is how long a token for one call is good: it covers the difference of
-// the clocks and no more.
+// adminTTL is the lifetime of a per-call token. It only needs to cover clock skew.
 const adminTTL = time.Minute
 
 // AdminClient returns a client of the admin listener at a URL. It signs its own tokens with the data
@@ -31,8 +30,8 @@ func AdminClient(cfg config.Config, url string) (*adminapi.Client, error) {
 	return client, err
 }
 
-// AskServer is [AdminClient] with the item types of the server, by whose names
-// likes are written: this process may be configured with others.
+// AskServer is like [AdminClient], but also fetches the server's item types, which may differ from this process's
+// configuration.
 func AskServer(ctx context.Context, cfg config.Config, url string) (*adminapi.Client, likes.ItemTypes, error) {
 	client, err := AdminClient(cfg, url)
 	if err != nil {
@@ -45,7 +44,6 @@ func AskServer(ctx context.Context, cfg config.Config, url string) (*adminapi.Cl
 	}
 	return client, types, nil
 }
-
 
 // Minter returns a signer of tokens with the secret in the configured data folder.
 func Minter(cfg config.Config) (*auth.Authority, error) {

@@ -13,9 +13,8 @@ import (
 // schemaUp returns the command that makes the schema for a configuration.
 func schemaUp(cfg config.Config) string { return sides.Command("likectl schema up", cfg) }
 
-// Unreached adds to the error of a database that did not answer what that means
-// for the likes, and the command that looks closer. One that does not go with the
-// configuration is wrong usage.
+// Unreached adds the effect on likes and a diagnostic command to a database connection error. A configuration mismatch
+// becomes a usage error.
 func Unreached(cfg config.Config, err error) error {
 	if errors.Is(err, likes.ErrInvalid) {
 		return cli.WithCode(cli.Usage, err)

@@ -196,7 +196,7 @@ func (a *AllRegions) Promote(ctx context.Context, name string, lost, execute boo
 	return p.Run(ctx)
 }
 
-// HasEmbeddedRegions reports whether the data folder has those of further regions.
+// HasEmbeddedRegions reports whether the data folder contains other regions' folders.
 func HasEmbeddedRegions(cfg config.Config) bool {
 	_, err := os.Stat(filepath.Join(cfg.Data, "regions"))
 	return err == nil

@@ -17,8 +17,8 @@ func authConfig(cfg config.Config, secret []byte, cache int) auth.Config {
 	}
 }
 
-// keySources returns auth.keys, once their files have been found good: before
-// anything is opened, so that exit code 2 is true.
+// keySources returns auth.keys after checking their files. It runs before any store is opened, because exit code 2
+// promises that nothing changed.
 func keySources(cfg config.Config) ([]auth.Source, error) {
 	sources, err := cfg.Auth.Sources()
 	if err == nil {

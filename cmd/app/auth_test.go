@@ -22,8 +22,7 @@ import (
 	"likectl/pkg/config"
 )
 
-// A served API accepts the tokens of a configured issuer, for what its key may
-// do, and stops when the file has another key.
+// A server accepts a configured issuer's tokens for the key's scopes, until the key is replaced.
 func TestServer_AcceptsTheTokensOfAuthKeys(t *testing.T) {
 	dir := t.TempDir()
 	keyFile := filepath.Join(dir, "idp.pem")

@@ -47,7 +47,7 @@ func (t *Tier) localBarrier(ctx context.Context) error {
 	return nil
 }
 
-// await waits for a backlog, unless nothing can apply it: no other process has the data folder.
+// await waits for a backlog. It fails at once for a data folder whose backlog no process is applying.
 func (t *Tier) await(ctx context.Context, appliedHere bool, backlog func() (int64, error)) error {
 	if t.shared == nil && !appliedHere {
 		return backup.Await(ctx, 0, backlog)
@@ -107,7 +107,7 @@ func (t *Tier) logEnds(ctx context.Context) (topic string, ends []store.LogBound
 	return topic, ends, err
 }
 
-// leftInLog returns how many records before these ends are not applied.
+// leftInLog returns how many records below the given offsets are not applied.
 func (t *Tier) leftInLog(ctx context.Context, topic string, ends []store.LogBounds) (int64, error) {
 	ledgers := t.stores.Ledgers(topic) // slots may have moved since the tier was opened
 	ledgers.Stripes = t.cfg.Layout().Stripes

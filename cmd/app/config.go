@@ -80,7 +80,7 @@ func (f *StoreFlags) LoadFor(admin string) (config.Config, error) {
 	return f.LoadAny()
 }
 
-// LoadAny returns the configuration, whatever it says about stores.
+// LoadAny returns the configuration without checking which stores it selects.
 func (f *StoreFlags) LoadAny() (config.Config, error) {
 	cfg, err := config.Load(f.File, f.given())
 	if err == nil {

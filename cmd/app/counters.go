@@ -38,8 +38,8 @@ func (t *Tier) checkCounters(ctx context.Context, cfg config.Config, register bo
 // Counters returns the service's counters, including those that have left the configuration.
 func (t *Tier) Counters() likes.CounterNames { return *t.counters.Load() }
 
-// NewCounters returns the configured counters that are not among the rows of a store or a backup.
-// That includes renamed ones. It refuses those that contradict a row.
+// NewCounters returns the configured counters that a store or backup does not have yet, including renamed ones. It
+// rejects counters that conflict with stored ones.
 func NewCounters(cfg config.Config, stored []tables.Row, where string) (added []tables.Row, err error) {
 	for name, c := range cfg.Counters {
 		row := tables.Row{N: [9]int64{int64(c.Stored())}, Bytes: name}

@@ -41,8 +41,7 @@ func (h *host) crossStore(r *migrate.Record) (migrate.Move, error) {
 	}), nil
 }
 
-// takeOver gives the record and the writes to the stack that is about to serve, if that has
-// another store.
+// takeOver hands the migration record and write access to the next stack, if it uses another store.
 func (h *host) takeOver(ctx context.Context, r *migrate.Record, next *stack) error {
 	if !r.Exclusive() || !r.BothOpen() {
 		return nil
@@ -59,8 +58,7 @@ func (h *host) takeOver(ctx context.Context, r *migrate.Record, next *stack) err
 	})
 }
 
-// forwardRecord gives the tier's record to the other store that it points to, in case a crash came
-// before that store took over.
+// forwardRecord copies the migration record to the store that it names, in case a crash interrupted the handover.
 func (t *Tier) forwardRecord(ctx context.Context, own config.Config) (err error) {
 	side := t.record.Side(t.record.Serving())
 	if !t.record.Mixed() || side.Embedded == t.side.Embedded {

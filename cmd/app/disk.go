@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/ladder"
 )
 
-// minFree is less than a few transactions need.
+// minFree is the free space below which the disk counts as full.
 const minFree = 64 << 10
 
 // watchDisk makes an embedded tier with a spool not ready while its disk is full. The breakers

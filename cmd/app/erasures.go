@@ -27,13 +27,13 @@ func (t *Tier) receipts(cfg config.Config, of erase.Store) (*erase.Local, error)
 	})
 }
 
-// Erasures are those of a store that a command works on, here or in a server.
+// Erasures gives a command access to erasures, directly or through a server.
 type Erasures struct {
 	erase.Registry
-	// Name says in a few words where they are.
+	// Name briefly describes the store or server.
 	Name string
 	IDs  ids.Codec
-	// Close ends the work with them.
+	// Close releases the store or the connection.
 	Close func(context.Context) error
 }
 
@@ -54,11 +54,10 @@ func OpenErasures(ctx context.Context, cfg config.Config, admin string) (*Erasur
 	return e, nil
 }
 
-// requireSecret loads the secret for a command that signs with it, which must be
-// the one of the instances on the store. It makes none.
+// requireSecret loads the secret and checks that the store's instances use it. It never creates one.
 func (t *Tier) requireSecret(ctx context.Context, cfg config.Config) error {
 	if t.shared == nil {
-		return nil // the data folder's own
+		return nil // an embedded store has already loaded its secret
 	}
 	secret, err := datadir.LoadSecret(cfg.Data)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -157,7 +156,7 @@ var errMergeInMigration = refusef("users cannot be merged during a migration; no
 
 // BeginErase implements [erase.Store].
 func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
-	err := e.t.checkRegions(ctx, false) // one may have joined since this server started
+	err := e.t.checkRegions(ctx, false) // a region may have joined since this server started
 	switch {
 	case err != nil || into == 0:
 	case e.migrating:
@@ -182,8 +181,8 @@ func (t *Tier) prepareUserMerge(ctx context.Context) error {
 	return awaitStages(ctx, t.upstream(true))
 }
 
-// migratingErasures are a stack's erasures, whichever migration is under way. While the edges are
-// in two places, the steps are tier 4's, which erase in both.
+// migratingErasures routes erasures during a migration. While edges are in two stores it uses tier 4's steps, which
+// erase from both.
 type migratingErasures struct {
 	erase.Store
 	h *host

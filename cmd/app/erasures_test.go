@@ -15,8 +15,7 @@ import (
 	"likectl/pkg/writepath"
 )
 
-// A server goes on with an erasure that broke off, may be stopped in the middle
-// of it, and tells of the user by the hash only.
+// A server resumes an interrupted erasure, can be stopped during it, and logs only the user's hash.
 func TestServer_FinishesErasuresThatBrokeOff(t *testing.T) {
 	cfg := config.Default()
 	cfg.Data, cfg.Listen, cfg.AdminListen = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"

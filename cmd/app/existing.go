@@ -11,9 +11,8 @@ import (
 	"likectl/pkg/datadir"
 )
 
-// OpenExisting opens the tier of a command that works on what is there: a
-// forgotten -c must not end in an empty store in the current folder, nor leave
-// item types of another configuration in the store.
+// OpenExisting opens an existing store for a command. It neither creates a store nor registers item types, so that a
+// forgotten -c changes nothing.
 func OpenExisting(ctx context.Context, cfg config.Config) (*Tier, error) {
 	if err := RequireStore(cfg); err != nil {
 		return nil, err
@@ -37,7 +36,7 @@ func openForImport(ctx context.Context, cfg config.Config, create bool) (*Tier, 
 		return nil, err
 	}
 	err = t.editProfile(ctx, func(p *profile) {
-		if p.IDs = cfg.IDs.Text(); p.Tier == 0 { // once a server has run, its counters stand
+		if p.IDs = cfg.IDs.Text(); p.Tier == 0 { // once a server has run, keep its counters
 			p.Counters = t.cfg.Counters
 		}
 	})

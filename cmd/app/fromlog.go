@@ -18,9 +18,8 @@ type LogTier struct {
 	fromlog.Stores
 }
 
-// OpenWithLog opens the databases of a tier with a log, and that log, for a command that
-// works beside the servers. What is not there is not made. A tier without a log, or a topic
-// that is not what the configuration says, has the exit code of wrong usage.
+// OpenWithLog opens the databases and the log for a command, and creates nothing. A tier without a log, or a
+// mismatched topic, is a usage error.
 func OpenWithLog(ctx context.Context, cfg config.Config) (t *LogTier, err error) {
 	if !cfg.Needs().Log {
 		return nil, cli.Usagef("tier %d has no log: each like is in its database when it is acknowledged; pass the configuration of a tier 3 service, as in "+
@@ -42,7 +41,7 @@ func OpenWithLog(ctx context.Context, cfg config.Config) (t *LogTier, err error)
 	if err != nil {
 		return nil, asUsage(err)
 	}
-	if opened.stores.Log == nil { // or else it is named already
+	if opened.stores.Log == nil { // otherwise the backend's name already includes the log
 		opened.Backend = fmt.Sprintf("%v, %s", log, opened.Backend)
 	}
 	t = &LogTier{Tier: opened, Stores: opened.Ledgers}

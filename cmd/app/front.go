@@ -43,7 +43,7 @@ func (f *front) enter() *stack {
 	for {
 		s := f.serving.Load()
 		s.calls.n.Add(1)
-		held := f.held.Load() // before the second look: a hold ends after the swap
+		held := f.held.Load() // load before rechecking the stack, since a hold ends after the swap
 		if held == nil && f.serving.Load() == s {
 			return s
 		}
@@ -108,7 +108,7 @@ func (f *front) serveAdmin(w http.ResponseWriter, r *http.Request) {
 	s.admin.ServeHTTP(w, r.WithContext(ctx))
 }
 
-// swap sends requests to another stack and returns when the one before has answered its own.
+// swap routes requests to another stack, and waits for the previous stack's requests to finish.
 func (f *front) swap(ctx context.Context, to *stack) error {
 	cut, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	to.calls.cut.Store(&cancellation{cut, cancel})

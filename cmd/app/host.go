@@ -119,7 +119,7 @@ func (h *host) serve(ctx context.Context, to *stack) error {
 		return nil
 	}
 	if from != nil {
-		_ = from.workers.Close(ctx, h.s.log) // which logs it
+		_ = from.workers.Close(ctx, h.s.log) // errors are logged there
 		to.forgetCatalog()
 		defer to.forgetCatalog() // for the requests in flight
 	}
@@ -142,7 +142,7 @@ func (s *stack) forgetCatalog() {
 	s.visibility.ForgetItem(likes.Item{}) // also drops "nothing is restricted"
 }
 
-// keep closes the stacks that are of none of the sides and do not serve.
+// keep closes every stack that is neither serving nor one of the given sides.
 func (h *host) keep(ctx context.Context, wanted []migrate.Side) {
 	h.stacks = slices.DeleteFunc(h.stacks, func(s *stack) bool {
 		if s == h.serving.Load() || slices.ContainsFunc(wanted, s.tier.side.Same) {
@@ -151,7 +151,7 @@ func (h *host) keep(ctx context.Context, wanted []migrate.Side) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.s.cfg.Stop)
 		defer cancel()
 		h.striped.CompareAndSwap(s.tier, nil)
-		_ = s.close(ctx) // which logs it
+		_ = s.close(ctx) // errors are logged there
 		return true
 	})
 }
@@ -226,7 +226,7 @@ func (h *host) close(ctx context.Context) (err error) {
 	return err
 }
 
-// registry is that of whichever stack serves.
+// registry returns the serving stack's registry.
 type registry struct{ h *host }
 
 func (r registry) now() migrate.Registry { return r.h.serving.Load().tier.registry() }

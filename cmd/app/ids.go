@@ -85,7 +85,8 @@ func (t *Tier) checkIDs(ctx context.Context, starting bool) error {
 	}
 	for _, kind := range []ids.Kind{ids.Users, ids.Items} {
 		text, used := t.cfg.IDs.Text().Of(kind), false
-		// Data first: a name is stored before the rows that use it. A copy may get them in any order.
+		// Check the data first, because a name is stored before the rows that use it. A replica region may receive
+		// them in any order.
 		if text && !p.IDs.Of(kind) && t.cfg.Region == t.cfg.Home() && !t.placed {
 			if used, err = t.uses(ctx, kind); err != nil {
 				return err

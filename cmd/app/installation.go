@@ -27,7 +27,7 @@ import (
 // Installation is the service that a command works on, through a server or on its stores.
 type Installation struct {
 	Access
-	// Name says in a few words where it is.
+	// Name briefly describes the store or server.
 	Name     string
 	Types    likes.ItemTypes
 	Walker   store.Walker
@@ -38,7 +38,7 @@ type Installation struct {
 	Alone bool
 }
 
-// Access is the work that both a server and a command's own process can do.
+// Access holds the operations that work both through a server and directly on the stores.
 type Access interface {
 	// Barrier is [Tier.Barrier].
 	Barrier(context.Context) error
@@ -103,7 +103,7 @@ func Describe(ctx context.Context, cfg config.Config, admin string) (types likes
 	return types, text, err
 }
 
-// With opens an installation for as long as do takes.
+// With opens an installation, calls do, and closes it.
 func With(ctx context.Context, cfg config.Config, admin string, do func(*Installation) error) error {
 	in, err := OpenInstallation(ctx, cfg, admin)
 	if err != nil {

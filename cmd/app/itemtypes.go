@@ -29,7 +29,7 @@ func RenameItemType(ctx context.Context, cfg config.Config, from, to string) (er
 		return err
 	}
 	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
-	from, to = strings.ToLower(from), strings.ToLower(to) // as stores have them
+	from, to = strings.ToLower(from), strings.ToLower(to) // stores keep names in lower case
 	switch stored, err := t.stores.All.ItemTypes(ctx); {
 	case err != nil:
 		return err
@@ -40,8 +40,7 @@ func RenameItemType(ctx context.Context, cfg config.Config, from, to string) (er
 	}
 }
 
-// checkTypes refuses item types that contradict what the store's numbers stand
-// for. They are a mistake of the configuration.
+// checkTypes returns a configuration error for item types that conflict with the stored ones.
 func checkTypes(ctx context.Context, cfg config.Config, known store.ItemTypes, register bool) error {
 	types := make(map[string]likes.ItemType, len(cfg.Items.Types))
 	for name, n := range cfg.Items.Types {

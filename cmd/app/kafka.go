@@ -64,7 +64,7 @@ func (t *Tier) openLog(ctx context.Context, cfg config.Config) (err error) {
 	return err
 }
 
-// openDeadLetters does the same for the dead letters, after openLog.
+// openDeadLetters opens or creates the dead-letter topic. Call it after openLog.
 func (t *Tier) openDeadLetters(ctx context.Context, cfg config.Config) (err error) {
 	c := t.kafka
 	c.Topic = cfg.Kafka.DeadLetterTopic
@@ -75,7 +75,7 @@ func (t *Tier) openDeadLetters(ctx context.Context, cfg config.Config) (err erro
 func (t *Tier) openLate(ctx context.Context, c kafka.Config) (tiers.Log, error) {
 	log, err := kafka.OpenLate(ctx, c, t.log)
 	if err != nil {
-		return nil, asUsage(err) // no later try does better with this configuration
+		return nil, asUsage(err) // retrying cannot fix the configuration
 	}
 	t.opened.Push("log "+c.Topic, log.Close)
 	return log, nil
@@ -84,7 +84,7 @@ func (t *Tier) openLate(ctx context.Context, c kafka.Config) (tiers.Log, error) 
 // findLog opens the log for a command. It makes no topic.
 func (t *Tier) findLog(ctx context.Context, cfg config.Config) (*kafka.Log, error) {
 	c := t.kafka
-	if c.Topic == "" { // or else a stand-in may be running already
+	if c.Topic == "" { // otherwise the substitute may be running already
 		var err error
 		if c, err = t.logConfig(ctx, cfg); err != nil {
 			return nil, err

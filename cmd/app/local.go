@@ -29,7 +29,7 @@ type local struct {
 	opened lifecycle.Stack
 }
 
-// use returns the function that ends the use.
+// use takes a reference, and returns the function that releases it.
 func (l *local) use(log *slog.Logger) func(context.Context) error {
 	l.users++
 	return func(ctx context.Context) error {

@@ -22,7 +22,7 @@ func Logger(cfg config.Log, w io.Writer) (*slog.Logger, error) {
 	return slog.New(slog.NewTextHandler(w, opts)), nil
 }
 
-// readableTimes writes durations as people do; JSON would have nanoseconds.
+// readableTimes formats durations as text. JSON logs would otherwise show nanoseconds.
 func readableTimes(_ []string, a slog.Attr) slog.Attr {
 	if a.Value.Kind() == slog.KindDuration {
 		a.Value = slog.StringValue(a.Value.Duration().String())

@@ -30,7 +30,7 @@ func (t *Tier) itemMerges() itemmerge.Stores {
 	}
 }
 
-// resumeItemMerges finishes interrupted merges, since nobody may run their command again.
+// resumeItemMerges finishes interrupted merges, in case nobody reruns the command.
 func (t *Tier) resumeItemMerges(ctx context.Context) {
 	for t.stores.Regions.IsHome() {
 		merges, err := t.itemMerges().Records.Unfinished(ctx)

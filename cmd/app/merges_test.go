@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// TestMergeWaitsForTheLog: what was answered before a merge, and only the log has, goes to
-// the other user, though who had begun the merge gave up meanwhile.
+// TestMergeWaitsForTheLog: likes that are still in the log go to the merge target, even if the command was
+// interrupted.
 func TestMergeWaitsForTheLog(t *testing.T) {
 	const from, into = likes.UserID(1), likes.UserID(2)
 	cfg := config.Default()

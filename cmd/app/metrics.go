@@ -9,7 +9,7 @@ import (
 	"likectl/tiers/tier3"
 )
 
-// cacheHooks tell the metrics what only tiers with a cache and a spool do.
+// cacheHooks returns the metrics callbacks for the cache and the spool.
 func cacheHooks(m *telemetry.Metrics) tier2.Hooks {
 	return tier2.Hooks{
 		Read: func(kind string, from tier2.Reads) { countReads(m, kind, from) },
@@ -26,7 +26,7 @@ func countReads(m *telemetry.Metrics, kind string, from tier2.Reads) {
 	m.CacheRead(kind, "failed", from.Failed)
 }
 
-// logHooks tell the metrics what only tiers with a log do.
+// logHooks returns the metrics callbacks for the log.
 func logHooks(m *telemetry.Metrics) (tier3.Hooks, tier3.AggregatorHooks) {
 	instance := tier3.Hooks{
 		Flushed: m.Flushed, Answered: m.Answered, Spooled: m.Spooled, Replayed: m.Replayed, Noted: m.LogNoted, Watched: m.LogWatched,
@@ -43,7 +43,7 @@ func logHooks(m *telemetry.Metrics) (tier3.Hooks, tier3.AggregatorHooks) {
 	return instance, aggregator
 }
 
-// gauges shows how far the databases and the replica are behind, and what waits.
+// gauges registers the gauges for lag and queue lengths.
 func gauges(m *telemetry.Metrics, t func() *Tier) {
 	behind := func(of func(tier3.Behind) float64) func() float64 {
 		return func() (worst float64) {

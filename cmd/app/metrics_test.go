@@ -24,8 +24,7 @@ import (
 	"likectl/pkg/reconcile"
 )
 
-// TestTheMetricsAreThoseOfTheReadme: what a server shows is documented, and the
-// other way around.
+// TestTheMetricsAreThoseOfTheReadme: the exported and the documented metrics are the same.
 func TestTheMetricsAreThoseOfTheReadme(t *testing.T) {
 	dir := t.TempDir()
 	keyFile := filepath.Join(dir, "idp.pem")

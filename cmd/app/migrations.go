@@ -57,7 +57,7 @@ func openForMigration(ctx context.Context, cfg config.Config, work bool) (*Tier,
 	return t, nil
 }
 
-// start puts the first stack over a tier, which it takes over, and follows migrations from then on.
+// start builds the first stack on a tier, takes ownership of the tier, and starts following migrations.
 func (s *Server) start(ctx context.Context, t *Tier) error {
 	first, err := s.newStack(ctx, t)
 	if err != nil {

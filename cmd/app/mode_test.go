@@ -18,7 +18,7 @@ func (n spooled) Len() int            { return int(n) }
 func (spooled) Oldest() time.Duration { return time.Minute }
 func (spooled) Full() bool            { return false }
 
-// Who stops an instance during an outage is told that its folder still has likes.
+// Stopping an instance during an outage warns that its spool is not empty.
 func TestStoppedWithOperationsInTheSpool(t *testing.T) {
 	var log bytes.Buffer
 	s := &Server{log: slog.New(slog.NewTextHandler(&log, nil))}

@@ -12,7 +12,7 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// addPeers lets a tier of tier 5 reach the other regions. It connects to none.
+// addPeers registers the other regions at tier 5, without connecting to them.
 func (t *Tier) addPeers(serve bool) {
 	if !t.cfg.Needs().Regions {
 		return

@@ -13,7 +13,7 @@ import (
 	"likectl/tiers"
 )
 
-// openPostgres opens the databases of the configuration, and all of them as one.
+// openPostgres opens the configured databases and combines them into one store.
 func (t *Tier) openPostgres(ctx context.Context, cfg config.Config, serve bool) (err error) {
 	s := &t.stores
 	s.Engine = tiers.Postgres
@@ -72,8 +72,8 @@ func (t *Tier) followSlots(ctx context.Context, cfg config.Config, maps []store.
 	return nil
 }
 
-// openReplica opens the standby that reads go to while the primary is down. One that is down or
-// behind now is used when it no longer is.
+// openReplica opens the standby that serves reads while the primary is down. If it is down or lagging now, it is used
+// once it recovers.
 func (t *Tier) openReplica(ctx context.Context, cfg config.Config) error {
 	c := cfg.Postgres.Store(cfg.Postgres.ReplicaDSN)
 	c.SchemaUp, c.Logger, c.Late = schemaUp(cfg), t.log, true
@@ -86,8 +86,8 @@ func (t *Tier) openReplica(ctx context.Context, cfg config.Config) error {
 	return nil
 }
 
-// alone refuses one of several databases that is taken for the only one: an erasure would
-// be of a part of the likes, and say that it is of all.
+// alone rejects a configuration that names only one of a service's databases. An erasure would otherwise miss likes
+// and still report success.
 func alone(ctx context.Context, db *postgres.Store) error {
 	m, _, err := db.SlotMap(ctx)
 	if err != nil {

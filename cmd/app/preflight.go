@@ -7,8 +7,7 @@ import (
 	"likectl/pkg/config"
 )
 
-// Preflight adds to a configuration without problems what else serve would refuse before it
-// connects to anything.
+// Preflight runs serve's remaining offline checks on a valid configuration, and adds any problems.
 func (f *StoreFlags) Preflight(ctx context.Context, e *config.Explained) {
 	if len(e.Problems) > 0 {
 		return

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/telemetry"
 )
 
-// rates are the limits of the configuration, none if they are switched off. They
-// are counted in the store if there is one and the configuration does not refuse.
+// rates builds the configured rate limiters, if they are enabled. They count in Redis if it is available and sharing
+// is on.
 func rates(all config.Config, store limit.Store, metrics *telemetry.Metrics, log *slog.Logger) (httpapi.Rates, error) {
 	cfg := all.Limits
 	proxies, err := cfg.Proxies()
@@ -18,7 +18,7 @@ func rates(all config.Config, store limit.Store, metrics *telemetry.Metrics, log
 		return httpapi.Rates{}, err
 	}
 	if !cfg.Enabled {
-		return httpapi.Rates{Proxies: proxies}, nil // others ask for the client's address too
+		return httpapi.Rates{Proxies: proxies}, nil // abuse rules and streams still need the client's address
 	}
 	shared, err := sharedLimits(all, store, metrics, log)
 	if err != nil {
@@ -28,8 +28,8 @@ func rates(all config.Config, store limit.Store, metrics *telemetry.Metrics, log
 	for name, limits := range cfg.Buckets() {
 		in := shared
 		if name == "ip" {
-			// Asked of every request, reads too: a round trip would cost more than most
-			// answers, and a flood from one address is one wherever it arrives.
+			// Keep this limit local. It applies to every request, where a round trip would cost more than most reads,
+			// and each instance can detect a flood alone.
 			in = nil
 		}
 		if limiters[name], err = in.New(name, cfg.MaxKeys, limits...); err != nil {

@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/writepath"
 )
 
-// reconcileOnSchedule notes what the write path does, and returns the function that
-// starts the passes over the open tier; nil for an instance without that role.
+// reconcileOnSchedule tracks recent writes, and returns a function that starts scheduled reconciliation. It returns
+// nil for an instance without that role.
 func reconcileOnSchedule(cfg config.Config, metrics *telemetry.Metrics, hooks *writepath.Hooks) (start func(*stack) error, err error) {
 	if !cfg.Has(config.RoleReconciler) {
 		return nil, nil

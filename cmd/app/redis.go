@@ -13,7 +13,7 @@ import (
 
 func (t *Tier) openCache(ctx context.Context, cfg config.Config) error {
 	c := cfg.Redis.Store()
-	if len(c.Addrs) == 0 { // embedded: the command line has asked for it
+	if len(c.Addrs) == 0 { // embedded mode
 		if t.local.redis == "" {
 			server, err := standin.Start(ctx)
 			if err != nil {

@@ -18,11 +18,11 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// refusalTimeout bounds everything that [Refusal] asks.
+// refusalTimeout limits all queries of [Refusal] together.
 const refusalTimeout = 30 * time.Second
 
-// Refusal returns why serve would refuse what the databases hold under this configuration. It changes
-// nothing, and returns nil if they cannot be read.
+// Refusal returns the error, if any, with which serve would reject these databases. It changes nothing, and returns
+// nil if they cannot be read.
 func Refusal(ctx context.Context, cfg config.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, refusalTimeout)
 	defer cancel()
@@ -66,7 +66,7 @@ func postgresRefusal(ctx context.Context, cfg config.Config) error {
 		if err != nil {
 			return nil // doctor's own session reports it
 		}
-		defer func() { _ = db.Close() }() // it was only read
+		defer func() { _ = db.Close() }() // read-only, so a close error loses nothing
 		if all = append(all, db); first == nil {
 			first = db
 		}
@@ -74,13 +74,13 @@ func postgresRefusal(ctx context.Context, cfg config.Config) error {
 	return refusal(ctx, cfg, first, first, all...)
 }
 
-// firstDatabase has what is not divided among the databases.
+// firstDatabase holds the data that is not partitioned by slot.
 type firstDatabase interface {
 	placement.Database
 	Tables() tables.Store
 }
 
-// refusal follows [Tier.open]: the record of a migration, a closed store, the placement.
+// refusal repeats the checks of [Tier.open]: the migration record, a closed store, and the placement.
 func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, first firstDatabase, all ...store.Walker) error {
 	record, err := migrate.Load(ctx, registry)
 	if err != nil {

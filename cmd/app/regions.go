@@ -20,7 +20,7 @@ import (
 // regional holds the parts that a [Tier] has at tier 5 only.
 type regional struct {
 	probes tiers.Log
-	global global.Store // nil: there is none
+	global global.Store // may be nil
 	// stopRegionWorkers is nil in a process that runs none.
 	stopRegionWorkers func()
 	monitor           *mirror.Monitor // belongs to the workers

@@ -75,8 +75,7 @@ func (t *Tier) lateRegions() string {
 	return late
 }
 
-// warmUp keeps an instance out of rotation while its region, which has just joined, would answer
-// with counts that are too low, and then until the filter is built.
+// warmUp keeps an instance unready until its newly joined region has caught up and the Bloom filter is built.
 func (s *stack) warmUp(ctx context.Context) {
 	t := s.tier
 	uncounted := func(ctx context.Context) (int64, error) {

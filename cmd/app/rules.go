@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/rules"
 )
 
-// Writer returns the way in for requests and imports.
+// Writer returns the write path for requests and imports.
 func (t *Tier) Writer() *rules.Writer {
 	w := t.Rules()
 	w.Merged = t.itemMerges().Merged

@@ -17,7 +17,7 @@ import (
 // differs from the other instances', unless adopt is set. While the database is down, that check is deferred.
 func (t *Tier) LoadSecret(ctx context.Context, cfg config.Config, adopt bool) error {
 	if t.shared == nil {
-		return nil // the data folder's own
+		return nil // an embedded store has already loaded its secret
 	}
 	_, err := datadir.LoadSecret(cfg.Data)
 	missing := errors.Is(err, fs.ErrNotExist)

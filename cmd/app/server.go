@@ -42,14 +42,14 @@ type Server struct {
 	host host
 	node *migrate.Node
 
-	// What outlives a migration.
+	// These fields outlive a migration.
 	metrics     *telemetry.Metrics
 	hooks       tiers.Hooks
 	reconciling func(*stack) error     // nil: the instance does not have that role
-	outside     *visibility.Authorizer // nil: none
+	outside     *visibility.Authorizer // may be nil
 	hot         *hot.Tracker
 	tokens      *auth.Authority
-	guard       *abuse.Guard // nil: none
+	guard       *abuse.Guard // may be nil
 	tracer      trace.Tracer // nil: no traces
 	api         net.Listener
 	admin       net.Listener
@@ -59,8 +59,8 @@ type Server struct {
 	failed   chan error // a listener ended by itself
 }
 
-// Open opens the tier and both listeners. Requests are answered from then on.
-// With adopt, the secret here becomes the one of all instances on the store.
+// Open opens the tier and both listeners. Requests are answered from then on. With adopt, it registers the local
+// secret as the one that all instances must use.
 func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
 	if cfg.Embedded && cfg.Needs().Regions { // the first region runs the others
 		cfg = cfg.In(cfg.Regions[0])
@@ -191,7 +191,7 @@ func (s *Server) adminListener(ctx context.Context) http.Handler {
 	return adminapi.LocalOnly(mux)
 }
 
-// adminIndex lists what there is on the admin listener.
+// adminIndex lists the admin listener's routes.
 func adminIndex(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, _ = io.WriteString(w, `likectl: the admin listener
@@ -210,13 +210,13 @@ func adminIndex(w http.ResponseWriter, _ *http.Request) {
 /admin/v1/erasures/    erase, purge and merge-users,
 /admin/v1/migrate      migrate,
 /admin/v1/spool/       spool discard
-`) // a client that is gone needs no list
+`) // fails only if the client has left
 }
 
 // adminConnections is enough for a scraper, a profile and a few operators.
 const adminConnections = 64
 
-// bounds are those of a listener.
+// bounds returns a listener's limits.
 func (s *Server) bounds(maxConns int) httpapi.ServerConfig {
 	c := s.cfg.HTTP
 	return httpapi.ServerConfig{
@@ -225,13 +225,13 @@ func (s *Server) bounds(maxConns int) httpapi.ServerConfig {
 	}
 }
 
-// httpServer is one of the two.
+// httpServer is the API server or the admin server.
 type httpServer interface {
 	Serve(l net.Listener) error
 	Shutdown(ctx context.Context) error
 }
 
-// listen runs a server on an address until this one closes.
+// listen serves on an address until the Server closes.
 func (s *Server) listen(ctx context.Context, name, address string, server httpServer) (net.Listener, error) {
 	var lc net.ListenConfig
 	l, err := lc.Listen(ctx, "tcp", address)
@@ -268,7 +268,7 @@ func (s *Server) Serve(ctx context.Context) error {
 		s.log.Info("stopping: finishing the requests in flight", "at_most", s.cfg.Stop)
 	case err = <-s.failed:
 	}
-	// The context that asked to stop has ended; stopping gets its own.
+	// The caller's context has ended, so shutdown needs a new one.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.Stop)
 	defer cancel()
 	err = errors.Join(err, s.opened.Close(ctx, s.log))
@@ -308,10 +308,9 @@ func (s *Server) leave() error {
 // bannerTTL is how long the banner's token is good: for trying things out.
 const bannerTTL = time.Hour
 
-// Banner says what runs and how to try it.
+// Banner describes the running server and gives an example request.
 //
-// On a terminal the example has a token. Elsewhere what is printed is kept, so it has
-// the command that makes one, with whole paths, and works when pasted as well.
+// On a terminal the example includes a token. Other output may be stored, so it gets a command that mints one instead.
 func (s *Server) Banner(w io.Writer, terminal bool) error {
 	c := s.tier().Service.Contract()
 	token, err := s.exampleToken(terminal)
@@ -355,7 +354,7 @@ func (s *Server) exampleToken(terminal bool) (string, error) {
 	return fmt.Sprintf("$(%s token --user 1 --ttl %v --data %s)", cli.Quoted(program), bannerTTL, cli.Quoted(data)), nil
 }
 
-// Announce logs what the banner says to people, without a token.
+// Announce logs the banner's facts, without a token.
 func (s *Server) Announce() {
 	c := s.tier().Service.Contract()
 	s.log.Info("listening", "api", s.Addr(), "admin", s.admin.Addr().String(), "tier", c.Tier, "roles", s.cfg.Roles, "backend", s.tier().Backend)
@@ -368,7 +367,7 @@ func (s *Server) itemType() string {
 	return slices.MinFunc(slices.Collect(maps.Keys(types)), func(a, b string) int { return types[a] - types[b] })
 }
 
-// promise is a contract in a sentence.
+// promise summarizes a contract in one sentence.
 func promise(c likes.Contract) string {
 	text := "an acknowledged like is " + c.Ack.String() + " to disk"
 	if c.Ack == likes.AckLogged {

@@ -15,8 +15,7 @@ import (
 	"likectl/pkg/store/postgres"
 )
 
-// OpenSlots opens what moves slots between the databases of the configuration, and names
-// the databases. The log is only opened if it is asked for.
+// OpenSlots returns a slot mover for the configured databases, and their names. Opening the log is optional.
 func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover, names []string, closeAll func(context.Context) error, err error) {
 	if !cfg.Needs().Log || cfg.Postgres.DSN == "" {
 		return nil, nil, nil, cli.Usagef("slots exist only from tier 3 on: pass the configuration of the service, as in -c configs/tier3.yaml")
@@ -34,7 +33,7 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 	var first *postgres.Store
 	m = &slots.Mover{Topic: cfg.Kafka.Topic, Stripes: cfg.Layout().Stripes}
 	for i, dsn := range cfg.Postgres.DSNs() {
-		// Not Cached: no cache knows anything of the rows that it writes.
+		// Leave Cached off: the rows that a move writes are not in any cache.
 		db, err := postgres.Open(ctx, postgres.Config{
 			DSN: dsn.Reveal(), MaxConns: max(cfg.Postgres.MaxConns, 4), Writers: 1, StatementTimeout: cfg.Postgres.StatementTimeout,
 			AllowUnsafe: cfg.Postgres.AllowUnsafe, SchemaUp: schemaUp(cfg), Topic: m.Topic,

@@ -15,9 +15,8 @@ import (
 	"likectl/pkg/writepath"
 )
 
-// What was moved aside of erased users leaves the spool, whoever erased them: another
-// process before this one looked, or this one, at once. The others' stays until it is
-// discarded.
+// An erased user's rejected entries leave the spool, whichever process erased the user. Other rejected entries stay
+// until they are discarded.
 func TestServer_TakesErasedUsersOutOfItsSpool(t *testing.T) {
 	cfg := config.Default()
 	cfg.Tier, cfg.Data, cfg.Listen, cfg.AdminListen = 2, t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"

@@ -37,10 +37,10 @@ type stack struct {
 
 	calls   calls
 	opened  lifecycle.Stack
-	workers lifecycle.Stack // which only the stack that serves has
+	workers lifecycle.Stack // run only in the serving stack
 }
 
-// newStack puts the handlers over a tier, whose secret is loaded, and takes it over.
+// newStack builds the handlers for a tier and takes ownership of it. The tier's secret must be loaded.
 func (s *Server) newStack(ctx context.Context, t *Tier) (_ *stack, err error) {
 	st := &stack{Server: s, tier: t, erasureBegun: make(chan struct{}, 1)}
 	st.opened.Push("tier", t.Close)
@@ -89,7 +89,7 @@ func (s *Server) newStack(ctx context.Context, t *Tier) (_ *stack, err error) {
 // spoolEvery is how often tier 1 checks a spool that a migration has left it.
 const spoolEvery = 200 * time.Millisecond
 
-// startWorkers starts what runs in the background of the stack that serves.
+// startWorkers starts the serving stack's background work.
 func (s *stack) startWorkers(ctx context.Context) error {
 	s.startFeed(ctx)
 	if s.erasures != nil {

@@ -34,9 +34,9 @@ type Tier struct {
 	Secret []byte
 	// Backend says in a few words where the data is.
 	Backend string
-	// UserHash is what logs call a user.
+	// UserHash returns the hash that identifies a user in logs.
 	UserHash func(likes.UserID) string
-	// Limits is where all instances count calls; nil: each process for itself.
+	// Limits is the shared rate limit store, or nil if limits are per process.
 	Limits limit.Store
 
 	// evenIfClosed opens a store that is out of service, to fill it.
@@ -47,10 +47,10 @@ type Tier struct {
 
 	cfg   config.Config
 	local *local
-	// side is what it is open as, by the record as it was then.
+	// side is the migration side that the tier was opened as.
 	side   migrate.Side
 	record migrate.Record
-	// placed: side was given. forMigrate: it is open for `likectl migrate`.
+	// placed is set if the caller chose side. forMigrate is set for `likectl migrate`.
 	placed, forMigrate bool
 	postgres           []*postgres.Store
 	// migrate and driver are set by [ForMigration]. The driver, if any, owns the tier.
@@ -121,7 +121,7 @@ func (t *Tier) open(ctx context.Context, cfg config.Config, o tiers.Options, reg
 	}
 	t.counters.Store(new(cfg.Counters.Names())) // until the database has answered
 	t.UserHash = hashing(t.stores.All)
-	// Before the other stores are opened, which makes topics and a spool.
+	// Check this first, because opening the other stores creates topics and a spool.
 	types := func(ctx context.Context) error {
 		if err := t.refuseClosed(ctx); err != nil {
 			return err
@@ -181,7 +181,7 @@ func (t *Tier) openDatabases(ctx context.Context, cfg config.Config, serve bool)
 	return t.openPostgres(ctx, cfg, serve)
 }
 
-// openOthers opens what the tier needs besides its databases. None of it has to be up.
+// openOthers opens the tier's backends other than its databases. They may be down.
 func (t *Tier) openOthers(ctx context.Context, cfg config.Config, serve bool) error {
 	needs := cfg.Needs()
 	if !serve && !needs.Registers { // it works on the databases alone
@@ -244,7 +244,7 @@ func (t *Tier) openEmbedded(ctx context.Context, cfg config.Config) error {
 		return err
 	}
 	dir, db := t.local.dir, t.local.db
-	t.stores = tiers.Stores{Engine: tiers.SQLite, All: db, Databases: []tiers.Database{db}} // which has all slots: the zero map
+	t.stores = tiers.Stores{Engine: tiers.SQLite, All: db, Databases: []tiers.Database{db}} // the zero map gives it all slots
 	if cfg.Needs().Registers {
 		t.stores.Registers, t.stores.RegistersFound = db.EdgeRegisters(), true
 	}
@@ -265,7 +265,7 @@ func within(ctx context.Context, closeStore func() error) error {
 	}
 }
 
-// hashing returns what logs call a user.
+// hashing returns a function that hashes user ids for logs.
 func hashing(people store.People) func(likes.UserID) string {
 	return func(u likes.UserID) string {
 		hash := people.HashUser(u)

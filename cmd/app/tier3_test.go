@@ -23,8 +23,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// TestTierThreeInOneProcess: what is liked is counted by way of the log, is among what is
-// liked most, and is there after another start.
+// TestTierThreeInOneProcess: a like is counted through the log, appears among the hot items, and survives a restart.
 func TestTierThreeInOneProcess(t *testing.T) {
 	cfg := config.Default()
 	cfg.Tier, cfg.Embedded = 3, true
@@ -84,8 +83,8 @@ func TestTierThreeForgetsEvents(t *testing.T) {
 	}, time.Minute, 100*time.Millisecond)
 }
 
-// TestTierThreeWithoutAnythingThere: it starts, and says that nothing is; but it makes no
-// secret that may be another one than that of the instances which it cannot ask.
+// TestTierThreeWithoutAnythingThere: the server starts and reports all backends as down. It creates no secret, which
+// might differ from the other instances'.
 func TestTierThreeWithoutAnythingThere(t *testing.T) {
 	cfg := config.Default()
 	nobody := porttest.MustAddr(t)

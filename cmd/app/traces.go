@@ -7,8 +7,7 @@ import (
 	"likectl/pkg/tracing"
 )
 
-// openTraces begins to send traces if the configuration says where to; without,
-// it returns nil and requests know nothing of traces.
+// openTraces starts the trace exporter. It returns nil if tracing is not configured.
 func (s *Server) openTraces(ctx context.Context) (*tracing.Tracing, error) {
 	c, on := s.cfg.Telemetry.Tracing(telemetry.ReadBuild().Version, s.log)
 	if !on {

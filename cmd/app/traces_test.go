@@ -68,7 +68,7 @@ func TestServer_SendsTraces(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, resp.Body.Close())
 	require.Equal(t, http.StatusOK, resp.StatusCode)
-	stop() // which sends what waits
+	stop() // flushes the queued spans
 
 	mu.Lock()
 	defer mu.Unlock()

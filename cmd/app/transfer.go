@@ -46,8 +46,7 @@ func (x transfer) SetStartingTotals(ctx context.Context, totals []store.Starting
 	return changed, merges.ForwardTotals(ctx, totals)
 }
 
-// setTotals writes past the tier's write path, as a repair does, and like a
-// repair it then corrects the cache.
+// setTotals bypasses the write path and then corrects the cache, as a repair does.
 func (x transfer) setTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
 	db, err := x.database()
 	if err != nil {

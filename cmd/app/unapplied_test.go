@@ -40,7 +40,7 @@ func spoolLike(t *testing.T, data string) {
 	require.NoError(t, s.Close(t.Context()))
 }
 
-// drainSpool serves until nothing waits in the spool and item 1 has so many likes.
+// drainSpool serves until nothing waits in the spool and item 1 has the given number of likes.
 func drainSpool(t *testing.T, cfg config.Config, want int64) {
 	t.Helper()
 	server, stop := startServer(t, cfg, app.Quiet())
@@ -60,9 +60,9 @@ func TestLowerTiersWarnOfALogThatIsNotApplied(t *testing.T) {
 	require.NoDirExists(t, filepath.Join(data, "kafka"), "looking makes no log")
 
 	whole := embeddedAt(3, data)
-	whole.Kafka.Partitions = 4 // which the lower tiers are not told
+	whole.Kafka.Partitions = 4 // not passed to the lower tiers
 	api := whole
-	api.Roles = []string{config.RoleAPI} // without an aggregator it leaves what a crash does
+	api.Roles = []string{config.RoleAPI} // without an aggregator, the log stays unapplied as after a crash
 	spoolLike(t, data)
 	drainSpool(t, api, 0)
 	for tier := 1; tier <= 2; tier++ {

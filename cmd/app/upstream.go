@@ -25,7 +25,7 @@ import (
 // Acknowledged operations may not have reached this region's log or database yet: they wait in
 // the spool of another instance, or in another region.
 
-// stage is one thing to wait for. left is told when the stages before it were passed.
+// stage is one backlog to wait for. left receives the time at which the earlier stages finished.
 type stage struct {
 	name string
 	left func(ctx context.Context, since time.Time) (int64, error)

@@ -71,7 +71,7 @@ func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (
 	v.Relations, _ = t.stores.Databases[0].(visibility.Relations)
 	v.Rows, _ = t.stores.Databases[0].(visibility.RowSource)
 	v.Journal = t.journal
-	if lister, ok := t.stores.All.(visibility.Lister); ok { // from tier 4 on the catalog hides it
+	if lister, ok := t.stores.All.(visibility.Lister); ok { // from tier 4 on, the wrapped catalog is not a Lister
 		v.Source = struct {
 			visibility.Source
 			visibility.Lister
@@ -79,7 +79,7 @@ func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (
 	}
 	v.Standby, v.StandbyDo = t.Standby, t.StandbyGuarded
 	g, err := visibility.New(v)
-	if err == nil && t.Guarded != nil { // the tier goes on without its database
+	if err == nil && t.Guarded != nil { // this tier keeps serving while its database is down
 		t.UseGuard(g)
 		s.opened.Go(ctx, "look for restrictions", g.Watch)
 	}

@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/config"
 )
 
-// A served API asks the configured authorizer, and shows nothing while it is away.
+// A served API asks the configured authorizer, and shows nothing while it is down.
 func TestServer_AsksTheConfiguredAuthorizer(t *testing.T) {
 	outside := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)

@@ -147,7 +147,7 @@ func (r report) print(w io.Writer, output cli.Output, cfg config.Config) error {
 		for _, v := range versions {
 			table = append(table, []string{v.Region, fmt.Sprint(v.Count), fmt.Sprint(v.Version), v.AsOf.Format(time.RFC3339)})
 		}
-		_ = cli.PrintTable(&b, table) // to memory
+		_ = cli.PrintTable(&b, table) // writing to memory cannot fail
 	}
 	section("global counter store", r.Regions, "nothing; it needs global.dsn or global.keyspace, and a like")
 	section("history", r.Versions, "none; it is kept for changes made while global.audit is true")

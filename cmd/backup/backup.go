@@ -120,7 +120,7 @@ func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Sum
 		if err != nil {
 			return err
 		}
-		defer func() { _ = r.Close() }() // it was only read
+		defer func() { _ = r.Close() }() // read-only, so a close error loses nothing
 		sum, err = backup.Check(io.TeeReader(r, out), &p)
 		return err
 	})

@@ -16,8 +16,7 @@ import (
 	"likectl/cmd/cli"
 )
 
-// CapacityOptions are what `likectl bench capacity` is told: Expect of its Options
-// are the limits.
+// CapacityOptions holds the options of `likectl bench capacity`. Options.Expect sets the limits.
 type CapacityOptions struct {
 	Options
 	From, To, Precision float64
@@ -66,8 +65,7 @@ Each run lasts --warmup plus --duration and sends the same workload as likectl b
 	return cmd
 }
 
-// maxRuns is more than a search takes: some ten to find a missed rate, twice each of the
-// last, and ten to halve the gap.
+// maxRuns exceeds the runs of any search: about ten to find a failing rate, ten to bisect, and their retries.
 const maxRuns = 64
 
 // RunCapacity searches and prints.
@@ -104,7 +102,7 @@ func RunCapacity(ctx context.Context, out, errOut io.Writer, o CapacityOptions) 
 	return printCapacity(out, o, found)
 }
 
-// limits are those that were given, or the aims.
+// limits returns the given expectations, or the default goals.
 func (o *CapacityOptions) limits() ([]expectation, error) {
 	texts := o.Expect
 	if len(texts) == 0 {
@@ -124,9 +122,8 @@ func (o *CapacityOptions) limits() ([]expectation, error) {
 	return limits, nil
 }
 
-// within says what a run misses of its limits, "" if nothing. That the generator was
-// late is no fault where the limits are kept all the same: latency counts from when a
-// request was due, so its lateness is in what is held against them.
+// within describes the limit that a run missed, or returns "". A late generator is acceptable if the limits are still
+// met, since latency includes its delay.
 func within(r *result.Run, limits []expectation) string {
 	missed := append([]string{}, r.Invalid...)
 	if r.Limited && len(missed) == 1 {

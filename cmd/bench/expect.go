@@ -17,12 +17,12 @@ type expectation struct {
 	text  string
 	kind  string
 	of    func(result.Kind) float64 // in milliseconds, or per second
-	least bool                      // the bound is a least value
+	least bool                      // the bound is a minimum
 	bound float64
 	unit  string
 }
 
-// measures are what can be expected of a kind of request.
+// measures lists the metrics that --expect accepts.
 func measures() map[string]func(result.Kind) float64 {
 	return map[string]func(result.Kind) float64{
 		"p50":    func(k result.Kind) float64 { return k.Latency.P50 },
@@ -88,7 +88,7 @@ func (e expectation) missed(r *result.Run) string {
 	return fmt.Sprintf("%s: it was %.4g%s", e.text, got, e.unit)
 }
 
-// goal is the aim of tier 1 for a kind of request.
+// goal returns tier 1's default expectation for a kind of request.
 func goal(kind int) string {
 	k := load.Kind(kind) //nolint:gosec // few kinds
 	if workload.Reads(k) {

@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/config"
 )
 
-// flags are what all measurements are told, as it is typed.
+// flags holds the raw flags that all measurements share.
 type flags struct {
 	url, admin, workload, itemType string
 	connections                    int
@@ -52,7 +52,7 @@ func (f *flags) add(cmd *cobra.Command) {
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("workload", cobra.FixedCompletions(workload.Names(), cobra.ShellCompDirectiveNoFileComp)))
 }
 
-// config returns what was typed, without what the server must be asked for.
+// config converts the flags. Settings that come from the server are filled in later.
 func (f *flags) config() (c bench.Config, err error) {
 	if c.URL, err = url.Parse(f.url); err != nil {
 		return c, cli.Usagef("--url: %w", err)
@@ -90,8 +90,7 @@ func watched(texts []string) (map[string]int, error) {
 	return pids, nil
 }
 
-// server checks the bounds that a run is held against, and reads where the server is and
-// what its configuration says.
+// server validates the expectations, and loads the server's addresses and configuration.
 func (f *flags) server(o *Options) (err error) {
 	for _, text := range o.Expect {
 		if _, err := parseExpectation(text); err != nil {

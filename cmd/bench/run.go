@@ -27,9 +27,9 @@ import (
 	"likectl/pkg/telemetry"
 )
 
-// Options are what `likectl bench run` is told.
+// Options holds the options of `likectl bench run`.
 type Options struct {
-	// Bench is the run, but for what the server says of itself.
+	// Bench configures the run, except for settings read from the server.
 	Bench bench.Config
 	// Config has the data folder with the secret that tokens are made with.
 	Config config.Config
@@ -162,8 +162,7 @@ func measure(ctx context.Context, errOut io.Writer, o Options) (result.Run, erro
 	return bench.Run(ctx, c)
 }
 
-// answers asks the API for a sign of life: a run against nothing would fail request
-// by request for its whole time.
+// answers checks that the API responds, so that a run against a stopped server fails early.
 func answers(ctx context.Context, url string) error {
 	api, err := client.Open(ctx, client.Default(url, nil))
 	if err != nil {
@@ -173,8 +172,8 @@ func answers(ctx context.Context, url string) error {
 	return nil
 }
 
-// connect asks the server what must be known for up to so many runs, and returns the run
-// with it and what must be called at the end.
+// connect completes the configuration from the server, with tokens that last for the given number of runs. It also
+// returns a cleanup function.
 func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c bench.Config, end func(), err error) {
 	admin, types, err := app.AskServer(ctx, o.Config, o.Admin)
 	if err != nil {
@@ -205,7 +204,7 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 			return c, nil, fmt.Errorf("nothing was sent: %w", err)
 		}
 		c.Log = wal.Read
-		closeLog = func() { _ = wal.Close(context.WithoutCancel(ctx)) } // it was only read
+		closeLog = func() { _ = wal.Close(context.WithoutCancel(ctx)) } // read-only, so a close error loses nothing
 	}
 	p := &phases{out: errOut}
 	c.Phase, c.Progress, c.Tick = p.begin, p.at, p.tick
@@ -217,12 +216,12 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 	}, nil
 }
 
-// tokenTime is for how long the runs need their token: a preload may take long.
+// tokenTime returns a token lifetime that covers the runs and a long preload.
 func tokenTime(c bench.Config, runs int) time.Duration {
 	return min(auth.MaxTTL, time.Hour+time.Duration(runs)*(c.Warmup+c.Duration)+time.Duration(c.Preload)*time.Millisecond)
 }
 
-// phases show how far a run is.
+// phases shows a run's progress.
 type phases struct {
 	out         io.Writer
 	bar         *progress.Reporter
@@ -259,7 +258,7 @@ func (p *phases) at(done, total int64) {
 	p.total.Store(total)
 }
 
-// tick prints a line per second: what is measured is short.
+// tick prints one line per second of the measurement.
 func (p *phases) tick(in load.Interval) {
 	fmt.Fprintf(p.out, "%4.0fs  %8d ok/s  %6d failed/s  p50 %8.2fms  p99 %8.2fms\n", //nolint:errcheck // progress is not worth failing for
 		in.At.Seconds(), in.OK, in.Failed, in.P50.Seconds()*1000, in.P99.Seconds()*1000)

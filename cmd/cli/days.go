@@ -14,7 +14,7 @@ type Days time.Duration
 
 var _ pflag.Value = (*Days)(nil)
 
-// String returns whole days as such.
+// String formats a whole number of days as, for example, 30d.
 func (d *Days) String() string {
 	const day = 24 * time.Hour
 	if t := time.Duration(*d); t%day != 0 {
@@ -23,9 +23,9 @@ func (d *Days) String() string {
 	return strconv.FormatInt(int64(time.Duration(*d)/day), 10) + "d"
 }
 
-// Set reads 30d, or what Go reads.
+// Set parses a number of days, such as 30d, or a Go duration.
 func (d *Days) Set(text string) error {
-	const most = 100_000 // a duration holds
+	const most = 100_000 // fits in a time.Duration
 	if whole, ok := strings.CutSuffix(text, "d"); ok {
 		n, err := strconv.Atoi(whole)
 		if err != nil || n < 0 || n > most {

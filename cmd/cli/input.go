@@ -13,7 +13,7 @@ func Interruptible(ctx context.Context, open func() (io.ReadCloser, error)) *io.
 		r, err := open()
 		if err == nil {
 			_, err = io.Copy(in, r)
-			_ = r.Close() // it was only read
+			_ = r.Close() // read-only, so a close error loses nothing
 		}
 		_ = in.CloseWithError(err) // nil: io.EOF
 	}()

@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// ParseKey reads the name of a counter and an item given as TYPE:ID. The error is one of usage.
+// ParseKey reads the name of a counter and an item given as TYPE:ID. It returns usage errors.
 func ParseKey(types likes.ItemTypes, counter, item string) (k store.Key, err error) {
 	name, digits, _ := strings.Cut(item, ":")
 	id, err := likes.ParseID(digits)

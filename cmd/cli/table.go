@@ -19,7 +19,7 @@ func PrintTable(w io.Writer, rows [][]string) error {
 	return errors.Join(err, tw.Flush())
 }
 
-// Count returns a number with its noun, with an s unless it is one.
+// Count formats a number with its noun, in the plural unless the number is 1.
 func Count(n int64, noun string) string {
 	if n == 1 {
 		return "1 " + noun

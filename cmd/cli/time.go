@@ -2,8 +2,8 @@ package cli
 
 import "time"
 
-// ParseTime reads what a flag is given as an instant: a time in RFC 3339, or a duration,
-// which is how long before now. The zero time is that of no text. The error is one of usage.
+// ParseTime parses a flag as an RFC 3339 time, or as a duration before now. Empty text gives the zero time. It returns
+// usage errors.
 func ParseTime(flag, text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil

@@ -7,7 +7,7 @@ import (
 
 var plainWord = regexp.MustCompile(`^[\w.@:/+-]+$`)
 
-// Word returns an id as one word of a shell, so that a command in a message is safe to paste.
+// Word quotes an id for a shell if needed, so that a suggested command is safe to paste.
 func Word(id string) string {
 	if plainWord.MatchString(id) {
 		return id

@@ -46,7 +46,7 @@ func printExample(w io.Writer, tier int) error {
 	if err != nil {
 		return cli.Usagef("--tier is %d, want 1 to %d", tier, tiers.Built)
 	}
-	// The example of tier 5 is for all regions, but a file is valid only with one.
+	// Tier 5's example covers all regions, but a valid file must select one.
 	pairs := []string{"configs/" + name, "likectl.yaml", "\nregion: \"\"", "\nregion: us-west"}
 	for other := 1; other <= tiers.Built; other++ {
 		file, command := fmt.Sprintf("tier%d.yaml", other), fmt.Sprintf("`likectl config init --tier %d`", other)

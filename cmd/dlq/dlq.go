@@ -1,5 +1,4 @@
-// Package dlq is the command `likectl dlq`: a look at the records of the log that could not
-// be applied, and their way back.
+// Package dlq is the command `likectl dlq`, which lists and replays log records that could not be applied.
 package dlq
 
 import (
@@ -19,7 +18,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// maxLimit is the most letters of one answer, which is held in memory.
+// maxLimit limits the page size, since a page is held in memory.
 const maxLimit = 100_000
 
 // Options are the parsed flags and arguments.
@@ -34,7 +33,7 @@ type Options struct {
 	DryRun bool
 }
 
-// logs opens the log and that of its dead letters.
+// logs opens the log and the dead-letter topic.
 type logs func(ctx context.Context, cfg config.Config) (main, dead store.Log, closeBoth func(context.Context) error, err error)
 
 // run is a subcommand.
@@ -47,7 +46,7 @@ func NewCmd() *cobra.Command {
 	}, List, Replay)
 }
 
-// opened has the two logs as what they are needed as, and no log for a nil pointer.
+// opened converts the two logs to interfaces, keeping a nil pointer nil.
 func opened[L store.Log](main, dead L, closeBoth func(context.Context) error, err error) (store.Log, store.Log, func(context.Context) error, error) {
 	if err != nil {
 		return nil, nil, nil, err
@@ -136,7 +135,7 @@ different item is ambiguous and is not replayed.`,
 	return cmd
 }
 
-// times are the bounds of a filter as they are given.
+// times holds the unparsed time flags.
 type times struct{ since, until string }
 
 func filterFlags(cmd *cobra.Command, f *deadletter.Filter) *times {
@@ -187,7 +186,7 @@ func List(ctx context.Context, w io.Writer, open logs, o Options) error {
 	})
 }
 
-// Replay appends dead letters to the log again, or says which would be.
+// Replay appends dead letters to the log again, or lists them in a dry run.
 func Replay(ctx context.Context, w io.Writer, open logs, o Options) error {
 	return look(ctx, open, o, func(log, dead store.Log) error {
 		p := &printer{w: w, o: o}
@@ -206,7 +205,7 @@ func look(ctx context.Context, open logs, o Options, fn func(main, dead store.Lo
 	return fn(log, dead)
 }
 
-// unopened says what to do about logs that cannot be opened.
+// unopened adds advice to an error from opening the logs.
 func unopened(file string, err error) error {
 	switch {
 	case errors.Is(err, likes.ErrUnavailable) && file != "":

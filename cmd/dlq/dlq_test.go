@@ -51,7 +51,7 @@ func letters() []deadletter.Letter {
 	return all
 }
 
-// stand is the command over logs in memory.
+// stand runs the command on in-memory logs.
 type stand struct {
 	log, dead *storetest.MemoryLog
 	closed    int
@@ -216,7 +216,7 @@ func TestExamplesParse(t *testing.T) {
 	}
 }
 
-// TestWithKafka: the real command makes no topic, and finds and replays what is in one.
+// TestWithKafka: the command creates no topic, and lists and replays the letters of an existing one.
 func TestWithKafka(t *testing.T) {
 	broker := containers.SharedKafka(t)
 	name := "t-" + likes.NewEventID(time.Now()).String()

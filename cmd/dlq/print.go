@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/deadletter"
 )
 
-// letter is a dead letter for scripts. Key and value are texts, or in base64 if they are none.
+// letter is a dead letter in JSON. Key and value are base64 unless they are valid text.
 type letter struct {
 	Place       string `json:"place"`
 	SetAside    string `json:"set_aside"`
@@ -25,7 +25,7 @@ type letter struct {
 	AppendedAt  string `json:"appended_at"`
 	Reason      string `json:"reason"`
 	Replayable  bool   `json:"replayable"`
-	Why         string `json:"why,omitempty"` // it is not replayable
+	Why         string `json:"why,omitempty"` // why it cannot be replayed
 	CutBytes    int    `json:"cut_bytes,omitempty"`
 	Key         string `json:"key,omitempty"`
 	KeyBase64   []byte `json:"key_base64,omitempty"`
@@ -85,7 +85,7 @@ func printLetters(w io.Writer, o Options, letters []deadletter.Letter, more bool
 	return err
 }
 
-// plain makes a text of somebody else harmless to a terminal and a table.
+// plain sanitizes untrusted text for a terminal or a table.
 func plain(s string) string {
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {
@@ -105,10 +105,10 @@ type replayed struct {
 	Offset     int64  `json:"offset"`
 	Replayable bool   `json:"replayable"`
 	Replayed   bool   `json:"replayed"`
-	Why        string `json:"why,omitempty"` // it is not replayable
+	Why        string `json:"why,omitempty"` // why it cannot be replayed
 }
 
-// summary is the last line for scripts.
+// summary is the last line of the JSON output.
 type summary struct {
 	DryRun     bool  `json:"dry_run"`
 	Replayable int64 `json:"replayable"`

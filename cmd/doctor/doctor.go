@@ -71,7 +71,7 @@ The exit code is 1 if anything failed, else 0.`,
 	return cmd
 }
 
-// Run checks, prints and judges.
+// Run performs the checks, prints them, and returns an error if any failed.
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	report := doctor.Run(ctx, o.Config, o.Instances)
 	report.CheckLikers(o.Config)

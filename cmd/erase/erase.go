@@ -23,7 +23,7 @@ import (
 type Options struct {
 	// User is erased, or merged into Into unless that is 0.
 	User, Into likes.UserID
-	// Name and IntoName are in their place where the ids are not integers.
+	// Name and IntoName replace User and Into for text ids.
 	Name, IntoName string
 	DryRun         bool
 	// Receipt is the file that the receipt is written to, or is read from to be
@@ -72,7 +72,7 @@ If a server is running on the data folder, use --admin.`,
 	}
 	stores := app.AddStoreFlags(cmd)
 	cmd.PersistentFlags().StringVar(&o.Admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
-	// prepare gives a command what it shares with the others, and its user.
+	// prepare adds the shared flags and the user's id to a command.
 	prepare := func(cmd *cobra.Command, user *string, run runFunc) {
 		cli.OutputFlag(cmd, &o.Output)
 		cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {

@@ -21,7 +21,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// within opens the erasures for as long as do takes.
+// within opens the erasure registry, calls do, and closes it.
 func within(ctx context.Context, o Options, do func(*app.Erasures) error) (err error) {
 	e, err := app.OpenErasures(ctx, o.Config, o.Admin)
 	if err != nil {
@@ -34,7 +34,7 @@ func within(ctx context.Context, o Options, do func(*app.Erasures) error) (err e
 // run erases or merges a user and prints the receipt.
 func run(ctx context.Context, out, errOut io.Writer, o Options) error {
 	return within(ctx, o, func(e *app.Erasures) error {
-		mode := ids.Create // a user whom the store does not know yet is refused from now on too
+		mode := ids.Create // create the id, so that an unknown user's later writes are rejected too
 		if o.DryRun {
 			mode = ids.Fresh
 		}
@@ -44,7 +44,7 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) error {
 		if o.DryRun {
 			return dryRun(ctx, out, o, e)
 		}
-		// A receipt that cannot be written is found out before anything is erased.
+		// Create the receipt file first, so that a bad path fails before anything is erased.
 		var file *export.File
 		if o.Receipt != "" {
 			var err error
@@ -125,7 +125,7 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Erasures
 	return receipt, nil
 }
 
-// broken says what an erasure that broke off means and how to go on.
+// broken explains an interrupted erasure and how to resume it.
 func broken(ctx context.Context, sum erase.Summary, err error) error {
 	left := fmt.Sprintf("%s gone, and new writes are refused for users whose erasure has begun; run it again to resume, see likectl erase status", cli.Count(sum.Rows(), "row"))
 	switch {
@@ -184,7 +184,7 @@ func readReceipt(path string) (erase.Receipt, error) {
 	if err != nil {
 		return erase.Receipt{}, err
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }() // read-only, so a close error loses nothing
 	return erase.ReadReceipt(f)
 }
 

@@ -42,7 +42,7 @@ func stored(t *testing.T) string {
 	return cfg.Data
 }
 
-// Who mistypes an id, or takes another user's receipt, is not told to erase.
+// A mistyped id or another user's receipt must not lead to advice to erase.
 func TestVerify_SaysWhatToDoAboutWhatItFinds(t *testing.T) {
 	t.Setenv("LIKECTL_POSTGRES_DSN", "")
 	data := stored(t)

@@ -26,7 +26,7 @@ type Options struct {
 	// Counter and User select edges, unless they are zero.
 	Counter string
 	User    likes.UserID
-	// UserName is in place of User where the id is not an integer.
+	// UserName replaces User for a text id.
 	UserName string
 	// Pseudonymise puts pseudonyms in place of user ids.
 	Pseudonymise Pseudonymise

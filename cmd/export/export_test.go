@@ -89,8 +89,7 @@ func TestRoundTripBetweenPostgresAndSQLite(t *testing.T) {
 2,post,1,,saves
 $`, text)
 
-	// A user's own copy is JSON, saves included; the server's answer is that of a
-	// plain connection.
+	// One user's export is JSON and includes saves. It is the same through the server and directly.
 	text, _, _, err = execute(t.Context(), NewCmd(), append(remote, "--user", "2", "--format", "jsonl")...)
 	require.NoError(t, err)
 	require.Equal(t, 2, strings.Count(text, "\n"))

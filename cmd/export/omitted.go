@@ -8,8 +8,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// omitted returns a warning about what the store holds and no export contains, or
-// "" if there is nothing of the kind.
+// omitted returns a warning about stored data that exports do not include, or "".
 func omitted(ctx context.Context, s store.Transfer) string {
 	const advice = "To copy everything, use likectl backup or likectl migrate.\n"
 	c, err := s.Contents(ctx)

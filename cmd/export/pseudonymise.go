@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/pseudonym"
 )
 
-// Pseudonymise says under which salt users get pseudonyms.
+// Pseudonymise holds the options for pseudonyms.
 type Pseudonymise struct {
 	// SaltFile holds the salt; empty: user ids are written.
 	SaltFile string
@@ -73,8 +73,8 @@ func addPseudonymise(cmd *cobra.Command) func(o Options) (Pseudonymise, error) {
 	}
 }
 
-// sameFile says whether two names lead to one file, or would if there were one: an
-// export that took the salt's place would end it.
+// sameFile reports whether two paths name the same file, existing or not. It keeps an export from overwriting the
+// salt.
 func sameFile(a, b string) bool {
 	at, errA := os.Stat(a)
 	to, errB := os.Stat(b)
@@ -86,7 +86,7 @@ func sameFile(a, b string) bool {
 	return errA == nil && errB == nil && a == b
 }
 
-// open opens the salt and says which it is; nil without pseudonyms.
+// open loads the salt and prints its fingerprint. It returns nil if pseudonyms are off.
 func (p Pseudonymise) open(errOut io.Writer) (*export.Pseudonyms, error) {
 	if p.SaltFile == "" {
 		return nil, nil

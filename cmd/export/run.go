@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/progress"
 )
 
-// run exports and says how much.
+// run exports the edges and prints their number.
 func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	s, err := app.OpenInstallation(ctx, o.Config, o.Admin)
 	if err != nil {

@@ -1,5 +1,4 @@
-// Package imports is the command `likectl import` (whose name is a word of the
-// language).
+// Package imports is the command `likectl import`. The name "import" is reserved in Go.
 package imports
 
 import (
@@ -36,14 +35,14 @@ type Options struct {
 	// Admin is the URL of a running server's admin listener; empty: the command
 	// opens the stores itself.
 	Admin string
-	// Create: an embedded store may be new.
+	// Create allows creating a new embedded store.
 	Create bool
 	Config config.Config
 
 	database string // the name of From, without its password
 }
 
-// streams are the command's ends.
+// streams holds the command's standard input and outputs.
 type streams struct {
 	in       io.Reader
 	out, err io.Writer
@@ -144,7 +143,7 @@ While a server runs on the data folder, import through it with --admin.`,
 			return cli.Usagef("--admin and --create exclude each other: the server has its store")
 		}
 		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
-return err
+			return err
 		}
 		return run(cmd.Context(), streams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)
 	}

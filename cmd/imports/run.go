@@ -27,8 +27,8 @@ type target struct {
 	lanes int
 }
 
-// widen raises the default replay settings, which suit a server, for a process that only
-// imports. It returns the calls in flight that keep the next transactions ready, or 0.
+// widen raises the default replay settings, which suit a server, for a process that only imports. It returns the
+// number of concurrent calls to use, or 0 for the default.
 func widen(c *config.Config) (lanes int) {
 	switch {
 	case c.Tier != 1 || c.Replay != config.Default().Replay:
@@ -52,7 +52,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = in.close() }() // it was only read
+	defer func() { _ = in.close() }() // read-only, so a close error loses nothing
 	t := &target{open: func() (*app.Installation, error) { return app.ForImport(o.Create).Open(ctx, o.Config, o.Admin) }}
 	if t.types, t.text, err = app.Describe(ctx, o.Config, o.Admin); err != nil {
 		return fmt.Errorf("nothing was imported: %w", err)
@@ -87,7 +87,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	}
 	c := ingest.DefaultConfig()
 	c.Batch, c.Skip, c.Lanes = o.Batch, o.Skip, cmp.Or(t.lanes, c.Lanes)
-	if in.file != nil || in.rows != nil { // a pipe may pause, and its lines must not wait for a run to fill
+	if in.file != nil || in.rows != nil { // do not sort piped input, whose lines would wait whenever the pipe pauses
 		c.Run = ingest.MaxRun
 	}
 	work, err := ingest.NewImport(reader, apply, c)

@@ -26,7 +26,7 @@ func TestInterruptedWhileItOpensWhatItWorksOn(t *testing.T) {
 		cmd := exec.CommandContext(t.Context(), "likectl", append(args, "--dsn", "postgres://likectl@"+silent.Addr().String()+"/x")...)
 		cmd.Dir = data
 		require.NoError(t, cmd.Start(), "%v", args)
-		conn, err := silent.Accept() // it waits for what will never come
+		conn, err := silent.Accept() // it blocks forever
 		require.NoError(t, err)
 		require.NoError(t, cmd.Process.Signal(os.Interrupt))
 		failed := new(exec.ExitError)

@@ -19,8 +19,7 @@ func main() {
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	err := root.NewCmd().ExecuteContext(ctx)
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) && cli.CodeOf(err) == cli.Failure {
-		// Where a command was does not matter: while it opened its store, too, it
-		// was stopped and has not failed.
+		// Report any error after a signal as an interrupt, even during startup.
 		err = cli.WithCode(cli.Interrupted, err)
 	}
 	stop()

@@ -44,7 +44,7 @@ type service struct {
 	external   bool            // it runs on real servers
 	log        *logtest.Buffer // of the running server
 	api, admin string
-	token      string    // of a service
+	token      string    // a service token
 	server     *exec.Cmd // nil: stopped
 }
 

@@ -18,12 +18,12 @@ func NewCmd() *cobra.Command {
 		Hidden:  true,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			const mode = 0o755 // manual pages are for everybody
+			const mode = 0o755 // man pages are world-readable
 			if err := os.MkdirAll(args[0], mode); err != nil {
 				return fmt.Errorf("no page was written: %w", err)
 			}
 			root := cmd.Root()
-			root.DisableAutoGenTag = true // the same pages on every day
+			root.DisableAutoGenTag = true // omit the date, for reproducible output
 			header := &doc.GenManHeader{Title: "LIKECTL", Section: "1", Source: "likectl", Manual: "likectl manual"}
 			if err := doc.GenManTree(root, header, args[0]); err != nil {
 				return fmt.Errorf("write the pages: %w", err)

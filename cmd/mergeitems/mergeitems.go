@@ -72,7 +72,7 @@ If a server is running on the data folder, use --admin.`,
 
 func (r *report) merge(ctx context.Context, in *app.Installation) (err error) {
 	request := itemmerge.Request{DryRun: r.DryRun}
-	// Both are checked before either gets a key.
+	// Validate both ids before creating a key for either.
 	for _, mode := range []ids.Mode{ids.Fresh, ids.Create} {
 		if err != nil || mode == ids.Create && r.DryRun {
 			break

@@ -136,7 +136,7 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	if plan != nil {
 		printWarnings(notes, plan)
 	}
-	// A resumed copy may take hours, and has a command that waits for it already.
+	// Do not wait after a resume: the copy may take hours, and the original command is already waiting.
 	if o.Watch || waits && (q.Action != migrate.ActionResume || service.Alone) {
 		if s, err = wait(ctx, notes, service, s); err != nil {
 			return err
@@ -160,7 +160,7 @@ const (
 	patience = 30 * time.Second
 )
 
-// wait prints the progress until the migration has arrived.
+// wait prints the progress until the migration reaches its goal.
 func wait(ctx context.Context, notes io.Writer, service *app.Installation, s migrate.Status) (migrate.Status, error) {
 	var said, phase string
 	var saidAt time.Time
@@ -170,7 +170,7 @@ func wait(ctx context.Context, notes io.Writer, service *app.Installation, s mig
 				said += details(&s)
 			}
 			phase, saidAt = now, time.Now()
-			_, _ = fmt.Fprintln(notes, said) // the result is what counts
+			_, _ = fmt.Fprintln(notes, said) // progress output is best effort
 		}
 		if retry.Sleep(ctx, pollEvery) != nil {
 			return s, cli.WithCode(cli.Interrupted, errors.New("interrupted; running instances continue the migration, and after `run` or `finish` go past the point of rollback: "+

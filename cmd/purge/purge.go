@@ -20,7 +20,7 @@ type Options struct {
 	// Path is the list of users, - for standard input.
 	Path   string
 	Layout ingest.Layout
-	// Skip goes on behind bad lines.
+	// Skip continues after bad lines.
 	Skip   bool
 	DryRun bool
 	// PerSecond bounds how many rows are erased in a second.
@@ -40,7 +40,7 @@ func (o Options) name() string {
 	return strings.TrimPrefix(o.Path, "./")
 }
 
-// streams are the command's ends.
+// streams holds the command's standard input and outputs.
 type streams struct {
 	in       io.Reader
 	out, err io.Writer

@@ -57,7 +57,6 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	return err
 }
 
-
 // resolve gives the list the keys of its text ids.
 func resolve(ctx context.Context, codec ids.Codec, list ingest.Users, dryRun bool) error {
 	mode := ids.Create
@@ -78,7 +77,7 @@ func read(ctx context.Context, stdin io.Reader, o Options, text bool) (ingest.Us
 		open = func() (io.ReadCloser, error) { return io.NopCloser(stdin), nil }
 	}
 	in := cli.Interruptible(ctx, open)
-	defer func() { _ = in.Close() }() // it was only read
+	defer func() { _ = in.Close() }() // read-only, so a close error loses nothing
 	readUsers := ingest.ReadUsersWith
 	if text {
 		readUsers = ingest.ReadTextUsers
@@ -111,8 +110,7 @@ func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserI
 	return work.Run(ctx)
 }
 
-// preview sums what there is of the users; those that are erased are counted as
-// such.
+// preview sums the users' rows, and counts the users who are already erased.
 func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *app.Erasures) (erase.Summary, error) {
 	var sum erase.Summary
 	var done atomic.Int64
@@ -243,7 +241,7 @@ func (r *report) print(w io.Writer, output cli.Output) error {
 	return err
 }
 
-// ids lists the users, as many as a person would look through.
+// ids lists the first few users.
 func (r *report) ids() string {
 	const shown = 200
 	text := "user ids:"

@@ -34,9 +34,9 @@ const (
 	maxWait = time.Hour
 	// patience is the timeout of one request, which the server answers from memory.
 	patience = 2 * time.Second
-	// askEvery is the time between two questions.
+	// askEvery is the polling interval.
 	askEvery = 100 * time.Millisecond
-	// maxAnswer is more than any status has.
+	// maxAnswer limits the response size.
 	maxAnswer = 1 << 20
 )
 
@@ -117,7 +117,7 @@ type status struct {
 	Spool        *spool                `json:"spool"`
 
 	ready bool
-	text  []byte // as it came
+	text  []byte // the raw response
 }
 
 type dependency struct {
@@ -153,7 +153,7 @@ func ask(ctx context.Context, client *http.Client, base string) (s status, err e
 	return s, nil
 }
 
-// print says it for people, or for scripts as the server does.
+// print writes the status as text, or as the server's own JSON.
 func (s *status) print(w io.Writer, output cli.Output) error {
 	if output == cli.JSON {
 		_, err := fmt.Fprintf(w, "%s\n", s.text)

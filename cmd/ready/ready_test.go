@@ -66,7 +66,7 @@ func TestItWaits(t *testing.T) {
 	require.Equal(t, cli.Interrupted, cli.CodeOf(Run(ctx, io.Discard, Options{URL: serve(t, waiting), Wait: time.Minute})))
 }
 
-// TestWhatIsNoServer: nobody there, or somebody else.
+// TestWhatIsNoServer covers a closed port, and a server that is not likectl.
 func TestWhatIsNoServer(t *testing.T) {
 	err := Run(t.Context(), io.Discard, Options{URL: "http://127.0.0.1:1"})
 	require.ErrorContains(t, err, "no server responds")

@@ -15,7 +15,7 @@ type cacheLine struct {
 	Skipped  int         `json:"skipped"`
 	Wrong    []wrongLine `json:"wrong"`
 	Behind   int         `json:"behind,omitempty"`
-	// Note says how to compare what was skipped.
+	// Note explains how to check the skipped entries.
 	Note string `json:"note,omitempty"`
 }
 

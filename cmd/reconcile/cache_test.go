@@ -16,8 +16,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// spoiled is a cache with wrong counts, which is away for item 3 and does not let go of
-// item 5. Real ones are compared in the tests of their tiers.
+// spoiled is a cache with wrong counts, which is down for item 3 and does not let go of item 5. Real ones are compared
+// in the tests of their tiers.
 type spoiled struct{}
 
 func (spoiled) Compare(_ context.Context, keys []store.Key, dryRun bool) (reconcile.Cached, error) {

@@ -345,7 +345,7 @@ func (s *service) rewinds(before []string) {
 // badInput: wrong usage changes nothing.
 func (s *service) badInput() {
 	t := s.t
-	s.stop() // what is left behind would be seen
+	s.stop() // makes leftovers visible
 	s.exec("delete from edges where user_id = 1")
 	broken, offsets := s.tables(), s.int("select sum(next)::bigint from likectl_log")
 	for _, c := range []struct{ want, args string }{

@@ -11,17 +11,17 @@ import (
 	"likectl/pkg/shard"
 )
 
-// LogOptions are what `likectl reconcile --from-log` is told of the log.
+// LogOptions holds the options of `likectl reconcile --from-log`.
 type LogOptions struct {
-	// Since and Until bound the records by their times; zero: all there are.
+	// Since and Until select records by time. Zero means no bound.
 	Since, Until time.Time
-	// Partitions are those to look at; none: all.
+	// Partitions limits the scan. Empty means all.
 	Partitions []int
-	// Rewind has aggregators apply the records again, and is not waited for with NoWait.
+	// Rewind makes the aggregators reapply the records. NoWait returns without waiting for them.
 	Rewind, NoWait bool
 }
 
-// given are the flags that go with --from-log, as texts.
+// given holds the unparsed flags of --from-log.
 type given struct {
 	cmd                      *cobra.Command
 	since, until, partitions string
@@ -39,8 +39,7 @@ func logFlags(cmd *cobra.Command, o *Options) *given {
 	return g
 }
 
-// complete reads the texts, and refuses what would do nothing, or something else than was
-// meant.
+// complete parses the flags, and rejects ineffective or misleading combinations.
 func (g *given) complete(o *Options, now time.Time) (err error) {
 	set := g.cmd.Flags()
 	for _, name := range []string{"since", "until", "partitions", "rewind", "no-wait"} {

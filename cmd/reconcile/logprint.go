@@ -29,7 +29,7 @@ func (p *logPrinter) line(format string, args ...any) error {
 	return err
 }
 
-// begin says what is compared.
+// begin prints the heading.
 func (p *logPrinter) begin() error {
 	if p.json() {
 		return nil
@@ -55,7 +55,7 @@ func newRegisterLine(r likes.Register) *registerLine {
 	return l
 }
 
-// differenceLine is a difference in JSON. What its kind does not have is absent.
+// differenceLine is a difference in JSON. Fields that do not apply are omitted.
 type differenceLine struct {
 	Kind      string        `json:"kind"`
 	Database  int           `json:"database"`
@@ -127,7 +127,7 @@ func (p *logPrinter) found(d fromlog.Difference) error {
 	return err
 }
 
-// register says what an edge is and since when, to the millisecond.
+// register formats an edge's state and its time, to the millisecond.
 func register(r likes.Register) string {
 	switch at := r.Clock.Time().Format("2006-01-02T15:04:05.000Z"); {
 	case r.Clock == 0:
@@ -213,7 +213,7 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 
 // rewinding is the result of a rewind.
 type rewinding struct {
-	rewound []fromlog.Rewound // or would be
+	rewound []fromlog.Rewound // also set in a dry run
 	applied int64
 	waited  bool
 	took    time.Duration

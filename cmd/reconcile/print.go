@@ -22,7 +22,7 @@ type printer struct {
 	admin  string
 	types  likes.ItemTypes
 	store  string
-	items  []string // that were asked for; none: all counters were
+	items  []string // the requested items; empty means all
 	n      int
 
 	largest largest
@@ -32,7 +32,7 @@ func newPrinter(w io.Writer, o Options, t *app.Installation) *printer {
 	return &printer{w: w, output: o.Output, dryRun: o.DryRun, admin: o.Admin, types: t.Types, store: t.Name, items: o.Items}
 }
 
-// begin says whose counters are compared.
+// begin prints the heading.
 func (p *printer) begin() error {
 	if p.output == cli.JSON {
 		return nil
@@ -110,8 +110,7 @@ func (p *printer) row(f reconcile.Found) error {
 	return err
 }
 
-// ranked lists the largest differences once more, if there were too many to see,
-// and says since when there can be any.
+// ranked repeats the largest differences of a long list, and says when all counters were last correct.
 func (p *printer) ranked() error {
 	if len(p.largest) == 0 {
 		return nil
@@ -175,7 +174,7 @@ func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bo
 	return p.cache(sum.Cache)
 }
 
-// counters says in a line what was found in the store.
+// counters summarizes the store's results in one line.
 func (p *printer) counters(sum reconcile.Summary, seconds float64, complete bool) error {
 	text := "all equal their likes"
 	if sum.Checked == 1 {

@@ -28,7 +28,7 @@ type Options struct {
 	// opens the stores itself.
 	Admin  string
 	Config config.Config
-	// FromLog: edges, events and counters are compared with the log instead, as Log says.
+	// FromLog compares edges, events and counters with the log, using the options in Log.
 	FromLog bool
 	Log     LogOptions
 }

@@ -97,8 +97,7 @@ func TestTheLargestAreListedAgain(t *testing.T) {
 	require.Equal(t, strings.Fields("29 28 27 26 25 24 23 22 21 20"), sizes)
 }
 
-// Nothing is said of counters that nobody looked at, and nothing of repairs where
-// none was asked for.
+// The report mentions neither unchecked counters nor repairs that were not requested.
 func TestAWalkThatBrokeOffAtOnceSaysSo(t *testing.T) {
 	var out bytes.Buffer
 	p := &printer{w: &out, output: cli.Table, dryRun: true, types: likes.DefaultItemTypes()}

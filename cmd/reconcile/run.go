@@ -78,7 +78,7 @@ func verdict(o Options, sum reconcile.Summary, err error) error {
 	}
 }
 
-// unfinished is the error of a comparison that ended early, after so much.
+// unfinished returns the error for a scan that stopped early, with its progress.
 func unfinished(o Options, done string, err error) error {
 	kept := "what was repaired stays repaired"
 	if o.DryRun {

@@ -82,7 +82,7 @@ func status(ctx context.Context, cfg config.Config, timeout time.Duration, sampl
 	all.Wait()
 	for _, r := range regions {
 		if r != nil {
-			_ = r.Close(context.WithoutCancel(ctx)) // it has only read
+			_ = r.Close(context.WithoutCancel(ctx)) // read-only, so a close error loses nothing
 		}
 	}
 	return pairs

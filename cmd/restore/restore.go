@@ -138,7 +138,7 @@ func check(ctx context.Context, in io.Reader, errOut io.Writer, path string) (fi
 		if file, err = os.CreateTemp("", "likectl-restore-*"); err != nil {
 			return nil, sum, err
 		}
-		if err := os.Remove(file.Name()); err != nil { // it lasts as long as it is open
+		if err := os.Remove(file.Name()); err != nil { // the open file stays readable
 			return file, sum, err
 		}
 		r = io.TeeReader(r, file)

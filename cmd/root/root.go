@@ -124,7 +124,7 @@ func version() string {
 	return fmt.Sprintf("%s (revision %s, %s)", b.Version, b.Revision, b.Go)
 }
 
-// help is cobra's, but for an unknown topic being an error.
+// help is like cobra's help command, but fails for an unknown topic.
 func help() *cobra.Command {
 	return &cobra.Command{
 		Use:   "help [command]",

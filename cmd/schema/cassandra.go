@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/store/cassandra"
 )
 
-// withKeyspace adds Cassandra's tables to a list of migrations, at a tier that has them: those that
-// it makes, or without up those that are missing.
+// withKeyspace appends Cassandra's tables to a list of migrations, from tier 4 on. With up it creates the missing
+// tables; otherwise it lists them as pending.
 func withKeyspace(ctx context.Context, cfg config.Config, list []store.Migration, up bool) ([]store.Migration, error) {
 	if !cfg.Needs().Registers {
 		return list, nil

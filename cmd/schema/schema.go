@@ -100,7 +100,7 @@ func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	return sqlite.SchemaUp(ctx, dir.Database())
 }
 
-// indexByTime creates what lists.latest_likers needs, in the stores that have the likes.
+// indexByTime creates the indexes for lists.latest_likers.
 func indexByTime(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	listed := func(made bool, err error) ([]store.Migration, error) {
 		if !made {
@@ -158,7 +158,7 @@ func upAll(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	return done, nil
 }
 
-// each does the same with all databases and names them, if there are several.
+// each runs a function on every database, and labels the results if there are several.
 func each(cfg config.Config, do func(dsn string) ([]store.Migration, error)) (all []store.Migration, err error) {
 	dsns := cfg.Postgres.DSNs()
 	for n, dsn := range dsns {
@@ -176,7 +176,7 @@ func each(cfg config.Config, do func(dsn string) ([]store.Migration, error)) (al
 	return all, nil
 }
 
-// layout says where the edges are divided otherwise than the configuration asks for.
+// layout warns if the edge partitions differ from the configuration.
 func layout(cmd *cobra.Command, cfg config.Config) error {
 	if cfg.Postgres.DSN == "" {
 		return nil

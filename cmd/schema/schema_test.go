@@ -14,8 +14,8 @@ import (
 
 func TestMain(m *testing.M) { containers.Main(m) }
 
-// TestUpOfSeveralDatabases: each gets the tables, and the key and the erasures of the
-// first; what is listed says where.
+// TestUpOfSeveralDatabases: each database gets the tables, and the first one's hash key and erasures. The output names
+// the database.
 func TestUpOfSeveralDatabases(t *testing.T) {
 	ctx := t.Context()
 	server := containers.SharedPostgres(t)

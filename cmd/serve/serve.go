@@ -14,14 +14,14 @@ import (
 	"likectl/pkg/progress"
 )
 
-// Options are what `likectl serve` is told.
+// Options holds the options of `likectl serve`.
 type Options struct {
 	Config config.Config
-	// AdoptSecret makes the secret in the data folder that of all instances.
+	// AdoptSecret registers this data folder's secret as the one that all instances must use.
 	AdoptSecret bool
 }
 
-// NewCmd returns the command; run is what it does with its options.
+// NewCmd returns the command, which calls run with the parsed options.
 func NewCmd() *cobra.Command { return newCmd(Run) }
 
 func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command {
@@ -69,8 +69,8 @@ command to try. With a configuration file it uses the backends named there.`,
 	return cmd
 }
 
-// Run serves until the context ends, then drains and closes everything. The
-// banner and the log go to w. As JSON everything is log, the last error too.
+// Run serves until the context ends, then drains and closes everything. The banner and the log go to w. With JSON
+// logging, all output is log lines, including the final error.
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	log, err := app.Logger(o.Config.Log, w)
 	if err != nil {
@@ -89,7 +89,7 @@ func run(ctx context.Context, w io.Writer, o Options, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	// The banner is for people who try things out, not for a log of a fleet.
+	// The banner is for interactive use, not for production logs.
 	if !o.Config.Has(config.RoleAPI) || o.Config.Log.Format == "json" || o.Config.Postgres.DSN != "" && !progress.IsTerminal(w) {
 		server.Announce()
 	} else if err := server.Banner(w, progress.IsTerminal(w)); err != nil {

@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// row is a database for scripts.
+// row is one database in JSON.
 type row struct {
 	Database int    `json:"database"`
 	Place    string `json:"place"`
@@ -29,14 +29,14 @@ type row struct {
 	Bytes    *int64 `json:"bytes,omitempty"`
 }
 
-// list is what is listed.
+// list is the output of List.
 type list struct {
 	Version   int64         `json:"version"`
 	Databases []row         `json:"databases"`
 	Move      *slots.Record `json:"move,omitempty"`
 }
 
-// sizes is what databases have of slots.
+// sizes holds each database's slot sizes.
 type sizes struct {
 	each  [][shard.Slots]store.SlotSize
 	bytes []int64
@@ -53,8 +53,7 @@ func count(ctx context.Context, m *slots.Mover) (s sizes, err error) {
 	return s, nil
 }
 
-// of adds up what a database has of some slots. The bytes are its tables' by their share of
-// edges and counters.
+// of sums a database's sizes for some slots. Bytes are estimated from their share of its rows.
 func (s *sizes) of(database int, set *shard.Set) (size store.SlotSize, bytes int64) {
 	var all int64
 	for slot, of := range s.each[database] {
@@ -70,7 +69,7 @@ func (s *sizes) of(database int, set *shard.Set) (size store.SlotSize, bytes int
 	return size, bytes
 }
 
-// newest returns the map of a service that has started.
+// newest returns the current slot map. It fails if no server has started yet.
 func newest(ctx context.Context, m *slots.Mover) (store.SlotMap, error) {
 	all := make([]store.SlotMaps, len(m.Databases))
 	for i, db := range m.Databases {
@@ -144,7 +143,7 @@ func short(list string) string {
 	return set.Short()
 }
 
-// kib writes a number of bytes as people do.
+// kib formats a byte count.
 func kib(n int64) string {
 	switch {
 	case n >= 10<<30:
@@ -185,7 +184,7 @@ func Move(ctx context.Context, w, talk io.Writer, open open, o Options) error {
 			return plan(ctx, w, m, &now, want, o)
 		}
 		m.Say = func(p slots.Phase, r *slots.Record) {
-			_, _ = fmt.Fprintf(talk, "slots %s from database %d to %d: %s\n", short(r.Slots), r.Source, r.Target, doing[p]) // talk is only that
+			_, _ = fmt.Fprintf(talk, "slots %s from database %d to %d: %s\n", short(r.Slots), r.Source, r.Target, doing[p]) // progress output is best effort
 		}
 		done, err := m.Move(ctx, want)
 		return errors.Join(err, printDone(w, o, done, err))
@@ -237,7 +236,7 @@ func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, 
 	return cli.PrintTable(w, table)
 }
 
-// moved is a move that was made, for scripts.
+// moved is a finished move in JSON.
 type moved struct {
 	Slots     string `json:"slots"`
 	Source    int    `json:"source"`
@@ -298,7 +297,7 @@ func abort(ctx context.Context, w io.Writer, m *slots.Mover, o Options) error {
 	return err
 }
 
-// cleaned is what was removed, for scripts.
+// cleaned is a cleanup's result in JSON.
 type cleaned struct {
 	Database int    `json:"database"`
 	Place    string `json:"place"`

@@ -19,18 +19,18 @@ import (
 	"likectl/pkg/slots"
 )
 
-// Options are what the subcommands are told.
+// Options holds the parsed command line.
 type Options struct {
 	Config config.Config
 	Output cli.Output
-	// Slots are to be moved to the database that To names, by its number or its place.
+	// Slots are moved to the database To, given by its number or address.
 	Slots shard.Set
 	To    string
-	// Fast: nothing is counted.
+	// Fast skips counting rows.
 	Fast bool
 	// DryRun changes nothing, Abort gives up the move that is under way.
 	DryRun, Abort bool
-	// MaxFrozen is that of [slots.Mover].
+	// MaxFrozen is passed to [slots.Mover].
 	MaxFrozen int64
 }
 
@@ -187,7 +187,7 @@ func with(ctx context.Context, open open, o Options, log bool, fn func(m *slots.
 	return usage(fn(m, names))
 }
 
-// usage gives mistakes of the caller their exit code.
+// usage gives invalid requests exit code 2.
 func usage(err error) error {
 	var differs *slots.DifferenceError
 	switch {
@@ -200,7 +200,7 @@ func usage(err error) error {
 	}
 }
 
-// Clean removes what is left behind.
+// Clean deletes the rows that moves have left in their source databases.
 func Clean(ctx context.Context, w io.Writer, open open, o Options) error {
 	return with(ctx, open, o, false, func(m *slots.Mover, names []string) error {
 		all, err := m.Clean(ctx, o.DryRun)

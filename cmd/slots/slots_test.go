@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { containers.Main(m) }
 
-// stand is the command over two real databases and a log in memory that nobody applies.
+// stand runs the command on two real databases and an in-memory log without aggregators.
 type stand struct {
 	dbs  []*postgres.Store
 	dsns []string
@@ -65,7 +65,7 @@ func (s *stand) like(t *testing.T, item likes.Item, users ...likes.UserID) {
 	require.NoError(t, s.dbs[0].Commit(t.Context(), store.Commit{Replay: true, Writes: ws}, make([]store.Written, len(ws))))
 }
 
-// TestSlotsAreListedAndMoved, to a database by its place too, and say what differs.
+// TestSlotsAreListedAndMoved also names the target by its address, and checks the report of differences.
 func TestSlotsAreListedAndMoved(t *testing.T) {
 	s := newStand(t)
 	ctx := t.Context()

@@ -85,7 +85,7 @@ func (d discard) run(ctx context.Context, w io.Writer) error {
 	return err
 }
 
-// discard asks the server, or opens the spool, of which there must be one.
+// discard deletes entries through the server, or directly in an existing spool.
 func (d discard) discard(ctx context.Context) (n int, err error) {
 	if d.admin != "" {
 		client, err := app.AdminClient(d.cfg, d.admin)
@@ -102,7 +102,7 @@ func (d discard) discard(ctx context.Context) (n int, err error) {
 	// Nothing is appended, so bounds do not matter.
 	s, err := spool.Open(ctx, path, spool.Config{MaxEntries: math.MaxInt, MaxBytes: math.MaxInt64, Log: slog.New(slog.DiscardHandler)})
 	if locked := (*datadir.LockedError)(nil); errors.As(err, &locked) {
-		return 0, cli.WithCode(cli.Usage, err) // it names --admin
+		return 0, cli.WithCode(cli.Usage, err) // the message already suggests --admin
 	}
 	if err != nil {
 		return 0, err

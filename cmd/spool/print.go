@@ -47,7 +47,7 @@ func printStatus(w io.Writer, o Options, st spool.Status) error {
 	return cli.PrintTable(w, rows)
 }
 
-// row is an operation as people and scripts read it. Ids are strings, as in the API.
+// row is one spooled operation in the output. Ids are strings, as in the API.
 type row struct {
 	ID         int64  `json:"id"`
 	SpooledAt  string `json:"spooled_at"`

@@ -1,5 +1,5 @@
-// Package spool is the command `likectl spool`: a look at the operations that a
-// server has acknowledged and could not give to a database yet.
+// Package spool is the command `likectl spool`, which shows the operations that a server accepted during an outage and
+// has not applied yet.
 package spool
 
 import (
@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/spool"
 )
 
-// maxLimit is the most entries of one answer, which is held in memory.
+// maxLimit limits the page size, since a page is held in memory.
 const maxLimit = 100_000
 
 // Options are the parsed flags and arguments.

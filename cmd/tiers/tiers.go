@@ -60,7 +60,7 @@ func Run(w io.Writer, output cli.Output) error {
 	return nil
 }
 
-// row is a contract as people and scripts read it.
+// row is one tier's contract in the output.
 type row struct {
 	Tier             int    `json:"tier"`
 	Name             string `json:"architecture"`

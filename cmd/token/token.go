@@ -27,14 +27,13 @@ type Options struct {
 	Name  string
 	Scope auth.Scope
 	TTL   time.Duration
-	// Data is the folder with the secret, which may be made with Create; Auth
-	// says for whom tokens are made.
+	// Data is the folder with the secret, and Create allows creating it. Auth sets the issuer and audience.
 	Data   string
 	Create bool
 	Auth   config.Auth
 }
 
-// flags are the options as they are typed.
+// flags holds the unparsed options.
 type flags struct {
 	user, scope, file, data string
 	ttl                     cli.Days
@@ -84,7 +83,7 @@ until it expires. The only way to revoke it is to replace the secret.`,
 	return cmd
 }
 
-// options parses what was typed.
+// options parses the flags.
 func (f *flags) options(ctx context.Context, given func(string) bool) (Options, error) {
 	if !given("user") {
 		return Options{}, cli.Usagef("--user is missing: give the id of the token's user")

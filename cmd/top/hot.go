@@ -21,8 +21,7 @@ type view struct {
 	HotError string             `json:"hot_items_error,omitempty"`
 }
 
-// hotItems asks the server for its hot items. The metrics need no token, these
-// do: without the server's secret there is a view all the same.
+// hotItems fetches the hot items, which need an admin token. Without the secret, the view shows only metrics.
 type hotItems struct {
 	client *adminapi.Client
 	err    error
@@ -49,7 +48,7 @@ func (h hotItems) add(ctx context.Context, v *view) {
 	}
 }
 
-// hotText lists the hot items for people.
+// hotText lists the hot items as text.
 func hotText(v view) string {
 	if v.HotError != "" {
 		return "\n  hot items: not shown: " + v.HotError + "\n"
@@ -60,7 +59,7 @@ func hotText(v view) string {
 	var b strings.Builder
 	b.WriteString("\n  hot items of the last minute, writes per second\n")
 	for _, i := range v.Hot {
-		// Most rates are known to less than what is printed of them.
+		// Show the error only if it is large enough to affect the printed rate.
 		less := ""
 		if i.Error >= 0.1 {
 			less = fmt.Sprintf("  or up to %s less", rate(i.Error))

@@ -30,11 +30,11 @@ type Options struct {
 	// Once ends after one interval.
 	Once   bool
 	Output cli.Output
-	// Terminal: the view is drawn over the one before.
+	// Terminal redraws the view in place.
 	Terminal bool
 }
 
-// The bounds of --interval: a scrape takes some milliseconds of the server.
+// Limits on --interval. Each scrape costs the server a few milliseconds.
 const minInterval, maxInterval = 100 * time.Millisecond, time.Hour
 
 // NewCmd returns the command.
@@ -101,8 +101,8 @@ Latencies are interpolated from histogram buckets, up to a maximum of 5 s.`,
 	return cmd
 }
 
-// Run shows views until the context ends, which is no failure: it is how a view
-// is left. A server that does not answer at first is one, later it is shown.
+// Run shows views until the context ends, which is a normal exit. It fails if the first scrape fails, and only
+// displays later failures.
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	client := scrape.NewClient(o.Admin)
 	defer client.Close()
@@ -162,7 +162,7 @@ const (
 	row    = "%-8s %9s %9s %9s %8s %8s %9s %8s %8s %7s %9s %9s %7s %8s %8s %6s %4s  %s\n"
 )
 
-// hot says whether views have the hot items: not those of a line each.
+// hot reports whether the output includes hot items. One-line views do not.
 func (p *printer) hot() bool { return p.o.Output == cli.JSON || p.o.Terminal || p.o.Once }
 
 func (p *printer) view(v view) error {
@@ -197,7 +197,7 @@ func (p *printer) line(v scrape.View) error {
 	return err
 }
 
-// lost says that the server does not answer; the view goes on when it does.
+// lost reports that the server is not responding.
 func (p *printer) lost(err error) error {
 	if p.o.Output == cli.JSON {
 		return json.NewEncoder(p.w).Encode(map[string]any{"at": time.Now().UTC(), "error": err.Error()})
@@ -247,7 +247,7 @@ func rate(f float64) string {
 
 func whole(f float64) string { return strconv.FormatFloat(f, 'f', 0, 64) }
 
-// optional is a number with a digit behind the point, - if there is none.
+// optional formats a number with one decimal, or "-" for nil.
 func optional(f *float64) string {
 	if f == nil {
 		return "-"

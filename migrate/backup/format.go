@@ -174,8 +174,8 @@ func (w *watched) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// decode reads a whole file and hands its rows to f, up to a page at a time. Only a nil error
-// says that they were right.
+// decode reads a whole file and hands its rows to f, up to a page at a time. The rows are verified only if it returns
+// nil.
 func decode(r io.Reader, progress *Progress, f func(*tables.Table, []tables.Row) error) (Summary, error) {
 	d := &decoder{in: &watched{Reader: r}, sum: sha256.New(), summary: Summary{justErased: map[store.UserHash]bool{}}}
 	zip, err := zstd.NewReader(d.in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))

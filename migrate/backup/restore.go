@@ -96,8 +96,8 @@ func SameTypes(backup, other map[string]likes.ItemType, where string) error {
 	return nil
 }
 
-// Restore writes a file that [Check] has found to be s into a target that [Target.Accepts] it. The
-// store is closed until all is written. Every write can be repeated, and so can the call.
+// Restore writes a backup into a target. s must come from [Check], and [Target.Accepts] must have passed. The store
+// stays closed until the restore is complete. It is safe to repeat.
 func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress) error {
 	p.total.Store(s.Rows)
 	var key userhash.Key
@@ -129,7 +129,7 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 		return tables.Databases{Stores: t.Databases, Slots: t.Slots}.Put(ctx, table, rows)
 	})
 	if err != nil {
-		_ = replays.Wait() // its error is err, or followed from it
+		_ = replays.Wait() // err is the root cause
 		return err
 	}
 	if read.SHA256 != s.SHA256 {

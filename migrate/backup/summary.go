@@ -16,7 +16,7 @@ import (
 type Summary struct {
 	Header Header `json:"-"`
 	SHA256 string `json:"sha256"`
-	// Rows counts everything, also what is not listed below.
+	// Rows counts all rows, including kinds not listed below.
 	Rows int64 `json:"rows"`
 
 	Likes int64 `json:"likes"`
@@ -33,7 +33,7 @@ type Summary struct {
 	Follows   int64 `json:"follows"`
 	Erasures  int64 `json:"erasures"`
 
-	// CounterTypes are the rows of that table.
+	// CounterTypes holds the stored counter definitions.
 	CounterTypes []tables.Row `json:"-"`
 
 	// justErased are the hashes of users whose erasure may have finished during the backup. The
@@ -107,7 +107,7 @@ func Check(r io.Reader, p *Progress) (Summary, error) {
 	return decode(r, p, func(*tables.Table, []tables.Row) error { return nil })
 }
 
-// String lists the contents for people.
+// String lists the contents as text.
 func (s Summary) String() string {
 	text := fmt.Sprintf("likes %d, saves %d, undone %d, views %d, shares %d, items %d, blocks %d, follows %d, erased users %d",
 		s.Likes, s.Saves, s.Tombstones, s.Views, s.Shares, s.Items, s.Blocks, s.Follows, s.Erasures)

@@ -1,16 +1,15 @@
 // Package copier keeps tables of one SQL store equal to those of another while that one takes writes.
 //
-// A scan by clock would be no feed: clocks are not indexed, replays carry old ones, erasures delete
-// rows and the catalog has none. So triggers in the source record the keys that change, and the
-// copier reads the present rows of those keys, writes or deletes them in the target, and only then
-// removes the records. Repeating any of this is harmless, so it may be killed at any time.
+// Scanning by clock would miss changes: clocks are not indexed, replays carry old ones, erasures delete rows and the
+// catalog has none. So triggers in the source record the keys that change, and the copier reads the present rows of
+// those keys, writes or deletes them in the target, and only then removes the records. Repeating any of this is
+// harmless, so it may be killed at any time.
 //
 // # Invariant
 //
-// After one full [Copier.Copy], a row differs between the stores only while the source has a record
-// of its key. [Copier.Verify] relies on this, and therefore raises no false alarm under traffic. It
-// needs that only one Copier with a given name works at a time: two could write an old row over a
-// newer one.
+// After one full [Copier.Copy], a row differs between the stores only while the source has a record of its key.
+// [Copier.Verify] relies on this, and therefore raises no false alarm under traffic. Only one Copier with a given name
+// may run at a time: two could write an old row over a newer one.
 package copier
 
 import (
@@ -25,7 +24,7 @@ import (
 
 // Copier copies tables from one store to another. Its methods may be called concurrently.
 type Copier struct {
-	// Name tells this follower from the source's others.
+	// Name distinguishes this follower from the source's other followers.
 	Name     string
 	From, To tables.Store
 	Tables   []*tables.Table

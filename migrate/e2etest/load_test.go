@@ -34,8 +34,8 @@ const (
 
 type edge struct{ user, item int }
 
-// load is clients that like, unlike, view and read, and the oracle of what they were told. Each
-// user has one client, which sends one request after the other, each to any instance.
+// load is clients that like, unlike, view and read, and a model of their acknowledged writes. Each user has one
+// client, which sends one request after the other, each to any instance.
 type load struct {
 	f *fleet
 	// base is added to item ids, since tests share a Redis.
@@ -195,8 +195,8 @@ func (l *load) write(rng *rand.Rand, e edge) {
 	}
 }
 
-// read demands counts between what was acknowledged a while ago and what has been sent. Only at
-// night is that while near the contract's, since it is real time.
+// read checks that counts lie between the likes acknowledged a while ago and those sent. That delay is close to the
+// contract's bound only in nightly runs.
 func (l *load) read(rng *rand.Rand) {
 	item, ago := rng.IntN(items), time.Now().Add(-longtest.Pick(time.Minute, 5*time.Second))
 	liked, views, stale := l.countsOrStale(rng.IntN(2), item, "")

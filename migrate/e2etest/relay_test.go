@@ -33,7 +33,7 @@ func (l *load) tier() int {
 	return n
 }
 
-// seed imports n likes of users from first on, and tells the oracle of those that it watches.
+// seed imports n likes of users from first on, and adds those on watched items to the model.
 func (l *load) seed(n, first int, item func(i int) int) {
 	var csv strings.Builder
 	csv.WriteString("user_id,item_id,item_type\n")

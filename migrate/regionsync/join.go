@@ -120,7 +120,7 @@ func editTopology(ctx context.Context, home *tier5.Stores, edit func(*tier5.Topo
 	return home.Adopt(ctx, t)
 }
 
-// joinedNote has where the region's log ended when it had joined.
+// joinedNote stores the log's end offsets at the time of joining.
 const joinedNote = "joined"
 
 // Uncounted returns how many of the records that a region was given on joining it has yet to apply.
@@ -134,7 +134,7 @@ func Uncounted(ctx context.Context, own *tier5.Stores) (int64, error) {
 	if err != nil {
 		return max(left, 1), err
 	}
-	if left == 0 { // so that later starts depend on nothing
+	if left == 0 { // clear it, so that later starts skip this check
 		err = own.Databases[0].Tables().SetNote(ctx, joinedNote, "")
 	}
 	return left, err

@@ -28,7 +28,7 @@ func replay(ctx context.Context, to *tier5.Stores, origin string, rs []store.Slo
 	})
 }
 
-// awaitApplied returns when a region's registers have all that its log has now.
+// awaitApplied waits until a region's edge store has every record now in its log.
 func awaitApplied(ctx context.Context, s *tier5.Stores) error {
 	ends, err := s.Log.Bounds(ctx)
 	for before, moved := int64(0), time.Now(); err == nil; err = retry.Sleep(ctx, 100*time.Millisecond) {
@@ -48,7 +48,7 @@ func awaitApplied(ctx context.Context, s *tier5.Stores) error {
 	return fmt.Errorf("region %s: %w", s.Region, err)
 }
 
-// unapplied returns how many records before these ends of its log a region's registers lack.
+// unapplied returns the number of records below the given offsets that have not reached a region's edge store.
 func unapplied(ctx context.Context, s *tier5.Stores, ends []store.LogBounds) (left int64, err error) {
 	applied, err := s.Flush(ctx)
 	for p := range min(len(ends), len(applied)) {

@@ -36,7 +36,7 @@ type Metrics interface {
 	MirrorLag(from string, lag time.Duration)
 	CatalogLag(time.Duration)
 	Diverged(peer string, counters int)
-	// ForgetLeader removes the last two, which only the leader measures.
+	// ForgetLeader removes the metrics that only the leader reports.
 	ForgetLeader()
 }
 

@@ -30,7 +30,7 @@ func Matches(cfg config.Config, r *migrate.Record, side migrate.Side) bool {
 // RegionTier is the tier that each region of tier 5 runs.
 const RegionTier = migrate.RegionTier
 
-// Of describes a configuration.
+// Of returns the migration side for a configuration.
 func Of(cfg config.Config) migrate.Side {
 	side := migrate.Side{Tier: cfg.Tier, Region: cfg.Region, Embedded: cfg.Postgres.DSN == ""}
 	if cfg.Needs().Log {
@@ -114,7 +114,7 @@ func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 		}
 	}
 	cfg = inRegion(cfg, side, cmp.Or(side.Region, own.Region))
-	// A tier without a log says nothing about who applies one.
+	// A configuration for a tier without a log does not assign the aggregator role.
 	aggregates := own.Has(config.RoleAggregator) || !own.Needs().Log && (side.File == "" || cfg.Has(config.RoleAggregator))
 	cfg.Roles = slices.DeleteFunc(slices.Clone(own.Roles), func(role string) bool { return role == config.RoleAggregator })
 	if aggregates {
@@ -122,7 +122,7 @@ func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 	}
 	cfg.Tier, cfg.Data, cfg.Items, cfg.HTTP = side.Tier, own.Data, own.Items, own.HTTP
 	cfg.IDs, cfg.Counters, cfg.Lists = own.IDs, own.Counters, own.Lists
-	cfg.Write.Lanes = min(cfg.Write.Lanes, own.Write.Lanes) // what counts writes by lane stays
+	cfg.Write.Lanes = min(cfg.Write.Lanes, own.Write.Lanes) // per-lane trackers keep their original size
 	if cfg.Embedded = side.Embedded; cfg.Embedded {
 		cfg.Postgres.DSN, cfg.Postgres.Clusters = "", nil
 	}
@@ -176,8 +176,7 @@ func RestartAdvice(side migrate.Side) string {
 	}
 }
 
-// CheckBackends refuses to guess between the embedded store and a real one: whoever
-// names a file or a tier means the store in it.
+// CheckBackends rejects an ambiguous choice of store. Naming a file or a tier never falls back to the embedded store.
 func CheckBackends(cfg config.Config, explicit bool) error {
 	switch {
 	case cfg.Needs().Regions && len(cfg.Regions) == 0:

@@ -87,7 +87,7 @@ func (p planner) checkPostgres(ctx context.Context, cfg config.Config, side migr
 	if err != nil {
 		return err
 	}
-	defer func() { _ = db.Close() }() // it was only read
+	defer func() { _ = db.Close() }() // read-only, so a close error loses nothing
 	if err := migrate.CheckTarget(ctx, p.t.database(0).Tables(), db.Tables()); err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (p planner) checkPostgres(ctx context.Context, cfg config.Config, side migr
 	return p.checkRegistry(ctx, db)
 }
 
-// checkRegistry refuses a record that would pass for newer than this service's.
+// checkRegistry rejects a target whose migration record would look newer than this service's.
 func (p planner) checkRegistry(ctx context.Context, reg migrate.Registry) error {
 	ours, err1 := migrate.Load(ctx, p.reg)
 	theirs, err2 := migrate.Load(ctx, reg)

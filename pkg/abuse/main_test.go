@@ -27,7 +27,7 @@ type tb interface {
 	Helper()
 }
 
-// told is what a guard has told its hooks and its log.
+// told records a guard's hook calls and log output.
 type told struct {
 	mu       sync.Mutex
 	log      bytes.Buffer
@@ -42,7 +42,7 @@ func (s *told) Write(p []byte) (int, error) {
 	return s.log.Write(p)
 }
 
-// see calls a function with what has been told.
+// see calls a function with the recorded data.
 func (s *told) see(f func(*told)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,8 +11,7 @@ import (
 	"likectl/pkg/outside"
 )
 
-// Scorer is an HTTP service that is asked about every like which nothing else
-// refuses. It is sent a POST of
+// Scorer is an HTTP service that scores every like that passed the other checks. It is sent a POST of
 //
 //	{"user_id":"1","item_id":"2","item_type":"post","ip":"192.0.2.1","device":"sha256:…","action":"like"}
 //
@@ -28,7 +27,7 @@ type Scorer struct {
 	FailClosed bool
 }
 
-// How a question to the scorer ended, in metrics.
+// Results of scorer requests, used as metric labels.
 const (
 	resultAllow  = "allow"
 	resultRefuse = "refuse"
@@ -45,9 +44,9 @@ func Results() []string {
 }
 
 const (
-	// maxDecision bounds an answer in bytes.
+	// maxDecision limits a scorer response, in bytes.
 	maxDecision = 4 << 10
-	// tripAfter failures in a row the scorer is left alone for openFor.
+	// After tripAfter consecutive failures, the circuit breaker opens for openFor.
 	tripAfter = 10
 	openFor   = 5 * time.Second
 )
@@ -89,7 +88,7 @@ func (g *Guard) score(ctx context.Context, a Attempt) error {
 	}
 }
 
-// resultOf is one of [Results].
+// resultOf returns the metric label for a scorer request; see [Results].
 func resultOf(allow bool, err error) string {
 	switch {
 	case errors.Is(err, outside.ErrBusy):

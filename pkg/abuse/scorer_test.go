@@ -98,7 +98,7 @@ func TestTheScorerIsAskedOnlyAboutWhatNothingElseRefuses(t *testing.T) {
 	require.EqualValues(t, 5, asked.Load(), "batches do not ask, and neither does what a limit refuses")
 }
 
-// What a broken scorer may answer: it is as good as none.
+// Each malformed scorer response counts as a failure.
 func TestABrokenScorerIsAnError(t *testing.T) {
 	for name, h := range map[string]http.HandlerFunc{
 		"500":         func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) },

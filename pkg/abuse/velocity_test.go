@@ -193,7 +193,7 @@ func TestABatchIsCheckedEntryByEntry(t *testing.T) {
 	g, told := guard(t, Config{Velocity: Velocity{UserOwner: perMinute(2)}, List: file(t, "user 9 deny")})
 	errs := g.CheckBatch(t.Context(), []Attempt{
 		like(1, 1, ""), like(9, 1, ""), like(1, 4, ""), like(1, 7, ""), like(2, 1, ""), like(1, 2, ""),
-	}, ownersByItem) // items 1, 4 and 7 are of owner 1
+	}, ownersByItem) // owner 1 has items 1, 4 and 7
 	require.NoError(t, errs[0])
 	require.ErrorIs(t, errs[1], ErrRefused)
 	require.NoError(t, errs[2])

@@ -50,8 +50,7 @@ func BaseURL(text string) (string, error) {
 // Close closes the idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// firstAnswer is how long a server may take for an answer that costs it nothing:
-// one that was stopped or hangs must not hang its operator too.
+// firstAnswer is the timeout for cheap calls, so that a hung server does not hang the command.
 const firstAnswer = 10 * time.Second
 
 // ItemTypes returns the server's item types and counters.
@@ -161,7 +160,7 @@ func (c *Client) call(ctx context.Context, method, path string, request, answer 
 	return nil
 }
 
-// send returns the response if its status is 200. Its body is the caller's.
+// send returns the response if its status is 200. The caller must close its body.
 func (c *Client) send(ctx context.Context, method, path string, body any) (*http.Response, error) {
 	text, err := json.Marshal(body)
 	if err != nil {
@@ -197,12 +196,12 @@ func transport(err error) error {
 	return likes.Errorf(likes.ErrUncertain, "the connection to the admin listener broke, retrying is safe: %w", err)
 }
 
-// noRoute is how the API refuses what it does not have: it is not the admin listener.
+// noRoute is the public API's error for an unknown path. It shows that the URL is not the admin listener.
 const noRoute = "no_such_route"
 
 var errNoRoute = errors.New("this is not a likectl admin listener; set --admin to the admin address that the server prints at startup, not to its API")
 
-// refused makes an error of an answer that is not 200.
+// refused converts a response other than 200 into an error.
 func (c *Client) refused(path string, response *http.Response) error {
 	var p problem
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxBody)).Decode(&p); err != nil || p.Detail == "" {

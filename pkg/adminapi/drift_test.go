@@ -15,8 +15,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// TestWalksTellHowOldDriftIs: what a walk finds is not older than the last one
-// that left all counters right.
+// TestWalksTellHowOldDriftIs: drift is dated after the last scan that left all counters correct.
 func TestWalksTellHowOldDriftIs(t *testing.T) {
 	a := &auditor{counters: 10, wrong: map[store.Key]store.Drift{likeKey(7): drift(7)}}
 	type ended struct {

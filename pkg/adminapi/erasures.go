@@ -14,9 +14,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// The calls below pathErasures, each one method of [erase.Registry]. A command
-// makes the steps of an erasure one by one, so that it can be interrupted, and
-// the pace is its own. Ids are in bodies, never in paths, which get logged.
+// Each route below pathErasures is one method of [erase.Registry]. The command drives an erasure step by step, so it
+// sets the pace and can be interrupted. Ids are sent in bodies, because paths get logged.
 const (
 	callBegin      = "begin"
 	callStep       = "step"
@@ -67,8 +66,8 @@ func (e erasureRequest) user() likes.UserID { return likes.UserID(e.User) }
 // erasure is a store.Erasure on the wire.
 type erasure struct {
 	Hash       string    `json:"user_hash"`
-	Begun      time.Time `json:"begun_at"`    // year 1: it is announced
-	Finished   time.Time `json:"finished_at"` // year 1: not yet
+	Begun      time.Time `json:"begun_at"`    // zero while the erasure is only announced
+	Finished   time.Time `json:"finished_at"` // zero until it has finished
 	Merged     bool      `json:"merged"`
 	Into       int64     `json:"into,string,omitempty"`
 	Edges      int64     `json:"edges"`
@@ -168,8 +167,7 @@ func (h *Handler) handleErasures() {
 	})
 }
 
-// handle adds the handler of one call. A request about no valid user is refused
-// before the store is asked.
+// handle registers one route. It rejects an invalid user id before calling the store.
 func handle[Request, Answer any](h *Handler, call string, do func(context.Context, Request) (Answer, error)) {
 	post(h, pathErasures+call, func(ctx context.Context, request Request) (answer Answer, err error) {
 		if e, ok := any(request).(erasureRequest); ok && e.User < 1 {

@@ -15,13 +15,12 @@ import (
 // MaxHot is how many hot items can be asked for at once.
 const MaxHot = 100
 
-// HotItem is a counter that is written often, as it is shown.
+// HotItem is a frequently written counter, in its display form.
 type HotItem struct {
 	Counter  string `json:"counter"`
 	ItemType string `json:"item_type"`
 	ItemID   string `json:"item_id"`
-	// PerSecond is the greatest possible rate of writes, over the last minute;
-	// the true one is at most Error less.
+	// PerSecond is an upper bound on the last minute's write rate. It overestimates by at most Error.
 	PerSecond float64 `json:"per_second"`
 	Error     float64 `json:"error"`
 }

@@ -38,7 +38,7 @@ func (h *Handler) handleIDs() {
 	post(h, pathTexts, h.config.IDs.Texts)
 }
 
-// IDs returns the ids of the server, and declares its configured counters in this process.
+// IDs returns the server's id settings, and declares its configured counters in this process.
 func (c *Client) IDs(ctx context.Context) (ids.Codec, error) {
 	var answer typesAnswer
 	err := c.call(ctx, http.MethodGet, pathTypes, nil, &answer)

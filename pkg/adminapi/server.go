@@ -28,17 +28,17 @@ type Config struct {
 	Auditor store.Auditor
 	Walker  store.Walker
 	Hot     hot.Rates
-	// Shards are the tier's hot counters; nil: it shards none.
+	// Shards is nil if the tier does not shard hot counters.
 	Shards hot.Shards
-	// Transfer is nil where import and export have nothing but edges.
+	// Transfer is nil if only edges can be imported and exported.
 	Transfer store.Transfer
-	// Cache is compared by reconciles; nil: there is none.
+	// Cache, if not nil, is checked during reconciliation.
 	Cache reconcile.Cache
-	// Votes is checked by reconciles; nil: it is not.
+	// Votes, if not nil, is checked during reconciliation.
 	Votes reconcile.Votes
-	// Erasures are those of the store.
+	// Erasures is the store's erasure registry.
 	Erasures erase.Registry
-	// Spool is this server's; nil: it has none.
+	// Spool is nil if the server has no spool.
 	Spool Spool
 	// Types are the configured item types.
 	Types map[string]int
@@ -78,7 +78,7 @@ func AdminOnly(a *auth.Authority) func(*http.Request) error {
 	}
 }
 
-// Handler answers the calls of the package's doc.
+// Handler serves the routes listed in the package comment.
 type Handler struct {
 	config Config
 	mux    *http.ServeMux
@@ -136,9 +136,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.mux.ServeHTTP(w, r)
 }
 
-// LocalOnly refuses requests whose Host is not a loopback address: a page in an
-// operator's browser could otherwise reach the listener under a name of its own
-// that it lets point here (DNS rebinding).
+// LocalOnly rejects requests whose Host is not a loopback address. This stops a web page in an operator's browser from
+// reaching the listener by DNS rebinding.
 func LocalOnly(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !loopback(r.Host) {
@@ -192,8 +191,8 @@ func (h *Handler) replay(ctx context.Context, request replayRequest) (replayAnsw
 	return answer, nil
 }
 
-// read reads a request's one JSON value strictly. JSON as the content type is
-// demanded since browsers ask before they send it to another site.
+// read strictly decodes a JSON request body. It requires the JSON content type, which browsers do not send across
+// origins without a preflight.
 func (h *Handler) read(w http.ResponseWriter, r *http.Request, into any) bool {
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != "application/json" {
 		h.refuse(w, http.StatusUnsupportedMediaType, "the body must be application/json")

@@ -14,8 +14,8 @@ const pathShards = "/admin/v1/shards"
 
 var _ hot.Shards = (*Client)(nil)
 
-// shardedCounter is a [store.Shape] on the wire. A request has the key and Shards, of which only
-// whether it is above 0 counts.
+// shardedCounter is the JSON form of [store.Shape]. In a request, any positive Shards promotes the counter and 0 folds
+// it.
 type shardedCounter struct {
 	Counter   likes.Counter  `json:"counter"`
 	ItemType  likes.ItemType `json:"item_type"`

@@ -15,8 +15,8 @@ type Spool interface {
 	Discard(ctx context.Context, ids ...int64) (int, error)
 }
 
-// discardRequest names entries, or says that it means all: a forgotten list is not
-// all of them.
+// discardRequest lists the entries to discard. Discarding all must be explicit, so that an omitted list deletes
+// nothing.
 type discardRequest struct {
 	IDs []int64 `json:"ids,omitempty"`
 	All bool    `json:"all,omitempty"`

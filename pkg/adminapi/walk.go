@@ -35,7 +35,7 @@ type walkRequest struct {
 	Limit int  `json:"limit"`
 }
 
-// membersAnswer is a page; without Next the walk has ended.
+// membersAnswer is a page of edges. Next is absent on the last page.
 type membersAnswer struct {
 	Edges []member `json:"edges"`
 	Next  *edge    `json:"next,omitempty"`

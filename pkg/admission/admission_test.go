@@ -97,8 +97,8 @@ func TestGate_AnEndedContextEndsTheWait(t *testing.T) {
 	})
 }
 
-// TestGate_NeverLetsMoreIn: random callers, some of whose patience ends as their turn
-// comes; never more than the limit are in, and at the end nobody's place is lost.
+// TestGate_NeverLetsMoreIn uses random callers, some of which time out just as they are admitted. The limit must hold,
+// and no slot may leak.
 func TestGate_NeverLetsMoreIn(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		const limit = 3

@@ -188,7 +188,7 @@ func hostile(tb testing.TB) map[string]string {
 		"aud list with a null":     say(ec, jwt.MapClaims{"aud": []any{"likes", nil}}),
 		"aud an object":            say(ec, jwt.MapClaims{"aud": map[string]any{"likes": true}}),
 		"ours with their audience": hs256(tb, with(jwt.MapClaims{"aud": "likes"})),
-		// Scopes are what the key may give.
+		// A token gets only the scopes that its key may grant.
 		"user's provider says admin":         say(ec, jwt.MapClaims{"scope": "admin"}),
 		"user's provider says service":       say(rsa, jwt.MapClaims{"scope": "service"}),
 		"user and admin":                     say(ec, jwt.MapClaims{"scope": "user admin"}),
@@ -269,8 +269,8 @@ func TestVerify_RefusesHostileTokensOfSeveralKeys(t *testing.T) {
 	}
 }
 
-// The algorithm is compared before a key is handed to it: what the library makes
-// of a key of the wrong kind is not relied on.
+// The algorithm is checked before the key is used, so that safety does not depend on how the library treats a key of
+// the wrong type.
 func TestFind_GivesNoKeyToAnotherAlgorithm(t *testing.T) {
 	a := several(t)
 	for _, kid := range []string{"r1", "e1", "d1"} {
@@ -304,7 +304,7 @@ func TestVerify_WithoutAScopeClaimTheScopeIsFixed(t *testing.T) {
 	require.ErrorIs(t, err, ErrToken, "uid is missing, sub is not read")
 }
 
-// FuzzVerify holds that nothing is accepted but what an issuer has signed.
+// FuzzVerify checks that only tokens signed by an issuer are accepted.
 func FuzzVerify(f *testing.F) {
 	a := several(f)
 	good := slices.Collect(maps.Values(accepted(f)))

@@ -83,7 +83,7 @@ func TestKeys_RotateInAFile(t *testing.T) {
 	})
 }
 
-// The cache outlives what does not take a key away.
+// The cache survives reloads that remove no key.
 func TestKeys_AreRememberedTokensKeptWhenAKeyIsAdded(t *testing.T) {
 	older, newer := issuers()["ec"], issuers()["ec2"]
 	p := newProvider(t, jwks(older.jwk()))
@@ -275,8 +275,7 @@ func TestOpen_StartsWithAProviderThatIsAway(t *testing.T) {
 	eventually(t, a, token, true)
 }
 
-// A provider that publishes a key under the kid of another one's changes nothing
-// for that one, whichever stands first.
+// A provider cannot shadow another provider's key by publishing the same kid, in either order.
 func TestKeys_OfOneKidBelongToTheirIssuers(t *testing.T) {
 	ec, thief := issuers()["ec"], newIssuer(ES256, "e1", "https://thief.example/")
 	p, q := newProvider(t, jwks(ec.jwk())), newProvider(t, jwks(thief.jwk()))
@@ -292,7 +291,7 @@ func TestKeys_OfOneKidBelongToTheirIssuers(t *testing.T) {
 		_, err := a.Verify(thief.token(t, time.Now(), map[string]any{"iss": ec.iss}, nil))
 		require.ErrorIs(t, err, ErrToken)
 	}
-	// Of two sources of one issuer, the first has the kid.
+	// If two sources of one issuer have the same kid, the first wins.
 	a := opened(t, ec.source(at(p.URL)), ec.source(at(q.URL)))
 	_, err := a.Verify(ec.token(t, time.Now(), nil, nil))
 	require.NoError(t, err)
@@ -409,7 +408,7 @@ func TestVerify_OnARememberedTokenOfAPublicKeyDoesNotAllocate(t *testing.T) {
 	}))
 }
 
-// FuzzParseKeys holds that no document crashes, and that what it gives is usable.
+// FuzzParseKeys checks that no document causes a panic, and that parsed keys are usable.
 func FuzzParseKeys(f *testing.F) {
 	for _, i := range issuers() {
 		f.Add(jwks(i.jwk()), i.method.Alg())

@@ -30,7 +30,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// issuer is a private key with what its tokens say.
+// issuer is a private key with the claims for its tokens.
 type issuer struct {
 	kid    string
 	method jwt.SigningMethod

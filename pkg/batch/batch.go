@@ -28,7 +28,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Config bounds a Batcher. Every limit is at least 1.
+// Config holds the limits of a Batcher. Every limit is at least 1.
 type Config struct {
 	// Lanes is the number of flushes that may be in flight at once.
 	Lanes int

@@ -234,7 +234,7 @@ func TestALoneCallerLeavesByItsDeadline(t *testing.T) {
 			require.ErrorIs(t, one(b, ctx, 1).Err, likes.ErrUncertain)
 			require.Equal(t, min(own, cfg.FlushTimeout), time.Since(began))
 			cancel()
-			<-time.After(cfg.FlushTimeout) // of what was left to the lane
+			<-time.After(cfg.FlushTimeout) // for the operations that the lane flushed
 		}
 		require.NoError(t, b.Close(t.Context()))
 	})
@@ -360,7 +360,7 @@ func TestEveryOperationIsFlushedOnceOrRefused(t *testing.T) {
 					ops[i] = (c*rounds+round)*10 + i
 					lanes[i] = r.IntN(3)
 				}
-				// Those who have an hour may flush a lone operation themselves.
+				// A caller with a long deadline may flush a single operation itself.
 				ctx, cancel := context.WithTimeout(t.Context(), []time.Duration{20 * time.Second, time.Hour}[r.IntN(2)])
 				if r.IntN(4) == 0 {
 					cancel()

@@ -1,10 +1,8 @@
 // Package bubbletest runs tests in testing/synctest bubbles, where time is virtual.
 //
-// Under the race detector a bubble needs GOMAXPROCS(1): all timers of a bubble share one
-// context of the detector, and where two goroutines find a timer of theirs due at once, each
-// on a processor of its own, both write it, and the detector dies with a SIGSEGV that names no
-// test (Go 1.26.8; (*timer).unlockAndRun in runtime/time.go). The detector follows what
-// happens before what, not what happens at once: it finds the same races on one processor.
+// Under the race detector it sets GOMAXPROCS to 1. A bubble's timers share one detector context, and firing two in
+// parallel crashes the detector (Go 1.26.8; (*timer).unlockAndRun in runtime/time.go). The detector tracks
+// happens-before order, so it finds the same races on one processor.
 package bubbletest
 
 import (
@@ -24,8 +22,7 @@ func Run(t *testing.T, test func(t *testing.T)) {
 	synctest.Test(t, test)
 }
 
-// processors is shared by the tests that run beside each other: the last of them gives back
-// what the first one took.
+// processors counts the running bubbles, so that the last one restores GOMAXPROCS.
 var processors shared
 
 type shared struct {

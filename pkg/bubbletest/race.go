@@ -2,5 +2,5 @@
 
 package bubbletest
 
-// RaceEnabled says whether the race detector looks on: what only repeats may then do less.
+// RaceEnabled reports whether the race detector is on. Tests may then use fewer iterations.
 const RaceEnabled = true

@@ -20,8 +20,7 @@ import (
 
 func TestMain(m *testing.M) { containers.Main(m) }
 
-// parted is a Redis of which some cells are on a node that does not answer: what is asked
-// of it happens.
+// parted is a Redis with one node that applies requests but never responds.
 type parted struct {
 	store.Cells
 	silent func(store.CellKey) bool
@@ -65,7 +64,7 @@ func (p *parted) Drop(ctx context.Context, keys []store.CellKey, out []error) {
 	p.answer(keys, out)
 }
 
-// watcher is a guard that the test turns, and that keeps what steps have ended with.
+// watcher is a circuit breaker that the test controls. It records each step's result.
 type watcher struct {
 	down  bool
 	ended []error
@@ -84,7 +83,7 @@ func (w *watcher) Do(ctx context.Context, step func(context.Context) error) erro
 
 var _ ladder.Guard = (*watcher)(nil)
 
-// round is what a hook was told.
+// round records one hook call.
 type round struct {
 	kind      string
 	n, failed int
@@ -178,7 +177,7 @@ func TestPut_UsesNoMarkThatIsNotSure(t *testing.T) {
 	b := batch(1, 1, 2, 3)
 	m := r.Mark(t.Context(), b)
 	r.redis.silent = nil
-	slices.Reverse(b.Keys) // the order is not that of the marks, and one more is there
+	slices.Reverse(b.Keys) // in a different order from the leases, with one extra key
 	b.Add(key(4), value(1))
 	require.True(t, r.Put(t.Context(), m, b))
 	require.Equal(t, []int64{1, 0, 1, 0}, r.holds(t, 1, 2, 3, 4))

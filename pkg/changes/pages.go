@@ -19,10 +19,10 @@ var ErrExpired = errors.New("the changes after this cursor are older than change
 
 // Cursor is the position after an entry. The zero Cursor is the oldest position that is kept.
 type Cursor struct {
-	// Feed tells feeds apart, such as that of a restored store.
+	// Feed identifies the feed. A restored store has a different one.
 	Feed     int64
 	Position int64
-	// Stamp is that of the entry's page. It differs if a failover has lost the page and reused its positions.
+	// Stamp identifies the entry's page. It differs if a failover has lost the page and reused its positions.
 	Stamp int64
 }
 

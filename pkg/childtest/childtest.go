@@ -62,8 +62,8 @@ func Traced(t *testing.T, trace string, options []string, role string, args ...s
 	return cmd
 }
 
-// Steps is the work of a child that [Kill] ends: it does the steps from the number args[0]
-// on, and says so of each one that is done; with a second argument it ends after so many.
+// Steps runs numbered steps in a child for [Kill], starting at args[0], and prints each finished one. An optional
+// second argument limits their number.
 func Steps(args []string, do func(n int) error) error {
 	first, err := strconv.Atoi(args[0])
 	if err != nil {
@@ -111,8 +111,7 @@ func Kill(t *testing.T, cmd *exec.Cmd, next int, done func(n int)) {
 	require.Error(t, cmd.Wait())
 }
 
-// SmallFiles returns what ends, in a child, the growth of files at 400 kB, and what lifts
-// that again.
+// SmallFiles returns functions that set and lift a file size limit of 400 kB in a child.
 func SmallFiles() (limit, lift func() error) {
 	signal.Ignore(syscall.SIGXFSZ)
 	set := func(soft uint64) func() error {
@@ -123,8 +122,7 @@ func SmallFiles() (limit, lift func() error) {
 	return set(400 << 10), set(^uint64(0))
 }
 
-// SmallDisk mounts, in a child of [FullDisk], a file system of 600 kB, and returns what gives
-// it room.
+// SmallDisk mounts a 600 kB file system in a child of [FullDisk], and returns a function that enlarges it.
 func SmallDisk(dir string) (lift func() error, err error) {
 	mount := func(flags uintptr, size string) error {
 		if err := syscall.Mount("tmpfs", dir, "tmpfs", flags, "size="+size); err != nil {

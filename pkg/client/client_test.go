@@ -302,8 +302,7 @@ func TestEveryDocumentedCodeHasItsKind(t *testing.T) {
 	require.Len(t, found, len(want))
 }
 
-// An entry has no status to judge by: what was refused must not look as if it might
-// have been applied.
+// A batch entry has no HTTP status. A rejected one must still not appear uncertain.
 func TestEveryCodeOfAnEntryHasItsKind(t *testing.T) {
 	f := newFixture(t)
 	c := f.open()

@@ -156,7 +156,7 @@ func TestSlowAnswers(t *testing.T) {
 	require.Empty(t, f.asked())
 }
 
-// What was never sent has not been applied, and says so.
+// An unsent request is reported as not applied.
 func TestUnsentIsUnavailable(t *testing.T) {
 	f := newFixture(t)
 	over, cancel := context.WithCancel(t.Context())
@@ -176,13 +176,13 @@ func TestUnsentIsUnavailable(t *testing.T) {
 
 	c := f.open()
 	f.server.Close()
-	c.Close() // an old connection may seem to live, and then it is not known what it carried
+	c.Close() // a stale connection may look alive, which would make the write uncertain
 	require.ErrorIs(t, one(t, c, like(1, post(1))).Err, likes.ErrUnavailable)
 	_, err = client.Open(t.Context(), client.Default(f.server.URL, nil))
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 }
 
-// deaf is a RoundTripper that says nothing of what it does.
+// deaf is a RoundTripper that reports no trace events.
 type deaf struct{ calls int }
 
 func (d *deaf) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -245,7 +245,7 @@ func TestTLS(t *testing.T) {
 	require.Equal(t, int64(1), one(t, c, like(1, post(1))).Count.N)
 	c.Close()
 
-	// Of a server that nobody vouches for, nothing is asked.
+	// No request is sent to a server with an untrusted certificate.
 	_, err := client.Open(t.Context(), client.Default(server.URL, nil))
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 	require.ErrorContains(t, err, "certificate")
@@ -268,8 +268,7 @@ func TestLimitsOfOthersAreOverload(t *testing.T) {
 	}
 }
 
-// Once an operation is uncertain, what stands behind it is not sent: it could
-// overtake it.
+// After an uncertain operation, later ones are not sent, because they could overtake it.
 func TestNothingOvertakesAnUncertainOperation(t *testing.T) {
 	f := newFixture(t)
 	f.answer(func(_ http.ResponseWriter, r *http.Request) {

@@ -36,8 +36,7 @@ type fixture struct {
 	requests []string         // methods and paths, but /openapi.json
 }
 
-// watched passes calls on and remembers what versions came with them; err answers
-// instead where it has something to say.
+// watched forwards calls and records their versions. err can inject a failure.
 type watched struct {
 	likes.Service
 	mu    sync.Mutex
@@ -143,7 +142,7 @@ func (f *fixture) answer(h http.HandlerFunc) {
 	f.instead = h
 }
 
-// asked returns what requests came since it was last asked.
+// asked returns the requests received since its last call.
 func (f *fixture) asked() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()

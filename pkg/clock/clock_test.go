@@ -124,8 +124,8 @@ func TestAheadIsLaterThanEveryClockBefore(t *testing.T) {
 	require.WithinDuration(t, c.Time().Add(time.Second), a.Time(), 500*time.Millisecond)
 }
 
-// Two clocks are as wrong as their bounds allow, one ahead and one behind: what one gives
-// after the other's wait is greater all the same.
+// Two clocks are off by their full error bounds, in opposite directions. After one has waited, the other must still
+// issue a greater timestamp.
 func TestOutwaitMakesTheNextClockOfAnyInstanceGreater(t *testing.T) {
 	t.Parallel()
 	bubbletest.Run(t, func(t *testing.T) {

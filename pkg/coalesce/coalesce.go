@@ -30,17 +30,17 @@ type ReadFunc[K comparable, V any] func(ctx context.Context, keys []K, out []V) 
 type Reader[K comparable, V any] struct {
 	read    ReadFunc[K, V]
 	maxKeys int
-	turns   chan struct{} // has an element for each read under way that has waited for its turn
+	turns   chan struct{} // semaphore for concurrent reads
 
 	mu   sync.Mutex
-	open *group[K, V] // can be joined; nil: none can
+	open *group[K, V] // the group that new calls join, or nil
 	// at has the positions of the open group's keys. It is reused, since growing a map costs more than filling it.
 	at map[K]int
 }
 
 // group is the calls that share a read.
 type group[K comparable, V any] struct {
-	keys    []K // each once
+	keys    []K // distinct
 	waiting int
 	cancel  context.CancelFunc
 	full    chan struct{} // closed when a call does not fit in
@@ -50,14 +50,14 @@ type group[K comparable, V any] struct {
 	err    error
 }
 
-// New returns a Reader whose calls wait while so many reads are under way, 1 or more. They share
-// a read of up to maxKeys keys; one that has more has its own.
+// New returns a Reader with a limit on concurrent reads, which must be positive. Waiting calls share a read of up to
+// maxKeys keys. A larger call is read alone.
 func New[K comparable, V any](concurrency, maxKeys int, read ReadFunc[K, V]) *Reader[K, V] {
 	return &Reader[K, V]{read: read, maxKeys: maxKeys, at: map[K]int{}, turns: make(chan struct{}, concurrency)}
 }
 
-// Read answers keys[i] in out[i]. The error is that of the read, or ErrUnavailable if the
-// context ends while it is waited for.
+// Read stores the result for keys[i] in out[i]. It returns the read's error, or ErrUnavailable if the context ends
+// while waiting.
 func (r *Reader[K, V]) Read(ctx context.Context, keys []K, out []V) error {
 	select {
 	case r.turns <- struct{}{}:
@@ -91,7 +91,7 @@ func (r *Reader[K, V]) join(ctx context.Context, keys []K) (*group[K, V], []int)
 		r.open = nil
 	}
 	if r.open == nil {
-		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the first to come need not be the last to go
+		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the read may outlive its first caller
 		r.open = &group[K, V]{keys: make([]K, 0, len(r.at)), cancel: cancel, full: make(chan struct{}), done: make(chan struct{})}
 		clear(r.at)
 		go r.run(ctx, r.open)
@@ -109,7 +109,7 @@ func (r *Reader[K, V]) join(ctx context.Context, keys []K) (*group[K, V], []int)
 	return g, positions
 }
 
-// leave ends a group with its last caller.
+// leave removes a caller, and cancels the group if it was the last.
 func (r *Reader[K, V]) leave(g *group[K, V]) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -126,7 +126,7 @@ func (r *Reader[K, V]) seal(g *group[K, V]) {
 	}
 }
 
-// run reads for a group when it is its turn, it is full, or it has waited enough.
+// run performs a group's read once a slot is free, the group is full, or the wait times out.
 func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V]) {
 	defer g.cancel()
 	select {
@@ -141,7 +141,7 @@ func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V]) {
 	r.seal(g)
 	r.mu.Unlock()
 	defer func() {
-		if p := recover(); p != nil { // it would have cost a caller its request, not the process
+		if p := recover(); p != nil { // fail the requests instead of crashing the process
 			g.err = fmt.Errorf("a shared read panicked: %v\n%s", p, debug.Stack())
 		}
 		close(g.done)

@@ -207,7 +207,7 @@ func TestTheExampleShowsEveryKeyOfTheEntriesOfAuthKeys(t *testing.T) {
 	}, sources)
 }
 
-// What the documentation shows of a configuration is accepted as it stands there.
+// The configuration examples in the manual are valid.
 func TestTheSnippetsInReadmesAreGood(t *testing.T) {
 	files, err := filepath.Glob("../../docs/*.md")
 	require.NoError(t, err)
@@ -356,7 +356,7 @@ func TestBadConfigurationIsRefusedAndNamed(t *testing.T) {
 }
 
 func TestUnknownVariablesAreRefusedAndNamed(t *testing.T) {
-	t.Setenv("LIKECTL_SEED", "7") // what tests set is theirs
+	t.Setenv("LIKECTL_SEED", "7") // the test suite's own variables are exempt
 	t.Setenv("LIKECTL_TEST_ANYTHING", "7")
 	t.Setenv("LIKECTL_WRITE_LANSE", "") // as if unset
 	_, err := Load("", nil)

@@ -13,7 +13,7 @@ import (
 // Counters are the configured counters by name.
 type Counters map[string]Counter
 
-// Counter is a counter besides the built-in ones, or the group of likes or saves.
+// Counter declares a custom counter, or puts likes or saves in a group.
 type Counter struct {
 	ID          int    `json:"id"                     mapstructure:"id"           doc:"5 to 63; never renumber"`
 	Kind        string `json:"kind"                   mapstructure:"kind"         doc:"set: once per user, like likes; tally: once per event, like views"`

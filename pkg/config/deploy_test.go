@@ -46,7 +46,7 @@ func TestTheComposeFileConfiguresTier2(t *testing.T) {
 	}
 }
 
-// compose3 is what is to be known of compose.tier3.yaml.
+// compose3 holds the relevant parts of compose.tier3.yaml.
 type compose3 struct {
 	Services map[string]struct {
 		Image       string

@@ -20,10 +20,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Load reads the configuration: overrides (from flags, by key such as
-// "postgres.dsn") before the environment before the file before the defaults.
-// An empty file name means no file. Every error is likes.ErrInvalid and names
-// all keys that are wrong.
+// Load reads the configuration. In order of precedence, it uses overrides (by key, such as "postgres.dsn"), the
+// environment, the file if one is named, and the defaults. Errors are likes.ErrInvalid and name every bad key.
 func Load(file string, overrides map[string]any) (Config, error) {
 	l, err := Explain(file, overrides)
 	if err != nil {
@@ -32,7 +30,7 @@ func Load(file string, overrides map[string]any) (Config, error) {
 	return l.Config, l.Err()
 }
 
-// Problem is what is wrong with one key.
+// Problem describes one invalid key.
 type Problem struct {
 	Key  string `json:"key"`
 	Text string `json:"problem"`
@@ -47,9 +45,7 @@ func joined(problems []Problem) error {
 	return errors.Join(errs...)
 }
 
-// read decodes the file and what overrides it. The error says that the file
-// could not be read at all; problems with single keys leave those as they are by
-// default.
+// read decodes the file and its overrides. It fails only if the file is unreadable. Invalid keys keep their defaults.
 func read(file string, overrides map[string]any) (*viper.Viper, Config, []Problem, error) {
 	var tree fileTree
 	v := viper.NewWithOptions(viper.ExperimentalBindStruct(), viper.WithDecoderRegistry(&tree))
@@ -74,12 +70,12 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	types := cfg.Items.Types
 	cfg.Items.Types = nil // a file replaces the types, it does not add to the defaults
 	defaults := cfg.Limits
-	for _, b := range cfg.Limits.buckets() { // and the limits, entry by entry
+	for _, b := range cfg.Limits.buckets() { // the same holds for each list of limits
 		*b.limits = nil
 	}
 	problems := append(textProblems(v, tree.root), decodeProblems(v.UnmarshalExact(&cfg, strictTypes))...)
 	if len(cfg.Postgres.Clusters) > 0 && cfg.Postgres.DSN == "" {
-		cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN // what is of all databases is asked of the first
+		cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN // the first database holds the shared data
 	}
 	cfg.Postgres.applySchema()
 	problems = append(problems, cfg.enterRegion()...)
@@ -95,8 +91,8 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	return v, cfg, problems, nil
 }
 
-// decodeProblems takes the decoder's error apart, key by key. Its own texts speak
-// of Go's types, and could quote a secret.
+// decodeProblems splits the decoder's error by key. It replaces the messages, which mention Go types and could quote a
+// secret.
 func decodeProblems(err error) (problems []Problem) {
 	switch e := err.(type) { //nolint:errorlint // the tree of errors is walked
 	case nil:
@@ -108,7 +104,7 @@ func decodeProblems(err error) (problems []Problem) {
 			return []Problem{{e.Name(), wanted(e.Name())}}
 		case strings.Contains(e.Name(), "["): // an entry of a list
 			return []Problem{{e.Name(), "there is no such key: " + unknown}}
-		default: // textProblems has said so
+		default: // already reported by textProblems
 			return nil
 		}
 	case interface{ Unwrap() []error }:
@@ -150,20 +146,20 @@ func wanted(key string) string {
 	return text
 }
 
-// The greatest values of a batcher, many times what helps: every lane allocates
-// its batch when it starts, and a greater one ends the process for want of memory.
+// Upper limits for a batcher, far above useful values. Each lane allocates its batch at startup, so larger values
+// could exhaust memory.
 const (
 	maxLanes = 64
 	maxBatch = 10_000
 	maxQueue = 1_000_000
 )
 
-// maxPartitions is that of pkg/store/postgres: who reads an item's likers visits all.
+// maxPartitions matches the limit in pkg/store/postgres. Listing an item's likers reads every partition.
 const maxPartitions = 64
 
 var basePath = regexp.MustCompile(`^(/[\w~-][\w.~-]*)*$`)
 
-// maxKeys is 1.5 GB for one list of limits.
+// maxKeys caps one limiter's memory at 1.5 GB.
 const maxKeys = 10_000_000
 
 // Validate returns ErrInvalid that names every key out of range.
@@ -259,8 +255,7 @@ func (c Config) ItemTypes() (likes.ItemTypes, error) {
 	return types, err
 }
 
-// maxStopDelay is longer than any load balancer looks away, and shorter than anybody
-// waits for a deployment.
+// maxStopDelay exceeds any load balancer's health check interval, without stalling a deployment.
 const maxStopDelay = 5 * time.Minute
 
 // maxRefresh bounds how long a key that its issuer has withdrawn is accepted.
@@ -307,8 +302,7 @@ func (k AuthKey) source(name string) (auth.Source, error) {
 	return s, nil
 }
 
-// isAddress says whether a listener can be told to use it. Port 0 is any that is
-// free.
+// isAddress reports whether a listen address is valid. Port 0 picks a free port.
 func isAddress(address string) bool {
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -318,7 +312,7 @@ func isAddress(address string) bool {
 	return err == nil
 }
 
-// notAnAddress says what is wrong with an entry of a list. A URL may hold a password.
+// notAnAddress describes an invalid list entry. It does not quote URLs, which may hold passwords.
 func notAnAddress(i int, text, port string) string {
 	if strings.ContainsAny(text, "/@") {
 		return fmt.Sprintf("[%d] is a URL, want HOST:PORT, such as 127.0.0.1:%s; username, password and tls are keys of their own", i, port)
@@ -345,8 +339,7 @@ func oneOf(s string, of ...string) bool {
 	return false
 }
 
-// walk visits every key that holds a value, in the order of the struct; the
-// entries of a list of structs by their index, and the list itself.
+// walk visits every key in struct order. For a list of structs, it visits the list and each entry.
 func walk(v reflect.Value, prefix string, visit func(key string, v reflect.Value)) {
 	for i := range v.NumField() {
 		name := v.Type().Field(i).Tag.Get("mapstructure")

@@ -142,7 +142,7 @@ func TestFilters(t *testing.T) {
 	}
 }
 
-// TestWhatIsLongerThanAnyEventIsCut: the log of dead letters takes it, and nobody replays a piece.
+// TestWhatIsLongerThanAnyEventIsCut: an oversized record is truncated to fit, and is never replayed.
 func TestWhatIsLongerThanAnyEventIsCut(t *testing.T) {
 	t.Parallel()
 	dead, log := storetest.NewMemoryLog(1), storetest.NewMemoryLog(4)
@@ -288,7 +288,7 @@ func TestReplay(t *testing.T) {
 	}
 	require.Equal(t, []string{"1:1", "1:2", "1:3"}, names(list(t, dead, deadletter.Filter{})))
 
-	// Again: only what still cannot be is looked at, and a copy of what was replayed stays so.
+	// A second replay sees only the unreadable letters. Duplicates of replayed letters stay replayed.
 	require.NoError(t, deadletter.Append(t.Context(), dead, []deadletter.Letter{letter(0, 1, 8, record(1), "the database refused it")}))
 	r, err = deadletter.Replay(t.Context(), dead, log, deadletter.Options{})
 	require.NoError(t, err)
@@ -413,8 +413,8 @@ func (l *countedLog) took() (n int) {
 	return n
 }
 
-// TestARecordIsReadOnce, although marks lie behind what they mark; only a partition with
-// more letters than are held is read on from where these end.
+// TestARecordIsReadOnce, although replay markers follow their letters. Only letters that do not fit in the buffer are
+// read twice.
 func TestARecordIsReadOnce(t *testing.T) {
 	t.Parallel()
 	dead, log := &countedLog{MemoryLog: storetest.NewMemoryLog(2)}, storetest.NewMemoryLog(4)

@@ -193,7 +193,7 @@ func TestPostgres(t *testing.T) {
 	all := states(t, r)
 	require.Equal(t, Warn, all["postgres copies"], "a single server")
 	delete(all, "postgres copies")
-	// Of a server that all tests share it is not known who else is connected.
+	// Other tests may be connected to the shared server.
 	delete(all, "postgres connections")
 	delete(all, "postgres transactions")
 	require.Equal(t, map[string]State{
@@ -283,7 +283,7 @@ func TestCopies(t *testing.T) {
 	}
 }
 
-// TestPartitions: tables that are divided otherwise serve, and are told of.
+// TestPartitions: a different partition count still works, and is reported.
 func TestPartitions(t *testing.T) {
 	for _, c := range []struct {
 		there, configured int

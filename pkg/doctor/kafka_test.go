@@ -92,7 +92,7 @@ func set(t *testing.T, addr, name, value string) {
 	require.NoError(t, r.Resources[0].Error)
 }
 
-// TestReplicatedTopics: what three brokers can be in.
+// TestReplicatedTopics covers the states of a three-broker cluster.
 func TestReplicatedTopics(t *testing.T) {
 	t.Parallel()
 	k := config.Default().Kafka

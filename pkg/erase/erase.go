@@ -22,12 +22,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// The bounds of the work.
+// Limits on an erasure run.
 const (
 	// DefaultPerSecond leaves most of a small database's time to its users: a
 	// user with a million likes takes 200 s, or longer on a slow one.
 	DefaultPerSecond = 5000
-	// MaxPerSecond is more than any store can do: the work is not paced.
+	// MaxPerSecond exceeds any store's speed, so it disables throttling.
 	MaxPerSecond = 10_000_000
 	// MaxUsers is how many users can be named at once.
 	MaxUsers = 1_000_000
@@ -35,15 +35,14 @@ const (
 	// stepTime is the target duration of a step. It is small next to the flush
 	// that every like waits for.
 	stepTime = 10 * time.Millisecond
-	// A step has at least minStep rows, since each ends with a flush of its own,
-	// and the first one firstStep.
+	// A step deletes at least minStep rows, since each step costs a commit. The first deletes firstStep rows.
 	minStep   = 50
 	firstStep = 200
 	// askEvery is the interval for polling a merge's backlog. The merge gives up
 	// if the backlog does not change for patience.
 	askEvery, patience = 200 * time.Millisecond, 90 * time.Second
-	// rest is how many times as long as a step others have the store to
-	// themselves after it: the rate alone would not leave them any of a slow one.
+	// rest is the pause after a step, as a multiple of its duration. The rate limit alone would not protect a slow
+	// store.
 	rest = 2
 )
 
@@ -148,7 +147,7 @@ func (w *Work) Run(ctx context.Context) (Summary, error) {
 	var stands error
 	for _, u := range w.config.Users {
 		err := w.user(ctx, u)
-		if errors.Is(err, errStands) { // the others need not wait with it
+		if errors.Is(err, errStands) { // continue with the other users
 			stands = err
 			continue
 		}
@@ -160,7 +159,7 @@ func (w *Work) Run(ctx context.Context) (Summary, error) {
 	return w.sum, stands
 }
 
-// user brings one user's erasure to its end.
+// user completes one user's erasure.
 func (w *Work) user(ctx context.Context, u likes.UserID) error {
 	var at store.Erasure
 	err := retry.Do(ctx, func() error {
@@ -205,7 +204,7 @@ func (w *Work) user(ctx context.Context, u likes.UserID) error {
 // errStands means that a merge's backlog is not shrinking.
 var errStands = errors.New("none of them was applied for so long")
 
-// wait steps a merge until all is applied that was taken of the user before it.
+// wait polls a merge until the user's earlier operations have all been applied.
 func (w *Work) wait(ctx context.Context, u likes.UserID, now store.Erasure) (store.Erasure, error) {
 	defer w.waits.Store(0)
 	for last := time.Now(); now.Waits > 0; {
@@ -228,8 +227,7 @@ func (w *Work) wait(ctx context.Context, u likes.UserID, now store.Erasure) (sto
 	return now, nil
 }
 
-// step removes some rows, in the time that it returns, and fits the size of the
-// next step to it.
+// step deletes some rows and returns the time taken. It adapts the next step's size to that time.
 func (w *Work) step(ctx context.Context, u likes.UserID) (now store.Erasure, took time.Duration, err error) {
 	// Not more than the rate allows in a second, so that rows never go in bursts.
 	least, most := min(minStep, w.config.PerSecond), min(2*w.size, w.config.PerSecond, store.MaxErase)
@@ -239,7 +237,7 @@ func (w *Work) step(ctx context.Context, u likes.UserID) (now store.Erasure, too
 		now, err = w.store.StepErase(ctx, u, w.size)
 		took = time.Since(began)
 		if err != nil {
-			w.size = max(least, w.size/4) // it may be too much for the store's limits
+			w.size = max(least, w.size/4) // the step may have been too large for the store
 		}
 		return err
 	})
@@ -248,8 +246,7 @@ func (w *Work) step(ctx context.Context, u likes.UserID) (now store.Erasure, too
 	return now, took, err
 }
 
-// rest waits until enough time has passed since the beginning of a step that took
-// its time.
+// rest pauses after a step, in proportion to its duration.
 func (w *Work) rest(ctx context.Context, passed, took time.Duration) error {
 	if w.config.PerSecond == MaxPerSecond {
 		return ctx.Err()

@@ -35,7 +35,7 @@ func open(t *testing.T, users, items int) (*sqlite.Store, string) {
 			ws = append(ws, store.Write{Edge: edge(i+1, likes.UserID(u+7)), Liked: true, Clock: 4096, LikedAt: time.Unix(1, 0)})
 		}
 	}
-	// What the user took back is of it too.
+	// The user's unlikes are erased too.
 	ws = append(ws, store.Write{Edge: edge(items+1, user), Clock: 4096})
 	for chunk := range slices.Chunk(ws, 1000) {
 		require.NoError(t, s.Commit(t.Context(), store.Commit{Writes: chunk}, make([]store.Written, len(chunk))))
@@ -60,7 +60,7 @@ func fast(users ...likes.UserID) erase.Config {
 	return erase.Config{Users: users, PerSecond: erase.MaxPerSecond}
 }
 
-// exact requires that every count is the number of edges, and so many.
+// exact checks that every count equals its edges and the expected number.
 func exact(t *testing.T, s *sqlite.Store, items int, want int64) {
 	t.Helper()
 	a, err := s.Audit(t.Context(), store.Key{}, 10_000)
@@ -116,7 +116,7 @@ func TestAnErasedUserIsGoneAndASecondRunChangesNothing(t *testing.T) {
 	exact(t, s, 700, 2)
 }
 
-// late ends the context once so many steps are done.
+// late ends the context once the given number of steps are done.
 type late struct {
 	erase.Store
 	steps int
@@ -296,8 +296,7 @@ func TestAStoreThatIsSlowerThanTheRateIsLeftToOthersTwoThirdsOfTheTime(t *testin
 	}
 }
 
-// behind is a store where a user's merge waits for some operations, of which so many are
-// applied at each look.
+// behind is a store where a merge waits for a backlog, which shrinks with each poll.
 type behind struct {
 	slow
 	waits, applied int64
@@ -350,8 +349,8 @@ func TestBadWorkIsRefused(t *testing.T) {
 	}
 }
 
-// TestAnErasureThatAFailoverLost: its commits were on no replica, so what the user had is
-// back. The receipt is all that still says so.
+// TestAnErasureThatAFailoverLost: the erasure reached no replica, so the user's data is back. Only the receipt shows
+// that it happened.
 func TestAnErasureThatAFailoverLost(t *testing.T) {
 	s, path := open(t, 2, 3)
 	before := filepath.Join(t.TempDir(), "replica.db")

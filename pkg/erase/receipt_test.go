@@ -64,7 +64,7 @@ func TestAReceiptThatWasChangedIsFound(t *testing.T) {
 	other, err := registry(t, more{s}, 1).Receipt(t.Context(), user)
 	require.NoError(t, err)
 	require.Equal(t, []string{"receipt"}, what(other, l, user))
-	// Kept for longer than what is configured now: that is what was true then.
+	// A receipt stays valid after the configured retention is shortened.
 	l2, err := erase.NewLocal(s, erase.ReceiptConfig{Secret: bytes.Repeat([]byte{1}, 32), Store: "s", LogRetention: 1, BackupRetention: 1})
 	require.NoError(t, err)
 	require.Empty(t, what(good, l2, user))
@@ -94,7 +94,7 @@ func TestReceiptsAreReadStrictly(t *testing.T) {
 	for name, bad := range map[string]string{
 		"empty": "", "half": string(text[:100]), "two": string(text) + string(text), "list": "[" + string(text) + "]",
 		"unknown": strings.Replace(string(text), `"edges"`, `"edgez"`, 1), "much": strings.Repeat(" ", 1<<20) + string(text),
-		// Whoever reads the first of two, or knows no case, would be shown another number.
+		// A parser that takes the first duplicate, or ignores case, would show a different number.
 		"twice":   strings.Replace(string(text), `"edges": 3`, `"edges": 900, "edges": 3`, 1),
 		"case":    strings.Replace(string(text), `"edges": 3`, `"Edges": 900, "edges": 3`, 1),
 		"null":    strings.Replace(string(text), `"edges": 3`, `"edges": 3, "edges": null`, 1),

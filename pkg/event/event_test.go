@@ -32,7 +32,7 @@ func golden() []event.Event {
 	}
 }
 
-// TestGoldenBytes: what was written once can be read for ever.
+// TestGoldenBytes: old records must stay readable.
 func TestGoldenBytes(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("testdata/v1.jsonl")
@@ -61,7 +61,7 @@ func TestOtherToolsMayWriteThem(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	// The name of the type is for others: what cannot be one does not matter.
+	// The type's name is informational, so an invalid one is ignored.
 	want.TypeName = ""
 	for _, name := range []string{`1`, `"Post"`, `"a\"b"`, `""`, `null`, `{"a":[]}`, `"` + strings.Repeat("x", 33) + `"`} {
 		got, err := event.Parse([]byte(strings.Replace(string(event.Append(nil, golden()[0])), `"post"`, name, 1)))
@@ -197,7 +197,7 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// FuzzParse: nothing makes it panic, and what it reads it writes so that it reads the same.
+// FuzzParse checks that parsing never panics, and that parsed events round-trip.
 func FuzzParse(f *testing.F) {
 	for _, e := range golden() {
 		f.Add(event.Append(nil, e))

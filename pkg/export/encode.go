@@ -21,11 +21,11 @@ type row struct {
 	// name is the user's pseudonym, if the export has pseudonyms: then the edge
 	// has no user.
 	name pseudonym.Name
-	// user and item are the ids where they are text.
+	// user and item are set for text ids.
 	user, item string
 }
 
-// sink writes rows in one form.
+// sink writes rows in one format.
 type sink interface {
 	add(rows []row) error
 	// close writes the format's trailer, if any. Output without it must not look
@@ -33,8 +33,7 @@ type sink interface {
 	close() error
 }
 
-// newSink returns the sink of a format, for rows with a pseudonym in place of the
-// user's id or with the id.
+// newSink returns the sink for a format, with or without pseudonyms.
 func newSink(out io.Writer, f Format, named bool, text ids.Text) (sink, error) {
 	switch f {
 	case CSV:
@@ -56,10 +55,10 @@ func newSink(out io.Writer, f Format, named bool, text ids.Text) (sink, error) {
 	}
 }
 
-// bufferSize makes few, large writes of many lines.
+// bufferSize is the size of the output buffer.
 const bufferSize = 256 << 10
 
-// lines is the sink of the forms with a line per row.
+// lines is the sink for line-based formats.
 type lines struct {
 	out    *bufio.Writer
 	header string // "" once it is written

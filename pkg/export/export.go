@@ -21,20 +21,20 @@ import (
 
 // Config says what is exported, and how.
 type Config struct {
-	// Counter leaves out the edges of other counters; 0: of all counters.
+	// Counter restricts the export to one counter. 0 means all.
 	Counter likes.Counter
-	// User leaves out the edges of other users; 0: of all users.
+	// User restricts the export to one user. 0 means all.
 	User   likes.UserID
 	Format Format
 	// Types name the item types; a type without a name ends the export, since
 	// the file could not be imported.
 	Types likes.ItemTypes
-	// Pseudonyms stand in place of user ids; nil: the ids are written.
+	// Pseudonyms, if not nil, replaces user ids.
 	Pseudonyms *Pseudonyms
 	IDs        ids.Codec
 }
 
-// Summary is what was written.
+// Summary counts the exported edges.
 type Summary struct {
 	// Edges is the number of lines, and ByCounter the same by counter.
 	Edges     int64
@@ -77,8 +77,7 @@ func New(w store.Walker, out io.Writer, c Config) (*Export, error) {
 // are, 0 if unknown. It may be called while the export runs.
 func (e *Export) Progress() (done, estimate int64) { return e.done.Load(), e.estimate.Load() }
 
-// Run writes all edges and returns how many, also with an error: then the output
-// ends somewhere, and is of use only as a part.
+// Run writes all edges and returns their number. After an error the output is incomplete.
 func (e *Export) Run(ctx context.Context) (Summary, error) {
 	run := e.walk
 	if e.config.User > 0 {
@@ -97,7 +96,7 @@ func (e *Export) Run(ctx context.Context) (Summary, error) {
 // item type, item, user.
 func (e *Export) walk(ctx context.Context) error {
 	c := e.config.Counter
-	// Without an estimate there is no time left to show, which is no failure.
+	// The estimate only serves the progress display, so ignore errors.
 	if n, err := e.walker.EstimateEdges(ctx, c); err == nil {
 		e.estimate.Store(n)
 	}

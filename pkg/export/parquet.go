@@ -8,10 +8,8 @@ import (
 	"likectl/pkg/ids"
 )
 
-// rowsPerGroup is how many rows share a row group, the part of a Parquet file
-// that one thread of a reader takes. Readers advise 100,000 to a million
-// (DuckDB, "Parquet tips"); fewer need less memory here, since a group is held,
-// compressed, until it is whole: some 3 MB.
+// rowsPerGroup is the size of a Parquet row group. DuckDB recommends 100,000 to a million rows. The low end saves
+// memory, since a whole compressed group (about 3 MB) is buffered.
 const rowsPerGroup = 1 << 17
 
 // likeRow is the file's schema. Adjacent rows have similar ids and times, which
@@ -97,8 +95,7 @@ func parquetOf(out io.Writer, named bool, text ids.Text) sink {
 	}
 }
 
-// parquetSink writes Apache Parquet. A file of it is complete by its footer,
-// which is written last: no reader takes one that broke off for a whole one.
+// parquetSink writes Apache Parquet. The footer comes last, so readers reject a truncated file.
 type parquetSink[T any] struct {
 	out   *parquet.GenericWriter[T]
 	rowOf func(*row) T

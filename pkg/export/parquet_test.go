@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// parquetRow is what a reader that knows nothing of this project asks for.
+// parquetRow is the schema as an independent reader would declare it.
 type parquetRow struct {
 	UserID   int64     `parquet:"user_id"`
 	ItemID   int64     `parquet:"item_id"`

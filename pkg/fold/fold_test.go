@@ -241,8 +241,8 @@ func BenchmarkFold(b *testing.B) {
 	}
 }
 
-// TestAcceptedIsNeitherCountedNorDecided: what is only accepted says so, and
-// changes no count beside it.
+// TestAcceptedIsNeitherCountedNorDecided: a spooled write is reported as Accepted, and does not affect other results'
+// counts.
 func TestAcceptedIsNeitherCountedNorDecided(t *testing.T) {
 	e := likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}
 	ms := []likes.Mutation{{Op: likes.Set, Edge: e}}

@@ -48,7 +48,7 @@ func TestARefusedWriteIsAnsweredAlone(t *testing.T) {
 	}
 }
 
-// As of an add: what the parts of a batch have counted one after another is the last one's.
+// As with adds, the last part of a split batch has the final count.
 func TestARefusedAddIsAnsweredAlone(t *testing.T) {
 	t.Parallel()
 	refused := errors.New("refused")

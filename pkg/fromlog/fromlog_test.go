@@ -16,8 +16,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// some appends what the tests lose: 10 items with 20 likes each, of which some were taken
-// back, and views.
+// some appends the test data: 10 items with 20 likes each, some unlikes, and views.
 func (s *stand) some() {
 	now := time.Now()
 	for item := range int64(10) {
@@ -203,7 +202,7 @@ func TestWhatIsOnItsWayHidesNoLoss(t *testing.T) {
 	require.EqualValues(t, 1, sum.Ahead)
 }
 
-// spied is a database with what happens around its calls.
+// spied is a database with hooks around its calls.
 type spied struct {
 	fromlog.Database
 	edgesAt func()
@@ -297,7 +296,7 @@ func TestWhatADatabaseRefusesKeepsNothingElseFromRepair(t *testing.T) {
 	require.Empty(t, audit.Drifts)
 }
 
-// TestRecordsThatNobodyCanReadOrHas: dead letters, and what the log has dropped.
+// TestRecordsThatNobodyCanReadOrHas covers dead letters and expired records.
 func TestRecordsThatNobodyCanReadOrHas(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)
@@ -530,7 +529,7 @@ func TestARewindAppliesAllAgain(t *testing.T) {
 	s.same(before)
 }
 
-// TestARewindCountsNoViewTwice: what may be forgotten is not applied again.
+// TestARewindCountsNoViewTwice: events whose ids may have expired are not reapplied.
 func TestARewindCountsNoViewTwice(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)

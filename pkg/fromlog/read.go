@@ -58,7 +58,7 @@ func (p *pass) follow(ctx context.Context, at, to int64) (int64, error) {
 	if err != nil {
 		return at, err
 	}
-	defer func() { _ = r.Close() }() // nothing was written
+	defer func() { _ = r.Close() }() // read-only, so a close error loses nothing
 	for nothing := 0; at < to; {
 		var rs []store.Record
 		if err := retry.Do(ctx, func() (err error) { rs, err = towards(ctx, r, to); return err }); err != nil {

@@ -52,7 +52,7 @@ func (l log) Since(ctx context.Context, t time.Time) ([]int64, error) {
 	return since, nil
 }
 
-// stand is a log and a database with a second way into it.
+// stand is a log and a database, with a second connection for tampering.
 type stand struct {
 	t      testing.TB
 	log    log
@@ -117,7 +117,7 @@ func view(item int64, n byte) likes.Mutation {
 	return likes.Mutation{Op: likes.Add, Edge: e, Event: likes.EventID{n, 15: n}}
 }
 
-// apply is an aggregator that applies what there is, up to so many records at a time.
+// apply acts as an aggregator, and applies the log in windows of a given size.
 func (s *stand) apply() {
 	s.t.Helper()
 	require.NoError(s.t, s.aggregate(s.t.Context(), partitions, 1000))

@@ -74,8 +74,8 @@ func ownerIs(owner likes.UserID) abuse.OwnerFunc {
 	}
 }
 
-// Each velocity limit alone: what uses it up, what it does not concern, that
-// nothing reaches the service, and that everything can be taken back.
+// For each velocity limit, check which likes count towards it, that rejected likes never reach the service, and that
+// unlikes always pass.
 func TestAbuse_EveryVelocityLimit(t *testing.T) {
 	const n = 3
 	for name, c := range map[string]struct {
@@ -156,7 +156,7 @@ func TestAbuse_WhoIsDeniedCanOnlyTakeBack(t *testing.T) {
 	f, refused := guarded(t, "user 1 deny\nip 203.0.113.0/24 deny\ndevice phone deny\n", abuse.Config{})
 	good, bad := f.token(2, auth.User), f.token(1, auth.User)
 	send := func(method, path, token, addr, device string) answer {
-		r := f.request(method, path, goodLike, token, "X-Forwarded-For", "203.0.113.1") // nobody's trusted proxy
+		r := f.request(method, path, goodLike, token, "X-Forwarded-For", "203.0.113.1") // not a trusted proxy
 		if r.RemoteAddr = addr; device != "" {
 			r.Header.Set("Like-Device", device)
 		}
@@ -198,8 +198,8 @@ func TestAbuse_WhoIsSlowedHasAPartOfTheLimit(t *testing.T) {
 	require.Equal(t, map[string]int{"device": 2}, refused)
 }
 
-// A like that an earlier check refuses counts for no velocity limit, and one that
-// a velocity limit refuses has cost its user one: the limits stand before it.
+// Rate limits come before velocity limits. A like rejected by a rate limit costs no velocity quota, but the reverse
+// does cost.
 func TestAbuse_ComesAfterTheOtherChecks(t *testing.T) {
 	f, refused := guarded(t, "user 9 deny", abuse.Config{Velocity: abuse.Velocity{Item: perMinute(2)}}, func(c *Config) {
 		c.Rates.Like = limiter(t, "like", 2)
@@ -244,7 +244,7 @@ func TestAbuse_ABadDeviceIsABadRequest(t *testing.T) {
 	require.Equal(t, 200, newFixture(t).do(f.request("POST", "/v1/like", goodLike, mine, "Like-Device", "a b")).status, "without a guard nobody reads it")
 }
 
-// Behind trusted proxies the client is who they say, as for all limits.
+// Behind trusted proxies, the forwarded address identifies the client.
 func TestAbuse_TheAddressIsTheClientsOwn(t *testing.T) {
 	f, _ := guarded(t, "ip 198.51.100.0/24 deny\nip 2606:4700::/32 deny", abuse.Config{Velocity: abuse.Velocity{IP: perMinute(1)}}, func(c *Config) {
 		c.Rates.Proxies = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}

@@ -25,10 +25,8 @@ const (
 // who is the status that each caller gets.
 type who map[string]int
 
-// TestAccess is every route with every caller: what is answered, and whose likes
-// the call has changed. Each cell has an API of its own, in which A and B like
-// item 1 and user 7 likes nothing. Where the table does not say what the blocked
-// user gets, it is what A gets.
+// TestAccess calls every route as every caller, and checks the response and whose likes changed. Each case has its own
+// API, in which A and B like item 1 and user 7 likes nothing. The blocked user's status defaults to A's.
 func TestAccess(t *testing.T) {
 	const (
 		item   = `"item_id":"1","item_type":"post"`

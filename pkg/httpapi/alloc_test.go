@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/auth"
 )
 
-// What one call allocates beside net/http and the service: its deadline, its
-// mutation, three header values. Not under -race, where pools forget on purpose.
+// Apart from net/http and the service, a call allocates its deadline, its mutation and three header values. This
+// excludes -race, where pools drop items on purpose.
 func TestAPI_AllocatesLittle(t *testing.T) {
 	f := quiet(t)
 	like := repeated(t, f, f.request("POST", "/v1/like", goodLike, f.token(1, auth.User)), goodLike)

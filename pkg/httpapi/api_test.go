@@ -575,7 +575,7 @@ func (panicking) Apply(context.Context, []likes.Mutation) []likes.Result {
 	panic("index 7, key hunter2")
 }
 
-// observer keeps what an Observer is told.
+// observer records the calls to an Observer.
 type observer struct{ got []string }
 
 func (w *observer) Request(route string, status int, took time.Duration) {

@@ -44,7 +44,7 @@ func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange) 
 	if err := c.resolveRelation(ctx, true, &change.Item, owner); err != nil {
 		return err
 	}
-	// After an error, too: it may have been applied.
+	// Invalidate the cache even after an error, since the write may have been applied.
 	defer a.cfg.Guard.ForgetItem(change.Item)
 	now, changed, err := a.cfg.Catalog.PutItem(ctx, change)
 	if err != nil {

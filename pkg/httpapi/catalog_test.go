@@ -133,8 +133,7 @@ func FuzzDecodeCatalog(f *testing.F) {
 	})
 }
 
-// members are what was read, by the names on the wire; reference the same of what
-// encoding/json reads.
+// members holds the decoded values by JSON name. reference holds those from encoding/json.
 func members(v any) map[string]any {
 	out := map[string]any{}
 	id := func(name string, n int64) {

@@ -20,7 +20,7 @@ func withOrigins(origins ...string) func(*Config) {
 	return func(c *Config) { c.CORS = CORS{Origins: origins, MaxAge: time.Hour} }
 }
 
-// preflight asks as a browser does before it sends what a page wants to send.
+// preflight sends a CORS preflight as a browser would.
 func preflight(f *fixture, origin, method, path, headers string) *httptest.ResponseRecorder {
 	req := f.request(http.MethodOptions, path, "", "", "Origin", origin, "Access-Control-Request-Method", method)
 	if headers != "" {

@@ -13,7 +13,7 @@ import (
 type Counter struct {
 	Name    string
 	Counter likes.Counter
-	// Group names sets that exclude each other; it may be empty.
+	// Group, if set, names a group of mutually exclusive counters.
 	Group string
 	// Weight is what each user adds to the score of the group.
 	Weight int

@@ -181,8 +181,8 @@ func TestDecode_RefusalsNameTheFieldAndEntry(t *testing.T) {
 	}
 }
 
-// FuzzDecode holds the tokenizer to encoding/json: what that refuses, what has a
-// repeated or unknown member or a number that is no integer, is refused here too.
+// FuzzDecode compares the decoder with encoding/json. It must reject everything that encoding/json rejects, plus
+// duplicate members, unknown members and non-integers.
 func FuzzDecode(f *testing.F) {
 	for _, bodies := range goodBodies {
 		for _, body := range bodies {

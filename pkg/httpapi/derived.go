@@ -12,7 +12,7 @@ import (
 // Scores and starting totals are added to responses only. The stored count of a set remains the
 // number of its edges, which is what reconciliation checks.
 
-// expand appends the counter of a name in counter_types, or the counters of a group's score.
+// expand resolves a name in counter_types to one counter, or to all counters of a scored group.
 func (cs counters) expand(list []likes.Counter, name []byte) ([]likes.Counter, error) {
 	before := len(list)
 	for _, c := range cs {
@@ -58,7 +58,7 @@ groups:
 	return b
 }
 
-// addStartingTotals adds to the counts of up to [likes.MaxRead] items their starting totals, if the counter has any.
+// addStartingTotals adds the counter's starting totals, if any, to up to [likes.MaxRead] counts.
 func (a *API) addStartingTotals(ctx context.Context, counter likes.Counter, items []likes.Item, counts []likes.Count) {
 	for _, c := range a.cfg.Counters {
 		if c.Counter != counter || c.StartingTotals == 0 || len(items) == 0 {

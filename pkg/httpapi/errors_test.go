@@ -51,7 +51,7 @@ var wantTable = []struct {
 	{errRate, 429, "rate_limited", true},
 	{store.ErrRefused, 500, "internal", false},
 	{errPanic, 500, "internal", false},
-	{io.ErrUnexpectedEOF, 500, "internal", false}, // an error that nobody knows
+	{io.ErrUnexpectedEOF, 500, "internal", false}, // an unclassified error
 	{context.DeadlineExceeded, 503, "timeout", true},
 	{context.Canceled, 503, "timeout", true},
 }

@@ -185,7 +185,7 @@ func BenchmarkGzip(b *testing.B) {
 	}
 }
 
-// late is a writer to whom something happens before it takes what is written.
+// late is a writer that runs a hook before each write.
 type late struct {
 	*httptest.ResponseRecorder
 	before func()

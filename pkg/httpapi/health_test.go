@@ -54,7 +54,7 @@ func backends(t *testing.T, vital bool, away func(name string) bool) *ladder.Lad
 	return l
 }
 
-// pending is a spool with so many operations.
+// pending is a spool with a given number of operations.
 type pending int
 
 func (p pending) Len() int            { return int(p) }
@@ -200,8 +200,7 @@ func TestLikeMode_IsOnEveryAnswerWhileDegraded(t *testing.T) {
 	}
 }
 
-// TestReadyz_WhileStopping: no new requests are wanted, whatever the backends do, and
-// the mode is what it was.
+// TestReadyz_WhileStopping: the instance is not ready, regardless of its backends, and its mode is unchanged.
 func TestReadyz_WhileStopping(t *testing.T) {
 	h := NewHealth(slog.New(slog.DiscardHandler), backends(t, true, func(string) bool { return false }))
 	mux := NewAdmin(h)

@@ -25,8 +25,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// The clock of the header Date runs for as long as the process, and what clears idle
-	// workers up to a second longer than their server.
+	// Ignore fasthttp's Date header clock, which never stops, and its worker cleaner, which stops up to a second late.
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
 }
@@ -40,7 +39,7 @@ type fixture struct {
 	service  *asked
 	catalog  *memory.Service
 	log      *lockedBuffer
-	// undocumented is set where a service answers what none would there.
+	// undocumented is set if a fake service returns a response that no real one would.
 	undocumented bool
 }
 
@@ -167,7 +166,7 @@ func (f *fixture) token(user likes.UserID, scope auth.Scope) string {
 	return t
 }
 
-// request is a request with what most tests want; header holds name, value, ….
+// request builds a request with common defaults. header holds alternating names and values.
 func (f *fixture) request(method, target, body, token string, header ...string) *http.Request {
 	var r io.Reader
 	if body != "" {

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	_ "embed" // the document
+	_ "embed" // for openapi.json
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -36,9 +36,8 @@ type extensions struct {
 	Counters  map[string]likes.Counter  `json:"x-likectl-counters"`
 }
 
-// newDocument returns the document of an API with this configuration and
-// contract. The embedded one has the default types and no contract; a client made
-// from it must know the real ones.
+// newDocument fills in the embedded OpenAPI document with this server's item types and contract, which generated
+// clients need.
 func newDocument(cfg *Config, contract likes.Contract) (document, error) {
 	types := cfg.Types
 	names := types.Names()
@@ -109,7 +108,7 @@ func (a *API) serveDocument(d document, media []string) func(context.Context, *c
 		case !c.unchanged():
 			c.out = append(c.out, d.body...)
 		case a.cfg.Gzip:
-			c.vary = varyEncoding // as the 200 that it stands for
+			c.vary = varyEncoding // a 304 must have the same Vary as the 200
 		}
 		return nil
 	}

@@ -66,8 +66,7 @@ func operations(doc *openapi3.T) map[string]*openapi3.Operation {
 	return all
 }
 
-// documented returns what the document says of a request's answers. Of paths and
-// methods that it does not have, it says that they are refused.
+// documented returns a request's documented responses. Unknown paths and methods must be rejected.
 func documented(req *http.Request) (*routers.Route, *openapi3.Operation) {
 	doc := spec()
 	path := templated(doc, req.URL.Path)
@@ -84,8 +83,7 @@ func documented(req *http.Request) (*routers.Route, *openapi3.Operation) {
 	return &routers.Route{Spec: doc, Path: path, PathItem: item, Method: req.Method, Operation: op}, op
 }
 
-// templated returns the document's path that a request's path is one of, or the
-// latter if there is none.
+// templated returns the OpenAPI path template that matches a path, or the path itself.
 func templated(doc *openapi3.T, path string) string {
 	for known := range doc.Paths.Map() {
 		if regexp.MustCompile("^" + regexp.MustCompile(`\{\w+\}`).ReplaceAllString(known, "[^/]+") + "$").MatchString(path) {
@@ -168,8 +166,7 @@ func TestOpenAPI_IsValidAndServed(t *testing.T) {
 	require.ErrorIs(t, err, likes.ErrInvalid)
 }
 
-// What the document says of the server is what the service says of itself, every
-// field of it: a field that the text loses would come back as its zero value.
+// The document must contain every field of the service's contract. A missing one would decode as zero.
 func TestOpenAPI_HasTheContractAndTheNumbersOfTheItemTypes(t *testing.T) {
 	types, err := likes.NewItemTypes(map[string]likes.ItemType{"track": 7, "album": 1})
 	require.NoError(t, err)
@@ -208,7 +205,7 @@ func TestOpenAPI_HasTheRoutesOfTheAPIAndNoOthers(t *testing.T) {
 	}
 }
 
-// Who may call is in the source as an access; the document must say the same.
+// The document's security requirements must match the route table.
 func TestOpenAPI_HasTheAccessOfTheAPI(t *testing.T) {
 	want := map[string]string{
 		"public": `[]`, "anyone": `[{},{"bearer":["user"]},{"bearer":["service"]}]`,
@@ -225,7 +222,7 @@ func TestOpenAPI_HasTheAccessOfTheAPI(t *testing.T) {
 		require.NoError(t, err)
 		require.JSONEq(t, want[m[3]], string(got), m[0])
 		require.Equal(t, m[4] != "noBody", op.RequestBody != nil, m[0])
-		edge := m[2] == "/v1/like" || m[2] == "/v1/save" // what an erased user is refused
+		edge := m[2] == "/v1/like" || m[2] == "/v1/save" // rejections for an erased user
 		statuses := map[string]bool{"401": m[3] != "public", "403": m[3] == "service" || edge || m[2] == "/v1/ws", "413": m[4] != "noBody", "415": m[4] != "noBody"}
 		for status, has := range statuses {
 			require.Equal(t, has, op.Responses.Value(status) != nil, "%s: %s", m[0], status)
@@ -268,7 +265,7 @@ func TestOpenAPI_HasTheErrorsOfTheTable(t *testing.T) {
 		code   string
 		retry  bool
 	}
-	// The limits of callers stand in front of the service.
+	// Rate limits apply before the service is called.
 	want := map[answer]bool{{429, "rate_limited", true}: true}
 	for _, r := range append(table[:], internal) {
 		want[answer{r.status, r.code, r.retry > 0}] = true

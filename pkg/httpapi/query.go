@@ -91,7 +91,7 @@ func (q *query) get(name string) (string, bool) {
 	return q.values[i], q.given[i]
 }
 
-// id returns a parameter that is an id, 0 if it was not given and need not be.
+// id parses an id parameter. It returns 0 if an optional one is absent.
 func (q *query) id(kind ids.Kind, name string, required bool) (int64, error) {
 	s, ok := q.get(name)
 	switch {
@@ -107,7 +107,7 @@ func (q *query) id(kind ids.Kind, name string, required bool) (int64, error) {
 	return id, nil
 }
 
-// wantType says where the item types are listed: there can be any number.
+// wantType points to the list of item types, which may be too long for an error message.
 const wantType = "want one of x-likectl-item-types in GET /openapi.json"
 
 // itemType returns the parameter item_type, or type, its short name.
@@ -190,7 +190,7 @@ func (q *query) page() (likes.Cursor, int, error) {
 	return likes.Cursor(cur), int(limit), nil
 }
 
-// counter returns the parameter counter, a set, likes if it was not given.
+// counter parses the counter parameter, which must name a set counter. The default is likes.
 func (q *query) counter() (likes.Counter, error) {
 	s, ok := q.get("counter")
 	if !ok {
@@ -223,7 +223,7 @@ func (q *query) counters() ([]likes.Counter, error) {
 	return cs, nil
 }
 
-// viewer returns through whose eyes the call sees, with the parameter user_id.
+// viewer returns the user whose permissions apply, taking user_id into account.
 func (q *query) viewer(c *call) (likes.UserID, error) {
 	named, err := q.id(ids.Users, "user_id", false)
 	if err != nil {

@@ -9,8 +9,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// mine reads which set counters the viewer has on each item. An item whose answer is not known
-// gets the error in its counts.
+// mine reads the viewer's own reactions to each item. A failure is recorded in that item's counts.
 func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item, t *totals, seen []likes.Version) ([][]likes.Counter, error) {
 	if err := c.names.missing(ids.Users, int64(viewer)); err != nil {
 		return nil, err

@@ -36,8 +36,7 @@ func (a *API) count(ctx context.Context, c *call) error {
 		return err
 	}
 	if viewer == visibility.Anonymous {
-		// What anybody is told, anybody may keep; also that there is nothing to tell (any
-		// more), or a cache would go on with the number from before.
+		// Anonymous responses are cacheable. That includes a 404, or a cache would keep serving the previous count.
 		c.cache, c.vary = shared, varyCount
 	}
 	sight, err := c.findAndSee(ctx, &viewer, &item)
@@ -146,7 +145,7 @@ type totals struct {
 	counters   []likes.Counter
 	counts     grid[likes.Count]
 	look       visibility.Decisions
-	failed     map[int]error // of items, apart from their counts
+	failed     map[int]error // per-item errors other than those in counts
 }
 
 func (t *totals) fail(item int, err error) {
@@ -156,7 +155,7 @@ func (t *totals) fail(item int, err error) {
 	t.failed[item] = err
 }
 
-// totals reads the counts that may be shown; no others reach this process.
+// totals reads only the counts that the viewer may see.
 func (c *call) totals(
 	ctx context.Context, counters []likes.Counter, items []likes.Item, look visibility.Decisions, seen []likes.Version,
 ) totals {
@@ -187,13 +186,13 @@ func (c *call) totals(
 	return t
 }
 
-// hidden says whether an item is to be seen and its counts are not.
+// hidden reports whether an item is visible but its counts are hidden.
 func (t *totals) hidden(item int) bool {
 	d := t.look.At(item)
 	return d.Visible && !d.CountsShown
 }
 
-// err returns the first error of an item: an item with one has no counts at all.
+// err returns an item's first error. A failed item is reported without any counts.
 func (t *totals) err(item int) error {
 	if err := t.failed[item]; err != nil || t.hidden(item) {
 		return err
@@ -312,10 +311,8 @@ func (a *API) hasInput(c *call) (hasBody, error) {
 	return hasBody{items: items, user: likes.UserID(user), counter: counter}, err
 }
 
-// appendKeyed appends n entries as members of an object that has been opened by
-// head and closes it; entries with an error are left out of it and put into a
-// sibling "errors". If all of them failed by the service's fault it returns the
-// error of the whole.
+// appendKeyed appends head and n entries as a JSON object. Failed entries go into a sibling "errors" object. If all
+// failed with server errors, it returns an error instead.
 func appendKeyed(
 	ctx context.Context, c *call, head string, n int, key, value func([]byte, int) []byte, errOf func(int) error,
 ) ([]byte, error) {
@@ -350,10 +347,9 @@ func appendKeyed(
 	return append(b, '}'), failed.of(ctx, c, n)
 }
 
-// unique returns the items without repeats, in their order: an object has each
-// key once, and a store need not be asked twice.
+// unique removes duplicate items and keeps the order, since JSON keys must be unique.
 func unique(items []likes.Item) []likes.Item {
-	const few = 100 // up to here, looking at all is cheaper than a map
+	const few = 100 // up to this size, a linear search beats a map
 	out := items[:0]
 	if len(items) <= few {
 		var seen [256]bool // by the id's last byte, which spares most searches

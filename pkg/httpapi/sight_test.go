@@ -19,10 +19,10 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// The suites in tiers/tiertest hold every engine to who may see what. Here is what
-// only a broken store, limits and a look at the service show.
+// tiers/tiertest tests visibility on every engine. These tests cover store failures, rate limits, and which calls
+// reach the service.
 
-// seeing is every route that asks who may see, with a user's token.
+// seeing lists every route that checks visibility, with a user token.
 func seeing(item string) []struct{ method, path, body string } {
 	body := `{"item_id":"` + item + `","item_type":"post"}`
 	one, many := "?item_type=post&item_id="+item, "?item_type=post&item_ids="+item
@@ -104,8 +104,7 @@ func (l *leaves) Facts(ctx context.Context, viewer likes.UserID, items []likes.I
 	return l.Catalog.Facts(ctx, viewer, items, out)
 }
 
-// While the store of who may see what is away, what was decided before stands, and
-// the answer says that it is old; what was not is a 503.
+// While the visibility store is down, earlier decisions are reused and marked stale. Other requests get 503.
 func TestSight_WhatWasKnownBeforeIsMarkedAsStale(t *testing.T) {
 	var l *leaves
 	f := newFixture(t, func(c *Config) {
@@ -167,7 +166,7 @@ func TestSight_BlocksThatCannotBeReadAreA503(t *testing.T) {
 	require.NotContains(t, a.raw, `"user_id"`)
 }
 
-// The rates a caller is told count refusals like all calls.
+// Denied requests count towards the reported rate limits.
 func TestSight_ARefusedCallReachesNoServiceAndCostsWhatAnyCallCosts(t *testing.T) {
 	rates := func(t *testing.T, item string) string {
 		t.Helper()
@@ -183,7 +182,7 @@ func TestSight_ARefusedCallReachesNoServiceAndCostsWhatAnyCallCosts(t *testing.T
 		require.Zero(t, f.service.calls, "item %s", item)
 		return all.String()
 	}
-	bubbletest.Run(t, func(t *testing.T) { // what was used comes back with time
+	bubbletest.Run(t, func(t *testing.T) { // the quota refills over time
 		private, deleted := rates(t, "1"), rates(t, "2")
 		require.Equal(t, private, deleted)
 		require.Contains(t, private, `"like-60";r=99`)
@@ -228,8 +227,7 @@ func TestSight_HiddenCountsAreSaidToBeHidden(t *testing.T) {
 	}
 }
 
-// TestSight_NothingNamesWhomABlockKeepsAway: a page that ended behind somebody who is not in
-// it, or an empty one between two people, would.
+// TestSight_NothingNamesWhomABlockKeepsAway: neither a cursor nor an empty page may reveal a blocked user.
 func TestSight_NothingNamesWhomABlockKeepsAway(t *testing.T) {
 	f := newFixture(t)
 	for user := likes.UserID(4); user <= 6; user++ {
@@ -274,7 +272,7 @@ func TestSight_ACacheIsToldThatAnItemHasGone(t *testing.T) {
 	}
 }
 
-// Who is told of a change has it at once, although it was just asked.
+// The instance that receives a change applies it at once, despite its cache.
 func TestSight_AFollowIsSeenAtOnce(t *testing.T) {
 	f := newFixture(t)
 	require.Equal(t, 200, f.tell("PUT", "/v1/items", `{"item_id":"1","item_type":"post","owner_id":"7","visibility":"followers"}`).status)
@@ -286,7 +284,7 @@ func TestSight_AFollowIsSeenAtOnce(t *testing.T) {
 	}
 }
 
-// Of a batch, only what is to be seen reaches the service, at its position.
+// Only a batch's visible items reach the service, and results keep their positions.
 func TestSight_BatchesAreCheckedEntryByEntry(t *testing.T) {
 	f := newFixture(t)
 	require.Equal(t, 200, f.tell("PUT", "/v1/items", `{"item_id":"2","item_type":"post","owner_id":"7","visibility":"private"}`).status)

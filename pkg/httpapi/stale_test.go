@@ -11,7 +11,7 @@ import (
 	pages "likectl/pkg/listing"
 )
 
-// lastKnown answers memberships while its store is away.
+// lastKnown answers memberships while its store is down.
 type lastKnown struct{ likes.Service }
 
 func (lastKnown) Has(_ context.Context, _ likes.Counter, _ likes.UserID, items []likes.Item, _ []likes.Version) []likes.Membership {

@@ -200,7 +200,7 @@ func TestMyLikes_InPages(t *testing.T) {
 	require.Zero(t, f.service.calls)
 }
 
-// TestCount_ETag asks again with what a cache has.
+// TestCount_ETag sends conditional requests.
 func TestCount_ETag(t *testing.T) {
 	f := newFixture(t)
 	const path = "/v1/count?item_id=1&item_type=post&counter_types=likes,views"

@@ -32,12 +32,12 @@ type feed struct {
 	*watcher
 	token string // "" without one
 
-	sent  [][]byte // what was last said of each topic; nil before the first message
+	sent  [][]byte // the last value sent for each topic; nil before the first message
 	stale bool
 }
 
-// run sends messages until the stream ends, and returns why. It takes a new interest from changes
-// at most once in a round.
+// run sends messages until the stream ends, and returns the reason. It accepts at most one subscription change per
+// round.
 func (f *feed) run(ctx context.Context, changes <-chan interest, send func([]byte) error) error {
 	last := time.Now()
 	for r := f.api.hub.latest.Load(); ; {

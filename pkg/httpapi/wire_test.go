@@ -56,9 +56,8 @@ func statuses(answers []answer) string {
 	return strings.TrimSpace(b.String())
 }
 
-// TestServer_FramesRequestsAsOthersDo: what could be read as one request here and as
-// another by a proxy in front is refused, or ends the connection, so that nothing can
-// hide behind it (RFC 9112, 6.3 and 11.2).
+// TestServer_FramesRequestsAsOthersDo guards against request smuggling: ambiguous framing is rejected or closes the
+// connection (RFC 9112, 6.3 and 11.2).
 func TestServer_FramesRequestsAsOthersDo(t *testing.T) {
 	f := newFixture(t)
 	_, addr := serving(t, f.api, func(*ServerConfig) {})

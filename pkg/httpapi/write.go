@@ -22,8 +22,7 @@ type write struct {
 	result likes.Result
 }
 
-// write takes a request's mutations through every step, and leaves a result in each. They fail
-// one by one.
+// write takes a request's mutations through every step, and leaves a result in each. They fail independently.
 func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch bool) {
 	c.limitRate(ctx, ws)
 	c.lookUpIDs(ctx, ws)
@@ -71,7 +70,7 @@ func (c *call) limitRate(ctx context.Context, ws []write) {
 	}
 }
 
-// lookUpIDs replaces the text ids that have keys, if a later step needs to know them.
+// lookUpIDs resolves existing text ids to keys, if a later step needs them.
 func (c *call) lookUpIDs(ctx context.Context, ws []write) {
 	guard, first := c.api.cfg.Guard, &ws[0]
 	needed := !guard.Open() || c.api.cfg.Abuse != nil || first.Edge.Counter == likes.Shares || c.limitsNewItem(first)

@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// model is the rule of the package's doc, told naively.
+// model is a naive implementation of the rule in the package comment.
 type model map[likes.Edge]modelRegister
 
 type modelRegister struct {
@@ -63,7 +63,7 @@ func drawFile(t *rapid.T) (string, model) {
 	return text.String(), want
 }
 
-// Of the filter of 256 bits nearly all answers are false positives in the end.
+// A 256-bit filter soon returns almost only false positives.
 func TestTheLaterOfEqualLinesWinsInAnyOrderAndTwice(t *testing.T) {
 	for _, bits := range []uint{256, 1 << 10, 1 << 20} {
 		t.Run(fmt.Sprint(bits), func(t *testing.T) {

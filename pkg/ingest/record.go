@@ -28,8 +28,7 @@ var (
 	exponent = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+?\d+$`)
 )
 
-// parseID reads an id. It accepts 12.0, as a column of floats is written, only
-// where a float holds every digit.
+// parseID parses an id. It accepts a float such as 12.0, but only if it is small enough to be exact.
 func parseID(text []byte) (int64, error) {
 	const exactDigits = 15
 	id, err := likes.ParseID(text)
@@ -53,8 +52,8 @@ func parseID(text []byte) (int64, error) {
 	}
 }
 
-// mutation returns what the current record says, without its clock. A starting
-// total is an Add without an event; its value is left in r.total.
+// mutation converts the current record to a mutation without a clock. A starting total is an Add without an event; its
+// value is left in r.total.
 func (r *Reader) mutation() (m likes.Mutation, err error) {
 	f := &r.fields
 	if m.Edge.Counter, err = r.counter(f[counter]); err != nil {
@@ -137,7 +136,7 @@ func (r *Reader) counter(name []byte) (likes.Counter, error) {
 	return 0, fmt.Errorf("%w; configure it, or translate it as in --map 'counter:%s=likes'", err, clip(name))
 }
 
-// errVotes marks an action that shows the input to have votes. Its other rows would be misread as likes.
+// errVotes means that the action column holds votes. It is fatal, because the other rows would be misread as likes.
 var errVotes = errors.New("the column seems to hold votes")
 
 func parseAction(text []byte) (likes.Op, error) {
@@ -157,7 +156,7 @@ func parseAction(text []byte) (likes.Op, error) {
 	return 0, fmt.Errorf("%w; translate it as in --map 'action:%s=like', or leave out such rows with --where", err, clip(text))
 }
 
-// maxTotals bounds the memory that finds an item with two totals.
+// maxTotals limits the memory used to detect duplicate totals.
 const maxTotals = 2_000_000
 
 func (r *Reader) readTotal(e likes.Edge) error {
@@ -181,5 +180,5 @@ func (r *Reader) readTotal(e likes.Edge) error {
 	return nil
 }
 
-// undecidedError is a fault of the whole input that shows in one row.
+// undecidedError is found in one row, but makes the whole input ambiguous.
 type undecidedError struct{ error }

@@ -1,9 +1,9 @@
-// Package itemmerge merges one item into another: the second gets the union of their likers, and
-// the sum of their tallies.
+// Package itemmerge merges one item into another: the second gets the union of their likers, and the sum of their
+// tallies.
 //
-// A merge is recorded before it changes anything, and every step can be repeated, so anybody can
-// finish an interrupted one. The record stays, and directs later imports to the second item. The
-// first keeps its tombstones, which tell those imports what is outdated.
+// A merge is recorded before it changes anything, and every step can be repeated, so anybody can finish an interrupted
+// one. The record stays, and directs later imports to the second item. The first keeps its tombstones, so that those
+// imports skip outdated rows.
 package itemmerge
 
 import (
@@ -47,7 +47,7 @@ type Stores struct {
 	Settle time.Duration
 	// Drain replaces the pause of Settle. It returns once no other machine accepts or holds writes for a deleted item.
 	Drain func(ctx context.Context, item likes.Item, settle time.Duration) error
-	// Barrier returns when all acknowledged operations are applied; nil: they always are.
+	// Barrier waits until all acknowledged operations are applied. It is nil if writes are synchronous.
 	Barrier func(context.Context) error
 	Records *Records
 	Groups  rules.Groups
@@ -94,7 +94,7 @@ func (s Stores) Merge(ctx context.Context, r Request) (all []Moved, err error) {
 
 // begin records the merge and closes the first item.
 func (s Stores) begin(ctx context.Context, r Request) error {
-	if err := s.barrier(ctx); err != nil { // if it refuses, it should do so before anything changes
+	if err := s.barrier(ctx); err != nil { // fail before changing anything
 		return err
 	}
 	for _, item := range []likes.Item{r.From, r.Into} {
@@ -105,7 +105,7 @@ func (s Stores) begin(ctx context.Context, r Request) error {
 	if err := s.Records.put(ctx, r.From, record{into: r.Into}); err != nil {
 		return err
 	}
-	// Of two opposite merges that have both passed the check, at least one now sees the other.
+	// Check again: if two opposite merges race, at least one now sees the other.
 	if _, err := s.follow(ctx, r.From, r.Into); errors.Is(err, errCircle) {
 		return errors.Join(err, s.Records.put(ctx, r.From, record{}))
 	} else if err != nil {
@@ -120,8 +120,8 @@ func (s Stores) begin(ctx context.Context, r Request) error {
 	return retry.Sleep(ctx, s.Settle)
 }
 
-// forgetIfRestored drops the merge of an item that is in use again. The item has kept its tallies,
-// so the earlier target gives them up: another merge would count them twice.
+// forgetIfRestored deletes the merge record of a restored item. The item kept its tallies, so they are removed from
+// the earlier target; a new merge would otherwise count them twice.
 func (s Stores) forgetIfRestored(ctx context.Context, item likes.Item) error {
 	old, err := s.state(ctx, item)
 	if err != nil || !old.restored() {

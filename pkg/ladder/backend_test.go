@@ -21,7 +21,7 @@ var (
 	errOther = errors.New("an answer that is an error")
 )
 
-// server is what a test makes of a backend.
+// server is a fake backend that the test controls.
 type server struct {
 	mu     sync.Mutex
 	err    error
@@ -93,7 +93,7 @@ func TestBackend_OnlyProbesFindOutThatItIsBack(t *testing.T) {
 		var s server
 		b := newBackend(t, "postgres", ladder.Primary, s.probe)
 		start(t, b)
-		s.set(errOther) // of a probe every error counts
+		s.set(errOther) // any probe error counts as a failure
 		asked := 0
 		for range 3000 {
 			time.Sleep(10 * time.Millisecond)
@@ -263,7 +263,7 @@ func TestNewBackend_OutOfRange(t *testing.T) {
 	}
 }
 
-// What every step pays for its guard.
+// Measures the circuit breaker's overhead per call.
 func BenchmarkBackend_Do(b *testing.B) {
 	g, err := ladder.NewBackend(ladder.BackendConfig{Name: "x", Role: ladder.Cache, Means: "m", Policy: ladder.RedisPolicy(), Probe: ends(nil)})
 	require.NoError(b, err)

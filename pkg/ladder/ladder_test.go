@@ -51,7 +51,7 @@ func newFleet(t *testing.T) *fleet {
 	return f
 }
 
-// to makes the ladder see these states: bit i is that the i-th role is away.
+// to makes the ladder see these states: bit i is that the i-th role is down.
 func (f *fleet) to(t *testing.T, away int) {
 	for i, b := range f.backends {
 		if away&(1<<i) == 0 {
@@ -110,7 +110,7 @@ func TestLadder_EveryCombinationHasOneModeAndEveryTransitionIsSeen(t *testing.T)
 			away := r.IntN(32)
 			combinations[away] = true
 			f.to(t, away)
-			time.Sleep(2 * ladder.Settle) // once for what was worse meanwhile
+			time.Sleep(2 * ladder.Settle) // once, for the worse mode in between
 			synctest.Wait()
 			require.Equal(t, expected(away), l.Mode(), "%05b", away)
 		}
@@ -122,7 +122,7 @@ func TestLadder_EveryCombinationHasOneModeAndEveryTransitionIsSeen(t *testing.T)
 func TestLadder_ARoleThatTheTierDoesNotHaveIsNotAway(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		for _, c := range []struct {
-			roles []ladder.Role // all are away
+			roles []ladder.Role // all are down
 			mode  ladder.Mode
 		}{
 			{nil, 1},

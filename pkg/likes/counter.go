@@ -9,9 +9,8 @@ import (
 	"sync/atomic"
 )
 
-// Counter says what is counted of an item. There are two kinds. A set counter is
-// the number of users who are in a relation to the item: it is derived from
-// edges. A tally is a sum of events: it has no edges and cannot be recounted.
+// Counter identifies one of an item's counts. There are two kinds. A set counter is the number of users who reacted to
+// the item, and is derived from edges. A tally is a sum of events: it has no edges and cannot be recounted.
 type Counter int16
 
 // The built-in counters. The numbers are stored and never change their meaning.
@@ -45,7 +44,7 @@ func ConfiguredCounter(id int, tally bool) Counter {
 // ID returns the id that a configured counter has in the configuration.
 func (c Counter) ID() int { return int(c & MaxCounterID) }
 
-// IsConfigured reports whether the number is one of a configured counter.
+// IsConfigured reports whether the counter is a custom one from the configuration.
 func (c Counter) IsConfigured() bool {
 	return c >= configuredSets && c <= configuredTallies+MaxCounterID && c.ID() >= MinCounterID
 }
@@ -109,9 +108,8 @@ func (n CounterNames) ParseSet(name string) (Counter, error) {
 	return 0, n.unknown(name, []Counter{Likes, Saves}, n.Sets())
 }
 
-// FoldCounterName returns the form in which names of configured counters are compared: in lower
-// case, without the variation selector that some keyboards add to an emoji, and with the plus of
-// "+1" that a query string turns into a space.
+// FoldCounterName normalizes a counter's name for comparison. It converts to lower case, drops emoji variation
+// selectors, and restores the plus in "+1", which query strings decode as a space.
 func FoldCounterName(name string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(strings.ToLower(name), "\ufe0f", ""), " ", "+")
 }

@@ -17,8 +17,7 @@ import (
 	"likectl/pkg/limit"
 )
 
-// store stands for the store of the instances, which has tests of its own: it
-// gives no answer, an error, or allows all and says that 42 are left.
+// store is a fake shared store. It hangs, fails, or allows the call with 42 remaining.
 type store struct {
 	hangs bool
 	err   error
@@ -42,7 +41,7 @@ func (s *store) Take(ctx context.Context, r limit.Request) (limit.Usage, error) 
 	return u, s.err
 }
 
-// shared returns a limiter over the store and what its decisions and the log were.
+// shared returns a limiter on the store, and records of its decisions and log output.
 func shared(t testing.TB, s limit.Store, limits ...limit.Limit) (l *limit.Limiter, decided map[bool]int, log *bytes.Buffer) {
 	t.Helper()
 	decided, log = make(map[bool]int), new(bytes.Buffer)

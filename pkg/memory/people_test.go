@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store/storetest"
 )
 
-// TestPeople holds the oracle to the suite of the stores.
+// TestPeople runs the store suite on the reference model.
 func TestPeople(t *testing.T) {
 	storetest.RunPeople(t, func(testing.TB) []storetest.PeopleStore {
 		return []storetest.PeopleStore{edges{memory.New()}}

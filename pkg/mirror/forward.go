@@ -20,8 +20,8 @@ type Forwarder struct {
 	next []int64
 }
 
-// NewForwarder returns the flows out of a region's log. They begin at offsets that
-// [Forwarder.Offsets] has returned, or without any at the start.
+// NewForwarder returns a forwarder for a region's log. It resumes from the result of [Forwarder.Offsets], or starts at
+// the beginning.
 func NewForwarder(origin string, from store.Log, offsets []int64, to ...store.Log) *Forwarder {
 	f := &Forwarder{origin: origin, from: from, to: to, next: make([]int64, from.Partitions())}
 	copy(f.next, offsets)
@@ -65,7 +65,7 @@ func (f *Forwarder) Left(ends []store.LogBounds) (left int64) {
 // maxAppend records are far below a broker's limit for a batch.
 const maxAppend = 1000
 
-// Copies returns what a flow makes of records of a region's log.
+// Copies returns the records as MirrorMaker would forward them.
 func Copies(origin string, rs []store.Record) (copies []store.Record) {
 	header := map[string]string{store.Mirrored: origin}
 	for _, r := range rs {

@@ -28,7 +28,7 @@ type Mesh struct {
 	Tasks int
 }
 
-// flowProperties follow "A->B.". With the default header converter InsertHeader kills every task.
+// flowProperties get the prefix "A->B.". With the default header converter InsertHeader kills every task.
 const flowProperties = `enabled=true
 topics=%[1]s
 predicates=mirrored
@@ -44,8 +44,8 @@ header.converter=org.apache.kafka.connect.storage.SimpleHeaderConverter
 producer.override.compression.type=lz4
 `
 
-// workerProperties follow a cluster's name: without it MirrorMaker ignores them. With the defaults, a
-// restart after a crash waits five minutes and then copies the last minute again.
+// workerProperties need a cluster's name as their prefix, or MirrorMaker ignores them. With the defaults, a restart
+// after a crash waits five minutes and then copies the last minute again.
 const workerProperties = `offset.flush.interval.ms=1000
 scheduled.rebalance.max.delay.ms=0
 plugin.discovery=service_load
@@ -92,7 +92,7 @@ func (m Mesh) Properties() string {
 	if m.Kafka.CertFile != "" {
 		b.WriteString("# Add each cluster's ssl.keystore.type=PEM and ssl.keystore.location, a file with both certificate and key.\n")
 	}
-	topics := strings.ReplaceAll(m.Kafka.Topic+","+Probes(m.Kafka).Topic, ".", "[.]") // they are patterns
+	topics := strings.ReplaceAll(m.Kafka.Topic+","+Probes(m.Kafka).Topic, ".", "[.]") // topic names are regular expressions here
 	for _, from := range names {
 		for _, to := range names {
 			if from != to && cmp.Or(m.From, from) == from && cmp.Or(m.To, to) == to {

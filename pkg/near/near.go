@@ -8,11 +8,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// shards spread the locks. With 64, eight cores that do nothing but look up keys wait for each
-// other about once in ten lookups.
+// shards is the number of locks. With 64, eight cores that only do lookups contend about once in ten.
 const shards = 64
 
-// Config bounds a Cache.
+// Config holds the limits of a Cache.
 type Config struct {
 	// Entries is the largest number of keys kept, at least 1. It is rounded up to
 	// a multiple of the shards.
@@ -37,7 +36,7 @@ func (c Config) Validate() error {
 type Cache[K comparable, V any] struct {
 	fresh  time.Duration
 	older  func(a, b V) bool
-	origin time.Time // has a monotonic reading: instants are 8 bytes, and do not jump with the wall clock
+	origin time.Time // base for monotonic 8-byte timestamps
 	hash   func(K) uint64
 	shards [shards]shard[K, V]
 	users  *userTimes // nil unless the keys are edges
@@ -51,8 +50,8 @@ type shard[K comparable, V any] struct {
 
 type entry[V any] struct {
 	value V
-	// at is as of when the value is known, came when it was first put here; both since the
-	// cache's origin.
+	// at is when the value was last known to be current, and came is when it was first stored. Both are relative to
+	// origin.
 	at, came time.Duration
 }
 
@@ -111,8 +110,7 @@ func (c *Cache[K, V]) freshAt(known time.Duration, now time.Time) bool {
 	return now.Sub(c.origin) < known+c.fresh
 }
 
-// Last returns the last known value of the key, however old, and the instant as of
-// which it was known.
+// Last returns a key's last known value, even if expired, and the time at which it was current.
 func (c *Cache[K, V]) Last(key K) (V, time.Time, bool) {
 	e, ok := c.get(key)
 	return e.value, c.origin.Add(e.at), ok
@@ -170,7 +168,7 @@ func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
 		if !truth || e.at < known.came {
 			return known.value
 		}
-	case !c.older(known.value, value): // equal: known for as long as the later of both
+	case !c.older(known.value, value): // same version: keep the later time
 		e.at, e.came = max(e.at, known.at), known.came
 	}
 	*known = e

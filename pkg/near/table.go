@@ -17,7 +17,7 @@ type table[K comparable, V any] struct {
 	most, len int
 	slots     []slot[K, V]
 	hand      uint32
-	// shared is slots, for [Cache.Prefetch], which holds no lock.
+	// shared publishes slots to [Cache.Prefetch], which takes no lock.
 	shared atomic.Pointer[[]slot[K, V]]
 }
 
@@ -68,7 +68,7 @@ func (t *table[K, V]) get(hash uint32, key K) *slot[K, V] {
 	if s.hash == 0 {
 		return nil
 	}
-	if !s.used { // a write would take the memory from other cores' caches
+	if !s.used { // avoid needless writes, which invalidate other cores' cache lines
 		s.used = true
 	}
 	return s
@@ -97,7 +97,7 @@ func (t *table[K, V]) add(hash uint32, key K, value V) {
 	t.len++
 }
 
-// remove empties a slot, and moves up the keys whose search would end there.
+// remove empties a slot, and shifts later keys back to keep their probe sequences intact.
 func (t *table[K, V]) remove(gap int) {
 	if t.slots[gap].hash == 0 {
 		return
@@ -112,8 +112,8 @@ func (t *table[K, V]) remove(gap int) {
 	t.len--
 }
 
-// hasher returns a randomly seeded hash of keys. The runtime's takes a call for each field of
-// a struct with padding, so the two usual keys have their own.
+// hasher returns a randomly seeded hash function. The two common key types get custom ones, because the runtime hashes
+// padded structs field by field.
 func hasher[K comparable]() func(K) uint64 {
 	a, b, c := rand.Uint64(), rand.Uint64(), rand.Uint64() //nolint:gosec // seeded by the system
 	mix := func(x, y uint64) uint64 {

@@ -59,7 +59,7 @@ type Service struct {
 	client    *http.Client
 	turns     chan struct{}
 	breaker   *gobreaker.CircuitBreaker[struct{}]
-	tokenFile *reload.File           // nil: none
+	tokenFile *reload.File           // may be nil
 	token     atomic.Pointer[string] // the header Authorization; nil: none
 	last      atomic.Value           // the last failure, as text
 }

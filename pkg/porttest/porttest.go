@@ -16,7 +16,7 @@ import (
 	"testing"
 )
 
-// given has the ports that this process has tried: their servers may not listen just now.
+// given holds the ports already handed out, whose servers may be stopped at the moment.
 var given sync.Map
 
 // locks has one byte for each port. Packages are tested at the same time, and a process locks

@@ -177,9 +177,8 @@ func testOnlyTheNamedCountersAreTouched(t *testing.T, d db) {
 	require.Equal(t, key(1), found[0].Key)
 }
 
-// TestReconcileInALoopUnderLiveWrites: writers like and unlike all the time,
-// damage is done all the time, and walks repair it all the time. At every moment
-// that a walk ends, what was damaged before it began is right.
+// TestReconcileInALoopUnderLiveWrites runs writes, corruption and repairs concurrently. After each scan, all damage
+// from before its start must be repaired.
 func TestReconcileInALoopUnderLiveWrites(t *testing.T) {
 	onEveryStore(t, testReconcileInALoopUnderLiveWrites)
 }

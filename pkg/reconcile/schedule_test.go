@@ -124,7 +124,7 @@ func TestBeyondTheToleranceIsAnError(t *testing.T) {
 	})
 }
 
-// cached is a cache that says what it was asked.
+// cached is a cache that records its calls.
 type cached chan []store.Key
 
 func (c cached) Compare(ctx context.Context, keys []store.Key, _ bool) (reconcile.Cached, error) {

@@ -30,7 +30,7 @@ func write(t *testing.T, name, text string) {
 	require.NoError(t, os.Rename(next, name))
 }
 
-// told is what a file has told.
+// told records a file's callbacks.
 type told struct {
 	mu   sync.Mutex
 	used []string
@@ -60,7 +60,7 @@ func (s *told) hook(err error) {
 	s.read = append(s.read, err)
 }
 
-// take returns what was told since the last call.
+// take returns the callbacks since the last call.
 func (s *told) take() (used []string, read []error, log string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,7 +83,7 @@ func TestFile_TheLastGoodVersionIsInForce(t *testing.T) {
 		require.Equal(t, []string{"first"}, used)
 		require.Empty(t, read)
 		require.Empty(t, log)
-		// twice returns what is told while the file is read twice.
+		// twice returns the callbacks from two reloads.
 		twice := func() ([]string, []error, string) {
 			time.Sleep(2 * time.Second)
 			synctest.Wait()

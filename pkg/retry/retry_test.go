@@ -17,7 +17,7 @@ func TestDo(t *testing.T) {
 	away := likes.Errorf(likes.ErrUnavailable, "away")
 	broken := errors.New("broken")
 	for name, c := range map[string]struct {
-		errs  []error // of the tries; nil after that
+		errs  []error // one per attempt; later attempts succeed
 		tries int
 		want  error
 	}{

@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// MaxStripes is the most stripes of a layout.
+// MaxStripes limits a layout's stripe count.
 const MaxStripes = 64
 
 // MaxPartitions is the most partitions of a layout with stripes.
@@ -18,7 +18,7 @@ const MaxPartitions = 4096
 // edge stays in one. It is fixed for a topic: stored data depends on it.
 type Layout struct {
 	Partitions int
-	// Stripes is 0 at tier 3, where all of an item is in one partition.
+	// Stripes is 0 at tier 3, where each item uses a single partition.
 	Stripes int
 }
 
@@ -39,7 +39,7 @@ func (l Layout) Check() error {
 	return nil
 }
 
-// CheckTopic returns ErrInvalid unless some layout has so many partitions.
+// CheckTopic returns ErrInvalid unless the partition count is valid for some layout.
 func CheckTopic(partitions int) error {
 	if n := partitions; n < 1 || n > MaxPartitions || n&(n-1) != 0 {
 		return likes.Errorf(likes.ErrInvalid, "%d partitions, want a power of two from 1 to %d, or to %d from tier 4 on", n, Slots, MaxPartitions)
@@ -93,7 +93,7 @@ func Aligned(n int) (m Map, err error) {
 	return m, err
 }
 
-// Holds says whether a database has a slot of a partition.
+// Holds reports whether a database owns any slot of a partition.
 func (l Layout) Holds(m *Map, cluster, partition int) bool {
 	return m.Holds(cluster, l.GroupOf(partition), l.Groups())
 }

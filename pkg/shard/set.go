@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Set is some of the slots.
+// Set is a set of slots.
 type Set [Slots]bool
 
 // ParseSet returns the slots of a text such as "0-63", "0-9,20", or "1-255/2" for every second one.
@@ -69,7 +69,7 @@ func (s *Set) Short() string {
 	return s.String()
 }
 
-// Len returns how many there are.
+// Len returns the number of slots.
 func (s *Set) Len() (n int) {
 	for _, in := range s {
 		if in {
@@ -79,10 +79,10 @@ func (s *Set) Len() (n int) {
 	return n
 }
 
-// Has says whether the item's slot is one of them.
+// Has reports whether the set contains the item's slot.
 func (s *Set) Has(item likes.Item) bool { return s[Slot(item)] }
 
-// In says whether a partition of a log of so many has one of them.
+// In reports whether any slot of the set maps to a partition, given the partition count.
 func (s *Set) In(partition, partitions int) bool {
 	for i := partition; i < Slots; i += partitions {
 		if s[i] {
@@ -100,7 +100,7 @@ func (m *Map) Of(cluster int) (set Set) {
 	return set
 }
 
-// With returns the map in which some slots are a database's.
+// With returns a copy of the map with the slots assigned to a database.
 func (m Map) With(set Set, cluster int) Map {
 	for s, in := range set {
 		if in {

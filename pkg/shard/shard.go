@@ -31,14 +31,14 @@ func Slot(item likes.Item) int {
 	return int(h >> 56)
 }
 
-// Lane spreads items over lanes of a process, where nothing lies by it.
+// Lane assigns an item to a write lane. No stored data depends on it.
 func Lane(item likes.Item, lanes int) int { return Spread(number(item), lanes) }
 
-// Spread returns a number below n.
+// Spread hashes its argument to a number below n.
 func Spread(x uint64, n int) int { return int((x * golden >> 32) * uint64(n) >> 32) }
 
-// CheckPartitions returns ErrInvalid unless a log of so many partitions has each slot
-// in one: 1 to Slots, a power of two.
+// CheckPartitions returns ErrInvalid unless the count is a power of two up to Slots, so that each slot maps to one
+// partition.
 func CheckPartitions(n int) error {
 	if n < 1 || n > Slots || n&(n-1) != 0 {
 		return likes.Errorf(likes.ErrInvalid, "%d partitions, want a power of two from 1 to %d: each holds as many of the %d slots", n, Slots, Slots)
@@ -46,18 +46,16 @@ func CheckPartitions(n int) error {
 	return nil
 }
 
-// Partition returns the partition of an item in a log of so many, as CheckPartitions
-// wants them.
+// Partition returns an item's partition. The partition count must pass CheckPartitions.
 func Partition(item likes.Item, partitions int) int { return Slot(item) & (partitions - 1) }
 
 // Map says which database has each slot, by number.
 type Map [Slots]uint8
 
-// MaxClusters is the most databases there can be.
+// MaxClusters is the maximum number of databases.
 const MaxClusters = 256
 
-// Even returns the map that gives n databases as many slots each, as near as can be,
-// in runs.
+// Even divides the slots evenly among n databases, in contiguous ranges.
 func Even(n int) (m Map, err error) {
 	if n < 1 || n > MaxClusters {
 		return m, likes.Errorf(likes.ErrInvalid, "%d databases, want 1 to %d", n, MaxClusters)
@@ -118,7 +116,7 @@ func parseRange(text string) (low, high, step int, ok bool) {
 // Cluster returns the number of the item's database.
 func (m *Map) Cluster(item likes.Item) int { return int(m[Slot(item)]) }
 
-// Clusters returns how many databases the map names, from 0 on.
+// Clusters returns the highest database number in the map, plus one.
 func (m *Map) Clusters() int {
 	most := uint8(0)
 	for _, c := range m {
@@ -127,7 +125,7 @@ func (m *Map) Clusters() int {
 	return int(most) + 1
 }
 
-// Holds says whether a database has a slot of a partition: else nothing of it is for it.
+// Holds reports whether a database owns any slot of a partition.
 func (m *Map) Holds(cluster, partition, partitions int) bool {
 	for s := partition; s < Slots; s += partitions {
 		if int(m[s]) == cluster {

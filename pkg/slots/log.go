@@ -41,7 +41,7 @@ func (m *Mover) readPart(ctx context.Context, r *Record, partition int, to int64
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = reader.Close() }() // nothing was written
+	defer func() { _ = reader.Close() }() // read-only, so a close error loses nothing
 	a := applied{to: m.Databases[r.Target]}
 	for r.Offsets[partition] < to {
 		var rs []store.Record

@@ -60,7 +60,8 @@ type Mover struct {
 	// used.
 	Log   store.Log
 	Topic string
-	// Stripes is that of [shard.Layout]. From 1 on, each database must also be a [store.CountLedger] with tables.
+	// Stripes is the log's stripe count ([shard.Layout]). If it is positive, each database must also be a
+	// [store.CountLedger] with tables.
 	Stripes int
 	// MaxFrozen is the largest number of edges, over all slots of the two
 	// databases, for which registers are compared again during the freeze. A

@@ -17,8 +17,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Moves themselves are tested in tiers/tier3, over real databases and with those who apply
-// the log.
+// Moves are tested in tiers/internal/logtier, with real databases and aggregators.
 
 // copyOf is a database's copy of the map, in memory.
 type copyOf struct {

@@ -49,8 +49,8 @@ func nth(n int) []likes.Mutation {
 	return ms
 }
 
-// childAppend appends the calls from a number on and prints each one that was
-// acknowledged; with a third argument it ends after so many.
+// childAppend appends the calls from a number on and prints each one that was acknowledged; a third argument limits
+// their number.
 func childAppend(args []string) error {
 	s, err := spool.Open(context.Background(), args[0], roomy)
 	if err != nil {
@@ -81,7 +81,7 @@ func childMany(args []string) error {
 	return errors.Join(errors.Join(errs...), s.Close(context.Background()))
 }
 
-// childDrain prints what it is to apply and is killed before it can say so.
+// childDrain prints the entries to apply, and is killed before it acknowledges them.
 func childDrain(args []string) error {
 	s, err := spool.Open(context.Background(), args[0], roomy)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/spool"
 )
 
-// TestReplay: nothing is applied while the other side is away, all of it, in steps, when
-// it is there, and after an error it goes on at the next round.
+// TestReplay: nothing is applied while the other side is down, all of it, in steps, when it is there, and after an
+// error it goes on at the next round.
 func TestReplay(t *testing.T) {
 	t.Parallel()
 	s, _ := newSpool(t)

@@ -55,7 +55,7 @@ const (
 	sayFullEvery = time.Minute
 )
 
-// Config bounds a Spool. Every limit is at least 1.
+// Config holds the limits of a Spool. Every limit is at least 1.
 type Config struct {
 	// MaxEntries limits queued plus rejected entries. Each spooled edge takes
 	// about 150 bytes of memory, for [Spool.Latest].

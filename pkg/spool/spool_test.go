@@ -173,7 +173,7 @@ func TestAFullSpoolRefusesAllOfACallAndKeepsWhatItHas(t *testing.T) {
 			require.NoError(t, s.Append(t.Context(), two[:1]))
 			require.ErrorIs(t, s.Append(t.Context(), two[:1]), likes.ErrOverloaded)
 
-			// What is moved aside takes a place, too.
+			// Rejected entries count towards the limits.
 			a := taker{errs: map[likes.ItemID]error{1: likes.ErrNotFound}}
 			drain(t, s, a.apply)
 			require.Equal(t, 3, s.Aside())
@@ -289,7 +289,7 @@ func TestDamagedEntriesAreMovedAside(t *testing.T) {
 	require.Equal(t, 2, s.Aside())
 	drain(t, s, a.apply)
 	require.Equal(t, ms[2:], a.got)
-	for user := range likes.UserID(2) { // who they are of is known all the same
+	for user := range likes.UserID(2) { // their user is still known
 		n, err := s.DeleteUsers(t.Context(), []likes.UserID{user + 1})
 		require.NoError(t, err)
 		require.Equal(t, 1, n)
@@ -343,7 +343,7 @@ func TestOldestIsTheAgeOfTheFirst(t *testing.T) {
 	require.InDelta(t, time.Hour, s.Oldest(), float64(time.Minute))
 }
 
-// TestBytesAreThoseOfTheFile compares what is counted with what SQLite takes.
+// TestBytesAreThoseOfTheFile compares the spool's size accounting with the file's size.
 func TestBytesAreThoseOfTheFile(t *testing.T) {
 	s, path := newSpool(t)
 	for n := range 50 {
@@ -502,8 +502,8 @@ func TestItCanBeLookedAtWhileItIsUsed(t *testing.T) {
 	require.Equal(t, spool.Status{}, look())
 }
 
-// TestConcurrentUseLosesNothing appends, drains and looks at once; in the end the
-// store has what a store has that was given everything in order.
+// TestConcurrentUseLosesNothing appends, drains and reads concurrently. The result must equal applying everything in
+// order.
 func TestConcurrentUseLosesNothing(t *testing.T) {
 	const writers, each = 8, 60
 	s, _ := newSpool(t)
@@ -611,7 +611,7 @@ func TestWhatWasMovedAsideCanBeDiscarded(t *testing.T) {
 	require.Zero(t, s.Aside())
 }
 
-// Full says what Append will say.
+// Full predicts whether Append will fail.
 func TestFullIsWhenALikeIsRefused(t *testing.T) {
 	for _, cfg := range []spool.Config{
 		{MaxEntries: 3, MaxBytes: 1 << 20, Log: slog.New(slog.DiscardHandler)},
@@ -633,8 +633,8 @@ func TestFullIsWhenALikeIsRefused(t *testing.T) {
 	}
 }
 
-// TestWhatIsNotTakenKeepsNobodyWaiting: a part of the log, or one of several databases, may
-// refuse for hours what is about its items.
+// TestWhatIsNotTakenKeepsNobodyWaiting: one partition or database may reject its entries for hours, which must not
+// block the others.
 func TestWhatIsNotTakenKeepsNobodyWaiting(t *testing.T) {
 	s, _ := newSpool(t)
 	for n := range 25 {

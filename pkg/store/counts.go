@@ -43,7 +43,7 @@ type Delta struct {
 	N      int64
 }
 
-// CountWindow is a window whose registers are kept elsewhere.
+// CountWindow is a batch of count changes whose edges are stored outside the database.
 type CountWindow struct {
 	// Window has no Writes.
 	Window
@@ -83,8 +83,7 @@ type CountQuery struct {
 // CountSnapshot holds the results of a [CountQuery], in the query's order.
 type CountSnapshot struct {
 	Epoch likes.Epoch
-	// Counts have the sum over all shards for the key of a whole counter. Version 0 says that
-	// there is no row.
+	// Counts holds the sum over all shards, unless the key names one shard. Version 0 means that there is no row.
 	Counts []Counted
 	Floors []Floor
 	Next   []int64
@@ -118,7 +117,7 @@ type Shape struct {
 	BusyAt time.Time
 }
 
-// NextGeneration returns the generation in which a counter of this shape is written anew.
+// NextGeneration returns the generation for rewriting a counter with this shape.
 func (s Shape) NextGeneration() int64 {
 	g := Generation(s.Version) + 1
 	if Sharded(FirstVersion(g)) != (s.Shards > 0) {
@@ -142,8 +141,7 @@ type CountLedger interface {
 	CommitCounts(ctx context.Context, w CountWindow) (Committed, error)
 	// ReadCounts reads one snapshot.
 	ReadCounts(ctx context.Context, q CountQuery) (CountSnapshot, error)
-	// ClearRedo removes the redo record of a partition if its lease epoch and offset are still
-	// those of the share.
+	// ClearRedo deletes a partition's redo record, if the lease's epoch and offset are unchanged.
 	ClearRedo(ctx context.Context, topic string, s Share) error
 
 	// Reshape calls change while window commits are blocked. If change returns
@@ -162,7 +160,6 @@ type CountLedger interface {
 
 	// Placements returns the topics whose edges are kept elsewhere.
 	Placements(ctx context.Context) ([]Placement, error)
-	// Place records a placement unless its topic has one. Without Partitions it removes the
-	// topic's.
+	// Place records a topic's placement, unless one exists. If Partitions is 0, it deletes the placement.
 	Place(ctx context.Context, p Placement) error
 }

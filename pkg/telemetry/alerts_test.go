@@ -32,7 +32,7 @@ func rules(t *testing.T) (all []rule) {
 	return all
 }
 
-// TestEveryMetricOfARuleExists: a rule on a name that nobody shows never fires.
+// TestEveryMetricOfARuleExists: a rule on a nonexistent metric would never fire.
 func TestEveryMetricOfARuleExists(t *testing.T) {
 	readme, err := os.ReadFile("../../docs/metrics.md")
 	require.NoError(t, err)

@@ -16,8 +16,7 @@ type bucket struct {
 	minute int64
 }
 
-// Changes of buckets are appended as rows. A row has those of one span of minutes, which is the
-// upper half of its id.
+// Bucket changes are appended as rows. Each row covers one span of minutes, which is the upper half of its id.
 const spanMinutes, rowBytes = 10, 16 << 10
 
 // spans returns the rows that have some minutes.

@@ -82,7 +82,7 @@ func (a Item) Compare(b Item) int {
 	return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(b.ID, a.ID))
 }
 
-// List is up to [Depth] items in order, whoever may see them.
+// List holds up to [Depth] ranked items, before visibility is checked.
 type List struct {
 	Items []Item
 	// Since is the start of the window; zero for AllTime.

@@ -9,8 +9,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Every combination of facts, for every kind of viewer, against the rules said in
-// another way: as a list of who is in.
+// Checks every combination of facts and viewer against an independent statement of the rules.
 func TestDecide_EveryCombination(t *testing.T) {
 	const owner, other = likes.UserID(7), likes.UserID(9)
 	n := 0
@@ -65,7 +64,7 @@ func TestDecide_AnItemWithoutARow(t *testing.T) {
 	}
 }
 
-// What is none of the states or levels is not for anybody.
+// An unknown state or level denies access.
 func TestDecide_AValueThatThereIsNotIsRefused(t *testing.T) {
 	for _, f := range []Facts{{Known: true, Level: Public}, {Known: true, State: Live}, {Known: true, State: 9, Level: Public}, {Known: true, State: Live, Level: 9}} {
 		for _, viewer := range []likes.UserID{Anonymous, 9} {

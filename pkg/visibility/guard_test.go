@@ -183,14 +183,13 @@ func TestGuard_OwnChangesAreSeenAtOnce(t *testing.T) {
 	require.True(t, visible(t, g, 10, openItem))
 }
 
-// A read that began before a change must not be remembered after it, nor be what a
-// question asked after the change gets.
+// A read that began before a change must be neither cached nor shared with a later request.
 func TestGuard_AReadOvertakenByAChangeIsNotRemembered(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		g, s := newGuard(t)
 		s.gate = make(chan struct{})
 		slow := make(chan bool, 1)
-		go func() { // reads that nothing restricts, and stands at the gate
+		go func() { // reads "unrestricted", then blocks at the gate
 			d, err := g.One(t.Context(), 9, secretItem)
 			slow <- err == nil && d.Visible
 		}()
@@ -204,7 +203,7 @@ func TestGuard_AReadOvertakenByAChangeIsNotRemembered(t *testing.T) {
 		}()
 		synctest.Wait()
 		require.Equal(t, 2, s.restricts, "who asks after the change does not share the look of before")
-		s.gate <- struct{}{} // the first who came is the first to go on
+		s.gate <- struct{}{} // callers resume in order of arrival
 		require.True(t, <-slow)
 		require.False(t, g.Open(), "what was read before the change is remembered after it")
 		close(s.gate)
@@ -326,7 +325,7 @@ func TestGuard_NoneIsOpen(t *testing.T) {
 	g.ForgetUsers(1)
 }
 
-// What every like and count pays where there are no rows.
+// Measures the overhead per request when no item is registered.
 func BenchmarkGuard(b *testing.B) {
 	g, s := newGuard(b, func(c *visibility.Config) { c.Cache, c.Stale = time.Hour, time.Hour })
 	run := func(name string, one func()) {

@@ -92,8 +92,7 @@ func TestStale_AGuardThatNobodyHasAskedGoesOnToo(t *testing.T) {
 	})
 }
 
-// What is restricted, or may be, is never let through for want of a store; what was
-// decided for the same viewer and item stands.
+// An outage never opens an item that may be restricted. Earlier decisions for the same viewer and item still apply.
 func TestStale_WhereSomethingIsRestrictedOnlyKnownDecisionsGoOn(t *testing.T) {
 	for name, change := range map[string]func(*visibility.Config){"rows": func(*visibility.Config) {}, "registered": registered} {
 		bubbletest.Run(t, func(t *testing.T) {
@@ -161,7 +160,7 @@ func TestStale_WhatThisProcessHasChangedIsNotKnown(t *testing.T) {
 	})
 }
 
-// While the source is away, it is asked once in a while for those who have an answer.
+// During an outage, requests with a cached decision query the source only occasionally.
 func TestStale_TheSourceIsNotAskedByEverybody(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		for _, restrict := range []bool{false, true} {
@@ -209,8 +208,7 @@ func TestStale_QuestionsGoThroughDo(t *testing.T) {
 	require.Equal(t, before, s.times())
 }
 
-// TestStale_AStandbyAnswersWhileTheSourceIsAway: nobody needs to have looked before,
-// and what is restricted stays so.
+// TestStale_AStandbyAnswersWhileTheSourceIsAway: no cached decision is needed, and restricted items stay restricted.
 func TestStale_AStandbyAnswersWhileTheSourceIsAway(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		_, standby := newGuard(t)

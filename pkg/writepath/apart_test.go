@@ -12,8 +12,7 @@ import (
 	"likectl/pkg/writepath"
 )
 
-// What is wrong with some adds is answered to them alone, what befalls a part to that
-// part, and every other add is there, once.
+// An invalid add fails alone, a failed transaction fails only its part, and all other adds count once.
 func TestAddApart_AnswersWhatIsRefusedAlone(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -1,5 +1,4 @@
-// Package released holds the working tree to the two promises made for a release: programs
-// written against it keep working, and what it stored opens whole.
+// Package released tests compatibility with each release: programs written against it keep working, and its data still opens.
 //
 // Each folder of testdata was recorded from the binary and the source of one release, and is
 // never edited. To add one:

@@ -125,7 +125,7 @@ func summarise(w io.Writer, files []string) error {
 	return err
 }
 
-// The end of a run is what CI keeps and what people read, so it repeats this much of the failures.
+// Limits on the failures repeated at the end of a run, which is the part that CI keeps.
 const maxCauses, causeLines = 12, 14
 
 // cause returns the lines of a failure from its panic or its first failed assertion on.

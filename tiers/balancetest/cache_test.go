@@ -20,7 +20,7 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// answer is what came back.
+// answer is an HTTP response.
 type answer struct {
 	status int
 	header http.Header
@@ -98,7 +98,7 @@ func TestCachedCounts(t *testing.T) {
 	require.Equal(t, http.StatusOK, liked.status, liked.body)
 	require.Empty(t, liked.header.Get("X-Cache"))
 
-	// Who brings a token or the version of the like sees it at once, all others soon.
+	// A request with a token or the like's version sees it at once. Others see it soon.
 	for name, a := range map[string]answer{
 		"token":   answered(t, http.MethodGet, item, user, ""),
 		"version": answered(t, http.MethodGet, item, "", "", "Like-Min-Version", liked.header.Get("Like-Version")),
@@ -132,8 +132,7 @@ func TestCachedCounts(t *testing.T) {
 	require.Zero(t, answered(t, http.MethodGet, countURL(cache, 2), user, "").likesOf(t), "the owner sees it")
 	require.Contains(t, answered(t, http.MethodGet, countURL(cache, 2), "", "").body, hidden)
 
-	// What was kept of a count is over once it is hidden, also for those who ask while
-	// somebody else's question is on its way.
+	// A cached count disappears once it is hidden, even for requests that arrive during a revalidation.
 	told = answered(t, http.MethodPut, cache+"/v1/items", service, `{"item_id":"1","item_type":"post","owner_id":"7","counts":"hidden"}`)
 	require.Equal(t, http.StatusOK, told.status, told.body)
 	require.Eventually(t, func() bool {
@@ -154,10 +153,10 @@ func TestCachedCounts(t *testing.T) {
 	require.NoError(t, errors.Join(errs...))
 }
 
-// hidden stands in an answer instead of its numbers.
+// hidden replaces the numbers in a response.
 const hidden = `"hidden":true`
 
-// saysHidden asks for a count, and returns as an error what came if it is not hidden.
+// saysHidden returns an error unless the count is reported as hidden.
 func saysHidden(url string) error {
 	resp, err := http.Get(url)
 	if err != nil {
@@ -190,14 +189,13 @@ func TestHasLikedThroughACache(t *testing.T) {
 				require.Contains(t, got.header.Get("Cache-Control"), "no-store")
 				require.Empty(t, got.header.Get("X-Cache"))
 			}
-			// Nor does the cache tell one user what another was told of a count.
+			// The cache never serves one user's count response to another.
 			require.Equal(t, "BYPASS", answered(t, http.MethodGet, countURL(cache, 1), token, "").header.Get("X-Cache"))
 		}
 	}
 }
 
-// TestTheServiceIsAway: what the cache knows it still tells, marked; what it does not
-// know is an error and not a zero.
+// TestTheServiceIsAway: cached counts are served and marked stale. Uncached ones are errors, not zero.
 func TestTheServiceIsAway(t *testing.T) {
 	t.Parallel()
 	server := containers.StartPostgres(t)

@@ -32,10 +32,9 @@ type compose struct {
 	Configs  map[string]struct{ Content string }
 }
 
-// TestTheComposeFileOfTier3 runs every likectl of the Compose file as it stands there: its
-// command, its environment and its configuration, in which only addresses are replaced,
-// behind configs/deploy/haproxy.cfg, on real servers. A like through the load balancer is
-// counted, and everything is as well as the health checks of the file and doctor say.
+// TestTheComposeFileOfTier3 runs every likectl of the Compose file as it stands there: its command, its environment
+// and its configuration, in which only addresses are replaced, behind configs/deploy/haproxy.cfg, on real servers. A
+// like through the load balancer is counted, and the file's health checks and doctor pass.
 func TestTheComposeFileOfTier3(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(filepath.Join("..", "..", "configs", "deploy", "compose.tier3.yaml"))
@@ -104,7 +103,7 @@ func TestTheComposeFileOfTier3(t *testing.T) {
 		s := tiertest.StartServer(t, bin, env, all[1:]...)
 		require.Equal(t, "/likectl", c.Likectl.Healthcheck.Test[1])
 		check := slices.Concat(c.Likectl.Healthcheck.Test[2:], []string{"--admin", s.AdminURL, "--wait", "30s"})
-		require.Eventually(t, func() bool { // a busy machine looks away at first
+		require.Eventually(t, func() bool { // backends may time out at first on a busy machine
 			return tiertest.Likectl(t, bin, env, check...) == "ready, mode 1"
 		}, time.Minute, 100*time.Millisecond, service)
 		if strings.HasPrefix(service, "likectl-") {
@@ -131,7 +130,7 @@ func TestTheComposeFileOfTier3(t *testing.T) {
 			return a.status == http.StatusOK && strings.Contains(a.body, `"likes":1`)
 		}, time.Minute, 20*time.Millisecond)
 	}
-	require.Eventually(t, func() bool { // what does not answer doctor in time is a failure, too
+	require.Eventually(t, func() bool { // doctor also reports a timeout as a failure
 		doctor := exec.CommandContext(t.Context(), bin, "doctor", "-c", file, "--data", first, "--instances", "6")
 		doctor.Env = append(os.Environ(), env...)
 		report, err := doctor.CombinedOutput()

@@ -22,10 +22,10 @@ import (
 const (
 	// Instances is how many servers configs/deploy/haproxy.cfg has.
 	Instances = 3
-	// StopDelay is the stop_delay of instances behind it: its checks need 1 s at most to
-	// see that one is not ready, and a machine that stands still meanwhile some more.
+	// StopDelay is the instances' stop_delay. HAProxy notices an unready instance within 1 s; the rest allows for
+	// stalls.
 	StopDelay = 6 * time.Second
-	// patience is how long a state that must come may take.
+	// patience is the timeout for an expected condition.
 	patience = time.Minute
 )
 
@@ -42,7 +42,7 @@ func Start(tb testing.TB, repeats Repeats, bin string, env []string, args ...str
 	tb.Helper()
 	env = append([]string{
 		"LIKECTL_STOP_DELAY=" + StopDelay.String(), "LIKECTL_LIMITS_TRUSTED_PROXIES=127.0.0.1",
-		// What stands still for some seconds delays requests and fails none: the load balancer waits for 10.
+		// Long timeouts turn a stall into a delay instead of a failure. The load balancer waits for 10 s.
 		"LIKECTL_HTTP_REQUEST_TIMEOUT=9s", "LIKECTL_WRITE_TIMEOUT=9s", "LIKECTL_TALLY_TIMEOUT=9s", "LIKECTL_POSTGRES_STATEMENT_TIMEOUT=7s",
 	}, env...)
 	f := &Fleet{}
@@ -76,7 +76,7 @@ func (f *Fleet) Roll(ctx context.Context) error {
 type Repeats bool
 
 const (
-	// Repeat is what configs/deploy/haproxy.cfg says: it repeats what may be repeated.
+	// Repeat retries idempotent requests, as configs/deploy/haproxy.cfg does.
 	Repeat Repeats = true
 	// NoRepeat leaves that to the client, who is told "uncertain". Histories that are
 	// judged exactly need it: a request is then carried out once at most.
@@ -149,7 +149,7 @@ func (b *Balancer) Sessions(tb testing.TB) [Instances]int {
 	return n
 }
 
-// samples returns what the load balancer says of itself, by name with labels.
+// samples returns the load balancer's metrics, keyed by name and labels.
 func (b *Balancer) samples(ctx context.Context) (map[string]float64, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+b.status+"/metrics", nil)
 	if err != nil {
@@ -188,7 +188,7 @@ func file(tb testing.TB, name string) string {
 	return string(text)
 }
 
-// replace replaces what is there exactly n times.
+// replace replaces a string that must occur exactly n times.
 func replace(tb testing.TB, text, was, is string, n int) string {
 	tb.Helper()
 	require.Equal(tb, n, strings.Count(text, was), "%q in the configuration", was)

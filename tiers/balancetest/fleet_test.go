@@ -62,8 +62,8 @@ func (w world) token(t *testing.T, user likes.UserID, scope auth.Scope) string {
 	return token
 }
 
-// TestAnInstanceIsKilled: only requests that were in flight fail, and none that the
-// load balancer may repeat. While one of three instances is away, the service is there.
+// TestAnInstanceIsKilled: only requests that were in flight fail, and none that the load balancer may repeat. While
+// one of three instances is down, the service is there.
 func TestAnInstanceIsKilled(t *testing.T) {
 	t.Parallel()
 	for name, repeats := range map[string]balancetest.Repeats{"repeat": balancetest.Repeat, "no repeat": balancetest.NoRepeat} {
@@ -135,8 +135,8 @@ func TestRollingRestart(t *testing.T) {
 	t.Logf("%d requests during a rolling restart, none failed; %d edges as acknowledged", len(requests), load.RequireKept())
 }
 
-// TestNoInstanceIsReady: without the database the instances say themselves that nothing
-// was applied; without instances the load balancer says that nobody knows.
+// TestNoInstanceIsReady: without the database the instances say themselves that nothing was applied; without instances
+// the load balancer reports an uncertain outcome.
 func TestNoInstanceIsReady(t *testing.T) {
 	t.Parallel()
 	server := containers.StartPostgres(t)

@@ -22,12 +22,11 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// isBack is how long what must come back may take.
+// isBack is the timeout for a recovery.
 const isBack = time.Minute
 
-// TestTier3StartsWithoutItsDatabases: an instance that is started while one Postgres is
-// away, or both are, says in which mode it serves, serves what it can, and is in mode 1 by
-// itself when they are back.
+// TestTier3StartsWithoutItsDatabases: an instance that is started while one Postgres is down, or both are, says in
+// which mode it serves, serves what it can, and is in mode 1 by itself when they are back.
 func TestTier3StartsWithoutItsDatabases(t *testing.T) {
 	t.Parallel()
 	kafka, cache := containers.SharedKafka(t), containers.StartRedis(t)
@@ -64,7 +63,7 @@ redis: {addrs: [%s]}
 	like := func(u likes.UserID, item int) int {
 		return ask(t, http.MethodPost, s.URL+"/v1/like", user(u), fmt.Sprintf(`{"item_id":"%d","item_type":"post"}`, item)).status
 	}
-	taken := func(u likes.UserID, item int) { // on a busy machine Kafka may look away for a moment
+	taken := func(u likes.UserID, item int) { // on a busy machine Kafka may time out for a moment
 		t.Helper()
 		require.Eventually(t, func() bool { return like(u, item) == http.StatusOK }, isBack, 20*time.Millisecond)
 	}
@@ -92,7 +91,7 @@ redis: {addrs: [%s]}
 			return ready.Status == "ready" && ready.Mode == mode
 		}, isBack, 20*time.Millisecond)
 	}
-	held := func(want int) { // by how many instances; who cannot give its id back in time says so
+	held := func(want int) { // an instance that fails to release its id logs that
 		t.Helper()
 		log, err := s.Log()
 		require.NoError(t, err)
@@ -137,7 +136,7 @@ redis: {addrs: [%s]}
 	counts(items[0], 2)
 	held(1)
 
-	// Nobody applies the log: a count says up to when it is.
+	// Without an aggregator, a count reports its age.
 	require.NoError(t, s.Stop())
 	s = tiertest.StartServer(t, bin, nil, "-c", file, "--data", data, "--roles", "api")
 	taken(5, items[0])

@@ -31,7 +31,7 @@ type Request struct {
 	Begin, End   time.Time
 	// Status is 0 if there was no answer.
 	Status int
-	// Failure says what went wrong; "" is an answer 200.
+	// Failure describes the error, or is "" after a 200.
 	Failure string
 }
 
@@ -117,7 +117,7 @@ func (l *Load) write(method string, user, item int, body string) {
 	defer l.mu.Unlock()
 	edge := fmt.Sprintf("%d/%d", user, item)
 	if r.Failure != "" {
-		delete(l.liked, edge) // nobody knows
+		delete(l.liked, edge) // the outcome is unknown
 		return
 	}
 	l.liked[edge] = method == http.MethodPost

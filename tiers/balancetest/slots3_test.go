@@ -17,17 +17,14 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// TestTier3WhileSlotsMove adds a database to a fleet that is used, takes it away again while
-// the command is killed at its steps, and cleans up behind. Counts equal edges by the
-// configuration's own audit afterwards, which goes by the map. It takes two minutes, and
-// what moves slots is tried in tiers/tier3, too: it runs at night.
+// TestTier3WhileSlotsMove adds a database under load, removes it while the command is killed at each step, and cleans
+// up. Counts must then equal edges. It takes two minutes, so it runs nightly; tiers/internal/logtier also tests moves.
 func TestTier3WhileSlotsMove(t *testing.T) {
 	longtest.Only(t, "outages3")
 	t.Parallel()
 	bin := tiertest.Build(t, "killpoints")
 	f := newWorld3(t, bin, shared3(t), "0-127", "128-255", "").start(t)
-	// Until it is done, or has died where it is to: what is away for a moment, on a machine
-	// that has other things to do, may be so for the command too.
+	// Retry until the command finishes or dies at its kill point, since a busy backend can fail it.
 	slots := func(ctx context.Context, kill string, args ...string) error {
 		for {
 			cmd := exec.CommandContext(ctx, bin, append([]string{"slots", args[0], "-c", f.world3.file}, args[1:]...)...)

@@ -27,12 +27,10 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// These tests hold three instances of tier 2 behind the load balancer to what one
-// process is held to: a request meets any of them, whichever took the write before.
+// These tests run the single-process suites on three tier 2 instances behind the load balancer.
 
-// TestTier2OverHTTP holds the fleet to the cases of the API, through the load balancer
-// and at each instance. What an instance that did not take a write shows may be as old
-// as the contract says, and no older.
+// TestTier2OverHTTP runs the HTTP cases through the load balancer and at each instance, within the contract's
+// staleness.
 func TestTier2OverHTTP(t *testing.T) {
 	t.Parallel()
 	w := newWorld2(t, tiertest.Build(t), containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t),
@@ -50,7 +48,7 @@ func TestTier2OverHTTP(t *testing.T) {
 	}
 	tiertest.Likectl(t, w.bin, w.env, "erase", "--user", "1", "--data", w.data[0], "--admin", f.servers[0].AdminURL)
 	f.sharesLimits(t)
-	require.NoError(t, f.settled(t.Context())) // with it the passes have told Redis of the erasure
+	require.NoError(t, f.settled(t.Context())) // Redis then reflects the erasure
 	f.noCrossSlot(t)
 }
 
@@ -106,7 +104,7 @@ func generousLimits() string {
 	return b.String()
 }
 
-// TestTier2Conformance holds the fleet to the contract, sentence by sentence.
+// TestTier2Conformance runs the conformance suite on the fleet.
 func TestTier2Conformance(t *testing.T) {
 	longtest.Only(t, "outages2")
 	t.Parallel()
@@ -145,8 +143,7 @@ func behindABalancer() tiertest.Harness {
 	}}
 }
 
-// A replica that is close behind lists for whoever carries no version token. Its replay
-// is stopped, so that what it has not replayed tells who has answered.
+// A current replica serves listings without a version token. Pausing its replay shows which server responded.
 func TestTier2ListsFromItsReplica(t *testing.T) {
 	t.Parallel()
 	pair := containers.StartPostgresPair(t)

@@ -11,10 +11,8 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// TestTier3OverHTTP holds three instances of tier 3 and three aggregators to the cases of
-// the API, through the load balancer and at each instance, on a real Kafka, a real Redis
-// Cluster and two real Postgres. What is read may be as old as the contract says and the log
-// is behind, and no older.
+// TestTier3OverHTTP runs the HTTP cases on three instances and three aggregators, through the load balancer and at
+// each instance. Reads may lag by the contract's staleness plus the log's backlog.
 func TestTier3OverHTTP(t *testing.T) {
 	t.Parallel()
 	f := start3(t, tiertest.Build(t), "LIKECTL_VISIBILITY_CACHE=1ns", "LIKECTL_LIMITS_ENABLED=true")

@@ -29,10 +29,10 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// These tests hold three instances of tier 2 behind the load balancer, on a real
-// Redis Cluster and a real Postgres, to the contract while things go wrong.
+// These tests inject faults into three tier 2 instances behind the load balancer, on a real Redis Cluster and
+// Postgres.
 
-// world2 is what instances of tier 2 are started with.
+// world2 holds the configuration of tier 2 instances.
 type world2 struct {
 	bin, dsn string
 	env      []string
@@ -45,11 +45,11 @@ type world2 struct {
 	tokens  *auth.Authority
 	// service is a token with the scope service.
 	service string
-	// near is how long what is near is an answer.
+	// near is the TTL of the in-process cache.
 	near time.Duration
 }
 
-// fleet2 is three instances of tier 2 with what they stand on.
+// fleet2 is three instances of tier 2 with their backends.
 type fleet2 struct {
 	*balancetest.Balancer
 	world2
@@ -117,8 +117,7 @@ func (w world2) start(tb testing.TB) *fleet2 {
 
 func (f *fleet2) settled(ctx context.Context) error { return f.world2.settled(ctx, f.servers) }
 
-// settled returns once no operation waits in a spool, the cache has been told of
-// every transaction, and what is near is not fresh any more.
+// settled waits until the spools are empty, Redis is current, and the in-process caches have expired.
 func (w world2) settled(ctx context.Context, servers []*tiertest.Server) error {
 	conn, err := pgx.Connect(ctx, w.dsn)
 	if err != nil {
@@ -175,13 +174,12 @@ func (f *fleet2) masters(ctx context.Context, do func(ctx context.Context, r *re
 	return c.ForEachMaster(ctx, do)
 }
 
-// everywhere is masters until it succeeds: one that stands still for a second is followed by
-// its replica.
+// everywhere retries masters until it succeeds, since a stall of one second causes a failover.
 func (f *fleet2) everywhere(ctx context.Context, do func(ctx context.Context, r *redis.Client) error) error {
 	return until(ctx, func(ctx context.Context) error { return f.masters(ctx, do) })
 }
 
-// until repeats what a busy backend may not do at first.
+// until retries a call that may fail on a busy backend.
 func until(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, isBack)
 	defer cancel()
@@ -193,7 +191,7 @@ func until(ctx context.Context, do func(context.Context) error) error {
 	}
 }
 
-// redisOutages are what happens to the cache. No request fails because of them, and the mode stays 1.
+// redisOutages returns the cache faults. No request fails because of them, and the mode stays 1.
 func (f *fleet2) redisOutages(t *testing.T) []tiertest.Outage {
 	return []tiertest.Outage{
 		{Name: "FLUSHALL", Start: func(ctx context.Context) (func(context.Context) error, error) {
@@ -322,8 +320,8 @@ func TestTier2LosesItsPrimary(t *testing.T) {
 	}
 }
 
-// Instances that nobody has asked anything meet an outage: they accept likes. Once an item is
-// restricted they cannot know who may like that one, and say so.
+// Idle instances still accept likes in an outage. Likes of a restricted item get 503, since visibility cannot be
+// checked.
 func TestTier2SaysWhatItDoesWithoutPostgres(t *testing.T) {
 	t.Parallel()
 	postgres := containers.StartPostgres(t)

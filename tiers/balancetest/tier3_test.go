@@ -29,9 +29,8 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// These tests hold three API instances of tier 3 behind the load balancer, and three
-// aggregators beside them, on a real Kafka, a real Redis Cluster and two real Postgres,
-// to the contract while things go wrong.
+// These tests inject faults into three tier 3 instances and three aggregators behind the load balancer, on a real
+// Kafka, a Redis Cluster and two Postgres servers.
 
 const partitions3 = 8
 
@@ -47,7 +46,7 @@ func shared3(tb testing.TB) servers3 {
 	return servers3{containers.SharedKafka(tb), [2]*containers.Postgres{containers.SharedPostgres(tb), containers.SecondPostgres(tb)}}
 }
 
-// world3 is what processes of tier 3 are started with.
+// world3 holds the configuration of tier 3 processes.
 type world3 struct {
 	servers3
 	bin       string
@@ -64,16 +63,15 @@ type world3 struct {
 	service string
 }
 
-// fleet3 is tier 3 with what it stands on; of fleet2 it has the load balancer, the API
-// instances and the cache.
+// fleet3 is a running tier 3. It reuses fleet2 for the load balancer, the API instances and the cache.
 type fleet3 struct {
 	fleet2
 	world3      world3
 	aggregators []*tiertest.Server
 }
 
-// newWorld3 prepares databases with these slots (none: two with half of them each), on two
-// servers, and what every process is told.
+// newWorld3 prepares databases with these slots (none: two with half of them each), on two servers, and the
+// configuration.
 func newWorld3(tb testing.TB, bin string, on servers3, slotsOf ...string) world3 {
 	tb.Helper()
 	if len(slotsOf) == 0 {
@@ -169,8 +167,7 @@ func (w world3) start(t *testing.T) *fleet3 {
 
 func (f *fleet3) settled(ctx context.Context) error { return f.world3.settled(ctx, f.servers) }
 
-// settled returns once no operation waits in a spool, every record of the log is
-// counted, every dirty cell dropped, and what is near has been there for its second.
+// settled waits until spools, log and dirty rows are drained, and the in-process caches have expired.
 func (w world3) settled(ctx context.Context, servers []*tiertest.Server) error {
 	if err := w.delivered(ctx, servers); err != nil {
 		return err
@@ -187,7 +184,7 @@ func (w world3) settled(ctx context.Context, servers []*tiertest.Server) error {
 	return retry.Sleep(ctx, 1500*time.Millisecond)
 }
 
-// delivered is applied, for what waits in spools too.
+// delivered is like applied, but first waits for the spools to drain.
 func (w world3) delivered(ctx context.Context, servers []*tiertest.Server) error {
 	for _, s := range servers {
 		if err := until(ctx, func(ctx context.Context) error {
@@ -329,8 +326,7 @@ func (f *fleet3) killAggregators(ctx context.Context) (func(context.Context) err
 	return func(context.Context) error { stop(); return <-done }, nil
 }
 
-// duplicate appends every record of the log again, as producers that retry do, and older
-// than what came since.
+// duplicate appends every record again, like a late retry by a producer.
 func (f *fleet3) duplicate(ctx context.Context) (func(context.Context) error, error) {
 	ends, err := f.world3.ends(ctx)
 	if err != nil {

@@ -15,7 +15,7 @@ var (
 	_ store.Recents = Recents{}
 )
 
-// Master is one master's history: its replication id, and what it holds.
+// Master is a simulated Redis master: its replication id and its data.
 type Master struct {
 	ID             int
 	Cells, Recents map[store.CellKey]*Cell
@@ -32,7 +32,7 @@ type Cell struct {
 	Until time.Time // zero: never
 }
 
-// NewMaster returns one that holds nothing.
+// NewMaster returns an empty master.
 func NewMaster() *Master {
 	return &Master{Cells: map[store.CellKey]*Cell{}, Recents: map[store.CellKey]*Cell{}, Beats: map[[2]int]store.Beat{}, Sets: map[likes.UserID]SetEntry{}}
 }
@@ -59,21 +59,21 @@ func Evict(of map[store.CellKey]*Cell, draw func(n int) int) {
 	}
 }
 
-// Without is what a variant takes away of the rules of a cache and its clients.
+// Without selects the cache rules that a variant disables.
 type Without struct {
-	History  bool // values and marks of another history count
-	Youth    bool // times to live are long right after a failover
-	OwnMark  bool // an empty cell takes a value whose mark is not there any more
-	Mark     bool // an empty cell takes a value without a mark
-	Compare  bool // an older value takes a newer one's place
-	SureMark bool // a mark counts although its request failed
-	Confirm  bool // a put counts although its request failed
+	History  bool // accept values and leases from another replication id
+	Youth    bool // use long TTLs right after a failover
+	OwnMark  bool // fill an empty entry after its lease is gone
+	Mark     bool // fill an empty entry without a lease
+	Compare  bool // let an older value replace a newer one
+	SureMark bool // trust a lease whose request failed
+	Confirm  bool // trust a put whose request failed
 }
 
-// Cells is the cache of counters and edges as pkg/store/redis keeps to the port.
+// Cells simulates the [store.Cells] of pkg/store/redis.
 type Cells struct{ *Node }
 
-// Recents is that of edges written lately.
+// Recents simulates [store.Recents].
 type Recents struct{ *Node }
 
 // The times to live, and for how long a replication id is young.

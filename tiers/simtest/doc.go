@@ -1,14 +1,10 @@
-// Package simtest is what the simulations of tiers stand on. A simulation runs a tier's own
-// code over backends in memory, in virtual time, under faults that come at any step, and
-// judges every answer; the same seed is the same run. Only tests use it.
+// Package simtest supports deterministic simulations of tiers. A simulation runs a tier's real code on in-memory
+// backends, in virtual time, injects faults at any step, and checks every result. The same seed gives the same run.
 //
-// A [World] is what all processes of a run share and what is remembered to judge them; a
-// [Node] is what one process sees of it: each of its calls takes time, is one instant under
-// the world's mutex, and takes time again, and between the two anything may happen. What a
-// tier's database and log do is the tier's; the cache with its replication ids and marks,
-// the spool, the guards and the clocks' readings are here, since they are the same for all.
+// A [World] holds a run's shared state and history. A [Node] is one process's view of it. Each call has a delay, an
+// atomic effect and another delay, and faults can occur in between. This package simulates the cache, the spool,
+// circuit breakers and clocks. Each tier simulates its own database and log.
 //
-// A variant of the protocol leaves out one of its rules. [Run.EveryRuleIsNeeded] wants some run
-// to go wrong without it: so a simulation shows not only that nothing goes wrong, but that
-// it would see it.
+// A variant disables one rule of the protocol. [Run.EveryRuleIsNeeded] requires some run to fail without that rule,
+// which proves that the simulation can detect such a bug.
 package simtest

@@ -10,14 +10,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// State is what a count or an edge became at an instant.
+// State is the value of a count or an edge from a given time on.
 type State struct {
 	At time.Time
 	store.CellValue
 }
 
-// Within returns the states that were true at an instant from one to another; before the
-// first one that is the zero value.
+// Within returns the states that held at any time in an interval. The initial state is the zero value.
 func Within(h []State, from, to time.Time) []store.CellValue {
 	var all []store.CellValue
 	var last store.CellValue
@@ -45,7 +44,7 @@ type DirtyRows struct {
 	last int64
 }
 
-// DirtyRow is one, and when it was committed.
+// DirtyRow is a dirty row with its commit time.
 type DirtyRow struct {
 	store.Dirty
 	At time.Time
@@ -57,7 +56,7 @@ func (d *DirtyRows) Next(keys ...store.CellKey) DirtyRow {
 	return DirtyRow{store.Dirty{ID: d.last, Keys: keys}, time.Now()}
 }
 
-// Older returns the first rows of some age.
+// Older returns the first rows that have reached the given age.
 func (d *DirtyRows) Older(age time.Duration, limit int) (rows []store.Dirty) {
 	for _, row := range d.Rows {
 		if time.Since(row.At) >= age && len(rows) < limit {
@@ -101,15 +100,14 @@ func (w *World) Begin(m likes.Mutation) *Op {
 	return o
 }
 
-// End notes the answer to a write, and whether it was one that the client has got.
+// End records a write's result, and whether the client received it.
 func (w *World) End(o *Op, acked bool, r likes.Result) {
 	w.Judge.Lock()
 	defer w.Judge.Unlock()
 	o.End, o.Acked, o.Result = time.Now(), acked, r
 }
 
-// Token draws, half of the time, the write whose token a read carries; nil is none. has: the
-// read asks for the state of an edge.
+// Token picks the write whose version token a read carries, or nil half of the time. has is set for a membership read.
 func (w *World) Token(rng *rand.Rand, has bool) *Op {
 	w.Judge.Lock()
 	defer w.Judge.Unlock()
@@ -121,8 +119,8 @@ func (w *World) Token(rng *rand.Rand, has bool) *Op {
 	return nil
 }
 
-// Explained says of an edge's state whether it is what some operation asked for after which
-// no acknowledged one began that asked for the opposite.
+// Explained reports whether some operation requested this edge state, with no acknowledged opposite operation starting
+// after it.
 func (ops Ops) Explained(e likes.Edge, liked bool) bool {
 	overruled := func(since time.Time) bool {
 		return slices.ContainsFunc(ops, func(p *Op) bool {
@@ -140,13 +138,13 @@ func (ops Ops) Explained(e likes.Edge, liked bool) bool {
 	})
 }
 
-// Reader is what is asked of an instance that is judged.
+// Reader is the read interface of an instance under test.
 type Reader interface {
 	Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count
 	Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership
 }
 
-// AnswersAtRest wants the truth of an instance when everything has ended.
+// AnswersAtRest checks that an instance returns exact results after all activity has ended.
 func (w *World) AnswersAtRest(ctx context.Context, s Reader, items []likes.Item, users []likes.UserID, count func(store.Key) int64, liked func(likes.Edge) bool) {
 	for _, item := range items {
 		c := s.Counts(ctx, likes.Likes, []likes.Item{item}, nil)[0]

@@ -6,16 +6,15 @@ import (
 	"time"
 )
 
-// Node is what one process sees of the world. What it is to see and to suffer is changed
-// under the world's mutex.
+// Node is one process's view of the world. The world's mutex guards its fields.
 type Node struct {
 	Name string // for traces
-	N    int    // of those of its role
+	N    int    // index among the processes of its role
 	Dead atomic.Bool
 	Cut  time.Time // until then the cache is out of reach
 
-	// Asleep is until when every call stands still. Trap is the kind of call before which,
-	// or before whose answer ("write's answer"), it falls asleep for Sleep.
+	// Asleep stalls every call until that time. Trap names the kind of call, or its response ("write's answer"),
+	// before which the node stalls for Sleep.
 	Asleep time.Time
 	Trap   string
 	Sleep  time.Duration
@@ -33,8 +32,8 @@ var kinds = [...]string{
 	"write", "read", "pass", "clean", "mark", "put", "get", "now", "op", "drop", "append", "lease", "beat", "note", "fetch", "bounds",
 }
 
-// NewNode returns the n-th process of a role in one of its lives. role, n and life (each
-// below 256) are where its random numbers come from.
+// NewNode returns the n-th process of a role. life counts its restarts. All three are below 256, and seed its random
+// numbers.
 func (w *World) NewNode(name string, role byte, n, life int) *Node {
 	k := &Node{Name: name, N: n, world: w, rng: map[string]*rand.Rand{}, mine: w.Redis, known: time.Now(), knownID: w.Redis.ID}
 	for i, kind := range kinds {
@@ -43,7 +42,7 @@ func (w *World) NewNode(name string, role byte, n, life int) *Node {
 	return k
 }
 
-// Chance says whether something of this probability happens.
+// Chance returns true with the given probability.
 func (k *Node) Chance(kind string, p float64) bool {
 	k.world.Mu.Lock()
 	defer k.world.Mu.Unlock()
@@ -57,8 +56,7 @@ func (k *Node) Between(kind string, from, to time.Duration) time.Duration {
 	return from + time.Duration(k.rng[kind].Int64N(int64(to-from)))
 }
 
-// Pause is the time of half a step, and now and then the process stalls, which no limit of
-// the step's context ends.
+// Pause simulates the delay before or after a call. It occasionally stalls the process, ignoring the context.
 func (k *Node) Pause(kind string) {
 	d := k.Between(kind, 500*time.Microsecond, 2500*time.Microsecond)
 	if k.world.On("stall") && k.Chance(kind, .02) {
@@ -71,7 +69,7 @@ func (k *Node) Pause(kind string) {
 	<-time.After(d)
 }
 
-// Spring puts the process to sleep if it was to fall asleep here.
+// Spring stalls the process if its Trap matches this call.
 func (k *Node) Spring(trap string) {
 	k.world.Mu.Lock()
 	defer k.world.Mu.Unlock()
@@ -81,8 +79,8 @@ func (k *Node) Spring(trap string) {
 	}
 }
 
-// Skewed reads a clock over a way that is longer in one direction than in the other: clocks
-// are as wrong as their error says, some ahead and some behind.
+// Skewed reads the reference clock with asymmetric latency, so that clocks are off by their full error bound, in
+// either direction.
 func (k *Node) Skewed(read func() error) error {
 	slow := k.Between("now", 20*time.Millisecond, 40*time.Millisecond)
 	if k.N%2 == 0 {
@@ -95,11 +93,11 @@ func (k *Node) Skewed(read func() error) error {
 	return err
 }
 
-// cacheTimeout is that of a client of the cache.
+// cacheTimeout is the cache client's timeout.
 const cacheTimeout = 50 * time.Millisecond
 
-// Ask runs one request to the cache, which may be performed although the client has given
-// up: its answer is lost, or it arrives late, for which its sender may be dead by then.
+// Ask simulates a cache request. It may take effect after the client has timed out or crashed, and its response may be
+// lost.
 func (k *Node) Ask(kind string, do func(q *Master)) error {
 	k.world.Called(kind)
 	k.Pause(kind)
@@ -123,7 +121,7 @@ func (k *Node) Ask(kind string, do func(q *Master)) error {
 	return nil
 }
 
-// perform is the instant of a request, which may have left its process long ago.
+// perform applies a request, which may have been sent long ago.
 func (k *Node) perform(sent bool, do func(q *Master)) error {
 	w := k.world
 	w.Mu.Lock()

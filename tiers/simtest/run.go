@@ -12,8 +12,7 @@ import (
 	"likectl/pkg/longtest"
 )
 
-// Run is one run of a tier's simulation under some faults, without the rule that a variant
-// of the protocol leaves out ("": with all); it returns what became of its world.
+// Run simulates a tier under the given faults, with the named rule disabled if any, and returns the final world.
 type Run[V ~string] func(t *testing.T, seed uint64, f Faults, without V) *World
 
 // One repeats the run of LIKECTL_SEED under LIKECTL_FAULTS, without the rule of
@@ -28,8 +27,8 @@ func (run Run[V]) One(t *testing.T) {
 	require.Empty(t, w.Bad, "%v", w)
 }
 
-// All wants nothing wrong in any run: of each of the faults so many, or LIKECTL_RUNS. Under
-// the race detector, which makes a run six times as long, it is a tenth of them.
+// All requires every run to pass. It makes the given number of runs per fault, or LIKECTL_RUNS, and a tenth of that
+// under the race detector.
 func (run Run[V]) All(t *testing.T, faults []Faults, each int) {
 	t.Helper()
 	if n, err := strconv.Atoi(os.Getenv("LIKECTL_RUNS")); err == nil && n > 0 {
@@ -47,19 +46,17 @@ func (run Run[V]) All(t *testing.T, faults []Faults, each int) {
 	t.Logf("%d runs", each*len(faults))
 }
 
-// Rule is a rule of the protocol, the faults under which it is needed, and the seed from
-// which runs look for that: where one is found today, others follow if the steps of the code
-// change.
+// Rule names a protocol rule, the faults that make it necessary, and the first seed to try. Later seeds are tried if
+// that one no longer fails.
 type Rule[V ~string] struct {
 	Rule V
 	With Faults
 	Seed uint64
 }
 
-// EveryRuleIsNeeded takes rules away one by one; some run out of most must go wrong.
+// EveryRuleIsNeeded disables each rule in turn, and requires a failure within the given number of runs.
 //
-// Runs of the race detector are six times as long and go other ways: the rarest rule, which
-// one run in 200 needs, would take minutes.
+// It is too slow under the race detector, where runs take six times as long and the known seeds do not apply.
 func (run Run[V]) EveryRuleIsNeeded(t *testing.T, most uint64, rules []Rule[V]) {
 	t.Helper()
 	if bubbletest.RaceEnabled {

@@ -17,15 +17,14 @@ var (
 	_ ladder.Guard = (*Guard)(nil)
 )
 
-// Spool is one machine's: it outlives its processes, of which one after another uses it.
-// Its appends take time. The zero value is empty.
+// Spool simulates one machine's spool, which survives process restarts. The zero value is empty.
 type Spool struct {
 	mu   sync.Mutex
 	node *Node
 	all  []likes.Mutation
 }
 
-// Use gives the spool to a process. Those before it get nothing done any more.
+// Use assigns the spool to a process, and locks out earlier ones.
 func (s *Spool) Use(k *Node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,7 +99,7 @@ func (s *Spool) Len() int {
 	return len(s.all)
 }
 
-// Guard gives up on a backend for a while after a failure, and limits a step.
+// Guard simulates a circuit breaker with a timeout.
 type Guard struct {
 	Limit time.Duration
 	mu    sync.Mutex

@@ -14,14 +14,12 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Faults are what goes wrong in a run: kinds, joined by "+". "all" stands for those of
-// [World].All.
+// Faults lists a run's kinds of fault, joined by "+". "all" stands for [World].All.
 type Faults string
 
-// World is what the processes of a run share.
+// World holds the state that a run's processes share.
 type World struct {
-	// Mu makes each step one instant. It is held wherever the state of the world, its
-	// nodes and backends is looked at or changed.
+	// Mu makes each step atomic. It guards the world, its nodes and its backends.
 	Mu     sync.Mutex
 	Seed   uint64
 	Faults Faults
@@ -33,8 +31,7 @@ type World struct {
 	Copy    *Master // an older copy of it, which a failover brings back
 	Without Without // rules of the cache
 
-	// Judge is held wherever what follows is looked at or changed; it may be taken under
-	// Mu, and not the other way round.
+	// Judge guards the fields below. It may be locked while holding Mu, but not the reverse.
 	Judge sync.Mutex
 	Ops   Ops
 	Bad   map[string]int // what went wrong, and how often
@@ -49,7 +46,7 @@ func NewWorld(seed uint64, f Faults, all ...string) *World {
 	return w
 }
 
-// Bubble runs a test in virtual time, from some instant that clocks know.
+// Bubble runs a test in virtual time, starting after the clock epoch.
 func Bubble(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	bubbletest.Run(t, func(t *testing.T) {
@@ -64,8 +61,7 @@ func (w *World) On(kind string) bool {
 	return slices.Contains(kinds, kind) || slices.Contains(kinds, "all") && slices.Contains(w.All, kind)
 }
 
-// Pick draws one of the kinds that are on, "" if none is, and waits for some moment in the
-// midst of what is under way.
+// Pick chooses an enabled kind of fault, or "", and waits for a random moment.
 func (w *World) Pick(rng *rand.Rand, kinds ...string) string {
 	kinds = slices.DeleteFunc(kinds, func(kind string) bool { return !w.On(kind) })
 	if len(kinds) == 0 {
@@ -75,7 +71,7 @@ func (w *World) Pick(rng *rand.Rand, kinds ...string) string {
 	return kinds[rng.IntN(len(kinds))]
 }
 
-// Gap waits as long as there is between two calls: a moment, or seconds.
+// Gap waits for a random pause between calls, from a moment to seconds.
 func Gap(rng *rand.Rand) {
 	gap := rng.Int64N(int64(20 * time.Millisecond))
 	if rng.IntN(5) == 0 {

@@ -247,7 +247,7 @@ type traffic struct {
 	mu     sync.Mutex
 	took   []time.Duration
 	failed atomic.Int64
-	first  atomic.Value // what the first one that failed was told
+	first  atomic.Value // the first error
 
 	refused, late atomic.Int64
 }
@@ -288,7 +288,7 @@ func (tr *traffic) others(ctx context.Context) {
 	}
 }
 
-// user likes new items until told that there is no such user, and then goes on.
+// user likes new items, and keeps trying after the user is erased.
 func (tr *traffic) user(ctx context.Context) {
 	for item := 10_000_000; ctx.Err() == nil; item++ {
 		switch status, text, _ := tr.p.call(ctx, 0, "POST /v1/like", edgeBody(erased, item)); {
@@ -306,7 +306,7 @@ func (tr *traffic) begin() {
 	tr.mu.Unlock()
 }
 
-// measure reports so many calls.
+// measure reports statistics for a number of calls.
 func (tr *traffic) measure(t *testing.T, what string, calls int) {
 	t.Helper()
 	tr.begin()
@@ -399,8 +399,7 @@ func TestEveryPathThatTakesALikeBackCountsTheSame(t *testing.T) {
 	p.likectl("reconcile", "--dry-run")
 }
 
-// TestLikesInOppositeOrdersWhileUsersAreErased: rows are locked in one order by
-// everybody, so that nobody is told of a deadlock and no like is lost.
+// TestLikesInOppositeOrdersWhileUsersAreErased: a single lock order prevents deadlocks and lost likes.
 func TestLikesInOppositeOrdersWhileUsersAreErased(t *testing.T) {
 	p, dsn := onPostgresServers(t, 2)
 	tiertest.Case(t, 52)

@@ -17,7 +17,7 @@ import (
 	"likectl/tiers/tier1"
 )
 
-// recorded is what the hooks were told.
+// recorded holds the hook calls.
 type recorded struct {
 	mu       sync.Mutex
 	writes   map[store.Key]int
@@ -58,8 +58,7 @@ func (r *recorded) hooks(t *testing.T) writepath.Hooks {
 	}
 }
 
-// TestHooksAreToldWhatWasCommitted and nothing else: what users issued, folded and
-// not, but no replays.
+// TestHooksAreToldWhatWasCommitted: hooks receive committed user operations, both folded and unfolded, but no replays.
 func TestHooksAreToldWhatWasCommitted(t *testing.T) {
 	db, err := sqlite.Open(t.Context(), t.TempDir()+"/likes.db")
 	require.NoError(t, err)

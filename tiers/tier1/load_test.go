@@ -142,8 +142,8 @@ func TestRowsWrittenPerLike(t *testing.T) {
 	}
 }
 
-// rowsWritten returns how many rows have been inserted or updated, once all sessions
-// have ended, which is when they tell (pg_stat_user_tables).
+// rowsWritten returns how many rows have been inserted or updated, once all sessions have ended, which is when they
+// publish their statistics (pg_stat_user_tables).
 func rowsWritten(t *testing.T, dsn string) (edges, counters int64) {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), dsn)

@@ -20,8 +20,7 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, _ []likes.Version) []likes.Count {
 	page, err := store.PageKeys(counters, items)
 	out, rows := make([]likes.Count, len(counters)*len(items)), make([]store.CountRow, len(page))
-	// The snapshot is taken after this instant, so "the count was this as of
-	// then or later" is true.
+	// Read the clock first, so that the snapshot is at least as new as asOf.
 	asOf := s.clock.Time()
 	if err == nil {
 		err = s.counts.Read(ctx, page, rows)

@@ -101,7 +101,7 @@ func knowsWrites(t *testing.T, store string, server *tiertest.Server, token stri
 		code, ok := states("/readyz")
 		return code == http.StatusServiceUnavailable && ok[store] && !ok["writes"]
 	}
-	works := func(step func() int) { // in the end: a busy machine makes the store look away, too
+	works := func(step func() int) { // eventually, since a busy store can time out too
 		require.Eventually(t, func() bool { return step() == http.StatusOK }, time.Minute, 50*time.Millisecond)
 	}
 	works(like)
@@ -113,7 +113,7 @@ func knowsWrites(t *testing.T, store string, server *tiertest.Server, token stri
 	require.Equal(t, http.StatusServiceUnavailable, like())
 	require.Eventually(t, away, time.Minute, 50*time.Millisecond)
 	require.Never(t, func() bool { _, ok := states("/readyz"); return ok["writes"] }, 4*time.Second, 250*time.Millisecond, "nor does it forget while nobody writes")
-	works(func() int { code, _ := states("/readyz?exclude=writes"); return code }) // who only reads may go on
+	works(func() int { code, _ := states("/readyz?exclude=writes"); return code }) // reads continue
 	_, ok = states("/readyz")
 	require.False(t, ok["writes"])
 	works(func() int { code, _ := ask(http.MethodGet, "/v1/count?item_id=1&item_type=post", ""); return code })
@@ -125,7 +125,7 @@ func knowsWrites(t *testing.T, store string, server *tiertest.Server, token stri
 	if store == "sqlite" {
 		return // the rest is the same
 	}
-	refuse(true) // with nobody who writes
+	refuse(true) // without any writers
 	require.Eventually(t, away, time.Minute, 250*time.Millisecond)
 	refuse(false)
 }

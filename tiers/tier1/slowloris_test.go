@@ -27,9 +27,8 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// The attack: so many clients at once, each of whom sends its headers byte by byte
-// and comes back when it is thrown out, which the server does after its
-// http.read_header_timeout.
+// The attack: many concurrent clients, each of whom sends its headers byte by byte and comes back when it is thrown
+// out, which the server does after its http.read_header_timeout.
 const (
 	slowClients = 10_000
 	slowPause   = time.Second // between two bytes
@@ -188,14 +187,10 @@ const maxCPU, maxCost = 0.5, 1.0
 // by chance. A user notices a hundred milliseconds.
 const allowance = 2 * time.Millisecond
 
-// TestSlowClientsDoNotSlowOthers: P99 of everybody else is at most 1.2 times as long
-// on a server with 10,000 slow clients as on its twin without. The good client goes
-// to both in turn, so that what else the machine does, the attackers' own work
-// included, meets both alike; the work of the attacked server, which would slow both,
-// is counted apart. Compared are the rounds a quarter up from the best: on a busy
-// machine the system lets a process with more work wait longer for its turn, and
-// noise only ever adds. Where they differ too much, more rounds say whether that was
-// chance. The medians are printed.
+// TestSlowClientsDoNotSlowOthers: with 10,000 slow clients, other clients' P99 is at most 1.2 times that on an
+// identical idle server. The client alternates between the servers, so noise affects both; the attacked server's CPU
+// is checked separately. The lower quartile of the rounds is compared, since noise only adds latency, and a large
+// difference triggers more rounds.
 func TestSlowClientsDoNotSlowOthers(t *testing.T) {
 	longtest.Only(t, "timing")
 	var files syscall.Rlimit

@@ -94,7 +94,7 @@ func requireForgets(t *testing.T, db tier1.Store, engine tiers.Engine) {
 	counted := instances[1].Counts(t.Context(), likes.Views, []likes.Item{item}, nil)[0]
 	require.NoError(t, counted.Err)
 	require.Equal(t, int64(events), counted.N, "forgetting changes no count")
-	add(first) // nobody remembers it
+	add(first) // its id has expired
 }
 
 func TestWithoutRetentionThereIsNoService(t *testing.T) {

@@ -26,8 +26,7 @@ type Service struct {
 
 var _ likes.Service = (*Service)(nil)
 
-// Start returns a service whose batchers run until Close. The store stays the
-// caller's to close.
+// Start returns a service whose batchers run until Close. The caller must close the store.
 func Start(db Store, clk *clock.Clock, contract likes.Contract, cfg writepath.Config, hooks writepath.Hooks) (*Service, error) {
 	path, err := writepath.Start(db, clk, cfg, hooks)
 	if err != nil {

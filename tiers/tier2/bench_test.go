@@ -80,8 +80,7 @@ func cpu(b *testing.B) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkCounts measures a read of 50 counts that are near, and of 50 that are in
-// the cache.
+// BenchmarkCounts measures a read of 50 counts from the in-process cache, and of 50 from Redis.
 func BenchmarkCounts(b *testing.B) {
 	server, cache := containers.SharedPostgres(b), containers.SharedRedisCluster(b)
 	f := fleet{dsn: server.MigratedDatabase(b, "likectl_schema", postgres.SchemaUp), addrs: cache.Addrs(), prefix: tiertest.NameOf(b) + ":"}

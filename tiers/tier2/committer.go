@@ -70,9 +70,8 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	return nil
 }
 
-// correct updates the counts of a batch that are cached and drops its edges, and says whether the
-// cache holds nothing older now. That costs Redis a fraction of filling entries, most of which
-// nobody would read.
+// correct updates a batch's cached counts and evicts its edges, and reports whether all of that succeeded. It is much
+// cheaper than filling entries, most of which would never be read.
 func (s *Service) correct(ctx context.Context, b *cells.Batch) bool {
 	edges := cells.Batch{Keys: make([]store.CellKey, 0, len(b.Keys))}
 	keys, values := b.Keys, b.Values
@@ -90,7 +89,7 @@ func (s *Service) correct(ctx context.Context, b *cells.Batch) bool {
 // keepWritten stores the new values in the in-process cache, and adds them to
 // the batch for Redis.
 func (s *Service) keepWritten(b *cells.Batch, writes []store.Write, out []store.Written, began time.Time) {
-	var epoch likes.Epoch // of the transaction; a counter that was never written has none
+	var epoch likes.Epoch // the transaction's epoch; an unwritten counter has none
 	for i := range out {
 		epoch = max(epoch, out[i].Version.Epoch)
 	}
@@ -135,7 +134,7 @@ func (s *Service) commit(ctx context.Context, tx func(context.Context) error) (u
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithDeadline(ctx, until)
 			defer cancel()
-			until, _ = ctx.Deadline() // the guard's may be earlier
+			until, _ = ctx.Deadline() // the circuit breaker may have shortened the deadline
 		}
 		return tx(ctx)
 	})
@@ -163,7 +162,7 @@ func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store
 	if clean, err := s.refresh(ctx, []store.Dirty{dirty}); err == nil {
 		s.cleaner.add(clean...)
 	}
-	return nil // committed, and the row is there for the next pass
+	return nil // committed; the next pass handles the dirty row
 }
 
 // Add implements [writepath.Store], for the counters of tallies.

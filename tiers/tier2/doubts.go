@@ -17,10 +17,10 @@ import (
 type doubts struct {
 	mu    sync.RWMutex
 	until map[likes.Edge]time.Time
-	last  time.Time // of all
+	last  time.Time // the latest of all deadlines
 }
 
-// add notes a commit that does not begin after an instant.
+// add records an uncertain commit and its deadline.
 func (d *doubts) add(writes []store.Write, until time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -30,7 +30,7 @@ func (d *doubts) add(writes []store.Write, until time.Time) {
 	now := time.Now()
 	maps.DeleteFunc(d.until, func(_ likes.Edge, t time.Time) bool { return t.Before(now) })
 	for i := range writes {
-		if e := writes[i].Edge; until.After(d.until[e]) { // a hot item's may be in two lanes
+		if e := writes[i].Edge; until.After(d.until[e]) { // a hot item's edge may have been in two lanes
 			d.until[e] = until
 		}
 	}
@@ -52,7 +52,7 @@ func (d *doubts) outwait(ctx context.Context, n int, edge func(i int) likes.Edge
 	return behind(ctx, wait)
 }
 
-// behind waits for as long as an earlier operation on an edge would win over a later one.
+// behind waits until an earlier operation on an edge can no longer override a later one.
 func behind(ctx context.Context, wait time.Duration) error {
 	if wait > 0 && retry.Sleep(ctx, wait) != nil {
 		return likes.Errorf(likes.ErrUnavailable, "an earlier operation on the edge was not over in time; nothing was applied: %w", ctx.Err())

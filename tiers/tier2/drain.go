@@ -67,7 +67,7 @@ func (s *Service) readSetRun(ctx context.Context) error {
 // pass refreshes the cache from all dirty rows that their writers should have
 // deleted by now. A nil error means that the pass was complete.
 func (s *Service) pass(ctx context.Context) (total int, err error) {
-	if !s.cache.Up() { // what the pass would bring to the cache, no other can
+	if !s.cache.Up() { // no instance can update the cache now
 		return 0, likes.Errorf(likes.ErrUnavailable, "the cache is down")
 	}
 	// Without dirty rows, this is the only way for a read-only instance to learn

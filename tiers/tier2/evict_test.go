@@ -16,10 +16,8 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// Case 49: a Redis with room for a part of the cells evicts by every policy there is, or
-// refuses, while items are read and liked on. Nothing is only in Redis, so no policy can
-// lose anything: doctor warns of the one under which Redis takes nothing new, as then it
-// is of no use.
+// Case 49: an undersized Redis runs under load with each eviction policy. No policy loses data, since Redis holds no
+// unique data. doctor warns of noeviction, which makes a full cache useless.
 func TestRedisIsTooSmall_CountsAreThoseOfTheStore(t *testing.T) {
 	const items = 12_000
 	cache := containers.StartRedis(t)

@@ -6,13 +6,12 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Timing is what tests change of when the protocol does what.
+// Timing overrides the protocol's intervals.
 type Timing struct {
 	// Blind, if it is not 0, is how long after its last pass an instance reads the
 	// cache.
 	Blind time.Duration
-	// NearFresh and Board, if they are not 0, are how long a value near is an answer,
-	// and how long a fetch may be joined.
+	// NearFresh and Board, if not 0, set the in-process cache TTL and how long a fetch may be joined.
 	NearFresh, Board time.Duration
 	// ReadTimeout, if it is not 0, is what a read waits for the primary.
 	ReadTimeout time.Duration

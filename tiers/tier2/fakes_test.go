@@ -150,7 +150,7 @@ func (p primary) State(ctx context.Context, keys []store.CellKey, out []store.Ce
 	})
 }
 
-// hold returns what a cell is to hold.
+// hold returns the correct value for a cache entry.
 func (w *world) hold(k store.CellKey) store.CellValue {
 	if k.User == 0 {
 		n := w.counts[store.Key{Counter: k.Counter, Item: k.Item}]

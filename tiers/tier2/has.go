@@ -232,7 +232,7 @@ func edgeFrom(r likes.Register, epoch likes.Epoch) edge {
 	return v
 }
 
-// edgeAfter reads an edge for a token that nothing near satisfies.
+// edgeAfter reads an edge whose version token the in-process cache cannot satisfy.
 func (s *Service) edgeAfter(ctx context.Context, e likes.Edge, after likes.Clock, lost bool, from *Reads) likes.Membership {
 	if v, ok := s.latest(e); ok && likes.Clock(v.Version) >= after {
 		from.Stale++
@@ -292,7 +292,7 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []in
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while the database is down: %w", keys[i].Item, cause)
 			continue
 		}
-		s.edges.Offer(keys[i], best, at) // for when the cache is down too; it is not fresh
+		s.edges.Offer(keys[i], best, at) // keep it as a stale fallback, in case Redis fails too
 		best.stale = true
 		out[i].Value = best
 	}
@@ -306,5 +306,5 @@ func (s *Service) replicaRegisters(ctx context.Context, keys []likes.Edge, missi
 	if store.ReadRegisters(ctx, s.replica, near.Pick(keys, missing), rows) != nil {
 		return nil
 	}
-	return edgesOf(rows, likes.Epoch(s.epoch.Load())) // as the cells are, of which the newest by clock counts
+	return edgesOf(rows, likes.Epoch(s.epoch.Load())) // use the cache's epoch, so that the newest clock wins
 }

@@ -7,18 +7,17 @@ import (
 	"likectl/pkg/writepath"
 )
 
-// Hooks lets measurements out. A nil function is not called.
+// Hooks are optional callbacks for metrics.
 type Hooks struct {
 	writepath.Hooks
 	// Read is called for every call that asked for counts or edges.
 	Read func(kind string, from Reads)
-	// Told is called after every round of marks or puts of n cells.
+	// Told is called after each request that leases or writes n cache entries.
 	Told cells.Told
 	// Drained is called after every pass over the dirty rows; without an error it
 	// was complete.
 	Drained func(rows int, took time.Duration, err error)
-	// Spooled is called after every batch of n operations that was given to the
-	// spool instead of the primary, Replayed after every n that left it.
+	// Spooled is called after n operations were spooled, and Replayed after n left the spool.
 	Spooled, Replayed func(n int, err error)
 }
 

@@ -10,8 +10,7 @@ import (
 	"likectl/tiers/simtest"
 )
 
-// bound is how old the cache may be; what is near may be older by its own time. Both
-// together are the contract's staleness.
+// bound is Redis's maximum staleness. The contract's bound adds the in-process cache TTL.
 const bound = 2 * time.Second
 
 // write starts a write and judges its end.
@@ -26,7 +25,7 @@ func (r *run) write(ctx context.Context, k *instance, m likes.Mutation) {
 	})
 }
 
-// harmless says whether nobody may notice the faults.
+// harmless reports whether the faults must be invisible to clients.
 func (r *run) harmless() bool {
 	return slices.Contains([]faults{"none", "cut", "evict", "flush", "failover", "split"}, r.Faults)
 }
@@ -125,8 +124,7 @@ func (r *run) judgeHas(k *instance, e likes.Edge, m likes.Membership, token *sim
 	}
 }
 
-// spooled says whether some operation asked for what a stale membership shows: it may
-// be in a spool.
+// spooled reports whether a spooled operation could explain a stale membership.
 func (r *run) spooled(e likes.Edge, m likes.Membership) bool {
 	r.Judge.Lock()
 	defer r.Judge.Unlock()
@@ -179,8 +177,7 @@ func (r *run) atRest(ctx context.Context) {
 	}
 }
 
-// acknowledged requires of every edge that its state is what some operation asked
-// for after which no acknowledged one began that asked for the opposite, and that
+// acknowledged checks that each edge has the state of an operation that no later acknowledged one overrides, and that
 // every acknowledged event is counted.
 func (r *run) acknowledged() {
 	events := map[likes.Item]int64{}

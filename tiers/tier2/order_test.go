@@ -14,7 +14,7 @@ import (
 	"likectl/tiers/tier2"
 )
 
-// These tests hold spooled operations to C4 where clocks are not as the simulation has them.
+// These tests check invariant C4 for spooled operations, with clock skews that the simulation does not cover.
 
 func (r *rig) unlike(t *testing.T, e likes.Edge) likes.Result {
 	t.Helper()
@@ -71,8 +71,8 @@ func TestWhatIsIssuedStepsOverASpooledClockFarAhead(t *testing.T) {
 	})
 }
 
-// What is issued over a stored clock inherits it and is acknowledged at once. If that is ahead
-// of the time, what is spooled next is not later.
+// A write over a future clock inherits it and is acknowledged at once. The next spooled write would then have an
+// earlier clock.
 func TestAReplayPutsNoClockAheadOfTheTime(t *testing.T) {
 	t.Parallel()
 	onRig(t, true, func(t *testing.T, a *rig) {

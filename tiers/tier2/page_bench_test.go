@@ -62,8 +62,8 @@ func apiOver(b *testing.B, s likes.Service) *httpapi.API {
 	return api
 }
 
-// BenchmarkPage measures what the API and the tier do for one count and for a page of 50,
-// near and from the cache, which is a stand-in in this process.
+// BenchmarkPage measures reading one count and a page of 50 through the API, from the in-process cache and from a
+// Redis substitute.
 func BenchmarkPage(b *testing.B) {
 	server, err := standin.Start(b.Context())
 	require.NoError(b, err)

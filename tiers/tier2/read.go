@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Counts implements [likes.Service]: from this process, from the cache, from the
-// primary, in this order; with a version token from the first that is new enough.
+// Counts implements [likes.Service]. It tries the in-process cache, then Redis, then the primary. With a version token
+// it uses the first that is new enough.
 func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
 	return s.PageCounts(ctx, []likes.Counter{c}, items, seen)
 }
@@ -39,7 +39,7 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 		case f.asked:
 			out[i] = s.countAbove(ctx, k, f, &from)
 		default:
-			if keys == nil { // most of a page is near
+			if keys == nil { // allocate lazily: most of a page is in the in-process cache
 				keys, at = make([]store.Key, 0, 8), make([]int, 0, 8)
 			}
 			keys, at = append(keys, k), append(at, i)
@@ -128,8 +128,8 @@ func (s *Service) renew(ctx context.Context) {
 	s.counts.Renew(ctx, s.timing.minRenewal, func(keys []store.Key) { s.cached(ctx, keys, make([]near.Answer[count], len(keys))) })
 }
 
-// fill reads counts from the primary, leaving a lease in their cells so that the values may be
-// put there. Callers share all three steps or none: a lease comes before its read (R2).
+// fill takes cache leases, reads the counts from the primary, and caches them. Callers share all three steps or none,
+// because a lease must precede its read (rule R2 in doc.go).
 func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error {
 	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
 	for i, k := range keys {
@@ -159,7 +159,7 @@ func (s *Service) believesCount(k store.Key, v store.Cell, at time.Time) bool {
 	return v.Err == nil && v.Present && s.current(v.CellValue) && !s.counts.Disputes(k, count{CellValue: v.CellValue}, at)
 }
 
-// countAbove reads a count from the primary for a token that nothing near satisfies.
+// countAbove reads a count from the primary when no cached value satisfies the version token.
 func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Reads) likes.Count {
 	began, asOf := time.Now(), s.clock.Time()
 	if v, ok := s.cachedAbove(ctx, k, f); ok {
@@ -184,7 +184,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 	}
 	for _, v := range f.edges {
 		n, asked := slices.BinarySearchFunc(edges, v.Edge, likes.Edge.Compare)
-		lost := v.Epoch != 0 && v.Epoch < values[0].Epoch // with a history that is over
+		lost := v.Epoch != 0 && v.Epoch < values[0].Epoch // the token is from an outdated epoch
 		if asked && values[n+1].Version < int64(v.Clock) && !lost {
 			from.Failed++
 			return likes.Count{Err: errNotYet(v)}
@@ -195,7 +195,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 	return v.answer(likes.FromStore)
 }
 
-// cachedAbove reads the cache if it can say whether it is new enough.
+// cachedAbove reads a count from Redis, if its version can be compared with the tokens.
 func (s *Service) cachedAbove(ctx context.Context, k store.Key, f floor) (count, bool) {
 	if len(f.edges) > 0 || !s.watching() || !s.cache.Up() {
 		return count{}, false
@@ -240,7 +240,7 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []in
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while the database is down: %w", keys[i].Item, cause)
 			continue
 		}
-		s.counts.Offer(keys[i], best, at) // for when the cache is down too; it is not fresh
+		s.counts.Offer(keys[i], best, at) // keep it as a stale fallback, in case Redis fails too
 		best.stored, best.stale = false, true
 		out[i].Value = best
 	}

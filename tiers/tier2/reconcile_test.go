@@ -71,7 +71,7 @@ func TestReconcileInALoop(t *testing.T) {
 	})
 	began := time.Now()
 	done := 0
-	// Likes may put right what a slow walk has not come to yet: then there are more rounds.
+	// Likes may fix an entry before a slow scan reaches it, which takes more rounds.
 	for ; done < sets*rounds && (drifts.Load() == 0 || wrong.Load() == 0 || done == 0); done += rounds {
 		for round := range rounds {
 			f.falsify(done+round, keys[round%items])
@@ -117,7 +117,7 @@ func compare(ctx context.Context, p *process, keys []store.Key) (wrong int, err 
 	return wrong, err
 }
 
-// load likes and unlikes so many times a second.
+// load likes and unlikes at the given rate.
 func load(ctx context.Context, all []*process, keys []store.Key, writer, rate int, writes *atomic.Int64) error {
 	rng := rand.New(rand.NewPCG(1, uint64(writer)))
 	tick := time.NewTicker(time.Second / time.Duration(rate))
@@ -141,7 +141,7 @@ func load(ctx context.Context, all []*process, keys []store.Key, writer, rate in
 	}
 }
 
-// falsifier does what nobody should.
+// falsifier corrupts data on purpose.
 type falsifier struct {
 	t   *testing.T
 	all []*process
@@ -196,7 +196,7 @@ func (f *falsifier) falsify(round int, k store.Key) {
 		put(func(v *store.CellValue) { v.N, v.Version = 1_000_000, v.Version+1_000_000 })
 	case 5: // as new as the truth
 		put(func(v *store.CellValue) { v.N += 3 })
-	case 6: // the log of what the cache is to be told of is lost
+	case 6: // the dirty rows are lost
 		f.exec("delete from cache_dirty where $1 > 0", k)
 	case 7:
 		errs := make([]error, 1)

@@ -44,7 +44,7 @@ type timing struct {
 	// closeBehind is the maximum replica lag for serving listings. It must be
 	// below the contract's EdgeStaleness.
 	closeBehind time.Duration
-	// minRenewal is the fewest counts that are renewed together.
+	// minRenewal is the minimum batch size of a background refresh.
 	minRenewal int
 	// setItems is the number of items from which a read of one counter uses the user's set.
 	setItems int
@@ -53,7 +53,7 @@ type timing struct {
 }
 
 func standard() timing {
-	const clockError, maxBatch = 100 * time.Millisecond, 10_000 // of write.max_batch
+	const clockError, maxBatch = 100 * time.Millisecond, 10_000 // the upper limit of write.max_batch
 	return timing{
 		drainEvery: 500 * time.Millisecond, drainAge: 300 * time.Millisecond, blind: 1500 * time.Millisecond,
 		cleanEvery: 100 * time.Millisecond, recoverEvery: 200 * time.Millisecond,
@@ -69,9 +69,9 @@ const (
 	// entries per round trip. That takes about 3 ms, far below the cache's
 	// timeout, so a large pass still completes.
 	drainRows, stateKeys = 100, 256
-	// fewEdges is up to how many memberships are looked up in the cache first.
+	// fewEdges is the largest membership read that tries Redis first.
 	fewEdges = 4
-	// lagRows is as far as dirty rows are counted for Lag.
+	// lagRows limits the dirty rows that Lag counts.
 	lagRows = 1000
 	// maxUncleaned bounds the ids that wait to be removed; beyond it the passes
 	// find them.

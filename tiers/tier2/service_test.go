@@ -47,7 +47,7 @@ func (s *switchable) set(down bool) {
 	s.down = down
 }
 
-// counted tells how often the ports are asked, and for how many things.
+// counted counts backend calls and their sizes.
 type counted struct {
 	primary
 	cells simtest.Cells
@@ -102,7 +102,7 @@ func (c countedPrimary) State(ctx context.Context, keys []store.CellKey, out []s
 		return err
 	}
 	if len(keys) == 1 && keys[0].Item.ID == 1 {
-		return c.primary.State(ctx, keys, out) // the passes', who ask for the epoch
+		return c.primary.State(ctx, keys, out) // the dirty row scans read the epoch
 	}
 	c.note("state", len(keys))
 	return c.primary.State(ctx, keys, out)
@@ -157,7 +157,7 @@ type rig struct {
 	reads   []tier2.Reads
 }
 
-// standby is a replica that is not behind, unless it is away.
+// standby is a replica that is not behind, unless it is down.
 type standby struct {
 	primary
 	down bool
@@ -254,7 +254,7 @@ func (r *rig) has(t *testing.T, e likes.Edge, seen ...likes.Version) likes.Membe
 	return r.Has(t.Context(), e.Counter, e.User, []likes.Item{e.Item}, seen)[0]
 }
 
-// fresh lets what is near grow too old to be an answer.
+// fresh waits for the in-process cache to expire.
 func fresh() { <-time.After(1100 * time.Millisecond) }
 
 func TestApply_AsksEachBackendOncePerBatch(t *testing.T) {
@@ -403,8 +403,8 @@ func TestTokens_BypassWhatIsOlder(t *testing.T) {
 	})
 }
 
-// A cell that looked newer than the truth has been read here, and is then repaired by
-// another instance, which cannot reach what this one keeps.
+// This instance has cached a wrong value with a high version. Another instance repairs Redis, but cannot reach this
+// one's memory.
 func TestWhatWasRepairedElsewhereIsNotKeptNear(t *testing.T) {
 	t.Parallel()
 	for _, withToken := range []bool{false, true} {
@@ -472,7 +472,7 @@ func TestPrimaryAway_WritesAreSpooledAndReadsSayThatTheyAreStale(t *testing.T) {
 	onRig(t, true, func(t *testing.T, r *rig) {
 		first := r.like(t, likeOf(1, 1))
 		r.primary.set(true)
-		<-time.After(2 * time.Second) // what the cache holds is not sure any more
+		<-time.After(2 * time.Second) // the cached value is no longer trusted
 		began := time.Now()
 		res := r.like(t, likeOf(2, 1))
 		require.Equal(t, likes.Accepted, res.Outcome)
@@ -576,7 +576,7 @@ func TestWhoDoesNotWaitForASpooledLikeCanTakeItBack(t *testing.T) {
 	})
 }
 
-// What was spooled when the clock's error was larger is further ahead.
+// An operation spooled with a larger clock error has a clock further ahead.
 func TestPrimaryAway_TheClockThatWasSteppedOverIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	onRig(t, true, func(t *testing.T, r *rig) {
@@ -590,8 +590,7 @@ func TestPrimaryAway_TheClockThatWasSteppedOverIsWaitedFor(t *testing.T) {
 	})
 }
 
-// An edge whose clock is at the end of time cannot be stepped over. That is its own
-// fault, and not that of whoever shares a batch with it.
+// A write to an edge with the maximum clock fails alone, without failing its batch.
 func TestPrimaryAway_AnEdgeAtTheEndOfTimeIsRefusedAlone(t *testing.T) {
 	t.Parallel()
 	onRig(t, true, func(t *testing.T, r *rig) {
@@ -610,8 +609,7 @@ func TestPrimaryAway_AnEdgeAtTheEndOfTimeIsRefusedAlone(t *testing.T) {
 	})
 }
 
-// A primary that stands still, before anybody has noticed: the wait for it has used up
-// the time of the read, and not that of the cache.
+// If the primary hangs before its breaker opens, the cache fallback must still get its own timeout.
 func TestPrimaryHangs_TheCacheHasTheLastKnownValue(t *testing.T) {
 	t.Parallel()
 	onRig(t, false, func(t *testing.T, r *rig) {
@@ -681,8 +679,7 @@ func TestStart_RefusesLimitsThatAreNone(t *testing.T) {
 	}
 }
 
-// A replica that is close behind lists for whoever carries no version token, and nothing
-// else as long as the primary is there.
+// While the primary is up, a current replica serves only listings without a version token.
 func TestReplica_ListsWhileItIsCloseBehind(t *testing.T) {
 	onRig(t, false, func(t *testing.T, r *rig) {
 		lists := func(ctx context.Context) int { // the primary of a rig lists nobody
@@ -707,8 +704,8 @@ func TestReplica_ListsWhileItIsCloseBehind(t *testing.T) {
 	})
 }
 
-// While the primary is away the replica answers, marked as stale; a listing says so by
-// the mode. Without both, nobody invents an answer.
+// While the primary is down the replica answers, marked as stale; a listing says so by the mode. Without both, nobody
+// invents an answer.
 func TestReplica_AnswersWhileThePrimaryIsAway(t *testing.T) {
 	onRig(t, true, func(t *testing.T, r *rig) {
 		e := likeOf(7, 1)
@@ -739,7 +736,7 @@ func TestReplica_AnswersWhileThePrimaryIsAway(t *testing.T) {
 	})
 }
 
-// What the replica has may be newer than what the cache was told before the primary went away.
+// The replica may be newer than the cache's last update.
 func TestReplica_KnowsNewerEdgesThanTheCache(t *testing.T) {
 	onRig(t, true, func(t *testing.T, r *rig) {
 		e := likeOf(7, 1)

@@ -24,8 +24,8 @@ import (
 
 const (
 	simInstances = 3
-	// rest is how long after the last fault everything has to be right: the passes
-	// have passed, what is near is no longer fresh; the long times to live go on.
+	// rest is the time after the last fault by which all reads must be exact. It covers the dirty row scans and the
+	// in-process cache, but not Redis's TTLs.
 	rest = 8 * time.Second
 )
 
@@ -41,7 +41,7 @@ type run struct {
 	calls sync.WaitGroup
 	// follows are the clocks of processes.
 	follows sync.WaitGroup
-	near    time.Duration // for how long what is near is fresh
+	near    time.Duration // in-process cache TTL
 	busy    bool          // as in tier2.Timing
 	saved   *world        // of the primary, to which a promotion goes back
 	oldest  time.Duration // how long ago a count that was answered had ceased to be the truth
@@ -64,7 +64,7 @@ func (k *instance) close(t *testing.T) {
 func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
 	r := &run{rng: rand.New(rand.NewPCG(seed, 99)), near: time.Second, busy: broken == intact && seed%4 >= 2 || broken == noSetLease || broken == missedDrop}
 	if seed%2 == 0 {
-		r.near = 1 // or it would hide for a second what the cache is wrong about
+		r.near = 1 // otherwise it would hide errors in Redis for a second
 	}
 	n := 1 + r.rng.IntN(2)
 	for i := range n {
@@ -153,7 +153,7 @@ func (r *run) reboot(t *testing.T, all bool) {
 	}
 }
 
-// fault makes one of the run's faults happen, in the midst of what is under way.
+// fault injects one of the run's faults at a random moment.
 func (r *run) fault(t *testing.T) {
 	kind := r.Pick(r.rng, "crash", "cut", "evict", "flush", "failover", "split", "pgloss", "away")
 	if kind == "" {

@@ -38,8 +38,8 @@ func spoolable(err error) bool {
 	return errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)
 }
 
-// raise makes the clocks of issued writes upper bounds of the time. It reads the
-// reference if the error is not known to be small enough.
+// raise advances the clocks of issued writes to an upper bound of the true time. It resynchronizes first if the clock
+// error may be too large.
 func (s *Service) raise(ctx context.Context, writes []store.Write) error {
 	if err := behind(ctx, s.overSpool(writes)); err != nil {
 		return err
@@ -95,18 +95,18 @@ func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Writ
 	if errors.Is(err, likes.ErrUncertain) {
 		s.doubts.add(writes, until)
 	} else {
-		until = time.Time{} // surely nothing is under way
+		until = time.Time{} // the commit certainly failed
 	}
 	if e := s.spoolWrites(ctx, writes, out, until); e != nil {
 		if errors.Is(err, likes.ErrUncertain) {
-			return err // it may have been applied, whatever became of the spool
+			return err // it may have been applied even though spooling failed
 		}
 		return e
 	}
 	if errors.Is(err, likes.ErrUncertain) {
 		for i := range out {
 			if out[i].Err != nil {
-				out[i].Err = err // that one too
+				out[i].Err = err // this write may have been applied too
 			}
 		}
 	}
@@ -176,7 +176,7 @@ func (s *Service) newestClocks(ctx context.Context, writes []store.Write) []like
 	return known
 }
 
-// spoolAdds keeps events in the spool: they have no order, only names.
+// spoolAdds spools events. They need no clocks, since they are unordered.
 func (s *Service) spoolAdds(ctx context.Context, adds []store.Add, out []store.Added) (err error) {
 	defer func() { s.spooled(len(adds), err) }()
 	ms := make([]likes.Mutation, len(adds))

@@ -49,7 +49,7 @@ type Deps struct {
 	PrimaryGuard, CacheGuard ladder.Guard
 }
 
-// Config bounds an instance.
+// Config holds the limits of an instance.
 type Config struct {
 	Writes writepath.Config
 	// NearCounters limits the counters in the in-process cache. NearBytes limits
@@ -84,7 +84,7 @@ type Service struct {
 	edgeReader   store.RegisterReader
 	fills        *coalesce.Reader[store.Key, count]
 
-	epoch   atomic.Int64 // the newest that a primary has answered in
+	epoch   atomic.Int64 // the newest epoch seen from a primary
 	seen    atomic.Int64 // when the last complete pass began, since started
 	setRun  atomic.Int64 // the SetGeneration after that pass
 	started time.Time
@@ -117,7 +117,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 		ofPrimary: ladder.OrTrusted(d.PrimaryGuard), kicked: make(chan struct{}, 1),
 	}
 	s.fills = cells.Shared(s.fill)
-	s.seen.Store(int64(-t.blind) - 1) // no pass yet: blind
+	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the first pass
 	s.cleaner.wake = make(chan struct{}, 1)
 	s.batches.New = func() any { return new(cells.Batch) }
 	s.sets, s.setSource, s.edgeReader = usersets.New(d.SetCache, d.CacheGuard, s.readUserSet), d.SetSource, d.Primary
@@ -139,15 +139,14 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	return s, nil
 }
 
-// Close refuses new mutations and returns when all accepted ones are durable, or
-// when the context ends. Dirty rows that are still there, other instances drain,
-// or the next one.
+// Close refuses new mutations and returns when all accepted ones are durable, or when the context ends. Any instance
+// can drain the remaining dirty rows later.
 func (s *Service) Close(ctx context.Context) error {
 	err := s.path.Close(ctx)
 	s.stop()
 	s.workers.Wait()
 	if s.ofPrimary.Up() {
-		_ = s.remove(ctx, s.cleaner.take()) // as in clean: a failure costs a look
+		_ = s.remove(ctx, s.cleaner.take()) // after a failure, a later pass removes the rows
 	}
 	return err
 }
@@ -158,12 +157,11 @@ func (s *Service) Queued() int { return s.path.Queued() }
 // Contract implements [likes.Service].
 func (s *Service) Contract() likes.Contract { return s.contract }
 
-// markBytes is the length of the mark of a version: the version of the count.
+// markBytes is the length of a version's mark, which holds the count's version.
 const markBytes = 8
 
-// Apply implements [likes.Service]. The version of an issued operation carries, as
-// its mark, the version of the count that first includes it: so a reader with the
-// token knows of a cached count whether it is new enough.
+// Apply implements [likes.Service]. A write's version token includes the version of the first count that reflects it,
+// so a later read can tell whether a cached count is new enough.
 func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	// Wait here, because waiting in the lane would block other callers.
 	if err := s.doubts.outwait(ctx, len(ms), func(i int) likes.Edge { return ms[i].Edge }); err != nil {
@@ -234,14 +232,13 @@ func (s *Service) closeBehind() bool {
 
 // Lag describes acknowledged writes that have not fully propagated.
 type Lag struct {
-	// Dirty is how many transactions the cache may not know, counted up to some
-	// thousands, the oldest since Oldest.
+	// Dirty counts the transactions that may not have reached the cache, up to a few thousand. Oldest is the age of
+	// the oldest.
 	Dirty  int
 	Oldest time.Duration
 	// Spooled is how many operations wait on this machine for the primary.
 	Spooled int
-	// Blind: this instance does not read the cache, since its last complete pass
-	// over the dirty rows began Pass ago.
+	// Blind means that this instance bypasses the cache because its last complete pass is too old. Pass is that age.
 	Blind bool
 	Pass  time.Duration
 }
@@ -272,7 +269,7 @@ func (s *Service) sincePass() time.Duration {
 // (R6).
 func (s *Service) watching() bool { return s.sincePass() <= s.timing.blind }
 
-// newEpoch notes an epoch that a primary has answered in.
+// newEpoch records an epoch seen from a primary.
 func (s *Service) newEpoch(e likes.Epoch) {
 	for {
 		known := s.epoch.Load()
@@ -282,6 +279,5 @@ func (s *Service) newEpoch(e likes.Epoch) {
 	}
 }
 
-// current says whether a value is of the newest history that this instance knows:
-// an older one may be of commits that were lost.
+// current reports whether a value belongs to the newest known epoch. An older one may reflect lost commits.
 func (s *Service) current(v store.CellValue) bool { return int64(v.Epoch) >= s.epoch.Load() }

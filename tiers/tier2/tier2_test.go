@@ -178,8 +178,8 @@ func onTier2(kind fleet) tiertest.Harness {
 	}}
 }
 
-// settle waits until nothing is spooled or dirty, every instance reads the cache, and
-// what is near is not fresh any more.
+// settle waits until nothing is spooled or dirty, every instance reads the cache, and the in-process caches have
+// expired.
 func settle(ctx context.Context, all []*process) error {
 	for _, p := range all {
 		for {
@@ -308,9 +308,8 @@ func TestPostgresFails_WhatWasAcceptedIsCounted(t *testing.T) {
 	t.Logf("%d of 1000 likes were accepted while the database was away", kept)
 }
 
-// What the database refuses for its data is an answer: it is the fault of one operation,
-// which is told so, and no sign that the database is away. Its neighbours are applied,
-// whether they come from people or from the spool.
+// A data error fails only its own operation, and does not count as an outage. The rest of the batch is applied,
+// whether live or replayed from the spool.
 func TestPostgresRefusesData_OneOperationIsInvalidAndNothingIsSpooled(t *testing.T) {
 	p := open(t, 1, containers.SharedPostgres(t), containers.SharedRedisCluster(t))[0]
 	conn, err := pgx.Connect(t.Context(), p.dsn)
@@ -413,7 +412,7 @@ func TestReads_AreNeverOlderThanTheContractSays(t *testing.T) {
 				asked, began := []likes.Item{it, other}[:1+n%2], time.Now()
 				c := p.Counts(t.Context(), likes.Likes, asked, nil)[0]
 				if errors.Is(c.Err, likes.ErrUnavailable) || c.Source == likes.FromStale {
-					continue // a busy machine makes the database look away, and the answer says so
+					continue // the database timed out on a busy machine, and the result says so
 				}
 				mu.Lock()
 				least := int64(0)

@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// count is a count as it is known near.
+// count is a count in the in-process cache.
 type count struct {
 	store.CellValue
 	asOf int64 // microseconds since 1970, by the service's clock
@@ -17,7 +17,7 @@ type count struct {
 	stale  bool
 }
 
-// edge is an edge as it is known near.
+// edge is an edge in the in-process cache.
 type edge struct {
 	store.CellValue
 	since int64 // when the like began, in microseconds since 1970; 0 if unknown
@@ -30,7 +30,7 @@ func olderEdge(a, b edge) bool   { return a.YieldsTo(b.CellValue, true) }
 // gone is the version of an edge whose user is erased.
 const gone = math.MaxInt64
 
-// clockOf returns the clock of an edge's value, 0 if there can never be one again.
+// clockOf returns a cached edge's clock, or 0 if its user is erased.
 func clockOf(v store.CellValue) likes.Clock {
 	if v.Version == gone {
 		return 0
@@ -63,8 +63,8 @@ type floor struct {
 	asked bool
 	// value: the count must be of this epoch and at least this version.
 	value store.CellValue
-	// edges have a clock and no version of the count: tokens of tier 1, of replays
-	// and of spooled operations. Only the primary can say whether they are in it.
+	// edges holds tokens with a clock but no count version: those of tier 1, replays and spooled operations. Only the
+	// primary can check them.
 	edges []likes.Version
 }
 

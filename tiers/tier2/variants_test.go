@@ -42,7 +42,7 @@ func (v variant) timing(near time.Duration) tier2.Timing {
 	return t
 }
 
-// ofCache returns what the rule is for the cache.
+// ofCache returns the cache rules that the variant disables.
 func (v variant) ofCache() simtest.Without {
 	return simtest.Without{
 		History: v == noReplicationID, Youth: v == noYouth, OwnMark: v == noOwnMark, Compare: v == noCompare,

@@ -115,7 +115,7 @@ func (k *node) stray(ctx context.Context, late time.Duration, do func() error) e
 	return likes.Errorf(likes.ErrUncertain, "the connection was lost")
 }
 
-// history notes what a transaction has made of a counter and an edge.
+// history records a counter's and an edge's state after a transaction.
 func (w *world) history(key store.Key, e likes.Edge) {
 	now, row := time.Now(), w.counts[key]
 	if h := w.truth[key]; len(h) == 0 || h[len(h)-1].CellValue != value(row) {

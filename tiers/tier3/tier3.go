@@ -22,7 +22,7 @@ type (
 	Service = logtier.Service
 	// Own holds an instance's private resources.
 	Own = logtier.Own
-	// Config bounds an instance.
+	// Config holds the limits of an instance.
 	Config = logtier.Config
 	// Hooks report an instance's measurements.
 	Hooks = logtier.Hooks
@@ -36,11 +36,11 @@ type (
 type (
 	// Aggregator applies the log to the databases and updates the cache.
 	Aggregator = logtier.Aggregator
-	// AggregatorConfig bounds an aggregator.
+	// AggregatorConfig holds the limits of an aggregator.
 	AggregatorConfig = logtier.AggregatorConfig
 	// AggregatorHooks report an aggregator's measurements.
 	AggregatorHooks = logtier.AggregatorHooks
-	// WindowStats says what was in a window.
+	// WindowStats summarizes one window.
 	WindowStats = logtier.WindowStats
 	// Behind is how far a database is behind the log.
 	Behind = logtier.Behind

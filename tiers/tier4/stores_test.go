@@ -105,7 +105,7 @@ func TestLikersByTime(t *testing.T) {
 	}
 }
 
-// What a server refuses, doctor fails, and both name the cause.
+// doctor fails for each keyspace that a server rejects, and both name the cause.
 func TestAKeyspaceThatCannotBeUsedIsRefused(t *testing.T) {
 	t.Parallel()
 	good := newConfig(t)

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store/clusters"
 )
 
-// erasePatience is how long a caller waits for other regions before it is told to come back.
+// erasePatience is how long a step waits for other regions before it returns unfinished.
 const erasePatience = time.Minute
 
 // HomeStore is a region's databases. In the home region it holds back the last step of an erasure,

@@ -27,7 +27,7 @@ const (
 	seedAfter = 3 * time.Second
 )
 
-// origin is the likes of a counter from the region with a number.
+// origin identifies a counter and the region that its likes came from.
 type origin struct {
 	store.Key
 	region int
@@ -40,10 +40,10 @@ func originOf(e likes.Edge, c likes.Clock) origin {
 // Changes collects what an aggregator commits, for its [Publisher]. The zero value is ready.
 type Changes struct {
 	mu       sync.Mutex
-	counters map[store.Key]bool // nil: nobody wants them
+	counters map[store.Key]bool // nil if no publisher needs them
 	hot      map[store.Key]bool
 	likers   map[origin][]likes.UserID
-	held     int // likers
+	held     int // number of likers buffered
 }
 
 // Committed notes the writes of a window.
@@ -179,7 +179,7 @@ func (p *Publisher) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Scan writes all counters to the global store, for what a flush has missed. One aggregator calls it.
+// Scan writes all counters to the global store, to cover any that a flush missed. One aggregator calls it.
 func (p *Publisher) Scan(ctx context.Context) error {
 	pacer := pace.New(scanRate)
 	for _, db := range p.Own.Databases {
@@ -210,7 +210,7 @@ func (p *Publisher) publish(ctx context.Context, keys []store.Key, audit time.Du
 	}
 	var counts []global.Count
 	for i, c := range read {
-		if c.Version != 0 { // or else it was only ever unliked
+		if c.Version != 0 { // skip items that have only unlikes
 			counts = append(counts, global.Count{Key: keys[i], Region: p.Own.Region, N: c.N, Version: c.Version, At: at})
 		}
 	}

@@ -356,7 +356,7 @@ func startLoad(t *testing.T, regions []*region) *load {
 	return l
 }
 
-// await returns when every region has taken so many more operations, with the P99 of their latency.
+// await returns when every region has taken the given number of further operations, with the P99 of their latency.
 func (l *load) await(t *testing.T, more int64) time.Duration {
 	t.Helper()
 	l.mu.Lock()

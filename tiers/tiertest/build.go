@@ -37,7 +37,7 @@ func Build(tb testing.TB, tags ...string) string {
 	require.NoError(tb, err)
 	tb.Cleanup(func() { require.NoError(tb, os.RemoveAll(own)) })
 	mine := filepath.Join(own, "likectl")
-	require.NoError(tb, os.Link(bin, mine)) // what is built from other code meanwhile is another file
+	require.NoError(tb, os.Link(bin, mine)) // a hard link is unaffected by later rebuilds
 	return mine
 }
 

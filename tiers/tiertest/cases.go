@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/longtest"
 )
 
-// caseCheck shows one row of the table at the service interface.
+// caseCheck tests one row of cases.tsv through the service interface.
 type caseCheck struct {
 	number int
 	run    func(*env)
@@ -157,8 +157,7 @@ func case9(e *env) {
 	require.Zero(e, e.count(g.Item).N)
 }
 
-// case10 scans what chaos leaves: unlikes of nothing, repeats, replays of both
-// kinds, in any order, and no value is below 0 at any time.
+// case10 applies stray unlikes, repeats and replays in random order. No count may ever be negative.
 func case10(e *env) {
 	const items, ops = 50, 600
 	all := make([]likes.Item, items)
@@ -180,7 +179,7 @@ func case10(e *env) {
 			return r.Err
 		}
 		for _, c := range e.any().Counts(e.Context(), likes.Likes, all, nil) {
-			if c.Err != nil && !errors.Is(c.Err, likes.ErrUnavailable) { // no answer is no value
+			if c.Err != nil && !errors.Is(c.Err, likes.ErrUnavailable) { // an unavailable count is acceptable
 				return c.Err
 			}
 			if c.N < 0 {
@@ -206,7 +205,7 @@ func case17(e *env) {
 	e.settle()
 	c := e.count(never.Item)
 	require.Zero(e, c.N)
-	if e.contract.Tier < 3 { // where a log is, it is what gives counts their versions
+	if e.contract.Tier < 3 { // from tier 3 on, versions come from the log
 		require.Equal(e, likes.CountVersion{}, c.Version, "a counter came to be for an item nobody ever liked")
 	}
 	require.Equal(e, int64(1), e.count(known.Item).N)

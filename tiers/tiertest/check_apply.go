@@ -24,8 +24,7 @@ func applyChecks() []check {
 	}
 }
 
-// changed requires an outcome of an issued operation as far as the contract
-// calls it exact. What is kept for a database that looks away has none yet.
+// changed checks an operation's outcome, if the contract makes it exact. A spooled operation has no outcome yet.
 func (e *env) changed(want bool, r likes.Result) {
 	e.Helper()
 	require.NoError(e, r.Err)
@@ -40,8 +39,7 @@ func (e *env) changed(want bool, r likes.Result) {
 	require.Equal(e, outcome, r.Outcome, "outcome on %v", r.Version.Edge)
 }
 
-// outcome requires that of a replay. Where a log takes it, it is only accepted if the
-// database looks away.
+// outcome checks a replay's outcome. At tiers with a log it may be Accepted if the database is briefly unavailable.
 func (e *env) outcome(want likes.Outcome, r likes.Result) {
 	e.Helper()
 	if e.contract.Ack != likes.AckLogged || r.Outcome != likes.Accepted {
@@ -119,7 +117,7 @@ func checkIssuedWins(e *env) {
 
 func checkRepeat(e *env) {
 	g := e.edge()
-	e.changed(false, e.unlike(g)) // of a like that never was
+	e.changed(false, e.unlike(g)) // the like never existed
 	e.settle()
 	require.Zero(e, e.count(g.Item).N)
 	for i, s := range e.Services {

@@ -155,8 +155,8 @@ func checkContext(e *env) {
 		rs[i] = apply1(ctx, e.any(), set(gs[i]))
 		return nil
 	})
-	// "Not taken back" means that uncertain ones may still be on their way:
-	// an answered write on the same item is behind them in every queue.
+	// Uncertain writes may still be queued. A successful write to the same item flushes them, since it follows them in
+	// every queue.
 	last := e.edge()
 	for _, s := range e.Services {
 		last.User = e.user()

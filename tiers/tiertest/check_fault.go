@@ -12,8 +12,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// faultWait bounds calls to a backend that is away: longer than a tier needs to
-// say so, shorter than a test's patience.
+// faultWait limits calls to a backend that is down. It is long enough for the tier to report the outage.
 const faultWait = 8 * time.Second
 
 // outageCheck is a number of concurrent calls during an outage, and an optional check after it.

@@ -23,7 +23,7 @@ func readChecks() []check {
 	}
 }
 
-// retryNotYet reads until the answer is anything but ErrNotYet, or that a backend is away.
+// retryNotYet reads until the answer is anything but ErrNotYet, or that a backend is down.
 func retryNotYet[A any](e *env, read func() (A, error)) A {
 	e.Helper()
 	ctx, cancel := context.WithTimeout(e.Context(), patience)
@@ -41,7 +41,7 @@ func retryNotYet[A any](e *env, read func() (A, error)) A {
 func checkNeverLiked(e *env) {
 	c := e.count(e.item())
 	require.Zero(e, c.N)
-	if e.contract.Ack != likes.AckLogged { // else it is an offset, which is there before the count
+	if e.contract.Ack != likes.AckLogged { // otherwise the version is a log offset, which is nonzero even without a count
 		require.Equal(e, likes.CountVersion{}, c.Version, "{0, 0} is a count that was never written")
 	}
 	require.NotZero(e, c.Source)
@@ -75,8 +75,7 @@ func checkOtherVersions(e *env) {
 	require.True(e, m.Liked)
 }
 
-// checkNoWait asks every instance for what was just answered, once: whoever asks
-// again on ErrNotYet would wait.
+// checkNoWait reads a write back once from every instance, without retrying on ErrNotYet.
 func checkNoWait(e *env) {
 	if e.contract.CountStaleness > 0 || e.contract.EdgeStaleness > 0 {
 		return
@@ -126,7 +125,7 @@ func checkAsOf(e *env) {
 	r := e.known(e.any(), set(g))
 	c := e.count(g.Item)
 	if e.Remote {
-		r = likes.Result{Count: c} // an answer to a write has no time
+		r = likes.Result{Count: c} // a write's count has no AsOf
 	}
 	for _, asOf := range []time.Time{r.Count.AsOf, c.AsOf} {
 		require.True(e, asOf.After(before.Add(-apart-e.contract.CountStaleness)), "%v is long before %v", asOf, before)
@@ -148,7 +147,7 @@ func checkNoFalseNegative(e *env) {
 				asked := time.Since(liked) // the bound counts from the question, not from the answer
 				m := s.Has(e.Context(), g.Counter, user, []likes.Item{g.Item}, nil)[0]
 				if errors.Is(m.Err, likes.ErrUnavailable) || m.Stale {
-					continue // a busy machine makes a backend look away, and the answer says so
+					continue // a backend timed out on a busy machine, and the result says so
 				}
 				if m.Err != nil {
 					return m.Err

@@ -75,7 +75,7 @@ func checkNoOpRecorded(e *env) {
 		if late.Fixed >= second.Version.Clock {
 			late.Fixed = first.Version.Clock + 1
 		}
-		e.settle() // where a log is, only a cache knows of them before, which may look away
+		e.settle() // until the log is applied, only the cache has them, and it may time out
 		e.outcome(likes.Superseded, e.do(e.any(), late))
 		e.settle()
 		require.Equal(e, op == likes.Set, e.has(g).Liked, "after %v twice", op)

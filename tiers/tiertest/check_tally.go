@@ -25,10 +25,10 @@ func tallyChecks() []check {
 	}
 }
 
-// event returns an event that nothing has touched.
+// event returns an unused event id.
 func (e *env) event() likes.EventID { return likes.NewEventID(time.Now()) }
 
-// view is an Add by nobody.
+// view returns an anonymous Add.
 func view(item likes.Item, event likes.EventID) likes.Mutation {
 	return likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: likes.Views, Item: item}, Event: event}
 }
@@ -171,7 +171,7 @@ func checkNoEdges(e *env) {
 
 func checkEventVersion(e *env) {
 	if !e.contract.ReadYourWrites || e.Remote && e.contract.CountStaleness > 0 {
-		return // the API gives events no version, so there its client reads what others do
+		return // the API returns no version for events, so they cannot be read back
 	}
 	item := e.item()
 	for n := range 12 {

@@ -30,9 +30,8 @@ type HTTPTarget struct {
 	// Staleness bounds how old a count or a membership may be that is read without a
 	// version token; 0: each shows every write that was answered before it began.
 	Staleness time.Duration
-	// Lag bounds how far the databases may be behind what was answered, and with them
-	// listings, totals and the counts of answers; 0: not at all. Beyond that, of equal
-	// operations at the same time several may say that they changed something.
+	// Lag bounds how far listings, totals and the counts in write responses may trail acknowledged writes. If it is
+	// positive, several concurrent identical operations may report a change.
 	Lag time.Duration
 	// Applied is as [Fleet.Applied]. Both bounds then count from its return.
 	Applied func(ctx context.Context) error
@@ -46,7 +45,7 @@ type client struct {
 	base string
 	// token of the caller; empty: none.
 	token string
-	// patient: requests are sent again while a busy machine makes a backend look away.
+	// patient retries requests that fail because a backend timed out on a busy machine.
 	patient bool
 }
 
@@ -55,33 +54,32 @@ func newHTTPClient() *http.Client {
 	return &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256}}
 }
 
-// answer is what came back, whatever it was.
+// answer is a raw HTTP response.
 type answer struct {
 	status int
 	header http.Header
 	body   []byte
-	// again: it is not the first one, see client.patient.
+	// again means that the request was retried; see client.patient.
 	again bool
 }
 
-// errAway is of an answer that is none.
+// errAway marks a response that only reports an unavailable backend.
 var errAway = likes.Errorf(likes.ErrUnavailable, "a backend looks away")
 
-// away says whether an answer tells of a backend that did not: with an error, the last
-// known state, or a write that is kept for it.
+// away reports whether a response shows an unavailable backend: an error, a stale value or a spooled write.
 func (a answer) away() bool {
 	return a.status > http.StatusInternalServerError || a.status == http.StatusAccepted || a.header.Get("X-Stale-Data") != ""
 }
 
-// reply are the members of all answers that the suites look at.
+// reply holds the response fields that the suites check.
 type reply struct {
-	// of likes
+	// Fields of write responses.
 	Status    string `json:"-"` // set by answer.reply
 	Count     int64  `json:"count"`
 	Formatted string `json:"count_formatted"`
 	UserLiked bool   `json:"user_liked"`
 	Changed   *bool  `json:"changed"`
-	// of reads
+	// Fields of read responses.
 	ItemID string          `json:"item_id"`
 	Counts json.RawMessage `json:"counts"`
 	Liked  map[string]bool `json:"liked"`
@@ -89,7 +87,7 @@ type reply struct {
 		UserID string `json:"user_id"`
 	} `json:"likers"`
 	NextCursor string `json:"next_cursor"`
-	// of errors
+	// Fields of error responses.
 	Error  string          `json:"error"`
 	Detail string          `json:"detail"`
 	Errors json.RawMessage `json:"errors"`
@@ -201,8 +199,7 @@ func (c client) counts(ctx context.Context, items []likes.ItemID) (map[likes.Ite
 	return out, nil
 }
 
-// ok returns the reply to a call that must have succeeded. Last known values, which
-// say that they are stale, are no success: they may be as old as they like.
+// ok returns the reply to a call that must succeed. A stale response counts as a failure.
 func (a answer) ok() (reply, error) {
 	if a.header.Get("X-Stale-Data") != "" {
 		return reply{}, fmt.Errorf("a stale answer: %.300s", a.body)

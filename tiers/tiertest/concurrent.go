@@ -47,7 +47,7 @@ func concurrent(e *env, seed uint64, ops int) error {
 				default:
 					err = r.write(e.Context(), s, g, k%2 == 0, time.Duration(rng.IntN(20))*time.Millisecond)
 				}
-				// A busy machine makes a backend look away: then no answer is right too.
+				// A backend may time out on a busy machine, so unavailability is acceptable.
 				if err != nil && !errors.Is(err, likes.ErrUnavailable) {
 					errs <- err
 					return
@@ -112,7 +112,7 @@ func (r recorder) write(ctx context.Context, s likes.Service, g likes.Edge, like
 	res := apply1(ctx, s, m)
 	e := Event{Client: r.client, Kind: kind, Edge: g, Call: call, Exact: exact, Changed: res.Outcome == likes.Changed}
 	switch {
-	case res.Err == nil && res.Outcome == likes.Accepted: // a database looks away: no more is known
+	case res.Err == nil && res.Outcome == likes.Accepted: // the database timed out, so the outcome is unknown
 		e.Exact = false
 		r.h.End(&e)
 		return nil

@@ -8,18 +8,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// instances is how many processes the suites pretend: enough that two of them
-// disagree if anything is kept where only one of them sees it.
+// instances is the number of simulated processes, enough to expose state that is not shared.
 const instances = 3
 
-// check holds a tier to one sentence of the contract.
+// check tests one statement of the contract.
 type check struct {
 	// name quotes the sentence.
 	name string
 	run  func(*env)
 	// needs says whether the cluster can run it; nil: always.
 	needs func(*env) bool
-	// local: it is about what a remote service does not have.
+	// local marks a check that does not apply over HTTP.
 	local bool
 	// number is its row in the table of cases, if it has one.
 	number int
@@ -45,8 +44,8 @@ func checks() []check {
 	return all
 }
 
-// Run holds a tier to its contract, sentence by sentence, and to the cases of
-// the table that can be had at the service interface.
+// Run tests a tier against each statement of its contract, and the rows of cases.tsv that apply to the service
+// interface.
 func Run(t *testing.T, h Harness) {
 	c := h.Open(t, instances)
 	conform(t, c, func(needs func(*env) bool) bool { return needs == nil || needs(newEnv(t, c)) })
@@ -62,7 +61,7 @@ func RunFaults(t *testing.T, h Harness) {
 	conform(t, c, func(needs func(*env) bool) bool { return needs != nil && needs(with) && !needs(without) })
 }
 
-// conform runs the checks and cases that are wanted for what they need.
+// conform runs the checks and cases selected by their requirements.
 func conform(t *testing.T, c *Cluster, wanted func(needs func(*env) bool) bool) {
 	contract := c.Services[0].Contract()
 	require.True(t, contract.Tier == 0 || c.Auditor != nil && c.Drift != nil,

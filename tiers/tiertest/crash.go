@@ -26,23 +26,21 @@ type CrashTarget struct {
 	// serve command is given beside the addresses.
 	Binary    string
 	Args, Env []string
-	// ArgsOf returns what one server is given beside Args; nil: nothing.
+	// ArgsOf, if not nil, returns extra arguments for one server.
 	ArgsOf func(server int) []string
 	// ServiceToken has the scope service.
 	ServiceToken string
 	// Servers is how many processes serve at once; 0: one.
 	Servers int
-	// Balance starts what stands before the servers and returns its base URL, which all
-	// clients then call. It must not send a request twice. Nil: each client calls a
-	// server of its own.
+	// Balance starts a load balancer and returns its base URL, which all clients then call. It must not send a request
+	// twice. Nil: each client calls a server of its own.
 	Balance func(tb testing.TB, servers []*Server) (baseURL string)
 
 	// KillDB ends the database as kill -9 does and returns once it is gone;
 	// StartDB starts it and returns once it answers. Nil: it dies with likectl.
 	KillDB, StartDB func(ctx context.Context) error
-	// Quiesce returns once nothing that the process which died last as that
-	// server has sent can still be carried out: the database has none of its
-	// sessions, which bear [AppName]. Nil: that is so at once.
+	// Quiesce, if not nil, waits until a killed server's statements can no longer run, because its database sessions
+	// ([AppName]) have ended.
 	Quiesce func(ctx context.Context, server int) error
 
 	// Kills and DBKills are how often likectl and the database are killed; 0: 4
@@ -56,8 +54,7 @@ type CrashTarget struct {
 	Stripes int
 	// Applied is as [Fleet.Applied]; here counts may be later by the lag too.
 	Applied func(ctx context.Context) error
-	// Settled returns once every server shows all that was acknowledged; nothing is in
-	// flight meanwhile. Nil: that is so at once.
+	// Settled, if not nil, waits until every server shows all acknowledged writes. No request is in flight meanwhile.
 	Settled func(ctx context.Context, servers []*Server) error
 }
 
@@ -89,7 +86,7 @@ func NoSessions(ctx context.Context, dsn string, server int) error {
 	return nil
 }
 
-// Kill is what one kill met.
+// Kill holds the statistics of one kill.
 type Kill struct {
 	What string
 	// Acked writes since the kill before, and requests in flight at this one.
@@ -102,7 +99,7 @@ type Kill struct {
 	Wrong int
 }
 
-// Report is what a crash run did and found.
+// Report holds a crash run's results.
 type Report struct {
 	Seed  uint64
 	Kills []Kill
@@ -158,7 +155,7 @@ func crash(t *testing.T, target CrashTarget) (Report, error) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer func() {
 		stop()
-		if !t.Failed() { // else clients may stand before a gate that stays closed
+		if !t.Failed() { // after a failure, clients may be blocked at a closed gate
 			clients.Wait()
 		}
 	}()
@@ -251,7 +248,7 @@ func (c *crashRun) killServer(t *testing.T, n int) time.Duration {
 	require.NoError(t, s.Kill())
 	s.gate.Lock() // its clients have seen their connections break
 	balanced := c.balancer != ""
-	if balanced { // any client can be its client
+	if balanced { // any client may have been using this server
 		c.lockAllBut(n)
 	}
 	if c.target.Quiesce != nil { // before the successor has sessions of this name

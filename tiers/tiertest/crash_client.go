@@ -35,7 +35,7 @@ type crashServer struct {
 	gate sync.RWMutex
 }
 
-// crashRun is a crash suite at work.
+// crashRun is the state of a running crash suite.
 type crashRun struct {
 	target  CrashTarget
 	servers []*crashServer
@@ -96,7 +96,7 @@ func (c *crashRun) lastError() error {
 	return c.lastErr
 }
 
-// api is what client n calls.
+// api returns the endpoint for client n.
 func (c *crashRun) api(n int) client {
 	if c.balancer != "" {
 		return client{http: c.http, base: c.balancer, token: c.target.ServiceToken}
@@ -169,7 +169,7 @@ func (c *crashRun) write(ctx context.Context, n int, user likes.UserID, item lik
 	}
 }
 
-// nothingApplied are the codes of the API that say so.
+// nothingApplied lists the error codes that guarantee that a write was not applied.
 func nothingApplied(code string) bool {
 	return code == "unavailable" || code == "overloaded" || code == "fenced"
 }

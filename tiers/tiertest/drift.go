@@ -10,10 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Drift adds n to the stored counter k of a Postgres without an edge, for
-// [Cluster.Drift]. As whoever edits the table by hand has to, it gives the counter a new
-// version and tells the cache of it: of two values with one version a cache keeps what
-// it has.
+// Drift adds n to a stored Postgres counter without adding edges, for [Cluster.Drift]. It also raises the version and
+// writes a dirty row, because a cache ignores a new value with the same version.
 func Drift(ctx context.Context, dsn string, k store.Key, n int64) error {
 	conn, err := pgx.Connect(ctx, dsn)
 	if err != nil {

@@ -9,14 +9,12 @@ import (
 	"likectl/pkg/likes"
 )
 
-// FirstLikes lets one user like an item for the first time through two instances
-// at the same moment, for many rounds: exactly one of the two answers may say
-// that it changed something, and the count is 1. The obvious statement, which
+// FirstLikes lets one user like an item for the first time through two instances at the same moment, for many rounds:
+// exactly one of the two answers may say that it changed something, and the count is 1. The obvious statement, which
 // reads the old state before it has the row's lock, counts both.
 //
-// waits, if not nil, returns how often a transaction has been seen to wait for another
-// one's row so far. The rounds prove something only where they collide, so there are more
-// of them until a fiftieth of their number has: on a busy machine fewer are seen.
+// waits, if not nil, returns how often a transaction has been seen to wait for another one's row so far. Only
+// colliding rounds prove anything, so the test continues until 2% of the planned rounds have collided.
 func FirstLikes(t *testing.T, a, b likes.Service, rounds int, waits func(context.Context) (int, error)) {
 	e := newEnv(t, &Cluster{Services: []likes.Service{a, b}})
 	before := waited(e, waits)

@@ -31,13 +31,11 @@ type Cluster struct {
 	// Stripes is kafka.stripes from tier 4 on.
 	Stripes int
 
-	// Settle returns when every answer shows all that was acknowledged before:
-	// the staleness has passed, the lag is zero. Nil: that is so at once.
+	// Settle, if not nil, waits until every read reflects all acknowledged writes.
 	Settle func(ctx context.Context) error
 
-	// Restart stops an instance as a deployment would and returns its
-	// successor, which the suites use from then on. Nil for a tier whose
-	// acknowledgement is memory.
+	// Restart stops an instance as a deployment would and returns its successor, which the suites use from then on. It
+	// is nil for the in-memory service.
 	Restart func(ctx context.Context, instance int) (likes.Service, error)
 
 	// Faults are the ways to take a backend away.
@@ -65,7 +63,7 @@ type Fault struct {
 	Start func(ctx context.Context) (end func(context.Context) error, err error)
 }
 
-// FaultOf is what takes away a server that a test runs, and gives it back.
+// FaultOf builds a Fault from functions that stop and restore a server.
 func FaultOf(tb testing.TB, name string, start, end func(testing.TB)) Fault {
 	return Fault{Name: name, Start: func(context.Context) (func(context.Context) error, error) {
 		start(tb)
@@ -73,8 +71,7 @@ func FaultOf(tb testing.TB, name string, start, end func(testing.TB)) Fault {
 	}}
 }
 
-// NameOf keeps topics and keys of tests in one server apart, and those of one test's runs:
-// each has databases of its own, whose versions begin anew.
+// NameOf returns a unique name for a test run's topics and keys on a shared server.
 func NameOf(tb testing.TB) string {
 	h := fnv.New32a()
 	_, _ = fmt.Fprint(h, tb.Name(), time.Now().UnixNano()) // never fails
@@ -90,13 +87,12 @@ type T interface {
 	Logf(format string, args ...any)
 }
 
-// env is what one check works with: users and items of its own on a cluster
-// that it shares with the checks before it.
+// env gives one check its own users and items on a shared cluster.
 type env struct {
 	T
 	*Cluster
 	contract likes.Contract
-	// wait is the cluster's Settle, or what stands for it while checks take turns.
+	// wait is the cluster's Settle, or a replacement while checks are interleaved.
 	wait func(context.Context) error
 }
 
@@ -129,8 +125,7 @@ func (e *env) edge() likes.Edge {
 	return likes.Edge{Counter: likes.Likes, Item: e.item(), User: e.user()}
 }
 
-// settleTimeout is far beyond what any tier takes: a cluster that has lost an instance, say
-// by a restart that failed, never settles, and its suite is to end all the same.
+// settleTimeout ends the suite if a broken cluster never settles.
 const settleTimeout = time.Minute
 
 // settled waits until all instances show everything acknowledged so far.
@@ -149,8 +144,7 @@ func (e *env) settle() {
 	require.NoError(e, e.settled())
 }
 
-// apply performs one mutation, and again while a busy machine makes a backend look away:
-// repeating is safe.
+// apply performs one mutation, and retries if a backend times out on a busy machine.
 func (e *env) apply(s likes.Service, m likes.Mutation) (r likes.Result) {
 	err := retry.Do(e.Context(), func() error {
 		r = apply1(e.Context(), s, m)
@@ -170,8 +164,7 @@ func (e *env) do(s likes.Service, m likes.Mutation) likes.Result {
 	return r
 }
 
-// known is do for who needs the count, or an event's version: what was only accepted, since
-// a backend looked away, has none.
+// known is like do, but retries an Accepted result, which has no count or event version.
 func (e *env) known(s likes.Service, m likes.Mutation) (r likes.Result) {
 	e.Helper()
 	require.NoError(e, retry.Do(e.Context(), func() error {
@@ -228,8 +221,7 @@ func (e *env) has(g likes.Edge) likes.Membership {
 	return got[0]
 }
 
-// began returns when a like began. Where memberships may come from a cache that does
-// not know it, a listing says so.
+// began returns a like's time. It falls back to a listing, because cached memberships may lack the time.
 func (e *env) began(g likes.Edge) time.Time {
 	e.Helper()
 	m := e.has(g)
@@ -255,7 +247,7 @@ func (e *env) likers(item likes.Item, limit int) []likes.UserID {
 	return users
 }
 
-// likersAt is likers of one instance, and again as apply.
+// likersAt lists the likers from one instance, with retries like apply.
 func (e *env) likersAt(s likes.Service, item likes.Item, limit int) (users []likes.UserID, err error) {
 	err = retry.Do(e.Context(), func() (err error) {
 		users, err = walkLikers(e.Context(), s, item, limit)
@@ -353,5 +345,5 @@ func walkLikers(ctx context.Context, s likes.Service, item likes.Item, limit int
 	return all, fmt.Errorf("no end after %d pages", maxPages)
 }
 
-// patience is how long a condition that must come true may take.
+// patience is the timeout for an expected condition.
 const patience = time.Minute

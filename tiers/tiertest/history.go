@@ -23,7 +23,7 @@ const (
 	KindCount  Kind = "count"
 )
 
-// open is the end of a call whose effect may still come.
+// open is the return time of a call that may still take effect.
 const open = math.MaxInt64
 
 // Event is one call and its answer. Reads that failed are not events.
@@ -42,7 +42,7 @@ type Event struct {
 	Accepted bool `json:",omitempty"`
 	// Stale: the answer said that it may be of any age.
 	Stale bool `json:",omitempty"`
-	// Late is what a read may be older than the bound: a stall or a lag that was measured.
+	// Late extends a read's staleness bound by a measured stall or lag.
 	Late time.Duration `json:",omitempty"`
 	// Stripe is the part of its item's log that a write is in. Each is counted on its own.
 	Stripe int `json:",omitempty"`
@@ -57,13 +57,12 @@ type Event struct {
 	// Beside: the count came with a write. Its version is that of the first
 	// stored count that includes the write, which others may share.
 	Beside bool `json:",omitempty"`
-	// Own is what such a write may have added to a count from before it: 1, -1 or 0.
+	// Own is the change (1, -1 or 0) that the write's response may have added to an earlier count.
 	Own int64 `json:",omitempty"`
 }
 
-// own returns Own of the count beside a write. A tier that does not know what a write has
-// changed applies it later, and answers with an earlier count and the caller's change: where
-// others have written since, a sum that never was (docs/tier-3.md).
+// own computes Own for the count in a write's response. Tiers with a log add the caller's change to an earlier count,
+// which can give a value that the count never had (docs/tier-3.md).
 func (e Event) own() int64 {
 	switch {
 	case e.Exact:
@@ -127,9 +126,8 @@ func (h *History) End(events ...*Event) {
 	}
 }
 
-// Barrier states that no uncertain write of these clients answered so far can
-// still take effect, since whatever could have carried it out is dead, and that
-// every accepted one has.
+// Barrier records that these clients' uncertain writes can no longer take effect, and that all accepted writes have
+// been applied.
 func (h *History) Barrier(of func(client int) bool) {
 	now := h.Now()
 	h.mu.Lock()

@@ -16,9 +16,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// HTTP runs the cases of the table that are about the wire against running
-// processes. It assumes the documented API and the default item types, nothing
-// else.
+// HTTP runs the HTTP cases of cases.tsv against running processes. It assumes the documented API and the default item
+// types, nothing else.
 func HTTP(t *testing.T, target HTTPTarget) {
 	w := newWeb(t, target)
 	for _, k := range httpCases() {
@@ -29,7 +28,7 @@ func HTTP(t *testing.T, target HTTPTarget) {
 	}
 }
 
-// web is what all cases over HTTP share.
+// web holds the state that all HTTP cases share.
 type web struct {
 	HTTPTarget
 	http   *http.Client
@@ -49,13 +48,13 @@ func newWeb(t *testing.T, target HTTPTarget) *web {
 	return w
 }
 
-// webCase is one case at work.
+// webCase is the state of one running case.
 type webCase struct {
 	T
 	*web
 }
 
-// httpCase shows one row of the table over HTTP.
+// httpCase tests one row of cases.tsv over HTTP.
 type httpCase struct {
 	number int
 	web    func(*webCase)
@@ -120,8 +119,7 @@ func (w *webCase) mutate(c client, method string, item likes.ItemID) reply {
 	return r
 }
 
-// did requires what a like or unlike says that it did. One that was sent again may have been
-// carried out before.
+// did checks the outcome of a like or unlike. A retried request may already have been applied.
 func (w *webCase) did(want string, r reply) {
 	w.Helper()
 	if !r.again {
@@ -129,15 +127,14 @@ func (w *webCase) did(want string, r reply) {
 	}
 }
 
-// soon requires of a read, repeated, that all processes at its base URL show what was
-// answered before: at once, or where reads may be stale, in every read that begins
-// when the bound has passed. A read that comes early may say something else.
+// soon repeats a read until every process shows the earlier writes. Reads that start after the staleness bound must
+// show them.
 func (w *webCase) soon(read func() error) {
 	w.Helper()
 	w.within(w.Staleness, read)
 }
 
-// applied is soon for what is read from the databases.
+// applied is like soon, for data that is read from the databases.
 func (w *webCase) applied(read func() error) {
 	w.Helper()
 	w.within(w.Lag, read)
@@ -172,7 +169,7 @@ func differs[A any](what string, want, got A) error {
 	return fmt.Errorf("%s: %v, want %v", what, got, want)
 }
 
-// counted requires of all processes that they show a count.
+// counted checks that all processes show a count.
 func (w *webCase) counted(item likes.ItemID, want int64) {
 	w.Helper()
 	for i := range w.BaseURLs {
@@ -184,7 +181,7 @@ func (w *webCase) counted(item likes.ItemID, want int64) {
 	}
 }
 
-// likesOf requires of a process that it shows which of the items a client likes.
+// likesOf checks which of the items a process reports as liked by a client.
 func (w *webCase) likesOf(c client, want map[likes.ItemID]bool) {
 	w.Helper()
 	w.soon(func() error {
@@ -194,8 +191,7 @@ func (w *webCase) likesOf(c client, want map[likes.ItemID]bool) {
 	})
 }
 
-// likersAre requires of a listing, by pages of a limit, that it has these users in the
-// order of their ids.
+// likersAre pages through a listing, and checks that it has exactly these users in id order.
 func (w *webCase) likersAre(c client, item likes.ItemID, limit int, want ...likes.UserID) {
 	w.Helper()
 	w.applied(func() error {
@@ -226,7 +222,7 @@ func (w *webCase) atOnce(n int, u likes.UserID, method string, item likes.ItemID
 		require.NoError(w, <-errs)
 		a := <-answers
 		if a.status == http.StatusAccepted && w.Staleness > 0 {
-			a.status = http.StatusOK // as good, while a busy machine makes a backend look away
+			a.status = http.StatusOK // acceptable when a backend times out on a busy machine
 		}
 		statuses[a.status]++
 		r, err := a.reply()

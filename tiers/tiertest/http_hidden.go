@@ -13,14 +13,14 @@ import (
 	"likectl/pkg/likes"
 )
 
-// What of an answer has digits of its own, and is none of the number that is hidden.
+// These match the parts of a response whose digits are unrelated to the hidden count.
 var (
 	tookPattern    = regexp.MustCompile(`"took_ms":\d+`)
 	leftPattern    = regexp.MustCompile(`;[rt]=\d+`)
 	instantPattern = regexp.MustCompile(`"(as_of|liked_at)":"[^"]+"`)
 )
 
-// many is a number that nothing else in an answer has, in full and in short.
+// many is a count that appears nowhere else in a response, in full or abbreviated.
 const (
 	many      = 1847
 	manyShort = "1.8K"
@@ -73,14 +73,14 @@ func web94(w *webCase) {
 				}
 				require.Empty(w, a.header.Get("Etag"))
 				kept := "private, no-store"
-				if v.token == "" && strings.HasPrefix(call.path, "/v1/count?") { // a cache has that in place of the number from before
+				if v.token == "" && strings.HasPrefix(call.path, "/v1/count?") { // it must be cacheable, to replace the cached count
 					kept = "public, s-maxage="
 				}
 				require.Contains(w, a.header.Get("Cache-Control"), kept)
 			}
 			require.NotRegexp(w, `184[5-9]|`+regexp.QuoteMeta(manyShort), texts[loud], "%s to %s", name, v.name)
 			if again && edges[name] {
-				continue // what was sent twice may say that it had been done
+				continue // a retried request may report no change
 			}
 			require.Equal(w, texts[quiet], texts[loud], "%s to %s tells a loved item from one that is not", name, v.name)
 		}
@@ -99,14 +99,12 @@ func web94(w *webCase) {
 	require.Equal(w, int64(many+1), w.mutate(c, http.MethodPost, loud).Count)
 }
 
-// inOrder are the calls about an item, likes before what reads them, and in the end
-// as in the beginning.
+// inOrder lists the calls for an item: writes before their reads, ending in the initial state.
 var inOrder = []string{
 	"like", "save", "view", "share", "count", "all counts", "counts", "counts by body", "has", "has by body", "likers", "savers", "unlike", "unsave",
 }
 
-// inLists looks at answers about both items at once: neither their order nor a
-// neighbour's number tells anything.
+// inLists checks that neither the order nor the other item's count reveals the hidden count.
 func (w *webCase) inLists(u likes.UserID, loud, quiet likes.ItemID) {
 	w.Helper()
 	c := w.as(u, 0)

@@ -26,7 +26,7 @@ type viewer struct {
 func web92(w *webCase) {
 	owner, stranger, follower, blocked, blocker := w.newUser(), w.newUser(), w.newUser(), w.newUser(), w.newUser()
 	w.tell(http.MethodPut, "/v1/follows", fmt.Sprintf(`{"follower_id":"%d","followee_id":"%d"}`, follower, owner))
-	for _, u := range []likes.UserID{blocked, blocker} { // blocks go before follows
+	for _, u := range []likes.UserID{blocked, blocker} { // a block overrides a follow
 		w.tell(http.MethodPut, "/v1/follows", fmt.Sprintf(`{"follower_id":"%d","followee_id":"%d"}`, u, owner))
 	}
 	w.tell(http.MethodPut, "/v1/blocks", fmt.Sprintf(`{"blocker_id":"%d","blocked_id":"%d"}`, owner, blocked))
@@ -65,7 +65,7 @@ func web92(w *webCase) {
 	for _, level := range levels {
 		for _, v := range viewers {
 			item := w.newItem()
-			if v.user != 0 { // while anybody may
+			if v.user != 0 { // while the item is still public
 				w.mutate(w.as(v.user, 0), http.MethodPost, item)
 			}
 			w.owned(item, owner, ","+level.members)
@@ -74,7 +74,7 @@ func web92(w *webCase) {
 	}
 }
 
-// sees requires that all routes let the viewer at the item, or none.
+// sees checks that either all routes or none give the viewer access to the item.
 func (w *webCase) sees(v viewer, item likes.ItemID, level string, want bool) {
 	w.Helper()
 	name := level + " to " + v.name

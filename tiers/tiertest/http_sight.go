@@ -12,9 +12,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// The cases over HTTP about who may see, and so like, an item. What is told to the
-// first process holds there at once, and at the others within a second or so; so
-// all of them ask the first, and web91 the others in the end.
+// HTTP cases for visibility. A change applies immediately on the process that received it, and within about a second
+// on the others. These cases therefore use the first process; only web91 checks the rest.
 
 // tell sends a change as the product's backend and requires a 200.
 func (w *webCase) tell(method, path, body string) answer {
@@ -25,13 +24,13 @@ func (w *webCase) tell(method, path, body string) answer {
 	return a
 }
 
-// owned tells of an item with an owner; more are further members.
+// owned registers an item with an owner. more holds extra JSON members.
 func (w *webCase) owned(item likes.ItemID, owner likes.UserID, more string) {
 	w.Helper()
 	w.tell(http.MethodPut, "/v1/items", fmt.Sprintf(`{"item_id":"%d","item_type":"post","owner_id":"%d"%s}`, item, owner, more))
 }
 
-// now tells of an item, say `"state":"hidden"`.
+// now updates an item with JSON members, such as `"state":"hidden"`.
 func (w *webCase) now(item likes.ItemID, members string) {
 	w.Helper()
 	w.tell(http.MethodPut, "/v1/items", fmt.Sprintf(`{"item_id":"%d","item_type":"post",%s}`, item, members))
@@ -145,7 +144,7 @@ func web90(w *webCase) {
 	w.mutate(w.as(owner, 0), http.MethodPost, item)
 	w.shows(w.anybody(0), item, 2)
 	w.shows(w.anybody(0), sibling, 1)
-	// Likers leaves out whom the viewer is blocked from, either way.
+	// Likers omits users who block, or are blocked by, the viewer.
 	w.likersAre(w.as(fromOwner, 0), elsewhere, 10, fromOwner)
 	w.mutate(w.as(owner, 0), http.MethodPost, elsewhere)
 	for viewer, want := range map[likes.UserID][]likes.UserID{fromOwner: {fromOwner}, owner: {owner}, free: {owner, fromOwner}} {
@@ -216,7 +215,7 @@ type itemCall struct {
 	needsToken, serviceOnly  bool
 }
 
-// itemCalls are all of them, by name, as a user's token sends them.
+// itemCalls lists every call on an item, by name, as sent with a user token.
 func itemCalls(item likes.ItemID) map[string]itemCall {
 	id := strconv.FormatInt(int64(item), 10)
 	one, many := "?item_type=post&item_id="+id, "?item_type=post&item_ids="+id
@@ -253,16 +252,16 @@ func (c itemCall) asUser(u likes.UserID) itemCall {
 	return c
 }
 
-// transcript is all of an answer but what goes with the time, with the item's id blotted out.
+// transcript returns a response without its time-dependent parts and the item's id.
 func transcript(a answer, item likes.ItemID) string {
 	h := a.header.Clone()
 	h.Del("Date")
-	h.Del("Like-Mode") // of the instance, for a second after any backend was late
+	h.Del("Like-Mode") // varies if a backend was recently slow
 	for i, left := range h["Ratelimit"] {
 		h["Ratelimit"][i] = leftPattern.ReplaceAllString(left, "")
 	}
 	if tookPattern.Match(a.body) {
-		h.Del("Content-Length") // counts the digits of the time it took
+		h.Del("Content-Length") // varies with the reported duration
 	}
 	var b strings.Builder
 	fmt.Fprintln(&b, a.status)

@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/longtest"
 )
 
-// The cases over HTTP about what a user likes and what a user's items have.
+// HTTP cases for a user's totals.
 
 // totals are what GET /v1/users/{id}/totals answers.
 type totals struct {
@@ -34,13 +34,13 @@ func (w *webCase) totals(u likes.UserID) totals {
 	return t
 }
 
-// received requires what an owner's items have together.
+// received checks the total likes on an owner's items.
 func (w *webCase) received(owner likes.UserID, want int64) {
 	w.Helper()
 	w.applied(func() error { return differs("what an owner's items have", want, w.totals(owner).Received["likes"]) })
 }
 
-// given requires what a user likes in sum.
+// given checks the total likes by a user.
 func (w *webCase) given(u likes.UserID, want int64) {
 	w.Helper()
 	w.applied(func() error { return differs("what a user likes", want, w.totals(u).Given["likes"]) })
@@ -55,7 +55,7 @@ func (w *webCase) ownedWith(owner likes.UserID, n int) likes.ItemID {
 	return item
 }
 
-// web11 counts what a user gave beside what a user likes, under toggles.
+// web11 checks that a user's total matches their likes while they are toggled.
 func web11(w *webCase) {
 	const items = 6
 	toggles := 60
@@ -112,7 +112,7 @@ func web24(w *webCase) {
 	w.received(owner, 16)
 	w.shows(w.anybody(0), seven, 7)
 	w.shows(w.anybody(0), nine, 9)
-	// What hides its counts is in a sum of its own, or the sum would tell them.
+	// Hidden counts are summed separately, or the total would reveal them.
 	w.now(nine, `"counts":"hidden"`)
 	w.received(owner, 7)
 	require.Equal(w, int64(9), w.totals(owner).Hidden["likes"])
@@ -136,7 +136,7 @@ func web38(w *webCase) {
 	}
 }
 
-// web41 reads its own like at once, and looks at who may keep the answers.
+// web41 reads its own like immediately, and checks the caching headers.
 func web41(w *webCase) {
 	u, item := w.newUser(), w.newItem()
 	c := w.as(u, 0)

@@ -16,8 +16,8 @@ import (
 	"likectl/pkg/longtest"
 )
 
-// Unseen holds a running API on which items are registered (items.registered) to
-// what is not to be seen being not there: the same bytes, in the same time.
+// Unseen checks that a forbidden item is indistinguishable from a missing one, in content and in timing. The API must
+// have items.registered set.
 func Unseen(t *testing.T, target HTTPTarget) {
 	w := newWeb(t, target)
 	t.Run("case 91 over HTTP, where items are registered", func(t *testing.T) {
@@ -45,7 +45,7 @@ const (
 	maxAccuracy = 0.55
 )
 
-// unseenBytes compares items that there are with one that there never was.
+// unseenBytes compares the responses for forbidden items and for a nonexistent one.
 func unseenBytes(w *webCase) {
 	owner, outsider := w.newUser(), w.newUser()
 	unknown, private, deleted, blocked := w.newItem(), w.newItem(), w.newItem(), w.newItem()
@@ -133,8 +133,8 @@ func accuracy(a, b []time.Duration) float64 {
 		slices.SortFunc(all, func(x, y sample) int { return cmp.Compare(x.took, y.took) })
 		return all
 	}
-	// Slower than at is of the kind slow. right counts those of kind 1 above the
-	// threshold and of kind 0 at or below it, as the threshold moves up.
+	// Samples slower than at are classified as kind slow. right counts the correct classifications as the threshold
+	// rises.
 	train := label(0, half)
 	right := half
 	best, at, slow := right, time.Duration(0), 1

@@ -26,7 +26,7 @@ func web97(w *webCase) {
 		w.mutate(c, http.MethodPost, item)
 		w.counted(item, before+1)
 	}
-	want := map[likes.ItemID]bool{} // those beside are not the ones that were liked
+	want := map[likes.ItemID]bool{} // neighbouring ids must not appear liked
 	for _, item := range append(liked, apart...) {
 		want[item] = slices.Contains(liked, item)
 	}
@@ -62,7 +62,7 @@ func web97(w *webCase) {
 	}
 }
 
-// web98 shows on the wire what the numbers below show in full.
+// web98 checks abbreviated counts over HTTP. checkShort covers the full range.
 func web98(w *webCase) {
 	const n = 1049
 	item := w.newItem()
@@ -76,7 +76,7 @@ func web98(w *webCase) {
 		_, err = a.ok()
 		require.NoError(w, err)
 	}
-	if w.Lag > 0 { // the answer's count is that of the database with the own like
+	if w.Lag > 0 { // the response has the database's count plus the caller's like
 		w.counted(item, n-1)
 	}
 	r := w.mutate(w.as(w.newUser(), 0), http.MethodPost, item)

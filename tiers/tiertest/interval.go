@@ -14,22 +14,14 @@ import (
 	"likectl/pkg/shard"
 )
 
-// CheckCounts returns an error unless every count that was read, or came with an
-// issued operation, is a value the truth may have had at some instant from the
-// staleness before the call to the return. It works on histories of any size:
-// n log n, no search.
+// CheckCounts checks that every observed count was possible at some time between its call, minus the staleness, and
+// its return. It takes O(n log n).
 //
-// The truth is not known, but bounded. An edge may be in the state that an
-// operation asked for from the operation's call until another, certain one that
-// began after its return has returned; uncertain operations never end another's
-// reign. So at any instant an edge is surely liked, surely not, or either, and the
-// item's count is between the number of the first and that of all but the second.
+// An edge may be in an operation's state from that call until a later, certain operation has returned. At any time, an
+// edge is thus certainly liked, certainly not liked, or either, which bounds the item's count. Both bounds move by one
+// at a time, so checking their extremes over the interval is enough.
 //
-// That a fitting instant exists follows from the extremes alone: both bounds move
-// by one edge at a time, so between an instant where the count is too high for
-// the bounds and one where it is too low there is one where it fits.
-//
-// With stripes a count is a sum, and each stripe has its own instant within the same staleness.
+// With stripes a count is a sum, and each stripe may be from a different time in the interval.
 func CheckCounts(events []Event, staleness time.Duration) error {
 	type target struct {
 		counter likes.Counter
@@ -66,7 +58,7 @@ func CheckCounts(events []Event, staleness time.Duration) error {
 	return joinSome(errs)
 }
 
-// since is the earliest instant at which what a read showed may have been true.
+// since returns the earliest time that a read's result may date from.
 func (e Event) since(staleness time.Duration) int64 {
 	if e.Stale {
 		return math.MinInt64
@@ -74,10 +66,8 @@ func (e Event) since(staleness time.Duration) int64 {
 	return e.Call - int64(staleness+e.Late)
 }
 
-// Staleness returns how far behind the truth the counts that were read were at
-// most, as far as the history shows: the least bound, to a millisecond, with which
-// [CheckCounts] accepts them, and limit if none up to it does. Answers that said
-// they are stale are left out.
+// Staleness returns the smallest bound, in whole milliseconds and at most limit, with which [CheckCounts] passes. It
+// ignores results flagged as stale.
 func Staleness(events []Event, limit time.Duration) time.Duration {
 	events = slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Kind == KindCount && e.Stale })
 	steps := int(limit / time.Millisecond)
@@ -85,7 +75,7 @@ func Staleness(events []Event, limit time.Duration) time.Duration {
 	return time.Duration(n) * time.Millisecond
 }
 
-// joinSome keeps a report readable.
+// joinSome joins the first few errors, to keep a report short.
 func joinSome(errs []error) error {
 	const shown = 10
 	if len(errs) > shown {
@@ -105,7 +95,7 @@ type step struct {
 	low, top int64
 }
 
-// inStripes notes each event's stripe, for a tier that has so many.
+// inStripes assigns each event its stripe.
 func inStripes(events []Event, stripes int) []Event {
 	for i := range events {
 		events[i].Stripe = shard.Stripe(events[i].Edge.User, max(1, stripes))
@@ -159,7 +149,7 @@ func stepsOf(es []Event) []step {
 	for i := len(certain) - 1; i >= 0; i-- {
 		earliest[i] = min(certain[i].Return, earliest[i+1])
 	}
-	// until is when an operation that returned then has surely been overruled.
+	// until gives the time by which an operation has certainly been overridden.
 	until := func(returned int64) int64 {
 		return earliest[sort.Search(len(certain), func(i int) bool { return certain[i].Call > returned })]
 	}

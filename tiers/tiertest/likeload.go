@@ -54,10 +54,10 @@ func (l *liker) Answered(_ load.Kind, status int, body []byte) string {
 	}
 }
 
-// refused is the fault of a like that was refused and told when to come again.
+// refused labels a like that was rejected with Retry-After.
 const refused = "refused"
 
-// WarmUp is before what a [LikeLoad] records.
+// WarmUp is the unrecorded start of a [LikeLoad].
 const WarmUp = time.Second / 2
 
 // LikeLoad puts likes on a server, each by another user.
@@ -66,9 +66,8 @@ type LikeLoad struct {
 	Host, Token string
 }
 
-// Run puts load on the server: so many likes a second over so many connections, or
-// with a rate of 0 as many as are answered. A share of them, hot, is of one item. A like
-// that finds no connection free within patience is not sent; 0: it waits.
+// Run sends likes at the given rate, or at full speed if it is 0. The fraction hot goes to one item. A like is dropped
+// if no connection is free within patience, unless that is 0.
 func (s LikeLoad) Run(t *testing.T, rate float64, connections int, length time.Duration, hot float64, patience time.Duration) load.Result {
 	t.Helper()
 	got, err := load.Run(t.Context(), load.Config{

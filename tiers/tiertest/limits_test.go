@@ -111,9 +111,7 @@ limits:
 	require.EqualValues(t, 0, u.likes(1))
 }
 
-// TestALoweredLimit lowers a limit under the API. The program reads its limits
-// when it starts and has forgotten by then what was used; what it keeps while it
-// runs is this.
+// TestALoweredLimit lowers a limit in a running API, where earlier usage must carry over.
 func TestALoweredLimit(t *testing.T) {
 	tiertest.Case(t, 113)
 	secret := make([]byte, auth.SecretSize)

@@ -12,20 +12,18 @@ import (
 	"likectl/pkg/likes"
 )
 
-// CheckEdges returns an error unless every edge is a linearisable register that
-// begins as not liked: each certain write takes effect once between its call and
-// its return, each uncertain one at most once, and memberships and exact
-// outcomes show the state of their instant. The last acknowledged operation thus
-// wins, since the reads after it must show it.
+// CheckEdges returns an error unless every edge is a linearisable register that begins as not liked: each certain
+// write takes effect once between its call and its return, each uncertain one at most once, and memberships and exact
+// outcomes show the state of their instant. The last acknowledged operation thus wins, since the reads after it must
+// show it.
 //
-// With a staleness a membership may be from up to that much before its call, in any
-// order with others: then each is held against what the edge can have been in that
-// time, and writes alone are linearised. (Reads that overlap with all writes of some
-// seconds are a search without end.)
+// With a staleness a membership may be from up to that much before its call, in any order with others: each is then
+// checked against the edge's possible states, and only writes are linearised. Including such reads would make the
+// search too slow.
 func CheckEdges(events []Event, staleness time.Duration) error {
 	var errs []error
 	for g, es := range byEdge(events) {
-		// What is as old as it likes to be says nothing about order.
+		// Results flagged as stale impose no order.
 		es = slices.DeleteFunc(es, func(e Event) bool { return e.Kind == KindHas && e.Stale })
 		if staleness > 0 {
 			writes := slices.DeleteFunc(slices.Clone(es), func(e Event) bool { return !e.write() })
@@ -36,7 +34,7 @@ func CheckEdges(events []Event, staleness time.Duration) error {
 		for i, e := range es {
 			ops[i] = porcupine.Operation{ClientId: e.Client, Input: e, Call: e.Call, Return: e.Return}
 		}
-		// An edge has few operations at once; a minute is for those that fail.
+		// Valid histories are checked quickly. The timeout is for invalid ones.
 		switch porcupine.CheckOperationsTimeout(registerModel(), ops, time.Minute) {
 		case porcupine.Ok:
 		case porcupine.Illegal:
@@ -48,9 +46,8 @@ func CheckEdges(events []Event, staleness time.Duration) error {
 	return errors.Join(errs...)
 }
 
-// checkStaleReads returns the memberships that the edge had at no instant from the
-// staleness before the call to the return: see [CheckCounts], of which this is the case
-// of one edge.
+// checkStaleReads returns the memberships that were never true within their staleness bound. It is [CheckCounts] for a
+// single edge.
 func checkStaleReads(g likes.Edge, writes, events []Event, staleness time.Duration) (errs []error) {
 	b := newBounds(stepsOf(writes))
 	for _, e := range events {
@@ -122,13 +119,11 @@ func describe(es []Event) string {
 	return b.String()
 }
 
-// onItsWay is for how long the database still begins what a killed instance has sent it: the
-// default of write.timeout.
+// onItsWay is how long a killed instance's write can still start: the default write.timeout.
 const onItsWay = 5 * time.Second
 
-// CheckLast returns the edges whose state does not fit what their only writer was
-// answered: the last acknowledged operation, or an uncertain one after it or still on
-// its way then. Edges with several writers are left to [CheckEdges].
+// CheckLast returns the single-writer edges whose state matches neither the last acknowledged operation nor an
+// uncertain one that could have followed it. [CheckEdges] covers edges with several writers.
 func CheckLast(events []Event, state map[likes.Edge]bool) map[likes.Edge]error {
 	lost := map[likes.Edge]error{}
 	for g, es := range byEdge(events) {

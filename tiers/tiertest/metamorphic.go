@@ -84,7 +84,7 @@ func generate(rng *rand.Rand, n, instances int, restarts, future bool) []string 
 		switch rng.IntN(8) {
 		case 0:
 			return "replay " + op + edge + fmt.Sprintf(" @%d", past(rng.IntN(50)))
-		case 1: // rarely from the future, far enough apart for issues between
+		case 1: // a rare future clock, with room for new operations in between
 			if rng.IntN(4) == 0 && future {
 				at := time.Date(2060, 1, 1, rng.IntN(50), 0, 0, 0, time.UTC)
 				return "replay " + op + edge + fmt.Sprintf(" @%d", likes.ClockAt(at, 2))

@@ -15,17 +15,15 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Outage is something that happens to a fleet while it is used.
+// Outage is a fault injected into a fleet under load.
 type Outage struct {
 	Name string
-	// Start begins it and returns once it is in force; end returns once what was
-	// away is there again. A nil end: it was over at once.
+	// Start injects the fault. end, if not nil, removes it and waits for the backend to recover.
 	Start func(ctx context.Context) (end func(context.Context) error, err error)
 	// For is how long it is left in force at least. It ends once its modes have shown and
 	// the service has answered a run of reads and writes without a failure.
 	For time.Duration
-	// Modes are the modes of operation that answers may show meanwhile; all of them
-	// must be seen, 1 need not.
+	// Modes lists the degradation modes expected during the outage. All except mode 1 must be observed.
 	Modes []int
 	// May are further modes that the outage explains, and that need not be seen.
 	May []int
@@ -38,7 +36,7 @@ type Outage struct {
 	Lost bool
 }
 
-// Fleet is a tier in service as users meet it.
+// Fleet is a running deployment of a tier.
 type Fleet struct {
 	// URL is what clients call: a load balancer before the instances.
 	URL string
@@ -51,8 +49,7 @@ type Fleet struct {
 	Contract likes.Contract
 	// Stripes is kafka.stripes from tier 4 on.
 	Stripes int
-	// Settled returns once everything accepted is applied and every cache has been
-	// told.
+	// Settled returns once everything accepted is applied and every cache is current.
 	Settled func(ctx context.Context) error
 	// Applied returns once the databases have all that the log holds now; nil without a log.
 	// Memberships may be later than the contract's bound by the lag that it measures.
@@ -64,12 +61,11 @@ type Fleet struct {
 	Calm time.Duration
 }
 
-// Outages lets things happen to a fleet one after another while clients like, unlike
-// and read through its load balancer, one reader polls a count,
-// and others carry version tokens between the instances. Then it judges the whole
-// history: the service stayed available, nothing acknowledged is lost, every count and membership was true within
-// the contract's bounds unless it said that it is stale, and at rest counts equal
-// edges. The report says what every outage met.
+// Outages injects faults into a fleet one after another while clients like, unlike and read through its load balancer,
+// one reader polls a count, and others carry version tokens between the instances. Then it judges the whole history:
+// the service stayed available, nothing acknowledged is lost, every count and membership was true within the
+// contract's bounds unless it said that it is stale, and at rest counts equal edges. The report has each outage's
+// statistics.
 func Outages(t *testing.T, fleet Fleet, outages ...Outage) OutageReport {
 	t.Helper()
 	r, err := newOutageRun(t, fleet).run(t, outages)
@@ -106,8 +102,8 @@ func (r *outageRun) run(t *testing.T, outages []Outage) (OutageReport, error) {
 	return r.end(t, slices.ContainsFunc(outages, func(o Outage) bool { return o.Lost }))
 }
 
-// steady lets time pass under load until the outage has shown and the service answers
-// steadily, and reports whether it came to that.
+// steady waits under load until the outage's modes have appeared and the service responds steadily. It returns false
+// on timeout.
 func (r *outageRun) steady(t *testing.T, o Outage) bool {
 	t.Helper()
 	// Only the end of a long outage counts: caches and leases have run out by then.
@@ -124,8 +120,7 @@ func (r *outageRun) steady(t *testing.T, o Outage) bool {
 	return err == nil
 }
 
-// outage lets one happen, waits until every instance is well again, and lets the
-// fleet rest. It reports whether there is a point in going on.
+// outage injects one fault and waits for full recovery. It reports whether the suite can continue.
 func (r *outageRun) outage(t *testing.T, o Outage) bool {
 	t.Helper()
 	began := r.h.Now()
@@ -217,15 +212,14 @@ func (r *outageRun) end(t *testing.T, mayLose bool) (OutageReport, error) {
 	return r.report, err
 }
 
-// audit reads all edges and counts of one instance and holds them against each other
-// and against what was acknowledged.
+// audit reads all edges and counts of one instance and compares them with each other and with the acknowledged writes.
 func (r *outageRun) audit(ctx context.Context, url string, mayLose bool) error {
 	state := map[likes.Edge]bool{}
 	liked := map[likes.ItemID]int64{}
 	for n := range r.clients {
 		user := likes.UserID(1 + n)
 		has, stale, err := r.hasOf(ctx, url, user)
-		if err != nil || stale || len(has) < len(r.items) { // one of several databases may look away
+		if err != nil || stale || len(has) < len(r.items) { // one of several databases may have timed out
 			return errors.Join(err, fmt.Errorf("%d of %d memberships of user %d, stale: %v", len(has), len(r.items), user, stale))
 		}
 		for item, yes := range has {

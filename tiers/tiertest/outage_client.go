@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/longtest"
 )
 
-// outageRun is an outage suite at work.
+// outageRun is the state of a running outage suite.
 type outageRun struct {
 	fleet   Fleet
 	http    *http.Client

@@ -7,8 +7,7 @@ import (
 	"slices"
 )
 
-// An outage lasts until the service has answered so many reads and writes in a row as it
-// should, and so does the rest after it.
+// The numbers of consecutive successful reads and writes that end an outage or the rest after it.
 const steadyReads, steadyWrites = 100, 20
 
 // call is how one request of an outage run ended.
@@ -21,8 +20,7 @@ type call struct {
 	failure error
 }
 
-// unmet says what the calls since the start of an outage lack to show that it was in force
-// and that the service went on.
+// unmet describes the missing evidence that an outage took effect and that the service kept working.
 func (o Outage) unmet(calls []call) error {
 	modes := map[int]bool{}
 	var reads, writes int
@@ -57,7 +55,7 @@ func (o Outage) unmet(calls []call) error {
 	return nil
 }
 
-// violations returns the calls that the outage does not explain, and no stall of the machine.
+// violations returns the failed calls that neither the outage nor a machine stall explains.
 func (o Outage) violations(calls []call, excused func(part) bool) error {
 	var errs []error
 	for _, c := range calls {

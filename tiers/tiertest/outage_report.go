@@ -10,15 +10,13 @@ import (
 	"time"
 )
 
-// Phase is what a part of an outage run met.
+// Phase holds the statistics of one part of an outage run.
 type Phase struct {
 	Name string
-	// Lasted is how long the outage was in force, Back how long after its end every
-	// instance applied writes again, Full when all said mode 1, which they hold back for
-	// a second (pkg/ladder).
+	// Lasted is the outage's duration. Back is the time from its end until all instances applied writes, and Full
+	// until all reported mode 1.
 	Lasted, Back, Full time.Duration
-	// Writes were applied, Accepted kept for later, Refused surely not applied;
-	// of Uncertain ones nobody knows.
+	// Counts of writes by outcome: applied, spooled, rejected and unknown.
 	Writes, Accepted, Refused, Uncertain int
 	// P50 and P99 are those of the writes that were applied or accepted.
 	P50, P99 time.Duration
@@ -28,7 +26,7 @@ type Phase struct {
 	Modes map[int]int
 }
 
-// OutageReport is what an outage run met and found.
+// OutageReport holds an outage run's results.
 type OutageReport struct {
 	Seed   uint64
 	Phases []*Phase
@@ -37,7 +35,7 @@ type OutageReport struct {
 	Stalls int
 	// OwnReads were made with a token and showed the write.
 	OwnReads int
-	// Staleness is how far counts were behind at most, of those that did not say so.
+	// Staleness is the greatest lag of counts that were not flagged as stale.
 	Staleness time.Duration
 	// Lost edges and Wrong counts at rest, over all instances.
 	Lost, Wrong int
@@ -58,7 +56,7 @@ func (r *outageRun) edit(f func(now *Phase)) {
 	f(r.now)
 }
 
-// percentiles fills in those of the present phase.
+// percentiles computes the current phase's latencies.
 func (r *outageRun) percentiles() {
 	r.edit(func(now *Phase) {
 		took := r.took[now]

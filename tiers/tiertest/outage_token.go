@@ -34,9 +34,8 @@ func (r *outageRun) carry(ctx context.Context, n int) {
 	}
 }
 
-// readOwn reads an edge and a count that only this client writes, with the token of
-// its last write. Another write of its own that was only accepted may come on top
-// later, so an answer is held against the token's write only while there is none.
+// readOwn reads an edge and a count that only this client writes, with the token of its last write. It checks the
+// result only if none of the client's writes is still spooled.
 func (r *outageRun) readOwn(ctx context.Context, url, token string, user likes.UserID, item likes.ItemID, like bool) {
 	body := fmt.Sprintf(`{"user_id":"%d","item_type":"%s","item_ids":["%d"]}`, user, typeName, item)
 	a, stale, err := r.read(ctx, url, http.MethodPost, "/v1/has_liked", body, "Like-Min-Version", token)

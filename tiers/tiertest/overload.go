@@ -17,11 +17,9 @@ import (
 const (
 	// inFlight and maxWait are the server's http.max_in_flight and http.max_wait.
 	inFlight, maxWait = 1024, time.Second
-	// forbearance is for how long a user waits for one of them to be free.
+	// forbearance is how long a simulated user waits for a free connection.
 	forbearance = 100 * time.Millisecond
-	// onset is how long an overload lasts before it is measured. Until then the crowd connects
-	// and the line forms, and what is answered was due in the warm-up and is not recorded: the
-	// more of it, the slower the machine is.
+	// onset is the unmeasured start of an overload, while clients connect and the queue builds up.
 	onset = 2 * time.Second
 	// overloadSets is how often a measurement may be made before it fails.
 	overloadSets = 5
@@ -29,28 +27,26 @@ const (
 	maxResident = 512 << 10
 )
 
-// overloads are multiples of what the server carries, with what must be left of that.
+// overloads lists multiples of the server's capacity, each with the fraction of throughput that must remain.
 var overloads = []struct{ factor, least float64 }{{2, 0.7}, {5, 0.5}}
 
-// crowd is how many connections an overload comes over: as many as the server has in the service,
-// and a line long enough to be served from its end, so that some are refused. It goes with the
-// knee since a refusal costs two thirds of a like: a fixed number would measure the machine.
+// crowd returns the number of connections for an overload: enough to fill the service and overflow its queue. It
+// scales with the server's capacity, so that the result does not depend on the machine.
 func crowd(knee float64) int { return min(inFlight+int(0.75*knee*maxWait.Seconds()), 4000) }
 
-// OverloadTarget is a server to be given more than it carries.
+// OverloadTarget is a server to overload.
 type OverloadTarget struct {
 	LikeLoad
 	// Server is the process.
 	Server *Server
 }
 
-// Overload requires of a server that has only a part of the processor, so that the load
-// generator beside it is not the limit: twice the load that it carries leaves 70 % of
-// what it does at best, five times that is no collapse, what is refused is told
-// when to come again, its memory is bounded, and two seconds later all is as before. What
-// it carries is measured before and after each overload, and the ratios a quarter down
-// from the best are compared: on a busy machine noise only ever takes away.
-// LIKECTL_TEST_OVERLOAD is how long each step takes.
+// Overload tests a CPU-limited server beyond its capacity. At twice its capacity it must keep 70% of its throughput,
+// and at five times it must not collapse. Rejections must have Retry-After, memory must stay bounded, and it must
+// recover within two seconds.
+//
+// Capacity is measured before and after each overload. The upper quartile of the ratios is used, since noise only
+// lowers them. LIKECTL_TEST_OVERLOAD sets each step's duration.
 func Overload(t *testing.T, target OverloadTarget) {
 	t.Helper()
 	length := 3 * time.Second
@@ -92,13 +88,13 @@ func (o *overload) keeps(factor, least float64) {
 	}
 }
 
-// quarterDown is the value a quarter down from the largest.
+// quarterDown returns the upper quartile.
 func quarterDown(all []float64) float64 {
 	sorted := slices.Sorted(slices.Values(all))
 	return sorted[len(sorted)-1-len(sorted)/4]
 }
 
-// overload is one such test.
+// overload is the state of one overload test.
 type overload struct {
 	*testing.T
 	load   LikeLoad
@@ -129,7 +125,7 @@ func (o *overload) overloaded(factor, knee float64) float64 {
 	of, drained := r.Kinds[ColdLike], r.Took-length
 	for fault := range of.Errors {
 		if strings.HasPrefix(fault, "202 ") {
-			continue // a backend did not answer in time, and the like is kept for it
+			continue // a backend timed out, and the like was spooled
 		}
 		require.Equal(o, "503 "+refused, fault, "a refusal says when to come again, and nothing else goes wrong")
 	}
@@ -141,8 +137,8 @@ func (o *overload) overloaded(factor, knee float64) float64 {
 	return good
 }
 
-// recovers says whether P99 from two seconds after five times the load on is as before. A
-// server too slow for that has the time of its last request: a whole wait, and a full service.
+// recovers reports whether P99 is back to normal two seconds after a fivefold overload. A slow server also gets time
+// to drain its queue.
 func (o *overload) recovers() bool {
 	knee := o.knee()
 	before := at(o.load.Run(o.T, knee/2, 256, o.length, 0, forbearance), 99)
@@ -154,7 +150,7 @@ func (o *overload) recovers() bool {
 	return drained <= max(2*time.Second-WarmUp, last) && after <= 2*before+10*time.Millisecond
 }
 
-// at is a quantile, in percent, of what answers took from when they were due.
+// at returns a latency percentile, measured from when requests were due.
 func at(r load.Result, q float64) time.Duration {
 	return time.Duration(r.Kinds[ColdLike].Latency.ValueAtQuantile(q)) * time.Microsecond
 }

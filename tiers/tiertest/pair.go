@@ -113,8 +113,8 @@ func (p *pair) apply(instance int, call string) error {
 	return nil
 }
 
-// outcomeKnown reports whether the outcome is determined. That of a replay is
-// not beside another one of its edge: a batch may take the newest of them only.
+// outcomeKnown reports whether the outcome is determined. It is not for several replays of one edge, since a batch may
+// apply only the newest.
 func (p *pair) outcomeKnown(ms []likes.Mutation, i int) bool {
 	if !p.e.contract.ExactChanged {
 		return false
@@ -142,7 +142,7 @@ func (p *pair) mutation(text string) (likes.Mutation, error) {
 		m.Op, m.Edge.Counter, m.Event = likes.Add, likes.Views, p.events[number(words[0])]
 		words = words[1:]
 	}
-	if len(words) > 0 && !p.e.Remote { // there every operation is issued
+	if len(words) > 0 && !p.e.Remote { // the HTTP API has no replays
 		clock, err := strconv.ParseInt(words[0][1:], 10, 64)
 		if err != nil {
 			return m, err

@@ -85,8 +85,7 @@ func (b *broken) Blocked(ctx context.Context, viewer likes.UserID, users []likes
 	return err
 }
 
-// The cases about who may see what fail for what they are about, and pass without a
-// bug.
+// Each visibility case fails for its planted bug, and passes without it.
 func TestPlantedSightBugsAreCaught(t *testing.T) {
 	all := []int{11, 22, 23, 24, 37, 38, 41, 90, 91, 92, 94}
 	header := func(name, value string) func(http.Handler, http.ResponseWriter, *http.Request) {
@@ -171,8 +170,7 @@ func (r *rewriter) WriteHeader(status int) {
 	r.ResponseWriter.WriteHeader(status)
 }
 
-// What tells items apart by the clock notices 50 µs, or up to four times that on a
-// machine that is as much slower.
+// The timing classifier detects a difference of 50 µs, or up to four times that on a slower machine.
 func TestPlantedDelayIsCaught(t *testing.T) {
 	longtest.Only(t, "timing")
 	const least, most = 50 * time.Microsecond, 200 * time.Microsecond

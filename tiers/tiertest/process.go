@@ -32,7 +32,7 @@ func Likectl(tb testing.TB, bin string, env []string, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// Server is a `likectl serve` of its own.
+// Server is a `likectl serve` process.
 type Server struct {
 	// URL is the API's base URL. It stays the same over restarts.
 	URL string
@@ -104,7 +104,7 @@ func (s *Server) Launch() error {
 	}
 	defer func() { _ = log.Close() }()     // the process has its own copy
 	s.cmd = exec.Command(s.bin, s.args...) //nolint:noctx // it outlives any context and is killed by Kill
-	// The suites like faster than anybody may. env comes later and can say else.
+	// Disable rate limits, which the suites would exceed. env can override this.
 	s.cmd.Env = append(append(append(os.Environ(), "LIKECTL_LIMITS_ENABLED=false"), s.env...), s.with...)
 	s.cmd.Stdout, s.cmd.Stderr = log, log
 	if err := s.cmd.Start(); err != nil {
@@ -120,8 +120,7 @@ func (s *Server) Launch() error {
 	return nil
 }
 
-// With sets what the next start has in its environment besides, instead of what it was
-// given so before.
+// With sets extra environment variables for the next start, replacing those of an earlier call.
 func (s *Server) With(env ...string) { s.with = env }
 
 // PID returns the process id, for tracing.

@@ -121,7 +121,7 @@ func (r *remote) cuttable(api http.Handler) http.HandlerFunc {
 	}
 }
 
-// everyone is all users at once: what concerns one is asked with that user's token.
+// everyone is a service that sends each call with its user's token.
 type everyone struct {
 	r *remote
 	c *apiclient.Client
@@ -129,7 +129,7 @@ type everyone struct {
 
 var _ likes.Service = (*everyone)(nil)
 
-// of returns the client of a user; of nobody and of impossible users, somebody's.
+// of returns a user's client, or an arbitrary one for an invalid user.
 func (s *everyone) of(u likes.UserID) *apiclient.Client {
 	if u <= 0 {
 		u = 1

@@ -7,8 +7,7 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// The oracle behind the API, through pkg/client, passes what it passes without:
-// with a service's token, and with each user's own.
+// The reference model passes the same suite through the API and pkg/client, with service and user tokens.
 
 func TestRemoteConformance(t *testing.T) {
 	for name, scope := range map[string]auth.Scope{"service": auth.Service, "users": auth.User} {

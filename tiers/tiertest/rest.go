@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/retry"
 )
 
-// A busy machine makes a backend look away for a moment. Then an answer is an error, or the
-// last known state and says so; these ask again, for whoever knows what must be read.
+// On a busy machine a backend can time out, giving an error or a stale result. These helpers retry until the result is
+// fresh.
 
 // ReadCounts reads the counts of items in one call.
 func ReadCounts(ctx context.Context, s likes.Service, c likes.Counter, items ...likes.Item) (counts []likes.Count, err error) {

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// A membership may show what was so within the staleness, and nothing older.
+// A membership may be as old as the staleness bound, but no older.
 func TestCheckEdges_HoldsStaleReadsToTheirBound(t *testing.T) {
 	g := likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}
 	at := func(d time.Duration) int64 { return int64(d) }

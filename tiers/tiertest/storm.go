@@ -9,9 +9,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Storm has n users like an item through all instances, some at a time, and returns when
-// all have been answered; half calls between when half of them have. The last tenth of them
-// come when it has returned, however long that takes.
+// Storm has n users like an item through all instances. It calls between at the halfway point, and holds back the last
+// tenth of the likes until that returns.
 func Storm[S likes.Service](t *testing.T, all []S, item likes.Item, n int, half func()) {
 	t.Helper()
 	const clients = 64

@@ -20,7 +20,7 @@ type turns struct {
 	err     error // of the last round
 }
 
-// longTurn is work that may leave the log so far behind that the next check's reads would be stale.
+// longTurn is the duration after which a check may have left enough backlog to make the next check's reads stale.
 const longTurn = 500 * time.Millisecond
 
 // inTurns runs the checks. Each gets the function to call instead of settle.
@@ -50,7 +50,7 @@ func (t *turns) wait(ctx context.Context) error {
 	return t.err
 }
 
-// yield settles for those that wait, unless others can still work first.
+// yield lets another check run, or settles the cluster if all are waiting.
 func (t *turns) yield(ctx context.Context) {
 	if t.waiting == 0 || t.waiting < t.left && time.Since(t.since) < longTurn {
 		return

@@ -54,7 +54,7 @@ func startWatchdog(t *testing.T, h *History, applied func(context.Context) error
 	})
 	if applied != nil {
 		running.Go(func() {
-			// What was appended just after the last question is only covered by the next one.
+			// A record appended just after one poll is covered only by the next.
 			for last := h.Now(); ctx.Err() == nil; _ = retry.Sleep(ctx, 200*time.Millisecond) {
 				if asked := h.Now(); applied(ctx) == nil || ctx.Err() != nil {
 					w.add(&w.lags, part{last, h.Now()})
@@ -79,8 +79,8 @@ func (w *watchdog) excuses(call part) bool {
 	return slices.ContainsFunc(w.stalls, func(s part) bool { return s.from <= call.to && call.from <= s.to+int64(aftermath) })
 }
 
-// allow lets each read be later by the longest stall that overlaps its bound, and reads of the
-// lagging kinds also by the longest lag that does. Exact reads stay exact.
+// allow extends each read's staleness bound by the longest overlapping stall and, for lagging kinds, the longest
+// overlapping lag. Exact reads get no allowance.
 func (w *watchdog) allow(events []Event, staleness time.Duration, lagging ...Kind) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -54,7 +54,7 @@ func run() error {
 	return app.Start()
 }
 
-// connect opens SQLite with the pragmas of PocketBase, but for synchronous.
+// connect opens SQLite with PocketBase's pragmas, except for synchronous.
 func connect(synchronous string) core.DBConnectFunc {
 	return func(path string) (*dbx.DB, error) {
 		return dbx.Open("sqlite", path+"?_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL)&_pragma=journal_size_limit(200000000)"+

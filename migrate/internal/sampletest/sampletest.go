@@ -77,7 +77,7 @@ func Config(tb testing.TB, format string, args ...any) string {
 	return path
 }
 
-// Response is what the API said.
+// Response is an API response.
 type Response struct {
 	Status  int
 	Body    map[string]any
@@ -121,7 +121,7 @@ const Edge = `{"user_id":"%d","item_id":"%d","item_type":"post"}`
 
 const view = `{"item_id":"5","item_type":"post","event_id":"` + ViewID + `"}`
 
-// Fill writes the sample, but for its erasures.
+// Fill writes the sample, except for its erasures.
 func (s *Service) Fill(tb testing.TB) {
 	tb.Helper()
 	var likes, unlikes []string
@@ -149,7 +149,7 @@ func (s *Service) Fill(tb testing.TB) {
 	s.Call(tb, 200, "PUT", "/v1/blocks", `{"item_id":"6","item_type":"post","blocked_id":"3"}`)
 }
 
-// Answers returns what the reads of the sample answer, without what depends on the time of asking.
+// Answers returns the responses to the sample's reads, without time-dependent fields.
 func (s *Service) Answers(tb testing.TB) map[string]string {
 	tb.Helper()
 	var paths, ids []string
@@ -180,8 +180,8 @@ func (s *Service) Answers(tb testing.TB) map[string]string {
 	return answers
 }
 
-// RequireRules checks what no read shows: an erased user cannot like, a private item cannot be
-// liked, and a view counts once.
+// RequireRules checks the rules that only writes reveal: an erased user cannot like, a private item cannot be liked,
+// and a view counts once.
 func (s *Service) RequireRules(tb testing.TB) {
 	tb.Helper()
 	require.Equal(tb, "erased", s.Call(tb, 403, "POST", "/v1/like", Edge, Erased, 7).Body["error"])

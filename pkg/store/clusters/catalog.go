@@ -44,7 +44,7 @@ func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item,
 	return s.dbs[0].Owned(ctx, owner, after, limit)
 }
 
-// totalsPage is how many edges or items are read at once to add them up.
+// totalsPage is the page size for summing a user's totals.
 const totalsPage = 1000
 
 // Totals implements [store.Catalog] by paging through the user's likes and
@@ -56,7 +56,7 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 	return SumTotalsOf(ctx, s, s.dbs[0], user)
 }
 
-// SumTotals adds up a user's totals by pages, for a store that has them in no one place.
+// SumTotals computes a user's totals page by page, for stores that cannot do it in one query.
 func SumTotals(ctx context.Context, s DB, user likes.UserID) (store.Totals, error) {
 	return SumTotalsOf(ctx, s, s, user)
 }
@@ -66,7 +66,7 @@ func SumTotalsOf(ctx context.Context, s DB, first any, user likes.UserID) (store
 	if err := likes.CheckUser(user); err != nil {
 		return store.Totals{}, err
 	}
-	restricts, err := s.Restricts(ctx) // without rows of items all of them are live, and nobody's
+	restricts, err := s.Restricts(ctx) // with no registered items, all are live and have no owner
 	if err != nil {
 		return store.Totals{}, err
 	}

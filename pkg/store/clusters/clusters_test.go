@@ -21,7 +21,7 @@ import (
 
 var start = time.Date(2025, 6, 1, 12, 0, 0, 0, time.UTC)
 
-// write is a like, or an unlike, at so many microseconds.
+// write is a like, or an unlike, at the given microsecond.
 func write(user likes.UserID, id likes.ItemID, liked bool, micros int64) store.Write {
 	at := start.Add(time.Duration(micros) * time.Microsecond)
 	return store.Write{
@@ -82,8 +82,7 @@ func TestNewRefusesWhatWouldLoseLikes(t *testing.T) {
 	require.ErrorContains(t, err, "database 1")
 }
 
-// TestWhileOneIsAway: what the others know is answered, and nothing is taken for an answer
-// that is none.
+// TestWhileOneIsAway: the other databases' items are served, and failures never look like results.
 func TestWhileOneIsAway(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -218,7 +217,7 @@ func TestWalkOverTombstones(t *testing.T) {
 	}
 }
 
-// TestWhatIsElsewhereIsNotSeen: a database may hold what is left of slots that it had.
+// TestWhatIsElsewhereIsNotSeen: rows left behind by a slot move are ignored.
 func TestWhatIsElsewhereIsNotSeen(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -411,7 +410,7 @@ func (h hesitant) StepErase(ctx context.Context, user likes.UserID, _ int) (stor
 	return h.Store.StepErase(ctx, user, 1)
 }
 
-// TestDatabase0FinishesLast: what it has finished is finished.
+// TestDatabase0FinishesLast: an erasure that is finished in database 0 is finished everywhere.
 func TestDatabase0FinishesLast(t *testing.T) {
 	t.Parallel()
 	dbs := files(t, 3, sqlite.Open)
@@ -506,8 +505,7 @@ func TestAnErasureThatOneDatabaseCouldNotRecord(t *testing.T) {
 	}
 }
 
-// TestARecordThatIsMissingInOneDatabase, as in one that was restored from a backup, is made
-// again, unless nobody knows any more into whom.
+// TestARecordThatIsMissingInOneDatabase, as after a restore, is recreated, unless the merge target is no longer known.
 func TestARecordThatIsMissingInOneDatabase(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

@@ -49,7 +49,7 @@ func newRaw(tb testing.TB, slots shard.Map, dbs []storetest.Store) raw {
 // Databases says that the suite is not run over one.
 func (r raw) Databases() int { return len(r.dbs) }
 
-// Exec changes rows wherever they are; what the suite inserts is the catalog's.
+// Exec runs a statement on every database. Inserts are catalog rows.
 func (r raw) Exec(ctx context.Context, statement string) error {
 	for i, db := range r.dbs {
 		if i > 0 && strings.HasPrefix(statement, "insert") {
@@ -62,7 +62,7 @@ func (r raw) Exec(ctx context.Context, statement string) error {
 	return nil
 }
 
-// Int adds up: what the suite asks for are numbers of rows.
+// Int sums over the databases, since the suite only queries row counts.
 func (r raw) Int(ctx context.Context, query string) (sum int64, err error) {
 	for _, db := range r.dbs {
 		n, err := db.Int(ctx, query)

@@ -29,7 +29,7 @@ func openBench(b *testing.B, packed kafka.Compression) *kafka.Log {
 	return l
 }
 
-// processor returns what this process has used of processors.
+// processor returns this process's CPU time.
 func processor() time.Duration {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
@@ -79,8 +79,7 @@ func benchAppend(b *testing.B, l *kafka.Log, together bool, n int) {
 	b.ReportMetric(float64((processor()-used).Nanoseconds())/1e3/float64(appended), "cpu-µs/record")
 }
 
-// BenchmarkIdle is what 64 readers cost that have nothing to read; an operation is a
-// second of it.
+// BenchmarkIdle measures 64 idle readers. One operation is one second.
 func BenchmarkIdle(b *testing.B) {
 	l := openBench(b, kafka.None)
 	ctx, stop := context.WithCancel(b.Context())

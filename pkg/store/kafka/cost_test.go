@@ -64,7 +64,7 @@ func TestReadersAtTheEndShareFetches(t *testing.T) {
 	require.Less(t, requests.Load(), int64(16), "one to each broker, and some for readers that were late")
 }
 
-// Whoever gets nothing from a partition that ends later takes the offsets between for gaps.
+// A caller would mistake an empty read before the partition's end for a gap.
 func TestEveryReaderGetsItsRecordThoughOthersFillTheAnswer(t *testing.T) {
 	t.Parallel()
 	c := config(t, containers.SharedKafka(t).Addr())
@@ -90,7 +90,7 @@ func TestEveryReaderGetsItsRecordThoughOthersFillTheAnswer(t *testing.T) {
 	}
 }
 
-// oneByOne appends so many likes to partition 0, each as a batch of its own.
+// oneByOne appends likes to partition 0, each as a batch of its own.
 func oneByOne(ctx context.Context, l store.Log, n int) error {
 	for range n {
 		parts := []store.Part{{Records: []store.Record{record("1:1", string(event))}}}

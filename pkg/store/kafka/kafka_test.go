@@ -24,7 +24,7 @@ func config(t *testing.T, addr string) kafka.Config {
 	t.Helper()
 	c := kafka.Default("t-"+likes.NewEventID(time.Now()).String(), addr)
 	c.Partitions, c.Replication, c.MinISR = 8, 1, 1
-	// The machine may be busy; what is about the timeout sets its own.
+	// Use long timeouts for a busy machine. Timeout tests set their own.
 	c.Timeout = 30 * time.Second
 	return c
 }
@@ -205,7 +205,7 @@ func TestSinceFindsTheFirstRecordOfATime(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []int64{0, want[0], want[1], 0, 0, 0, 0, 0}, since, ago)
 	}
-	for _, long := range []time.Time{{}, time.Unix(-5, 0)} { // before what Kafka can be asked for
+	for _, long := range []time.Time{{}, time.Unix(-5, 0)} { // earlier than any Kafka timestamp
 		since, err := l.Since(t.Context(), long)
 		require.NoError(t, err)
 		require.Equal(t, make([]int64, 8), since)
@@ -278,7 +278,7 @@ func TestARecordThatIsTooLargeIsTheCallersMistake(t *testing.T) {
 	require.Empty(t, readAll(t, l, 0, 0))
 }
 
-// TestNobodyAsksForACallerWhoHasGone: nothing is sent, and that is what it says.
+// TestNobodyAsksForACallerWhoHasGone: with a cancelled context nothing is sent, and the error says so.
 func TestNobodyAsksForACallerWhoHasGone(t *testing.T) {
 	t.Parallel()
 	l := open(t, config(t, containers.SharedKafka(t).Addr()))
@@ -293,8 +293,7 @@ func TestNobodyAsksForACallerWhoHasGone(t *testing.T) {
 	require.Empty(t, readAll(t, l, 0, 0))
 }
 
-// TestKilledAndPausedBroker: what was acknowledged is there afterwards, each partition in
-// the order of its acknowledgements, and a broker that stands still costs the timeout.
+// TestKilledAndPausedBroker: acknowledged records survive in order, and a paused broker causes a timeout.
 func TestKilledAndPausedBroker(t *testing.T) {
 	t.Parallel()
 	broker := containers.StartKafka(t)

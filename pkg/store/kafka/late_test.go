@@ -49,7 +49,7 @@ func TestAnInstanceStartsWithoutKafka(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, r.Close())
 
-	// What somebody has to mend is said at once, if Kafka answers.
+	// If Kafka is up, configuration errors are reported immediately.
 	c.Partitions = 8
 	require.Eventually(t, func() bool {
 		var other *kafka.Late

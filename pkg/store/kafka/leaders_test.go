@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/store/kafka"
 )
 
-// inProcess starts so many brokers whose answers a test can change.
+// inProcess starts in-process brokers whose responses a test can alter.
 func inProcess(t *testing.T, n int) *kfake.Cluster {
 	t.Helper()
 	brokers, err := kfake.NewCluster(kfake.NumBrokers(n))

@@ -11,9 +11,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// auditTimeout bounds one step of an audit and one repair. An item's edges must
-// be counted in one snapshot, about a second for a million of them, so the
-// timeout of the small statements does not fit.
+// auditTimeout limits one audit step or repair. It exceeds the usual timeout, because counting a million edges in one
+// snapshot takes about a second.
 const auditTimeout = 10 * time.Minute
 
 const (
@@ -192,8 +191,8 @@ func (s *Store) patiently(ctx context.Context, options pgx.TxOptions, f func(pgx
 	})
 }
 
-// estimateSQL is the size of the table, less the share of it that the statistics
-// give to tallies. So few values are always among the most common ones.
+// estimateSQL is the table's estimated size minus the tallies. There are few distinct counters, so the statistics list
+// all of them as most common values.
 const estimateSQL = `
 select (greatest(reltuples, 0) * coalesce((
 	select sum(share) from pg_stats, unnest(most_common_vals::text::int[], most_common_freqs) as m(value, share)

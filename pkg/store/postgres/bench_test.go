@@ -34,8 +34,7 @@ func BenchmarkCommit(b *testing.B) {
 	}
 }
 
-// BenchmarkLayouts is what a cache in front and partitions add to a like: dirty rows
-// are written, and removed 32 at a time.
+// BenchmarkLayouts measures the cost of dirty rows and partitions: dirty rows are written, and removed 32 at a time.
 func BenchmarkLayouts(b *testing.B) {
 	server := containers.SharedPostgres(b)
 	for _, size := range []int{1, 64, 512} {
@@ -114,7 +113,7 @@ func benchmarkCommit(b *testing.B, server *containers.Postgres, c postgres.Confi
 	b.ReportMetric(n/b.Elapsed().Seconds(), "likes/s")
 	b.ReportMetric(float64((server.CPU(b)-busy).Microseconds())/n, "serverµs/like")
 	requireExact(b, s)
-	require.NoError(b, s.Close()) // its sessions report what they wrote
+	require.NoError(b, s.Close()) // sessions publish their statistics when they end
 	var after containers.WALStats
 	poll(b, "the sessions have reported", func() bool {
 		last := after

@@ -28,20 +28,15 @@ func catalogStatements() []statement {
 	}
 }
 
-// The writes have two last parameters: the hashes of the users whom a row would
-// name, none of whom may be erased, and the instant after which they must not begin
-// (see inTime). They answer with one row, or with none if that is not so: then they
-// have changed nothing.
+// Each write ends with two parameters: the hashes of the users that it names, and a deadline (see inTime). It returns
+// one row. If a user is erased or the deadline has passed, it changes nothing and returns no row.
 const (
-	// -1 or 0, where it is no value, keeps what is stored; a new row begins as
-	// store.ItemChange says.
+	// A parameter of -1, or of 0 where that is not a valid value, keeps the stored value. New rows get the defaults of
+	// store.ItemChange.
 	//
-	// ON CONFLICT waits for the row's lock and compares with the row as it is; it
-	// keeps the lock where nothing is to be changed too. So same, which reads the
-	// newest version of a row because it locks, reads the one that was compared.
-	// A row that is younger than this statement's snapshot it cannot see: then
-	// there is no answer although the statement was in time, and the next attempt
-	// sees it.
+	// ON CONFLICT locks the current row even if it changes nothing, so the locking read in "same" returns the row that
+	// was compared. That read cannot see a row inserted after the statement's snapshot. The statement then returns
+	// nothing, and is retried.
 	putItemSQL = `
 with t as materialized (
 	select clock_timestamp() <= $8::timestamptz and not exists (select from erasures where user_hash = any($7::uuid[])) as ok),
@@ -66,8 +61,8 @@ same as (
 select true, owner_id, level, state, hide_counts from up
 union all select false, owner_id, level, state, hide_counts from same`
 
-	// Of a row that is to be there and one that is not, either statement waits for
-	// whoever has it in hand: exactly one of equal changes finds it different.
+	// Both the insert and the delete wait for concurrent writers of the row, so exactly one of several identical
+	// changes reports a change.
 	pairTimeSQL = `
 with t as materialized (
 	select clock_timestamp() <= $5::timestamptz and not exists (select from erasures where user_hash = any($4::uuid[])) as ok),
@@ -101,9 +96,8 @@ gone as (
 )
 
 const (
-	// Five descents of primary keys for every item, whether it has a row or not and
-	// whatever the others find: "exists" or "or" would leave some out, and how long
-	// it takes would tell what may not be told. Nobody is user 0.
+	// Always make five primary key lookups per item. "exists" or "or" would short-circuit, and the timing would reveal
+	// private items. User 0 stands for no user.
 	factsSQL = `
 select n, i.owner_id is not null, coalesce(i.owner_id, 0), coalesce(i.level, 0::smallint), coalesce(i.state, 0::smallint),
 	coalesce(i.hide_counts, false),
@@ -128,8 +122,7 @@ select item_type, item_id, level, hide_counts from items
 where owner_id = $1::bigint and owner_id > 0 and (item_type, item_id) > ($2::smallint, $3::bigint) and state = 1
 order by item_type, item_id limit $4::bigint`
 
-	// State 1 is live. "owner_id > 0" names the index's predicate, which a plan for
-	// every user cannot prove otherwise.
+	// State 1 is live. "owner_id > 0" repeats the partial index's predicate, which a generic plan cannot infer.
 	totalsSQL = `
 select 0, e.counter, count(*)
 from (select counter, item_type, item_id from edges where user_id = $1::bigint and liked offset 0) e

@@ -238,8 +238,8 @@ func TestPutsAfterAServerClockThatJumped(t *testing.T) {
 	require.Equal(t, int64(11), n)
 }
 
-// TestAnEqualPutInFlightIsWaitedFor: the row, or its version, is younger than the
-// snapshot of the put that waited for it, which is answered with it all the same.
+// TestAnEqualPutInFlightIsWaitedFor: a put that waited for a concurrent one must return the row, although it is newer
+// than the put's snapshot.
 func TestAnEqualPutInFlightIsWaitedFor(t *testing.T) {
 	r := newRaw(t, containers.SharedPostgres(t))
 	watch := raw{Store: r.Store, conn: connect(t, r.dsn), dsn: r.dsn}

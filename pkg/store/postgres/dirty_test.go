@@ -20,8 +20,7 @@ func marked(t testing.TB, s store.Edges, w store.Write) (id int64) {
 	return id
 }
 
-// TestCleaningWaitsForNoDisk: what a commit of likes costs is its flush, and
-// removing rows must not cost as much again.
+// TestCleaningWaitsForNoDisk: deleting dirty rows must not add a second flush to each commit.
 func TestCleaningWaitsForNoDisk(t *testing.T) {
 	server := containers.StartPostgres(t, "wal_writer_delay=10s", "autovacuum=off", "checkpoint_timeout=1h")
 	r := newCached(t, server)
@@ -55,8 +54,8 @@ func TestCleaningPassesByWhatIsBeingRemoved(t *testing.T) {
 	require.Equal(t, ids[0], rows[0].ID)
 }
 
-// TestARowBeginsToAgeAfterTheWaitForLocks: else somebody would take it over from a
-// writer who is about to tell the cache.
+// TestARowBeginsToAgeAfterTheWaitForLocks: otherwise another instance would process the row while its writer is about
+// to update the cache.
 func TestARowBeginsToAgeAfterTheWaitForLocks(t *testing.T) {
 	r := newCached(t, containers.SharedPostgres(t))
 	_, release := locked(t, r, 1)
@@ -112,7 +111,7 @@ func TestOlderHistoriesAreRefused(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, n)
 
-	// The timeline is part of the id: what is promoted gives the numbers again.
+	// The id includes the timeline, because a promoted replica reuses row numbers.
 	require.EqualValues(t, 1, id>>47)
 	require.NoError(t, r.Exec(t.Context(), "update likectl_meta set epoch = 2"))
 	require.NoError(t, r.Clean(t.Context(), []int64{id + 1<<47}))

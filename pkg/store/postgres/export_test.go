@@ -10,7 +10,7 @@ import (
 // IssueSQL is the statement under test, for transactions that a test holds open.
 const IssueSQL = issueSQL
 
-// ReplaySQL is that of replays.
+// ReplaySQL is the statement for replays.
 const ReplaySQL = replaySQL
 
 // AuditSQL compares the next counters of a walk.

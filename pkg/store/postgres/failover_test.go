@@ -127,8 +127,7 @@ func TestPromotionLosesNothing(t *testing.T) {
 	require.NoError(t, connect(t, pair.Standby.DSN("postgres")).QueryRow(t.Context(),
 		"select count(*) from edges where item_id = 1000 and user_id = 4").Scan(&n))
 	require.Equal(t, 1, n)
-	// One that knows only the old primary takes it for what it is; one that has seen
-	// the new history does not.
+	// A store that has seen only the old primary accepts it. One that has seen the new history rejects it.
 	old := config(pair.Primary.DSN("postgres"))
 	stale := openBy(t, old)
 	require.NoError(t, stale.Counts(t.Context(), likes.Likes, []likes.Item{{Type: 1, ID: 1}}, make([]store.CountRow, 1)))
@@ -138,8 +137,8 @@ func TestPromotionLosesNothing(t *testing.T) {
 	require.ErrorContains(t, err, "older history")
 }
 
-// TestReplica reads a standby, tells how far behind it is, and goes on while its
-// primary is away and after its promotion.
+// TestReplica reads a standby, tells how far behind it is, and goes on while its primary is down and after its
+// promotion.
 func TestReplica(t *testing.T) {
 	pair, s := openPair(t)
 	_, err := postgres.Open(t.Context(), config(pair.Standby.DSN("postgres")))
@@ -227,9 +226,8 @@ func TestReplica(t *testing.T) {
 	check(3)
 }
 
-// TestAReplicaOfTheOldTimelineIsNotClose: a primary that went on after its standby was
-// promoted, and then became a standby itself, is far ahead by its places in the log, and
-// has nothing of what the new primary commits.
+// TestAReplicaOfTheOldTimelineIsNotClose: a former primary that kept writing has a higher WAL position, but none of
+// the new primary's commits.
 func TestAReplicaOfTheOldTimelineIsNotClose(t *testing.T) {
 	pair, s := openPair(t)
 	require.NoError(t, commit(t.Context(), s, like(1, 1)))

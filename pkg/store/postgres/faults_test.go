@@ -266,8 +266,8 @@ func TestTerminatedSessionIsUncertain(t *testing.T) {
 	awaitCommit(t, r, like(1, 1))
 }
 
-// TestReadsOutliveTerminatedSessions: a server that restarts leaves a pool of dead
-// sessions behind, and a read that finds one is no sign that the server is away.
+// TestReadsOutliveTerminatedSessions: a server that restarts leaves a pool of dead sessions behind, and a read that
+// finds one is no sign that the server is down.
 func TestReadsOutliveTerminatedSessions(t *testing.T) {
 	r := newRaw(t, containers.SharedPostgres(t))
 	observer := connect(t, r.dsn)

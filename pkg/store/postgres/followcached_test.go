@@ -10,9 +10,8 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// TestFollowCached: what a command writes whose configuration does not name the cache
-// is seen by the instances that have one, and a server that would write behind their
-// backs says so.
+// TestFollowCached: a command without a configured cache still writes dirty rows, and a server that would not logs a
+// warning.
 func TestFollowCached(t *testing.T) {
 	r := newCached(t, containers.SharedPostgres(t))
 	rows := func() int64 {

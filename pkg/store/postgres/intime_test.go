@@ -36,9 +36,8 @@ func TestWhatWasGivenUpDoesNotComeBack(t *testing.T) {
 	requireUnlikedAfter(t, r, unlike.Edge, "application_name = 'slow'")
 }
 
-// TestWhatWaitedPastItsTimeDoesNotComeBack: a batch has begun in time and waits for the lock of
-// its first edge, and its sender is cut off, so that no cancellation arrives. It must not undo
-// what is answered of its second edge after it was given up.
+// TestWhatWaitedPastItsTimeDoesNotComeBack: a batch starts in time, waits for a lock, and loses its connection. It
+// must not overwrite a later acknowledged write to its second edge.
 func TestWhatWaitedPastItsTimeDoesNotComeBack(t *testing.T) {
 	server := containers.SharedPostgres(t)
 	r := newRaw(t, server)

@@ -11,8 +11,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// TestJoin: who is erased in the first database is so in one that joins it, under the
-// same hash, and whoever is being merged there is gone on with here.
+// TestJoin: a joining database gets the first one's erasures and hash key, and continues its unfinished merges.
 func TestJoin(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -84,8 +83,7 @@ func TestJoin(t *testing.T) {
 	require.NotContains(t, err.Error(), "hush")
 }
 
-// TestJoinErasesWhatABackupBroughtBack: of users who are erased in the first database, one
-// that was restored from before has rows again, and nobody would come to remove them.
+// TestJoinErasesWhatABackupBroughtBack: erased users whose rows reappear in a restored database are erased again.
 func TestJoinErasesWhatABackupBroughtBack(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

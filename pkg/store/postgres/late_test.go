@@ -15,8 +15,8 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// TestADatabaseThatIsAwayIsOpenedLate: what Open looks at is looked at when it is back, and
-// until that is found good nothing is read or written.
+// TestADatabaseThatIsAwayIsOpenedLate: the startup checks run once the database is back. Nothing is read or written
+// until they pass.
 func TestADatabaseThatIsAwayIsOpenedLate(t *testing.T) {
 	server := containers.StartPostgres(t)
 	good, bare := server.Database(t), server.Database(t)

@@ -74,7 +74,7 @@ func benchmarkWindow(b *testing.B, server *containers.Postgres, mix, kind string
 	n := float64(b.N * size)
 	b.ReportMetric(n/b.Elapsed().Seconds(), "events/s")
 	b.ReportMetric(float64((server.CPU(b)-busy).Microseconds())/n, "serverµs/event")
-	require.NoError(b, s.Close()) // its sessions report what they wrote
+	require.NoError(b, s.Close()) // sessions publish their statistics when they end
 	var after containers.WALStats
 	poll(b, "the sessions have reported", func() bool {
 		last := after

@@ -14,8 +14,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// What every ledger keeps is in storetest; here is what only several connections to one
-// server can show.
+// storetest covers the ledger's contract. These tests need several connections to one server.
 
 const (
 	topic = "likes"
@@ -182,8 +181,8 @@ func TestLedgerPlans(t *testing.T) {
 	}
 }
 
-// TestLeasesFromAFasterClockHaveEnded: the server's clock was set back by minutes, or another
-// server has taken its place, and who had leased then is dead.
+// TestLeasesFromAFasterClockHaveEnded: the server's clock was set back by minutes, or another server has taken its
+// place, and the lease holder has died.
 func TestLeasesFromAFasterClockHaveEnded(t *testing.T) {
 	t.Parallel()
 	r := newCached(t, containers.SharedPostgres(t))
@@ -216,7 +215,7 @@ func TestWhoIsBlindLeavesItToOthers(t *testing.T) {
 	require.Equal(t, 2, held("b", false), "the others come with the next call of a")
 	require.Zero(t, held("a", true))
 	require.Equal(t, 4, held("b", false))
-	// Programs from before the column count as who sees.
+	// Members of an earlier release are assumed to reach the log.
 	var n int
 	require.NoError(t, r.conn.QueryRow(t.Context(), "select count(*) from likectl_lease($1, 4, 'c', interval '1 minute')", topic).Scan(&n))
 	require.Zero(t, n, "b has them still")

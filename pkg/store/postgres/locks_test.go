@@ -21,7 +21,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// answer is what a client is told about its like.
+// answer is the result of a client's like.
 type answer struct {
 	was   bool
 	count int64
@@ -43,8 +43,7 @@ func testEdge(round, i int) likes.Edge {
 	return likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(round*1000 + i + 1)}, User: 7}
 }
 
-// violations returns what clients were told that cannot be, and counts that are
-// not their edges.
+// violations returns impossible results, and counts that differ from their edges.
 func (w waits) violations(t *testing.T, r raw) (found []string) {
 	t.Helper()
 	holder := connect(t, r.dsn)
@@ -93,8 +92,7 @@ func (w waits) violations(t *testing.T, r raw) (found []string) {
 	return found
 }
 
-// judge compares what the clients of each edge were told with each other and
-// with the stored count.
+// judge checks each edge's results against each other and against the stored count.
 func judge(t *testing.T, r raw, edges []likes.Edge, told [][]answer) (found []string) {
 	t.Helper()
 	for i, e := range edges {

@@ -11,7 +11,7 @@ const (
 	mixedCountsStatement    = "likectl_mixed_counts"
 	mixedRegistersStatement = "likectl_mixed_registers"
 
-	// In a from clause, unnest would store each array first.
+	// In a from clause, unnest would materialize each array first.
 	mixedCountsSQL = `
 select n, k.count, k.version
 from (select unnest($1::smallint[]) as c, unnest($2::smallint[]) as t, unnest($3::bigint[]) as id,

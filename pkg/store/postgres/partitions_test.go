@@ -35,7 +35,7 @@ func newPartitioned(tb testing.TB, server *containers.Postgres) raw {
 	return raw{Store: openBy(tb, c), conn: connect(tb, dsn), dsn: dsn}
 }
 
-// TestPartitionedSuite: all is as in one table, and the cache is told.
+// TestPartitionedSuite runs the store suites on a partitioned table with dirty rows.
 func TestPartitionedSuite(t *testing.T) {
 	server := containers.SharedPostgres(t)
 	open := func(tb testing.TB) storetest.Store { return newPartitioned(tb, server) }
@@ -124,9 +124,8 @@ var (
 	sorts   = regexp.MustCompile(`(Incremental )?Sort  `)
 )
 
-// TestStatementsOverPartitions reads the plans that sessions keep: what concerns a
-// user touches the user's partition alone, what concerns an item all of them, in
-// order and a page of each, and counts none.
+// TestStatementsOverPartitions checks the cached plans. User queries touch one partition, item queries read one
+// ordered page of each, and counts touch none.
 func TestStatementsOverPartitions(t *testing.T) {
 	const users, items = 800, 10
 	r := newPartitioned(t, containers.SharedPostgres(t))
@@ -188,8 +187,8 @@ func TestStatementsOverPartitions(t *testing.T) {
 	}
 }
 
-// TestADumpDoesNotMakeTheSchemaStopLikes: a step that waits for a table has everybody wait who
-// comes after it, for as long as a dump takes.
+// TestADumpDoesNotMakeTheSchemaStopLikes: a migration that waited for a dump's table lock would block all later
+// writers.
 func TestADumpDoesNotMakeTheSchemaStopLikes(t *testing.T) {
 	server := containers.SharedPostgres(t)
 	dump := func(r raw) pgx.Tx {
@@ -213,7 +212,7 @@ func TestADumpDoesNotMakeTheSchemaStopLikes(t *testing.T) {
 		require.NoError(t, tx.Rollback(t.Context()))
 	}
 
-	// There is something to do: it is done when the dump is over, and nobody waits long.
+	// A pending migration runs after the dump, and never blocks writers for long.
 	r := newCached(t, server)
 	tx := dump(r)
 	ended := make(chan error, 1)

@@ -103,8 +103,8 @@ func TestBeginEraseWaitsForWritesUnderWay(t *testing.T) {
 	}
 }
 
-// TestNoEraseFinishesBeforeWritesUnderWay: who began the erasure gave up waiting,
-// and whoever goes on with it waits too.
+// TestNoEraseFinishesBeforeWritesUnderWay: if BeginErase stopped waiting for running writes, the final step must wait
+// for them.
 func TestNoEraseFinishesBeforeWritesUnderWay(t *testing.T) {
 	h := hold(t)
 	eraser := open(t, h.dsn)
@@ -201,9 +201,8 @@ func requireNothing(t *testing.T, r raw) {
 	requireExact(t, r)
 }
 
-// TestStepsLockAsWritersDo makes a batch and a step meet at rows of items 1 and 2
-// behind a transaction that holds the row of item 1: whoever had taken item 2
-// before item 1 would hold up the other one for ever.
+// TestStepsLockAsWritersDo makes a batch and a step meet at rows of items 1 and 2 behind a transaction that holds the
+// row of item 1: locking item 2 first would deadlock.
 func TestStepsLockAsWritersDo(t *testing.T) {
 	for name, c := range map[string]struct {
 		into likes.UserID

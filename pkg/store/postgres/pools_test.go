@@ -108,8 +108,7 @@ func TestWritesOutOfOrderAreRefused(t *testing.T) {
 	require.Zero(t, n)
 }
 
-// TestReadsLeaveConnectionsToWrites: audits and repairs that hang, and reads
-// behind them, keep neither a commit nor the sign of life waiting.
+// TestReadsLeaveConnectionsToWrites: hung audits, repairs and reads must not delay commits or health checks.
 func TestReadsLeaveConnectionsToWrites(t *testing.T) {
 	const each = 25
 	r := newRaw(t, containers.SharedPostgres(t))

@@ -8,14 +8,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// read runs a statement that changes nothing, when it is its turn among the
-// reads. Every failure is ErrUnavailable.
+// read runs a query through the read queue. Every failure is ErrUnavailable.
 func (s *Store) read(ctx context.Context, what, statement string, encode func(*params), row func([][]byte)) error {
 	return s.readIn(ctx, what, statement, encode, func(likes.Epoch) {}, row)
 }
 
-// readIn is read for answers that tell their epoch: begin gets it before the rows,
-// once per attempt.
+// readIn is like read, but passes the connection's epoch to begin at the start of each attempt.
 func (s *Store) readIn(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -26,9 +24,8 @@ func (s *Store) readIn(ctx context.Context, what, statement string, encode func(
 	return s.query(ctx, what, statement, encode, begin, row)
 }
 
-// admit waits until one of the connections that commits leave is free. Reads
-// wait here and not for the pool, which commits would share: it serves who came
-// first.
+// admit waits for a connection that is not reserved for commits. Reads queue here because the pool is FIFO, and
+// commits would otherwise wait behind them.
 func (s *Store) admit(ctx context.Context) error {
 	if err := s.ready(ctx); err != nil || store.IsPassing(ctx) {
 		return err
@@ -55,7 +52,7 @@ func (s *Store) query(ctx context.Context, what, statement string, encode func(*
 	defer s.params.Put(p)
 	p.reset()
 	encode(p)
-	told := false // row was called, and cannot take that back
+	told := false // once a row is delivered, the query cannot be retried
 	err := persist(ctx, func(err error) bool { return again(err) || ended(err) && !told }, func() error {
 		return s.with(ctx, func(on session) error {
 			begin(on.epoch)

@@ -153,8 +153,7 @@ func view(id int64, n byte) store.Add {
 	return store.Add{Key: key, Event: likes.EventID{n, 1}, At: time.Now().UTC().Truncate(time.Microsecond)}
 }
 
-// TestTablesAreUsedAsDesigned holds the physical design to its reasons: no table
-// is ever scanned, and toggles touch no index.
+// TestTablesAreUsedAsDesigned checks the physical design: no table is ever scanned, and toggles touch no index.
 func TestTablesAreUsedAsDesigned(t *testing.T) {
 	const users, items, toggles = 2000, 10, 4000
 	r := newRaw(t, containers.SharedPostgres(t))

@@ -191,7 +191,7 @@ func TestOnlyOthersSlotsAreDropped(t *testing.T) {
 	}
 }
 
-// TestAPlacingFences whoever applies the log by the map before, and is done once.
+// TestAPlacingFences aggregators that use the previous map, and is idempotent.
 func TestAPlacingFences(t *testing.T) {
 	t.Parallel()
 	r := newCached(t, containers.SharedPostgres(t))

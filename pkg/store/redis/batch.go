@@ -9,33 +9,31 @@ import (
 	"likectl/pkg/store"
 )
 
-// batch is one call, by node. T is the commands of one cell. Batches and their
-// commands are used again and again: what a call allocates is then the answers, one
-// string with all its keys, and what the driver needs for a pipeline.
+// batch holds one call's commands, grouped by node. T holds the commands for one entry. Batches are pooled, so a call
+// allocates only its results, one string for all keys, and the driver's pipeline.
 type batch[T any] struct {
 	fresh func() *T
-	// text has the keys of all cells, ends where each of them ends.
+	// text holds all keys concatenated, and ends their end offsets.
 	text   []byte
 	ends   []int
 	groups []*group[T]
 	used   int
 }
 
-// group is what goes to one node.
+// group holds the commands for one node.
 type group[T any] struct {
 	client *driver.Client
 	node   *node
-	// at has the position in the call of each cell.
+	// at holds each entry's index in the call.
 	at    []int
 	cells []*T
 	cmds  []driver.Cmder
-	// text and ends are of the values, as in batch.
+	// text holds all values concatenated, and ends their end offsets.
 	text []byte
 	ends []int
 }
 
-// split groups the cells with a prefix by the node that has them now. It calls fail for a key whose
-// node is not known, and set with a command for each other.
+// split groups entries by node. It calls fail for a key whose node is unknown, and set for every other key.
 func (b *batch[T]) split(ctx context.Context, s *Store, prefix string, keys []store.CellKey, set func(c *T, i int, key string), fail func(i int, err error)) {
 	b.splitNamed(ctx, s, len(keys), s.names(prefix, keys), set, fail)
 }
@@ -103,7 +101,7 @@ func (b *batch[T]) group(s *Store, client *driver.Client) *group[T] {
 	return g
 }
 
-// run calls f for each group, at once if there are several.
+// run calls f for each group concurrently.
 func (b *batch[T]) run(f func(*group[T])) {
 	var rest sync.WaitGroup
 	for _, g := range b.groups[min(1, b.used):b.used] {
@@ -128,7 +126,7 @@ func (g *group[T]) exec(ctx context.Context) {
 	_, _ = p.Exec(ctx)
 }
 
-// shared translates errors that many cells of a group have in common once.
+// shared caches the translation of an error that many entries of a group share.
 type shared struct{ from, to error }
 
 func (s *shared) of(err error, translate func(error) error) error {

@@ -13,7 +13,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// truth is what is cached: a count under a lock.
+// truth is the authoritative count, under a lock.
 type truth struct {
 	mu      sync.Mutex
 	version int64
@@ -32,10 +32,9 @@ func (u *truth) change() store.CellValue {
 	return value(u.version, u.version*10)
 }
 
-// TestWritersReadersAndEvictions runs the protocol of a cache as tier 2 does, from
-// two instances, while cells are evicted. Two things are true at any time: after a
-// writer's put nobody reads anything older, and a value is what it was with its
-// version.
+// TestWritersReadersAndEvictions runs the protocol of a cache as tier 2 does, from two instances, while cells are
+// evicted. Two things are true at any time: after a writer's put nobody reads anything older, and each value matches
+// its version.
 func TestWritersReadersAndEvictions(t *testing.T) {
 	const cellsUsed, rounds, workers = 4, 150, 8
 	both(t, func(t *testing.T, addrs []string) {
@@ -136,7 +135,7 @@ func TestSlotsMove(t *testing.T) {
 	require.LessOrEqual(t, s.failures(keys), len(names), "MOVED, for the one slot, which keys may share")
 	eventually(t, 30*time.Second, func() bool { return s.failures(keys) == 0 }, "the state was read again")
 	require.Equal(t, to, s.masterOf(keys[0]))
-	s.misses(keys[0]) // its label is of the node where it was
+	s.misses(keys[0]) // it has the label of its previous node
 	s.fill(value(2, 2), keys...)
 	s.holds(value(2, 2), keys...)
 }

@@ -13,7 +13,7 @@ import (
 // over by moving an address leaves open connections on the old primary, which is then a replica;
 // only new ones reach its successor.
 type dialer struct {
-	tls     *tls.Config // nil: none
+	tls     *tls.Config // may be nil
 	timeout time.Duration
 
 	mu      sync.Mutex

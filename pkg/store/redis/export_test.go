@@ -38,7 +38,7 @@ func (s *Store) Key(k store.CellKey) string {
 	return string(s.names(s.cfg.Prefix, []store.CellKey{k})(nil, 0))
 }
 
-// TTL is what a value is kept for.
+// TTL returns a value's time to live.
 func TTL(long time.Duration, young bool) time.Duration { return ttl(long, young) }
 
 // AppendValue and ParseValue are the text of values.
@@ -47,7 +47,7 @@ func AppendValue(label string, v store.CellValue) string { return string(appendV
 // ParseValue reads it.
 func ParseValue(text string) (string, store.CellValue, bool) { return parseValue(text) }
 
-// BeatsKey is the name of the signs of life in Redis.
+// BeatsKey is the Redis key of the heartbeats.
 func (s *Store) BeatsKey() string { return s.beatsKey() }
 
 // AssumeStandalone treats a cluster as if a proxy hid it.

@@ -180,9 +180,8 @@ func (s cells) failures(keys []store.CellKey) (n int) {
 	return n
 }
 
-// TestLostWrites: the master is cut off from the other nodes, and goes on; what
-// its replica, promoted, does not know never counts, nor does what the old master
-// still has once it has to join again.
+// TestLostWrites: a partitioned master keeps accepting writes while its replica is promoted. Neither node's values
+// from before the failover may be served.
 func TestLostWrites(t *testing.T) {
 	c := containers.StartRedisCluster(t, "--cluster-allow-reads-when-down", "no")
 	cfg := config(c.Addrs()...)
@@ -264,8 +263,8 @@ func TestServerIsAwayAtFirst(t *testing.T) {
 	s.holds(value(2, 2), counter(1))
 }
 
-// TestAClusterThatNobodyHasCreated: its node answers, and has no slots. It is away until it
-// has, and not there without any master to ask.
+// TestAClusterThatNobodyHasCreated: its node answers, and has no slots. It is down until it has, and not there without
+// any master to ask.
 func TestAClusterThatNobodyHasCreated(t *testing.T) {
 	server := containers.StartRedis(t, "--cluster-enabled", "yes")
 	s := open(t, config(server.Addr()))
@@ -286,7 +285,7 @@ func TestAClusterThatNobodyHasCreated(t *testing.T) {
 	eventually(t, 20*time.Second, func() bool { return s.failures(counters(1)) == 0 }, "and used")
 }
 
-// TestFullServer: what cannot be replaced is dropped, and nothing is wrong.
+// TestFullServer: an entry that cannot be updated is deleted, so no stale value remains.
 func TestFullServer(t *testing.T) {
 	server := containers.StartRedis(t, "--maxmemory-policy", "noeviction")
 	s := settled(t, config(server.Addr()))
@@ -305,7 +304,7 @@ func TestFullServer(t *testing.T) {
 	require.Greater(t, found.Nodes[0].Memory, found.Nodes[0].MaxMemory)
 }
 
-// TestSize: a million counters are what docs/performance.md says.
+// TestSize checks the memory of a million counters against docs/performance.md.
 func TestSize(t *testing.T) {
 	const n, most = 20_000, 250
 	s := settled(t, config(containers.StartRedis(t).Addr()))

@@ -13,12 +13,12 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// modelCell is what the port says of a cell, in a map.
+// modelCell models a cache entry as the interface specifies it.
 type modelCell struct {
 	present bool
 	value   store.CellValue
 	marks   map[store.MarkID]bool
-	// spoilt: somebody wrote a text there that is no value; what reads it removes it.
+	// spoilt means that the entry is malformed. A read deletes it.
 	spoilt bool
 }
 

@@ -112,7 +112,7 @@ func TestBeats(t *testing.T) {
 		first := store.Beat{Cluster: 0, Partition: 64, At: now, Epoch: 3 << 32}
 		second := store.Beat{Cluster: 1, Partition: 5, At: now.Add(time.Second), Epoch: 4, Applied: now.Add(-time.Minute)}
 		beat(first, second)
-		beat(store.Beat{Cluster: 1, Partition: 5, At: now, Epoch: 9}) // of one who was held up
+		beat(store.Beat{Cluster: 1, Partition: 5, At: now, Epoch: 9}) // from a delayed writer
 		got, err = s.Beats(t.Context())
 		require.NoError(t, err)
 		require.ElementsMatch(t, []store.Beat{first, second}, got)

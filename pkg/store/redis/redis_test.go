@@ -171,7 +171,7 @@ func TestPut(t *testing.T) {
 
 				s.mark(a, k)
 				require.Equal(t, store.Cell{Marked: k.User != 0}, s.one(k))
-				s.put(b, value(5, 1), k) // not its own mark: that of a is removed
+				s.put(b, value(5, 1), k) // without its own lease, so a's lease is revoked
 				s.misses(k)
 				s.put(a, value(5, 1), k)
 				s.misses(k)
@@ -297,7 +297,7 @@ func TestManyKeysInOneCall(t *testing.T) {
 	})
 }
 
-// TestOtherHistories: what a promoted replica or a restored copy has is not there.
+// TestOtherHistories: values on a promoted replica or in a restored dump are misses.
 func TestOtherHistories(t *testing.T) {
 	server := containers.StartRedis(t, "--enable-debug-command", "yes")
 	cfg := config(server.Addr())
@@ -322,8 +322,7 @@ func TestOtherHistories(t *testing.T) {
 	s.misses(c, e)
 }
 
-// TestWrongLabel: whatever a store believes, nothing that it writes is read as a
-// value, and it cannot bring back what was replaced.
+// TestWrongLabel: a write with an outdated replication id is never served, and cannot restore a replaced value.
 func TestWrongLabel(t *testing.T) {
 	cfg := config(containers.SharedRedis(t).Addr())
 	s, wrong := settled(t, cfg), settled(t, cfg)

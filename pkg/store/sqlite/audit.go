@@ -8,9 +8,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Both pages follow the primary keys: an item's edges lie together, so grouping
-// needs no sort and stops after limit items. The page of counters is of one
-// counter, since tallies lie between the sets.
+// Both queries follow the primary keys, so grouping needs no sort and stops after limit items. Counters are read one
+// kind at a time, to skip the tallies between them.
 const (
 	selectCounterPage statement = `SELECT counter, item_type, item_id, count FROM counters
 		WHERE counter = ? AND (item_type, item_id) > (?, ?)
@@ -110,8 +109,7 @@ func compareHeads(a, b []keyed) int {
 	return a[0].Compare(b[0].Key)
 }
 
-// add counts a comparison and keeps it if it found a drift. An item of which
-// only tombstones are left has no counter and needs none.
+// add counts a comparison and records any drift. An item with only tombstones needs no counter row.
 func add(a *store.Audit, d store.Drift) {
 	a.Checked++
 	a.Keys = append(a.Keys, d.Key)
@@ -167,7 +165,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	}
 	var d store.Drift
 	err := s.logged(ctx, "repair counter", nil, func(ctx context.Context, w *conn) error {
-		s.dirty.name(store.CellOf(k)) // also where nothing is to be added: see [store.DirtyLog]
+		s.dirty.name(store.CellOf(k)) // even without drift; see [store.DirtyLog]
 		var row store.CountRow
 		var err error
 		if d, row, err = w.drift(ctx, k); err != nil || d.Stored == d.Edges {

@@ -27,8 +27,7 @@ const (
 )
 
 const (
-	// Five searches for every item, whether it has a row or not and whatever the
-	// others find: how long it takes must not tell what may not be told.
+	// Always make five lookups per item, so that timing does not reveal private items.
 	selectFacts statement = `SELECT k.column1, i.owner_id, i.level, i.state, i.hide_counts,
 			(SELECT count(*) FROM follows WHERE follower_id = v.id AND followee_id = coalesce(i.owner_id, 0)),
 			(SELECT count(*) FROM item_blocks WHERE item_type = k.column2 AND item_id = k.column3 AND blocked_id = v.id)
@@ -60,7 +59,7 @@ const (
 		ORDER BY item_type, item_id LIMIT ?`
 )
 
-// PutItem reads the row and writes what becomes of it; see [store.Catalog].
+// PutItem implements [store.Catalog].
 func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility.Item, changed bool, err error) {
 	if err := c.Validate(); err != nil {
 		return visibility.Item{}, false, err
@@ -111,7 +110,7 @@ func choose(on bool, put, remove statement) statement {
 	return remove
 }
 
-// putNaming writes what names some users, unless one of them is erased.
+// putNaming runs a write that refers to users, unless one of them is erased.
 func (s *Store) putNaming(ctx context.Context, op string, names []likes.UserID, work func(context.Context, *conn) error) error {
 	var refused error
 	err := s.write(ctx, op, func(ctx context.Context, w *conn) error {
@@ -128,7 +127,7 @@ func (s *Store) putNaming(ctx context.Context, op string, names []likes.UserID, 
 		return work(ctx, w)
 	})
 	if refused != nil {
-		return refused // rolled back, and not the database's fault
+		return refused // an invalid request, not a database failure
 	}
 	return err
 }

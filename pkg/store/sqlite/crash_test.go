@@ -33,8 +33,8 @@ func nthBatch(n int) []store.Write {
 	return unique(ws)
 }
 
-// childCommit commits the batches from a number on and prints each one that was
-// acknowledged; with a third argument it ends after so many.
+// childCommit commits the batches from a number on and prints each one that was acknowledged; a third argument limits
+// their number.
 func childCommit(args []string) error {
 	s, err := sqlite.Open(context.Background(), args[0])
 	if err != nil {

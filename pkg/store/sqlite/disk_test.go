@@ -77,8 +77,7 @@ func fill(path string, limit, lift func() error) error {
 	return s.Close()
 }
 
-// probedFull checks that a probe notices, at the latest when it has filled with its
-// own page what a batch left.
+// probedFull checks that a probe detects a full disk, at the latest after using the space that a batch left.
 func probedFull(ctx context.Context, s *sqlite.Store) error {
 	for range 200 {
 		if err := s.ProbeWrite(ctx); errors.Is(err, likes.ErrUnavailable) {
@@ -90,7 +89,7 @@ func probedFull(ctx context.Context, s *sqlite.Store) error {
 	return errors.New("probe while full: it succeeds")
 }
 
-// holds checks that item 1 has so many likes, by its counter and by its edges.
+// holds checks that item 1 has the expected number of likes, by its counter and by its edges.
 func holds(ctx context.Context, s *sqlite.Store, n int64) error {
 	a, err := s.AuditItem(ctx, []store.Key{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}})
 	if err != nil {

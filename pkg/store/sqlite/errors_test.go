@@ -144,7 +144,7 @@ func TestClosedStore(t *testing.T) {
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 }
 
-// lockWriter takes SQLite's write lock from outside and returns what releases it.
+// lockWriter takes SQLite's write lock from outside and returns a function that releases it.
 func lockWriter(t *testing.T, r raw) (release func()) {
 	t.Helper()
 	c, err := r.db.Conn(t.Context())

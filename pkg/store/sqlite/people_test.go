@@ -44,7 +44,7 @@ func TestErasedUsersStayErasedAfterAStart(t *testing.T) {
 	requireExact(t, s)
 }
 
-// TestARefusedErasureIsNoFloor: what was rolled back holds nobody back.
+// TestARefusedErasureIsNoFloor: a rolled-back erasure blocks no writes.
 func TestARefusedErasureIsNoFloor(t *testing.T) {
 	r := newRaw(t)
 	require.NoError(t, r.BeginErase(t.Context(), []likes.UserID{9}, 8))
@@ -54,9 +54,8 @@ func TestARefusedErasureIsNoFloor(t *testing.T) {
 	require.False(t, out[0].Erased || out[1].Erased)
 }
 
-// TestAnErasedUserIsGoneFromTheDisk: SQLite only forgets where deleted rows are, and
-// its WAL holds what pages were, unless both are told otherwise. What it moves from
-// page to page it may leave a copy of, so a few remain of hundreds.
+// TestAnErasedUserIsGoneFromTheDisk checks secure deletion and WAL truncation. Page splits may still leave copies of a
+// few rows out of hundreds.
 func TestAnErasedUserIsGoneFromTheDisk(t *testing.T) {
 	const gone, other = likes.UserID(0x15c2671bd3f2a2), likes.UserID(0x15c2671bd3f2a9)
 	const items = 300

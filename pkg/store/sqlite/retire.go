@@ -36,7 +36,7 @@ func (s *Store) DropEdges(ctx context.Context) error {
 	return nil
 }
 
-// DropEdgeCounts deletes all that a [store.CountLedger] keeps, and [Store.EdgeRegisters].
+// DropEdgeCounts deletes all [store.CountLedger] data, and [Store.EdgeRegisters].
 func (s *Store) DropEdgeCounts(ctx context.Context) error {
 	for _, c := range likes.PossibleSetCounters() {
 		if err := s.drain(ctx, dropSomeRegisters, int64(c)); err != nil {

@@ -113,7 +113,7 @@ func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) 
 	if err != nil {
 		return ts.s.refused("open a snapshot", err)
 	}
-	defer func() { _ = c.close() }() // it has only read
+	defer func() { _ = c.close() }() // read-only, so a close error loses nothing
 	read := func(_ context.Context, op string, fn func(*conn) error) error {
 		if err := fn(c); err != nil {
 			return likes.Errorf(likes.ErrUnavailable, "%s: %w", op, explain(ts.s.path, err))

@@ -130,8 +130,8 @@ func testRepairOnce(t *testing.T, s Store) {
 	}
 }
 
-// Yielding is a store whose commits make way for a second connection. SQLite keeps no line for
-// its lock: who tries now and then may never get it from writers that follow each other.
+// Yielding is a store whose commits can be paused for a second connection. SQLite's lock is not fair, so back-to-back
+// writers could starve it.
 type Yielding struct {
 	store.Edges
 	turn sync.RWMutex
@@ -183,7 +183,7 @@ func testRepairLive(t *testing.T, s Store) {
 	requireExact(t, s)
 }
 
-// toggle likes and unlikes one edge by turns until until ends.
+// toggle alternately likes and unlikes one edge until it is stopped.
 func toggle(until, ctx context.Context, s store.Edges, user, id int64) error {
 	out := make([]store.Written, 1)
 	for n := int64(0); until.Err() == nil; n++ {

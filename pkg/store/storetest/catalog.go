@@ -11,8 +11,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Catalog is a catalog under test, and the way in which likes, saves and views come
-// to be beside it.
+// Catalog is a catalog under test, with a way to write likes, saves and views.
 type Catalog struct {
 	store.Catalog
 	Apply func(context.Context, likes.Mutation) error
@@ -144,8 +143,7 @@ func testPutMembers(t *testing.T, c Catalog) {
 	}
 }
 
-// testFacts has one item of each kind and asks in no order, twice and for items
-// that have no row.
+// testFacts queries one item of each kind, out of order, with duplicates and unregistered items.
 func testFacts(t *testing.T, c Catalog) {
 	const viewer, owner, stranger = 5, 6, 7
 	put(t, c, store.ItemChange{Item: item(1), Owner: of(owner), Level: visibility.Followers})
@@ -279,7 +277,7 @@ func testOwned(t *testing.T, s Store) {
 	require.Empty(t, nobodys)
 }
 
-// testCatalogInvalid wants every part that is out of range named, and nothing done.
+// testCatalogInvalid checks that invalid input is named in the error and changes nothing.
 func testCatalogInvalid(t *testing.T, c Catalog) {
 	ctx := t.Context()
 	item1, noItem, noType := item(1), likes.Item{Type: 1}, likes.Item{ID: 1}

@@ -14,9 +14,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// testConcurrentPuts changes different parts of one item at once. No change loses
-// another's, each answer shows the part that was put, and the changes that were
-// told, one up and one down in turns, end where the item is.
+// testConcurrentPuts changes different fields of one item concurrently. No update may be lost, each result must show
+// its own change, and the reported changes must add up to the final state.
 func testConcurrentPuts(t *testing.T, c Catalog) {
 	const clients, rounds = 6, 40
 	put(t, c, store.ItemChange{Item: item(1)})
@@ -69,8 +68,7 @@ func testConcurrentPuts(t *testing.T, c Catalog) {
 	}
 }
 
-// testEqualPuts makes the same new row many times at once: one call finds it new,
-// and all are answered with it.
+// testEqualPuts inserts the same row concurrently. Exactly one call must report a change, and all must return the row.
 func testEqualPuts(t *testing.T, c Catalog) {
 	const rounds, clients = 40, 8
 	for round := int64(1); round <= rounds; round++ {
@@ -154,8 +152,7 @@ func testFactsSnapshot(t *testing.T, c Catalog) {
 	})
 }
 
-// testTotalsSnapshot lets an owner like an own item and take it back: what is given
-// is what is received.
+// testTotalsSnapshot toggles an owner's like of their own item. The given and received totals must always match.
 func testTotalsSnapshot(t *testing.T, c Catalog) {
 	if d, ok := c.Catalog.(Divided); ok && d.Databases() > 1 {
 		t.Skip("the rows of items and the counters are in several databases")

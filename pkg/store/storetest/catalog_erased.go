@@ -16,8 +16,7 @@ type ErasableCatalog interface {
 	store.People
 }
 
-// RunErasedCatalog runs what a [store.Catalog] and a [store.People] promise together;
-// open is called as for [RunCatalog].
+// RunErasedCatalog tests how erasures affect the catalog; open is called as for [RunCatalog].
 func RunErasedCatalog(t *testing.T, open func(testing.TB) ErasableCatalog) {
 	t.Run("NothingComesToNameAnErasedUser", func(t *testing.T) { testErasedPuts(t, open(t)) })
 	t.Run("RelationsGoWithTheUser", func(t *testing.T) { testGivenRelations(t, open(t), 0) })
@@ -70,8 +69,7 @@ func testErasedPuts(t *testing.T, s ErasableCatalog) {
 	require.True(t, changed)
 }
 
-// testGivenRelations has relations of user 1 with others, with the one who may get
-// them, and with both.
+// testGivenRelations covers user 1's relations with other users, with the merge target, and with both.
 func testGivenRelations(t *testing.T, s ErasableCatalog, into likes.UserID) {
 	one, other := likes.Item{Type: 1, ID: 1}, likes.Item{Type: 1, ID: 2}
 	put(t, s, store.ItemChange{Item: one, Owner: of(1), Level: visibility.Followers})
@@ -102,7 +100,7 @@ func testGivenRelations(t *testing.T, s ErasableCatalog, into likes.UserID) {
 	require.Equal(t, moved, facts(7, one).Blocked)
 	require.Equal(t, moved, facts(2, other).Blocked, "the block of the item")
 	require.Equal(t, moved, facts(2, other).Follows)
-	if moved { // one block and one follow with each of two others, two more, and the item; not the one of itself
+	if moved { // two blocks, two follows, two more relations and the item; the self-relation is dropped
 		rest, err = s.Remains(t.Context(), into)
 		require.NoError(t, err)
 		require.Equal(t, int64(6), rest.Relations)

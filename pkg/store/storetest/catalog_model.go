@@ -56,7 +56,7 @@ func (p program) item() likes.Item {
 	return likes.Item{Type: post + likes.ItemType(n%2), ID: likes.ItemID(p.first + int64(n+1)/2)}
 }
 
-// step draws one call and returns what makes it. Malformed ones are among them.
+// step draws a random call, which may be malformed, and returns a function that makes it.
 func (p program) step() func(Catalog) []any {
 	on := rapid.Bool().Draw(p.T, "on")
 	switch rapid.IntRange(0, 5).Draw(p.T, "call") {

@@ -37,8 +37,8 @@ func (c Catalog) mutate(t testing.TB, op likes.Op, counter likes.Counter, i like
 	require.NoError(t, c.Apply(t.Context(), m))
 }
 
-// testTotals is the history of three items with 5, 7 and 9 likes under one owner:
-// the totals of the owner and of a liker move when an item does, once, and back.
+// testTotals uses one owner's items with 5, 7 and 9 likes. The owner's and a liker's totals must follow each change of
+// an item's state exactly once.
 func testTotals(t *testing.T, c Catalog) {
 	const owner, liker, other = 100, 1, 200
 	n := map[int64]int{1: 5, 2: 7, 3: 9}
@@ -69,7 +69,7 @@ func testTotals(t *testing.T, c Catalog) {
 		state(id, visibility.Live, 21, 4)
 	}
 
-	// What is liked meanwhile counts from when the item is back.
+	// Likes made meanwhile count once the item is restored.
 	state(1, visibility.Deleted, 16, 3)
 	c.mutate(t, likes.Set, likes.Likes, item(1), 6)
 	c.mutate(t, likes.Clear, likes.Likes, item(1), liker)

@@ -33,8 +33,8 @@ func parallel(t testing.TB, n int, f func(ctx context.Context, i int) error) {
 	}
 }
 
-// testEqualLikes lets many clients like the same new edge at once: one of them
-// finds it new, and nobody is told a count without that like.
+// testEqualLikes lets many clients like the same new edge at once: exactly one must report a change, and every count
+// must include the like.
 func testEqualLikes(t *testing.T, s Store) {
 	const rounds, clients = 50, 8
 	for round := range int64(rounds) {
@@ -81,8 +81,7 @@ func testOverlap(t *testing.T, s Store) {
 	requireExact(t, s)
 }
 
-// testSnapshots audits again and again while writers run: not once may a
-// snapshot show a count that is not its edges, or a negative one.
+// testSnapshots audits repeatedly under writes. In every snapshot, each count must equal its edges.
 func testSnapshots(t *testing.T, s Store) {
 	const writers, audits = 4, 40
 	ctx, stop := context.WithCancel(t.Context())
@@ -108,8 +107,7 @@ func testSnapshots(t *testing.T, s Store) {
 	}
 }
 
-// testPagesUnderWrites walks pages while others come and go around the users
-// and items that stay: who stays is seen exactly once.
+// testPagesUnderWrites paginates under concurrent writes. Unchanged members must appear exactly once.
 func testPagesUnderWrites(t *testing.T, s Store) {
 	const stay = 60
 	var ws []store.Write

@@ -20,7 +20,7 @@ type CountStore interface {
 	store.DirtyLog
 }
 
-// RunCounts holds an empty store, opened for a cache, to [store.CountLedger].
+// RunCounts tests an empty store, opened with dirty rows, against [store.CountLedger].
 func RunCounts(t *testing.T, s CountStore) {
 	ctx, k := t.Context(), likeCount(1)
 	share := lease(t, s, "a", 1, time.Minute)[0]

@@ -15,9 +15,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// RunDirty holds a store that was opened for a cache to the sentences of
-// [store.DirtyLog], and one that was not to writing no rows. open and plain are as in
-// [Run].
+// RunDirty tests a cached store against [store.DirtyLog], and checks that an uncached one writes no dirty rows. open
+// and plain are as in [Run].
 func RunDirty(t *testing.T, open, plain func(testing.TB) Store) {
 	t.Run("NothingIsLoggedWithoutACache", func(t *testing.T) { testNotLogged(t, plain(t)) })
 	tests := []struct {
@@ -106,7 +105,7 @@ func testDirtyNothing(t *testing.T, s Store) {
 	require.Empty(t, takeDirty(t, s))
 	require.NoError(t, s.Clean(t.Context(), nil))
 
-	// A repeated like changes no count, but its register: the cell of the edge.
+	// A repeated like changes no count, but it does change the edge's cache entry.
 	issue(t, s, set(1, 1, 6))
 	require.Equal(t, []store.CellKey{edge(1, 1)}, takeDirty(t, s)[0].Keys)
 }
@@ -189,7 +188,7 @@ func testDirtyOrder(t *testing.T, s Store) {
 
 func testDirtyAge(t *testing.T, s Store) {
 	const age = 80 * time.Millisecond
-	began := time.Now() // the row is older than its answer, by the flush
+	began := time.Now() // the row is stamped before the commit's flush
 	issue(t, s, set(1, 1, 1))
 	rows, err := s.Dirty(t.Context(), time.Hour, 10)
 	require.NoError(t, err)
@@ -295,7 +294,7 @@ func testDirtyConcurrent(t *testing.T, s Store) {
 			}
 			return nil
 		}
-		deadline := time.Now().Add(3 * time.Minute) // of all the writers' flushes too
+		deadline := time.Now().Add(3 * time.Minute) // includes all the writers' flushes
 		for time.Now().Before(deadline) {
 			n, _, err := s.DirtyRows(ctx, store.MaxDirty)
 			if err != nil {

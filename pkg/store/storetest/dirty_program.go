@@ -19,7 +19,7 @@ type dirtyProgram struct {
 	s      Store
 	random *rand.Rand
 	users  int64 // the greatest; some are erased on the way
-	dirty  int64 // what the last operation was told
+	dirty  int64 // the dirty row id that the last operation returned
 	micros int64
 }
 
@@ -87,7 +87,7 @@ func (p *dirtyProgram) erase(t *testing.T) string {
 		into = user%likes.UserID(p.users) + 1
 	}
 	if err := p.s.BeginErase(t.Context(), []likes.UserID{user}, into); err != nil {
-		require.ErrorIs(t, err, likes.ErrInvalid) // erased, or receives
+		require.ErrorIs(t, err, likes.ErrInvalid) // the user is erased, or is a merge target
 		return "nothing"
 	}
 	_, err := p.s.StepErase(t.Context(), user, 1+p.random.IntN(4))
@@ -95,9 +95,8 @@ func (p *dirtyProgram) erase(t *testing.T) string {
 	return fmt.Sprintf("a step of erasing %d into %d", user, into)
 }
 
-// testDirtyProgram compares all cells before and after each operation: what has
-// changed is named by the row that the operation left, at most one, whose id it was
-// told.
+// testDirtyProgram compares all values before and after each operation. Every change must be listed in a single dirty
+// row, whose id the operation returned.
 func testDirtyProgram(t *testing.T, s Store) {
 	const steps = 300
 	seed := longtest.Seed()
@@ -107,7 +106,7 @@ func testDirtyProgram(t *testing.T, s Store) {
 	before := state(t, s, keys...)
 	changes := 0
 	for range steps {
-		if p.random.IntN(8) == 0 { // a hand edit that only a repair tells of is told
+		if p.random.IntN(8) == 0 { // a repair must publish a manual edit
 			takeDirty(t, s)
 		}
 		what := p.step(t)
@@ -127,7 +126,7 @@ func testDirtyProgram(t *testing.T, s Store) {
 		}
 		after := state(t, s, keys...)
 		for i, k := range keys {
-			// Of a user who was erased meanwhile, what never was need not be told.
+			// An erased user's edges that never existed need not be listed.
 			if after[i] == before[i] || before[i].Version == 0 && after[i].Version == math.MaxInt64 {
 				continue
 			}

@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// testErasersAtOnce lets many step one user's erasure: each row is counted once.
+// testErasersAtOnce steps one erasure concurrently. Each row must be counted once.
 func testErasersAtOnce(t *testing.T, all []PeopleStore) {
 	const items = 120
 	var ws []store.Write
@@ -50,7 +50,7 @@ const (
 type race struct {
 	all     []PeopleStore
 	writes  atomic.Int64
-	enough  chan struct{} // closed after so many writes
+	enough  chan struct{} // closed after enough writes
 	begun   atomic.Bool   // BeginErase has returned
 	stopped atomic.Bool
 	refused atomic.Int64
@@ -96,8 +96,7 @@ func (r *race) write(ctx context.Context, s PeopleStore, random *rand.Rand, isRe
 	return nil
 }
 
-// run writes while during happens, and until so many writes of the user were
-// refused that the race was one.
+// run writes while during runs, and until enough of the user's writes were rejected to prove that they overlapped.
 func (r *race) run(t *testing.T, during func()) {
 	r.enough = make(chan struct{})
 	const writers = 6
@@ -151,14 +150,13 @@ func (r *race) erase(t *testing.T, into likes.UserID) store.Erasure {
 	return erase(t, r.all[len(r.all)-1], raceUser, 3)
 }
 
-// testEraseUnderWriters erases a user who writes on, among others who write to
-// the same items.
+// testEraseUnderWriters erases a user while that user and others write to the same items.
 func testEraseUnderWriters(t *testing.T, all []PeopleStore) {
 	r := race{all: all}
 	r.run(t, func() { require.Positive(t, r.erase(t, 0).Edges) })
 }
 
-// testMergeUnderWriters merges a user who writes on into another one who does.
+// testMergeUnderWriters merges two users while both keep writing.
 func testMergeUnderWriters(t *testing.T, all []PeopleStore) {
 	r := race{all: all}
 	r.run(t, func() { require.Positive(t, r.erase(t, raceInto).Edges) })

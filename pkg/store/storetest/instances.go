@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// testInstances: an id is one holder's at a time, also of those who ask at once, and
-// nobody's for a while after that.
+// testInstances checks that an id has one holder at a time, even under concurrent requests, and stays unassigned for a
+// while afterwards.
 func testInstances(t *testing.T, s Store) {
 	const asking = 24
 	ids, errs := make([]uint16, asking), make([]error, asking)
@@ -38,7 +38,7 @@ func testInstances(t *testing.T, s Store) {
 	require.NoError(t, err)
 	require.Equal(t, ids[7], again, "it is renewed")
 
-	// All others are taken, and then there is none.
+	// Take all remaining ids. The next request must fail.
 	for n := asking; n < store.InstanceIDs; n++ {
 		id, err := lease(fmt.Sprint("the rest ", n), time.Hour, time.Minute)
 		require.NoError(t, err)
@@ -48,7 +48,7 @@ func testInstances(t *testing.T, s Store) {
 	_, err = lease("one too many", time.Hour, 0)
 	require.ErrorIs(t, err, likes.ErrOverloaded)
 
-	// What is given back is nobody's for its rest, and then another's.
+	// A released id is reassigned only after its rest period.
 	require.NoError(t, s.LeaveInstance(t.Context(), "at once 3"))
 	require.NoError(t, s.LeaveInstance(t.Context(), "nobody"))
 	_, err = lease("the next", time.Hour, time.Minute)
@@ -60,7 +60,7 @@ func testInstances(t *testing.T, s Store) {
 	}, time.Minute, time.Millisecond)
 	require.Equal(t, ids[3], next)
 
-	// So is one whose life has ended; until another has it, it is the holder's again.
+	// So is an expired id. Until then, its holder can reclaim it.
 	after := uint16(0)
 	require.Eventually(t, func() bool {
 		after, err = lease("after that", time.Hour, time.Millisecond)

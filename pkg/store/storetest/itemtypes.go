@@ -36,7 +36,7 @@ func testItemTypes(t *testing.T, s Store) {
 	}
 }
 
-// testItemTypesConcurrent starts many instances at once that do not agree.
+// testItemTypesConcurrent registers conflicting types concurrently.
 func testItemTypesConcurrent(t *testing.T, s Store) {
 	const each = 3
 	var won [2]atomic.Int64

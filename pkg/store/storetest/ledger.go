@@ -18,9 +18,7 @@ type LedgerStore interface {
 	store.EventLedger
 }
 
-// RunLedger holds a store to the sentences of [store.Ledger]. open is as in [Run]; with
-// what it returns, the second way into the database included, all is as it would be in
-// front of a cache.
+// RunLedger tests a store against [store.Ledger]. open is as in [Run], but must enable dirty rows.
 func RunLedger(t *testing.T, open func(testing.TB) LedgerStore) {
 	tests := []struct {
 		name string
@@ -50,11 +48,11 @@ func RunLedger(t *testing.T, open func(testing.TB) LedgerStore) {
 
 const (
 	topic = "likes"
-	// life outlives every test.
+	// life is a lease TTL that outlasts every test.
 	life = time.Minute
 )
 
-// lease asks for a member's part and must get it.
+// lease acquires a member's partitions, and must succeed.
 func lease(t testing.TB, s store.Ledger, member string, partitions int, life time.Duration) []store.Share {
 	t.Helper()
 	shares, err := s.Lease(t.Context(), store.LeaseAsk{Topic: topic, Partitions: partitions, Member: member, Life: life})
@@ -62,8 +60,7 @@ func lease(t testing.TB, s store.Ledger, member string, partitions int, life tim
 	return shares
 }
 
-// window moves a share over some writes, in any order, of which the last of an edge
-// counts.
+// window builds a window from unsorted writes. The last write of each edge wins.
 func window(s store.Share, to int64, ws ...store.Write) store.Window {
 	newest := make(map[likes.Edge]store.Write)
 	for _, w := range ws {
@@ -128,7 +125,7 @@ func testWindow(t *testing.T, s LedgerStore) {
 	require.NoError(t, err)
 	require.Zero(t, rows, "a window is told to the cache by who commits it")
 
-	// By position, of several partitions, twice the same, and of nothing.
+	// Read several partitions, a duplicate and a missing edge.
 	out := make([]store.EdgeAt, 4)
 	edges := []likes.Edge{edge(9, 9), edge(1, 7), edge(1, 7), edge(1, 8)}
 	require.NoError(t, s.EdgesAt(t.Context(), topic, edges, []int{5, 0, 0, 0}, out))
@@ -161,7 +158,7 @@ func testWindow(t *testing.T, s LedgerStore) {
 	requireExact(t, s)
 }
 
-// testWindowIsWhole: what fails last takes back what was done first.
+// testWindowIsWhole checks that a late failure rolls back the whole window.
 func testWindowIsWhole(t *testing.T, s LedgerStore) {
 	share := lease(t, s, "a", 1, life)[0]
 	apply(t, s, &share, 1, set(9, 1, 1))
@@ -242,7 +239,7 @@ func testFenced(t *testing.T, s LedgerStore) {
 		require.Equal(t, store.CountRow{N: 1, Version: epoch}, got.Count, name)
 	}
 
-	// Given back, taken by another one, and taken back.
+	// Release the lease, let another member take it, and reacquire it.
 	require.NoError(t, s.Leave(t.Context(), topic, "a"))
 	_, err := s.CommitWindow(t.Context(), window(shares[0], 5, clear(1, 1, 3)))
 	require.ErrorIs(t, err, likes.ErrFenced, "nobody holds it")
@@ -368,7 +365,7 @@ func testRewind(t *testing.T, s LedgerStore) {
 	require.Equal(t, after.Version.Epoch, done.Epoch)
 }
 
-// testEventsAt: of so many that one statement is not enough, in any order and twice.
+// testEventsAt looks up more events than fit in one statement, unsorted and with duplicates.
 func testEventsAt(t *testing.T, s LedgerStore) {
 	share := lease(t, s, "a", 1, life)[0]
 	w := window(share, 7)

@@ -74,7 +74,7 @@ func testFairLeases(t *testing.T, s LedgerStore) {
 	require.Len(t, lease(t, s, "b", 2*partitions, life), 1)
 }
 
-// testLeaseEnds: who is not heard of loses what it has, and who commits is heard of.
+// testLeaseEnds checks that a silent member loses its leases, and that a commit counts as a heartbeat.
 func testLeaseEnds(t *testing.T, s LedgerStore) {
 	const short = 50 * time.Millisecond
 	lease(t, s, "a", 2, short)
@@ -85,14 +85,13 @@ func testLeaseEnds(t *testing.T, s LedgerStore) {
 	require.Len(t, mine, 1)
 	share := mine[0]
 	require.Equal(t, int64(3), share.Epoch)
-	// A lease that is over and that nobody else has taken goes on.
+	// An expired lease stays usable until another member takes it.
 	apply(t, s, &share, 1)
 	require.Len(t, lease(t, s, "b", 2, life), 1, "the window has renewed it")
 	require.Equal(t, share, lease(t, s, "a", 2, life)[0])
 }
 
-// testLeaseEpochs: many members that come and die; no two ever hold a partition by the
-// same lease.
+// testLeaseEpochs checks that no two members ever hold a partition with the same lease epoch.
 func testLeaseEpochs(t *testing.T, s LedgerStore) {
 	const partitions, members, rounds = 6, 5, 40
 	var mu sync.Mutex

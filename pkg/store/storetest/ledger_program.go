@@ -77,7 +77,7 @@ func randomLog(random *rand.Rand, n int, id func() int64) (log []record) {
 	return log
 }
 
-// ledgerModel is what records have led to.
+// ledgerModel is the expected state after some records.
 type ledgerModel struct {
 	newest map[likes.Edge]store.Write
 	counts map[store.Key]int64
@@ -151,8 +151,7 @@ func testLedgerProgram(t *testing.T, s LedgerStore) {
 		_, err := s.CommitWindow(ctx, w)
 		cancel()
 		if err != nil {
-			// Whether it is applied or not is known after the next lease, which takes the
-			// partition away from what may be under way.
+			// The next lease fences any commit in flight, and shows whether the window was applied.
 			require.True(t, errors.Is(err, likes.ErrUncertain) || errors.Is(err, likes.ErrUnavailable), "%v", err)
 			lost++
 			require.NoError(t, s.Leave(t.Context(), topic, "a"))
@@ -197,9 +196,8 @@ func (m *ledgerModel) compareLedger(t *testing.T, s LedgerStore, partition int) 
 	requireExact(t, s)
 }
 
-// testManyHolders: members whose leases end all the time apply one log, and those who
-// were replaced go on for a while. At every offset that is told with a count, the count
-// is the one of the log up to there.
+// testManyHolders applies one log with constantly expiring leases, while replaced members keep trying. Every count
+// must match the log up to its reported offset.
 func testManyHolders(t *testing.T, s LedgerStore) {
 	const partitions, records, members, most = 3, 400, 4, 12
 	seed := longtest.Seed()
@@ -243,7 +241,7 @@ func testManyHolders(t *testing.T, s LedgerStore) {
 func holdUntilDone(ctx context.Context, s store.Ledger, random *rand.Rand, member string, logs [][]record, truth [][]map[store.Key]int64, fenced *sync.Map) error {
 	var shares []store.Share
 	for turn := 0; ; turn++ {
-		if len(shares) == 0 || random.IntN(3) == 0 { // else those from before, for better or worse
+		if len(shares) == 0 || random.IntN(3) == 0 { // otherwise reuse the old, possibly expired leases
 			var err error
 			life := time.Duration(1+random.IntN(20)) * time.Millisecond
 			if shares, err = s.Lease(ctx, store.LeaseAsk{Topic: topic, Partitions: len(logs), Member: member, Life: life}); err != nil {

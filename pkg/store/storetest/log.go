@@ -15,11 +15,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// Log is the suite that every log passes. open returns an empty log of so many partitions
-// that lives until the end of the test it is given; it is called once per test.
+// Log tests an implementation of [store.Log]. open is called once per test, and returns an empty log with the given
+// partition count.
 //
-// A log that also has Expire(ctx, partition, before) error is held to what a reader is told
-// of records that have expired.
+// If the log has a method Expire(ctx, partition, before) error, reading expired records is tested too.
 func Log(t *testing.T, open func(tb testing.TB, partitions int) store.Log) {
 	tests := []struct {
 		name string
@@ -257,7 +256,7 @@ func testLogReaders(t *testing.T, l store.Log) {
 	require.NoError(t, err)
 	require.NotEmpty(t, rs)
 	requireRecords(t, want[1:], readLog(t, l, 0, 1))
-	requireRecords(t, want[:len(rs)], rs) // its own until its next call
+	requireRecords(t, want[:len(rs)], rs) // records stay valid until that reader's next call
 	require.NoError(t, one.Close())
 	requireRecords(t, want, readLog(t, l, 0, 0))
 }

@@ -11,10 +11,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// MemoryLog is a [store.Log] in memory for tests, with what goes wrong with a log on
-// command. It keeps to the port to the letter: an appender may use its memory again, and
-// what a reader was given is overwritten at its next call, so that whoever keeps it longer
-// is found out.
+// MemoryLog is an in-memory [store.Log] with fault injection. It enforces the interface strictly: it overwrites
+// returned records on the reader's next call, to catch callers that keep them.
 type MemoryLog struct {
 	mu      sync.Mutex
 	parts   []memoryPart
@@ -34,9 +32,9 @@ func (p *memoryPart) bounds() store.LogBounds {
 
 var _ store.Log = (*MemoryLog)(nil)
 
-// LogFault is what befalls one part of an append. The zero value is nothing.
+// LogFault is a fault injected into one part of an append. The zero value is no fault.
 type LogFault struct {
-	// Before is answered instead of appending, and After in spite of having appended.
+	// Before fails the append without writing. After fails it after writing.
 	Before, After error
 }
 
@@ -45,23 +43,22 @@ func NewMemoryLog(partitions int) *MemoryLog {
 	return &MemoryLog{parts: make([]memoryPart, partitions), grown: make(chan struct{})}
 }
 
-// OnAppend sets what befalls appends: fn is called for every part with records, one at a
-// time, and must not call the log. nil is nothing.
+// OnAppend sets a function that chooses each part's fault, or clears it with nil. Calls are serialized, and must not
+// use the log.
 func (l *MemoryLog) OnAppend(fn func(store.Part) LogFault) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.onWrite = fn
 }
 
-// OnRead sets the error of looks at a partition; that of [MemoryLog.Bounds] is asked for
-// with -1. nil is none.
+// OnRead sets a function that injects read errors by partition, or clears it with nil. [MemoryLog.Bounds] passes -1.
 func (l *MemoryLog) OnRead(fn func(partition int) error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.onRead = fn
 }
 
-// Expire drops what is before an offset.
+// Expire deletes the records before an offset.
 func (l *MemoryLog) Expire(_ context.Context, partition int, before int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -74,8 +71,7 @@ func (l *MemoryLog) Expire(_ context.Context, partition int, before int64) error
 	return nil
 }
 
-// Lose drops what is from an offset on, as a log does whose only servers with it are gone.
-// The offsets are given to other records then.
+// Lose truncates a partition at an offset, as after losing its replicas. New records reuse the lost offsets.
 func (l *MemoryLog) Lose(partition int, from int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -165,7 +161,7 @@ func (l *MemoryLog) Bounds(ctx context.Context) ([]store.LogBounds, error) {
 	return all, nil
 }
 
-// look returns the error of a look at a partition. The caller holds the lock.
+// look returns the injected read error for a partition. The caller holds the lock.
 func (l *MemoryLog) look(ctx context.Context, partition int) error {
 	if l.onRead != nil {
 		if err := l.onRead(partition); err != nil {
@@ -202,7 +198,7 @@ type memoryReader struct {
 	given     []store.Record
 }
 
-// within returns an OutOfLogError unless the log reaches to the next offset.
+// within returns an OutOfLogError if the next offset is outside the log.
 func (r *memoryReader) within() error {
 	if b := r.log.parts[r.partition].bounds(); r.next < b.First || r.next > b.End {
 		return &store.OutOfLogError{Partition: r.partition, From: r.next, LogBounds: b}
@@ -211,10 +207,10 @@ func (r *memoryReader) within() error {
 }
 
 const (
-	// memoryWait is how long a reader waits for a record: less than the port allows, so
-	// that idle tests are quick.
+	// memoryWait is how long a reader waits for a record: less than the interface allows, so that idle tests are
+	// quick.
 	memoryWait = 100 * time.Millisecond
-	// memoryFetch is the most bytes of one answer, but for a larger record.
+	// memoryFetch limits the bytes per read, unless a single record is larger.
 	memoryFetch = 1 << 20
 )
 
@@ -230,14 +226,14 @@ func (r *memoryReader) Next(ctx context.Context) ([]store.Record, int64, error) 
 		}
 		select {
 		case <-grown:
-		case <-ctx.Done(): // take says so
+		case <-ctx.Done(): // take returns the error
 		case <-idle.C:
 			waited = true
 		}
 	}
 }
 
-// take returns what there is, or what is closed when there is more.
+// take returns the available records, or a channel that closes when more arrive.
 func (r *memoryReader) take(ctx context.Context) (rs []store.Record, end int64, grown <-chan struct{}, err error) {
 	l := r.log
 	l.mu.Lock()
@@ -260,7 +256,7 @@ func (r *memoryReader) take(ctx context.Context) (rs []store.Record, end int64, 
 	return r.given, p.bounds().End, l.grown, nil
 }
 
-// spoil overwrites what was given: it was the caller's until now.
+// spoil overwrites the records returned earlier, which are no longer valid.
 func (r *memoryReader) spoil() {
 	for i := range r.given {
 		for _, b := range [...][]byte{r.given[i].Key, r.given[i].Value} {

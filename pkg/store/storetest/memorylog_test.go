@@ -69,8 +69,8 @@ func TestMemoryLogTellsWhoIsBeyondAnEndThatWasLost(t *testing.T) {
 	require.EqualValues(t, 1, parts[0].First, "the offset is given again")
 }
 
-// TestMemoryLogSpoilsWhatIsKeptTooLong: who keeps a record over the reader's next call, or
-// appends memory that it changes later, is found out or does no harm.
+// TestMemoryLogSpoilsWhatIsKeptTooLong: records kept past the next read are overwritten, and appended memory may be
+// reused safely.
 func TestMemoryLogSpoilsWhatIsKeptTooLong(t *testing.T) {
 	t.Parallel()
 	l := storetest.NewMemoryLog(1)
@@ -90,7 +90,7 @@ func TestMemoryLogSpoilsWhatIsKeptTooLong(t *testing.T) {
 	require.Panics(t, func() { l.Append(t.Context(), []store.Part{{}, {}}) }, "a partition twice")
 }
 
-// TestMemoryLogInABubble: the log can stand in simulations with their own time.
+// TestMemoryLogInABubble: the log works in virtual time.
 func TestMemoryLogInABubble(t *testing.T) {
 	t.Parallel()
 	bubbletest.Run(t, func(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// testMerge merges a user who likes items 1 to 10 into one who likes 6 to 15, in
-// steps, and goes on with what was interrupted.
+// testMerge merges a user who likes items 1 to 10 into one who likes 6 to 15, in steps, and resumes after an
+// interruption.
 func testMerge(t *testing.T, all []PeopleStore) {
 	s := all[0]
 	var ws []store.Write
@@ -99,7 +99,7 @@ func testMergeRegisters(t *testing.T, all []PeopleStore) {
 	requireGone(t, s, 1)
 }
 
-// plain leaves out what has no meaning.
+// plain clears fields that are undefined, for comparison.
 func plain(r likes.Register) likes.Register {
 	if !r.Liked {
 		r.LikedAt = time.Time{}
@@ -122,7 +122,7 @@ func testPeopleProgram(t *testing.T, s PeopleStore) {
 	})
 }
 
-// program is one random program: four users, three items.
+// peopleProgram is a random sequence of operations on four users and three items.
 type peopleProgram struct {
 	t      *rapid.T
 	s      PeopleStore

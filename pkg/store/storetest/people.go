@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// PeopleStore is what [RunPeople] asks of a store.
+// PeopleStore is the interface that [RunPeople] tests.
 type PeopleStore interface {
 	store.People
 	Commit(ctx context.Context, c store.Commit, out []store.Written) error
@@ -19,9 +19,8 @@ type PeopleStore interface {
 	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
 }
 
-// RunPeople holds a store to the sentences of [store.People]. open returns one or
-// more instances over the same empty data, which live until the end of the test
-// they are given. Where there is an auditor too, it finds no drift after any test.
+// RunPeople tests a store against [store.People]. open returns one or more instances over the same empty data, which
+// live until the end of the test they are given. If the store is also an auditor, each test ends with a drift check.
 func RunPeople(t *testing.T, open func(testing.TB) []PeopleStore) {
 	tests := []struct {
 		name string
@@ -71,7 +70,7 @@ func begin(t testing.TB, s store.People, into likes.UserID, users ...likes.UserI
 	require.NoError(t, s.BeginErase(t.Context(), users, into))
 }
 
-// put commits writes that must succeed.
+// applied commits writes that must succeed.
 func applied(t testing.TB, s PeopleStore, isReplay bool, ws ...store.Write) []store.Written {
 	t.Helper()
 	out := make([]store.Written, len(ws))
@@ -106,7 +105,7 @@ func registersOf(t testing.TB, s PeopleStore, user likes.UserID, n int64) []like
 	return out
 }
 
-// remains wants that nothing is left of the user.
+// requireGone checks that no row refers to the user.
 func requireGone(t testing.TB, s store.People, user likes.UserID) {
 	t.Helper()
 	rest, err := s.Remains(t.Context(), user)
@@ -274,7 +273,7 @@ func testStepsThatCannotBe(t *testing.T, all []PeopleStore) {
 	require.False(t, slices.Contains(rest, two[0]))
 }
 
-// testEraseEqualsUnlikes takes back the same likes on two paths.
+// testEraseEqualsUnlikes checks that erasing a user has the same effect as undoing their likes.
 func testEraseEqualsUnlikes(t *testing.T, all []PeopleStore) {
 	s := all[0]
 	for id := int64(1); id <= 6; id++ {

@@ -56,7 +56,7 @@ func testReads(t *testing.T, s Store) {
 	require.Equal(t, store.CountRow{}, other[0], "counters do not mix")
 }
 
-// testUserSet wants, of what testReads has written, the registers that are read one by one.
+// testUserSet checks that a user's set matches the registers read one by one.
 func testUserSet(t *testing.T, s Store, sets store.UserSets) {
 	all, err := sets.UserSet(t.Context(), likes.Likes, 1, 1000)
 	require.NoError(t, err)

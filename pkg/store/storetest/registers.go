@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// RunRegisters holds an empty store to [store.Registers].
+// RunRegisters tests an empty store against [store.Registers].
 func RunRegisters(t *testing.T, s store.Registers) {
 	require.NoError(t, s.Ping(t.Context()))
 	model := fillRegisters(t, s)

@@ -68,8 +68,7 @@ func testEraseRelations(t *testing.T, s Store) {
 	})
 }
 
-// testMergeRelations moves them, without what would relate the other user to
-// itself, and without duplicates.
+// testMergeRelations checks that a merge moves relations, without duplicates or self-relations.
 func testMergeRelations(t *testing.T, s Store) {
 	fillRelations(t, s)
 	require.NoError(t, s.Exec(t.Context(), "insert into blocks (blocker_id, blocked_id) values (2, 3), (2, 1)"))

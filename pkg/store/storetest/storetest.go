@@ -1,6 +1,5 @@
-// Package storetest is the suite that every store with edges and counters in
-// one transaction passes. It holds a store to the sentences of the ports in
-// pkg/store, once alone against a model and once under concurrent writers.
+// Package storetest tests stores against the interfaces in pkg/store, both sequentially against a model and under
+// concurrent writers.
 package storetest
 
 import (
@@ -47,8 +46,7 @@ type Store interface {
 	Int(ctx context.Context, sql string) (int64, error)
 }
 
-// Divided is a store over several databases. What it does not promise although others
-// do is left out: that a user's totals are of one snapshot.
+// Divided is a store over several databases. The suite does not require its totals to come from one snapshot.
 type Divided interface {
 	// Databases returns how many there are.
 	Databases() int

@@ -92,7 +92,7 @@ func testAddModel(t *testing.T, s Store) {
 	require.Equal(t, int64(len(events)), rows)
 }
 
-// testAddKey shows what an event is counted by: all three of tally, item, id.
+// testAddKey checks that events are deduplicated by tally, item and id together.
 func testAddKey(t *testing.T, s Store) {
 	share := view(10, 1, 1)
 	share.Counter = likes.Shares
@@ -117,8 +117,7 @@ func testAddKey(t *testing.T, s Store) {
 	require.NoError(t, s.Add(t.Context(), nil, nil, nil))
 }
 
-// testEqualAdds sends the same event many times at once: it is new to one of
-// them, and nobody is told a count without it.
+// testEqualAdds sends the same event concurrently. Exactly one must be new, and every count must include it.
 func testEqualAdds(t *testing.T, s Store) {
 	const rounds, clients = 50, 10
 	for round := range int64(rounds) {

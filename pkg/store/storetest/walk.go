@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// walkEdges walks behind an edge to the end.
+// walkEdges scans all edges after the given one.
 func walkEdges(t testing.TB, s Store, after likes.Edge, limit int) (all []likes.Member) {
 	t.Helper()
 	for {
@@ -69,7 +69,7 @@ func testWalk(t *testing.T, s Store) {
 	}
 }
 
-// testWalkSteps meets more tombstones than a step has edges.
+// testWalkSteps scans past more tombstones than fit in a page.
 func testWalkSteps(t *testing.T, s Store) {
 	require.Empty(t, walkEdges(t, s, likes.Edge{}, 1), "an empty store")
 	var ws []store.Write

@@ -61,7 +61,7 @@ func (b *Builder) Run(ctx context.Context, leads func() bool) {
 	}
 }
 
-// partitions returns those for which a database needs a filter.
+// partitions returns the partitions for which a database needs a filter.
 func (b *Builder) partitions(database int) (held []int) {
 	layout, home := b.Databases[database].Filter().cfg.Layout, b.Slots()
 	for p := range layout.Partitions {

@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Promote gives a counter shards, and says whether it had none.
+// Promote shards a counter, and reports whether it was unsharded.
 func Promote(ctx context.Context, db store.CountLedger, k store.Key, shards int, cause string, rate float64) (changed bool, err error) {
 	err = db.Reshape(ctx, k, func(s *store.Shape) (bool, error) {
 		changed = s.Shards == 0
@@ -60,7 +60,7 @@ type Detector struct {
 	held    []int             // stripes, by group
 	sharded map[store.Key]bool
 
-	rates map[store.Key]*history // of Run
+	rates map[store.Key]*history // used only by Run
 }
 
 // New returns a detector that does nothing until Run.
@@ -169,7 +169,7 @@ func (d *Detector) review(ctx context.Context) {
 		return
 	}
 	sharded, now := make(map[store.Key]bool, len(all)), time.Now()
-	// Others record at their own reviews, so their last word may be that much late.
+	// Allow one extra review interval, since other aggregators report only that often.
 	quietSince := now.Add(-d.cfg.FoldAfter - d.cfg.Window/4)
 	for _, s := range all {
 		folded := false

@@ -33,7 +33,7 @@ func TestAnItemIsPromotedWithinASecondAndFoldedWhenAllFindItQuiet(t *testing.T) 
 			running.Go(func() { both[p].Run(t.Context()) })
 		}
 		edge := likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}
-		// write has each aggregator commit so many writes a second, and says whether the item has shards then.
+		// write has each aggregator commit writes at the given rate, and says whether the item has shards then.
 		write := func(d time.Duration, rates ...int) bool {
 			for range d / (100 * time.Millisecond) {
 				for p, rate := range rates {

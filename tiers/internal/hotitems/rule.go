@@ -45,8 +45,8 @@ func (r Rule) cause(h *history) string {
 	if h.mean(steps, 0) >= r.Threshold {
 		return ByRate
 	}
-	// The trend is of the last three fifths of the window. It must rise in each, from a rate that
-	// was already there: a jump to a plateau is no trend. It is extended by a fifth and a half.
+	// The trend covers the last three fifths of the window. The rate must start above zero and rise in each fifth, so
+	// a jump to a plateau does not count. It is extrapolated by 30% of the window.
 	const fifth, rise, ahead = steps / 5, 1.1, 1.5
 	a, b, c := h.mean(fifth, 2*fifth), h.mean(fifth, fifth), h.mean(fifth, 0)
 	if r.Predict && a >= r.Threshold/10 && b >= rise*a && c >= rise*b && c+ahead*min(c-b, b-a) >= r.Threshold {

@@ -18,21 +18,20 @@ import (
 )
 
 const (
-	// tenureEvery is the time between two renewals, tenureAgain that between two tries
-	// after one that failed.
+	// tenureEvery is the lease renewal interval, and tenureAgain the retry delay.
 	tenureEvery, tenureAgain = 20 * time.Second, 2 * time.Second
 	// The lease TTL equals the process's age, within these bounds. A long lease
 	// lets an instance keep writing through a database outage; the maximum
 	// exceeds the 83 minutes after which its clock is too uncertain anyway. A
 	// short first lease keeps a crash loop from using up all 512 ids.
 	minLeaseTTL, maxLeaseTTL = 10 * time.Minute, 90 * time.Minute
-	// tenureRest is how long an id is left alone after that. A clock is ahead of the time
-	// by the error of its estimate, a second at most.
+	// tenureRest is how long an expired id stays unassigned. Its last holder's clock may have been up to a second
+	// ahead.
 	tenureRest = time.Minute
 	// tenureDrift allows for clock drift of one part in 500 between this machine
 	// and the database. That is five times the combined bound in pkg/clock.
 	tenureDrift = 500
-	// leaveTimeout ends the return of an id; without it the lease ends by itself.
+	// leaveTimeout limits releasing the id. If that fails, the lease expires.
 	leaveTimeout = 2 * time.Second
 )
 
@@ -48,7 +47,7 @@ type tenant struct {
 // Hold leases an id for a clock until the stack closes: now if the database has answered
 // before, and otherwise as soon as it does.
 func Hold(ctx context.Context, opened *lifecycle.Stack, ids store.Instances, clk *clock.Clock, answered bool, log *slog.Logger) {
-	host, _ := os.Hostname() // only to be recognised by
+	host, _ := os.Hostname() // only for display
 	n := &tenant{ids: ids, clock: clk, holder: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:10]), born: time.Now(), log: log}
 	err := likes.Errorf(likes.ErrUnavailable, "the first database has not answered yet")
 	if answered {
@@ -87,7 +86,7 @@ func (n *tenant) lease(ctx context.Context) error {
 func (n *tenant) keep(ctx context.Context, failed error) {
 	timer := time.NewTimer(pauseAfter(failed))
 	defer timer.Stop()
-	ended := failed != nil // there is no id, which has been said
+	ended := failed != nil // the lack of an id has been logged
 	for {
 		select {
 		case <-ctx.Done():

@@ -103,7 +103,7 @@ func TestAnInstanceHoldsItsIDForAsLongAsItMayAndNoLonger(t *testing.T) {
 		require.Greater(t, clk.Held(), maxLeaseTTL-time.Minute)
 		first := clk.Instance()
 
-		// While the database is away: no longer than the database has it so.
+		// While the database is down: no longer than the database has it so.
 		ids.set(true)
 		away := time.Now()
 		for clk.Held() > 0 {

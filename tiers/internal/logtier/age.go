@@ -15,7 +15,7 @@ import (
 // end offsets itself: a count at or past such an offset includes everything
 // acknowledged before that poll.
 
-// unsure is how wrong a clock is taken to be that has not been compared with the reference.
+// unsure is the assumed error of an unsynchronized clock.
 const unsure = time.Minute
 
 // passed returns an instant that has surely passed, in microseconds since 1970.
@@ -27,8 +27,7 @@ func (s *Service) passed() int64 {
 	return s.Clock.Time().Add(-e).UnixMicro()
 }
 
-// bound returns the earliest instant that a count may be as of, at present, and be within
-// the contract's staleness.
+// bound returns the oldest AsOf that is still within the contract's staleness.
 func (s *Service) bound() int64 {
 	e, _ := s.Clock.Bound()
 	return s.Clock.Time().Add(e - s.contract.CountStaleness).UnixMicro()
@@ -42,7 +41,7 @@ type sight struct {
 	applied *progress
 }
 
-// sightOf is to be called before a database is read.
+// sightOf captures the freshness bound for a database read. Call it before the read.
 func (s *Service) sightOf(cluster, group int) sight {
 	applied := s.progressOf(cluster, group)
 	if s.Stripes > 0 {
@@ -78,7 +77,7 @@ const maxEnds = 16
 // ends holds the partitions' end offsets from recent polls, newest first.
 type ends struct{ looks atomic.Pointer[[]endsAt] }
 
-// endsAt is where the partitions ended after an instant.
+// endsAt holds the partitions' end offsets, read after a known time.
 type endsAt struct {
 	at  int64
 	end []int64
@@ -148,17 +147,17 @@ func (s *Service) lookAtLog(ctx context.Context) {
 	}
 }
 
-// pollProgress asks the databases how far they have applied the log. With stripes a count's
-// version is no offset that could be compared with the log's end.
+// pollProgress asks the databases how far they have applied the log. With stripes a count's version is not an offset,
+// and cannot be compared with the log's end.
 func (s *Service) pollProgress(ctx context.Context) {
 	if s.Stripes == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(store.Passing(ctx), s.timing.learn)
 	defer cancel()
-	_ = s.each(func(c int) error { // without an answer, counts are as old as they are known to be
+	_ = s.each(func(c int) error { // on failure, counts keep their last known age
 		return s.on(ctx, c, func(ctx context.Context, db Database) error {
-			epoch, err := epochOf(ctx, db, s.Topic, s.layout) // before the offsets, which go back in a new one
+			epoch, err := epochOf(ctx, db, s.Topic, s.layout) // read the epoch first, since a new epoch can rewind offsets
 			if err != nil {
 				return err
 			}

@@ -15,9 +15,9 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// AggregatorConfig bounds an aggregator.
+// AggregatorConfig holds the limits of an aggregator.
 type AggregatorConfig struct {
-	// Member names this process among the aggregators. No two that run have one name.
+	// Member is this process's unique name among the aggregators.
 	Member string
 	// Life is the lease TTL. Leases are renewed four times per TTL, and at least
 	// twice a second.
@@ -25,7 +25,7 @@ type AggregatorConfig struct {
 	// Lanes is how many windows a database has under way at once. Partitions are
 	// divided among them.
 	Lanes int
-	// MaxEvents is the most events of a window.
+	// MaxEvents limits the events in one window.
 	MaxEvents int
 	// Remembered is how long the databases remember events of tallies.
 	Remembered time.Duration
@@ -60,7 +60,7 @@ const (
 	// commitTimeout limits a window's commit. A circuit breaker may time out
 	// sooner.
 	commitTimeout = 10 * time.Second
-	// closeTimeout ends the return of leases; without it they end by themselves.
+	// closeTimeout limits releasing the leases. If that fails, they expire.
 	closeTimeout = 2 * time.Second
 	// beatEvery is the minimum interval between a busy lane's heartbeats. It is
 	// an eighth of their validity.
@@ -149,7 +149,7 @@ func (a *Aggregator) watchLog(ctx context.Context, b Backends, every time.Durati
 			return err
 		})
 		if err != nil {
-			continue // the readers say so
+			continue // the readers report the error
 		}
 		for _, p := range a.appliers {
 			p.ended(at, bounds)
@@ -174,7 +174,7 @@ func (a *Aggregator) Close(ctx context.Context) error {
 	var errs []error
 	for _, p := range a.appliers {
 		err := p.guard.Do(ctx, func(ctx context.Context) error { return p.db.Leave(ctx, p.topic, p.cfg.Member) })
-		if !errors.Is(err, likes.ErrUnavailable) && !errors.Is(err, likes.ErrUncertain) { // the leases end by themselves, too
+		if !errors.Is(err, likes.ErrUnavailable) && !errors.Is(err, likes.ErrUncertain) { // unreleased leases expire
 			errs = append(errs, err)
 		}
 	}
@@ -208,7 +208,7 @@ type applier struct {
 	guard   ladder.Guard
 	topic   string
 	maps    store.SlotMaps // nil: the slots never move
-	always  owned          // then
+	always  owned          // the fixed slots, if maps is nil
 	backs   Backends
 	ofCache ladder.Guard
 	dead    store.Log
@@ -237,10 +237,9 @@ type grant struct {
 	// asked is the reference time just before the lease request, so the lease was
 	// held at or after it. It is zero if the clock is not synchronized.
 	asked time.Time
-	// history is the database's epoch then or later.
+	// history is the database's epoch, read after the lease request.
 	history likes.Epoch
-	// owned are the slots, as of after the ledger has answered. They change with the
-	// share's epoch only.
+	// owned holds the slots, read after the lease request. They change only with the lease's epoch.
 	owned *owned
 }
 
@@ -281,7 +280,7 @@ func (p *applier) now() time.Time {
 	return p.backs.Clock.Time().Add(-e).Truncate(time.Microsecond)
 }
 
-// keepLeases says that this process is alive until the context ends.
+// keepLeases renews the leases until the context ends.
 func (p *applier) keepLeases(ctx context.Context) {
 	every := time.NewTicker(min(p.cfg.Life/4, leaseEvery))
 	defer every.Stop()
@@ -337,7 +336,7 @@ func (p *applier) lease(ctx context.Context) error {
 	return nil
 }
 
-// in says whether a partition has one of some slots.
+// in reports whether any of the slots maps to a partition.
 func (p *applier) in(set *shard.Set, partition int) bool {
 	return set.In(p.layout.GroupOf(partition), p.layout.Groups())
 }
@@ -363,8 +362,7 @@ func (p *applier) ended(at time.Time, bounds []store.LogBounds) {
 	}
 }
 
-// readSlots returns the database's epoch, and which slots are its own: as of now, after the
-// leases.
+// readSlots returns the database's epoch and slots. Call it after acquiring the leases.
 func (p *applier) readSlots(ctx context.Context) (epoch likes.Epoch, of *owned, err error) {
 	if p.maps == nil {
 		epoch, err = p.readEpoch(ctx)
@@ -422,7 +420,7 @@ func wake(c chan struct{}) {
 	}
 }
 
-// pause waits after failures: twice as long after each.
+// pause is an exponential backoff.
 type pause time.Duration
 
 func (d *pause) next() time.Duration {

@@ -31,7 +31,7 @@ type stage struct {
 	all  []*worker
 }
 
-// onStage runs a test in a bubble with so many databases.
+// onStage runs a test in a bubble with the given number of databases.
 func onStage(t *testing.T, clusters int, do func(s *stage)) {
 	t.Helper()
 	simtest.Bubble(t, func(t *testing.T) {
@@ -136,8 +136,8 @@ func TestPoisonIsSetAsideBeforeItIsPassedBy(t *testing.T) {
 	})
 }
 
-// TestPoisonWaitsForTheDeadLetters: what cannot be set aside is not passed by, and other
-// partitions go on.
+// TestPoisonWaitsForTheDeadLetters: a bad record blocks its partition until it is dead-lettered. Other partitions
+// continue.
 func TestPoisonWaitsForTheDeadLetters(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -179,7 +179,7 @@ func TestARefusedWindowIsDividedUntilTheCulpritIsFound(t *testing.T) {
 		for u := range int64(40) {
 			r := like(1+u%4, 1+u, 1)
 			if u == 12 {
-				// What aggregators do not hold, but whoever looks at the dead letter may need.
+				// Fields that aggregators discard must still reach the dead letter.
 				m := parse(r)
 				r.Value = event.Append(nil, event.Of(m, likes.EventID{1, 15: 13}, "post", 5))
 				culprit = r
@@ -199,8 +199,8 @@ func TestARefusedWindowIsDividedUntilTheCulpritIsFound(t *testing.T) {
 	})
 }
 
-// TestAWindowThatLandsLateIsToldBeforeASignOfLife: nobody has published its counts, and the
-// windows that would find out are refused for a while.
+// TestAWindowThatLandsLateIsToldBeforeASignOfLife: a late commit's counts must be published before the next heartbeat,
+// even while further windows fail.
 func TestAWindowThatLandsLateIsToldBeforeASignOfLife(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -348,7 +348,7 @@ func TestALogThatLostItsEndIsFollowedFromItsNewOne(t *testing.T) {
 	})
 }
 
-// TestNothingIsLostWhileADatabaseIsAway: readers stop, and the lag is told.
+// TestNothingIsLostWhileADatabaseIsAway: readers stop, and the lag is reported.
 func TestNothingIsLostWhileADatabaseIsAway(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -415,9 +415,8 @@ func (g logGuard) Up() bool {
 	return !time.Now().Before(g.k.noLog)
 }
 
-// TestWhoDoesNotReachTheLogLeavesItToOthers: an aggregator that lives and counts nothing
-// would keep its partitions from those who could. While nobody reaches the log, all keep
-// what they have.
+// TestWhoDoesNotReachTheLogLeavesItToOthers: an aggregator that cannot reach the log gives up its partitions. If none
+// can reach it, nothing moves.
 func TestWhoDoesNotReachTheLogLeavesItToOthers(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -462,8 +461,7 @@ func TestAWindowThatTakesTooLongIsTriedWithLess(t *testing.T) {
 	})
 }
 
-// TestLongLeasesGiveSignsOfLifeToo: who reads the cache believes none for longer than two
-// seconds.
+// TestLongLeasesGiveSignsOfLifeToo: heartbeats expire after two seconds, regardless of the lease TTL.
 func TestLongLeasesGiveSignsOfLifeToo(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -554,8 +552,8 @@ func TestWhoLostItsLeaseGivesNoSignOfLife(t *testing.T) {
 	})
 }
 
-// TestALateAnswerIsASignOfLifeOfTheTimeBeforeItsWindow: who stood still between its commit
-// and the answer knows nothing of what its successor committed meanwhile.
+// TestALateAnswerIsASignOfLifeOfTheTimeBeforeItsWindow: an aggregator that stalled after its commit cannot vouch for
+// its successor's commits.
 func TestALateAnswerIsASignOfLifeOfTheTimeBeforeItsWindow(t *testing.T) {
 	t.Parallel()
 	lateAnswer(t, intact)
@@ -646,8 +644,7 @@ func TestChangesOutsideTheLogEmptyTheirCells(t *testing.T) {
 	})
 }
 
-// TestTooManyUnpublishedRaiseTheEpoch: the rows of the ledger stay small, and nobody
-// reads what the cache was not told of.
+// TestTooManyUnpublishedRaiseTheEpoch: the ledger's rows stay small, and stale cache entries are not served.
 func TestTooManyUnpublishedRaiseTheEpoch(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -704,8 +701,7 @@ func (p *placed) PlaceSlots(context.Context, store.Placing) (store.Placed, error
 	return store.Placed{}, errors.New("nobody places")
 }
 
-// TestFrozenSlotsStandStill with all of their partition, and not others; and go on when
-// whoever has frozen them does not come back.
+// TestFrozenSlotsStandStill: a freeze pauses only the slots' partitions, and expires if the mover dies.
 func TestFrozenSlotsStandStill(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -733,8 +729,7 @@ func TestFrozenSlotsStandStill(t *testing.T) {
 	})
 }
 
-// TestAFreezeFromTheFutureHasEnded: the database's clock has gone back since, and with whoever
-// froze the slots dead they would stand still for as long.
+// TestAFreezeFromTheFutureHasEnded: otherwise, setting the database's clock back would prolong a dead mover's freeze.
 func TestAFreezeFromTheFutureHasEnded(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -749,8 +744,8 @@ func TestAFreezeFromTheFutureHasEnded(t *testing.T) {
 	})
 }
 
-// TestWhatFollowsALostEndIsApplied: when the log has lost its end, instances go on at
-// offsets that were applied already, and spools append again what was applied.
+// TestWhatFollowsALostEndIsApplied: after the log is truncated, new records reuse applied offsets, and spools resend
+// applied operations.
 func TestWhatFollowsALostEndIsApplied(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -771,8 +766,8 @@ func TestWhatFollowsALostEndIsApplied(t *testing.T) {
 	})
 }
 
-// TestADeadLetterIsItsOwn: an append that was given up may still be sending, and the memory
-// of what was read is soon another record's.
+// TestADeadLetterIsItsOwn: the letter must be copied, because an abandoned append may still be sending while the read
+// buffer is reused.
 func TestADeadLetterIsItsOwn(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -854,7 +849,7 @@ func TestForgottenEventsAreNotLost(t *testing.T) {
 	})
 }
 
-// TestALogThatLosesBothEnds: while it is looked at what is missing, records expire.
+// TestALogThatLosesBothEnds: records expire during the search for the truncation point.
 func TestALogThatLosesBothEnds(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {

@@ -7,8 +7,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// AggregatorHooks lets measurements out. A nil function is not called. They are called
-// from several goroutines, and cluster is always the number of the database.
+// AggregatorHooks are optional callbacks for metrics. They may be called concurrently. cluster is the database's
+// number.
 type AggregatorHooks struct {
 	// Leased is called after every call for leases; shares is how many are held.
 	Leased func(cluster, shares int, err error)
@@ -18,14 +18,12 @@ type AggregatorHooks struct {
 	Published func(cluster, n, failed int, took time.Duration)
 	// Beaten is called after each heartbeat for n partitions.
 	Beaten func(cluster, n int, err error)
-	// Drained is called after every pass over the rows of changes that did not come
-	// through the log; without an error it was complete.
+	// Drained is called after each scan of the dirty rows. A nil error means that the scan was complete.
 	Drained func(cluster, rows int, took time.Duration, err error)
 	// ReadFailed is called after each failed read of the log, which is then
 	// retried.
 	ReadFailed func(cluster, partition int, err error)
-	// DeadLetter is called for every record that is set aside, and for every failed try
-	// to do so, which is repeated.
+	// DeadLetter is called after each attempt to dead-letter a record. Failed attempts are retried.
 	DeadLetter func(cluster, partition int, offset int64, reason, err error)
 	// OutOfLog is called when unapplied records are missing from the log. Data
 	// may be lost, so an operator should be alerted.
@@ -35,7 +33,7 @@ type AggregatorHooks struct {
 	Regained func(cluster int, slots shard.Set)
 }
 
-// WindowStats says what was in a window.
+// WindowStats summarizes one window.
 type WindowStats struct {
 	// Events counts the records, which folded into Writes edges and Adds tally
 	// events. Applied counts the new ones among those. Partitions counts the

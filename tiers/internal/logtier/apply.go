@@ -11,23 +11,23 @@ import (
 	"likectl/pkg/store"
 )
 
-// operation is one mutation on its way.
+// operation is the state of one mutation in the write pipeline.
 type operation struct {
 	likes.Mutation      // with its clock, once it has one
 	at             int  // its position in the call
-	issued         bool // else it is a replay: it came with its clock
+	issued         bool // false for a replay, which has a fixed clock
 	known          known
 
 	// count is the item's count including this operation. changed and obsolete
 	// are its expected effect on the edge; obsolete means that it is not newer.
 	count             int64
 	changed, obsolete bool
-	// first: nothing was known of its edge, although the database had answered.
+	// first means that the database responded and the edge was unknown.
 	first bool
 
 	record record
-	// offset is where the log has it, -1 if the log may not have it, for the reason err:
-	// it is in the spool then, once it is answered.
+	// offset is the record's log offset. It is -1 if the append failed with err; an acknowledged operation is then in
+	// the spool.
 	offset int64
 	err    error
 	// sent: an earlier try may have appended it.
@@ -45,7 +45,7 @@ type call struct {
 	notes   []note
 	noted   []batch.Answer[struct{}]
 
-	// of orders with several operations
+	// Used only to order calls with several operations.
 	registers map[likes.Edge]likes.Register
 	counts    map[store.Key]int64
 	events    map[eventOf]struct{}
@@ -99,7 +99,7 @@ func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 	for i := range c.ops {
 		out[c.ops[i].at] = s.result(&c.ops[i], bound)
 	}
-	clear(c.ops[:cap(c.ops)]) // and what it points at
+	clear(c.ops[:cap(c.ops)]) // release the references
 	s.scratch.Put(c)
 	s.answered(ms, out)
 	return out
@@ -178,7 +178,7 @@ func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 			return likes.ErasedError(o.Edge.User)
 		case o.known.refused:
 			return o.known.err
-		case overdue != nil: // nothing was sent, whatever became of the question
+		case overdue != nil: // nothing was appended, regardless of the read's outcome
 			return likes.Errorf(likes.ErrUnavailable, "the operation was not taken: %w", overdue)
 		}
 		return nil
@@ -261,7 +261,7 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 				stored = r
 			}
 		}
-		if o.count = count; cached { // the call may take back a like that the cache lacks
+		if o.count = count; cached { // the call may undo a like that the cached count lacks
 			o.count = max(count, 0)
 		}
 		if several {
@@ -284,7 +284,7 @@ func (s *Service) orderOne(o *operation, clock likes.Clock, stored likes.Registe
 			return likes.Errorf(likes.ErrUnavailable, "the operation on %v was not taken: its clock would be at the end of time", o.Edge.Item)
 		}
 		if liked && now.Liked {
-			if o.LikedAt = now.LikedAt; o.LikedAt.IsZero() { // recents do not have it
+			if o.LikedAt = now.LikedAt; o.LikedAt.IsZero() { // recents do not store LikedAt
 				o.LikedAt = now.Clock.Time()
 			}
 		}

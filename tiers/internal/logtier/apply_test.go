@@ -70,7 +70,7 @@ func TestApply_OperationsOfOneCallFollowEachOther(t *testing.T) {
 	})
 }
 
-// A repeated like does not begin anew, whoever knows when it began.
+// A repeated like keeps its original time.
 func TestApply_ALikeOfWhatIsLikedKeepsWhenItBegan(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
@@ -105,7 +105,7 @@ func TestApply_ErasedUsersAreRefused(t *testing.T) {
 	})
 }
 
-// A clock whose error nobody knows orders nothing.
+// An unsynchronized clock must not stamp operations.
 func TestApply_WithoutAMeasuredClockNothingIsTaken(t *testing.T) {
 	t.Parallel()
 	onBench(t, true, func(t *testing.T, b *bench) {
@@ -173,8 +173,8 @@ func TestApply_TheLogIsAskedAgainBeforeTheSpool(t *testing.T) {
 	})
 }
 
-// The log is away: the operation waits on this machine, whoever asks here knows of it, and
-// its token says what it asked for, everywhere. Then it goes to the log, with its clock.
+// While the log is down, the operation is spooled. This instance shows it, and so does any instance given its token.
+// It later reaches the log with its original clock.
 func TestApply_WhatTheLogDoesNotTakeIsSpooled(t *testing.T) {
 	t.Parallel()
 	for name, landed := range map[string]bool{"and does not have": false, "and has": true} {
@@ -221,7 +221,7 @@ func TestApply_WithoutASpoolErrorsSayWhetherItMayBeThere(t *testing.T) {
 	})
 }
 
-// The answer of one partition is not that of another one.
+// Each partition has its own result.
 func TestApply_EachPartitionAnswersForItself(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
@@ -255,7 +255,7 @@ func TestApply_WhatIsTooMuchAtOnceIsAppendedApart(t *testing.T) {
 	})
 }
 
-// A caller that has gone was told nothing: its operation need not be kept.
+// A cancelled call was never acknowledged, so its operation need not be spooled.
 func TestApply_NothingIsSpooledForWhoHasGone(t *testing.T) {
 	t.Parallel()
 	onBench(t, true, func(t *testing.T, b *bench) {
@@ -318,8 +318,7 @@ func TestClose_WaitsForCallsUnderWayAndRefusesOthers(t *testing.T) {
 	})
 }
 
-// Without an id of its own an instance orders nothing; what has its clock, or needs none,
-// it takes.
+// Without an instance id, new likes are rejected. Replays and events are still accepted.
 func TestApply_OnlyWithAnIDOfItsOwn(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {

@@ -21,7 +21,7 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// Cases that broke other counters, about those who apply the log, on real servers.
+// Aggregator failure cases known from other counters, on real servers.
 
 // toggler likes and unlikes for one user until it is told to stop.
 type toggler struct {
@@ -121,8 +121,7 @@ func TestAggregatorsComeAndGo(t *testing.T) {
 	t.Logf("%d operations, all counted once", total)
 }
 
-// leave ends a process. One that cannot give back its partitions, since a busy database
-// looks away just then, has left all the same.
+// leave stops a process. It ignores a timeout while releasing its partitions.
 func leave(t *testing.T, p *process) {
 	t.Helper()
 	if err := p.close(context.WithoutCancel(t.Context())); err != nil {
@@ -142,10 +141,8 @@ func noDrift(t *testing.T, p *process, items []likes.Item) {
 	require.Empty(t, a.Drifts)
 }
 
-// TestAWindowEndsBetweenItsCounterAndItsCommit: the transaction of a window has written the
-// counter of likes and waits for a transaction of ours, which has the same view that came
-// with the like and is given up; there its session is ended, as that of an aggregator that is killed. Nothing of
-// it is there then, and the next window has all of it, once.
+// TestAWindowEndsBetweenItsCounterAndItsCommit kills a window's session after it has updated the like counter, while
+// it waits for a conflicting view. Nothing may remain, and the next window must apply everything once.
 func TestAWindowEndsBetweenItsCounterAndItsCommit(t *testing.T) {
 	f := onServers(t, containers.SharedPostgres(t), containers.SharedRedisCluster(t), containers.SharedKafka(t))
 	tiertest.Case(t, 69)
@@ -154,7 +151,7 @@ func TestAWindowEndsBetweenItsCounterAndItsCommit(t *testing.T) {
 	item := likes.Item{Type: 1, ID: 69}
 	slots, err := shard.Even(databases)
 	require.NoError(t, err)
-	var conns [2]*pgx.Conn // in a transaction, who waits is what it was at first
+	var conns [2]*pgx.Conn // within a transaction, the list of waiters would not refresh
 	for i := range conns {
 		conns[i], err = pgx.Connect(t.Context(), f.dsns[slots.Cluster(item)])
 		require.NoError(t, err)
@@ -223,7 +220,7 @@ func TestWhatIsAwayCostsNoLike(t *testing.T) {
 		}
 		return n
 	}
-	// What a busy log does not take in time is in a spool for a moment.
+	// An append that times out is briefly spooled.
 	logged := func() bool { return spooled() == 0 }
 	t.Run("the cache frozen", func(t *testing.T) {
 		tiertest.Case(t, 27)

@@ -46,7 +46,7 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (r
 	return sum, errors.Join(errs...)
 }
 
-// truth reads the counts of cells from their database.
+// truth reads the authoritative counts for cache entries.
 func (s *Service) truth(ctx context.Context, cluster int, of []store.CellKey, out []store.CellValue) error {
 	keys, parts, rows := make([]store.Key, len(of)), make([]int, len(of)), make([]store.CountRow, len(of))
 	for i, k := range of {

@@ -12,7 +12,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// TestCompare_EmptiesWhatNoProtocolHasPutThere and leaves alone what may be right.
+// TestCompare_EmptiesWhatNoProtocolHasPutThere evicts impossible cache values, and keeps those that may be correct.
 func TestCompare_EmptiesWhatNoProtocolHasPutThere(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
@@ -74,8 +74,7 @@ func TestCompare_EmptiesWhatNoProtocolHasPutThere(t *testing.T) {
 	})
 }
 
-// TestCompare_AWrongCountOfTheSameVersion, in real servers: what was given is not given
-// again.
+// TestCompare_AWrongCountOfTheSameVersion, on real servers: the wrong count is not served again.
 func TestCompare_AWrongCountOfTheSameVersion(t *testing.T) {
 	server, cache, broker := containers.SharedPostgres(t), containers.SharedRedisCluster(t), containers.SharedKafka(t)
 	f := onServers(t, server, cache, broker)

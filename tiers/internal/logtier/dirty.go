@@ -74,8 +74,7 @@ func (s *sweeper) run(ctx context.Context) {
 	}
 }
 
-// pass empties the cells of all rows and removes the rows. It is complete without an
-// error.
+// pass evicts the cache entries of all dirty rows and deletes the rows. A nil error means that it was complete.
 func (s *sweeper) pass(ctx context.Context) (total int, err error) {
 	for {
 		var rows []store.Dirty

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Omit is what tests take away of the rules.
+// Omit selects the protocol rules to disable.
 type Omit struct {
 	Redo, Unite, Lease, Applied bool // of an aggregator
 	Latest, Wait, After         bool // of an instance
@@ -69,7 +69,7 @@ var (
 	ParseEvent  = parseEvent
 )
 
-// Timing is what tests change of when an instance does what; 0 changes nothing.
+// Timing overrides an instance's intervals. Zero keeps the default.
 type Timing struct{ NearFresh, Doubt, WatchEvery, ReadTimeout, WaitMost, Learn time.Duration }
 
 // StartTimed is Start with another timing.

@@ -302,7 +302,7 @@ func (l ledger) Dirty(ctx context.Context, age time.Duration, limit int) (rows [
 }
 
 func (l ledger) State(context.Context, []store.CellKey, []store.CellValue) error {
-	return errors.ErrUnsupported // the order of what it answers is not that of offsets
+	return errors.ErrUnsupported // responses may arrive out of offset order
 }
 
 func (l ledger) Clean(ctx context.Context, ids []int64) error {
@@ -475,7 +475,7 @@ func (l letters) Append(_ context.Context, parts []store.Part) {
 	}
 }
 
-// beats are the signs of life in the cache.
+// beats holds the heartbeats in the cache.
 type beats struct{ *node }
 
 func (c beats) Beat(_ context.Context, bs []store.Beat) error {

@@ -12,7 +12,7 @@ type gate struct {
 
 func newGate() gate { return gate{idle: make(chan struct{})} }
 
-// enter says whether a call may begin; then it must leave.
+// enter reports whether a call may start. If so, the caller must call leave.
 func (g *gate) enter() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -75,7 +75,7 @@ func (s *Service) answerEdge(ctx context.Context, e likes.Edge, a near.Answer[ed
 	}
 	m := s.checked(ctx, e, a.Value, seen)
 	switch {
-	case a.Err != nil && m.Clock == 0: // nobody knows anything
+	case a.Err != nil && m.Clock == 0: // no source knows the edge
 		from.Failed++
 		return likes.Membership{Err: a.Err}
 	case a.Err != nil || a.Value.stale:
@@ -207,9 +207,8 @@ func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of 
 	}
 }
 
-// lost says whether an operation that is recent, and newer than what its database has, was
-// in the part of the log that was lost: a new epoch has begun since, and in that the log is
-// applied beyond it.
+// lost reports whether a cached operation that the database lacks was lost from the log. That holds if a new epoch has
+// begun and the log is applied past the operation's time.
 func lost(recent edge, at *store.EdgeAt, asOf int64) bool {
 	return recent.Version > int64(at.Clock) && recent.Epoch < at.Count.Version.Epoch &&
 		likes.Clock(recent.Version).Time().Add(logged).UnixMicro() < asOf

@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Hooks lets measurements out. A nil function is not called.
+// Hooks are optional callbacks for metrics.
 type Hooks struct {
 	// Flushed is called after every request to the log with n operations.
 	Flushed func(kind string, n int, took time.Duration, err error)
@@ -20,10 +20,9 @@ type Hooks struct {
 	Answered func(ms []likes.Mutation, results []likes.Result)
 	// Read is called for every call that asked for counts or edges.
 	Read func(kind string, from Reads)
-	// Noted is called after every round of n notes of recent operations.
+	// Noted is called after n recent operations were written to the cache.
 	Noted func(n, failed int, took time.Duration)
-	// Spooled is called after every batch of n operations that was given to the spool
-	// instead of the log, Replayed after every n that left it.
+	// Spooled is called after n operations were spooled, and Replayed after n left the spool.
 	Spooled, Replayed func(n int, err error)
 	// Watched is called after each poll of the heartbeats, with the age of the
 	// oldest relevant one.
@@ -43,7 +42,7 @@ const (
 // source that are older than the contract allows.
 type Reads struct{ Near, Hit, Miss, Stale, Failed int }
 
-// count counts where a count came from, of a kind if it is not stale, and returns it.
+// count records a result under the given source, or as stale, and returns it.
 func (r *Reads) count(kind *int, c likes.Count) likes.Count {
 	if c.Source == likes.FromStale {
 		kind = &r.Stale

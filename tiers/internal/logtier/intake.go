@@ -30,14 +30,14 @@ type intake struct {
 	p         *applier
 	owned     *owned
 	partition int
-	ready     chan struct{} // the lane's: there is something
-	room      chan struct{} // the reader's: something has been taken
+	ready     chan struct{} // wakes the lane when records arrive
+	room      chan struct{} // wakes the reader when the buffer has room
 
 	mu     sync.Mutex
 	events []held
 	next   int64 // the first record that is not committed
 	upTo   int64 // the first record that is not read
-	end    int64 // of the log, as of the last look
+	end    int64 // the log's last known end offset
 	lost   *store.OutOfLogError
 
 	// seen is the newest append time read so far. Every record acknowledged
@@ -51,7 +51,7 @@ func newIntake(p *applier, of *owned, partition int, next int64, ready chan stru
 	return &intake{p: p, owned: of, partition: partition, ready: ready, room: make(chan struct{}, 1), next: next, upTo: next, end: next}
 }
 
-// read reads until the context ends or the log has lost its end.
+// read consumes the partition until the context ends or the log is truncated.
 func (in *intake) read(ctx context.Context) {
 	var wait pause
 	if in.replaced(ctx) {
@@ -61,7 +61,7 @@ func (in *intake) read(ctx context.Context) {
 		r, err := in.p.backs.Log.Read(ctx, in.partition, in.at())
 		if err == nil {
 			err = in.follow(ctx, r, &wait)
-			_ = r.Close() // nothing was written
+			_ = r.Close() // read-only, so a close error loses nothing
 		}
 		if gone := (*store.OutOfLogError)(nil); errors.As(err, &gone) {
 			in.p.hooks.outOfLog(in.p.n, gone)
@@ -110,7 +110,7 @@ func (in *intake) follow(ctx context.Context, r store.LogReader, wait *pause) er
 	}
 }
 
-// take decodes records and gives them to the lane. It waits while the lane has enough.
+// take decodes records and gives them to the lane. It blocks while the buffer is full.
 func (in *intake) take(ctx context.Context, rs []store.Record) error {
 	var buf [chunk]held
 	events := buf[:0]
@@ -122,7 +122,7 @@ func (in *intake) take(ctx context.Context, rs []store.Record) error {
 				return err
 			}
 			events = buf[:0]
-			// Before it is passed by, so that no crash leaves it nowhere.
+			// Dead-letter the record before skipping it, so that a crash cannot lose it.
 			if err := in.p.setAside(ctx, in.partition, *r, reason); err != nil {
 				return err
 			}
@@ -147,10 +147,9 @@ func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (e event
 	return e, err == nil, err
 }
 
-// setAside appends a record to the dead letters, however often it takes. Until then
-// this partition waits.
+// setAside dead-letters a record, retrying until it succeeds. The partition waits meanwhile.
 func (p *applier) setAside(ctx context.Context, partition int, r store.Record, reason error) error {
-	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value) // the reader's, and a try that is given up may still be sending
+	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value) // copy: the reader reuses them, and an abandoned append may still be sending
 	for wait := pause(0); ; {
 		err := appendDeadLetter(ctx, p.dead, p.topic, partition, r, reason)
 		p.hooks.deadLetter(p.n, partition, r.Offset, reason, err)
@@ -204,7 +203,7 @@ func (in *intake) applied() time.Time {
 	first, at := in.upTo, in.seen
 	if len(in.events) > 0 {
 		first, at = in.events[0].offset, time.UnixMilli(in.events[0].at)
-		if at.After(in.seen) { // its clock is ahead
+		if at.After(in.seen) { // the producer's clock is ahead
 			at = in.seen
 		}
 		if in.events[0].mirrored {
@@ -217,7 +216,7 @@ func (in *intake) applied() time.Time {
 	if in.p.without.applied {
 		at = in.p.now()
 	}
-	if at.After(likes.ClockEpoch()) { // of a record of another program it may be anything
+	if at.After(likes.ClockEpoch()) { // another program's record may have any timestamp
 		in.told = later(in.told, at)
 	}
 	return in.told
@@ -249,8 +248,7 @@ func (in *intake) push(ctx context.Context, events []held, upTo int64) error {
 	}
 }
 
-// peek appends up to most of the events that wait to a window's, and returns how many, and where
-// the window ends.
+// peek adds a limited number of pending events to a window. It returns their number and the window's end offset.
 func (in *intake) peek(w *spare, most int) (n int, to int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -302,7 +300,7 @@ func (in *intake) commit(to int64) {
 	wake(in.room)
 }
 
-// remove drops an event that was set aside. A window passes it by.
+// remove drops a dead-lettered event, so that windows skip it.
 func (in *intake) remove(offset int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -323,7 +321,7 @@ func (in *intake) looked(end int64) {
 	in.end = end
 }
 
-// ended notes where the log ended after an instant.
+// ended records the log's end offset, read after the given time.
 func (in *intake) ended(at time.Time, end int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()

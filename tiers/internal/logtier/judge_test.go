@@ -14,8 +14,7 @@ import (
 // bound is how old the cache may be.
 const bound = 2 * time.Second
 
-// judgeBeat wants of a sign of life that it is true: no cell that is believed holds what
-// had ceased to be the truth before the instant.
+// judgeBeat checks a heartbeat: no trusted cache entry may have been outdated before its time.
 func (k *node) judgeBeat(q *simtest.Master, b store.Beat) {
 	if b.At.After(time.Now()) {
 		k.Wrong("a beat is ahead of the time")
@@ -121,7 +120,7 @@ func (r *run) answersAtRest(ctx context.Context) {
 	}
 }
 
-// logged is what the log defines, with what was imported beside it.
+// logged computes the expected state from the log and the imports.
 func (r *run) logged() (map[likes.Edge]likes.Register, map[likes.Item]int64) {
 	truth, events, known := map[likes.Edge]likes.Register{}, map[likes.Item]int64{}, map[likes.EventID]bool{}
 	apply := func(m likes.Mutation) {
@@ -145,8 +144,7 @@ func (r *run) logged() (map[likes.Edge]likes.Register, map[likes.Item]int64) {
 	return truth, events
 }
 
-// acknowledged requires of every edge that its state is what some operation asked
-// for after which no acknowledged one began that asked for the opposite.
+// acknowledged checks that each edge has the state of an operation that no later acknowledged one overrides.
 func (r *run) acknowledged(truth map[likes.Edge]likes.Register) {
 	for _, item := range r.items {
 		for _, u := range r.users {
@@ -158,8 +156,7 @@ func (r *run) acknowledged(truth map[likes.Edge]likes.Register) {
 	}
 }
 
-// judgeCount wants a count that was the truth lately, or that of the log at some offset
-// with the own operation in it.
+// judgeCount accepts a recently true count, or the count at some offset plus the caller's operation.
 func (r *run) judgeCount(k *instance, key store.Key, c likes.Count, tok *simtest.Op, t0 time.Time) {
 	if c.Err != nil {
 		return
@@ -186,13 +183,13 @@ func (r *run) judgeCount(k *instance, key store.Key, c likes.Count, tok *simtest
 		if len(r.imported) == 0 && !summed && !atOffset(db.truth[key], v) {
 			r.Wrong("a count is wrong at its offset")
 		}
-		// What changed outside the log has the offset of before, which orders nothing.
+		// A change that bypassed the log keeps the previous offset, so versions cannot order it.
 		if last := k.last[key]; r.only && len(r.imported) == 0 && !last.At.After(t0) && v.N < last.N {
 			r.Wrong("a count fell on one instance")
 		}
 	} else {
 		r.judgeOwn(db, key, v, tok, "a token's count")
-		v.N = 0 // what was given may be one that the database never has
+		v.N = 0 // a served count may never exist in the database
 		for _, s := range db.truth[key] {
 			if s.Epoch == v.Epoch && s.Version <= v.Version {
 				v.N = s.N
@@ -224,7 +221,7 @@ func (r *run) judgeAge(key store.Key, c likes.Count, tok *simtest.Op, t0 time.Ti
 		r.judgeStripedAge(key, c)
 		return
 	}
-	// What the log makes of the counter, record by record, from where all of these are.
+	// Compute the counter after each record, from the offset that includes all of these.
 	log := r.logs[shard.Partition(key.Item, partitions)]
 	from, known := r.acknowledgedBefore(log, key, c.AsOf), counted{edges: map[likes.Edge]likes.Register{}, events: map[likes.EventID]bool{}}
 	for i, rec := range log {
@@ -287,8 +284,8 @@ func (c *counted) add(m likes.Mutation) {
 	c.n += simtest.Bit(c.edges[m.Edge].Liked) - simtest.Bit(was.Liked)
 }
 
-// judgeOwn wants of a count with an operation's token, where nothing is taken back, that
-// it has the operation beside all that the count's offset includes.
+// judgeOwn checks, in runs without unlikes, that a count read with a token includes that operation and everything up
+// to its offset.
 func (r *run) judgeOwn(db *database, key store.Key, v store.CellValue, tok *simtest.Op, what string) {
 	if !r.only || len(r.imported) > 0 || tok.Op != likes.Set {
 		return
@@ -332,8 +329,8 @@ func (r *run) possible(key store.Key) (n int64) {
 	return n + int64(len(users))
 }
 
-// judgeHas wants a membership that some operation asked for, and not older than the
-// token or what the database had lately.
+// judgeHas checks that a membership comes from some operation, and is no older than the token or the database's recent
+// state.
 func (r *run) judgeHas(e likes.Edge, m likes.Membership, tok *simtest.Op, t0 time.Time) {
 	if m.Err != nil {
 		return
@@ -363,7 +360,7 @@ func (r *run) judgeHas(e likes.Edge, m likes.Membership, tok *simtest.Op, t0 tim
 	}
 }
 
-// sent returns what is in the log and in the spools of an edge.
+// sent returns an edge's operations in the log and the spools.
 func (r *run) sent(e likes.Edge) (all []likes.Mutation) {
 	for _, rec := range r.logs[r.layout().Partition(e)] {
 		if m := parse(rec); m.Edge == e {
@@ -380,7 +377,7 @@ func (r *run) sent(e likes.Edge) (all []likes.Mutation) {
 	return all
 }
 
-// atOffset says whether a count is what the log up to its offset makes of it.
+// atOffset reports whether a count matches the log up to its offset.
 func atOffset(h []simtest.State, v store.CellValue) bool {
 	ok := v.N == 0
 	for _, s := range h {

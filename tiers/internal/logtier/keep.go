@@ -13,13 +13,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// record is an operation as the log has it.
+// record is an operation encoded for the log.
 type record struct {
 	partition  int
 	key, value []byte
 }
 
-// place is where the log has a record, or why it may not have it.
+// place is the result of appending a record: its offset or an error.
 type place struct {
 	offset int64
 	err    error
@@ -39,7 +39,7 @@ func (s *Service) recordOf(m *likes.Mutation, first bool) record {
 		id = likes.NewEventID(s.Clock.Time())
 	}
 	e := event.Of(*m, id, name, s.own.Region)
-	e.First = first && m.Op == likes.Set && s.Stripes == 0 // with stripes, nobody uses it
+	e.First = first && m.Op == likes.Set && s.Stripes == 0 // tiers with stripes do not use the hint
 	b = event.Append(b, e)
 	return record{partition: s.partitionOf(m), key: b[:n:n], value: b[n:]}
 }
@@ -127,8 +127,7 @@ func (s *Service) persist(ctx context.Context, c *call, tries int) {
 	}
 }
 
-// append appends the operations that the log does not have, and returns how many of them
-// it still may not have.
+// append appends the operations that are not logged yet, and returns the number that failed.
 func (s *Service) append(ctx context.Context, c *call) (left int) {
 	c.records, c.lanes = c.records[:0], c.lanes[:0]
 	for i := range c.ops {
@@ -164,7 +163,7 @@ func (s *Service) append(ctx context.Context, c *call) (left int) {
 // precedes them.
 func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) error {
 	began, now := time.Now(), time.UnixMicro(s.passed())
-	var at [shard.MaxPartitions]int16 // where a partition's part is, from 1 on
+	var at [shard.MaxPartitions]int16 // each partition's index in parts, plus 1
 	parts := make([]store.Part, 0, min(len(rs), s.parts))
 	for i := range rs {
 		p := rs[i].partition
@@ -183,7 +182,7 @@ func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) er
 		var failed error
 		for i := range parts {
 			if parts[i].Err == nil {
-				return nil // some of it is there
+				return nil // at least one partition succeeded
 			}
 			failed = parts[i].Err
 		}
@@ -196,7 +195,7 @@ func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) er
 		return err
 	}
 	var large []int
-	for i := range rs { // each partition answers for itself
+	for i := range rs { // errors are per partition
 		part := &parts[at[rs[i].partition]-1]
 		if out[i] = (place{offset: part.First + out[i].offset, err: part.Err}); errors.Is(part.Err, likes.ErrInvalid) && len(part.Records) > 1 {
 			large = append(large, i)
@@ -206,8 +205,7 @@ func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) er
 	return nil
 }
 
-// halve appends records whose partitions have refused them with others: it may have been too
-// much at once, which says nothing of any of them.
+// halve retries rejected records in two halves, since the batch may just have been too large.
 func (s *Service) halve(ctx context.Context, rs []record, of []int, out []place) {
 	for half := range slices.Chunk(of, max((len(of)+1)/2, 1)) {
 		some, places := make([]record, len(half)), make([]place, len(half))

@@ -17,20 +17,20 @@ import (
 // lane's goroutine touches its shares, except for their intakes.
 type lane struct {
 	*applier
-	ready chan struct{} // an intake has something, or the grants are new
+	ready chan struct{} // signals new records or new leases
 
 	mu      sync.Mutex
-	granted []grant // of the ledger's last answer, by partition
+	granted []grant // the latest leases, by partition
 	fresh   bool    // the grants are not adopted yet
 
 	shares []*share // by partition
-	of     []*share // the same by number, and some that are no longer held
-	from   int      // where the next window begins to take
-	most   int      // events in the next window: less after one that was refused
+	of     []*share // shares indexed by partition number; may include lost ones
+	from   int      // the share that the next window starts with
+	most   int      // size limit of the next window; lowered after a rejection
 	// passing allows a window without events, to advance offsets past other
 	// databases' records.
 	passing bool
-	epoch   likes.Epoch // the database's newest that is known
+	epoch   likes.Epoch // the database's newest known epoch
 	over    bool        // the epoch changed, so the offsets must be reloaded
 	wait    pause       // after a window that failed
 	due     time.Time   // when it is tried again
@@ -50,12 +50,12 @@ type share struct {
 	epoch     int64
 	next      int64 // the first record that is not committed
 	to        int64 // where the window under way ends
-	events    int   // how many records that takes
+	events    int   // number of records in that window
 	asked     time.Time
 	owned     *owned
-	// left are counters that the cache may not know.
+	// left holds the counters that are not yet published to the cache.
 	left map[store.Key]struct{}
-	new  bool // its left were left by the holder before
+	new  bool // left was inherited from the previous holder
 	// told is the time in the last heartbeat, up to which the cache was current.
 	told time.Time
 	// setRun is [store.Beat.SetRun]; 0: a new run has to begin.
@@ -66,10 +66,10 @@ type share struct {
 	keys   []store.Key // counters that the current window may change, plus the unpublished ones
 }
 
-// spare is memory that windows use again.
+// spare holds buffers that windows reuse.
 type spare struct {
 	ops, adds []likes.Mutation
-	notFirst  map[likes.Edge]bool // of ops
+	notFirst  map[likes.Edge]bool // edges in ops that are not first likes
 	tallied   map[store.Key]int   // for each counter of adds, a partition that has one of its events
 	folder    fold.Folder
 	tally     fold.Tally
@@ -214,7 +214,7 @@ func (l *lane) take(ctx context.Context, g grant) *share {
 	return s
 }
 
-// drop ends a share. Records that were read go with it: its next holder reads them.
+// drop releases a partition and discards its buffered records. The next holder rereads them.
 func (l *lane) drop(s *share) {
 	s.stop()
 	l.applier.mu.Lock()
@@ -224,7 +224,7 @@ func (l *lane) drop(s *share) {
 	l.applier.mu.Unlock()
 }
 
-// recover has partitions read again whose log has lost its end.
+// recover rewinds the partitions whose log was truncated.
 func (l *lane) recover(ctx context.Context) {
 	lost := false
 	for _, s := range l.shares {
@@ -254,7 +254,7 @@ func (l *lane) recover(ctx context.Context) {
 // After fencing it resets all shares, which is cheaper than finding the wrong
 // one. Their unpublished counters are published before the next window.
 func (l *lane) resync(ctx context.Context, fenced bool) {
-	for again := true; again; again = l.over { // an answer may be older than the history that came with it
+	for again := true; again; again = l.over { // repeat if the epoch changed, since the offsets may predate it
 		l.over = true
 		for l.lease(ctx) != nil {
 			timer := time.NewTimer(l.wait.next())
@@ -274,7 +274,7 @@ func (l *lane) resync(ctx context.Context, fenced bool) {
 	for i, s := range l.shares {
 		g, ok := find(granted, s.partition)
 		if !ok || g.Epoch != s.epoch {
-			continue // of a later answer, and the next adopt's
+			continue // a newer lease, which the next adopt handles
 		}
 		l.settle(ctx, i, g, s.intake.wasLost() != nil || fenced && !s.new)
 	}

@@ -15,7 +15,7 @@ import (
 // edge reads on a takeover.
 const lookBack, leastBack = 512, 32
 
-// mostEmpty is how many steps in a row may have nothing of the slots that are looked at.
+// mostEmpty limits consecutive scan steps without a record for this database.
 const mostEmpty = 64
 
 // goesOn returns the offset from which to reapply a partition after truncation
@@ -30,7 +30,7 @@ func (p *applier) goesOn(ctx context.Context, of *shard.Set, partition int, next
 	for to, empty := first, 0; to > log.First && empty < mostEmpty; {
 		from := max(to-int64(max(lookBack/max(1, p.layout.Stripes), leastBack)), log.First)
 		missing, own, err := p.missing(ctx, of, partition, from, to)
-		if gone := (*store.OutOfLogError)(nil); errors.As(err, &gone) { // it has lost more meanwhile, at either end
+		if gone := (*store.OutOfLogError)(nil); errors.As(err, &gone) { // the log was truncated again, at either end
 			log = gone.LogBounds
 			first = min(log.End, next)
 			to = first
@@ -64,7 +64,7 @@ func (in *intake) replaced(ctx context.Context) bool {
 		bounds, err := in.p.backs.Log.Bounds(ctx)
 		if err == nil {
 			log, to := bounds[in.partition], next
-			if next <= log.End { // else the reader says so
+			if next <= log.End { // otherwise the reader reports the truncation
 				to, err = in.p.goesOn(ctx, &in.owned.home, in.partition, next, log)
 			}
 			if err == nil && to < next {
@@ -84,7 +84,7 @@ func (in *intake) replaced(ctx context.Context) bool {
 	}
 }
 
-// hasLooked says whether it was looked once whether a partition was replaced, and notes that.
+// hasLooked marks a partition as checked for truncation, and reports whether it already was.
 func (p *applier) hasLooked(partition int, now bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -150,13 +150,13 @@ func (p *applier) missing(ctx context.Context, of *shard.Set, partition int, fro
 	return first, own, nil
 }
 
-// each reads the records from an offset to before another one.
+// each reads the records in a half-open offset range.
 func (p *applier) each(ctx context.Context, partition int, from, to int64, do func(*store.Record)) error {
 	reader, err := p.backs.Log.Read(ctx, partition, from)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = reader.Close() }() // nothing was written
+	defer func() { _ = reader.Close() }() // read-only, so a close error loses nothing
 	for from < to {
 		rs, end, err := reader.Next(ctx)
 		switch {
@@ -164,7 +164,7 @@ func (p *applier) each(ctx context.Context, partition int, from, to int64, do fu
 			return err
 		case len(rs) == 0 && end < to:
 			return likes.Errorf(likes.ErrUnavailable, "partition %d of the log does not give its records from %d on", partition, from)
-		case len(rs) == 0: // the last offsets have none
+		case len(rs) == 0: // the remaining offsets have no records
 			return nil
 		}
 		for i := range rs {

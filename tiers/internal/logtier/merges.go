@@ -27,8 +27,8 @@ type Merges struct {
 	Left    func(context.Context, []store.LogBounds) (int64, error)
 	// Upstream, if set, returns a replacement for Spooled that also covers other machines.
 	Upstream func(likes.UserID) func(context.Context) (int64, error)
-	// Request is how long a call to the service takes at most: one that began before the
-	// merge was announced may not know of it.
+	// Request is the maximum duration of a service call. Calls that started before the announcement may still write
+	// for that long.
 	Request time.Duration
 
 	mu    sync.Mutex
@@ -42,7 +42,7 @@ type awaited struct {
 	ends     []store.LogBounds // nil: not known yet
 }
 
-// BeginErase implements [erase.Store]. A merge it only announces.
+// BeginErase implements [erase.Store]. It only announces a merge; StepErase starts it.
 func (a *Merges) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if into == 0 || len(users) != 1 {
 		return a.People.BeginErase(ctx, users, into)

@@ -38,7 +38,7 @@ type stubbornLog struct {
 	landed bool // although it fails
 	// most is how many records of a partition it takes at once; 0: any number.
 	most int
-	// of is what befalls a partition; nil: nothing.
+	// of injects a fault per partition. It may be nil.
 	of func(partition int) error
 }
 
@@ -173,10 +173,10 @@ func (b *bench) databaseAway(d time.Duration) {
 	b.dbs[0].away = time.Now().Add(d)
 }
 
-// tell gives signs of life, of a log that is applied, until the instance has seen them.
+// tell sends heartbeats for a fully applied log until the instance has seen them.
 func (b *bench) tell() { b.tellApplied(time.Now()) }
 
-// tellApplied is tell of a log that is applied up to an instant.
+// tellApplied is like tell, for a log applied up to the given time.
 func (b *bench) tellApplied(applied time.Time) { b.tellAt(time.Now(), applied) }
 
 // tellAt is tellApplied at an instant.

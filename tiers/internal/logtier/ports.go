@@ -20,7 +20,7 @@ type Database interface {
 	store.EventLedger
 	store.DirtyLog
 	listing.Store
-	// Registers is that of [store.Edges].
+	// Registers behaves like [store.Edges.Registers].
 	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
 }
 
@@ -28,7 +28,7 @@ type Database interface {
 type Cluster struct {
 	Database
 	Guard ladder.Guard
-	// Slots is where it keeps its copy of the map of slots; nil: they never move.
+	// Slots stores the database's slot map. It is nil if slots never move.
 	Slots store.SlotMaps
 	// Sets reads users' edges. It is needed with [Backends.SetCache].
 	Sets store.SetSource
@@ -39,12 +39,12 @@ type Backends struct {
 	// Clusters are the databases, in the order of Slots.
 	Clusters []Cluster
 	Slots    shard.Map
-	// Follow knows which database has each slot now; nil: as Slots says.
+	// Follow tracks slot moves. If it is nil, Slots is fixed.
 	Follow *slots.Follower
 	// Topic names the log, by which the ledgers keep its offsets.
 	Topic string
-	// Stripes is over how many partitions an item's likes are spread ([shard.Layout]). From 1 on,
-	// the databases give counts versions of their own, and may shard them ([store.CountLedger]).
+	// Stripes is the number of partitions per item ([shard.Layout]). If it is positive, the databases version and may
+	// shard their counts ([store.CountLedger]).
 	Stripes int
 	// SpreadEvents reports whether views and shares go to all stripes; nil: to stripe 0.
 	SpreadEvents func() bool
@@ -59,7 +59,7 @@ type Backends struct {
 	//
 	// Deprecated: set SetCache.
 	Feed usersets.Feed
-	// LogGuard and CacheGuard watch the two; nil: they are always asked.
+	// LogGuard and CacheGuard are optional circuit breakers.
 	LogGuard, CacheGuard ladder.Guard
 	// ReadTimeout raises the time limit of a read, for a store that is configured with a longer one.
 	ReadTimeout time.Duration
@@ -69,7 +69,7 @@ func (b *Backends) logLayout() shard.Layout {
 	return shard.Layout{Partitions: b.Log.Partitions(), Stripes: b.Stripes}
 }
 
-// follower returns who knows the map.
+// follower returns the slot map's follower.
 func (b *Backends) follower() *slots.Follower {
 	if b.Follow != nil {
 		return b.Follow

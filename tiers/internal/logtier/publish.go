@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// unpublished is a counter that the cache may not know, and the share that has to publish it.
+// unpublished is a counter that may be stale in the cache, with the partition that must publish it.
 type unpublished struct {
 	store.Key
 	share *share
@@ -44,9 +44,8 @@ func (l *lane) add(of unpublished, k store.Key, v store.CellValue) {
 	l.cells, l.values, l.owners = append(l.cells, store.CellOf(k)), append(l.values, v), append(l.owners, of)
 }
 
-// publishLeft publishes, as the database has them now, the counters that were left: by this lane
-// while the cache was down, or by the previous holder. New shares do so before their first window,
-// since that holder may have died between its commit and its publication.
+// publishLeft publishes the current values of counters left unpublished by a cache outage or by the previous holder. A
+// newly leased partition does this before its first window, since that holder may have crashed after a commit.
 func (l *lane) publishLeft(ctx context.Context) {
 	var todo []unpublished
 	again, left := !time.Now().Before(l.leftDue), 0
@@ -74,8 +73,8 @@ func (l *lane) publishLeft(ctx context.Context) {
 	}
 }
 
-// readLeft prepares an offer of counters that were left. With stripes it also reads each share's
-// own shard, in the same snapshot, in case the counter has shards.
+// readLeft reads the unpublished counters. With stripes it also reads each share's own shard, in the same snapshot, in
+// case the counter has shards.
 func (l *lane) readLeft(ctx context.Context, left []unpublished) error {
 	var keys []store.Key
 	var parts []int
@@ -101,8 +100,8 @@ func (l *lane) readLeft(ctx context.Context, left []unpublished) error {
 	return nil
 }
 
-// offer puts the lane's values into their cache entries without a lease, so that no empty entry
-// takes one, and says whether all of them hold nothing older now.
+// offer updates existing cache entries with the lane's values, and reports whether all updates succeeded. It takes no
+// lease, so it never fills an empty entry.
 func (l *lane) offer(ctx context.Context) bool {
 	l.errs = size(l.errs, len(l.cells))
 	clear(l.errs)
@@ -150,7 +149,7 @@ func (l *lane) outdate(ctx context.Context) {
 		if err != nil {
 			return // tried again after the next window
 		}
-		l.epoch = 0 // until the ledger says which it is now
+		l.epoch = 0 // unknown until it is read again
 		l.resync(ctx, false)
 		clear(l.of[s.partition].left)
 		return
@@ -189,11 +188,10 @@ func (l *lane) beat(ctx context.Context) {
 	for _, b := range l.beats {
 		l.of[b.Partition].told = b.At
 	}
-	l.dropSets(ctx, nil) // the cache answers, and an idle lane has no window to retry with
+	l.dropSets(ctx, nil) // retry now that the cache is up, since an idle lane has no next window
 }
 
-// readEpoch returns the database's epoch as of now: one that has lost commits, or was
-// rewound, has another.
+// readEpoch returns the database's current epoch, which changes after lost commits or a rewind.
 func (p *applier) readEpoch(ctx context.Context) (epoch likes.Epoch, err error) {
 	err = p.guard.Do(ctx, func(ctx context.Context) error {
 		epoch, err = epochOf(ctx, p.db, p.topic, p.layout)

@@ -44,7 +44,7 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 		case len(own) > 0:
 			out[i] = s.countAbove(ctx, k, own, &from)
 		default:
-			if keys == nil { // most of a page is near
+			if keys == nil { // allocate lazily: most of a page is in the in-process cache
 				keys, at = make([]store.Key, 0, 8), make([]int, 0, 8)
 			}
 			keys, at = append(keys, k), append(at, i)
@@ -116,7 +116,7 @@ func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.
 	})
 }
 
-// view is what the heartbeats say about the cache entries of a group.
+// view holds the freshness of a group's cache entries, according to the heartbeats.
 type view struct {
 	believed bool
 	sight
@@ -165,7 +165,7 @@ func (s *Service) renew(ctx context.Context) {
 	s.counts.Renew(ctx, s.timing.minRenewal, func(keys []store.Key) { s.cached(ctx, keys, make([]near.Answer[count], len(keys))) })
 }
 
-// older says whether a value is older than one that this instance has given.
+// older reports whether this instance has already served a newer value.
 func (s *Service) older(k store.Key, v store.CellValue) bool {
 	last, _, ok := s.counts.Last(k)
 	return ok && v.Before(last.CellValue)
@@ -211,7 +211,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	edges, parts := make([]likes.Edge, len(own)), make([]int, len(own))
 	for i := range own {
 		edges[i], parts[i] = own[i].Edge, own[i].partition
-		if own[i].Clock == 0 { // of an event: there is no edge
+		if own[i].Clock == 0 { // an event's token has no edge
 			edges[i].User = 0
 		}
 	}
@@ -263,8 +263,8 @@ func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 		t, r := &own[i], &rows[i]
 		switch {
 		case r.Count.Offset() > t.offset, t.Clock != 0 && r.Clock >= t.Clock, r.Erased, t.lost(r.Count.Version.Epoch):
-			continue // it is in there, or will never be
-		case t.Clock == 0 || !t.says: // of an event nobody knows whether it is counted already
+			continue // already counted, or never will be
+		case t.Clock == 0 || !t.says: // there is no way to tell whether an event is counted yet
 			return 0, errNotYet(t.Version)
 		case t.Clock == newest[t.Edge]:
 			n += number(t.liked) - number(r.Liked)
@@ -294,7 +294,7 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, of []int, ca
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while its database is down: %w", keys[i].Item, cause)
 			continue
 		}
-		s.counts.Offer(keys[i], best, at) // for when the cache is away too; it is not fresh
+		s.counts.Offer(keys[i], best, at) // keep it as a stale fallback, in case Redis fails too
 		best.stored, best.stale = false, true
 		out[i].Value = best
 	}

@@ -15,7 +15,7 @@ import (
 	"likectl/tiers/internal/logtier"
 )
 
-// longer is longer than a value near is fresh.
+// longer exceeds the in-process cache's TTL.
 const longer = 1100 * time.Millisecond
 
 func TestCounts_TheCacheIsBelievedOnlyWithSignsOfLife(t *testing.T) {
@@ -91,8 +91,7 @@ func TestCounts_WithATokenFromTheCacheOrTheSnapshot(t *testing.T) {
 	})
 }
 
-// A list is read from the databases, which have an operation later than the log: who carries
-// its token waits for it.
+// Lists come from the databases, which lag the log. A read with a version token waits for them.
 func TestLists_WithAToken(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
@@ -137,7 +136,7 @@ func TestLists_SayThatTheyAreLate(t *testing.T) {
 		b.tell()
 		require.Equal(t, [2]bool{}, late())
 
-		<-time.After(time.Minute) // nobody tells anything
+		<-time.After(time.Minute) // no heartbeats
 		require.Equal(t, [2]bool{}, late(), "the log has nothing more")
 		b.do(likes.Set, edgeOf(2, 1))
 		<-time.After(tier3Contract.EdgeStaleness + longer)
@@ -171,7 +170,7 @@ func TestCounts_TokensThatSayNothingWaitForTheDatabase(t *testing.T) {
 	})
 }
 
-// A read that went to the database offers what it found to a present, older value.
+// A database read updates an older cached value.
 func TestCounts_ATokenReadTellsTheCache(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
@@ -201,8 +200,7 @@ func TestCounts_AMissFillsAnEmptyCellByItsLease(t *testing.T) {
 	})
 }
 
-// A count says up to when it includes what the log had acknowledged, whatever the database
-// and the cache have been told, and that it is stale when that is too long ago.
+// A count's AsOf reflects how far the log is applied. The count is marked stale if that is too long ago.
 func TestCounts_AreNoYoungerThanTheLogThatIsApplied(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
@@ -236,7 +234,7 @@ func TestCounts_AreNoYoungerThanTheLogThatIsApplied(t *testing.T) {
 
 		b.apply()
 		b.Mu.Lock()
-		clear(b.Redis.Cells) // of which nobody tells the cache here
+		clear(b.Redis.Cells) // the cache is not updated
 		b.Mu.Unlock()
 		<-time.After(longer)
 		b.tell()
@@ -247,7 +245,7 @@ func TestCounts_AreNoYoungerThanTheLogThatIsApplied(t *testing.T) {
 	})
 }
 
-// Nobody tells how far the log is applied: the instance looks where it ends.
+// Without heartbeats, the instance polls the log's end.
 func TestCounts_WithoutSignsOfLifeAreAsOldAsTheLogShows(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
@@ -283,7 +281,7 @@ func TestCounts_WithoutSignsOfLifeAreAsOldAsTheLogShows(t *testing.T) {
 	})
 }
 
-// What was applied in one history of the database may not be in the next.
+// Records applied in one database epoch may be lost in the next.
 func TestCounts_OfANewHistoryAreNotAsOfTheOldOne(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
@@ -301,7 +299,7 @@ func TestCounts_OfANewHistoryAreNotAsOfTheOldOne(t *testing.T) {
 		clear(db.counts)
 		db.shares[shard.Partition(e.Item, partitions)].Next = 0
 		b.Mu.Unlock()
-		<-time.After(2*time.Second + longer) // nobody tells of it, until the cache is not believed
+		<-time.After(2*time.Second + longer) // no heartbeats, so the cache eventually expires
 		c := b.count(e.Item)
 		require.Zero(t, c.N)
 		require.False(t, c.AsOf.After(acked))
@@ -352,7 +350,7 @@ func TestHas_WhoIsErasedLikesNothingSoon(t *testing.T) {
 	})
 }
 
-// What the log has lost is recent for a day, and nobody's like.
+// A like that the log has lost stays in recents for a day, but must not be reported.
 func TestHas_WhatTheLogHasLostIsNotLiked(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
@@ -423,8 +421,7 @@ func TestStart_RefusesWhatCannotBe(t *testing.T) {
 	})
 }
 
-// The reference clock was minutes ahead and was set right, or that of a promoted replica is
-// behind: signs of life from then say nothing of now.
+// After the reference clock goes back, heartbeats from the future must be ignored.
 func TestCounts_SignsOfLifeFromTheFutureSayNothing(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {

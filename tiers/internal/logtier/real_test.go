@@ -14,10 +14,10 @@ import (
 	"likectl/tiers/simtest"
 )
 
-// nearFresh is how long what an instance keeps near is an answer, in the simulation.
+// nearFresh is the simulation's in-process cache TTL.
 const nearFresh = time.Second
 
-// startReal starts an instance on what a process sees.
+// startReal starts a real instance on a simulated node.
 func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *logtier.Service {
 	sp.Use(k.Node)
 	b := logtier.Backends{

@@ -16,13 +16,13 @@ type known struct {
 	store.EdgeAt
 	recent likes.Clock // clock of the newest operation in recents
 	liked  bool        // the state that it requested
-	asOf   int64       // of the count, as a [count]'s
-	err    error       // the database did not say
+	asOf   int64       // the count's freshness; see [count]
+	err    error       // the database read failed
 	// refused means that the read was shed to protect the database.
 	refused bool
 }
 
-// snapshots is the memory of a lane of questions.
+// snapshots holds one read lane's reusable buffers.
 type snapshots struct {
 	cells []store.Cell
 	parts []int
@@ -93,7 +93,7 @@ func (s *Service) snapshot(ctx context.Context, cluster int, edges []likes.Edge,
 	return cached, err
 }
 
-// cachedCounts returns what the cache has of the edges' counters.
+// cachedCounts returns the cached counts of the edges' items.
 func (s *Service) cachedCounts(ctx context.Context, edges []likes.Edge) map[store.Key]count {
 	counts, keys := make(map[store.Key]count, len(edges)), make([]store.Key, 0, len(edges))
 	for _, e := range edges {

@@ -52,8 +52,7 @@ func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.S
 	return likes.Errorf(likes.ErrUnavailable, "database %d had lost slots %v, and has them again: its leases are asked for anew", p.n, &lost)
 }
 
-// stood returns where the partitions stood, in the database that was least far, when a map
-// was placed in the others.
+// stood returns each partition's lowest offset among the other databases when they received a map.
 func (p *applier) stood(ctx context.Context, version int64) (next []int64, err error) {
 	err = likes.Errorf(likes.ErrUnavailable, "no other database has version %d of the map of slots", version)
 	for c, of := range p.backs.Clusters {
@@ -64,7 +63,7 @@ func (p *applier) stood(ctx context.Context, version int64) (next []int64, err e
 		if e != nil || m.Version != version {
 			continue
 		}
-		// The version that is there already changes nothing.
+		// Placing the stored version again only returns its original result.
 		placed, e := of.Slots.PlaceSlots(ctx, store.Placing{Map: m, Topic: p.topic, Partitions: p.parts})
 		if e != nil || len(placed.Next) != p.parts {
 			continue

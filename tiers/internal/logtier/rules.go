@@ -38,14 +38,13 @@ type timing struct {
 	spoolReserve time.Duration
 	// recoverEvery is the interval between attempts to replay the spool.
 	recoverEvery time.Duration
-	// doubt is for how long an operation may be recent, and not in its database, without a
-	// question why: longer than the log is behind without a fault, shorter than the
-	// staleness of an edge less nearFresh, so that an erasure is seen in time.
+	// doubt is how long an operation may be in recents but not in its database before it is rechecked. It exceeds
+	// normal lag, and is below the edge staleness minus nearFresh, so that erasures show in time.
 	doubt time.Duration
-	// minRenewal is the fewest counts that are renewed together.
+	// minRenewal is the minimum batch size of a background refresh.
 	minRenewal int
-	// minCached is the fewest operations whose snapshot takes counts from the cache. For fewer, the
-	// round trip costs more than it saves.
+	// minCached is the minimum batch size for reading counts from the cache before an append. Below it, the round trip
+	// costs more than it saves.
 	minCached int
 	// setItems is the number of items from which a read of one counter uses the user's set.
 	setItems int
@@ -62,12 +61,11 @@ func standard() timing {
 }
 
 const (
-	// noteLanes is how many rounds of notes are under way at once: with two, one is
-	// gathered while the other is on its way.
+	// noteLanes is the number of concurrent writes to recents. With two, one batch fills while the other is sent.
 	noteLanes = 2
 	// logged is the maximum delay between an operation's clock and its arrival in
 	// the log.
 	logged = 10 * time.Second
-	// maxDirty is as far as dirty rows are counted for Lag.
+	// maxDirty limits the dirty rows that Lag counts.
 	maxDirty = 1000
 )

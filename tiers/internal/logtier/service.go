@@ -31,18 +31,18 @@ type Own struct {
 	Spool spool.Queue
 	// Region is where the instance is, 0 to 7.
 	Region uint8
-	// RegionName tells the regions' logs, which all have one topic name, apart in version tokens.
+	// RegionName distinguishes the regions' logs in version tokens, since their topics share a name.
 	RegionName string
 	// TypeName names item types in events, for other tools; nil: they have none.
 	TypeName func(likes.ItemType) string
 }
 
-// Config bounds an instance.
+// Config holds the limits of an instance.
 type Config struct {
-	// Read bounds the questions to databases that operations cause: Lanes for each
-	// database. Its other limits also bound the writes of recents.
+	// Read configures the batcher for database reads before an append. Lanes is per database. Its other limits also
+	// apply to writes of recents.
 	Read batch.Config
-	// Append bounds requests to the log, among whose Lanes the partitions are divided.
+	// Append configures the batcher for log appends. Partitions are divided among its lanes.
 	Append batch.Config
 	// NearCounters limits the counters in the in-process cache, and NearBytes its memory. Edges get the memory that
 	// counters leave.
@@ -61,10 +61,10 @@ type Service struct {
 	hooks    Hooks
 	timing   timing
 	layout   shard.Layout
-	parts    int     // of the log
+	parts    int     // the log's partition count
 	topicSum [4]byte // names the log in version tokens
 
-	calls   gate      // every Apply is inside
+	calls   gate      // tracks running Apply calls
 	scratch sync.Pool // of *call
 	steps   *steps
 
@@ -85,7 +85,7 @@ type Service struct {
 	cache *cells.Cache
 	fills []*coalesce.Reader[store.Key, count] // from each database
 	beats []beats                              // of each database
-	ends  ends                                 // of the log
+	ends  ends                                 // the log's partition count
 
 	stop    context.CancelFunc
 	workers sync.WaitGroup
@@ -148,7 +148,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 }
 
 func (s *Service) openBatchers(cfg Config) (err error) {
-	for _, c := range []batch.Config{cfg.Read, cfg.Append} { // before one of them runs
+	for _, c := range []batch.Config{cfg.Read, cfg.Append} { // validate all before starting any
 		if err := c.Validate(); err != nil {
 			return err
 		}
@@ -300,8 +300,8 @@ func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserI
 	return listing.LikedBy(ctx, lister{s}, c, user, cur, limit)
 }
 
-// arrived returns ErrNotYet if the databases, from which lists are read, do not have an
-// operation yet that is of the list and that the caller has seen.
+// arrived returns ErrNotYet if the caller has seen an operation that affects the list, but the databases have not
+// applied it.
 func (s *Service) arrived(ctx context.Context, of func(likes.Edge) bool) error {
 	for _, v := range listing.Seen(ctx) {
 		if v.Clock == 0 || !of(v.Edge) {
@@ -384,13 +384,13 @@ func (s *Service) each(f func(cluster int) error) error {
 
 // Lag measures the acknowledged operations that have not reached every store.
 type Lag struct {
-	// Records of the log are not applied to a database that they are for.
+	// Records is the number of unapplied log records.
 	Records int64
-	// Dirty is how many changes that did not come through the log the cache may not know.
+	// Dirty counts changes that bypassed the log and may not have reached the cache.
 	Dirty int
 	// Spooled is how many operations wait on this machine for the log.
 	Spooled int
-	// Blind: this instance does not believe the cache about some partition.
+	// Blind means that this instance bypasses the cache for some partition.
 	Blind bool
 	// Told is the reference time up to which the cache is current.
 	Told time.Time
@@ -440,7 +440,7 @@ func (s *Service) applied(ctx context.Context, db Database) ([]int64, error) {
 	all, err := db.Progress(ctx, s.Topic)
 	next := make([]int64, s.parts)
 	for _, p := range all {
-		if p.Partition < len(next) { // the log may have had more of them
+		if p.Partition < len(next) { // the log may once have had more partitions
 			next[p.Partition] = p.Next
 		}
 	}

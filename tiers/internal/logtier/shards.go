@@ -54,8 +54,7 @@ func (s *Service) getCounts(ctx context.Context, keys []store.CellKey) []store.C
 	return out
 }
 
-// fillShards fills the shards of those counters of a batch that have some. If it fails, the next
-// read misses and tries again.
+// fillShards caches the shards of a batch's sharded counters. After a failure, the next read misses and tries again.
 func (s *Service) fillShards(ctx context.Context, cluster int, filled *cells.Batch) {
 	var b cells.Batch
 	for i, k := range filled.Keys {

@@ -35,13 +35,13 @@ type run struct {
 	spool [simInstances]simtest.Spool
 	items []likes.Item
 	users []likes.UserID
-	only  bool // nothing is taken back
+	only  bool // no unlikes
 	// calmness is after how many turns there is a fault: with many, little works long
 	// enough to go wrong.
 	calmness int
 	calls    sync.WaitGroup
-	ends     sync.WaitGroup // of what goes on beside the calls
-	near     time.Duration  // for how long what is near is fresh
+	ends     sync.WaitGroup // background work
+	near     time.Duration  // in-process cache TTL
 
 	imported []likes.Mutation
 }
@@ -138,7 +138,7 @@ func (r *run) hire(t *testing.T, n int) {
 	r.aggs[n] = start(t, k, cfg, logtier.AggregatorHooks{}, &r.ends)
 }
 
-// start starts an aggregator on what a process sees.
+// start starts an aggregator on a simulated node.
 func start(t *testing.T, k *node, cfg logtier.AggregatorConfig, hooks logtier.AggregatorHooks, ends *sync.WaitGroup) *worker {
 	c := clock.New(uint16(100 + k.N)) //nolint:gosec // a few
 	b := logtier.Backends{
@@ -296,7 +296,7 @@ func (r *run) reboot(t *testing.T, all bool) {
 	}
 }
 
-// fault makes one of the run's faults happen, in the midst of what is under way.
+// fault injects one of the run's faults at a random moment.
 func (r *run) fault(t *testing.T) {
 	kind := r.Pick(r.rng, "crash", "zombie", "spool", "evict", "flush", "failover", "cut", "away", "repair")
 	if kind == "" {

@@ -62,8 +62,7 @@ func (m *movers) mover() *slots.Mover {
 	return &slots.Mover{Databases: m.dbs, First: m.first, Log: m.log, Topic: m.topic, MaxFrozen: 1_000_000, Settle: 10 * time.Millisecond}
 }
 
-// mortal is a database through which somebody moves slots who is killed at one of the calls,
-// before it, or after it was applied; what calls has nobody hears.
+// mortal wraps a database to simulate a mover that is killed just before or after one of its calls.
 type mortal struct {
 	slots.Database
 	budget *budget
@@ -128,8 +127,8 @@ func (f mortalFirst) PutMove(ctx context.Context, record []byte) error {
 	return f.budget.call(func() error { return f.SlotMover.PutMove(ctx, record) })
 }
 
-// crowd uses the processes: each client has its users, so what becomes of an edge is for it
-// to say. Likers only like, and their item's count never falls; the others do all.
+// crowd generates load. Each client has its own users, so it knows their final state. Some clients only like, so their
+// item's count must never fall.
 type crowd struct {
 	all   []*process
 	items []likes.Item // liked and unliked, and viewed
@@ -186,7 +185,7 @@ func (c *crowd) start(ctx context.Context, seed uint64) {
 	}
 }
 
-// work returns once so many more operations are acknowledged.
+// work returns once the given number of further operations are acknowledged.
 func (c *crowd) work(t *testing.T, n int) {
 	t.Helper()
 	count := func() (sum int) {
@@ -216,7 +215,7 @@ func (c *crowd) client(ctx context.Context, n int, random *rand.Rand) {
 	next := likes.UserID(1)
 	for ctx.Err() == nil {
 		p, q := c.all[random.IntN(len(c.all))], c.all[random.IntN(len(c.all))]
-		if random.IntN(4) == 0 { // one more like of what is only liked
+		if random.IntN(4) == 0 { // another like of the item without unlikes
 			item := c.only[random.IntN(len(c.only))]
 			e := likes.Edge{Counter: likes.Likes, Item: item, User: likes.UserID(1_000_000*(n+1)) + next}
 			next++
@@ -249,7 +248,7 @@ func (c *crowd) do(ctx context.Context, p, q *process, m likes.Mutation) {
 				c.fail("%v: %w", m, r.Err)
 				return
 			}
-			if time.Since(began) > time.Minute { // nobody can say what became of it
+			if time.Since(began) > time.Minute { // the outcome is unknown
 				c.fail("%v is not answered: %w", m, r.Err)
 				return
 			}
@@ -278,7 +277,7 @@ func (c *crowd) do(ctx context.Context, p, q *process, m likes.Mutation) {
 	}
 }
 
-// poll sees that counts of what is only liked never fall, and are not more than was sent.
+// poll checks that counts without unlikes never fall, and never exceed the likes sent.
 func (c *crowd) poll(ctx context.Context, p *process) {
 	last := map[likes.Item]int64{}
 	for ctx.Err() == nil {
@@ -403,8 +402,8 @@ func slotsOf(t *testing.T, text string) shard.Set {
 	return set
 }
 
-// TestSlotsMoveWhileTheyAreUsed, to a database that has none and to one that has some of the
-// same partitions, and back, with what was left behind and without it.
+// TestSlotsMoveWhileTheyAreUsed moves slots to an empty database, to one that shares partitions, and back, with and
+// without leftover rows.
 func TestSlotsMoveWhileTheyAreUsed(t *testing.T) {
 	f, all := moving(t)
 	seed := longtest.Seed()
@@ -584,7 +583,7 @@ func TestWhatIsBesideTheLogWaits(t *testing.T) {
 	require.NoError(t, retry.Do(t.Context(), func() error { return all[0].all.BeginErase(t.Context(), []likes.UserID{5}, 6) }))
 }
 
-// late tells the map of a moment ago for as long as it is asked to.
+// late can be made to return an outdated slot map.
 type late struct {
 	store.SlotMaps
 	held *atomic.Bool
@@ -599,9 +598,8 @@ func (l *late) SlotMap(ctx context.Context) (store.SlotMap, likes.Epoch, error) 
 	return l.SlotMaps.SlotMap(ctx)
 }
 
-// TestAnInstanceThatHasMissedAMove sees by the epoch of the first answer that the database
-// may have given slots away, and asks again: what it would say otherwise lacks the newest
-// likes, with an offset beside it that claims to be past them.
+// TestAnInstanceThatHasMissedAMove notices the database's new epoch and retries. Otherwise it would return a count
+// that lacks the newest likes but claims to include them.
 func TestAnInstanceThatHasMissedAMove(t *testing.T) {
 	f, all := moving(t)
 	set := slotsOf(t, "0-63")
@@ -646,9 +644,7 @@ func TestAnInstanceThatHasMissedAMove(t *testing.T) {
 	}
 }
 
-// TestADatabaseThatHasLostItsSlots with its last commits, or since an older backup was put
-// back, gets them again: by its own copy of the map they are not its to count, and by all
-// others' they are nobody else's.
+// TestADatabaseThatHasLostItsSlots, in a failover or restore, gets them back. Otherwise no database would count them.
 func TestADatabaseThatHasLostItsSlots(t *testing.T) {
 	f, all := moving(t)
 	set := slotsOf(t, "0-63")

@@ -52,9 +52,9 @@ const (
 	skipRedo   variant = "nobody reads the redo record"
 )
 
-// split is what a world has besides at tier 4.
+// split holds a world's extra state at tier 4.
 type split struct {
-	cassandra *database                  // only its edges, and whether it is down
+	cassandra *database                        // only its edges, and whether it is down
 	arrays    map[string][][]store.FilterBlock // of blockCache
 	mu        sync.Mutex
 	ledgers   []*splitledger.Ledger
@@ -142,7 +142,7 @@ type countLedger struct {
 	ledger
 }
 
-// writesOf returns what the records of a window ask of a database's edges.
+// writesOf returns a window's edge writes for one database.
 func (l countLedger) writesOf(w store.Window) (ws []store.Write) {
 	for _, a := range w.Advances {
 		for _, r := range l.logs[a.Partition][a.From:a.To] {

@@ -9,14 +9,14 @@ import (
 	"likectl/pkg/store"
 )
 
-// spool keeps on this machine, until the log is back, the operations that it may not
-// have. They have their clocks, so it does not matter when they get there, nor how often.
+// spool stores operations locally after their append failed. They have fixed clocks, so late or repeated delivery is
+// safe.
 func (s *Service) spool(ctx context.Context, c *call, out []likes.Result) {
 	var ms []likes.Mutation
 	for i := range c.ops {
 		if o := &c.ops[i]; o.offset < 0 {
 			m := o.Mutation
-			m.After = 0 // it is in the clock
+			m.After = 0 // already reflected in the clock
 			ms = append(ms, m)
 		}
 	}
@@ -34,7 +34,7 @@ func (s *Service) spool(ctx context.Context, c *call, out []likes.Result) {
 		switch {
 		case o.offset >= 0:
 			return nil
-		case o.sent: // it may be in the log, whatever became of the spool
+		case o.sent: // it may be in the log even though spooling failed
 			return likes.Errorf(likes.ErrUncertain, "the log did not confirm the operation, and it could not be spooled; retrying is safe: %w", errors.Join(o.err, err))
 		default:
 			return err
@@ -50,7 +50,7 @@ func (s *Service) replaySpool(ctx context.Context) {
 	}
 }
 
-// relog appends operations to the log. Nothing goes back into the spool that it comes from.
+// relog appends spooled operations to the log. It never spools them again.
 func (s *Service) relog(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	rs, places, out := make([]record, len(ms)), make([]place, len(ms)), make([]likes.Result, len(ms))
 	for i := range ms {
@@ -81,7 +81,7 @@ func (s *Service) waiting(e likes.Edge) (edge, bool) {
 	return v, true
 }
 
-// errNotYet says that an operation is not where it can be read.
+// errNotYet means that a token's operation is not readable yet.
 func errNotYet(v likes.Version) error {
 	return likes.Errorf(likes.ErrNotYet, "the operation with clock %d on %v is acknowledged and not applied yet; it will be", int64(v.Clock), v.Edge.Item)
 }

@@ -18,8 +18,7 @@ type steps struct {
 	last   *near.Cache[likes.Edge, likes.Clock]
 }
 
-// maxSteps is how many edges are remembered: of far more than have operations under way
-// whose edge's clock is ahead.
+// maxSteps limits the remembered edges, far above the number with future clocks and concurrent writes.
 const maxSteps = 4096
 
 func newSteps() (*steps, error) {

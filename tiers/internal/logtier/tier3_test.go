@@ -51,8 +51,8 @@ func TestConformanceUnderFaults(t *testing.T) {
 const (
 	databases = 2
 	topicName = "likes"
-	// shortly is how long what is near is fresh, and how often an instance looks for signs of
-	// life, or the suites, which settle after every other step, would wait for a second each time.
+	// shortly is the in-process cache TTL and the heartbeat polling interval. It is short because the suites wait for
+	// both after every other step.
 	shortly = 50 * time.Millisecond
 )
 
@@ -70,7 +70,7 @@ type process struct {
 	done       chan struct{}
 }
 
-// servers is what all processes of a test stand on.
+// servers holds the backends that a test's processes share.
 type servers struct {
 	dsns          []string
 	redis         []string
@@ -80,7 +80,7 @@ type servers struct {
 	spools        bool
 	breaks        bool // backends are taken away
 	follow        bool // slots move
-	// maps are what the instance asks for the map, if not the databases.
+	// maps overrides the instance's sources for the slot map.
 	maps func(store.SlotMaps) store.SlotMaps
 }
 
@@ -237,8 +237,8 @@ func onTier3(kind servers) tiertest.Harness {
 	}}
 }
 
-// settled waits until all that was acknowledged is in the databases, the cache has been
-// told of it, every instance believes that, and what is near is not fresh any more.
+// settled waits until the databases and Redis are current, every instance trusts the cache, and the in-process caches
+// have expired.
 func settled(ctx context.Context, all []*process) error {
 	wait := func(what string, p *process, ok func(logtier.Lag) bool) error {
 		for {

@@ -81,7 +81,7 @@ func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int)
 		})
 	})
 	for cluster, part := range parts {
-		if len(part) >= limit { // incomplete, which the length must go on showing
+		if len(part) >= limit { // truncated; keep the length, which tells the caller so
 			return part, err
 		}
 		parts[cluster] = slices.DeleteFunc(part, func(e store.SlotEdge) bool { return home.Cluster(e.Item) != cluster })

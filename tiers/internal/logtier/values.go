@@ -9,20 +9,20 @@ import (
 	"likectl/pkg/store"
 )
 
-// count is a count as it is known near. Without stripes its version is an offset: it
-// includes every record of its item's partition below that.
+// count is a count in the in-process cache. Without stripes its version is an offset: it includes every record of its
+// item's partition below that.
 type count struct {
 	store.CellValue
 	asOf          int64 // microseconds since 1970, by the reference clock; 0: not known
 	stored, stale bool
 }
 
-// edge is an edge as it is known near. Its version is its clock.
+// edge is an edge in the in-process cache. Its version is its clock.
 type edge struct {
 	store.CellValue
 	since int64 // when the like began, in microseconds since 1970; 0 if unknown
 	stale bool
-	// erased: its user is, and nothing is newer.
+	// erased means that the user is erased, which overrides every other state.
 	erased bool
 }
 
@@ -87,7 +87,7 @@ const (
 	longMark  = oldMark + 4
 )
 
-// mark returns the mark of a version. An offset below 0 is of an operation in a spool.
+// mark encodes a version's log position. A negative offset means that the operation is spooled.
 func (s *Service) mark(liked bool, partition int, offset int64) likes.Mark {
 	var b [longMark]byte
 	b[0] = markKind
@@ -115,15 +115,15 @@ type token struct {
 	partition int
 }
 
-// tokenOf reads a version. The marks of other tiers say nothing, and offsets in another
-// topic or partition than the edge's say nothing about this log: then the edge's clock decides.
+// tokenOf decodes a version. It ignores positions from another tier, topic or partition; only the edge's clock is used
+// then.
 func (s *Service) tokenOf(v likes.Version) token {
 	t, m := token{Version: v, offset: math.MaxInt64, partition: s.partition(v.Edge)}, v.Mark
 	if len(m) != shortMark && len(m) != oldMark && len(m) != longMark || m[0]&^markLiked != markKind {
 		return t
 	}
 	here := len(m) == oldMark && s.Stripes == 0 || len(m) == longMark && string(m[oldMark:]) == string(s.topicSum[:])
-	// An event of another log has no clock to fall back on: it counts as that of another tier.
+	// An event from another log has no clock to fall back on, so treat it like another tier's token.
 	t.says, t.liked = here || v.Clock != 0 || len(m) == shortMark, m[0]&markLiked != 0
 	if here {
 		t.partition, here = s.partitionMarked(v.Edge, m[1])
@@ -140,8 +140,8 @@ func (s *Service) tokenOf(v likes.Version) token {
 // epoch of a tier without a log.
 func (t token) lost(now likes.Epoch) bool { return !t.says && t.Epoch != 0 && t.Epoch < now }
 
-// past says whether a count includes the operations of all tokens. With stripes its version
-// does not tell.
+// past reports whether a count's version proves that it includes all tokens' operations. With stripes, versions cannot
+// prove that.
 func (s *Service) past(own []token, v store.CellValue) bool {
 	for i := range own {
 		if s.Stripes > 0 || v.Version <= own[i].offset {

@@ -22,9 +22,8 @@ type beats struct {
 	forSets []store.Beat
 }
 
-// progress is an instant, in microseconds since 1970, such that a partition's records that
-// were acknowledged before it are in the database, in an epoch of it. In a later one they
-// may not be.
+// progress is the time, in Unix microseconds, up to which a partition's acknowledged records are applied. It holds
+// only within one database epoch.
 type progress struct {
 	epoch likes.Epoch
 	at    int64
@@ -61,7 +60,7 @@ func (s *Service) look(ctx context.Context) {
 	})
 	for _, b := range all {
 		if b.Cluster < 0 || b.Cluster >= len(s.beats) || b.Partition < 0 || b.Partition > s.parts {
-			continue // of a set-up with more of them
+			continue // left over from a larger configuration
 		}
 		of := &s.beats[b.Cluster]
 		raise(&of.epoch, int64(b.Epoch))
@@ -143,16 +142,14 @@ func (s *Service) slowest(all []atomic.Pointer[progress], group int) (least *pro
 	return least
 }
 
-// current says whether a value is of the newest history of its database that this
-// instance knows: one of an older may be of commits that were lost, or of offsets that
-// have gone back.
+// current reports whether a value belongs to its database's newest known epoch. An older one may reflect lost commits
+// or rewound offsets.
 func (s *Service) current(cluster int, v store.CellValue) bool {
 	return int64(v.Epoch) >= s.beats[cluster].epoch.Load()
 }
 
-// ofEpoch says whether a cache entry is of the epoch that this instance knows of its database. A
-// later one may come from a database that the item has moved to, and be ahead of what this instance
-// reads until it has the new map.
+// ofEpoch reports whether a cache entry has exactly the database's known epoch. A newer entry may come from the item's
+// new database, and be ahead of this instance's reads until it loads the new slot map.
 func (s *Service) ofEpoch(cluster int, v store.CellValue) bool {
 	return int64(v.Epoch) == s.beats[cluster].epoch.Load()
 }

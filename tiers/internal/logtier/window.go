@@ -65,11 +65,10 @@ func (l *lane) window(ctx context.Context) bool {
 	return true
 }
 
-// linger returns how long after the start of a window that left nothing waiting the next one may
-// start. Much of a transaction's cost is the same for any size, so windows grow with the load. A
-// lone like is applied at once, and so is a partition that can hold no more.
-// Longer windows would be cheaper still, but a list that is read with a version token waits only
-// 200 ms for one.
+// linger returns the minimum interval between windows when there is no backlog. Much of a transaction's cost is the
+// same for any size, so windows grow with the load. A lone like is applied at once, and so is a partition that can
+// hold no more. Longer windows would be cheaper still, but a list that is read with a version token waits only 200 ms
+// for one.
 func linger(events int) time.Duration {
 	const perEvent, most = 4 * time.Millisecond, 100 * time.Millisecond
 	return min(time.Duration(events-1)*perEvent, most)
@@ -84,8 +83,7 @@ func grown(most int, took time.Duration) int {
 	return 2 * most
 }
 
-// commit runs a transaction to its end: one that is given up is uncertain, and all that
-// is gained is a question to the ledger.
+// commit ignores cancellation, which would only make the outcome uncertain and force a resync.
 func (l *lane) commit(ctx context.Context, step func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitTimeout)
 	defer cancel()
@@ -147,7 +145,7 @@ func (l *lane) touches(k store.Key, partition int) {
 // failed handles a failed window of the given size.
 func (l *lane) failed(ctx context.Context, err error, events int) {
 	if events > 1 && !ladder.Refused(err) && (errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)) {
-		l.most = events / 2 // it may have been more than the database does in the time of a statement
+		l.most = events / 2 // the window may have been too large for the statement timeout
 	}
 	switch {
 	case errors.Is(err, likes.ErrInvalid) && events > 0:
@@ -211,7 +209,7 @@ func (l *lane) reread(ctx context.Context, partition int, offset int64) (store.R
 	if err != nil {
 		return store.Record{}, err
 	}
-	defer func() { _ = reader.Close() }() // nothing was written
+	defer func() { _ = reader.Close() }() // read-only, so a close error loses nothing
 	rs, _, err := reader.Next(ctx)
 	switch {
 	case err != nil:
@@ -219,7 +217,7 @@ func (l *lane) reread(ctx context.Context, partition int, offset int64) (store.R
 	case len(rs) == 0 || rs[0].Offset != offset:
 		return store.Record{}, likes.Errorf(likes.ErrUnavailable, "the log did not give the record at offset %d of partition %d, which it has given before", offset, partition)
 	}
-	r := rs[0] // it is the reader's
+	r := rs[0] // the reader owns its memory
 	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
 	return r, nil
 }

@@ -40,8 +40,8 @@ func (oneLog) Read(context.Context, int, int64) (store.LogReader, error) {
 	return nil, errors.New("nobody reads")
 }
 
-// BenchmarkWindow is what an aggregator itself spends on an event, from its record to the
-// put of its counter; database and cache take no time.
+// BenchmarkWindow measures an aggregator's own cost per event, from its record to the put of its counter; database and
+// cache take no time.
 func BenchmarkWindow(b *testing.B) {
 	for name, items := range map[string]int64{"hot": 50, "spread": 100_000} {
 		b.Run(name, func(b *testing.B) {

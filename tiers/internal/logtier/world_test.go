@@ -14,14 +14,11 @@ import (
 
 type faults = simtest.Faults
 
-// allFaults are those of the model, each alone, in pairs that it found wanting, and all:
-// crash: a process ends between any two of its calls; stall: it stands still;
-// zombie: an aggregator stands still for longer than its lease and goes on;
-// produce: an append gives an error although it happened, happens later, or twice;
-// spool: the log is away; evict, flush, failover: the cache forgets;
-// cut: a process does not reach the cache; away: nobody, or one aggregator, reaches a
-// database;
-// lost: answers of databases and of the cache are lost; repair: a count is set right.
+// allFaults lists each fault alone, in revealing combinations, and all together: crash: a process ends between any two
+// of its calls; stall: it stands still; zombie: an aggregator stands still for longer than its lease and goes on;
+// produce: an append gives an error although it happened, happens later, or twice; spool: the log is away; evict,
+// flush, failover: the cache forgets; cut: a process does not reach the cache; away: nobody, or one aggregator,
+// reaches a database; lost: answers of databases and of the cache are lost; repair: a count is set right.
 var allFaults = []faults{
 	"none", "crash", "stall", "zombie", "produce", "spool", "evict", "flush", "failover", "cut", "away", "lost", "repair",
 	"cut+crash", "cut+away", "zombie+evict+stall", "crash+failover", "spool+flush", "away+zombie", "lost+crash", "repair+evict+stall", "all",
@@ -48,10 +45,10 @@ type world struct {
 	maps      []store.SlotMaps // of the databases; nil: slots never move
 	dbs       []*database
 	logs      [partitions][]store.Record
-	first     [partitions]int64 // what is before it has expired
+	first     [partitions]int64 // earlier records have expired
 	dead      []store.Record    // dead letters
 	quiet     time.Time         // until then nobody reaches the log
-	noLetters bool              // nobody reaches that of dead letters
+	noLetters bool              // the dead-letter topic is unreachable
 	slow      *[]store.Record   // what its first append is still sending; nil: nothing
 }
 
@@ -163,13 +160,13 @@ func (db *database) label(key store.Key) likes.CountVersion {
 	return likes.CountVersion{Epoch: db.epoch, N: db.shares[shard.Partition(key.Item, partitions)].Next}
 }
 
-// counted notes what a transaction has made of a counter.
+// counted records a counter's value after a transaction.
 func (db *database) counted(key store.Key) {
 	v := db.label(key)
 	db.truth[key] = append(db.truth[key], simtest.State{At: time.Now(), CellValue: store.CellValue{Epoch: v.Epoch, Version: v.N, N: db.counts[key]}})
 }
 
-// written notes what a transaction has made of an edge.
+// written records an edge's state after a transaction.
 func (db *database) written(e likes.Edge) {
 	r := db.edges[e]
 	db.states[e] = append(db.states[e], simtest.State{At: time.Now(), CellValue: store.CellValue{Epoch: db.epoch, Version: int64(r.Clock), N: simtest.Bit(r.Liked)}})

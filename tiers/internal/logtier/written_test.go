@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// TestAnsweredOperationsAreToldLaneByLane: as by transactions, in key order, each counter
-// in one lane; events of tallies are nobody's edge.
+// TestAnsweredOperationsAreToldLaneByLane: observers get edge writes in key order, with one lane per counter, and no
+// tally events.
 func TestAnsweredOperationsAreToldLaneByLane(t *testing.T) {
 	t.Parallel()
 	const lanes = 3

@@ -56,7 +56,7 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.
 	return a, err
 }
 
-// auditUncounted compares the items of the next partitions of the registers that have no counter.
+// auditUncounted scans the next Cassandra partitions for items that have edges but no counter.
 func (s *Store) auditUncounted(ctx context.Context, after store.Key, limit int) (a store.Audit, err error) {
 	if after == registersFirst {
 		after = store.Key{}

@@ -14,23 +14,21 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// An erasure goes through the log too. Once its floor is recorded and the log applied up to its
-// present end, the user's registers are final. A step appends a record for some of them, which
-// makes a window delete and uncount each; for a merge it also appends what the other user gets.
-// When those are applied it drops them from the copy by user. The database's own step, for blocks,
-// follows and items, comes last.
+// Erasures go through the log too. Once the erasure is recorded and the log is applied to its current end, the user's
+// edges are final. Each step appends records that delete and uncount some of them, plus the target's likes for a
+// merge. When those are applied, it deletes the edges from the by-user table. Blocks, follows and items are erased
+// last, in the database.
 
 // stepWait is how long a step waits for the log before it says that it is waiting.
 const stepWait = time.Second
 
-// erasure is how far this process has come with one. If it is lost, some work is repeated.
+// erasure is this process's progress on one erasure. Losing it only repeats some work.
 type erasure struct {
 	user likes.UserID
 	mu   sync.Mutex
-	// ends of the log have to be applied before anything else is done; nil: not read yet, empty:
-	// they are applied.
+	// ends holds the log offsets to wait for. It is nil before they are read, and empty once they are applied.
 	ends []store.LogBounds
-	// counter is the position in counters, and through the last item of it that was sent.
+	// counter is the current index in counters, and through is the last item sent for it.
 	counters []likes.Counter
 	counter  int
 	through  likes.Item
@@ -78,7 +76,7 @@ func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit i
 		return false, 1, errors.Join(err, retry.Sleep(ctx, stepWait))
 	}
 	if e.ends == nil {
-		// Whoever began it may have died before every database had the floor.
+		// The process that began the erasure may have crashed before recording it in every database.
 		if err := s.BeginErase(ctx, []likes.UserID{user}, into); err != nil {
 			return false, 0, err
 		}
@@ -109,8 +107,8 @@ func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit i
 	}
 }
 
-// catchUp waits until the log is applied and written as far as an erasure needs it, and then drops
-// what was sent.
+// catchUp waits until the erasure's records are applied and written, and then deletes their edges from the by-user
+// table.
 func (s *Store) catchUp(ctx context.Context, e *erasure) (waits int64, err error) {
 	if len(e.ends) == 0 {
 		return 0, nil
@@ -131,8 +129,7 @@ func (s *Store) drop(ctx context.Context, c likes.Counter, user likes.UserID, th
 	return s.ledgers[0].ask(ctx, func(ctx context.Context, r store.Registers) error { return r.DropUser(ctx, c, user, through) })
 }
 
-// send appends the records that take registers from their user, and give them to another unless
-// that is 0.
+// send appends records that delete the user's edges, and copy them to a nonzero target user.
 func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into likes.UserID) error {
 	removals := make([]likes.Mutation, 0, len(rs))
 	var unions []likes.Mutation
@@ -160,7 +157,7 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, unions, nil); err != nil {
 		return err
 	}
-	// Not to be forwarded: where the floor has not arrived they would be ordinary unlikes.
+	// Do not mirror these. A region that lacks the erasure would treat them as ordinary unlikes.
 	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, removals, map[string]string{store.Mirrored: "erasure"}); err != nil {
 		return err
 	}
@@ -171,7 +168,7 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 	return err
 }
 
-// Remains implements [store.People], of no single snapshot.
+// Remains implements [store.People], but not from a single snapshot.
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
 	counters, err := s.setCounters(ctx)
 	if err != nil {

@@ -93,7 +93,7 @@ type registersError struct{ error }
 
 func (e registersError) Unwrap() error { return e.error }
 
-// OfRegisters says whether an error is the registers' and so says nothing about the database.
+// OfRegisters reports whether an error came from the edge store instead of the database.
 func OfRegisters(err error) bool { return errors.As(err, new(registersError)) }
 
 // DatabaseGuard is the circuit breaker of a ledger's database, which failures of the registers

@@ -56,7 +56,7 @@ func (r redo) search(e likes.Edge) int {
 	return sort.Search(r.len(), func(i int) bool { return bytes.Compare(r[i*entryLen:][:edgeLen], key) >= 0 })
 }
 
-// over returns the newer of an edge's register and what the record has for it.
+// over returns the newer of a register and the redo record's entry for that edge.
 func (r redo) over(e likes.Edge, stored likes.Register) likes.Register {
 	if i := r.search(e); i < r.len() && r.at(i).Edge == e {
 		stored, _ = newer(stored, r.at(i).Register)
@@ -92,7 +92,7 @@ func (l *Ledger) Flush(ctx context.Context) ([]int64, error) {
 	return next, err
 }
 
-// partitions returns all of them, in order.
+// partitions returns all partition numbers, in order.
 func (l *Ledger) partitions() []int { return upTo(l.cfg.Layout.Partitions) }
 
 func upTo(n int) []int {
@@ -130,7 +130,7 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 	l.mu.Lock()
 	for _, s := range shares {
 		if s.Partition >= len(l.held) {
-			continue // that of the dirty rows
+			continue // the pseudo-partition for dirty rows
 		}
 		p, now := &l.held[s.Partition], position{s.Epoch, s.Next}
 		if p.cleared != now && (p.leased == now || p.leased.epoch != now.epoch) {
@@ -179,7 +179,7 @@ func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
 	}
 	for i, s := range shares {
 		if snap.Next[i] != s.Next {
-			continue // a window has come after all
+			continue // a new window has replaced the record
 		}
 		if len(snap.Redo[i]) > 0 {
 			if err := l.ClearRedo(ctx, l.cfg.Topic, s); err != nil {

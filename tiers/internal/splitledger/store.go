@@ -86,7 +86,7 @@ func (s *Store) Flush(ctx context.Context) ([]int64, error) {
 	return least, nil
 }
 
-// left returns how many records before these ends of the log are not applied.
+// left returns how many records below the given offsets are not applied.
 func (s *Store) left(ctx context.Context, ends []store.LogBounds) (n int64, err error) {
 	home := s.Slots()
 	for c, l := range s.ledgers {
@@ -103,8 +103,7 @@ func (s *Store) left(ctx context.Context, ends []store.LogBounds) (n int64, err 
 	return n, nil
 }
 
-// await waits until the log is applied up to these ends, or for so long, and returns how many
-// records are left.
+// await waits, up to a timeout, for the log to be applied to the given offsets. It returns the number of records left.
 func (s *Store) await(ctx context.Context, ends []store.LogBounds, most time.Duration) (int64, error) {
 	for pause, began := 2*time.Millisecond, time.Now(); ; pause = min(2*pause, 50*time.Millisecond) {
 		n, err := s.left(ctx, ends)
@@ -143,7 +142,7 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 		return err
 	}
 	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, ms, nil); err != nil {
-		return likes.Errorf(likes.ErrUncertain, "some of %d operations may be in the log; repeating them is safe: %v", len(ms), err) // %v: its kind must not show
+		return likes.Errorf(likes.ErrUncertain, "some of %d operations may be in the log; repeating them is safe: %v", len(ms), err) // %v hides the cause's error kind
 	}
 	ends, err := s.log.Bounds(ctx)
 	if err == nil {
@@ -155,8 +154,7 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 	return nil
 }
 
-// committed returns the floors and registers that writes meet, with all that was committed before
-// the call.
+// committed returns each write's erasure state and current register, including all earlier commits.
 func (l *Ledger) committed(ctx context.Context, ws []store.Write) ([]store.Floor, []likes.Register, error) {
 	q := store.CountQuery{Topic: l.cfg.Topic, Partitions: l.partitions(), Redo: true}
 	edges := make([]likes.Edge, len(ws))
@@ -212,7 +210,7 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 	return s.ledgers[0].LikedBy(ctx, c, user, after, limit)
 }
 
-// Totals implements [store.Catalog], of no single snapshot.
+// Totals implements [store.Catalog], but not from a single snapshot.
 func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, error) {
 	return clusters.SumTotalsOf(ctx, s, s.ledgers[0].Database, user)
 }

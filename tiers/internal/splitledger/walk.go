@@ -17,7 +17,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (pag
 	if err := store.CheckWalk(limit); err != nil {
 		return page, err
 	}
-	if after.Item == (likes.Item{}) { // so that the walk has all that was counted before it
+	if after.Item == (likes.Item{}) { // flush first, so that the scan includes every counted edge
 		if _, err := s.Flush(ctx); err != nil {
 			return page, err
 		}

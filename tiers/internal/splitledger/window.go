@@ -32,7 +32,7 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	}
 	killpoint.Here("before registers")
 	if err := l.put(ctx, changed); err != nil {
-		return store.Committed{}, registersError{likes.Errorf(likes.ErrUncertain, "a window is counted, and its edges are written later: %v", err)} // %v: its kind must not show
+		return store.Committed{}, registersError{likes.Errorf(likes.ErrUncertain, "a window is counted, and its edges are written later: %v", err)} // %v hides the cause's error kind
 	}
 	l.mu.Lock()
 	for _, a := range w.Advances {

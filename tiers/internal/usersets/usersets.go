@@ -28,9 +28,9 @@ const (
 	MinItems = 5
 	// maxEdges is the size from which a user's set is not kept.
 	maxEdges = 2000
-	// maxLarge is how many such users an instance remembers.
+	// maxLarge limits the remembered users whose sets are too large to cache.
 	maxLarge = 1 << 16
-	// readTimeout leaves a request time to look its items up one by one.
+	// readTimeout is short enough that a request can still fall back to per-item lookups.
 	readTimeout = time.Second
 	// These keep a round trip far below the cache's timeout.
 	getBatch, dropBatch = 64, 1024

@@ -1,10 +1,10 @@
 package standin
 
-// What tests see of the bounds.
+// Limits exported for tests.
 const (
 	KeepBytes    = keepBytes
 	SegmentBytes = segmentBytes
 )
 
-// Sweep does at once what is done every few seconds.
+// Sweep runs the periodic retention check now.
 func (b *Broker) Sweep() { b.kafka.ApplyRetention() }

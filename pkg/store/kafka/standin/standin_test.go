@@ -67,7 +67,7 @@ func values(t *testing.T, l store.Log, partition int) (all []string) {
 	return all
 }
 
-// TestLog is what a real Kafka is held to.
+// TestLog runs the same suite as for a real Kafka.
 func TestLog(t *testing.T) {
 	b := start(t, "")
 	t.Cleanup(b.Close)
@@ -100,7 +100,7 @@ func TestItGoesOnWhereItWasClosed(t *testing.T) {
 	}
 }
 
-// TestWhatIsKeptIsBounded, on the disk too, and what is kept is the end.
+// TestWhatIsKeptIsBounded checks that only the newest records are kept, on disk too.
 func TestWhatIsKeptIsBounded(t *testing.T) {
 	dir := t.TempDir()
 	b := start(t, dir)
@@ -162,7 +162,7 @@ func TestAKilledProcessLosesNothingThatItAcknowledged(t *testing.T) {
 	}
 }
 
-// child appends for ever to a stand-in of its own.
+// child appends for ever to a substitute of its own.
 func child(dir string) {
 	die := func(err error) {
 		if err != nil {

@@ -29,7 +29,7 @@ import (
 //go:embed take.lua
 var takeScript string
 
-// Config bounds a Store.
+// Config holds the limits of a Store.
 type Config struct {
 	// Lanes is the number of concurrent pipelines, MaxBatch the decisions per pipeline, and MaxQueue the queue length
 	// per lane. Excess requests get likes.ErrOverloaded.

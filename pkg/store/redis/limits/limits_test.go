@@ -42,7 +42,7 @@ func open(tb testing.TB, c *containers.RedisCluster, change ...func(*limits.Conf
 	})}
 	tb.Cleanup(func() { _ = i.client.Close() })
 	cfg, sharedCfg := limits.Default([]byte("a secret of the test "+tb.Name())), limit.DefaultShared()
-	// The machine may be busy; what is about the timeout sets its own.
+	// Use long timeouts for a busy machine. Timeout tests set their own.
 	cfg.Timeout, sharedCfg.Timeout = 10*time.Second, 10*time.Second
 	sharedCfg.Decided = func(byStore bool) {
 		if byStore {
