@@ -10,7 +10,7 @@ import (
 // Load is the traffic to plan for, in peak rates per second.
 type Load struct {
 	Likes float64 `json:"likes_per_s"`
-	// Reads are requests, most of them for a page of 50 items.
+	// Reads are requests, each for a feed of 20 items.
 	Reads float64 `json:"reads_per_s"`
 	Edges float64 `json:"edges"`
 	// Hot is the rate of likes on the busiest item.

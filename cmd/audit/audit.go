@@ -38,7 +38,7 @@ func NewCmd() *cobra.Command {
 	}
 	flags := app.AddStoreFlags(cmd)
 	item := cmd.Flags().String("item", "", "the item, such as post:123")
-	counter := cmd.Flags().String("counter", likes.Likes.String(), "likes or saves")
+	counter := cmd.Flags().String("counter", likes.Likes.String(), "likes, saves or a set from counter_types")
 	limit := cmd.Flags().Int("limit", 20, "versions to show for each region, 1 to 10000")
 	cli.OutputFlag(cmd, &output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

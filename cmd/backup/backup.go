@@ -50,7 +50,7 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 	}
 	stores := app.AddStoreFlags(cmd)
 	set := cmd.Flags()
-	set.StringVarP(&o.path, "out", "o", "", "the `FILE`, for those who prefer a flag as in likectl export")
+	set.StringVarP(&o.path, "out", "o", "", "write to this `FILE`; the same as giving it as the argument")
 	set.StringVar(&o.admin, "admin", "", "back up the running server with this admin listener, such as http://127.0.0.1:9090")
 	set.BoolVar(&o.noWait, "no-wait", false, "leave out acknowledged operations that still wait in the log or the spool")
 	set.Var(&o.output, "output", "form of the summary")

@@ -26,8 +26,8 @@ func newPlanCmd() *cobra.Command {
 disk. The estimate multiplies the measured CPU time of a request by its rate. The output
 says which figures are measured and which are extrapolated. No server is contacted.
 
-Rates are per second at the peak. Reads are requests as in the default workload: nine of
-ten ask for a page of 50 items. Numbers may end in K, M, B or G (billion), or T.
+Rates are per second at the peak. A read is one request for a feed of 20 items.
+Numbers may end in K, M, B or G (billion), or T.
 
 For the costs on your own hardware, store runs of likectl bench run --rate 0 with --out,
 and with --watch NAME=PID for the server and each backend. The names are likectl,

@@ -65,12 +65,12 @@ promote and fold do it by hand. A count is exact either way.`,
 		sharded    bool
 		mode       ids.Mode
 	}{
-		{"promote TYPE:ID", "Shard a counter now, ahead of expected traffic; it is folded after hot.fold_after without any", true, ids.Create},
+		{"promote TYPE:ID", "Shard a counter now, ahead of expected traffic; it is folded when idle for hot.fold_after", true, ids.Create},
 		{"fold TYPE:ID", "Join a counter's shards now; it is promoted again if it is still hot", false, ids.Fresh},
 	} {
 		c := &cobra.Command{Use: sub.use, Short: sub.short, Args: cobra.ExactArgs(1)}
 		c.Example = "  likectl hot " + c.Name() + " post:123 -c configs/tier4.yaml"
-		counter := c.Flags().String("counter", likes.Likes.String(), "likes or saves")
+		counter := c.Flags().String("counter", likes.Likes.String(), "likes, saves or a set from counter_types")
 		c.RunE = func(c *cobra.Command, args []string) error {
 			return with(c.Context(), func(in *app.Installation) (err error) {
 				var k store.Key

@@ -31,11 +31,11 @@ func logFlags(cmd *cobra.Command, o *Options) *given {
 	g := &given{cmd: cmd}
 	set := cmd.Flags()
 	set.BoolVar(&o.FromLog, "from-log", false, "compare the databases with the log, and apply missing records again")
-	set.StringVar(&g.since, "since", "", "with --from-log: records since this `TIME` only: 2026-01-31T12:00:00Z, or 6h ago")
-	set.StringVar(&g.until, "until", "", "with --from-log: records before this `TIME` only; without it those that are there now")
+	set.StringVar(&g.since, "since", "", "with --from-log: records since this `TIME` only: 2026-01-31T12:00:00Z, or an age such as 6h")
+	set.StringVar(&g.until, "until", "", "with --from-log: records before this `TIME` only; by default, up to the current end")
 	set.StringVar(&g.partitions, "partitions", "", "with --from-log: these partitions of the log only, such as `0-7,63`")
-	set.BoolVar(&o.Log.Rewind, "rewind", false, "with --from-log: have running aggregators apply all of it again, and compare nothing")
-	set.BoolVar(&o.Log.NoWait, "no-wait", false, "with --rewind: do not wait until they have")
+	set.BoolVar(&o.Log.Rewind, "rewind", false, "with --from-log: have running aggregators apply the records again, and compare nothing")
+	set.BoolVar(&o.Log.NoWait, "no-wait", false, "with --rewind: do not wait for the aggregators to finish")
 	return g
 }
 

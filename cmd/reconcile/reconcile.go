@@ -51,9 +51,9 @@ are neither lost nor counted twice.
   --item TYPE:ID  only this item; repeatable
 
 CAUSE is missing (the counter has no row), excess (it is too high) or deficit (it is
-too low). likectl changes likes and counters in one transaction, so a difference means
-that something else wrote to the tables. A long list ends with the ten largest. With
---admin, the report also gives the time of that server's last clean run.
+too low). A difference means that something else wrote to the tables, or that a database
+lost data. A long list ends with the ten largest. With --admin, the report also gives
+the time of that server's last clean run.
 
 If a user has several counters of an exclusive group on an item, the latest stays.
 
