@@ -25,13 +25,13 @@ type Member struct {
 	Confirmed int64 `json:"confirmed"`
 	// Aggregates: it applies the log of every open tier that has one.
 	Aggregates bool `json:"aggregates"`
-	// Grows: its version can follow a slot move and a change of topic at tier 4.
+	// Grows is true if the instance's version supports slot moves and topic changes at tier 4.
 	Grows bool `json:"grows,omitempty"`
 	// Spooled is how many operations wait on its disk.
 	Spooled int `json:"spooled,omitempty"`
 	// Problem says why it cannot follow the record.
 	Problem string `json:"problem,omitempty"`
-	// Down names a backend of an open tier that it cannot reach.
+	// Down names a backend that the instance cannot reach.
 	Down string `json:"down,omitempty"`
 	// Silent is the age of its last heartbeat.
 	Silent time.Duration `json:"silent_ns"`

@@ -96,7 +96,7 @@ type Tier struct {
 	Store Store
 	// Changes collects, at tier 5, what this process's aggregator commits.
 	Changes tier5.Changes
-	// ErasedUsers answers for the first database while that is down, if the caller makes it follow.
+	// ErasedUsers is a copy for use while the first database is down. The caller must run its Follow method.
 	ErasedUsers rules.ErasedUsers
 	// Ledgers holds the databases in the form needed to compare them with the log.
 	Ledgers fromlog.Stores

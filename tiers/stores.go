@@ -74,8 +74,8 @@ type Stores struct {
 	Log, Dead Log
 	// Ends returns where the log ends. Unlike Log it is set for commands too.
 	Ends func(context.Context) ([]store.LogBounds, error)
-	// Upstream returns a function that an announced merge polls until it returns 0: then no other
-	// instance or region holds writes of the user. It may be nil.
+	// Upstream, if set, returns a function that a user merge polls. A result of 0 means that no other instance or
+	// region holds writes of the user.
 	Upstream func(likes.UserID) func(context.Context) (int64, error)
 }
 

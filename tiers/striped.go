@@ -127,7 +127,7 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, hooks Hooks) *st
 		filters.Cache = new(edgefilter.Memory)
 	}
 	for i, db := range t.stores.Databases {
-		if t.cfg.Filter.Enabled && c.Guard != nil { // a command has no breaker to spare it a hung Redis
+		if t.cfg.Filter.Enabled && c.Guard != nil { // commands have no circuit breaker, so a hung Redis would block them
 			c.Filter = edgefilter.New(i, filters)
 		}
 		if t.cfg.Has(config.RoleAggregator) && c.Guard != nil { // a command runs no detector

@@ -48,7 +48,7 @@ type Plan struct {
 	Services int `json:"services"`
 	// Lower says why each lower tier does not carry it.
 	Lower []string `json:"lower_tiers"`
-	// Ceilings begin with the one that saturates first.
+	// Ceilings are sorted so that the first one saturates first.
 	Ceilings []Ceiling `json:"ceilings"`
 	Notes    []string  `json:"notes"`
 	Parts    []Part    `json:"parts"`

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Ceiling is a resource that more machines do not enlarge.
+// Ceiling is a limit that adding machines does not raise.
 type Ceiling struct {
 	Name string `json:"name"`
 	// Used is the share of it that the load takes.
@@ -39,7 +39,7 @@ func (p *Plan) ceiling(what string, needs, has float64) bool {
 	return needs > has
 }
 
-// divisible is ceiling for a limit that each of several services would have for itself.
+// divisible is like ceiling, for a limit that splitting the service would raise.
 func (p *Plan) divisible(what string, needs, has float64) {
 	if p.ceiling(what, needs, has) {
 		p.Services = max(p.Services, ceil(needs/has))

@@ -21,7 +21,7 @@ import (
 
 // AllRegions is a command's access to the regions of a service, some of which may be down.
 type AllRegions struct {
-	// Topology is the newest that a region in reach has.
+	// Topology is the newest topology among the reachable regions.
 	tier5.Topology
 	cfg     config.Config
 	reached map[string]*Tier
@@ -32,8 +32,8 @@ type AllRegions struct {
 // reachTimeout is how long a region's databases may take to open.
 const reachTimeout = 20 * time.Second
 
-// WithRegions opens the databases of all regions in reach for as long as do takes. It runs the
-// regions of a stopped data folder.
+// WithRegions opens the databases of all reachable regions and calls do. For a stopped data folder, it starts the
+// regions itself.
 func WithRegions(ctx context.Context, cfg config.Config, do func(*AllRegions) error) (err error) {
 	a := &AllRegions{cfg: cfg, reached: map[string]*Tier{}, failed: map[string]error{}}
 	if cfg.Embedded || len(cfg.Regions) == 0 {
@@ -129,7 +129,7 @@ func (a *AllRegions) home(ctx context.Context) (*tier5.Stores, error) {
 	return home, err
 }
 
-// Join fills the configuration's region from the home region. One that has joined needs no other.
+// Join fills the configuration's region from the home region. If it has already joined, no other region is contacted.
 func (a *AllRegions) Join(ctx context.Context, progress func(rows int)) (j regionsync.Joined, err error) {
 	name := a.cfg.Region
 	if name == "" || name == a.Home && a.Epoch == 0 {

@@ -50,7 +50,7 @@ func (t *Tier) feedHasRegisters(r *migrate.Record) bool {
 	return t.side.Needs().Registers
 }
 
-// openFeed makes the stores record before the stack takes its first write.
+// openFeed turns on change recording before the stack accepts its first write.
 func (s *stack) openFeed(ctx context.Context) error {
 	t := s.tier
 	s.feed = t.newFeed()
@@ -63,7 +63,7 @@ func (s *stack) openFeed(ctx context.Context) error {
 	}
 	if t.placed && t.side.Embedded == s.Server.tier().side.Embedded {
 		return nil
-	} else if t.placed { // the other store of a migration records if the one that serves does
+	} else if t.placed { // in a migration, the second store records changes if the serving store does
 		on, err := s.host.serving.Load().feed.Databases[0].Recording(ctx)
 		if err != nil {
 			return err

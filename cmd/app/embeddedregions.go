@@ -27,13 +27,13 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// embeddedRegions runs the further regions of a data folder beside the first one, which owns them.
-// It is their [regionsync.Operator] in a migration.
+// embeddedRegions runs a data folder's additional regions inside the first region's process. During a migration it
+// acts as their [regionsync.Operator].
 type embeddedRegions struct {
 	first *Tier
-	// server is the first region's. If it is nil or only migrates, no region has listeners.
+	// server belongs to the first region. If it is nil or only migrates, no region has listeners.
 	server *Server
-	// running has the first region first. A stored slice is never changed.
+	// running lists the regions, starting with the first. A stored slice is never changed.
 	running atomic.Pointer[[]embeddedRegion]
 	started atomic.Bool
 
@@ -83,7 +83,7 @@ func (e *embeddedRegions) tier(name string) *Tier {
 	return nil
 }
 
-// joinAndOpen leaves a region that has not joined to the migration that is filling it, if there is one.
+// joinAndOpen joins and opens a region, unless a migration is still filling it.
 func (e *embeddedRegions) joinAndOpen(ctx context.Context, name string) error {
 	first, joined := e.first, false
 	with := func(stores sides.RegionStores, f func(*tier5.Stores) error) error {

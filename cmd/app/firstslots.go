@@ -10,9 +10,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// alignSlots gives a new service of tier 4 the slot map with which each database reads only its share
-// of the log. Databases that are down or have data keep the configuration's map, by which a command
-// may already have placed rows.
+// alignSlots gives a new tier 4 service a slot map that lets each database read only its share of the log. If a
+// database is down or has data, the configured map stays, because rows may already be placed by it.
 func (t *Tier) alignSlots(ctx context.Context, cfg config.Config, maps []store.SlotMaps) error {
 	if !cfg.Needs().Registers || cfg.Postgres.SlotsGiven() || len(maps) == 1 || !t.unused(ctx) {
 		return nil

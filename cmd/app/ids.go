@@ -117,8 +117,8 @@ func HasTextUsers(ctx context.Context, cfg config.Config) bool {
 	return cfg.IDs.Text().Users || err == nil || peekProfile(ctx, cfg).IDs.Users
 }
 
-// textUsersMarker is an empty file in the data folder of an instance on Postgres, for a command
-// that is given only that folder.
+// textUsersMarker names an empty file that marks a service on Postgres as having text user ids. Commands that are
+// given only the data folder read it.
 func textUsersMarker(cfg config.Config) string { return filepath.Join(cfg.Data, "text-users") }
 
 // uses reports whether any data refers to an id of a kind.

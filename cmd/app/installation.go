@@ -44,7 +44,7 @@ type Access interface {
 	Barrier(context.Context) error
 	IDs(context.Context) (ids.Codec, error)
 	bulk.Writer
-	// Apply applies replays under the rules for every writer.
+	// Apply applies replays, subject to the same rules as other writes.
 	Apply(context.Context, []likes.Mutation) []likes.Result
 	Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error)
 	// Migrate needs an installation that was opened [ForMigration].
@@ -126,7 +126,7 @@ func (in *Installation) Item(ctx context.Context, mode ids.Mode, text string) (i
 	return item, err
 }
 
-// StoredItem is Item that also takes the stored number of a text id, as `likectl key` prints it.
+// StoredItem is like Item, but also accepts the stored number of a text id, as `likectl key` prints it.
 func (in *Installation) StoredItem(ctx context.Context, text string) (likes.Item, error) {
 	if k, err := cli.ParseKey(in.Types, likes.Likes.String(), text); err == nil && k.Item.ID > ids.FirstItem {
 		return k.Item, nil

@@ -13,8 +13,8 @@ import (
 	"likectl/tiers"
 )
 
-// ForMigration opens a store also while it is being migrated. With work, and if no instance is
-// running, this process acts as one that has no listeners.
+// ForMigration opens a store even during a migration. If work is set and no instance is running, this process acts as
+// an instance without listeners.
 func ForMigration(work bool) Opener {
 	return func(ctx context.Context, cfg config.Config) (*Tier, error) { return openForMigration(ctx, cfg, work) }
 }

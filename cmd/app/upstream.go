@@ -31,7 +31,7 @@ type stage struct {
 	left func(ctx context.Context, since time.Time) (int64, error)
 }
 
-// stages are passed in order. They are polled, since a merge of users reports its backlog meanwhile.
+// stages are waits that must finish in order. They are polled, so that a user merge can report its backlog.
 type stages struct {
 	rest  []stage
 	since time.Time

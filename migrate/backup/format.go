@@ -29,7 +29,7 @@ import (
 
 const (
 	formatName = "likectl-backup"
-	// The format's versions differ in the place of the edges, and in [laterVotes].
+	// The format's versions differ in where the edges come, and in whether there is a [laterVotes] section.
 	catalogFirst, edgesFirst = 1, 2
 
 	// maxLine and maxWindow bound the memory that a damaged file can ask for.

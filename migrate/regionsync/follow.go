@@ -69,8 +69,8 @@ func (r replica) Write(ctx context.Context, batches ...tables.Batch) (err error)
 	return err
 }
 
-// keepNames gives home the text ids that a comparison would delete. A former home gave them out, and
-// likes refer to them. A deletion from the feed has only the key, and passes.
+// keepNames copies to the home region the text ids that a comparison would delete. A former home assigned them, and
+// likes refer to them. Deletions from the feed, which have only a key, are not affected.
 func (r replica) keepNames(ctx context.Context, b *tables.Batch) error {
 	if b.Table != tables.TextIDs || len(b.Delete) == 0 || b.Delete[0] == b.Table.Key(b.Delete[0]) {
 		return nil
@@ -81,7 +81,7 @@ func (r replica) keepNames(ctx context.Context, b *tables.Batch) error {
 	return err
 }
 
-// position says that a region has every change that the home of an epoch made before a time.
+// position records the time up to which a region has all changes from one epoch's home region.
 type position struct {
 	Epoch int64
 	At    time.Time

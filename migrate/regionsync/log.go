@@ -13,7 +13,7 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// stalledAfter is how long work that makes no progress is waited for.
+// stalledAfter is the timeout for work that makes no progress.
 const stalledAfter = time.Minute
 
 // scan calls f with every page of a region's registers.

@@ -52,7 +52,7 @@ func (m Move) rows(ctx context.Context) (int64, error) {
 	return edges + catalog, errors.Join(err1, err2)
 }
 
-// only returns the regions of one end that the other lacks.
+// only returns the regions that are on just one side of the move.
 func only(j *migrate.Job, e migrate.End) []string {
 	return j.Record.Side(e).RegionsBeyond(j.Record.Side(e.Other()))
 }

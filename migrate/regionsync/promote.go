@@ -18,7 +18,7 @@ import (
 // from the old home. It then completes the new home's data, and records that it takes changes. If it
 // is interrupted, running it again finishes it.
 type Promotion struct {
-	// Regions are all that are in reach, and Topology is the newest among them.
+	// Regions are the reachable regions, and Topology is the newest of their topologies.
 	Regions  []*tier5.Stores
 	Topology tier5.Topology
 	// Home is the new home region, with its log and its edges.

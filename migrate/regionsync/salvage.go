@@ -8,7 +8,7 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// salvage gives the new home the changes of a lost home that reached only another survivor.
+// salvage copies to the new home any changes of the lost home that only other regions received.
 func (p Promotion) salvage(ctx context.Context, from *tier5.Stores, out *Promoted) error {
 	var theirs position
 	if err := readNote(ctx, from, positionNote, &theirs); err != nil {

@@ -106,7 +106,7 @@ func Open(own config.Config, r *migrate.Record) []migrate.Side {
 
 // Load returns a side's configuration, with this process's own folder, roles and API settings.
 func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
-	// Unlike its file, own has the values of flags. The file may have gained a region since.
+	// Prefer own, which includes flag values, unless it lacks a region that was added to the file later.
 	lacks := slices.ContainsFunc(side.RegionNames(), func(name string) bool { return !side.Embedded && !slices.Contains(own.RegionNames(), name) })
 	if cfg = own; side.File != "" && (side.File != Of(own).File || lacks) {
 		if cfg, err = loadFile(side.File); err != nil {

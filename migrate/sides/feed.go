@@ -30,7 +30,7 @@ func (m feedHandover) Drain(ctx context.Context, j *migrate.Job, from migrate.En
 	return m.Relayed.Drain(ctx, j, from)
 }
 
-// settle returns when each tier has applied all that the other one had applied before the call.
+// settle waits until each tier has caught up with the other's state at the time of the call.
 func (m feedHandover) settle(ctx context.Context, j *migrate.Job) error {
 	for _, from := range []migrate.End{migrate.Source, migrate.Target} {
 		if err := m.Relayed.Drain(ctx, j, from); err != nil {

@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/doctor"
 )
 
-// describeRegions gives the side that serves the regions that the service has now.
+// describeRegions sets the serving side's regions to the service's current ones.
 func (p planner) describeRegions(ctx context.Context, from *migrate.Side) error {
 	regions := p.t.Stores.Regions
 	if regions == nil {

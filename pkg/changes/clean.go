@@ -29,7 +29,7 @@ func (f *Feed) clean(ctx context.Context, j *Job[cleaner]) error {
 			return err
 		}
 		f.behind.Delete(j.id)
-		// A scrub reads the whole feed, so the erasures of a long feed share one.
+		// A scrub reads the whole feed, so wait and handle several erasures at once.
 		if err := retry.Sleep(ctx, max(time.Second, 5*time.Since(began))); err != nil {
 			return err
 		}

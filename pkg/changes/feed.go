@@ -108,8 +108,8 @@ func (f *Feed) Settle(ctx context.Context) error {
 // unusedFor lets a feed survive a rolling restart, and a short start with the wrong configuration.
 const unusedFor = 10 * time.Minute
 
-// RemoveIfUnused is the part of a server that has the feed disabled. It removes a feed that no
-// other instance maintains, whose outboxes would grow forever.
+// RemoveIfUnused runs on servers that have the feed disabled. It removes the feed if no other instance maintains it,
+// because the outboxes would grow forever.
 func (f *Feed) RemoveIfUnused(ctx context.Context) {
 	var last *string
 	for ; ctx.Err() == nil; _ = retry.Sleep(ctx, unusedFor) {

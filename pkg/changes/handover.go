@@ -11,10 +11,10 @@ import (
 
 // handover decides whose entries count while tiers 3 and 4 both apply every like, each at its own pace.
 //
-// The old tier's count until it closes. Shortly before, the migration marks the outbox twice, and
-// after each marker waits until both tiers have what either had before it. From HoldOld on, the old
-// tier's entries are also kept aside, and from HoldBoth on the new tier's. The last marker then
-// releases exactly those writes that the old tier never applied.
+// The old tier's entries count until it closes. Shortly before, the migration marks the outbox twice, and after each
+// marker waits until both tiers have caught up with each other. From HoldOld on, the old tier's entries are also kept
+// aside, and from HoldBoth on the new tier's. The last marker then releases exactly those writes that the old tier
+// never applied.
 type handover struct {
 	// Registers says that the entries of tier 4 count.
 	Registers bool

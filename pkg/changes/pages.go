@@ -47,7 +47,7 @@ func (f *Feed) ParseCursor(ctx context.Context, text string) (c Cursor, err erro
 
 const pageSize = 500
 
-// page is consecutive entries. Its row's id is the position of the last one.
+// page holds consecutive entries. Its row id is the position of the last entry.
 type page struct {
 	end int64
 	// stamp is when it was written, in Unix microseconds.

@@ -15,7 +15,7 @@ import (
 // head is the sequencer's state.
 type head struct {
 	End Cursor
-	// LastErased is the end of the last page that has an erased user's deleted edge.
+	// LastErased is the end of the last page with an edge that an erasure deleted.
 	LastErased int64
 	Sources    []source
 }
@@ -27,8 +27,8 @@ type source struct {
 	handover
 }
 
-// outboxRows is how many rows are moved at once. They must come from one snapshot: a second read
-// could see an edge's later row, although the first one has passed over its uncommitted earlier one.
+// outboxRows is how many rows are moved at once. They must come from one snapshot, or an edge's later row could be
+// read before its earlier one.
 const outboxRows = 500
 
 // head returns the sequencer's state. It starts a new feed if there is none.

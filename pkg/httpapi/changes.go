@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/top"
 )
 
-// Activity has the sources of the routes that show what is being liked. Without its source a route is off.
+// Activity holds the data sources for changes, top lists and followed likers. A route whose source is nil is disabled.
 type Activity struct {
 	Changes  func(ctx context.Context, cursor string, limit int) (changes.Page, error)
 	Top      func(context.Context, top.Query) (top.List, error)

@@ -18,8 +18,8 @@ type Deferrer interface {
 	Defer(ctx context.Context, ms []likes.Mutation, texts ids.Known) error
 }
 
-// deferOrFail handles a write whose text ids were not resolved. A deferred one passes the remaining
-// checks under their likely keys.
+// deferOrFail handles a write whose text ids were not resolved. If the write is deferred, the remaining checks use the
+// ids' likely keys.
 func (c *call) deferOrFail(w *write, err error) {
 	d := c.api.cfg.Deferrer
 	if d == nil || w.Op == likes.Add || errors.Is(err, likes.ErrOverloaded) {

@@ -1,6 +1,6 @@
 package httpapi
 
-// grid is the answers for a page, by counter and item, of which only some items were read.
+// grid holds a page's results by counter and item. Some items may not have been read.
 type grid[T any] struct {
 	answers []T // as a [likes.PageReader] returns them
 	read    int // the number of items in answers

@@ -29,7 +29,7 @@ func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item
 	return mine, nil
 }
 
-// memberships reads whether the user has the items that are visible.
+// memberships reads the user's state for each visible item.
 func (c *call) memberships(
 	ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, look visibility.Decisions, seen []likes.Version,
 ) grid[likes.Membership] {

@@ -34,7 +34,7 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if viewer == visibility.Anonymous {
 		c.cache, c.vary = shared, varyCount
 	}
-	if viewer == visibility.Backend { // it would pass private items on without having asked for them
+	if viewer == visibility.Backend { // a backend could show private items to its users by accident
 		viewer = visibility.Anonymous
 	}
 	if viewer, err = c.find(ctx, viewer, nil); err != nil {

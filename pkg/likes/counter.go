@@ -59,8 +59,8 @@ func (c Counter) IsTally() bool {
 	return c == Views || c == Shares || c.IsConfigured() && c >= configuredTallies
 }
 
-// PossibleSetCounters returns every number that a set counter can have, in order. A store that
-// goes through them needs no configuration.
+// PossibleSetCounters returns every number that a set counter can have, in order. Stores iterate over them, so they
+// need no configuration.
 func PossibleSetCounters() []Counter {
 	all := append(make([]Counter, 0, MaxCounterID), Likes, Saves)
 	for id := MinCounterID; id <= MaxCounterID; id++ {

@@ -36,7 +36,7 @@ type Delivery struct {
 type search struct {
 	done bool
 	span int64
-	// The origin has no own record from top on, unless last is set.
+	// Unless last is set, the origin has no record of its own at or after top.
 	top  int64
 	last *store.Record
 	// The copy is not within [low, high) of the target.

@@ -120,7 +120,8 @@ func (h *hold) awaitRedo(ctx context.Context) error {
 		"check that an aggregator runs and Cassandra is up, then repeat the move", h.r.Source)
 }
 
-// decide offers the target the map of a switch or of a thaw, and fails if the other came first.
+// decide writes the slot map for a switch or a thaw to the target. It fails if the opposite decision was written
+// first.
 func (m *Mover) decide(ctx context.Context, r *Record, p store.Placing) error {
 	p.Map.Cluster = r.Target
 	return try(ctx, func() error {

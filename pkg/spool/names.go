@@ -19,8 +19,7 @@ import (
 // texts are an entry's text ids, by [ids.Kind].
 type texts [2]string
 
-// withTexts begins an entry that has two texts, each ended by a zero byte, then an ordinary entry,
-// then a checksum.
+// withTexts marks an entry with this layout: two zero-terminated texts, an ordinary entry, a checksum.
 const withTexts = 0x81
 
 func (t texts) wrap(entry []byte) []byte {

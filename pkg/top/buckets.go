@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// bucket is the likes of an item that began in one minute.
+// bucket identifies the likes that an item received in one minute.
 type bucket struct {
 	store.Key
 	minute int64
@@ -19,7 +19,7 @@ type bucket struct {
 // Bucket changes are appended as rows. Each row covers one span of minutes, which is the upper half of its id.
 const spanMinutes, rowBytes = 10, 16 << 10
 
-// spans returns the rows that have some minutes.
+// spans returns the range of rows that covers the given minutes.
 func spans(from, to int64) outbox.Range {
 	return outbox.Range{Table: tables.TopBuckets, From: from / spanMinutes << 32, To: (to/spanMinutes+1)<<32 - 1}
 }
@@ -90,7 +90,7 @@ func (w *worker) advance(ctx context.Context, now int64) error {
 	if before/spanMinutes == now/spanMinutes {
 		return nil
 	}
-	// A span gets a row each second while it is the present. Adding them up makes restarts quick.
+	// The current span gains a row every second. Merging the rows of past spans speeds up restarts.
 	past, merged := spans(before-spanMinutes, before-spanMinutes), map[bucket]int64{}
 	if err := w.readBuckets(ctx, past, func(b bucket, n int64) { merged[b] += n }); err != nil {
 		return err

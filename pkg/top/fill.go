@@ -26,7 +26,7 @@ type Stores struct {
 	Ledgers   []store.CountLedger
 }
 
-// staged is the rows in which a fill keeps the likes that it has found, each with the hash of its edge.
+// staged is the range of rows where a fill stores the likes it finds, each with its edge's hash.
 var staged = outbox.Range{Table: tables.TopBuckets, From: math.MinInt64, To: -1}
 
 // fill builds the buckets as they were at one position of the feed. Cassandra has no snapshots, so it

@@ -45,7 +45,7 @@ func ParseWindow(name string) (Window, bool) {
 	return Window(i), i >= 0
 }
 
-// Board is the items that are ranked against each other.
+// Board identifies a group of items that are ranked together.
 type Board struct {
 	Counter likes.Counter
 	Type    likes.ItemType

@@ -23,7 +23,7 @@ type sums [AllTime]struct {
 // ahead is how many minutes of the future count, because clocks differ.
 const ahead = 1
 
-// covers is 1 if a window has a minute at the time now, and otherwise 0.
+// covers returns 1 if the window ending at now includes the minute, and otherwise 0.
 func covers(w int, now, minute int64) int64 {
 	if minute >= now-minutes[w] && minute <= now+ahead {
 		return 1
@@ -57,7 +57,7 @@ func (ws *windows) count(b bucket, n, earlier int64) {
 	ws.dirty[board] = true
 }
 
-// age moves the time on. The caller then counts the buckets at the windows' edges.
+// age advances the time. The caller then counts the buckets at the windows' edges.
 func (ws *windows) age(now int64) {
 	var factors [AllTime]float64
 	for w := range factors {

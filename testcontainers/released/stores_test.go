@@ -81,7 +81,7 @@ type expected struct {
 	// Calls carry the release's tokens, version tokens, cursors and event ids.
 	Calls  []exchange
 	Export []string
-	// Expires is when its tokens do; new ones take their place then.
+	// Expires is when the store's tokens expire. They are then replaced with new ones.
 	Expires time.Time
 }
 

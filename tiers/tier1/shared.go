@@ -18,7 +18,7 @@ const (
 	maxSharedEdges = 400
 )
 
-// concurrentReads is the number of statements of one kind from which further requests are merged.
+// concurrentReads is how many statements of one kind may run before further requests are merged.
 func concurrentReads() int { return max(1, runtime.GOMAXPROCS(0)/2) }
 
 func sharedCounts(db Store) *coalesce.Reader[store.Key, store.CountRow] {

@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// atHome makes a change in the home region's stores, and then checks there that the region is
-// still home. A promotion records itself before it copies, so it has every change that passes.
+// atHome makes a change in the home region's stores, and then checks there that the region is still home. A promotion
+// records itself before it copies, so it copies every change that passes this check.
 func (r *Regions) atHome(ctx context.Context, change func(context.Context, *Stores) error) error {
 	v := r.View()
 	if !v.TakesChanges(v.Home) {

@@ -17,7 +17,7 @@ const (
 	pollTimeout = 5 * time.Second
 )
 
-// View is one topology as a process of one region uses it.
+// View is a topology as seen from one region.
 type View struct {
 	Topology
 	// Peers are the other regions. HomePeer is among them, or nil in the home region.

@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Topology records which regions a service has and which one is home. Every region keeps a copy in
-// its first database, and replaces it only with a newer one. A configuration decides only the first.
+// Topology records which regions a service has and which one is home. Every region keeps a copy in its first database,
+// and replaces it only with a newer one. The configuration supplies only the initial topology.
 type Topology struct {
 	// Epoch counts the changes of home, and Revision all changes.
 	Epoch    int64    `json:"epoch"`
@@ -21,7 +21,7 @@ type Topology struct {
 	Regions  []string `json:"regions"`
 	// Replacing names the previous home during a promotion. No region takes or copies changes then.
 	Replacing string `json:"replacing,omitempty"`
-	// Files are configurations in which a server finds the regions that its own lacks.
+	// Files lists configuration files for regions that are missing from a server's own configuration.
 	Files []string `json:"files,omitempty"`
 }
 

@@ -121,8 +121,8 @@ type sample struct {
 	kind int
 }
 
-// accuracy trains a threshold on the first half of two equally long series and
-// returns the part of the second half that it tells right. 0.5 is chance.
+// accuracy trains a threshold on the first half of two equally long series and returns the share of the second half
+// that it classifies correctly. 0.5 is chance.
 func accuracy(a, b []time.Duration) float64 {
 	half := len(a) / 2
 	label := func(from, to int) []sample {

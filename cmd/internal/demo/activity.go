@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store/bulk"
 )
 
-// Activity does for the page what an application's backend would do.
+// Activity plays the role of an application's backend for the demo page.
 type Activity struct {
 	Feed    *changes.Feed
 	Catalog bulk.Writer

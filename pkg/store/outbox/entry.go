@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Kind is the first byte of an outbox row. The length of its [Causes] follows in four bytes, then
-// those, then its entries. The triggers of Postgres write this format too.
+// Kind is the first byte of an outbox row. It is followed by a four-byte length, the [Causes] of that length, and the
+// entries. The Postgres triggers write the same format.
 type Kind byte
 
 // The kinds of rows with entries say where the edges are stored. The others are markers.
@@ -124,8 +124,8 @@ func Entries(b []byte) []Entry {
 	return all
 }
 
-// Causes encodes the causes of writes for a trigger, which cannot see them: the first write's, and
-// then an entry for each write that has another one.
+// Causes encodes why edges are written, which a trigger cannot see. It holds the first write's cause, followed by an
+// entry for each write with a different cause.
 func Causes(ws []store.Write) []byte {
 	if len(ws) == 0 {
 		return nil

@@ -71,7 +71,7 @@ func Walk(ctx context.Context, db Store, r Range, f func(Row) error) error {
 
 // Edit deletes rows and then writes others.
 type Edit struct {
-	// If, unless it is nil, is a row that must have this data. Nil data means that it must not exist.
+	// If is an optional condition: the row must have this data, or must not exist if the data is nil.
 	If     *Row
 	Delete []Range
 	Put    []Row

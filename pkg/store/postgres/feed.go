@@ -67,8 +67,8 @@ func (ts tableStore) SetNote(ctx context.Context, name, text string) error {
 	return ts.locking(ctx, "write the note "+name, func(tx pgx.Tx) error {
 		prepare := createNotesSQL
 		if name == tables.Closed && text != "" {
-			// The triggers read this table, so the lock waits for every write that they let
-			// pass. Locks on the tables of the data would also wait for autovacuum.
+			// The triggers read this table, so locking it waits for all running writes. Locking the data tables would
+			// also wait for autovacuum.
 			prepare += "; lock table likectl_notes in access exclusive mode"
 		}
 		if _, err := tx.Exec(ctx, prepare); err != nil {

@@ -13,8 +13,8 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// TestWhatWasGivenUpDoesNotComeBack: a like that is still on its way when its
-// sender has given it up must not undo the unlike that was answered since.
+// TestWhatWasGivenUpDoesNotComeBack checks that a delayed like whose sender has timed out does not undo a later
+// unlike.
 func TestWhatWasGivenUpDoesNotComeBack(t *testing.T) {
 	server := containers.SharedPostgres(t)
 	r := newRaw(t, server)

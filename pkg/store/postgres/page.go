@@ -48,7 +48,7 @@ const maxRun = 100
 
 // MixedRegisters implements [store.MixedReader].
 func (s *Store) MixedRegisters(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
-	var starts []int // of runs of edges that differ only in the item's id
+	var starts []int // where each run begins; a run's edges differ only in the item id
 	var last likes.Edge
 	for i, e := range edges {
 		if e.Item.ID = 0; i == 0 || e != last || i-starts[len(starts)-1] == maxRun {

@@ -211,7 +211,8 @@ func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
 	return err
 }
 
-// WriteIf is Write on the condition that a note has a text, unless that is empty. SetNote waits for it.
+// WriteIf is like Write, but requires a note to have the given text. An empty text skips the check. SetNote blocks
+// until the write ends.
 func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (written bool, err error) {
 	err = ts.s.transact(ctx, "write copied rows", func(tx pgx.Tx) error {
 		if written = text == ""; !written {

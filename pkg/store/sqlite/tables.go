@@ -139,7 +139,7 @@ func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
 	return err
 }
 
-// WriteIf is Write on the condition that a note has a text, unless that is empty.
+// WriteIf is like Write, but requires a note to have the given text. An empty text skips the check.
 func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (written bool, err error) {
 	err = ts.s.write(ctx, "write copied rows", func(ctx context.Context, w *conn) error {
 		if written = text == ""; !written {

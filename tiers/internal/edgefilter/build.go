@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	// checkEvery is the interval between checks of all headers, and leadEvery between checks
-	// whether this process is the one to do that.
+	// checkEvery is the interval between header checks, and leadEvery between leadership checks.
 	checkEvery, leadEvery = time.Second, 100 * time.Millisecond
 	// scanPage is how many registers a query reads, and logPage how many records a write adds.
 	scanPage, logPage = 5000, 2048

@@ -50,7 +50,7 @@ func (h hash) in(b *store.FilterBlock) bool {
 
 // header states what a filter covers. It is zero for a missing filter.
 type header struct {
-	// epoch is the database's. In another epoch, offsets may name other records or other slots.
+	// epoch is the database's epoch. Offsets from different epochs are not comparable.
 	epoch likes.Epoch
 	// The filter has every edge that was committed below the offset sure. It also has the records
 	// below ahead, but their window may have failed, and the log may have lost and replaced them.

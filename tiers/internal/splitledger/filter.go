@@ -30,7 +30,7 @@ func (l *Ledger) filterEpoch(snap *store.CountSnapshot) likes.Epoch {
 	return snap.Epoch
 }
 
-// Absent reports which edges the filter shows to have had no register when the call began.
+// Absent reports which edges, according to the filter, had no register when the call began.
 func (l *Ledger) Absent(ctx context.Context, edges []likes.Edge) []bool {
 	absent := make([]bool, len(edges))
 	if l.cfg.Filter == nil {

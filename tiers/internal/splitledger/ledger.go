@@ -39,7 +39,7 @@ type Config struct {
 	Guard    ladder.Guard
 	Filter   *edgefilter.Filter
 	Observer Observer
-	// Alone reports that no migration lets another side take writes.
+	// Alone reports whether this is the only side that accepts writes. During a migration it may not be.
 	Alone func() bool
 	// Looked receives, per kind of request, the numbers of edges resolved by the
 	// Bloom filter and read from the registers.

@@ -19,7 +19,7 @@ import (
 // minTurn gives a topic time to commit some windows before the other fences them.
 const minTurn = 500 * time.Millisecond
 
-// errNoTurn is no failure of the database, and must not open its circuit breaker.
+// errNoTurn is not a database failure, and must not open its circuit breaker.
 var errNoTurn = registersError{likes.Errorf(likes.ErrOverloaded, "another topic is being counted; nothing was applied")}
 
 func (l *Ledger) hasTurn(snap *store.CountSnapshot) bool {
