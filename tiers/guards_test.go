@@ -79,7 +79,8 @@ func TestADatabaseThatComesBack(t *testing.T) {
 	})
 }
 
-// TestAStoreThatCommitsIsNotAway, however late its pings are; once it has stopped, they count.
+// TestAStoreThatCommitsIsNotAway: a store that still commits is up, however late its pings are. Pings matter only once
+// commits stop.
 func TestAStoreThatCommitsIsNotAway(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		tier := &Tier{log: slog.New(slog.DiscardHandler), stores: Stores{Engine: Postgres}}

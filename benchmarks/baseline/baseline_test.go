@@ -27,8 +27,8 @@ func servers(t *testing.T) *Postgres {
 	return pg
 }
 
-// sampled measures for a second, and for longer while a slow machine does too little in that
-// time to be judged: processor time comes in ticks, and a round has some flushes of its own.
+// sampled measures for a second, or longer on a slow machine. Short samples are unreliable, because CPU time comes in
+// ticks and each round adds a few flushes.
 func sampled(measure func(time.Duration) (runner.Sample, error)) (runner.Sample, error) {
 	const enough, longest = 200, 16 * time.Second
 	for d := time.Second; ; d *= 2 {

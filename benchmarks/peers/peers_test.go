@@ -41,7 +41,7 @@ func made(system string, t runner.Traffic, clients int, rates ...float64) *runne
 }
 
 func TestTargetsArePairedByRound(t *testing.T) {
-	// The machine is half as fast in some rounds, which meets both: the ratio stays.
+	// Some rounds run at half speed. That affects both sides, so the ratio is unchanged.
 	targets := judge([]*runner.Case{
 		made(TwoStatements, runner.Hot, 4, 100, 50, 100, 50, 100, 50), made(TwoStatements, runner.Hot, 64, 10, 5, 10, 5, 10, 5),
 		made(Interface, runner.Hot, 1024, 2100, 1050, 2100, 1050, 2100, 1050), made(Interface, runner.Hot, 256, 1, 1, 1, 1, 1, 1),

@@ -31,8 +31,8 @@ func (get) Next(b []byte) ([]byte, load.Kind) {
 
 func (get) Answered(load.Kind, int, []byte) string { return "" }
 
-// measure runs a load against a server that answers after a delay, with the scatter
-// that a server has: the same in every run, or one comparison in 200 would differ by chance.
+// measure runs a load against a server with a delay and jitter. The jitter is seeded, or one comparison in 200 would
+// differ by chance.
 func measure(ctx context.Context, delay time.Duration, rate float64, d time.Duration) (result.Run, error) {
 	var requests atomic.Uint64
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -169,7 +169,7 @@ func TestFormats(t *testing.T) {
 	require.Error(t, Write(io.Discard, "pdf", read))
 }
 
-// wellFormed reads every drawing as XML and wants no reference to anything outside.
+// wellFormed checks that every drawing is valid XML without external references.
 func wellFormed(t *testing.T, page string) {
 	t.Helper()
 	n := 0

@@ -157,8 +157,7 @@ func TestFeedStatements(t *testing.T) {
 				longtest.Only(t, "commands")
 			}
 			r := startFeedRig(t, pg, tier)
-			// Caches are used only while their polls and heartbeats are on time, so the counts are
-			// those of a state that has to be reached.
+			// Caches are used only while polls and heartbeats are on time, so the test waits for the expected counts.
 			settles := func(what string, want int, count func() int) {
 				t.Helper()
 				for deadline, got := time.Now().Add(time.Minute), count(); got != want; got = count() {

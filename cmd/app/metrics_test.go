@@ -106,8 +106,7 @@ func like(t *testing.T, data, address string) (status int) {
 	return post(t, data, address, "/v1/like")
 }
 
-// post has user 1 do something with item 1. A busy machine may answer tier 3's likes
-// before it knows their count.
+// post sends an action of user 1 on item 1. On a busy machine, tier 3 may respond before it knows the count.
 func post(t *testing.T, data, address, path string) (status int) {
 	t.Helper()
 	secret, err := datadir.LoadSecret(data)

@@ -76,7 +76,7 @@ func TestRegionsSurviveTheLossOfHome(t *testing.T) {
 	checkVerification(t, running())
 }
 
-// checkVerification gives the home region one row of each kind behind the others' backs.
+// checkVerification gives the home region one row of each kind that the other regions do not receive.
 func checkVerification(t *testing.T, all []*tier5.Stores) {
 	ctx, home, item := t.Context(), all[0], likes.Item{Type: 1, ID: 77}
 	verify := func(repair bool, grace time.Duration) regionsync.Comparison {

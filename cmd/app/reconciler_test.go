@@ -13,8 +13,7 @@ import (
 	"likectl/pkg/config"
 )
 
-// TestAServerRepairsOnSchedule: a counter that was changed by hand is right again
-// although nobody asked, in a server that does nothing else.
+// TestAServerRepairsOnSchedule checks that an idle server repairs a manually changed counter.
 func TestAServerRepairsOnSchedule(t *testing.T) {
 	cfg := config.Default()
 	cfg.Data, cfg.Listen, cfg.AdminListen = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"

@@ -61,8 +61,7 @@ func TestTierThreeInOneProcess(t *testing.T) {
 	serve(counted)
 }
 
-// TestTierThreeForgetsEvents: the events of tallies are remembered for as long as they are
-// to be, and not until the disk is full.
+// TestTierThreeForgetsEvents checks that tally events are deleted after their retention.
 func TestTierThreeForgetsEvents(t *testing.T) {
 	cfg := config.Default()
 	cfg.Tier, cfg.Embedded, cfg.Events.Retention = 3, true, time.Second
@@ -110,7 +109,7 @@ func TestTierThreeWithoutAnythingThere(t *testing.T) {
 	stop()
 }
 
-// TestTierThreeWithAnotherTopic: it would make the topic, and acknowledge likes that no
+// TestTierThreeWithAnotherTopic: with the wrong topic, a server would create it and acknowledge likes that no
 // aggregator reads.
 func TestTierThreeWithAnotherTopic(t *testing.T) {
 	dsn := containers.StartPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)

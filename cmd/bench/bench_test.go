@@ -99,8 +99,7 @@ func TestAWrongCountMakesARunInvalid(t *testing.T) {
 	require.ErrorContains(t, err, "1 of 5 counts differ")
 }
 
-// Lateness of the generator is part of the latency: a limit that is kept with it is
-// kept without it.
+// The generator's delay only adds to the latency, so a limit that is met despite it is really met.
 func TestALateGeneratorDoesNotMissALimitThatIsKept(t *testing.T) {
 	limit, err := parseExpectation("write.p99<=50ms")
 	require.NoError(t, err)

@@ -34,8 +34,7 @@ func record(user int64) store.Record {
 	return store.Record{Offset: user, Time: at, Key: event.AppendKey(nil, item), Value: event.Append(nil, event.Of(m, likes.EventID{}, "post", 0))}
 }
 
-// letters are one that can be replayed, one of a later version, and one with bytes that are
-// nothing a terminal should get.
+// letters are three dead letters: one replayable, one from a later version, and one with unprintable bytes.
 func letters() []deadletter.Letter {
 	later, broken := record(2), record(3)
 	later.Value = []byte(strings.Replace(string(later.Value), `"v":1`, `"v":2`, 1))

@@ -12,8 +12,7 @@ import (
 	"likectl/cmd/cli"
 )
 
-// TestInterruptedWhileItOpensWhatItWorksOn: whatever a command waits for at its
-// beginning, a signal is no failure of it.
+// TestInterruptedWhileItOpensWhatItWorksOn checks that a signal during startup is not reported as a failure.
 func TestInterruptedWhileItOpensWhatItWorksOn(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

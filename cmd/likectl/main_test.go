@@ -55,8 +55,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// ready ADDRESS: waits until the server there is ready and has all it needs: while the
-// machine is busy, a first probe may be late.
+// ready ADDRESS: waits until the server and all its backends are ready. The first probe may be late on a busy machine.
 func ready(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: ready ADDRESS")

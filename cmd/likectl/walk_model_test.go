@@ -52,7 +52,8 @@ func (m *model) since(e edge) int64 {
 	return 0
 }
 
-// put sets an edge as of a second, or with 0 clears it. It ignores the rival of a counter that has none.
+// put sets an edge at the given second, or clears it for 0. For a counter without a rival, setting the rival does
+// nothing.
 func (m *model) put(e edge, since int64) {
 	if e.counter == "" || m.gone(e.user) {
 		return

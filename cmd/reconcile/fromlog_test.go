@@ -199,7 +199,7 @@ func (s *service) tables() (rows []string) {
 	return rows
 }
 
-// same says which rows are others than before: all of them are too many to read.
+// same reports only the rows that changed, since the full list is too long to read.
 func (s *service) same(before []string) {
 	s.t.Helper()
 	now := s.tables()
@@ -400,7 +400,7 @@ func TestFromLogNeedsALog(t *testing.T) {
 	}
 }
 
-// TestFromLogInOneProcess: a tier 3 that was tried out is compared once it has stopped.
+// TestFromLogInOneProcess: an embedded tier 3 can be compared with its log after it has stopped.
 func TestFromLogInOneProcess(t *testing.T) {
 	data, file := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "tier3.yaml")
 	text := fmt.Sprintf("tier: 3\nembedded: true\ndata: %q\nlisten: 127.0.0.1:0\nadmin_listen: 127.0.0.1:0\n", data)

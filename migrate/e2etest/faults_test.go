@@ -55,7 +55,7 @@ func killable(t *testing.T, tier int) *fleet {
 	return f
 }
 
-// killedAt moves a service while each instance that comes to a place is killed there.
+// killedAt migrates a service, and kills each instance that reaches the given kill point.
 func killedAt(t *testing.T, f *fleet, to int, place string) {
 	killedOnWay(t, f, f.to(to), to, place)
 }

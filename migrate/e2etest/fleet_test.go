@@ -32,7 +32,7 @@ type fleet struct {
 	env  []string
 	dsn  string // "": embedded
 	name string
-	// again ends the topic's name in configurations that are written from now on.
+	// again is a suffix for the topic name in configurations written from now on.
 	again   string
 	servers []*tiertest.Server
 	token   string

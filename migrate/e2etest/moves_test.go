@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/longtest"
 )
 
-// step takes the service one rung, with a rollback after writes on the new tier first.
+// step moves the service by one tier. It first tries a rollback after writes on the new tier.
 func step(f *fleet, l *load, from, to int) {
 	target := f.to(to)
 	f.do("start", target...)

@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/limit"
 )
 
-// model is the velocity limits written down a second time: for every key the
-// moment at which all that it used is back (ITU-T I.371).
+// model is an independent implementation of the velocity limits. For each key it stores when the full allowance is
+// restored (ITU-T I.371).
 type model map[string]time.Time
 
 // wait returns how long a key has to wait for one call, 0 if it can take it.
@@ -103,7 +103,7 @@ func TestVelocityIsThatOfTheModel(t *testing.T) {
 	})
 }
 
-// decide says why the attempt is refused and for how long, and takes if it is not.
+// decide returns why and for how long the attempt is refused. An allowed attempt is charged.
 func (m model) decide(a Attempt, v Velocity, factor int, now time.Time) (why string, wait time.Duration) {
 	if a.Edge.User == 4 {
 		return "list", 0

@@ -114,8 +114,7 @@ func TestVerify_TheBaseOfTheHostileTokensIsAccepted(t *testing.T) {
 	}
 }
 
-// Instances with different secrets refuse each other's tokens: the answer has to
-// say that it is the signature, and no claim.
+// Instances with different secrets reject each other's tokens. The error must blame the signature, not a claim.
 func TestVerify_NamesTheSignatureOfAForeignToken(t *testing.T) {
 	a, _ := authority(t)
 	foreign, err := New(Default(bytes.Repeat([]byte{8}, SecretSize)))

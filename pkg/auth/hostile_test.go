@@ -16,9 +16,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// several returns an authority with the secret, an identity provider that may
-// give user with two keys of different algorithms, and a backend that may give
-// user and service and names its user in another claim.
+// several returns an authority with three sources: the secret, an identity provider (scope user, two algorithms), and
+// a backend (scopes user and service, with a custom user claim).
 func several(tb testing.TB) *Authority {
 	tb.Helper()
 	all := issuers()
@@ -291,7 +290,7 @@ func TestFind_GivesNoKeyToAnotherAlgorithm(t *testing.T) {
 	}
 }
 
-// A provider without a claim for scopes gives each token the one it may give.
+// If a provider has no scope claim, its tokens get its only allowed scope.
 func TestVerify_WithoutAScopeClaimTheScopeIsFixed(t *testing.T) {
 	ec := issuers()["ec"]
 	a := opened(t, ec.source(in(file(t, "ec.json", jwks(ec.jwk()))), func(s *Source) { s.ScopeClaim, s.UserClaim = "", "uid" }))

@@ -352,7 +352,7 @@ func openError(t *testing.T, sources []Source) error {
 	return err
 }
 
-// A set has keys for others; a bad one among them does not keep the rest away.
+// A key set may include keys for other services. An unusable key must not block the rest.
 func TestKeys_OfASetForOthersArePassedOver(t *testing.T) {
 	all := issuers()
 	ec, ec2 := all["ec"], all["ec2"]

@@ -178,8 +178,7 @@ func (i *issuer) source(change ...func(*Source)) Source {
 func at(url string) func(*Source)  { return func(s *Source) { s.URL = url } }
 func in(file string) func(*Source) { return func(s *Source) { s.File = file } }
 
-// opened returns an authority for the sources that reads them again every 5 ms,
-// whatever it is asked.
+// opened returns an authority that reloads its sources every 5 ms.
 func opened(tb testing.TB, sources ...Source) *Authority {
 	tb.Helper()
 	return openedWith(tb, Keys{Sources: sources, FileEvery: 5 * time.Millisecond, URLEvery: 5 * time.Millisecond}, time.Millisecond)

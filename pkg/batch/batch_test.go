@@ -196,8 +196,7 @@ func TestACancelledCallerGetsUncertainAndTheWorkIsDone(t *testing.T) {
 	})
 }
 
-// A lone caller flushes its operation itself, so that it cannot leave; others and Close
-// wait for it as for any flush.
+// A lone caller runs the flush itself, so it cannot return early. Other callers and Close wait for that flush.
 func TestALoneCallerWithTimeForAFlushStays(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		s := &store{hold: make(chan struct{})}

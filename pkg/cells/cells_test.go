@@ -169,7 +169,7 @@ func TestMarkAndPut_FillEmptyCellsAndOffersDoNot(t *testing.T) {
 	require.Equal(t, []int64{0}, r.holds(t, 9))
 }
 
-// A mark that may come late does not count, although it came in time this time.
+// A mark that could have been late is ignored, even if it arrived in time.
 func TestPut_UsesNoMarkThatIsNotSure(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

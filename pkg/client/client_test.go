@@ -115,8 +115,7 @@ func TestItemTypesAreTheServers(t *testing.T) {
 	require.ErrorContains(t, err, "open it again")
 }
 
-// A service's operations go as one request and their answers to their places,
-// events beside them.
+// A service sends its operations in one request and its events separately. Results keep their positions.
 func TestACallOfMany(t *testing.T) {
 	f := newFixture(t)
 	c := f.open()
@@ -212,8 +211,7 @@ func TestVersionsAreSentToTheReadsAndWritesThatTheyAreFor(t *testing.T) {
 	require.ErrorIs(t, c.Counts(ctx, likes.Likes, items[:1], forged)[0].Err, likes.ErrInvalid, "by the server")
 }
 
-// Every kind of error of a service arrives as the same kind, of whole answers and
-// of entries; only a read has nothing to be uncertain of.
+// The client preserves each kind of error, for whole responses and for entries. Reads are never uncertain.
 func TestKindsOfErrorsCrossTheWire(t *testing.T) {
 	f := newFixture(t)
 	c, ctx := f.open(), t.Context()

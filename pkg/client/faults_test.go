@@ -120,8 +120,7 @@ func TestBrokenAnswersAreUncertainToWritesAndNoAnswerToReads(t *testing.T) {
 	}
 }
 
-// A write whose time is over while it is under way is uncertain, by the
-// context's deadline and by the client's own.
+// A write that times out in flight is uncertain, whether the deadline is the context's or the client's.
 func TestSlowAnswers(t *testing.T) {
 	f := newFixture(t)
 	release := make(chan struct{})

@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// store answers a key with ten times it, when it is let; calls wait for one read, and share 4 keys.
+// store returns ten times each key, once the test releases it; calls wait for one read, and share 4 keys.
 type store struct {
 	*coalesce.Reader[int, int]
 	reads [][]int

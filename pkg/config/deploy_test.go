@@ -65,9 +65,8 @@ type compose3 struct {
 	Configs map[string]struct{ Content string }
 }
 
-// TestTheComposeFileConfiguresTier3: the configuration in it is known and valid, no secret
-// is in it, nothing but the load balancer is to be reached from outside, and whatever runs
-// on is checked, started again and bounded.
+// TestTheComposeFileConfiguresTier3 checks that the file's configuration is valid and has no secrets, that only the
+// load balancer is exposed, and that long-running services have health checks, restarts and limits.
 func TestTheComposeFileConfiguresTier3(t *testing.T) {
 	const deploy = "../../configs/deploy/"
 	text, err := os.ReadFile(deploy + "compose.tier3.yaml")

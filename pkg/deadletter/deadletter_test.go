@@ -206,7 +206,7 @@ func TestAFailedAppendSaysSo(t *testing.T) {
 	require.Equal(t, []string{"0:1", "1:1"}, names(list(t, dead, deadletter.Filter{})))
 }
 
-// TestWhatIsNoLetterIsListedToo: nothing in the log of dead letters is hidden.
+// TestWhatIsNoLetterIsListedToo: malformed records in the dead-letter log are listed too.
 func TestWhatIsNoLetterIsListedToo(t *testing.T) {
 	t.Parallel()
 	dead, log := storetest.NewMemoryLog(1), storetest.NewMemoryLog(4)
@@ -301,8 +301,8 @@ func TestReplay(t *testing.T) {
 	require.Equal(t, deadletter.Report{Refused: 1}, r)
 }
 
-// TestReplayFailures: whatever fails at whatever append, nothing that is marked is missing in
-// the log, and the next replay completes it.
+// TestReplayFailures fails each append in turn. Every letter marked as replayed must be in the log, and the next
+// replay must finish the rest.
 func TestReplayFailures(t *testing.T) {
 	t.Parallel()
 	kinds := map[string]func(error) storetest.LogFault{

@@ -152,8 +152,7 @@ func TestWhatBrokeOffIsGoneOnWith(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "unfinished", found[0].What)
 
-	// Nothing is applied for either any more, also for the one whose turn has not
-	// come.
+	// Writes of both users are now dropped, even for the user whose erasure is still queued.
 	out := make([]store.Written, 2)
 	require.NoError(t, s.Commit(t.Context(), store.Commit{Writes: []store.Write{
 		{Edge: edge(5000, user), Liked: true, Clock: 8192}, {Edge: edge(5000, 8), Liked: true, Clock: 8192},

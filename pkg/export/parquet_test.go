@@ -95,8 +95,7 @@ func (m *many) WalkEdges(_ context.Context, after likes.Edge, limit int) (page s
 	return page, nil
 }
 
-// TestParquetIsWrittenGroupByGroup: of a file without end, a row group is held
-// and no more.
+// TestParquetIsWrittenGroupByGroup: the writer holds at most one row group in memory, however long the file is.
 func TestParquetIsWrittenGroupByGroup(t *testing.T) {
 	var out bytes.Buffer
 	const group = 1 << 17

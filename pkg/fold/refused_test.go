@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// A write that was refused alone is answered so, and counts nothing for its neighbours.
+// A refused write gets its own error, and does not affect the counts of other writes in its batch.
 func TestARefusedWriteIsAnsweredAlone(t *testing.T) {
 	t.Parallel()
 	refused := errors.New("refused")

@@ -176,8 +176,8 @@ func TestWhatIsBeyondTheOffsetIsOnItsWay(t *testing.T) {
 	require.Zero(t, sum.Ahead)
 }
 
-// TestWhatIsOnItsWayHidesNoLoss: another database has applied the partition further than the
-// one that has lost an edge, so that newer records of that are read too.
+// TestWhatIsOnItsWayHidesNoLoss checks that a lost edge is found even if another database is further ahead in the same
+// partition.
 func TestWhatIsOnItsWayHidesNoLoss(t *testing.T) {
 	t.Parallel()
 	s, other := newStand(t), newStand(t)
@@ -325,7 +325,7 @@ func TestRecordsThatNobodyCanReadOrHas(t *testing.T) {
 	require.Zero(t, sum.Records)
 }
 
-// gappy gives no record at some offsets, as where the transactions of a copied topic ended.
+// gappy is a log with gaps in its offsets, like those left by transaction markers.
 type gappy struct{ log }
 
 type gappyReader struct{ store.LogReader }
@@ -356,7 +356,7 @@ func TestOffsetsWithoutARecordAreSaid(t *testing.T) {
 	require.EqualValues(t, 3, sum.Gaps)
 }
 
-// elected is a log whose leaders are new: at first they say that there is nothing.
+// elected is a log with newly elected leaders, which at first report it as empty.
 type elected struct{ log }
 
 type electedReader struct {

@@ -194,7 +194,7 @@ func (s *stand) query(text string) (rows []string) {
 	return rows
 }
 
-// same says which rows are others than before: all of them are too many to read.
+// same reports only the rows that changed, since the full list is too long to read.
 func (s *stand) same(before []string) {
 	s.t.Helper()
 	now := s.tables()

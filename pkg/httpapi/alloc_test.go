@@ -16,8 +16,7 @@ func TestAPI_AllocatesLittle(t *testing.T) {
 	f := quiet(t)
 	like := repeated(t, f, f.request("POST", "/v1/like", goodLike, f.token(1, auth.User)), goodLike)
 	require.LessOrEqual(t, testing.AllocsPerRun(200, like), 10.0)
-	// With velocity limits: the keys, one text each and their list. Without, above,
-	// nothing: a guard that is not there is not asked.
+	// Velocity limits allocate one string per key, and the list of keys. Without limits (above) there is no such cost.
 	f.api.cfg.Abuse = velocityOnly(t)
 	require.LessOrEqual(t, testing.AllocsPerRun(200, like), 14.0)
 	f.api.cfg.Abuse = nil

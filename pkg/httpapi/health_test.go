@@ -31,7 +31,7 @@ func ask(tb testing.TB, h http.Handler, path string) (int, string) {
 	return rec.Code, rec.Body.String()
 }
 
-// backends are those of a tier with everything; those that away names are so.
+// backends returns a full set of backends. Those named in away are down.
 func backends(t *testing.T, vital bool, away func(name string) bool) *ladder.Ladder {
 	t.Helper()
 	var all []*ladder.Backend
@@ -143,7 +143,7 @@ func TestReadyz_ASpoolThatIsNotEmptyIsNamed(t *testing.T) {
 	require.Contains(t, body, `"spool":{"operations":3,"oldest_seconds":90}`)
 }
 
-// An instance whose spool is full is as good as any as long as it needs none.
+// A full spool affects readiness only while the instance needs the spool.
 func TestReadyz_AFullSpoolCountsWhileItIsNeeded(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		var down atomic.Bool

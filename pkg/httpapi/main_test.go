@@ -43,7 +43,7 @@ type fixture struct {
 	undocumented bool
 }
 
-// asked passes calls on and counts them; fault answers instead where it is set.
+// asked forwards and counts calls. If fault is set, it responds instead.
 type asked struct {
 	likes.Service
 	mu    sync.Mutex

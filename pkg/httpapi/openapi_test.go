@@ -103,8 +103,7 @@ func filled(path string, op *openapi3.Operation) string {
 	return path
 }
 
-// conforms holds an answer against the document: its status, its headers, all of
-// them documented, and its body.
+// conforms validates a response's status, headers and body against the document. Undocumented headers fail.
 func conforms(tb testing.TB, req *http.Request, rec *httptest.ResponseRecorder) {
 	tb.Helper()
 	if req.Method == http.MethodHead {

@@ -18,8 +18,8 @@ import (
 	"likectl/pkg/bubbletest"
 )
 
-// talk sends bytes on a connection of their own and returns the answers that come until
-// the server closes it, or a while has passed after as many as are wanted.
+// talk sends bytes on a new connection and returns the responses. It stops when the server closes the connection, or
+// shortly after the expected number.
 func talk(tb testing.TB, addr, sent string, wanted int) []answer {
 	tb.Helper()
 	c := dial(tb, addr)

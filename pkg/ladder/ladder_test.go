@@ -70,9 +70,8 @@ func (f *fleet) to(t *testing.T, away int) {
 	}
 }
 
-// expected is the table of section 7, written down once more: Redis away 1, primary
-// away with a replica or log away 2, edges away 3, all of the database away 4, and
-// the cache too 5.
+// expected restates the table of section 7. The level is 1 without Redis, 2 without the log or with only a replica, 3
+// without edges, 4 without any database, and 5 if the cache is down too.
 func expected(away int) ladder.Mode {
 	cache, primary, replica, log, edges := away&1 != 0, away&2 != 0, away&4 != 0, away&8 != 0, away&16 != 0
 	if primary && replica {
@@ -348,7 +347,7 @@ func TestStart_OutOfRange(t *testing.T) {
 	require.ErrorContains(t, err, `two backends are called "a"`)
 }
 
-// TestLadder_OfPartsOneThatIsUpIsNoWorseThanReadOnly: items of the others go on.
+// TestLadder_OfPartsOneThatIsUpIsNoWorseThanReadOnly: while one database is up, the mode is no worse than read-only.
 func TestLadder_OfPartsOneThatIsUpIsNoWorseThanReadOnly(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		var servers [2]server

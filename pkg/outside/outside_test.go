@@ -335,8 +335,7 @@ func TestAsk_AServiceThatComesBackIsAskedAgain(t *testing.T) {
 	})
 }
 
-// While one question finds out whether the service is back, the others do not wait
-// for it.
+// While one request probes whether the service is back, the others do not wait for it.
 func TestAsk_OneQuestionTriesAServiceThatWasAway(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		s, _ := open(t, at("http://localhost/"))

@@ -208,8 +208,7 @@ func testReconcileInALoopUnderLiveWrites(t *testing.T, d db) {
 		hit := map[int64]bool{}
 		for range 3 {
 			id := 1 + rand.Int64N(items)
-			// Edges that a live writer may hold are not deleted behind its back,
-			// only counters: an edge's own state is the truth here.
+			// Only counters are damaged here. Edges are the source of truth, and a writer may be using them.
 			d.damage(t, damages()[rand.IntN(6)], id)
 			hit[id] = true
 		}

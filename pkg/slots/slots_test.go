@@ -93,7 +93,8 @@ func TestDatabasesInAnotherOrderAreRefused(t *testing.T) {
 	require.ErrorContains(t, err, "names 2 databases and 1 are configured")
 }
 
-// TestADatabaseThatSaysNothingIsNotSure, and one that says so knows the newest map of all.
+// TestADatabaseThatSaysNothingIsNotSure: a database that does not respond is unconfirmed. A confirmed one has the
+// newest map.
 func TestADatabaseThatSaysNothingIsNotSure(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		all, ports := copies(2)

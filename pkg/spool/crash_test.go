@@ -166,8 +166,8 @@ func TestKilledBetweenApplyAndRemovalAppliesAgain(t *testing.T) {
 	requireEqual(t, want, got)
 }
 
-// synced says whether a line of a trace is the end of a flush of a file that did
-// not fail. Where strace had to divide the call, the file is not known.
+// synced reports whether a trace line shows a successful flush of a file. If strace split the call over two lines, the
+// file is unknown.
 func synced(line, file string) bool {
 	return strings.Contains(line, "= 0") &&
 		(strings.Contains(line, "sync resumed>") || strings.Contains(line, "sync(") && strings.Contains(line, file+">)"))
@@ -228,8 +228,8 @@ func TestConcurrentAppendsShareFlushes(t *testing.T) {
 	require.Len(t, held(t, path), want)
 }
 
-// TestFailedFlushIsUncertain makes a flush of the WAL fail. The frames are in the
-// file then, so nobody may say that nothing was kept.
+// TestFailedFlushIsUncertain makes a flush of the WAL fail. The frames are in the file then, so the outcome must be
+// reported as uncertain.
 func TestFailedFlushIsUncertain(t *testing.T) {
 	dir := t.TempDir()
 	path := spool.PathIn(dir)

@@ -13,8 +13,8 @@ import (
 
 var encodedAt = time.Date(2026, 2, 3, 4, 5, 6, 789_000, time.UTC)
 
-// golden are entries and their bytes. Bytes that were written once are in
-// somebody's spool: they never change, a new form gets a new version.
+// golden pairs entries with their encoding. Existing spools contain these bytes, so a format change needs a new
+// version.
 var golden = []struct {
 	m   likes.Mutation
 	hex string

@@ -397,8 +397,7 @@ func TestAUserIsDeletedFromTheFileToo(t *testing.T) {
 func inFiles(t *testing.T, path string, what []byte) bool {
 	t.Helper()
 	for _, suffix := range []string{"", "-wal"} {
-		// A copy of the descriptor's bytes only: closing a descriptor of a database
-		// would drop the locks of this process, so another one reads it.
+		// Another process reads the file, because closing a descriptor here would drop this process's database locks.
 		all, err := readElsewhere(t, path+suffix)
 		require.NoError(t, err)
 		if bytes.Contains(all, what) {

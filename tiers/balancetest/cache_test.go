@@ -50,8 +50,7 @@ func ask(t *testing.T, method, url, token, body string, headers ...string) answe
 	return answer{resp.StatusCode, resp.Header, string(text)}
 }
 
-// answered is ask until the service answers: on a busy machine that may come too late, or a
-// like be accepted for later.
+// answered repeats ask until it gets a final response. A busy machine may time out or defer a like.
 func answered(t *testing.T, method, url, token, body string, headers ...string) (a answer) {
 	t.Helper()
 	require.Eventually(t, func() bool {

@@ -117,8 +117,8 @@ func TestTheComposeFileOfTier3(t *testing.T) {
 	require.NoError(t, err)
 	const items = 20 // in both databases, and many partitions
 	for i := range items {
-		// While the machine is so busy that Kafka does not answer in time, the like is accepted
-		// (202); asked again when it is applied, it is one that was there already.
+		// If Kafka is slow, the like is accepted with 202. A retry after it is applied reports that it already
+		// existed.
 		require.Eventually(t, func() bool {
 			a := ask(t, http.MethodPost, b.URL+"/v1/like", token, fmt.Sprintf(`{"item_id":"%d","item_type":"post"}`, i+1))
 			return a.status == http.StatusOK && strings.Contains(a.body, `"count":1`)

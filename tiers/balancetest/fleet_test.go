@@ -158,8 +158,8 @@ func TestNoInstanceIsReady(t *testing.T) {
 	server.Start(t)
 }
 
-// TestKillsBehindABalancer: the crash suite with all clients behind the load balancer.
-// A history that is judged exactly needs one that sends nothing twice.
+// TestKillsBehindABalancer runs the crash suite through the load balancer. The balancer must not retry, or the history
+// could not be checked exactly.
 func TestKillsBehindABalancer(t *testing.T) {
 	longtest.Only(t, "outages1")
 	t.Parallel()

@@ -189,9 +189,8 @@ func TestTier2ListsFromItsReplica(t *testing.T) {
 	}
 }
 
-// TestTier2KillsBehindABalancer: the crash suite with all clients behind the load
-// balancer. Instances and the database are killed; a history that is judged exactly
-// needs a load balancer that sends nothing twice.
+// TestTier2KillsBehindABalancer runs the crash suite through the load balancer, killing instances and the database.
+// The balancer must not retry, or the history could not be checked exactly.
 func TestTier2KillsBehindABalancer(t *testing.T) {
 	t.Parallel()
 	server := containers.SharedPostgres(t)

@@ -368,7 +368,8 @@ func TestTier2DiesBetweenCommitAndCache(t *testing.T) {
 	tiertest.Outages(t, f.fleet, outages...)
 }
 
-// dieAndRise starts a server that ends itself so often, perhaps before it is ready, and then one that does not.
+// dieAndRise starts a server that crashes the given number of times, possibly before it is ready, and then one that
+// keeps running.
 func dieAndRise(ctx context.Context, s *tiertest.Server, kills int) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(1+kills)*isBack)
 	defer cancel()

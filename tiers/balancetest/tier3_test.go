@@ -40,7 +40,7 @@ type servers3 struct {
 	postgres [2]*containers.Postgres
 }
 
-// shared3 returns servers that other tests use at the same time, and that none may break.
+// shared3 returns servers that are shared with other tests, so they must not be broken.
 func shared3(tb testing.TB) servers3 {
 	tb.Helper()
 	return servers3{containers.SharedKafka(tb), [2]*containers.Postgres{containers.SharedPostgres(tb), containers.SecondPostgres(tb)}}
@@ -129,8 +129,8 @@ func (w world3) data(tb testing.TB) string {
 	return data
 }
 
-// start3 starts three API instances behind the load balancer, and three aggregators, with
-// more in the environment of all.
+// start3 starts three API instances behind the load balancer, and three aggregators, all with the extra environment
+// variables.
 func start3(t *testing.T, bin string, more ...string) *fleet3 {
 	t.Helper()
 	w := newWorld3(t, bin, shared3(t))
@@ -444,8 +444,8 @@ func TestTier3DiesAroundItsCommit(t *testing.T) {
 	tiertest.Outages(t, f.fleet, outages...)
 }
 
-// feed likes items of every partition and database until the context ends: an aggregator
-// whose partitions nobody writes to has no windows, and would not come to where it is to die.
+// feed likes items in every partition and database until the context ends. An idle aggregator would never reach its
+// kill point.
 func (*fleet3) feed(ctx context.Context, api *client.Client) {
 	ms := make([]likes.Mutation, 16*partitions3)
 	for n := 0; retry.Sleep(ctx, 200*time.Millisecond) == nil; n++ {

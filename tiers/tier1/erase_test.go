@@ -453,8 +453,7 @@ func TestLikesInOppositeOrdersWhileUsersAreErased(t *testing.T) {
 	t.Logf("%d deadlocks were seen by Postgres", deadlocks)
 }
 
-// TestErasingOnADatabaseNeedsTheSecretOfItsInstances: a receipt that another
-// secret signed would never be found good.
+// TestErasingOnADatabaseNeedsTheSecretOfItsInstances: a receipt that another secret signed would never verify.
 func TestErasingOnADatabaseNeedsTheSecretOfItsInstances(t *testing.T) {
 	p, _ := onPostgresServers(t, 1)
 	p.must("POST /v1/like", edgeBody(erased, 1))

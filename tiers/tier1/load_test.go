@@ -30,10 +30,9 @@ const (
 	coldRate = 200
 )
 
-// TestAHotItemDoesNotSlowColdOnes: P99 of likes of 10,000 items is at most twice as
-// long while one item is liked twenty times as often as all of them. The two are
-// measured by turns; the rounds a quarter up from the best are compared, since noise
-// only ever adds, and more rounds say whether a difference was chance.
+// TestAHotItemDoesNotSlowColdOnes checks that the P99 of likes on 10,000 items at most doubles while one item gets
+// twenty times their traffic. Rounds alternate between the two cases. The lower quartiles are compared, since noise
+// only adds time, and extra rounds rule out chance.
 func TestAHotItemDoesNotSlowColdOnes(t *testing.T) {
 	longtest.Only(t, "timing")
 	tiertest.Case(t, 53)
@@ -59,7 +58,7 @@ func TestAHotItemDoesNotSlowColdOnes(t *testing.T) {
 	}
 	for set := 1; ; set++ {
 		for range rounds {
-			// As many likes in all, or it would be the processors' load that is compared.
+			// Keep the total rate equal, or this would only compare CPU load.
 			alone = append(alone, p99(s.Run(t, rate, 128, length, 0, 0)))
 			r := s.Run(t, rate, 128, length, hot, 0)
 			beside = append(beside, p99(r))

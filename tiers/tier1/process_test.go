@@ -164,9 +164,8 @@ func (r remote) call(ctx context.Context, path, body string, into any) error {
 	return json.NewDecoder(resp.Body).Decode(into)
 }
 
-// watchLocks looks for transactions that wait for a row another one has locked,
-// all the time, and returns how many different waits it has seen: fewer than
-// there were.
+// watchLocks polls for transactions that wait for a row lock. It returns the number of distinct waits seen, which is a
+// lower bound.
 func watchLocks(t *testing.T, dsn string) func(context.Context) (int, error) {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())

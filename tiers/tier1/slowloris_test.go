@@ -32,8 +32,8 @@ import (
 const (
 	slowClients = 10_000
 	slowPause   = time.Second // between two bytes
-	// slowStart is the time in which they come: that in which the server throws
-	// them out again, so that from then on they come and go evenly.
+	// slowStart is the ramp-up time of the slow clients. It equals the server's timeout, so they then connect and drop
+	// at an even rate.
 	slowStart = 5 * time.Second
 )
 
@@ -182,9 +182,8 @@ func (s *slow) exceeds(question string, n int, why string) {
 // times what it costs the attacker, who has the other end of every byte and connection.
 const maxCPU, maxCost = 0.5, 1.0
 
-// allowance is for a turn of another process on a machine that is busy, which Linux
-// lets last up to 3 ms, and which at P99 meets one server more often than the other
-// by chance. A user notices a hundred milliseconds.
+// allowance covers another process's time slice on a busy machine. That lasts up to 3 ms on Linux, and can skew one
+// server's P99 by chance.
 const allowance = 2 * time.Millisecond
 
 // TestSlowClientsDoNotSlowOthers: with 10,000 slow clients, other clients' P99 is at most 1.2 times that on an

@@ -93,8 +93,7 @@ func closeService(ctx context.Context, s likes.Service) error {
 	return instance.Close(ctx)
 }
 
-// onPostgres opens instances over a server that is broken in some suites: there a fault is
-// to show early.
+// onPostgres opens instances on Postgres. Suites that inject faults need them to show quickly.
 func onPostgres(breaking bool) tiertest.Harness {
 	cfg, statement := limits, 30*time.Second
 	if breaking {

@@ -89,7 +89,7 @@ func (r *run) judgeCount(k *instance, e likes.Edge, c likes.Count, token *simtes
 	}
 }
 
-// noteAge notes how long ago a count that was answered had ceased to be the truth.
+// noteAge records how long a returned count had been out of date.
 func (r *run) noteAge(h []simtest.State, got store.CellValue, t0 time.Time, source likes.Source) {
 	if source == likes.FromStale {
 		return

@@ -21,10 +21,8 @@ import (
 	"likectl/tiers/tiertest"
 )
 
-// TestReconcileInALoop: while likes come in, counters are falsified by hand in the
-// database and in the cache, in every way that leaves no trace of itself, and
-// reconciling runs all the time. All of it is found and repaired, and nothing is made
-// worse: at rest every instance shows as many likes as there are edges.
+// TestReconcileInALoop silently corrupts counters in the database and the cache, under traffic and continuous
+// reconciling. At the end, every instance's counts must equal the edges.
 func TestReconcileInALoop(t *testing.T) {
 	const items, rounds, sets = 12, 40, 10
 	writers, rate := longtest.Pick(20, 100), longtest.Pick(200, 2000)
@@ -107,7 +105,7 @@ func TestReconcileInALoop(t *testing.T) {
 	require.Positive(t, wrong.Load())
 }
 
-// compare repairs the cache, and again while a busy one does not take it all.
+// compare repairs the cache, and retries if a busy cache rejects some repairs.
 func compare(ctx context.Context, p *process, keys []store.Key) (wrong int, err error) {
 	err = retry.Do(ctx, func() error {
 		sum, err := p.Compare(ctx, keys, false)

@@ -86,8 +86,7 @@ type fleet struct {
 	hooks  tier2.Hooks
 }
 
-// within is how long a backend may take. Where none is ever taken away, a busy machine has
-// its time.
+// within is the backend timeout. It is long in tests without outages, to allow for a busy machine.
 func (f fleet) within(d time.Duration) time.Duration {
 	if f.breaks {
 		return d

@@ -57,8 +57,7 @@ func simulated(t *testing.T, seed uint64, f faults, broken variant) *simtest.Wor
 // TestOneRun repeats the run of LIKECTL_SEED under LIKECTL_FAULTS and prints its steps.
 func TestOneRun(t *testing.T) { simtest.Run[variant](simulated).One(t) }
 
-// TestSimulation runs the service over a world whose faults come at any step, and
-// wants nothing wrong. LIKECTL_RUNS makes more runs of each kind.
+// TestSimulation injects faults at random steps and expects no violations. LIKECTL_RUNS adds runs of each kind.
 func TestSimulation(t *testing.T) {
 	var oldest time.Duration
 	simtest.Run[variant](func(t *testing.T, seed uint64, f faults, broken variant) *simtest.World {

@@ -73,7 +73,7 @@ func (k *node) reach() error {
 	return nil
 }
 
-// step runs one step of the primary: it takes time, is an instant, and takes time.
+// step runs one atomic step of the primary, with a delay before and after it.
 func (k *node) step(ctx context.Context, kind string, do func() error) error {
 	k.Pause(kind)
 	if kind == "write" && k.On("late") && k.Chance(kind, .08) {
@@ -98,8 +98,8 @@ func (k *node) step(ctx context.Context, kind string, do func() error) error {
 	return nil
 }
 
-// stray loses the connection to the primary at once, and the statement arrives
-// nevertheless. The primary begins it only before its sender's time is over.
+// stray drops the connection, but still delivers the statement. The primary starts it only if the sender's deadline
+// has not passed.
 func (k *node) stray(ctx context.Context, late time.Duration, do func() error) error {
 	until, _ := ctx.Deadline()
 	time.AfterFunc(late, func() {

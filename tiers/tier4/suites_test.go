@@ -16,7 +16,7 @@ func TestConformance(t *testing.T) {
 	tiertest.Run(t, harness(func(*config.Config) {}))
 }
 
-// restless has nearly every item that is written promoted, and folded a moment later.
+// restless promotes nearly every written item, and folds it a moment later.
 func restless(cfg *config.Config) {
 	cfg.Hot = config.Hot{Threshold: 4, Window: time.Second, FoldBelow: 3, FoldAfter: time.Millisecond}
 }

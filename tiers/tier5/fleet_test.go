@@ -138,7 +138,7 @@ func (f *fleet) likectl(ctx context.Context, r *region, args ...string) (int, st
 	return cmd.ProcessState.ExitCode(), string(out)
 }
 
-// expect requires that a command ends with a code, at the latest when the machine is less busy.
+// expect retries a command until it exits with the given code.
 func (f *fleet) expect(t *testing.T, want int, r *region, args ...string) (out string) {
 	t.Helper()
 	require.NoError(t, until(t.Context(), func() error {

@@ -87,8 +87,7 @@ func (w *world) apply(region int, ms ...likes.Mutation) []likes.Result {
 	return out
 }
 
-// mirror gives every region those records of the others that pick returns, whether it has had them
-// before or not, and waits until they are counted.
+// mirror copies the records chosen by pick to all other regions, even as duplicates, and waits until they are counted.
 func (w *world) mirror(pick func([]store.Record) []store.Record) {
 	w.Helper()
 	for from, source := range w.logs {

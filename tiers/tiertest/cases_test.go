@@ -48,8 +48,8 @@ func named(t *testing.T) map[int][]string {
 	return found
 }
 
-// TestEveryCaseOfABuiltPartHasATest keeps the table honest. That the tests pass
-// is theirs to show; that none is skipped, Case sees to.
+// TestEveryCaseOfABuiltPartHasATest checks only that each case has a test. Case itself checks that the test is not
+// skipped.
 func TestEveryCaseOfABuiltPartHasATest(t *testing.T) {
 	rows, err := Rows()
 	require.NoError(t, err)

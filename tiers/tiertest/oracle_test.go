@@ -9,8 +9,7 @@ import (
 
 // The oracle passes every suite that tiers pass.
 
-// oracle pretends instances: all of them are the one service, whose state is
-// as shared as state can be.
+// oracle simulates several instances with one shared service.
 func oracle() tiertest.Harness {
 	return tiertest.Harness{Open: func(_ testing.TB, instances int) *tiertest.Cluster {
 		s := memory.New()

@@ -378,8 +378,7 @@ func mutate(s likes.Service, one func(context.Context, likes.Mutation) likes.Res
 	}}
 }
 
-// offsetPages walks by position: whoever is liked or unliked meanwhile shifts
-// the rest.
+// offsetPages pages by offset, so concurrent likes and unlikes shift the later rows.
 func offsetPages(s likes.Service) func(context.Context, likes.Counter, likes.Item, likes.Cursor, int) ([]likes.Member, likes.Cursor, error) {
 	return func(ctx context.Context, c likes.Counter, item likes.Item, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
 		if err := likes.CheckPage(c, limit); err != nil {

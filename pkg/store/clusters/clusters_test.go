@@ -172,9 +172,8 @@ func TestCommitOverSeveralWhileOneIsAway(t *testing.T) {
 	require.ErrorIs(t, s.Add(t.Context(), adds[1:], nil, make([]store.Added, 1)), likes.ErrUnavailable)
 }
 
-// TestWalkOverTombstones has long stretches of edges that were taken back in one database
-// while another one has likes in the same stretches: whatever the steps, each like comes
-// once and in order.
+// TestWalkOverTombstones gives one database long runs of unliked edges where another has likes. With any page size,
+// each like must appear once and in order.
 func TestWalkOverTombstones(t *testing.T) {
 	t.Parallel()
 	for n := 1; n <= 3; n++ {
@@ -402,8 +401,7 @@ func TestErasuresInterruptedBetweenDatabases(t *testing.T) {
 	}
 }
 
-// hesitant takes one row a step, whatever it is asked for, as a database does whose rows
-// others change meanwhile.
+// hesitant handles one row per step, like a database whose rows are being changed concurrently.
 type hesitant struct{ storetest.Store }
 
 func (h hesitant) StepErase(ctx context.Context, user likes.UserID, _ int) (store.Erasure, error) {
@@ -428,7 +426,7 @@ func TestDatabase0FinishesLast(t *testing.T) {
 	}
 }
 
-// TestADatabaseThatErasesAgain, since it was restored from before, is gone on with.
+// TestADatabaseThatErasesAgain: an erasure resumes in a database that was restored to an earlier state.
 func TestADatabaseThatErasesAgain(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -528,8 +526,8 @@ func TestARecordThatIsMissingInOneDatabase(t *testing.T) {
 	require.ErrorContains(t, err, "schema up")
 }
 
-// TestDirtyRowsOfSeveralDatabases: each has its row of a batch, the ids say whose, and
-// cleaning one leaves the others.
+// TestDirtyRowsOfSeveralDatabases checks that a batch leaves one row in each database, that ids identify the database,
+// and that cleaning one row keeps the others.
 func TestDirtyRowsOfSeveralDatabases(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

@@ -74,8 +74,7 @@ func (r raw) Int(ctx context.Context, query string) (sum int64, err error) {
 	return sum, nil
 }
 
-// mapOf gives items their databases by their slots, one slot to each in turn, but for some
-// posts.
+// mapOf assigns slots to databases round-robin, except for the slots of some posts.
 func mapOf(n int, but map[int][]likes.ItemID) (slots shard.Map) {
 	for s := range slots {
 		slots[s] = uint8(s % n) //nolint:gosec // below n

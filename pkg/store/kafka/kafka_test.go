@@ -253,8 +253,8 @@ func TestATopicWithOtherPartitionsIsRefused(t *testing.T) {
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 }
 
-// TestMoreReplicasThanBrokers: as with the default, three, on a single broker. Others may
-// come yet, so it is no mistake of the configuration.
+// TestMoreReplicasThanBrokers uses the default of three replicas on one broker. That is not a configuration error,
+// since more brokers may start.
 func TestMoreReplicasThanBrokers(t *testing.T) {
 	t.Parallel()
 	c := config(t, containers.SharedKafka(t).Addr())

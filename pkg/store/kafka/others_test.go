@@ -16,8 +16,8 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// TestAMarkOfATransactionIsPassed, also where it is the last thing there is: a tool that
-// copies topics leaves one, and a reader neither stops there nor asks for it for ever.
+// TestAMarkOfATransactionIsPassed checks that a reader skips a transaction marker, even at the end of the log. Tools
+// that copy topics leave such markers.
 func TestAMarkOfATransactionIsPassed(t *testing.T) {
 	t.Parallel()
 	addr := containers.SharedKafka(t).Addr()

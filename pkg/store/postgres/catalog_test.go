@@ -155,8 +155,8 @@ func TestCatalogScansNoTable(t *testing.T) {
 	require.Zero(t, scans)
 }
 
-// TestAPutThatWasGivenUpDoesNotComeBack: an item that was made private since must
-// not be public again.
+// TestAPutThatWasGivenUpDoesNotComeBack: a delayed, timed-out write must not make an item public again after it was
+// made private.
 func TestAPutThatWasGivenUpDoesNotComeBack(t *testing.T) {
 	server := containers.SharedPostgres(t)
 	r := newRaw(t, server)

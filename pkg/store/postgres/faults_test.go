@@ -188,8 +188,8 @@ func TestLostAnswersAndClosedPorts(t *testing.T) {
 	requireExact(t, s)
 }
 
-// TestASilentServerKeepsNoPlaceOfThePool: the pool waits for as long as it takes to set up a
-// session, which has to end although the server says nothing more.
+// TestASilentServerKeepsNoPlaceOfThePool checks that session setup times out, so that a silent server cannot hold a
+// slot in the pool.
 func TestASilentServerKeepsNoPlaceOfThePool(t *testing.T) {
 	server := containers.SharedPostgres(t)
 	r := newRaw(t, server)

@@ -69,8 +69,8 @@ func TestAWindowThatHasWaitedIsFenced(t *testing.T) {
 	require.Zero(t, countAt(t, r).N)
 }
 
-// TestARewindIsSeenOnEveryConnection at once, and fails no call on connections that began
-// before it, although there are some by now that began after it.
+// TestARewindIsSeenOnEveryConnection checks that all connections see a rewind at once, and that calls on older
+// connections still succeed.
 func TestARewindIsSeenOnEveryConnection(t *testing.T) {
 	t.Parallel()
 	r := newCached(t, containers.SharedPostgres(t))
@@ -195,8 +195,8 @@ func TestLeasesFromAFasterClockHaveEnded(t *testing.T) {
 	require.Equal(t, int64(2), shares[0].Epoch, "whoever lives after all is fenced")
 }
 
-// TestWhoIsBlindLeavesItToOthers: a member that does not reach the log holds nothing while
-// another one does, and its part while none does.
+// TestWhoIsBlindLeavesItToOthers checks that a member that cannot reach the log gives up its partitions, unless no
+// member can reach it.
 func TestWhoIsBlindLeavesItToOthers(t *testing.T) {
 	t.Parallel()
 	r := newCached(t, containers.SharedPostgres(t))

@@ -17,8 +17,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// TestPeople runs over two instances of one database. Of all that happens at the
-// same time nothing deadlocks, not even where it would be tried again.
+// TestPeople uses two instances on one database. No deadlock may occur, even one that a retry would hide.
 func TestPeople(t *testing.T) {
 	server := containers.SharedPostgres(t)
 	storetest.RunPeople(t, func(tb testing.TB) []storetest.PeopleStore {
@@ -45,9 +44,8 @@ func intNow(tb testing.TB, r raw, query string) int64 {
 	return n
 }
 
-// held is a transaction that has liked an edge of user 7 and is kept open, as one
-// whose client stands still, and a like of the same edge through the store that
-// waits for it: both began before the erasure.
+// held sets up two writes that precede the erasure: an open transaction with a like of user 7, and a like of the same
+// edge that waits for it.
 type held struct {
 	raw
 	tx    pgx.Tx

@@ -67,8 +67,7 @@ func TestSchema(t *testing.T) {
 	require.ErrorContains(t, err, "newer likectl")
 }
 
-// TestSecretIsClaimedOnce: of instances with different secrets one wins, until
-// another one says that its secret is to be everybody's.
+// TestSecretIsClaimedOnce checks that one of several different secrets wins, until an instance explicitly replaces it.
 func TestSecretIsClaimedOnce(t *testing.T) {
 	r := newRaw(t, containers.SharedPostgres(t))
 	const each = 4

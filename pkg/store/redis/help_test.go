@@ -31,8 +31,7 @@ func replicated(t *testing.T, s cells) {
 	}))
 }
 
-// promotedFor asks the nodes beside the store whether another one has taken over
-// from a master.
+// promotedFor asks the nodes directly whether a replica has replaced a master.
 func promotedFor(ctx context.Context, c *containers.RedisCluster, old string) bool {
 	for _, addr := range c.Addrs() {
 		if addr == old {

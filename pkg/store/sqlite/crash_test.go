@@ -143,8 +143,8 @@ func TestEveryCommitIsSynced(t *testing.T) {
 	require.Equal(t, batches, acks)
 }
 
-// TestFailedFlushIsUncertain makes a flush of the WAL fail once. The batch's
-// frames are in the file then, so nobody may say that it was not applied.
+// TestFailedFlushIsUncertain makes a flush of the WAL fail once. The batch's frames are in the file then, so the
+// outcome must be reported as uncertain.
 func TestFailedFlushIsUncertain(t *testing.T) {
 	dir := t.TempDir()
 	path := dir + "/likes.db"

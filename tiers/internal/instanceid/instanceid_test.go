@@ -19,7 +19,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// register gives out ids as databases do, and may be away. Time is the bubble's.
+// register hands out ids like a database, and can be down. It uses virtual time.
 type register struct {
 	mu     sync.Mutex
 	away   bool

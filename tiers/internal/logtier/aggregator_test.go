@@ -88,8 +88,7 @@ func partitionOf(item int64) int {
 	return shard.Partition(likes.Item{Type: 1, ID: likes.ItemID(item)}, partitions)
 }
 
-// until waits for a condition, which holds at one instant, and returns after how long it
-// did.
+// until waits for a condition and returns how long that took.
 func (s *stage) until(what string, ok func() bool) time.Duration {
 	s.t.Helper()
 	for began := time.Now(); ; <-time.After(5 * time.Millisecond) {
@@ -242,8 +241,8 @@ func TestAWindowThatLandsLateIsToldBeforeASignOfLife(t *testing.T) {
 	})
 }
 
-// TestBeatsSayHowFarTheLogIsApplied: as long as something waits up to that, and otherwise
-// up to the last look.
+// TestBeatsSayHowFarTheLogIsApplied: a heartbeat reports the time of the oldest waiting record, or of the last poll if
+// none waits.
 func TestBeatsSayHowFarTheLogIsApplied(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -371,8 +370,7 @@ func TestNothingIsLostWhileADatabaseIsAway(t *testing.T) {
 	})
 }
 
-// TestALeavingHolderIsFollowedAtOnce and a dead one when its lease has ended.
-// TestAnAggregatorEndsWellWhileADatabaseIsAway: its leases there end by themselves.
+// An aggregator shuts down cleanly while a database is down. Its leases there expire.
 func TestAnAggregatorEndsWellWhileADatabaseIsAway(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -521,8 +519,8 @@ func TestAnIdleAggregatorFallsToTheIdleRate(t *testing.T) {
 	})
 }
 
-// TestWhoLostItsLeaseGivesNoSignOfLife: it reaches the cache and not the database, and
-// its successor the database and not the cache. Nobody may believe the cache then.
+// TestWhoLostItsLeaseGivesNoSignOfLife has the old holder reach only the cache, and its successor only the database.
+// Readers must not trust the cache then.
 func TestWhoLostItsLeaseGivesNoSignOfLife(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -783,8 +781,8 @@ func TestADeadLetterIsItsOwn(t *testing.T) {
 	})
 }
 
-// TestWhatReplacedALostEndIsApplied also if by now the log is as long as it was, and nothing
-// seems to be missing to an aggregator that starts.
+// TestWhatReplacedALostEndIsApplied checks that records replacing a lost tail are applied, even if the log has
+// regained its old length.
 func TestWhatReplacedALostEndIsApplied(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -806,8 +804,8 @@ func TestWhatReplacedALostEndIsApplied(t *testing.T) {
 	})
 }
 
-// TestWhatReplacedALostEndIsFoundBehindOthersRecords: a stretch of the log that is all of
-// another database's items does not say that nothing is missing.
+// TestWhatReplacedALostEndIsFoundBehindOthersRecords checks that a lost tail is detected even behind records that all
+// belong to another database.
 func TestWhatReplacedALostEndIsFoundBehindOthersRecords(t *testing.T) {
 	t.Parallel()
 	onStage(t, 2, func(s *stage) {

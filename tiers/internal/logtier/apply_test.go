@@ -121,8 +121,8 @@ func TestApply_WithoutAMeasuredClockNothingIsTaken(t *testing.T) {
 	})
 }
 
-// An edge's clock is years ahead: of an import, or of a region whose clock is wrong. It is
-// stepped over, and the answer waits for the database and not for the years.
+// An import or a region with a wrong clock left an edge's clock years ahead. A new write gets a later clock, and does
+// not wait for that time.
 func TestApply_AClockFarAheadIsWaitedForInTheDatabase(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
@@ -343,8 +343,7 @@ func TestApply_OnlyWithAnIDOfItsOwn(t *testing.T) {
 	})
 }
 
-// Operations on one edge that have seen the same get clocks of their own, also where these
-// step over one that is ahead of the time.
+// Operations that saw the same state of an edge get distinct clocks, even if the edge's clock is in the future.
 func TestApply_NoClockTwiceOnOneEdge(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {

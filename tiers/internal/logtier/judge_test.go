@@ -204,8 +204,8 @@ func (r *run) judgeCount(k *instance, key store.Key, c likes.Count, tok *simtest
 // staleness is the contract's bound.
 const staleness = 3 * time.Second
 
-// judgeAge wants of a count that it is as old as it says: with all that the log had
-// acknowledged before, not of the time to come, and within the contract or stale.
+// judgeAge checks a count's reported age. The count must include everything acknowledged before that time, must not be
+// dated in the future, and must be marked stale if it is too old.
 func (r *run) judgeAge(key store.Key, c likes.Count, tok *simtest.Op, t0 time.Time) {
 	r.Say("which is as of %v before, %v", t0.Sub(c.AsOf), c.Source)
 	if c.AsOf.After(time.Now()) {

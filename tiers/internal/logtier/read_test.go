@@ -112,8 +112,8 @@ func TestLists_WithAToken(t *testing.T) {
 	})
 }
 
-// A list says when the databases are further behind the log than the contract allows: as
-// aggregators say, or as the log shows while there are none.
+// A list reports when the databases lag too far behind the log. The lag comes from the aggregators, or from the log if
+// none is running.
 func TestLists_SayThatTheyAreLate(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {

@@ -6,9 +6,8 @@ import (
 	"likectl/tiers/simtest"
 )
 
-// TestEveryRuleIsNeeded takes the rules away one by one; from the service and the aggregator
-// themselves or from the stores under them; some run must go wrong.
-// The seeds are where such runs are found today; others follow if the code's steps change.
+// TestEveryRuleIsNeeded disables each rule in turn, and expects some run to fail. It starts with seeds that are known
+// to fail, and tries others if the code has changed.
 func TestEveryRuleIsNeeded(t *testing.T) {
 	t.Parallel()
 	simtest.Run[variant](simulated).EveryRuleIsNeeded(t, 2000, []simtest.Rule[variant]{

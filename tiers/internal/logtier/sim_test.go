@@ -36,8 +36,7 @@ type run struct {
 	items []likes.Item
 	users []likes.UserID
 	only  bool // no unlikes
-	// calmness is after how many turns there is a fault: with many, little works long
-	// enough to go wrong.
+	// calmness is the number of turns between faults. If faults are too frequent, too little succeeds to expose bugs.
 	calmness int
 	calls    sync.WaitGroup
 	ends     sync.WaitGroup // background work
@@ -427,8 +426,7 @@ func simulated(t *testing.T, seed uint64, f faults, broken variant) *simtest.Wor
 // TestOneRun repeats the run of LIKECTL_SEED under LIKECTL_FAULTS and prints its steps.
 func TestOneRun(t *testing.T) { simtest.Run[variant](simulated).One(t) }
 
-// TestSimulation runs the tier over a world whose faults come at any step, and wants
-// nothing wrong. LIKECTL_RUNS makes more runs of each kind.
+// TestSimulation injects faults at random steps and expects no violations. LIKECTL_RUNS adds runs of each kind.
 func TestSimulation(t *testing.T) { simtest.Run[variant](simulated).All(t, allFaults, 8) }
 
 func parse(r store.Record) likes.Mutation {

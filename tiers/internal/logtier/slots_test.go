@@ -305,8 +305,7 @@ func (c *crowd) poll(ctx context.Context, p *process) {
 	}
 }
 
-// requireRest compares everything with what was acknowledged, at rest: through every
-// instance, and in the databases by the map.
+// requireRest checks, once traffic has stopped, that all instances and databases match the acknowledged operations.
 func (c *crowd) requireRest(t *testing.T) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
@@ -627,7 +626,7 @@ func TestAnInstanceThatHasMissedAMove(t *testing.T) {
 	_, err := f.movers(t).mover().Move(t.Context(), slots.Want{Slots: set, Target: 1})
 	require.NoError(t, err)
 	r := like(all[0], 2)
-	// With which the database that had it goes past that record, for the slots it has left.
+	// This moves the former owner past that record for its remaining slots.
 	require.NoError(t, settled(t.Context(), all))
 	moved, _, err := all[0].dbs[0].SlotMap(t.Context())
 	require.NoError(t, err)

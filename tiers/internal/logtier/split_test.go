@@ -296,8 +296,8 @@ func (r *run) splitAtRest(truth map[likes.Edge]likes.Register) {
 	}
 }
 
-// judgeStripedAge wants of a count of likes that were never unliked that it has, of each stripe,
-// all that was acknowledged before the instant that it is as of.
+// judgeStripedAge checks that a count without unlikes includes, for each stripe, all likes acknowledged before its
+// reported time.
 func (r *run) judgeStripedAge(key store.Key, c likes.Count) {
 	if !r.only {
 		return

@@ -84,8 +84,7 @@ type servers struct {
 	maps func(store.SlotMaps) store.SlotMaps
 }
 
-// within is how long a backend may take. Where none is ever taken away, a busy machine has
-// its time.
+// within is the backend timeout. It is long in tests without outages, to allow for a busy machine.
 func (f servers) within(d time.Duration) time.Duration {
 	if f.breaks {
 		return d

@@ -111,7 +111,7 @@ func (w *world) node(name string, n, life int) *node {
 	return &node{Node: w.NewNode(fmt.Sprintf("%s%d.%d", name, n, life), name[0], n, life), world: w}
 }
 
-// step runs one step of a database: it takes time, is an instant, and takes time.
+// step runs one atomic database step, with a delay before and after it.
 func (k *node) step(ctx context.Context, db *database, kind string, do func() error) error {
 	k.Called(kind)
 	k.Pause(kind)

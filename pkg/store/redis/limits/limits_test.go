@@ -123,10 +123,9 @@ func TestInstancesTogetherPassExactlyTheLimit(t *testing.T) {
 	}
 }
 
-// TestTheSameAsInAProcess compares with the limiter in the process over random
-// calls while limits are lowered and windows added; where the two differ on
-// purpose, after a raise or while a window is gone for a time, there is a test of
-// its own. Windows are long: the time that the test takes gives nothing back.
+// TestTheSameAsInAProcess compares the Redis limiter with the in-process one over random calls, while limits are
+// lowered and windows added. Intended differences have separate tests. Windows are long, so no allowance is restored
+// during the test.
 func TestTheSameAsInAProcess(t *testing.T) {
 	i := open(t, containers.SharedRedisCluster(t))
 	for seed := range uint64(40) {
