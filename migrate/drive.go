@@ -61,7 +61,7 @@ func (d *driver) persist(ctx context.Context, work func() error) {
 	}
 }
 
-// step does what is due in the present step and enters the next, unless the goal is reached.
+// step does the current step's work and advances, unless the goal is reached.
 func (d *driver) step(ctx context.Context) error {
 	r, back := d.r, d.r.Goal == RolledBack
 	if r.Arrived() {
@@ -90,8 +90,8 @@ func (d *driver) step(ctx context.Context) error {
 		return d.swap(ctx, Source, func(r *Record) { r.enter(MixedNew) })
 	case r.Step == MixedNew && back:
 		return d.swap(ctx, Target, func(r *Record) {
-			if !r.Exclusive() { // which has no cache, and holds requests while a renewed end is opened
-				r.renew(Source) // the target has written without telling the source's cache
+			if !r.Exclusive() { // an exclusive move has no cache, and would hold requests while the tier reopens
+				r.renew(Source) // the target's writes have bypassed the source's cache
 			}
 			r.enter(MixedOld)
 		})
@@ -118,7 +118,7 @@ func (d *driver) enter(ctx context.Context, s Step) error {
 	return d.save(ctx, func(r *Record) { r.enter(s) })
 }
 
-// then enters a step unless the work before has failed.
+// then enters a step if the preceding work succeeded.
 func (d *driver) then(ctx context.Context, err error, s Step) error {
 	if err != nil {
 		return err
@@ -134,13 +134,13 @@ func (d *driver) drain(ctx context.Context, from End) error {
 	return d.move.Drain(ctx, d.job, from)
 }
 
-// swap saves the step in which the other end serves. An exclusive move first holds the requests
-// and drains. They are released once the node has read the record again, whatever became of it.
+// swap saves the step in which the other end serves. An exclusive move first holds the requests and drains. They are
+// released once the node has read the record again, whether or not the save succeeded.
 func (d *driver) swap(ctx context.Context, from End, change func(*Record)) error {
 	if !d.r.Exclusive() {
 		return d.save(ctx, change)
 	}
-	if err := d.move.Drain(ctx, d.job, from); err != nil { // most of it, under traffic
+	if err := d.move.Drain(ctx, d.job, from); err != nil { // drain most of the backlog before holding requests
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, holdLimit)
@@ -160,7 +160,7 @@ func (d *driver) swap(ctx context.Context, from End, change func(*Record)) error
 	return err
 }
 
-// verify compares the ends. Before a cutover, a pass lets it go on and a difference calls it off.
+// verify compares both tiers. A difference cancels a pending cutover.
 func (d *driver) verify(ctx context.Context, repair, cutover bool) error {
 	v := &Verification{Repair: repair, Began: time.Now()}
 	if err := d.move.Verify(ctx, d.job, v); err != nil {

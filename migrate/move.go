@@ -14,16 +14,16 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Move is what is particular to one pair of tiers. Any call may be cut off and repeated, on
-// another instance too, so a move keeps its state in checkpoints ([Job.Save]). An error is shown
-// to the operator and the call is retried. Embed [Nothing] for the methods that have no work.
+// Move implements a migration between one pair of tiers. Any call may be cut off and repeated, on another instance
+// too, so a move keeps its state in checkpoints ([Job.Save]). An error is shown to the operator and the call is
+// retried. Embed [Nothing] for the methods that have no work.
 type Move interface {
 	// Prepare makes the target ready to be opened.
 	Prepare(ctx context.Context, j *Job) error
 	// Feed passes each end's changes on to the other until the context ends. It runs beside the
 	// other methods whenever both ends are open.
 	Feed(ctx context.Context, j *Job) error
-	// Copy gives the target what the source had before the feeds began.
+	// Copy copies the data that predates the feeds to the target.
 	Copy(ctx context.Context, j *Job) error
 	// Verify compares the ends under traffic and notes in v what it has checked and found. With
 	// v.Repair it also corrects the end that does not serve.
@@ -49,7 +49,7 @@ func (Nothing) Copy(context.Context, *Job) error { return nil }
 // Retire does nothing.
 func (Nothing) Retire(context.Context, *Job, End) error { return nil }
 
-// errOvertaken says that the record has gone on without this driver.
+// errOvertaken means that the record has changed since this driver read it.
 var errOvertaken = errors.New("the migration has moved on")
 
 const (
@@ -73,7 +73,7 @@ type Job struct {
 	mu        sync.Mutex
 	pacer     *pace.Pacer
 	progress  Progress
-	since     time.Time // when progress.Done was from
+	since     time.Time // start of the current rate measurement
 	from      int64
 	reported  time.Time
 	lag       int64
@@ -116,7 +116,7 @@ func (j *Job) Load(ctx context.Context, name string, value any) error {
 	return err
 }
 
-// Begin names the work that [Job.Pace] counts from now on. A total of 0 is not known.
+// Begin starts a named phase for [Job.Pace] to count. A total of 0 means unknown.
 func (j *Job) Begin(ctx context.Context, work string, done, total int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -206,7 +206,7 @@ func (j *Job) Runner(prefix string) ranges.Runner {
 	}}
 }
 
-// verifyPrefix begins the checkpoints that last until a verification ends.
+// verifyPrefix is the name prefix of checkpoints that are kept until a verification ends.
 const verifyPrefix = "verify "
 
 // Compare runs one part of a verification and adds its results to v.

@@ -50,7 +50,7 @@ type Node struct {
 	wake   chan struct{}
 	held   atomic.Pointer[func()] // releases the requests that the driver has held
 
-	// The rest belongs to Run.
+	// Only Run uses the remaining fields.
 	self     Member
 	sent     Member
 	sentAt   time.Time
@@ -74,7 +74,7 @@ func NewNode(name string, reg Registry, host Host, log *slog.Logger) *Node {
 // Record returns the record as it was last read.
 func (n *Node) Record() *Record { return n.latest.Load() }
 
-// Wake has the record read now.
+// Wake triggers an immediate read of the record.
 func (n *Node) Wake() {
 	select {
 	case n.wake <- struct{}{}:
@@ -134,7 +134,7 @@ func (n *Node) sync(ctx context.Context) error {
 	if err := n.heartbeat(ctx); err != nil {
 		return err
 	}
-	if release := n.held.Swap(nil); release != nil { // before the read, which then shows its outcome
+	if release := n.held.Swap(nil); release != nil { // take it before reading, so that the read reflects the swap
 		n.release = release
 	}
 	r, err := Load(ctx, n.reg)
@@ -158,7 +158,7 @@ func (n *Node) sync(ctx context.Context) error {
 	return err
 }
 
-// follow has the host follow a record, and reports whether it does.
+// follow applies a record to the host, and reports whether that succeeded.
 func (n *Node) follow(ctx context.Context, r Record) bool {
 	if n.latest.Swap(&r).Sequence != r.Sequence {
 		n.backoff = 0

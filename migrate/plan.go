@@ -74,9 +74,9 @@ func (p *Plan) Fail(check, found, means, do string) {
 	p.Findings = append(p.Findings, doctor.Finding{Check: check, State: doctor.Fail, Found: found, Means: means, Do: do})
 }
 
-// Route returns the sides from one to another, a rung at a time. The database changes between
-// SQLite and Postgres at tier 1. Sides in between use the configuration of the higher end that
-// has their database, which names all the backends that they need.
+// Route returns the sides from one to another, one tier at a time. The database changes between SQLite and Postgres at
+// tier 1. Sides in between use the configuration of the higher end that has their database, which names all the
+// backends that they need.
 func Route(from, to Side) []Side {
 	route := []Side{from}
 	add := func(tier int, like Side) {

@@ -29,7 +29,7 @@ type Logged interface {
 	// Scan returns about limit registers, unlikes included. The first cursor is nil, and so is the
 	// one after the last page.
 	Scan(ctx context.Context, cursor []byte, limit int) (rs []store.SlotEdge, next []byte, err error)
-	// Get reads registers with all that is applied; out[i] answers edges[i].
+	// Get reads registers, including every applied record. out[i] belongs to edges[i].
 	Get(ctx context.Context, edges []likes.Edge, out []store.EdgeAt) error
 	// Estimate returns about how many edges there are.
 	Estimate(ctx context.Context) (int64, error)
@@ -170,7 +170,7 @@ func (m *Relayed) Feed(ctx context.Context, j *Job) error {
 	return g.Wait()
 }
 
-// batch is what a partition has to pass on, up to an offset.
+// batch holds a partition's records to forward, up to an offset.
 type batch struct {
 	partition int
 	next      int64
@@ -184,7 +184,7 @@ func (m *Relayed) read(ctx context.Context, e End, partition int, from int64, ou
 	if err != nil {
 		return err
 	}
-	defer func() { _ = reader.Close() }() // it has only read
+	defer func() { _ = reader.Close() }() // read-only, so a close error loses nothing
 	for {
 		rs, _, err := reader.Next(ctx)
 		if err != nil || ctx.Err() != nil {
@@ -199,7 +199,7 @@ func (m *Relayed) read(ctx context.Context, e End, partition int, from int64, ou
 			if _, copied := r.Headers[store.Mirrored]; copied || err != nil {
 				continue
 			}
-			// What cannot be parsed, the tier's own aggregators move to the dead letters.
+			// Skip unreadable records. The tier's own aggregators dead-letter them.
 			if op, err := event.ParseIn(layout, item, r.Value, partition); err == nil && op.Op != likes.Add {
 				b.ms = append(b.ms, op)
 			}
@@ -263,7 +263,7 @@ func (m *Relayed) checkpoint(ctx context.Context, j *Job, saved [2][]int64) erro
 		own, err1 := m.Ends[serving].Ends(ctx)
 		other, err2 := m.Ends[serving.Other()].Ends(ctx)
 		if errors.Join(err1, err2) != nil {
-			continue // the readers say so
+			continue // the readers report the error
 		}
 		if left, err := m.Ends[serving.Other()].Left(ctx, other); err == nil {
 			j.Lag(ctx, left+m.unrelayed(serving, own))
@@ -271,7 +271,7 @@ func (m *Relayed) checkpoint(ctx context.Context, j *Job, saved [2][]int64) erro
 	}
 }
 
-// unrelayed returns how many records before these ends of a log have not been passed on.
+// unrelayed returns how many records below the given offsets have not been passed on.
 func (m *Relayed) unrelayed(from End, ends []store.LogBounds) (n int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -26,7 +26,7 @@ func (t *Tier) registry() migrate.Registry {
 	return t.local.registry
 }
 
-// movedError says that the configuration names another side than the one that serves.
+// movedError means that a migration has moved the service away from the configured tier.
 type movedError struct{ record migrate.Record }
 
 func (e *movedError) Error() string {
@@ -38,7 +38,7 @@ func (t *Tier) findSide(ctx context.Context, cfg config.Config, serve bool) (err
 	if t.stores.Answered() {
 		t.record, err = migrate.Load(ctx, t.registry())
 	} else {
-		text, _ := os.ReadFile(hintIn(cfg.Data)) // without it the configuration has to do
+		text, _ := os.ReadFile(hintIn(cfg.Data)) // fall back to the configuration
 		t.record, _ = migrate.Parse(text)
 	}
 	if err != nil || !t.record.Exists() {
@@ -59,7 +59,7 @@ func (t *Tier) findSide(ctx context.Context, cfg config.Config, serve bool) (err
 	return nil
 }
 
-// warnMoved says what to change if the tier is another than the configured one.
+// warnMoved logs how to update a configuration that a migration has made outdated.
 func (t *Tier) warnMoved(own config.Config) {
 	if was := sides.Of(own); !t.record.Active() && (was.Tier != t.side.Tier || was.Embedded != t.side.Embedded || was.Topic != t.side.Topic && !was.Embedded) {
 		t.log.Warn(fmt.Sprintf("this service has been migrated and is served as %v, but the configuration is that of %v; %s", t.side, was, sides.RestartAdvice(t.side)))

@@ -144,8 +144,8 @@ func (p planner) nameTopics(q migrate.Request) error {
 	return nil
 }
 
-// avoidRetiredTopics keeps a side from the topic of an earlier stay at its tier. The edges of that
-// time have been dropped, so the tier would take the topic for damaged. An embedded side gets a new one.
+// avoidRetiredTopics rejects a topic that an earlier migration retired. Its edges were dropped, so it would look
+// corrupt. An embedded side gets a new topic instead.
 func (p planner) avoidRetiredTopics(ctx context.Context) error {
 	r, err := migrate.Load(ctx, p.reg)
 	for i := 1; i < len(p.Route); i++ {
@@ -196,8 +196,8 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 	if err != nil {
 		return err
 	}
-	for _, f := range doctor.Run(ctx, cfg, 2*max(len(running), 1)).Findings { // each has two tiers open
-		// That the database has not heard of the topic is what the migration changes.
+	for _, f := range doctor.Run(ctx, cfg, 2*max(len(running), 1)).Findings { // each instance has two tiers open
+		// Ignore the unknown topic, which the migration will register.
 		if !slices.Contains(p.Findings, f) && (!strings.Contains(f.Check, "postgres") || !strings.HasSuffix(f.Check, " topic")) {
 			p.Findings = append(p.Findings, f)
 		}
@@ -257,7 +257,7 @@ func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error
 			p.Fail("target database", fmt.Sprintf("%v is not the service's database", db), "tiers on Postgres share their database; likes would be missing in another",
 				"name the database that the service uses now; to change databases, use likectl backup and likectl restore")
 		}
-		_ = db.Close() // it was only read
+		_ = db.Close() // read-only, so a close error loses nothing
 	}
 	return nil
 }
@@ -270,7 +270,7 @@ func (p planner) isCopy(ctx context.Context, db *postgres.Store) bool {
 	return errors.Join(err1, err2) == nil && len(here) > 0 && len(there) == 0
 }
 
-// checkTopic demands a topic that holds nothing but what these databases have applied.
+// checkTopic requires a topic without records that these databases have not applied.
 func (p planner) checkTopic(ctx context.Context, cfg config.Config) error {
 	c := cfg.Kafka.Store()
 	ends, err := TopicEnds(ctx, c)
@@ -289,8 +289,8 @@ func (p planner) checkTopic(ctx context.Context, cfg config.Config) error {
 	return err
 }
 
-// checkOlder looks for instances that know nothing of migrations. The sessions of this program's
-// own checks look alike, but end at once.
+// checkOlder looks for instances too old to support migrations. This program's own checks open similar sessions, but
+// close them at once.
 func (p planner) checkOlder(ctx context.Context) error {
 	for began := time.Now(); !p.t.Side.Embedded; {
 		n, err := p.t.Postgres[0].UnnamedSessions(ctx)
