@@ -34,7 +34,9 @@ func StartFlink(tb testing.TB) *Flink {
 			options: []testcontainers.ContainerCustomizer{
 				testcontainers.WithEnv(map[string]string{"REST_PORT": strconv.Itoa(ports[0]), "RPC_PORT": strconv.Itoa(ports[1])}),
 			},
-			ready: func(ctx context.Context) error { return askFlink(ctx, loopback(ports[0]), "/overview", new(any)) },
+			ready: func(ctx context.Context) error {
+				return askFlink(ctx, http.MethodGet, loopback(ports[0]), "/overview", new(any))
+			},
 		})
 		return &Flink{c}, err
 	})
@@ -42,11 +44,16 @@ func StartFlink(tb testing.TB) *Flink {
 
 // Get decodes a response of the REST API.
 func (f *Flink) Get(ctx context.Context, path string, into any) error {
-	return askFlink(ctx, f.addr, path, into)
+	return askFlink(ctx, http.MethodGet, f.addr, path, into)
 }
 
-func askFlink(ctx context.Context, addr, path string, into any) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
+// Cancel asks for the job at a path of the REST API to be cancelled.
+func (f *Flink) Cancel(ctx context.Context, path string) error {
+	return askFlink(ctx, http.MethodPatch, f.addr, path, new(any))
+}
+
+func askFlink(ctx context.Context, method, addr, path string, into any) error {
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, nil)
 	if err != nil {
 		return err
 	}
@@ -56,17 +63,17 @@ func askFlink(ctx context.Context, addr, path string, into any) error {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("GET %s: %s", path, resp.Status)
+	if resp.StatusCode/100 != 2 {
+		return fmt.Errorf("%s %s: %s", method, path, resp.Status)
 	}
 	return json.NewDecoder(resp.Body).Decode(into)
 }
 
-// Submit runs the submit.sh of a folder named flink beside the cluster, and returns what it printed.
+// Submit runs the submit.sh of a folder named flink beside the cluster, and returns its output and exit code.
 func (f *Flink) Submit(tb testing.TB, dir string, env ...string) string {
 	tb.Helper()
 	require.NoError(tb, f.tc.CopyDirToContainer(tb.Context(), dir, "/tmp/flink", 0o755))
-	return f.shell(tb, "/tmp/flink/submit.sh", env...)
+	return f.shell(tb, "/tmp/flink/submit.sh; echo exit code $?", env...)
 }
 
 // KillTaskManager ends the TaskManager with SIGKILL. Another takes its place.

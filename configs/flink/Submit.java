@@ -1,5 +1,7 @@
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.DriverManager;
+import java.sql.SQLException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.flink.configuration.Configuration;
@@ -14,11 +16,28 @@ public class Submit {
   private static final Pattern VARIABLE = Pattern.compile("\\$\\{(\\w+)}");
   private static final Pattern SET = Pattern.compile("SET '(.+)' = '(.*)'");
 
+  private static boolean hasCounts() throws SQLException {
+    try (var db = DriverManager.getConnection(System.getenv("GLOBAL_JDBC_URL"), System.getenv("PGUSER"), System.getenv("PGPASSWORD"));
+        var query = db.prepareStatement("select 1 from like_counts where region = ? limit 1")) {
+      query.setString(1, System.getenv("LIKECTL_REGION"));
+      return query.executeQuery().next();
+    }
+  }
+
   public static void main(String[] args) throws Exception {
     Configuration cluster = GlobalConfiguration.loadConfiguration();
     cluster.set(DeploymentOptions.TARGET, "remote");
     // Unless it is set, the job would get as many tasks as this machine has cores.
     cluster.set(CoreOptions.DEFAULT_PARALLELISM, cluster.get(CoreOptions.DEFAULT_PARALLELISM));
+    String state = System.getenv().getOrDefault("FLINK_STATE", "");
+    if (state.isEmpty() && hasCounts()) {
+      System.err.println("like_counts has counts of this region, which a job without state would lower; nothing was submitted; "
+          + "set FLINK_STATE to the last checkpoint or savepoint, or to none and then run `likectl regions seed`");
+      System.exit(2);
+    }
+    if (!state.isEmpty() && !state.equals("none")) {
+      cluster.setString("execution.state-recovery.path", state);
+    }
     TableEnvironment tables = TableEnvironment.create(EnvironmentSettings.newInstance().withConfiguration(cluster).build());
     for (String template : Files.readString(Path.of(args[0])).replaceAll("(?m)^--.*", "").split(";\\s*\\n")) {
       String statement = VARIABLE.matcher(template.strip())

@@ -1,7 +1,11 @@
--- Counts the likes and saves in one region's log, into the global counter store.
+-- Counts the likes, saves and configured sets in one region's log, into the global counter store.
 -- submit.sh replaces each ${NAME} by the environment variable of that name.
 SET 'pipeline.name' = 'likectl-counts-${LIKECTL_REGION}';
 SET 'execution.checkpointing.interval' = '10s';
+-- The state has a row for every edge, and cannot be rebuilt from a log that has dropped old records.
+SET 'state.backend.type' = 'rocksdb';
+SET 'execution.checkpointing.incremental' = 'true';
+SET 'execution.checkpointing.externalized-checkpoint-retention' = 'RETAIN_ON_CANCELLATION';
 -- A popular item's row is written once a second, not once a like.
 SET 'table.exec.mini-batch.enabled' = 'true';
 SET 'table.exec.mini-batch.allow-latency' = '1s';
@@ -31,9 +35,11 @@ CREATE TABLE like_counts (
   'sink.buffer-flush.max-rows' = '1000'
 );
 
+-- The log names a configured counter by its stored number.
 CREATE TEMPORARY VIEW operations AS
 SELECT
-  CAST(CASE counter WHEN 'likes' THEN 1 WHEN 'saves' THEN 4 END AS SMALLINT) AS counter, `type` AS item_type,
+  CAST(CASE counter WHEN 'likes' THEN 1 WHEN 'saves' THEN 4 ELSE TRY_CAST(counter AS SMALLINT) END AS SMALLINT) AS counter,
+  `type` AS item_type,
   TRY_CAST(item_id AS BIGINT) AS item_id, TRY_CAST(user_id AS BIGINT) AS user_id, TRY_CAST(clock AS BIGINT) AS clock, action
 FROM events
 WHERE v = 1 AND action IN ('like', 'unlike');

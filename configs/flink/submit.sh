@@ -1,6 +1,7 @@
 #!/bin/bash
 # Submits the job that writes one region's counts to the global counter store; see docs/tier-5.md.
 # It needs a JDK. FLINK_HOME/lib has the connectors here and on the cluster, and FLINK_HOME/conf names the cluster.
+# FLINK_STATE is the checkpoint or savepoint to continue from, or none.
 set -euo pipefail
 need() { [ -n "${!1:-}" ] || { echo "set $1 to $2; nothing was submitted" >&2; exit 2; }; }
 need FLINK_HOME "the folder of Flink 2.2"

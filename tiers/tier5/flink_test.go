@@ -1,14 +1,17 @@
 package tier5_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -24,7 +27,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// randomEvents returns likes, saves and their removals out of order, with ties and repeats, and
+// randomEvents returns likes, saves, reactions and their removals out of order, with ties and repeats, and
 // the counts that they come to.
 func randomEvents(n int) ([]likes.Mutation, map[store.Key]int64) {
 	rng, began := rand.New(rand.NewPCG(longtest.Seed(), 7)), time.Now().Add(-time.Hour)
@@ -32,7 +35,7 @@ func randomEvents(n int) ([]likes.Mutation, map[store.Key]int64) {
 	for i := range all {
 		m := op([]likes.Op{likes.Set, likes.Set, likes.Clear}[rng.IntN(3)], 1+rng.IntN(2000), 1+rng.IntN(25))
 		if m.Fixed = likes.ClockAt(began.Add(time.Duration(rng.IntN(20))*time.Second), 0); rng.IntN(10) == 0 {
-			m.Edge.Counter = likes.Saves
+			m.Edge.Counter = []likes.Counter{likes.Saves, likes.ConfiguredCounter(10, false)}[rng.IntN(2)]
 		}
 		if i > 0 && rng.IntN(10) == 0 {
 			m = all[rng.IntN(i)]
@@ -71,7 +74,8 @@ func TestFlinkAgreesWithTheAggregators(t *testing.T) {
 	f.expect(t, 0, home, "schema", "up")
 	f.serve(t, home, home.file)
 	here, layout := home.instance(t), shard.Layout{Partitions: 8, Stripes: 4}
-	events, want := randomEvents(1_000_000)
+	size, _ := strconv.Atoi(os.Getenv("LIKECTL_TEST_EVENTS"))
+	events, want := randomEvents(cmp.Or(size, 1_000_000))
 
 	// Seeding repeats a like, which must not count twice.
 	old := store.Key{Counter: likes.Likes, Item: post(oldItem)}
@@ -87,13 +91,24 @@ func TestFlinkAgreesWithTheAggregators(t *testing.T) {
 	require.NoError(t, err)
 	password, _ := u.User.Password()
 	flink := containers.StartFlink(t)
-	said := flink.Submit(t, filepath.Join("..", "..", "configs", "flink"), "LIKECTL_REGION="+home.Name, "LIKECTL_KAFKA_ADDRS="+home.Kafka[0],
-		"LIKECTL_KAFKA_TOPIC=likes-"+f.name, "GLOBAL_JDBC_URL=jdbc:postgresql://"+u.Host+u.Path, "PGUSER="+u.User.Username(), "PGPASSWORD="+password)
-	_, job, found := strings.Cut(said, "submitted job ")
-	require.True(t, found, said)
-	path := "/jobs/" + strings.Fields(job)[0]
+	submit := func(state string) string {
+		return flink.Submit(t, filepath.Join("..", "..", "configs", "flink"), "LIKECTL_REGION="+home.Name, "LIKECTL_KAFKA_ADDRS="+home.Kafka[0],
+			"LIKECTL_KAFKA_TOPIC=likes-"+f.name, "GLOBAL_JDBC_URL=jdbc:postgresql://"+u.Host+u.Path, "PGUSER="+u.User.Username(), "PGPASSWORD="+password, "FLINK_STATE="+state)
+	}
+	start := func(state string) (path string) {
+		said := submit(state)
+		_, job, found := strings.Cut(said, "submitted job ")
+		require.True(t, found, said)
+		return "/jobs/" + strings.Fields(job)[0]
+	}
+	path := start("")
 	var checkpoints struct {
 		Counts struct{ Completed, Restored int }
+		Latest struct {
+			Completed struct {
+				Path string `json:"external_path"`
+			}
+		}
 	}
 	await := func(what string, done func() bool) {
 		require.NoError(t, until(ctx, func() error {
@@ -113,12 +128,23 @@ func TestFlinkAgreesWithTheAggregators(t *testing.T) {
 			await("checkpoint", func() bool { return checkpoints.Counts.Completed > 0 })
 		case 1:
 			flink.KillTaskManager(t)
+		case 2:
+			await("recovery from a crash", func() bool { return checkpoints.Counts.Restored > 0 })
+			await("count", func() bool { got, _ = globalCounts(ctx, dsn); return len(got) > 0 })
+			require.NoError(t, flink.Cancel(ctx, path))
+			await("cancellation", func() bool {
+				var job struct{ State string }
+				return flink.Get(ctx, path, &job) == nil && job.State == "CANCELED"
+			})
+			require.Contains(t, submit(""), "exit code 2")
+			await("retained checkpoint", func() bool { return checkpoints.Latest.Completed.Path != "" })
+			path = start(checkpoints.Latest.Completed.Path)
 		}
 		require.NoError(t, settle(ctx, here)) // part by part, since all would outlast its patience
 	}
 	await("recovery from a checkpoint", func() bool { return checkpoints.Counts.Restored > 0 })
 	for k, n := range want {
-		counts(t, n, k.Counter, int(k.Item.ID), home)
+		require.Equal(t, n, here.Service.Counts(ctx, k.Counter, []likes.Item{k.Item}, nil)[0].N)
 	}
 	_ = until(ctx, func() error { // the assertion below shows the difference
 		if got, err = globalCounts(ctx, dsn); err == nil && !maps.Equal(got, want) {
