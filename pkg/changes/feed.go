@@ -64,8 +64,14 @@ func (f *Feed) Record(ctx context.Context) error {
 	return nil
 }
 
+// gapNote says that the store's feed has been removed or left behind by a restore.
+const gapNote = "feed gap"
+
 // Remove stops recording, and deletes the feed and the top lists.
 func (f *Feed) Remove(ctx context.Context) error {
+	if err := f.Databases[0].Tables().SetNote(ctx, gapNote, "yes"); err != nil {
+		return err
+	}
 	for n := len(f.Databases) - 1; n >= 0; n-- { // the first database shows whether this is done
 		if err := f.Databases[n].Record(ctx, false, false); err != nil {
 			return err

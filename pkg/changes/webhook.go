@@ -2,7 +2,6 @@ package changes
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -85,7 +84,11 @@ func startAtEnd(ctx context.Context, j *Job[subscription]) error {
 	if err != nil {
 		return err
 	}
-	j.State.Sent = h.End
+	gap, err := j.feed.Databases[0].Tables().Note(ctx, gapNote)
+	if err != nil {
+		return err
+	}
+	j.State = subscription{Sent: h.End, Gap: gap != ""}
 	return j.Save(ctx, outbox.Edit{})
 }
 
@@ -93,12 +96,16 @@ func startAtEnd(ctx context.Context, j *Job[subscription]) error {
 // those changes, and reports a gap because the old home may have been further behind.
 func trail(ctx context.Context, j *Job[subscription]) error {
 	j.feed.behind.Delete(j.id)
-	h, err := j.feed.head(ctx)
-	if err := cmp.Or(err, retry.Sleep(ctx, time.Minute)); err != nil {
+	j.State.Gap = true
+	if err := j.Save(ctx, outbox.Edit{}); err != nil {
 		return err
 	}
-	j.State = subscription{Sent: h.End, Gap: true}
-	return j.Save(ctx, outbox.Edit{})
+	h, err := j.feed.head(ctx)
+	if err != nil {
+		return err
+	}
+	j.State.Sent = h.End // the next round saves it
+	return retry.Sleep(ctx, time.Minute)
 }
 
 // deliver sends one batch at a time, and repeats it until the receiver accepts it.

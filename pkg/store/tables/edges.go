@@ -32,7 +32,7 @@ func WalkEdges(ctx context.Context, s EdgeScanner, cursor []byte, limit int, f f
 
 // Replay returns the mutation that copies an edge to another store, which derives its own counts.
 func Replay(e store.SlotEdge) likes.Mutation {
-	m := likes.Mutation{Op: likes.Clear, Edge: e.Edge, Fixed: min(e.Clock, likes.MaxClock)}
+	m := likes.Mutation{Op: likes.Clear, Cause: likes.ByImport, Edge: e.Edge, Fixed: min(e.Clock, likes.MaxClock)}
 	if e.Liked {
 		m.Op, m.LikedAt = likes.Set, e.LikedAt
 	}
