@@ -172,9 +172,14 @@ func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.Lo
 		fleet[i] = w.start(t, cfg, i)
 	}
 	require.NoError(t, until(ctx, func() error {
-		for _, p := range fleet {
-			for _, b := range p.Behind() {
-				if b.Held < 64/n/n-1 {
+		for _, db := range fleet[0].stores.Databases {
+			leases, err := db.Progress(ctx, cfg.Kafka.Topic)
+			if err != nil {
+				return err
+			}
+			held := map[string]int{}
+			for _, l := range leases {
+				if held[l.Member]++; l.Member == "" || held[l.Member] > 64/n+1 {
 					return errors.New("the partitions are not divided yet")
 				}
 			}
@@ -182,6 +187,9 @@ func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.Lo
 		return nil
 	}))
 	require.NoError(t, settled(ctx, fleet...))
+	for i, p := range fleet {
+		t.Logf("instance %d of %d: %+v", i, n, p.Behind())
+	}
 	w.take()
 	rng := rand.New(rand.NewPCG(1, 1))
 	item := func() int { return 1 + rng.IntN([]int{100, 30_000}[rng.IntN(2)]) }
