@@ -245,7 +245,7 @@ func TestWhatFailsBeforeAnythingWasApplied(t *testing.T) {
 		var out bytes.Buffer
 		err = importInto(t.Context(), streams{out: &out, err: io.Discard}, o, in, &target{
 			types: types,
-open: applying(func(context.Context, []likes.Mutation) []likes.Result {
+			open: applying(func(context.Context, []likes.Mutation) []likes.Result {
 				return []likes.Result{{Err: likes.Errorf(c.kind, "boom")}}
 			}),
 		})
@@ -271,7 +271,7 @@ func TestInterruptedWhileItWaitsForInput(t *testing.T) {
 		var out bytes.Buffer
 		err = importInto(ctx, streams{out: &out, err: io.Discard}, o, in, &target{
 			types: likes.DefaultItemTypes(),
-open: applying(func(ctx context.Context, ms []likes.Mutation) []likes.Result {
+			open: applying(func(ctx context.Context, ms []likes.Mutation) []likes.Result {
 				defer func() { seen <- struct{}{} }()
 				return s.Apply(ctx, ms)
 			}),
