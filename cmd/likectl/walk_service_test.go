@@ -63,8 +63,8 @@ func (s *service) writeFile(name, text string) {
 
 func (s *service) command(args ...string) *exec.Cmd {
 	s.t.Log("tier", s.tier, args)
-	cmd := exec.CommandContext(s.t.Context(), "likectl", append(args, "-c", "walk.yaml", "--data", s.data)...)
-	cmd.Dir, cmd.Env = s.dir, append(os.Environ(), fmt.Sprint("LIKECTL_TIER=", s.tier))
+	cmd := exec.CommandContext(s.t.Context(), "likectl", append(args, "-c", "walk.yaml")...)
+	cmd.Dir, cmd.Env = s.dir, append(os.Environ(), fmt.Sprint("LIKECTL_TIER=", s.tier), "LIKECTL_DATA="+s.data)
 	return cmd
 }
 
@@ -116,7 +116,7 @@ func (s *service) start(flags ...string) {
 	}
 }
 
-var announcedAPI = regexp.MustCompile(`"msg":"listening".*?"api":"(.*?)"`)
+var announcedAPI = regexp.MustCompile(`"msg":"(?:listening|region started)".*?"api":"(.*?)"`)
 
 // regions waits for the running server's regions, and returns their API addresses, home first.
 func (s *service) regions() []string {
