@@ -91,7 +91,7 @@ func (r report) print(w io.Writer, output cli.Output) error {
 		}
 	}
 	if r.UndatedSuperseded > 0 {
-		_, err := fmt.Fprintf(w, "%s without a liked_at changed nothing, which is normal when a file is imported again. "+
+		_, err := fmt.Fprintf(w, "%s without a liked_at changed nothing, which is normal when a file is imported again or names erased users. "+
 			"Such rows have no order among files: if this file is newer than what the store has, add --default-time now.\n",
 			cli.Count(r.UndatedSuperseded, "row"))
 		return err
