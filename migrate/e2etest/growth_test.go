@@ -16,6 +16,8 @@ import (
 	"likectl/pkg/shard"
 )
 
+func setsPartitions(v string) bool { return strings.HasPrefix(v, "LIKECTL_KAFKA_PARTITIONS") }
+
 // await returns within a moment of when a condition holds in the first database.
 func (f *fleet) await(condition string) {
 	f.t.Helper()
@@ -27,7 +29,7 @@ func TestTier4Grows(t *testing.T) {
 	longtest.Only(t, "migrate")
 	f := newFleet(t)
 	f.dsn = newDatabase(t)
-	f.env = slices.DeleteFunc(f.env, func(v string) bool { return strings.HasPrefix(v, "LIKECTL_KAFKA_PARTITIONS") })
+	f.env = slices.DeleteFunc(f.env, setsPartitions)
 	rewrite := func(from, name string, pairs ...string) string {
 		text, err := os.ReadFile(from)
 		require.NoError(t, err)
@@ -118,4 +120,18 @@ func TestInstancesShareTheCopyIntoTier4(t *testing.T) {
 		require.Positive(t, copied)
 		require.LessOrEqual(t, copied, edges*35/100)
 	}
+}
+
+func TestANewWideServiceHasAlignedSlots(t *testing.T) {
+	longtest.Only(t, "migrate")
+	f := newFleet(t)
+	f.dsn, f.env = newDatabase(t), slices.DeleteFunc(f.env, setsPartitions)
+	text, err := os.ReadFile(f.config(4))
+	require.NoError(t, err)
+	wide := strings.Replace(string(text), "kafka: {", "kafka: {partitions: 512, ", 1)
+	file := f.write("two.yaml", strings.Replace(wide, fmt.Sprintf("dsn: %q", f.dsn), fmt.Sprintf("clusters: [{dsn: %q}, {dsn: %q}]", f.dsn, newDatabase(t)), 1))
+	f.serve("-c", file)
+	_, out := f.try("slots", "list", "-c", file)
+	require.Contains(t, out, "1-255/2")
+	startLoad(f).finish()
 }
