@@ -354,8 +354,19 @@ func (s *Server) exampleToken(terminal bool) (string, error) {
 	return fmt.Sprintf("$(%s token --user 1 --ttl %v --data %s)", cli.Quoted(program), bannerTTL, cli.Quoted(data)), nil
 }
 
-// Announce logs the banner's facts, without a token.
+// Announce logs the banner's facts, without a token, for the server and its embedded regions.
 func (s *Server) Announce() {
+	s.announce()
+	if all := s.tier().embedded.Load(); all != nil {
+		for _, r := range (*all.running.Load())[1:] {
+			if r.server != nil {
+				r.server.announce()
+			}
+		}
+	}
+}
+
+func (s *Server) announce() {
 	c := s.tier().Service.Contract()
 	s.log.Info("listening", "api", s.Addr(), "admin", s.admin.Addr().String(), "tier", c.Tier, "roles", s.cfg.Roles, "backend", s.tier().Backend)
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -128,7 +129,7 @@ func (s *service) regions() []string {
 			return len(found) > 1
 		}, time.Minute, 10*time.Millisecond)
 		for _, match := range found {
-			if match[1] != s.api {
+			if !slices.Contains(all, match[1]) {
 				all = append(all, match[1])
 			}
 		}
