@@ -66,7 +66,11 @@ func (cs counters) parse(name []byte) (likes.Counter, error) {
 			return cs[i].Counter, nil
 		}
 	}
-	return cs.names().Parse(clip(name))
+	c, err := cs.names().Parse(clip(name))
+	if i := slices.IndexFunc(cs, func(c Counter) bool { return c.Group != "" && c.Group == string(name) }); err != nil && i >= 0 {
+		return 0, likes.Errorf(likes.ErrInvalid, "%q is a group, want one of its counters, such as %q", cs[i].Group, cs[i].Name)
+	}
+	return c, err
 }
 
 func (cs counters) parseSet(name []byte) (likes.Counter, error) {
