@@ -44,7 +44,9 @@ func (t logged) ScanBetween(ctx context.Context, from, to store.Key, cursor []by
 		return nil, nil, err
 	}
 	home := t.home()
-	rs = slices.DeleteFunc(rs, func(r store.SlotEdge) bool { return home.Cluster(r.Item) != int(at.Database) || store.KeyOf(r.Edge).Compare(to) >= 0 })
+	rs = slices.DeleteFunc(rs, func(r store.SlotEdge) bool {
+		return home.Cluster(r.Item) != int(at.Database) || store.KeyOf(r.Edge).Compare(to) >= 0
+	})
 	if at.After == (likes.Edge{}) || store.KeyOf(at.After).Compare(to) >= 0 {
 		if at.Database, at.After = at.Database+1, store.CellOf(from); int(at.Database) == len(t.Stores.Databases) {
 			return rs, nil, nil
