@@ -116,11 +116,12 @@ func (p *Plan) Explain() {
 		start := PlanStep{move, ActionStart, "", "rollback", time.Second}
 		cutover := PlanStep{move, ActionCutover, "", "rollback; it keeps what was written since", 2 * time.Second}
 		finish := PlanStep{move, ActionFinish, fmt.Sprintf("close %v and refuse its writes", from), "migrate back", time.Second}
-		if changesRegions(from, to) {
+		switch {
+		case changesRegions(from, to):
 			p.explainRegions(from, to, &start, &cutover, &finish)
-		} else if repartitions(from, to) {
+		case repartitions(from, to):
 			explainRepartition(from, to, &start, &cutover, &finish)
-		} else {
+		default:
 			p.explainTiers(from, to, &start, &cutover)
 		}
 		p.Steps = append(p.Steps, start, cutover, finish)

@@ -73,15 +73,15 @@ func (t *Tier) upstream(confirmed bool) []stage {
 		others, err := migrate.Spooled(ctx, registry, since, func(name string) bool { return sameFolder(name, instanceName(cfg)) })
 		return n + others, err
 	}
-	all := []stage{{"the operations in the spools of all instances", func(ctx context.Context, since time.Time) (int64, error) {
+	spools := stage{"the operations in the spools of all instances", func(ctx context.Context, since time.Time) (int64, error) {
 		n, err := spooled(ctx, t.cfg, t.stores.Databases[0], since)
 		others, peerErr := t.sumOverPeers(ctx, func(cfg config.Config, there *tier5.Stores) (int64, error) {
 			return spooled(ctx, cfg, there.Databases[0], since)
 		})
 		return n + others, errors.Join(err, peerErr)
-	}}}
+	}}
 	deliveries := map[string]*mirror.Delivery{}
-	return append(all, stage{"the records that MirrorMaker has yet to deliver (see `likectl regions`)", func(ctx context.Context, _ time.Time) (int64, error) {
+	return []stage{spools, {"the records that MirrorMaker has yet to deliver (see `likectl regions`)", func(ctx context.Context, _ time.Time) (int64, error) {
 		return t.sumOverPeers(ctx, func(cfg config.Config, there *tier5.Stores) (int64, error) {
 			if deliveries[there.Region] == nil {
 				from, err := t.peerLogs.open(ctx, cfg, there)
@@ -92,7 +92,7 @@ func (t *Tier) upstream(confirmed bool) []stage {
 			}
 			return deliveries[there.Region].Left(ctx)
 		})
-	}})
+	}}}
 }
 
 // sameFolder reports whether two instances' names have the same machine and data folder.

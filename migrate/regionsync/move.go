@@ -170,7 +170,7 @@ func (m Move) Verify(ctx context.Context, j *migrate.Job, v *migrate.Verificatio
 		return err
 	}
 	joining, leaving := only(j, migrate.Target), only(j, migrate.Source)
-	run := func(ctx context.Context, w ranges.Work) (ranges.Totals, error) {
+	run := func(ctx context.Context, w ranges.Work) (ranges.Totals, error) { //nolint:unparam // the totals go into v
 		return ranges.Totals{}, j.Compare(ctx, v, w)
 	}
 	return m.with(ctx, t.Regions, func(all ...*tier5.Stores) error {

@@ -23,6 +23,7 @@ import (
 func TestMain(m *testing.M) { containers.Main(m) }
 
 func like(user, item int) likes.Mutation { return feedtest.Write(likes.Set, user, item, time.Now()) }
+
 func unlike(user, item int) likes.Mutation {
 	return feedtest.Write(likes.Clear, user, item, time.Now())
 }

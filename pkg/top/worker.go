@@ -41,7 +41,8 @@ func (l *Lists) Run(ctx context.Context) {
 	changes.RunJob(ctx, l.Feed, changes.TopJob, "top lists", func(ctx context.Context, j *changes.Job[progress]) error {
 		w := &worker{Lists: l, job: j, db: l.Feed.Databases[0], allTime: map[Board]*ranking{}, stored: map[int64][]byte{}}
 		err := w.load(ctx)
-		for more := false; err == nil; {
+		for err == nil {
+			var more bool
 			if more, err = w.step(ctx); err == nil && !more {
 				j.Behind(time.Now())
 				err = retry.Sleep(ctx, min(max(time.Second, 50*w.ranking), 15*time.Second))

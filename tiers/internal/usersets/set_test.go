@@ -17,7 +17,13 @@ func TestSet_Page(t *testing.T) {
 		{Edge: likes.Edge{Counter: likes.Likes, Item: comment}, Register: likes.Register{Clock: 8, LikedAt: at}},
 	})
 	require.Equal(t, []likes.Membership{
-		{}, {}, {Clock: 8}, {},
-		{}, {Liked: true, Clock: 7, LikedAt: at}, {}, {},
+		{},
+		{},
+		{Clock: 8},
+		{},
+		{},
+		{Liked: true, Clock: 7, LikedAt: at},
+		{},
+		{},
 	}, set.Page([]likes.Counter{likes.Likes, likes.Saves}, []likes.Item{{Type: 1, ID: 4}, post, comment, {Type: 1, ID: 6}}))
 }
