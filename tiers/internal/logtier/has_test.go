@@ -1,6 +1,7 @@
 package logtier_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -30,7 +31,13 @@ func TestHas_AnUnlikeIsNoAnswerOnceAnotherRegionMayHaveLiked(t *testing.T) {
 // onlyFirstItem is a database with a filter that knows one item.
 type onlyFirstItem struct{ logtier.Database }
 
-func (onlyFirstItem) AbsentLately(e likes.Edge) bool { return e.Item.ID != 1 }
+func (onlyFirstItem) Absent(_ context.Context, edges []likes.Edge) []bool {
+	absent := make([]bool, len(edges))
+	for i, e := range edges {
+		absent[i] = e.Item.ID != 1
+	}
+	return absent
+}
 
 func TestHas_OneUnknownEdgeDoesNotFailThePage(t *testing.T) {
 	t.Parallel()
