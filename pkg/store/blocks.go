@@ -32,7 +32,7 @@ type BlockWrite struct {
 type BlockCache interface {
 	// ReadBlocks fills in the results of reads.
 	ReadBlocks(ctx context.Context, reads []BlockRead)
-	// WriteBlocks reports no outcome: the next read shows it.
+	// WriteBlocks applies writes without reporting their outcome. The next read shows whether they took effect.
 	WriteBlocks(ctx context.Context, writes []BlockWrite)
 	// PutBlocks creates or replaces an array.
 	PutBlocks(ctx context.Context, name string, header FilterBlock, blocks []FilterBlock) error

@@ -28,7 +28,7 @@ func (c ItemChange) Over(old visibility.Item) visibility.Item {
 	return now
 }
 
-// Validate returns ErrInvalid that names the first part out of range.
+// Validate returns an ErrInvalid that names the first field that is out of range.
 func (c ItemChange) Validate() error {
 	switch {
 	case c.Owner != nil && *c.Owner < 0:

@@ -12,8 +12,8 @@ type CellKey = likes.Edge
 
 // CellValue is a cached count or edge state.
 type CellValue struct {
-	// Epoch and Version order the values of one cell, Epoch first. The version of
-	// a count is [likes.CountVersion].N, that of an edge its clock.
+	// Epoch and Version order the values of one cell, Epoch first. The version of a count is
+	// [likes.CountVersion].N. The version of an edge is its clock.
 	Epoch   likes.Epoch
 	Version int64
 	// N is the count. For an edge it is 1 if liked, else 0.

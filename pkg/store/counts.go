@@ -88,7 +88,7 @@ type CountSnapshot struct {
 	Floors []Floor
 	Next   []int64
 	Redo   [][]byte
-	// Turn is the only topic that may change edges; "" if there never were two. See [TopicTurns].
+	// Turn is the only topic that may change edges, or "" if two topics have never shared them. See [TopicTurns].
 	Turn string
 }
 
@@ -136,8 +136,8 @@ type Placement struct {
 // CountLedger is the half of a [Ledger] that stays in the database when the edges are in
 // [Registers]. Leases, offsets and tallies are the Ledger's own.
 type CountLedger interface {
-	// CommitCounts is [Ledger.CommitWindow] for deltas. Committed.Changed has the rows that
-	// changed, with their versions: shards, for a counter that has them.
+	// CommitCounts is [Ledger.CommitWindow] for deltas. Committed.Changed has the rows that changed, with their
+	// versions. For a sharded counter, those rows are its shards.
 	CommitCounts(ctx context.Context, w CountWindow) (Committed, error)
 	// ReadCounts reads one snapshot.
 	ReadCounts(ctx context.Context, q CountQuery) (CountSnapshot, error)
@@ -155,7 +155,7 @@ type CountLedger interface {
 
 	// CountKeys returns up to limit set counters after a key, in key order.
 	CountKeys(ctx context.Context, after Key, limit int) ([]Key, error)
-	// SampleCounts returns up to n set counters at random, and about how many there are.
+	// SampleCounts returns up to n set counters at random, and an estimate of the total number.
 	SampleCounts(ctx context.Context, n int) (keys []Key, total int64, err error)
 
 	// Placements returns the topics whose edges are kept elsewhere.

@@ -126,7 +126,7 @@ type Committed struct {
 // EdgeAt is an edge and its item's counter, read from one snapshot.
 type EdgeAt struct {
 	likes.Register
-	// Erased: the edge's user is erased or merged into another.
+	// Erased means that the edge's user is erased or merged into another.
 	Erased bool
 	// Count is the item's counter. Its version's N is the offset up to which the
 	// item's partition is applied in the snapshot.
@@ -145,8 +145,8 @@ type EdgeQuery struct {
 
 // EdgeQuerier is a [Ledger] that can leave out counts which its caller has cached.
 type EdgeQuerier interface {
-	// QueryEdges is [Ledger.EdgesAt], except for an item whose queries are all Cached and find no
-	// register: they get NoCount.
+	// QueryEdges is like [Ledger.EdgesAt], but may skip counts. If all queries for an item are Cached and find
+	// no register, their results have NoCount set.
 	QueryEdges(ctx context.Context, topic string, queries []EdgeQuery, partitions []int, out []EdgeAt) error
 }
 
@@ -170,7 +170,7 @@ type EventLedger interface {
 // Progress is how far a partition is applied, and by whom.
 type Progress struct {
 	Share
-	// Member holds the partition until Until; "" if nobody does.
+	// Member holds the partition's lease, which expires at Until. It is "" if the partition is free.
 	Member string
 	Until  time.Time
 }

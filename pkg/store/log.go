@@ -8,7 +8,7 @@ import (
 
 // Record is one entry of a log.
 type Record struct {
-	// Offset is its place in its partition; [Log.Append] ignores it.
+	// Offset is the record's position in its partition. [Log.Append] ignores it.
 	Offset int64
 	// Time is the append time in milliseconds, set by the producer. Instances use
 	// a time that has certainly passed on the reference clock.

@@ -79,7 +79,7 @@ func ReadRegisters(ctx context.Context, db RegisterReader, edges []likes.Edge, o
 	return nil
 }
 
-// counterRun is consecutive keys of one counter.
+// counterRun is a run of consecutive keys of one counter.
 type counterRun struct {
 	counter likes.Counter
 	from    int

@@ -78,8 +78,8 @@ type People interface {
 	// Erasure returns the record of the user's erasure, and whether there is one.
 	Erasure(ctx context.Context, user likes.UserID) (Erasure, bool, error)
 
-	// Unfinished returns up to limit users whose erasure has begun and not
-	// finished; until then the record holds the id.
+	// Unfinished returns up to limit users whose erasure has begun and not finished. An erasure record keeps the
+	// user's id until it finishes.
 	Unfinished(ctx context.Context, limit int) ([]likes.UserID, error)
 
 	// Remains counts the rows that name the user, in one snapshot.
@@ -144,18 +144,18 @@ func CheckBegun(user likes.UserID, there Erasure, into, want likes.UserID) error
 	return nil
 }
 
-// ErrReceives is ErrInvalid for a user whom others are being merged into.
+// ErrReceives returns the ErrInvalid for a user who is the target of an unfinished merge.
 func ErrReceives(user likes.UserID) error {
 	return likes.Errorf(likes.ErrInvalid, "user %d receives the likes of another user who is being merged into it: "+
 		"let that merge finish, then repeat; nothing was changed", user)
 }
 
-// ErrGone is ErrInvalid for a user who is erased and cannot receive anything.
+// ErrGone returns the ErrInvalid for a merge whose target user is erased.
 func ErrGone(into likes.UserID) error {
 	return likes.Errorf(likes.ErrInvalid, "user %d is erased: nobody can be merged into it; nothing was changed", into)
 }
 
-// ErrNotBegun is ErrInvalid for a step of an erasure that has not begun.
+// ErrNotBegun returns the ErrInvalid for a step of an erasure that has not begun.
 func ErrNotBegun(user likes.UserID) error {
 	return likes.Errorf(likes.ErrInvalid, "the erasure of user %d has not begun; nothing was erased", user)
 }

@@ -26,8 +26,8 @@ type CachedSet struct {
 	Err  error
 }
 
-// SetCache is a shared cache with one opaque entry per user. As in [Cells], entries and leases do
-// not survive a failover. All methods are safe for concurrent use and answer by position.
+// SetCache is a shared cache with one opaque entry per user. As in [Cells], entries and leases do not survive a
+// failover. All methods are safe for concurrent use and return results in the order of their arguments.
 type SetCache interface {
 	GetSets(ctx context.Context, users []likes.UserID, out []CachedSet)
 	// LeaseSet replaces a user's entry by a lease.

@@ -95,7 +95,7 @@ type SlotOffset struct {
 
 // Placed is the result of a [Placing].
 type Placed struct {
-	// Next is, by partition, the first record that was not applied at that instant.
+	// Next holds each partition's first unapplied offset at the time of the placing.
 	Next []int64
 	// Epoch is the epoch of counts after the placing.
 	Epoch likes.Epoch
@@ -200,6 +200,6 @@ type SlotMover interface {
 	LockMove(ctx context.Context) (release func(), err error)
 	// Move returns the record; nil if there is none.
 	Move(ctx context.Context) ([]byte, error)
-	// PutMove replaces it durably; nil removes it.
+	// PutMove durably replaces the record. A nil record deletes it.
 	PutMove(ctx context.Context, record []byte) error
 }

@@ -16,8 +16,8 @@ type Write struct {
 	Edge  likes.Edge
 	Liked bool
 	Clock likes.Clock
-	// LikedAt is when the like began, to the microsecond. An issued write of an
-	// edge that is liked already keeps the stored one, unless Restarted.
+	// LikedAt is when the like began, to the microsecond. If the edge is already liked, an issued write keeps
+	// the stored time unless Restarted is set.
 	LikedAt time.Time
 	// Restarted means that the batch also contained an unlike, so LikedAt
 	// replaces the stored time even if the edge was already liked.
@@ -45,7 +45,7 @@ type Written struct {
 	// Applied is false for a replay that is not newer than the stored register,
 	// and for an erased user. In those cases only Erased may be set.
 	Applied bool
-	// Erased: the edge's user is erased or merged into another ([People]).
+	// Erased means that the edge's user is erased or merged into another ([People]).
 	Erased bool
 	// Accepted means that the write is durable elsewhere and will be applied
 	// later. It is set by a tier that spools during an outage, never by a store.
@@ -54,8 +54,8 @@ type Written struct {
 	// Hold is how long to delay acknowledging an accepted write, so that later
 	// operations are sure to be ordered after it.
 	Hold time.Duration
-	// Err: this write alone was refused and not applied; nothing else is set. Stores
-	// never set it, since they apply all writes or none.
+	// Err is set if this write alone was rejected. The other fields are then zero. Stores never set it, since
+	// they apply all writes or none.
 	Err error
 	// Was is the edge's previous state, read under the row lock.
 	Was bool
@@ -194,10 +194,9 @@ func (k Key) Compare(o Key) int {
 // Drift is a counter that does not equal its edges.
 type Drift struct {
 	Key
-	// Stored is the counter's value, Edges the number of liked edges, both of
-	// one snapshot.
+	// Stored is the counter's value and Edges is the number of liked edges. Both come from one snapshot.
 	Stored, Edges int64
-	// Missing: the counter has no row.
+	// Missing means that the counter has no row.
 	Missing bool
 }
 

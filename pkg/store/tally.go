@@ -26,7 +26,7 @@ func (a Add) Compare(b Add) int {
 
 // Added is the result of an Add.
 type Added struct {
-	// New: the event was not there before and is counted now.
+	// New means that the event was not seen before and has now been counted.
 	New bool
 	// Accepted has the same meaning as [Written.Accepted].
 	Accepted bool

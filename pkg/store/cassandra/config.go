@@ -39,7 +39,7 @@ type Config struct {
 	SchemaUp string
 	Logger   *slog.Logger
 
-	// anyNode: the keyspace may have no replica in this data centre yet; see ownKeyspace.
+	// anyNode is set if the keyspace may have no replica in this data centre yet; see ownKeyspace.
 	anyNode bool
 }
 
@@ -64,7 +64,7 @@ func (c Config) String() string {
 	return fmt.Sprintf("cassandra %s/%s", strings.Join(c.Addrs, ","), c.Keyspace)
 }
 
-// cluster returns the driver's configuration, for a keyspace or for none.
+// cluster returns the driver's configuration. The keyspace may be "".
 func (c Config) cluster(keyspace string) (*gocql.ClusterConfig, error) {
 	if err := CheckNames(c.Keyspace, c.Datacenter); err != nil {
 		return nil, err
@@ -110,8 +110,8 @@ func (p ownKeyspace) KeyspaceChanged(e gocql.KeyspaceUpdateEvent) {
 	}
 }
 
-// noHostIsRemote keeps gocql 1.7 from a panic. While its token ring is empty, as when the last node
-// returns with another address, it asks whether a nil host is local.
+// noHostIsRemote prevents a panic in gocql 1.7, which asks whether a nil host is local while its token ring is
+// empty. That happens, for example, when the last node comes back with another address.
 type noHostIsRemote struct{ gocql.HostSelectionPolicy }
 
 func (p noHostIsRemote) IsLocal(h *gocql.HostInfo) bool {

@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// latestTable has the liked rows of item_likes by time. It is optional, and every store that finds
-// it keeps it up to date. Its partitions are those of item_likes, so one batch writes both at once.
+// latestTable holds the liked rows of item_likes, ordered by time. It is optional, and every store that finds it
+// keeps it up to date. Its partitions are those of item_likes, so one batch writes both at once.
 const (
 	latestTable  = "item_latest"
 	createLatest = `CREATE TABLE IF NOT EXISTS %s.item_latest (

@@ -139,9 +139,9 @@ func (s *Store) putByItem(batch *gocql.Batch, r store.SlotEdge) {
 // forGood gives a deletion a timestamp above every write, including writes in flight.
 const forGood = " USING TIMESTAMP 9223372036854775806"
 
-// ByItem implements [store.Registers] with one statement over all stripes. Users are spread evenly,
-// so each stripe is asked for a little more than its part of the page, and the page ends where
-// the first of them does.
+// ByItem implements [store.Registers] with one statement over all stripes. Users are spread evenly, so each
+// stripe is asked for a little more than its part of the page, and the page ends as soon as one stripe has
+// supplied all the rows requested from it.
 func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, limit int) (rs []store.SlotEdge, more bool, err error) {
 	stripes := make([]int, max(1, s.cfg.Stripes))
 	for i := range stripes {
@@ -174,8 +174,8 @@ func (s *Store) ByUser(ctx context.Context, c likes.Counter, user likes.UserID, 
 	return append(rs, rest...), err
 }
 
-// DropUser implements [store.Registers] with range deletions: a tombstone for each row would make
-// Cassandra refuse to read a user who had many.
+// DropUser implements [store.Registers] with range deletions, because a tombstone for each row would make
+// Cassandra refuse to read a user who had many likes.
 func (s *Store) DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item) error {
 	if through == (likes.Item{}) {
 		through = likes.Item{Type: math.MaxInt16}

@@ -28,8 +28,8 @@ func userRoutingKey(user likes.UserID) []byte {
 	return binary.BigEndian.AppendUint64(nil, uint64(user)) //nolint:gosec // the bits are the number
 }
 
-// nodeOf returns the node that the driver would ask for a partition, or nil. Any node gives the
-// right answer, so it does not matter if that has changed by then.
+// nodeOf returns the node that the driver would ask for a partition, or nil. Any node gives the right answer, so
+// it does not matter if the choice is outdated when the request is sent.
 func (s *Store) nodeOf(routingKey []byte) *gocql.HostInfo {
 	on, policy := s.session.Load(), s.policy.Load()
 	if on == nil || policy == nil {

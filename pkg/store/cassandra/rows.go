@@ -12,10 +12,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// registerColumns are what every read selects.
+// registerColumns is the start of every query that reads registers.
 const registerColumns = "SELECT counter, item_type, item_id, user_id, state, WRITETIME(state) FROM "
 
-// A state is a byte that is 1 for an unlike, and when the like began in microseconds since 1970.
+// An encoded state is one byte, which is 1 for an unlike, followed by the like's start time in Unix microseconds.
 const stateLen = 1 + 8
 
 func stateOf(r likes.Register) []byte {

@@ -28,7 +28,7 @@ var tables = []struct{ name, create string }{
 	) WITH CLUSTERING ORDER BY (counter ASC, item_type ASC, item_id DESC) AND compaction = {'class': 'LeveledCompactionStrategy'}`},
 }
 
-// schemaTimeout is the least time for a statement that changes the schema.
+// schemaTimeout is the minimum timeout for a statement that changes the schema.
 const schemaTimeout = time.Minute
 
 // Found describes the cluster and the keyspace.
@@ -40,9 +40,9 @@ type Found struct {
 	// that it lacks.
 	Replication map[string]string
 	Missing     []string
-	// CommitLog is commitlog_sync of the node that answered, "" if it does not say.
+	// CommitLog is the commitlog_sync setting of the node that responded, or "" if the node does not expose it.
 	CommitLog string
-	// RestrictsTimestamps: the node is a ScyllaDB that refuses timestamps far from its clock.
+	// RestrictsTimestamps means that the node is a ScyllaDB that refuses timestamps far from its clock.
 	RestrictsTimestamps bool
 
 	scylla bool
@@ -132,7 +132,7 @@ func inspect(ctx context.Context, s *gocql.Session, c Config) (f Found, err erro
 	if err != nil {
 		return f, likes.Errorf(likes.ErrUnavailable, "inspect %v: %w", c, err)
 	}
-	// Cassandra and ScyllaDB show their settings in different tables, and hosted services in none.
+	// Cassandra and ScyllaDB show their settings in different tables. Hosted services do not show them.
 	setting := func(name string) (value string) {
 		for _, table := range []string{"system_views.settings", "system.config"} {
 			if query("SELECT value FROM "+table+" WHERE name = ?", name).Scan(&value) == nil {
@@ -172,7 +172,7 @@ func SchemaUp(ctx context.Context, c Config) (made []string, err error) {
 			statements = append(statements, fmt.Sprintf(t.create, c.Keyspace))
 		}
 	}
-	for _, cql := range statements { // the driver waits until all nodes agree on each
+	for _, cql := range statements { // after each statement, the driver waits for schema agreement
 		if err := s.Query(cql).WithContext(ctx).Exec(); err != nil {
 			return nil, likes.Errorf(likes.ErrUncertain, "make the schema of %v; it is safe to run the command again: %w", c, err)
 		}

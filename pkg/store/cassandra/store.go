@@ -80,7 +80,7 @@ func (s *Store) Ping(ctx context.Context) error {
 	if err := read(); !errors.Is(err, gocql.ErrNoConnections) {
 		return err
 	}
-	if err := s.dial(context.WithoutCancel(ctx), old); err != nil { // it may take longer than a probe
+	if err := s.dial(context.WithoutCancel(ctx), old); err != nil { // dialing may outlast the probe's timeout
 		return err
 	}
 	return read()

@@ -12,8 +12,8 @@ import (
 	"github.com/gocql/gocql"
 )
 
-// tlsDialer replaces the driver's dialer, which accepts a discovered node only if its certificate has its IP address,
-// and waits without limit for the handshake of a node that hangs.
+// tlsDialer replaces the driver's dialer, which has two drawbacks. It requires a discovered node's certificate
+// to list the node's IP address, and it waits forever for the handshake of a hung node.
 type tlsDialer struct{ Config }
 
 func (d tlsDialer) DialHost(ctx context.Context, host *gocql.HostInfo) (*gocql.DialedHost, error) {
@@ -37,8 +37,8 @@ func (d tlsDialer) DialHost(ctx context.Context, host *gocql.HostInfo) (*gocql.D
 	return &gocql.DialedHost{Conn: conn, DisableCoalesce: true}, nil
 }
 
-// verify accepts a trusted certificate for the server name. Without one, it must be for the node's
-// address or for a host in Addrs.
+// verify accepts a trusted certificate for the server name. If no server name is configured, the certificate
+// must be for the node's address or for a host in Addrs.
 func (d tlsDialer) verify(chain []*x509.Certificate, ip net.IP) error {
 	leaf, options := chain[0], x509.VerifyOptions{Roots: d.TLS.RootCAs, Intermediates: x509.NewCertPool()}
 	for _, c := range chain[1:] {

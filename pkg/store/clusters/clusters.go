@@ -44,7 +44,7 @@ var _ DB = (*Store)(nil)
 // must check the key, as pkg/store/postgres does.
 func New(m shard.Map, dbs []DB) (*Store, error) { return Following(slots.Static(m), dbs) }
 
-// Following is New for databases between which slots move.
+// Following is like New, but follows the slot map as slots move between the databases.
 func Following(f *slots.Follower, dbs []DB) (*Store, error) {
 	if n := len(dbs); n < 1 || n > shard.MaxClusters {
 		return nil, likes.Errorf(likes.ErrInvalid, "%d databases, want 1 to %d", n, shard.MaxClusters)
@@ -136,8 +136,8 @@ func put[T any](p part, some, all []T) {
 	}
 }
 
-// together runs f for 0 to n-1 at the same time and returns their errors by number; the
-// last one runs here, so that a call for one database costs no goroutine.
+// together calls f(0) to f(n-1) concurrently and returns their errors by index. The last call runs in the
+// caller's goroutine, so that a call for one database starts no goroutine.
 func together(n int, f func(i int) error) []error {
 	errs := make([]error, n)
 	var others sync.WaitGroup

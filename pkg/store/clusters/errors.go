@@ -17,7 +17,7 @@ type PartialError struct {
 	errs  []error // by database; nil for those that answered
 }
 
-// Of returns why an item was not read; nil if it was.
+// Of returns the error that prevented reading item, or nil if item was read.
 func (e *PartialError) Of(item likes.Item) error {
 	if c := e.slots.Cluster(item); c < len(e.errs) {
 		return e.errs[c]

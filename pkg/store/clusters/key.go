@@ -10,7 +10,7 @@ import (
 // OneKey checks that all databases hash erased users with the same key.
 type OneKey struct {
 	mu   sync.Mutex
-	hash store.UserHash // of user 1; zero: none has answered
+	hash store.UserHash // the hash of user 1; zero until a database has responded
 }
 
 // Accept returns ErrInvalid if a database's hash of user 1 differs from the first one seen.

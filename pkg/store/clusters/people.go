@@ -91,7 +91,7 @@ func sum(all []record) store.Erasure {
 	}
 	for _, r := range all {
 		if !r.finished() {
-			e.Finished = r.Finished // zero
+			e.Finished = r.Finished // zero, since r is unfinished
 		}
 	}
 	return e

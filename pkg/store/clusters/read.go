@@ -8,8 +8,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Counts implements [store.Edges] with one query in each database that is concerned;
-// see [PartialError].
+// Counts implements [store.Edges] with one query in each database that owns any of the items; see [PartialError].
 func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
 	s = s.now()
 	return byItem(s, items, out, func(db DB, items []likes.Item, out []store.CountRow) error {

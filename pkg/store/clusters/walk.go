@@ -11,7 +11,7 @@ import (
 // strand is a scan's position in one database.
 type strand struct {
 	members []likes.Member
-	next    likes.Edge // zero: it has ended
+	next    likes.Edge // zero once the scan has ended
 }
 
 // WalkEdges implements [store.Walker]. Each database reads its share of the
@@ -117,7 +117,7 @@ func (s *Store) sum(ask func(DB) (int64, error)) (sum int64, err error) {
 	return sum, nil
 }
 
-// source is a user's likes in one database, page by page.
+// source pages through a user's likes in one database.
 type source struct {
 	page []likes.Member
 	read likes.Item // the last item read, even if another database owns it

@@ -80,7 +80,7 @@ func (s *Store) settled(parts []part, n int, item func(i int) likes.Item) error 
 	return nil
 }
 
-// tell returns the id of one of the dirty rows that the parts left.
+// tell sets *dirty to the id of one of the dirty rows that the parts inserted.
 func tell(dirty *int64, parts []part, ids []int64) {
 	if dirty == nil {
 		return
@@ -124,7 +124,7 @@ func (s *Store) Forget(ctx context.Context, before time.Time, limit int) (forgot
 	return forgotten, err
 }
 
-// ProbeWrite implements [store.WriteProber]: all of them must take writes.
+// ProbeWrite implements [store.WriteProber]. Every database must accept writes.
 func (s *Store) ProbeWrite(ctx context.Context) error {
 	return s.all(func(_ int, db DB) error { return db.ProbeWrite(ctx) })
 }

@@ -102,7 +102,7 @@ func (l *Log) Append(ctx context.Context, parts []store.Part) {
 	}
 }
 
-// request returns the request to a broker.
+// request returns the produce request for the given leader, adding one to all if needed.
 func (l *Log) request(all *[]*request, leader int) *request {
 	for _, r := range *all {
 		if r.leader == leader {

@@ -22,7 +22,7 @@ import (
 type Config struct {
 	// Addrs are some of the brokers, as HOST:PORT.
 	Addrs []string
-	// Topic has Partitions, a power of two up to 4096: [shard.CheckTopic].
+	// Topic is the topic's name. Partitions is a power of two up to 4096; see [shard.CheckTopic].
 	Topic      string
 	Partitions int
 	// Create creates a missing topic, with the replication, MinISR and Retention given here.

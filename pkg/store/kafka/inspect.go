@@ -33,25 +33,25 @@ type Inspection struct {
 	// MinISR is min.insync.replicas: how many replicas have a record before it is
 	// acknowledged.
 	MinISR int
-	// Unclean is unclean.leader.election.enable: a replica that is behind may become the
-	// leader, and the others then drop what it does not have.
+	// Unclean is unclean.leader.election.enable. If it is set, a lagging replica may become the leader, and the
+	// records that it lacks are lost.
 	Unclean bool
 	// Retention is retention.ms, and RetentionBytes is retention.bytes per partition. Records beyond either are
 	// deleted even if unread. Negative means no limit.
 	Retention      time.Duration
 	RetentionBytes int64
-	// Compacted: cleanup.policy keeps the last record of each key only. A key here is an
-	// item, so all but one of its operations would be lost.
+	// Compacted means that cleanup.policy keeps the last record of each key only. A key here is an item, so all
+	// but one of its operations would be lost.
 	Compacted bool
 	// AppendTime means that message.timestamp.type makes the broker overwrite record timestamps.
 	AppendTime bool
-	// MaxMessage is max.message.bytes, of one append to one partition.
+	// MaxMessage is max.message.bytes, which limits one append to one partition.
 	MaxMessage int
 	// Hidden is the error from reading the topic's settings, or nil.
 	Hidden error
-	// Refused says why a missing topic cannot be created; nil if it can.
+	// Refused is the reason why a missing topic cannot be created, or nil if it can be.
 	Refused error
-	// NoRead and NoWrite: the user lacks that right on the topic.
+	// NoRead and NoWrite mean that the user lacks permission to read or write the topic.
 	NoRead, NoWrite bool
 }
 

@@ -22,8 +22,8 @@ const (
 	seekEvery = time.Second
 )
 
-// Late is a topic whose brokers may be down when an instance starts. It is opened on first
-// use and, since the dead-letter topic may go unused for long, in the background too.
+// Late is a topic whose brokers may be down when an instance starts. It is opened on first use. Opening is also
+// retried in the background, because the dead-letter topic may go unused for a long time.
 type Late struct {
 	cfg   Config
 	found atomic.Pointer[Log]

@@ -134,8 +134,8 @@ func Remedy(partitions int) string {
 	return fmt.Sprintf("set kafka.partitions to %d, or kafka.topic and kafka.dead_letter_topic to new names (see docs/tier-3.md#changing-the-topic)", partitions)
 }
 
-// create creates the topic, or with onlyAsk checks that it could. It succeeds
-// if the topic already exists.
+// create creates the topic. If onlyAsk is set, it only checks that the topic could be created. It succeeds if
+// the topic already exists.
 func (l *Log) create(ctx context.Context, onlyAsk bool) error {
 	r, err := l.client.CreateTopics(ctx, &driver.CreateTopicsRequest{ValidateOnly: onlyAsk, Topics: []driver.TopicConfig{{
 		Topic: l.cfg.Topic, NumPartitions: l.cfg.Partitions, ReplicationFactor: l.cfg.Replication,

@@ -57,8 +57,8 @@ func (l *Log) Since(ctx context.Context, t time.Time) ([]int64, error) {
 	return since, nil
 }
 
-// offsets returns each partition's offset at a time in milliseconds since 1970, -1 if it has
-// nothing that new; or at the driver's FirstOffset or LastOffset.
+// offsets returns each partition's offset at the given Unix time in milliseconds, or -1 for a partition with no
+// record that recent. at may also be the driver's FirstOffset or LastOffset.
 func (l *Log) offsets(ctx context.Context, at int64) ([]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
 	defer cancel()

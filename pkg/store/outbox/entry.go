@@ -14,7 +14,7 @@ import (
 // entries. The Postgres triggers write the same format.
 type Kind byte
 
-// The kinds of rows with entries say where the edges are stored. The others are markers.
+// SQL and Registers are rows with entries, named after where the edges are stored. The other kinds are markers.
 const (
 	SQL       Kind = 1
 	Registers Kind = 2
@@ -27,7 +27,7 @@ const (
 	UseRegisters Kind = 7
 )
 
-// Use returns the marker that makes the feed follow the registers, or else the SQL edges.
+// Use returns the marker that makes the feed follow the registers or, if registers is false, the SQL edges.
 func Use(registers bool) Kind {
 	if registers {
 		return UseRegisters

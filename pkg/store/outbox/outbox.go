@@ -1,8 +1,8 @@
 // Package outbox is the SQL stores' side of the change feed (pkg/changes).
 //
-// While a database records, each transaction that writes edges or tallies also adds a row to its
-// outbox. The row packs all of the transaction's writes, which costs far less than a row for each.
-// It gets its id while the edges are locked, so the rows of one edge are in commit order.
+// While recording is on, each transaction that writes edges or tallies also adds a row to its outbox. The row
+// packs all of the transaction's writes, which costs far less than a row for each. It gets its id while the
+// edges are locked, so the rows of one edge are in commit order.
 package outbox
 
 import (
@@ -19,8 +19,8 @@ import (
 type Store interface {
 	// Recording reports whether writes go to the outbox.
 	Recording(ctx context.Context) (bool, error)
-	// Record starts or stops recording, for all processes. If that changes anything, it empties
-	// the derived tables, which have a gap, unless keep is set.
+	// Record starts or stops recording, for all processes. If the state changes and keep is false, it also
+	// empties the derived tables, because they would have a gap.
 	Record(ctx context.Context, on, keep bool) error
 	// Mark adds a row without entries to the outbox and returns its id, or 0 if nothing is recorded.
 	Mark(ctx context.Context, k Kind) (int64, error)

@@ -16,12 +16,11 @@ import (
 const auditTimeout = 10 * time.Minute
 
 const (
-	// walkSQL is a loose index scan. Each next key is the least of every set's
-	// next counter and the next item with edges, one index descent each. Skipping
-	// an item therefore costs the same regardless of its edges, and tallies cost
-	// nothing. The counter column is kept out of the row comparison, or each
-	// descent would scan from the set's start. $1 to $3 are the key to start
-	// after, $4 the limit, and $5 the set counters.
+	// walkSQL is a loose index scan. Each step finds the next counter of every set and the next item with edges,
+	// with one index descent each, and takes the lowest of these keys. Skipping an item therefore costs the same
+	// regardless of its edges, and tallies cost nothing. The counter column is kept out of the row comparison,
+	// or each descent would scan from the set's start. $1 to $3 are the key to start after, $4 the limit, and $5
+	// the set counters.
 	walkSQL = `
 with recursive sets as materialized (
 	select id from unnest($5::smallint[]) as possible(id)
@@ -78,8 +77,8 @@ fix as (
 select edges, coalesce(stored, 0), stored is null from m`
 )
 
-// Audit implements [store.Auditor]. The step's snapshot is held until it ends:
-// prefer many steps to large ones.
+// Audit implements [store.Auditor]. The step's snapshot is held until it ends, so prefer many small steps to a
+// few large ones.
 func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Audit, error) {
 	if limit < 1 {
 		return store.Audit{}, likes.Errorf(likes.ErrInvalid, "an audit of %d counters, want 1 or more", limit)

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// $1 to $8 are the rows, $9 and $10 their users with their hashes.
+	// $1 to $8 hold the rows. $9 and $10 hold the rows' users and those users' hashes.
 	bulkRowsSQL = `
 with erased as materialized (
 	select u.id from unnest($9::bigint[], $10::uuid[]) as u(id, hash)

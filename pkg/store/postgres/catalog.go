@@ -104,8 +104,7 @@ func (s *Store) put(ctx context.Context, what, statement string, names []likes.U
 		if answered {
 			return nil
 		}
-		// Nothing changed: a user is erased, the deadline passed, or see
-		// putItemSQL.
+		// The statement returned no row. A user is erased, the deadline passed, or it raced with an insert (see putItemSQL).
 		var gone bool
 		if refused, gone = s.anyErased(ctx, names); gone {
 			return nil
@@ -170,8 +169,8 @@ func (s *Store) Blocked(ctx context.Context, viewer likes.UserID, users []likes.
 	})
 }
 
-// Totals implements [store.Catalog] with one statement. It reads all that the user
-// likes and owns, so it takes longer the more that is.
+// Totals implements [store.Catalog] with one statement. Its cost grows with the number of items that the user
+// likes and owns.
 func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, error) {
 	if err := likes.CheckUser(user); err != nil {
 		return store.Totals{}, err

@@ -14,12 +14,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// Config holds the connection settings and limits. No value means "unlimited".
+// Config holds the connection settings and limits. None of the limits can be disabled.
 type Config struct {
-	// DSN is a connection string in URL or key=value form; PGHOST and the other variables of libpq fill in what it
-	// leaves out. It may name several hosts, a primary and its replicas: each connection goes to the first one that
-	// takes writes, so a replica that was promoted is found without a restart. Unresponsive hosts are tried last. The
-	// DSN may name a pooler in any mode. Its search_path parameter says in which schema the tables are.
+	// DSN is a connection string in URL or key=value form; PGHOST and the other variables of libpq fill in
+	// missing settings. It may name several hosts, a primary and its replicas. Each connection goes to the first
+	// one that takes writes, so a replica that was promoted is found without a restart. Unresponsive hosts are
+	// tried last. The DSN may name a pooler in any mode. Its search_path parameter selects the schema that holds
+	// the tables.
 	DSN string
 	// MaxConns bounds the pool, 1 or more. Every lane of writes uses one.
 	MaxConns int
@@ -37,8 +38,7 @@ type Config struct {
 	// commands, whose configuration may omit the cache. If neither is set for
 	// such a database, Open logs a warning.
 	FollowCached bool
-	// AllowUnsafe lets Open succeed although the server can lose what it has
-	// acknowledged (see [Store.CheckDurability]).
+	// AllowUnsafe lets Open succeed even if the server can lose acknowledged writes (see [Store.CheckDurability]).
 	AllowUnsafe bool
 	// Late lets Open succeed while the database is down. The startup checks then
 	// run on first use, and calls return ErrUnavailable until they pass. It
@@ -111,7 +111,7 @@ func (c Config) pool() (*pgxpool.Config, error) {
 	return p, nil
 }
 
-// dial sets the connect timeout, and application_name unless the DSN or PGAPPNAME does.
+// dial sets the connect timeout. It also sets application_name, unless the DSN or PGAPPNAME provides one.
 func dial(c *pgx.ConnConfig) {
 	if c.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
 		c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe // no named statements, see settings.go

@@ -54,7 +54,7 @@ from (select h, count(*) filter (where l) as liked, count(*) filter (where not l
 	from unnest($5::uuid[], $6::bool[]) as w(h, l) group by h order by h) r
 where e.user_hash = r.h`
 
-	// The first column says what a row is, and the second its position in the query, from 1.
+	// The first column is the row's kind. The second is its position in the query, counting from 1.
 	readCountsSQL = `
 select 0::smallint, 0::bigint, epoch, 0::bigint, (select convert_to(topic, 'UTF8') from likectl_placements where topic > '' and turn_since is not null)
 from likectl_meta where id
@@ -76,7 +76,7 @@ select 3::smallint, n, l.next, 0, (select redo from likectl_redo where $9::bool 
 from unnest($8::smallint[]) with ordinality as i(p, n)
 cross join lateral (select next from likectl_log where topic = $1::text and partition = i.p offset 0) l`
 
-	// The lock waits for a window under way, and then sees its offset.
+	// Taking the lock waits for any window in progress, so the statement sees that window's offset.
 	clearRedoSQL = `
 with held as materialized (
 	select from likectl_log where topic = $1::text and partition = $2::smallint and epoch = $3::bigint and next = $4::bigint for share)

@@ -95,8 +95,8 @@ select n, true, 0::bigint, 9223372036854775807
 from unnest($5::bigint[], $6::uuid[]) as i(n, h)
 cross join lateral (select from erasures where user_hash = i.h and begun_at > '-infinity' offset 0) e`
 
-	// The commit need not be durable, so it waits neither for the disk nor for a replica: set_config is for this
-	// transaction only. Rows locked by another cleaner are skipped. Migration 16 explains drops_sets.
+	// The commit need not be durable, so it waits neither for the disk nor for a replica. set_config affects
+	// this transaction only. Rows locked by another cleaner are skipped. Migration 16 explains drops_sets.
 	cleanSQL = `
 delete from cache_dirty where ctid = any(array(
 	select ctid from cache_dirty where id = any($1::bigint[]) and (select set_config('synchronous_commit', 'off', true)) = 'off'

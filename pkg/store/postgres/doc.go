@@ -51,13 +51,11 @@
 //
 // # Each log record counts once
 //
-// A window ([Store.CommitWindow]) is a pipeline of statements in one
-// transaction. The first locks the partitions' rows and fails unless leases and
-// offsets match. It is a function, so that it reads them after locking. Then
-// come first likes, other replays, and events. The first two lock in key order
-// separately, so a window can deadlock with an import; one of them is retried.
-// An advisory lock separates rewinds from windows, because a rewind raises the
-// epoch of all partitions.
+// A window ([Store.CommitWindow]) is a pipeline of statements in one transaction. The first locks the
+// partitions' rows and fails unless leases and offsets match. It is a function, so that it reads them after
+// locking. The next statements write first-time likes, other replays, and events. The likes and the replays lock
+// in key order separately, so a window can deadlock with an import; one of them is retried. An advisory lock
+// separates rewinds from windows, because a rewind raises the epoch of all partitions.
 //
 // # Session settings
 //

@@ -33,7 +33,8 @@ func (s *Store) CheckDurability(ctx context.Context) ([]Finding, error) {
 	return found, nil
 }
 
-// serviceSQL names a service that replaces Postgres's storage with a replicated one, or is "".
+// serviceSQL selects the name of the hosted service, if it is one that replaces Postgres's storage with
+// replicated storage. Otherwise it selects "".
 const serviceSQL = `case when coalesce(current_setting('neon.timeline_id', true), '') <> '' then 'Neon'
 	when to_regproc('aurora_version') is not null then 'Aurora' else '' end`
 

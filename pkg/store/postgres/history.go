@@ -14,9 +14,9 @@ const (
 	// startedSQL identifies one run of a server. It needs no privileges.
 	startedSQL = "(extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint"
 
-	// timelineSQL is the server's timeline. On a primary it is the first 8 hexadecimal digits
-	// of a WAL segment's name. A standby writes no WAL: it follows the newer of the timeline
-	// that it receives and the one that it has begun to replay.
+	// timelineSQL is the server's timeline. On a primary it is the first 8 hexadecimal digits of a WAL segment's
+	// name. A standby writes no WAL, so its timeline is the one being received or the one being replayed,
+	// whichever is newer.
 	timelineSQL = `case when pg_is_in_recovery()
 	then greatest((select timeline_id from pg_control_checkpoint()), (select max(received_tli) from pg_stat_wal_receiver))
 	else ('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::bigint end`

@@ -31,7 +31,7 @@ type Inspection struct {
 	// Partitions is the number of edge partitions, or 1 if the table is unpartitioned.
 	Partitions int
 	Durability []Finding
-	// ReadOnly: a standby, or one that refuses writes by default.
+	// ReadOnly means that the server is a standby or rejects writes by default.
 	ReadOnly bool
 	// Connections is this role's connection limit in this database, including
 	// open ones. Others counts the connections of other roles and databases that
@@ -45,7 +45,7 @@ type Inspection struct {
 	Visible int
 	// ReplicasHidden means that the role may not list replicas at all.
 	ReplicasHidden bool
-	// Archiving: the log is archived, so that a backup can be rolled forward.
+	// Archiving means that the WAL is archived, so that a backup can be rolled forward.
 	Archiving  bool
 	Autovacuum bool
 	// Longest is how long the oldest transaction in this database has been open.
@@ -56,14 +56,14 @@ type Inspection struct {
 	// nil.
 	UserHash store.UserHash
 	Erased   int64
-	// Secret is the fingerprint of the instances' secret, empty before the first has started.
+	// Secret is the fingerprint of the instances' secret, or "" until the first instance has started.
 	Secret string
 	// Pooled means that the connection goes through a pooler, which manages the
 	// server's connection limit.
 	Pooled bool
 	// Service is Neon or Aurora, whose storage is replicated below Postgres; else "".
 	Service string
-	// NoTimeline: the role may not read the timeline, so every restart counts as a failover.
+	// NoTimeline means that the role may not read the timeline, so every restart counts as a failover.
 	NoTimeline bool
 	// Grantees are the roles, other than this one and the owner, with privileges on the tables in the schema
 	// Namespace. Denied are the privileges that this role lacks, such as "update on edges". Both are set only if
@@ -72,7 +72,7 @@ type Inspection struct {
 	Namespace        string
 }
 
-// TableHealth are the statistics of one table.
+// TableHealth holds the statistics of one table.
 type TableHealth struct {
 	Name       string
 	Live, Dead int64
@@ -81,8 +81,8 @@ type TableHealth struct {
 	Vacuumed time.Time
 	// Autovacuum is false where it is switched off for this table.
 	Autovacuum bool
-	// Age is how many transactions ago its oldest row was frozen. At 2^31 the
-	// server stops taking writes.
+	// Age is the age, in transactions, of the table's oldest unfrozen transaction id. At 2^31 the server stops
+	// taking writes.
 	Age int64
 }
 

@@ -37,7 +37,7 @@ join erasures e on e.user_hash = u.hash where e.finished_at is not null and not 
 insert into erasures (user_hash, begun_at, user_id, merged) values ($1::uuid, $2::timestamptz, $3::bigint, false) on conflict (user_hash) do nothing`
 )
 
-// errOtherKey says that a database has erased users of its own.
+// errOtherKey means that a database has already erased users under a different hash key.
 var errOtherKey = errors.New("it has erased users under a key of its own, so it cannot have that of the others: " +
 	"whom either has erased could be liked for again; take a database that is empty")
 

@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// journalKept is how long a row stays after its commit, at least.
+	// journalKept is the minimum time for which a row is kept after its commit.
 	journalKept = time.Minute
-	// maxChanges is the number of buckets from which it is cheaper to treat all as changed.
+	// maxChanges is the number of changed buckets at which it becomes cheaper to treat every bucket as changed.
 	maxChanges = 100_000
 
-	// A row is new if its writer had not begun or not ended in the previous snapshot, $1. The upper
-	// bound skips rows that a dump has brought from another cluster. Crash recovery can reuse
-	// transaction ids under the same postmaster; it shows in the time of the statistics' reset.
+	// A row is new if its writer had not begun or not ended in the previous snapshot, $1. The upper bound skips
+	// rows that a dump has brought from another cluster. Crash recovery can reuse transaction ids under the same
+	// postmaster. The query detects a recovery by the time at which the statistics were last reset.
 	journalSQL = `
 select pg_current_snapshot()::text, concat(` + startedSQL + `, ' ', (select extract(epoch from stats_reset) from pg_stat_bgwriter)), array(
 	select unnest(buckets) from likectl_journal

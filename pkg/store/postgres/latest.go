@@ -25,8 +25,8 @@ order by liked_at desc, user_id desc limit $6::bigint`
 
 type tableName struct{ Schema, Name string }
 
-// IndexByTime creates the index that LatestLikers needs, without blocking writes, and reports
-// whether it was missing. It replaces what an interrupted call has left.
+// IndexByTime creates the index that LatestLikers needs, without blocking writes, and reports whether it was
+// missing. It replaces any invalid index left by an interrupted call.
 func IndexByTime(ctx context.Context, dsn string) (made bool, err error) {
 	err = withSchema(ctx, dsn, func(on session) error {
 		rows, err := on.Query(ctx, unindexedSQL)
@@ -43,7 +43,7 @@ func IndexByTime(ctx context.Context, dsn string) (made bool, err error) {
 				fmt.Sprintf("create index concurrently %s_by_time on %s (counter, item_type, item_id, liked_at, user_id) where liked",
 					t.Name, pgx.Identifier{t.Schema, t.Name}.Sanitize()),
 			} {
-				// On the bare connection: the session would wrap it in a transaction.
+				// Use the bare connection, because the session would wrap the statement in a transaction.
 				if err := on.PgConn().Exec(ctx, sql).Close(); err != nil {
 					return fmt.Errorf("index the likers by time; it is safe to run the command again: %w", err)
 				}

@@ -18,8 +18,9 @@ from (select unnest($1::smallint[]) as c, unnest($2::smallint[]) as t, unnest($3
 	generate_series(1::bigint, cardinality($3::bigint[])) as n) i
 cross join lateral (select count, version from counters where counter = i.c and item_type = i.t and item_id = i.id offset 0) k`
 
-	// A row of r asks for a range of the item ids in $6. In most counters a user has fewer edges than
-	// a page has items, so the shorter list is looked up, and the result may have other items too.
+	// Each row of r selects a range of the item ids in $6. For most counters, a user has fewer edges than a page
+	// has items. The query looks up whichever list is shorter, so the result may include items that were not
+	// requested.
 	mixedRegistersSQL = `
 select r.skip, r.size, i.id, e.liked, e.clock, e.liked_at
 from (select unnest($1::bigint[]) as u, unnest($2::smallint[]) as c, unnest($3::smallint[]) as t,

@@ -63,7 +63,7 @@ func (p pool) transact(ctx context.Context, f func(pgx.Tx) error) error {
 	return p.useCurrent(ctx, func(on session) error { return pgx.BeginFunc(ctx, on, f) })
 }
 
-// connectTo opens a connection outside any pool, for commands. It sets nothing for its session.
+// connectTo opens a connection outside any pool, for commands. It changes no session settings.
 func connectTo(ctx context.Context, dsn string) (session, error) {
 	c, err := pgx.ParseConfig(dsn)
 	if err != nil {

@@ -39,7 +39,7 @@ func (s *Store) LoadMigration(ctx context.Context) (record []byte, err error) {
 }
 
 const (
-	// The lock is that of likectl_fence, and is needed only if a writer is removed.
+	// This takes the same lock as likectl_fence. It is needed only if a writer is removed.
 	fenceLockSQL = `
 select pg_advisory_xact_lock(hashtextextended('likectl_fence', 'counters'::regclass::oid::bigint))
 where not exists (select from likectl_migration where id and (writers <@ $1::text[] or version >= $2::bigint))`
@@ -49,8 +49,8 @@ insert into likectl_migration as m (version, record, writers) values ($1::bigint
 on conflict (id) do update set version = excluded.version, record = excluded.record, writers = excluded.writers
 where m.version < excluded.version`
 
-	// Writes queue behind a wait for the fence's lock. So the first waits are short, and only a
-	// database that is slow anyway gets longer ones.
+	// Writes queue behind a transaction that waits for the fence's lock. The lock timeout therefore starts
+	// short, and grows only on a database that is slow anyway.
 	firstFenceWait, lastFenceWait = 30 * time.Millisecond, 2 * time.Second
 )
 
@@ -79,7 +79,7 @@ func (s *Store) SaveMigration(ctx context.Context, version int64, record []byte,
 	}
 }
 
-// A lost heartbeat is sent again, so it does not wait for the disk.
+// A lost heartbeat is sent again, so its commit need not wait for the disk.
 const heartbeatSQL = `
 insert into likectl_peers (name, state, heard)
 select $1::text, $2::text::json, clock_timestamp() where set_config('synchronous_commit', 'off', true) = 'off'
@@ -107,7 +107,7 @@ func (s *Store) Peers(ctx context.Context, forget time.Duration) (peers []regist
 	return peers, err
 }
 
-// RemovePeer implements [registry.Registry]. The rows of instances that died long ago go too.
+// RemovePeer implements [registry.Registry]. It also deletes the rows of instances that died long ago.
 func (s *Store) RemovePeer(ctx context.Context, name string) error {
 	return s.registryCall(ctx, "remove an instance from the list", func(ctx context.Context) error {
 		return s.pool.transact(ctx, func(tx pgx.Tx) error {
@@ -125,7 +125,7 @@ func (s *Store) AllowTopic(ctx context.Context, topic string) error {
 	})
 }
 
-// Stores with a [Config.Writer] use a different application name. Commands have none, but their sessions are brief.
+// Stores with a [Config.Writer] use a different application name. Commands have no Writer, but their sessions are brief.
 const unnamedSQL = `
 select count(*) from pg_stat_activity
 where datname = current_database() and application_name = 'likectl' and pid <> pg_backend_pid()`

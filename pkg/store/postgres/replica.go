@@ -85,12 +85,12 @@ type Lag struct {
 	// [Store.LogEnd] is the only proof of freshness. Without pg_read_all_stats,
 	// the timeline may be out of date for minutes after a promotion.
 	Replayed Place
-	// Behind is the age of the last commit that is replayed, by the replica's clock;
-	// 0 on a server that is no standby, or that has not replayed one since its start.
-	// While nobody writes to the primary it grows, although nothing is missing.
+	// Behind is the age of the last replayed commit, by the replica's clock. It is 0 if the server is not a
+	// standby or has replayed no commit since it started. It grows while the primary is idle, even though
+	// nothing is missing.
 	Behind time.Duration
-	// CaughtUp: a primary is connected and all that it sent is replayed. A network that
-	// swallows packets leaves this true until the server's wal_receiver_timeout.
+	// CaughtUp means that a primary is connected and all WAL received from it has been replayed. A network that
+	// drops packets leaves this true until the server's wal_receiver_timeout.
 	CaughtUp bool
 	// Promoted means that the server is no longer a standby.
 	Promoted bool
@@ -122,8 +122,8 @@ func (r *Replica) Lag(ctx context.Context) (Lag, error) {
 	return lag, nil
 }
 
-// LogEnd returns the end of the primary's log: a replica that has replayed it shows
-// whatever was committed before the call.
+// LogEnd returns the end of the primary's WAL. A replica that has reached this position has every commit made
+// before the call.
 func (s *Store) LogEnd(ctx context.Context) (end Place, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

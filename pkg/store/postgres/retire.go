@@ -51,7 +51,7 @@ func (s *Store) DropEdgeCounts(ctx context.Context) error {
 	return s.truncate(ctx, "edge_counts, likectl_redo, likectl_placements")
 }
 
-// truncate waits for its locks only briefly, since everybody else would wait behind it.
+// truncate empties tables. It uses a short lock timeout, because other statements queue behind it while it waits.
 func (s *Store) truncate(ctx context.Context, tables string) error {
 	return s.transact(ctx, "empty "+tables, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, "set local lock_timeout = 100; truncate "+tables)

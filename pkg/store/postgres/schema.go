@@ -21,8 +21,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// The migrations and the table of those applied have goose's format. They are applied here
-// because goose holds a session lock, which a pooler would leave on somebody else's session.
+// The migration files and the version table use goose's format. This package applies the migrations itself,
+// because goose holds a session lock, which a pooler would leave on another client's session.
 //
 //go:embed migrations/*.sql
 var migrations embed.FS
@@ -30,8 +30,8 @@ var migrations embed.FS
 const (
 	// schemaVersion is the schema version that this program requires.
 	schemaVersion = 19
-	// A migration that waits for a table, such as for the end of a dump, blocks everybody
-	// behind it. So it waits only briefly, and tries again for up to a minute.
+	// A migration that waits for a table lock, for example during a dump, blocks all later statements on that
+	// table. It therefore waits only briefly, and retries for up to a minute.
 	tableWait, tablePause, tablePatience = "500ms", 2 * time.Second, time.Minute
 
 	// Serializes concurrent migrations.
@@ -83,9 +83,9 @@ var steps = sync.OnceValue(func() (all []step) {
 	return all
 })
 
-// SchemaUp applies the pending migrations, each in a transaction, and returns them. Several
-// processes may do so at once; they take turns. If a name that any of them needs is taken,
-// nothing is created. Where search_path in the DSN names one schema, that is created too.
+// SchemaUp applies the pending migrations, each in a transaction, and returns them. Several processes may do so
+// at once; they take turns. If a name that a pending migration needs is taken, nothing is created. If
+// search_path in the DSN names a single schema, that schema is created too.
 func SchemaUp(ctx context.Context, dsn string) ([]store.Migration, error) {
 	return SchemaUpPartitioned(ctx, dsn, 1)
 }
@@ -151,7 +151,7 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	return next.Migration, nil
 }
 
-// createSchema creates the one schema of the search path unless it exists.
+// createSchema creates the schema if the search path names exactly one and it is missing.
 func createSchema(ctx context.Context, on session) error {
 	if on.path == "" || strings.Contains(string(on.path), ",") {
 		return nil
@@ -167,7 +167,7 @@ func createSchema(ctx context.Context, on session) error {
 	return nil
 }
 
-// refuseClashes returns ErrInvalid if something else has a name that pending steps create.
+// refuseClashes returns ErrInvalid if a pending step would create an object whose name is already taken.
 func refuseClashes(ctx context.Context, on session, pending []step) error {
 	var names, taken []string
 	for _, s := range pending {
@@ -237,7 +237,7 @@ func withSchema(ctx context.Context, dsn string, f func(session) error) error {
 	return nil
 }
 
-// newerSchemaError says that this program is too old for a database of this version.
+// newerSchemaError is a database's schema version that is newer than this program supports.
 type newerSchemaError int64
 
 func (e newerSchemaError) Error() string {

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// ErrOtherSecret says that the instances on this database have another secret.
+// ErrOtherSecret means that the instances on this database use a different secret.
 var ErrOtherSecret = errors.New("the instances on this database have another secret")
 
 // ClaimSecret records the fingerprint of the instances' shared secret, if none is stored or replace is set. Otherwise

@@ -70,7 +70,7 @@ func age(e likes.Epoch) int64 { return timeline(e)<<(63-timelineBits) | metaEpoc
 // histories tracks the newest history seen on any connection.
 type histories struct{ newest atomic.Int64 }
 
-// see notes a history, unless it is older than one that has been seen.
+// see records the epoch's history. It fails if a newer history has already been seen.
 func (h *histories) see(epoch likes.Epoch) error {
 	for {
 		newest := h.newest.Load()

@@ -10,11 +10,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A pooler in transaction mode lends each transaction whichever server session is free, and
-// the next borrower may be another application. So behind a pooler nothing may outlive a
-// transaction: no SET, no named statement, no session lock. Its mode cannot be asked for, so
-// every pooler is treated that way. Each transaction then brings its settings along, in the
-// same round trip, and its statement is planned anew.
+// A pooler in transaction mode lends each transaction whichever server session is free, and the next borrower
+// may be another application. So behind a pooler nothing may outlive a transaction: no SET, no named statement,
+// no session lock. A pooler's mode cannot be queried, so every pooler is treated that way. Each transaction then
+// sends its own settings, in the same round trip, and its statement is planned anew.
 
 // pooled detects a connection pooler: the process id that it reports at startup differs from the server's.
 func pooled(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
@@ -65,7 +64,7 @@ func serverChanged(err error) bool {
 	return ok && pgErr.Code == "42704" && strings.Contains(pgErr.Message, changedSetting)
 }
 
-// searchPath is where the tables are; "" leaves it to the server.
+// searchPath is the search_path for the tables. If it is "", the server's default applies.
 type searchPath string
 
 // takePath removes search_path from the start-up parameters, where poolers refuse it.
@@ -75,7 +74,7 @@ func takePath(c *pgx.ConnConfig) searchPath {
 	return searchPath(path)
 }
 
-// column sets the path as one more column of a select; "" if there is none to set.
+// column returns an extra select column that sets the path, or "" if the path is empty.
 func (p searchPath) column(local bool) string {
 	if p == "" {
 		return ""
@@ -146,7 +145,7 @@ type lazyRow func(dest ...any) error
 
 func (r lazyRow) Scan(dest ...any) error { return r(dest...) }
 
-// closingRows call a function once they are closed or read to the end.
+// closingRows wraps rows, and calls a function once they are closed or read to the end.
 type closingRows struct {
 	pgx.Rows
 	done func()
@@ -199,8 +198,7 @@ func (p *pipeline) add(statement string, values *params) {
 	p.batch.ExecParams(p.on.texts[statement], values.all(), nil, binaryFormat(), binaryFormat())
 }
 
-// run hands each row to a function, with the number of its statement. Nil means that the
-// transaction has committed.
+// run hands each row to a function, with the number of its statement. A nil error means that the transaction has committed.
 func (p *pipeline) run(ctx context.Context, row func(statement int, values [][]byte)) error {
 	results := p.on.PgConn().ExecBatch(ctx, &p.batch)
 	n := 0

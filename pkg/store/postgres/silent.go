@@ -16,7 +16,7 @@ import (
 // its pool slot for 15 s while cancelling its statement (pgconn, asyncClose),
 // and each new one would try the dead host first.
 
-// farewell limits sending a cancel request. If that fails, statement_timeout ends the statement.
+// farewell is the timeout for sending a cancel request. If the request fails, statement_timeout ends the statement.
 const farewell = 500 * time.Millisecond
 
 // hangUpKey is where a connection keeps the function that closes its sockets.
@@ -42,7 +42,7 @@ func allowHangUp(ctx context.Context, c *pgx.ConnConfig) {
 	}
 }
 
-// hangUp ends the driver's wait for the server of a broken connection.
+// hangUp closes a broken connection's sockets, so that the driver stops waiting for the server.
 func hangUp(conn *pgx.Conn) {
 	end, ok := conn.PgConn().CustomData()[hangUpKey].(context.CancelFunc)
 	if !ok || !conn.IsClosed() {

@@ -27,8 +27,8 @@ select (pg_total_relation_size('counters') + pg_total_relation_size('edge_counts
 	+ (select coalesce(sum(pg_total_relation_size(oid)), 0) from (` + edgeTablesSQL + `) t))::bigint`
 )
 
-// scanSlots looks at up to limit rows after a key, and returns those of the slots. No index has
-// the slots, so a walk reads the whole table.
+// scanSlots examines up to limit rows after a key, and returns the ones in the given slots. Slots are not
+// indexed, so a complete scan reads the whole table.
 func scanSlots(ctx context.Context, tx pgx.Tx, t *tables.Table, of *shard.Set, after tables.Row, limit int) (page store.SlotPage[tables.Row, tables.Row], err error) {
 	scan, args := scanSQL(t, &after, limit)
 	// Always return the last row examined. Its key is the next position, and its number shows whether more rows
@@ -182,7 +182,7 @@ func (s *Store) SlotSizes(ctx context.Context) (sizes [shard.Slots]store.SlotSiz
 	return sizes, bytes, nil
 }
 
-// setBytes has a byte for each slot, 1 for those of the set.
+// setBytes encodes a set as one byte per slot, which is 1 if the slot is in the set.
 func setBytes(of *shard.Set) []byte {
 	b := make([]byte, shard.Slots)
 	for i, in := range of {

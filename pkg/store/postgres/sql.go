@@ -186,8 +186,7 @@ select user_id, liked_at from edges
 where counter = $1::smallint and item_type = $2::smallint and item_id = $3::bigint and user_id > $4::bigint and liked
 order by user_id limit $5::bigint`
 
-	// Two ranges of the index instead of one condition with "or", which would
-	// read all that lies before the page as well.
+	// Scan two ranges of the index. A single condition with "or" would also read every row before the page.
 	likedBySQL = `
 (select item_type, item_id, liked_at from edges
  where user_id = $1::bigint and counter = $2::smallint and item_type = $3::smallint and item_id < $4::bigint and liked

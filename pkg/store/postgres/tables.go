@@ -147,7 +147,7 @@ func deleteSQL(t *tables.Table, keys []tables.Row) (string, []any) {
 	return fmt.Sprintf("delete from %s t using %s where %s", t.Name, gone, sameKey(t)), args
 }
 
-// insertRows adds rows to a table t, with an action for those that exist, and returns how many it wrote.
+// insertRows inserts rows into t with the given ON CONFLICT action, and returns how many it wrote.
 func insertRows(ctx context.Context, tx pgx.Tx, t *tables.Table, rows []tables.Row, onConflict string) (int64, error) {
 	if len(rows) == 0 {
 		return 0, nil

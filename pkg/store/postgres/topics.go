@@ -13,7 +13,7 @@ import (
 var _ store.TopicTurns = (*Store)(nil)
 
 const (
-	// A turn that begins in the future is from before the clock went back.
+	// A turn with a start time in the future was taken before the clock was set back.
 	topicTurnSQL = `
 select turn_since is not null, not exists (
 	select from likectl_placements where turn_since between clock_timestamp() - $2::interval and clock_timestamp())
@@ -37,7 +37,7 @@ func (s *Store) TakeTurn(ctx context.Context, topic string, least time.Duration)
 			_, err := noRow(tx.QueryRow(ctx, topicTurnSQL, topic, least).Scan(&has, &free))
 			return err
 		}
-		if err := look(); err != nil || has || !free { // without pausing the other topic's windows
+		if err := look(); err != nil || has || !free { // check first, to avoid pausing the other topic's windows
 			return err
 		}
 		if _, err := tx.Exec(ctx, pauseWindowsSQL); err != nil {
@@ -53,8 +53,8 @@ func (s *Store) TakeTurn(ctx context.Context, topic string, least time.Duration)
 	return has && err == nil, err
 }
 
-// Spread reports whether all readers of a placed topic accept views in any stripe, and heartbeats
-// under a key for each database.
+// Spread reports whether all readers of a placed topic support the spread layout, in which views may be in any
+// stripe and each database has its own heartbeat key.
 func (s *Store) Spread(ctx context.Context, topic string) (bool, error) {
 	found, err := list(ctx, s, "read the topic's layout", func(b *bool) []any { return []any{b} }, "select spread from likectl_placements where topic = $1::text", topic)
 	return slices.Contains(found, true), err

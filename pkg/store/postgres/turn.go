@@ -38,7 +38,7 @@ select counter, item_type, item_id from counters
 tablesample system (least(100, coalesce((select 110.0 * $1::int / nullif(greatest(reltuples, 0), 0) from pg_class where oid = 'counters'::regclass), 100)))
 where counter = any($2::smallint[]) limit $1::int`
 
-// Sample implements [store.Sampler] by pages.
+// Sample implements [store.Sampler] by sampling table pages.
 func (s *Store) Sample(ctx context.Context, n int) (keys []store.Key, err error) {
 	err = s.ask(ctx, "pick counters", func(ctx context.Context) error {
 		keys = keys[:0]

@@ -17,7 +17,7 @@ type WAL struct {
 // walTimeout bounds one reading, and the dialling.
 const walTimeout = 5 * time.Second
 
-// OpenWAL connects for readings.
+// OpenWAL opens a connection for reading WAL statistics.
 func OpenWAL(ctx context.Context, dsn string) (*WAL, error) {
 	ctx, cancel := context.WithTimeout(ctx, walTimeout)
 	defer cancel()
@@ -35,8 +35,8 @@ const walSQL = `
 select pg_wal_lsn_diff(pg_current_wal_insert_lsn(), '0/0')::bigint, coalesce((to_jsonb(w) ->> 'wal_sync')::bigint, -1)
 from pg_stat_wal w`
 
-// Read returns the bytes that the server has ever written to its log, and how often
-// it has flushed it since its statistics were reset, -1 if unknown.
+// Read returns the total bytes that the server has written to its WAL, and the number of flushes since its
+// statistics were reset. flushes is -1 if unknown.
 func (w *WAL) Read(ctx context.Context) (bytes, flushes int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, walTimeout)
 	defer cancel()

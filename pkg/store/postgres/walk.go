@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	// likedSQL is exact, since counters equal their edges, and quick up to some
-	// million counters. $1 is a counter, 0 for all.
+	// likedSQL counts liked edges by summing the counters. It is exact, and fast for up to a few million
+	// counters. $1 is a counter, or 0 for all.
 	likedSQL = "select coalesce(sum(count), 0)::bigint from counters where $1::smallint in (0, counter)"
 	// rowsSQL is the planner's estimate, including tombstones.
 	rowsSQL = "select coalesce(sum(greatest(reltuples, 0)), 0)::bigint from pg_class where oid in (" + edgeTablesSQL + ")"
-	// edgeTablesSQL are the tables that hold edges: one, or its partitions.
+	// edgeTablesSQL selects the edge table, or its partitions if it has any.
 	edgeTablesSQL = `
 select oid from pg_class where oid = to_regclass('edges') and relkind = 'r'
 union all select inhrelid from pg_inherits where inhparent = to_regclass('edges')`

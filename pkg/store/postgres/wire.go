@@ -11,7 +11,7 @@ import (
 // A batch's arrays are encoded in binary into one reused buffer. pgx would allocate an interface value per element, or
 // 7,000 for a full batch.
 
-// epoch2000 is the microsecond, since 1970, that Postgres counts from.
+// epoch2000 is the Postgres epoch, 2000-01-01, in Unix microseconds.
 const epoch2000 = 946_684_800_000_000
 
 // binaryFormat asks for all parameters and columns in binary.

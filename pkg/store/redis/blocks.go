@@ -18,9 +18,9 @@ import (
 var _ store.BlockCache = (*Store)(nil)
 
 const (
-	// blocksTTL removes the arrays of a closed topic. A read of the header alone renews it.
+	// blocksTTL lets the arrays of a closed topic expire. Reading only an array's header renews its TTL.
 	blocksTTL = 7 * 24 * time.Hour
-	// uploadTTL removes an upload whose process has died.
+	// uploadTTL lets an upload expire if its process has died.
 	uploadTTL = 10 * time.Minute
 	// These numbers of blocks keep a round trip far below the timeout.
 	tripBlocks, uploadBlocks = 512, 4096

@@ -7,17 +7,17 @@ import (
 	"likectl/pkg/store"
 )
 
-// The text of a value is fixed-width lower-case hexadecimal, since scripts compare
-// it: numbers are doubles in Lua, and 2^53+1 equals 2^53 there.
+// The text of a value is fixed-width lower-case hexadecimal, so that scripts can compare it as a string. Lua
+// numbers are doubles, which cannot tell 2^53+1 from 2^53.
 //
 //	label    12   the replication id's first 48 bits: identifies the history
 //	epoch    16
 //	version  16   the count's version, or the edge's clock
 //	number   1-16 the count, or 0 and 1 for an edge; two's complement
 //
-// At most 64 bytes, so that Redis keeps an entry with few leases as one list instead of
-// a hash table (hash-max-listpack-value). With counts below 2^32 the list takes 64
-// bytes, which a longer label would not fit into.
+// A value is at most 64 bytes, so that Redis keeps an entry with few leases as one list instead of a hash table
+// (hash-max-listpack-value). With counts below 2^32 the list takes 64 bytes, and a longer label would exceed
+// that.
 const (
 	labelLen   = 12
 	wordLen    = 16

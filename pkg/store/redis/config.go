@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/internal/tlsfiles"
 )
 
-// Config holds the connection settings and limits. No value means "unlimited".
+// Config holds the connection settings and limits. None of the limits can be disabled.
 type Config struct {
 	// Addrs is the HOST:PORT of one Redis, or of some nodes of a Redis Cluster, which is detected automatically.
 	Addrs []string
@@ -31,7 +31,7 @@ type Config struct {
 	// Prefix starts every key, so that installations can share a Redis. It must not contain braces, which would put
 	// all keys in one slot.
 	Prefix string
-	// MaxConns bounds the connections to each node, 1 or more. One more may track keys.
+	// MaxConns limits the connections to each node, and is at least 1. Key tracking may use one extra connection.
 	MaxConns int
 	// Timeout limits a whole call, including waits. It is at least 1 ms.
 	Timeout time.Duration
@@ -117,7 +117,8 @@ func (c Config) options(d *dialer) *driver.ClusterOptions {
 	}
 }
 
-// setName names a connection. The driver's ClientName would fail it where a service has disabled CLIENT.
+// setName names a connection. The driver's ClientName option would make the connection fail on a service that
+// has disabled CLIENT.
 func setName(ctx context.Context, conn *driver.Conn) error {
 	if err := conn.ClientSetName(ctx, "likectl").Err(); !refused(err) {
 		return err

@@ -35,7 +35,7 @@ func refused(err error) bool {
 	return errors.As(err, &answer)
 }
 
-// unsent says that there was no connection to send anything on.
+// unsent reports whether nothing was sent because no connection was available.
 func unsent(err error) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "dial" || errors.Is(err, driver.ErrPoolTimeout) || errors.Is(err, errReplica)
@@ -91,7 +91,7 @@ func (s *Store) failed(ctx context.Context, n *node, err error) {
 	}
 }
 
-// errOld refuses servers that do not know PEXPIRE NX.
+// errOld is the error for a server that does not support PEXPIRE NX.
 var errOld = errors.New("too old")
 
 // oldest is the minimum supported Redis version.

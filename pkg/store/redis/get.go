@@ -22,7 +22,7 @@ type getCell struct {
 	first   *getCell
 	counter *driver.StringCmd
 	fields  *driver.StringSliceCmd
-	item    *driver.MapStringStringCmd // unlike fields, it also reads the tracker's RESP 3
+	item    *driver.MapStringStringCmd // unlike fields, it can also parse the tracker's RESP 3 replies
 }
 
 func (s *Store) newGet() *getCell {

@@ -46,7 +46,7 @@ type node struct {
 	tracker     tracker
 }
 
-// known returns the history to write in, or nil if the node has to be asked.
+// known returns the history with which to label writes, or nil if the node must be queried first.
 func (n *node) known() *history {
 	if n.doubt.Load() {
 		return nil

@@ -16,8 +16,7 @@ import (
 // Inspection describes the health of a Redis or Redis Cluster. It omits persistence settings, since all data can be
 // reloaded from the database.
 type Inspection struct {
-	// Cluster: it is a Redis Cluster. Covered says that all its slots have a master
-	// that serves them.
+	// Cluster is true for a Redis Cluster. Covered means that every slot is served by a master.
 	Cluster, Covered bool
 	// Nodes are the masters, by address.
 	Nodes []NodeHealth
@@ -36,7 +35,7 @@ type NodeHealth struct {
 	// a full server deletes outdated entries and accepts no new ones, so reads
 	// fall back to the database.
 	Policy string
-	// Evicted keys since the server's start.
+	// Evicted is the number of keys evicted since the server started.
 	Evicted int64
 	// StaleReads is cluster-allow-reads-when-down. It lets a partitioned master
 	// keep serving reads after its replacement, which breaks the staleness bound.

@@ -92,8 +92,9 @@ func (s *Store) put(ctx context.Context, g *group[putCell], field, how string, v
 	}
 }
 
-// runPuts runs the script for a group's entries. A cluster gets one key at a time. So does a server that has refused
-// several, as a proxy for a cluster does, but only for a minute: the cause may have been temporary.
+// runPuts runs the script for a group's entries. A cluster gets one key at a time. A server that has rejected a
+// multi-key call, such as a cluster proxy, also gets single keys. That lasts only a minute, because the cause
+// may have been temporary.
 func (s *Store) runPuts(ctx context.Context, g *group[putCell], mode *putMode) {
 	if len(g.at) == 1 || !s.standalone.Load() || time.Now().Unix() < g.node.oneKeyUntil.Load() {
 		s.runScripts(ctx, g, mode, 1)

@@ -39,10 +39,9 @@ func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
 	r.unlink(ctx, len(keys), r.names(r.prefix, keys), out)
 }
 
-// appliedSuffix names the companion field of a heartbeat, with the value
-// MICROS:APPLIED. It is separate so that older versions can still read the
-// heartbeat. MICROS must match the heartbeat's, in case such a version has
-// replaced that.
+// appliedSuffix names the companion field of a heartbeat, with the value MICROS:APPLIED. It is separate so that
+// older versions can still read the heartbeat. MICROS must match the heartbeat's, in case an older version has
+// since replaced the heartbeat.
 const appliedSuffix = ":applied"
 
 // setsSuffix names a heartbeat's second companion field, with the value MICROS:RUN; see [store.Beat.SetRun].

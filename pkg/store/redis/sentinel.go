@@ -34,8 +34,8 @@ func newSentinels(c Config, o *driver.ClusterOptions) sentinels {
 	return s
 }
 
-// slots asks all sentinels and believes the one with the highest epoch: one that is cut off
-// from the others goes on naming the old master.
+// slots queries all sentinels and trusts the one with the highest epoch, because a partitioned sentinel keeps
+// reporting the old master.
 func (s *sentinels) slots(ctx context.Context) ([]driver.ClusterSlot, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

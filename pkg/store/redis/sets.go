@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// A user's entry is a string: the label of its history, then v and the data, or m and a lease.
+// A user's entry is a string. It has the history label, followed by either "v" and the data or "m" and a lease.
 
 var _ store.SetCache = (*Store)(nil)
 

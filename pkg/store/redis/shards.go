@@ -9,9 +9,9 @@ import (
 	"likectl/pkg/shard"
 )
 
-// The shards of a hot counter have hash tags that put them at even distances around the slots of
-// a cluster. Masters own ranges of slots, so each gets its fair share; hashing the keys as they
-// are would give one of three masters half of 16 shards about every third time.
+// The shards of a hot counter have hash tags that put them at even distances around the slots of a cluster.
+// Masters own ranges of slots, so each gets its fair share. Without the tags, about one counter in three would
+// have half of its 16 shards on one of three masters.
 
 const clusterSlots = 1 << 14
 
@@ -27,8 +27,8 @@ var shardTags = sync.OnceValue(func() (tags [shard.Slots]string) {
 	return tags
 })
 
-// shardTag returns the tag of an item's stripe. Reversing its bits spaces any power of two of
-// stripes evenly.
+// shardTag returns the tag of an item's stripe. Reversing the stripe's bits spaces the stripes evenly whenever
+// their number is a power of two.
 func shardTag(item likes.Item, stripe int) string {
 	return shardTags()[(shard.Slot(item)+int(bits.Reverse8(uint8(stripe))))%shard.Slots] //nolint:gosec // at most shard.MaxStripes
 }

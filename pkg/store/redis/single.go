@@ -16,8 +16,8 @@ import (
 // at startup is classified when it comes back.
 type singleHook struct {
 	client *driver.Client
-	// alone is set if only one address is configured. Two standalone servers would split the instances between two
-	// caches.
+	// alone is set if only one address is configured. Standalone Redis requires that, because two servers would
+	// split the instances between two caches.
 	alone bool
 	// standalone is set once the server is known not to be a cluster.
 	standalone *atomic.Bool

@@ -44,7 +44,8 @@ type tracker struct {
 	seed   maphash.Seed
 	// counts is keyed by a hash of the Redis key. An entry without a key is still being read.
 	counts map[uint64]trackedCount
-	// shared lists the counters read from item hashes. Each is added to the key's hash to index counts.
+	// shared lists the counters read from item hashes. Such a counter's key in counts is its number plus the
+	// hash of the Redis key.
 	shared []uint64
 }
 

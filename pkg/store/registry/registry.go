@@ -19,9 +19,9 @@ type Peer struct {
 type Registry interface {
 	// LoadMigration returns the record; nil if there is none.
 	LoadMigration(ctx context.Context) ([]byte, error)
-	// SaveMigration stores a record durably unless the stored one has this version or a later one. From then on the
-	// store accepts edges and counts only from the writers named. When it returns, no other writer has a write in
-	// progress.
+	// SaveMigration stores a record durably unless the stored one has this version or a later one. From then on
+	// the store accepts edges and counts only from the given writers. When it returns, no other writer has a
+	// write in progress.
 	SaveMigration(ctx context.Context, version int64, record []byte, writers []string) (saved bool, err error)
 	// Heartbeat lists an instance or renews its entry.
 	Heartbeat(ctx context.Context, name string, state []byte) error

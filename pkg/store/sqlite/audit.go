@@ -73,8 +73,8 @@ func (c *conn) side(ctx context.Context, page statement, after store.Key, limit 
 	return all, err
 }
 
-// merge walks both pages in key order, up to limit keys. Each page holds its
-// side's first limit keys, so up to that many no key is missing from either.
+// merge walks both pages in key order, up to limit keys. Each page holds its side's first limit keys, so neither
+// page lacks a key within the merged range.
 func merge(stored, counted []keyed, limit int) store.Audit {
 	var a store.Audit
 	for a.Checked < limit && len(stored)+len(counted) > 0 {
@@ -155,10 +155,9 @@ func (c *conn) drift(ctx context.Context, k store.Key) (store.Drift, store.Count
 	return d, row, err
 }
 
-// Repair adds the counter's drift to it; see [store.Auditor]. It measures and
-// adds in one transaction of the only writer, so repairs and writes take turns
-// by themselves; writers wait while the item's edges are counted (about 0.1 s
-// per million).
+// Repair adds the counter's drift to it; see [store.Auditor]. It measures and adds in one transaction on the
+// only write connection, which serializes repairs and writes. Writers wait while the item's edges are counted
+// (about 0.1 s per million).
 func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	if err := store.CheckAudit(k); err != nil {
 		return store.Drift{}, err

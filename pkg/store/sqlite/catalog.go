@@ -48,7 +48,7 @@ const (
 		LEFT JOIN items AS i ON i.item_type = e.item_type AND i.item_id = e.item_id
 		WHERE e.user_id = ? AND e.liked = 1 AND coalesce(i.state, 1) = 1 GROUP BY e.counter`
 
-	// One counter, so that nothing has to be sorted into groups.
+	// The query reads one counter at a time, which avoids sorting rows into groups.
 	selectReceived statement = `SELECT sum(c.count * (1 - i.hide_counts)), sum(c.count * i.hide_counts)
 		FROM items AS i INDEXED BY items_by_owner
 		CROSS JOIN counters AS c ON c.counter = ? AND c.item_type = i.item_type AND c.item_id = i.item_id
@@ -198,8 +198,7 @@ func (s *Store) Blocked(ctx context.Context, viewer likes.UserID, users []likes.
 	})
 }
 
-// Totals implements [store.Catalog]. It reads all that the user likes and owns, so
-// it takes longer the more that is.
+// Totals implements [store.Catalog]. Its cost grows with the number of items that the user likes and owns.
 func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, error) {
 	if err := likes.CheckUser(user); err != nil {
 		return store.Totals{}, err

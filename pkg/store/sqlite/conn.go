@@ -14,8 +14,8 @@ import (
 	"modernc.org/sqlite"
 )
 
-// maxRows is the most rows of one statement: a power of two, and with 7 columns
-// well below SQLite's limit of 32,766 parameters.
+// maxRows is the maximum number of rows in one statement. It is a power of two. With 7 columns, it stays well
+// below SQLite's limit of 32,766 parameters.
 const maxRows = 1024
 
 // Connection settings:
@@ -68,9 +68,8 @@ func (s statement) sql(n int) string {
 	return b.String()
 }
 
-// conn is one connection with its prepared statements, used by one goroutine at
-// a time. It talks to the driver directly: database/sql would lock, convert and
-// look up once more for each of the statements of a batch.
+// conn is one connection with its prepared statements, used by one goroutine at a time. It talks to the driver
+// directly, because database/sql would add locking, conversions and a lookup to every statement of a batch.
 type conn struct {
 	driver.Conn
 	prepared map[preparedKey]driver.Stmt
@@ -102,8 +101,8 @@ func connect(ctx context.Context, path, pragmas string) (*conn, error) {
 	return &conn{Conn: dc, prepared: make(map[preparedKey]driver.Stmt)}, nil
 }
 
-// dial opens a connection and checks that the file is in WAL mode: some network
-// file systems silently keep another one, in which readers block the writer.
+// dial opens a connection and checks that the file is in WAL mode. Some network file systems silently keep
+// another journal mode, in which readers block the writer.
 func dial(ctx context.Context, path, pragmas string) (*conn, error) {
 	c, err := connect(ctx, path, pragmas)
 	if err != nil {
@@ -128,8 +127,8 @@ func (c *conn) close() error {
 	return errors.Join(append(errs, c.Close())...)
 }
 
-// prepare returns the statement for n rows, prepared once per connection. The
-// arguments bound until the statement runs belong to it.
+// prepare returns the statement for n rows, prepared once per connection. Arguments bound between this call and
+// the execution are passed to that statement.
 func (c *conn) prepare(ctx context.Context, s statement, n int) (driver.Stmt, error) {
 	key := preparedKey{s, n}
 	if stmt, ok := c.prepared[key]; ok {
@@ -234,12 +233,11 @@ func (c *conn) rollback(ctx context.Context) { _ = c.exec(ctx, rollback, 1) }
 // padded rounds n up to a power of two. Statements are prepared only for those sizes, and padded with NULL keys.
 func padded(n int) int { return 1 << bits.Len(uint(n-1)) }
 
-// chunk returns how many of n rows the next statement writes: rows cannot be
-// padded, so n is written as a sum of powers of two.
+// chunk returns how many of n rows the next statement writes. Written rows cannot be padded, so n is split into
+// powers of two.
 func chunk(n int) int { return min(maxRows, 1<<(bits.Len(uint(n))-1)) }
 
-// number returns a column's value, 0 for NULL. The tables are STRICT: a column
-// holds nothing else.
+// number returns an integer column's value, or 0 for NULL. The tables are STRICT, so no other type can occur.
 func number(v driver.Value) int64 {
 	n, _ := v.(int64)
 	return n

@@ -23,7 +23,7 @@ const cellSize = 20
 
 // dirtyLog collects the cache keys for the current transaction's dirty row.
 type dirtyLog struct {
-	// cached: a cache stands in front of the database.
+	// cached is set if there is a cache in front of the database.
 	cached bool
 	cells  []byte
 }

@@ -115,7 +115,7 @@ func (ts tableStore) Changes(ctx context.Context, follower string, after int64, 
 	return changes, err
 }
 
-// Acknowledge deletes a range: with one writer, ids do commit in order.
+// Acknowledge deletes a whole range of ids. That is safe because, with one writer, ids commit in order.
 func (ts tableStore) Acknowledge(ctx context.Context, follower string, ids []int64) error {
 	if len(ids) == 0 {
 		return nil

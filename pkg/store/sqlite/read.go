@@ -8,8 +8,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// CROSS JOIN fixes the order: for each key a search in the table, never a scan
-// of the table for each key.
+// CROSS JOIN fixes the join order, so that SQLite looks up each key instead of scanning the table.
 const (
 	selectRegisters statement = `SELECT k.column1, e.liked, e.clock, e.liked_at
 		FROM (VALUES {(#,?,?,?,?)}) AS k CROSS JOIN edges AS e
@@ -23,8 +22,7 @@ const (
 		WHERE counter = ? AND item_type = ? AND item_id = ? AND user_id > ? AND liked = 1
 		ORDER BY user_id LIMIT ?`
 
-	// "My likes" after an item, in two steps that each are one range of the
-	// index: the rest of the item's type, then the types above it.
+	// A user's likes after an item are read as two index ranges: the rest of that item's type, and then the higher types.
 	selectLikedSameType statement = `SELECT item_type, item_id, liked_at FROM edges INDEXED BY edges_by_user
 		WHERE user_id = ? AND counter = ? AND item_type = ? AND item_id < ? AND liked = 1
 		ORDER BY item_id DESC LIMIT ?`

@@ -53,7 +53,7 @@ func (s *Store) DropEdgeCounts(ctx context.Context) error {
 	})
 }
 
-// Each deletes few rows, since the service's writes wait meanwhile.
+// Each statement deletes only a few rows, because it blocks the service's writes.
 const (
 	dropSomeEdges statement = `DELETE FROM edges WHERE (counter, item_type, item_id, user_id) IN
 		(SELECT counter, item_type, item_id, user_id FROM edges WHERE counter = ? LIMIT 1000) RETURNING 1`

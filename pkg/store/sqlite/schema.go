@@ -24,8 +24,8 @@ var migrations embed.FS
 // schemaTable records which steps have been applied.
 const schemaTable = "likectl_schema"
 
-// SchemaUp applies the pending steps of the schema, each in a transaction, and
-// returns them. It creates a missing file with mode 0600. [Open] does it by itself.
+// SchemaUp applies the pending steps of the schema, each in a transaction, and returns them. It creates a
+// missing file with mode 0600. [Open] migrates the schema automatically.
 func SchemaUp(ctx context.Context, file string) ([]store.Migration, error) {
 	if err := createPrivate(file); err != nil {
 		return nil, likes.Errorf(likes.ErrUnavailable, "create database: %w", err)
@@ -41,8 +41,7 @@ func SchemaUp(ctx context.Context, file string) ([]store.Migration, error) {
 	return done, err
 }
 
-// SchemaStatus lists all steps this version knows. It does not create a missing
-// file, which is an error.
+// SchemaStatus lists all steps this version knows. It returns an error if the file is missing.
 func SchemaStatus(ctx context.Context, file string) ([]store.Migration, error) {
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("schema of %s: there is no such database yet; likectl serve creates it", file)

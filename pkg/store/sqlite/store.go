@@ -1,17 +1,15 @@
 // Package sqlite keeps edges and counters in one SQLite file: the store of the
 // embedded server, with nothing to install.
 //
-// One connection writes and a few read. SQLite has one writer at a time in any
-// case, and a single connection makes that a queue instead of retries; the
-// caller's batches fill it. In WAL mode readers work on snapshots, never wait
-// for the writer, and see every commit that was acknowledged before they began.
+// One connection writes and a few read. SQLite has one writer at a time in any case, and a single connection
+// makes the caller's batches queue instead of retrying. In WAL mode readers work on snapshots, never wait for
+// the writer, and see every commit that was acknowledged before they began.
 //
-// A batch is one BEGIN IMMEDIATE transaction: all registers are read in one
-// statement, the rules of [likes.Register] decide in Go, and rows are written
-// many per statement. Events of tallies are inserted where they are not there
-// yet, and their counters updated, in the same way. synchronous=FULL makes COMMIT return only after an fsync
-// of the WAL, so a power failure loses nothing that was acknowledged;
-// TestEveryCommitIsSynced counts the system calls. By hand:
+// A batch is one BEGIN IMMEDIATE transaction: all registers are read in one statement, the rules of
+// [likes.Register] are applied in Go, and rows are written many per statement. New tally events are inserted,
+// and their counters updated, in the same way. synchronous=FULL makes COMMIT return only after an fsync of the
+// WAL, so a power failure loses nothing that was acknowledged; TestEveryCommitIsSynced counts the system calls.
+// To check by hand:
 //
 //	strace -f -e trace=fsync,fdatasync,pwrite64 -P DIR/likes.db-wal likectl serve --data DIR
 //
@@ -124,9 +122,9 @@ func (s *Store) connect(ctx context.Context, readers int) error {
 	return err
 }
 
-// createPrivate creates a missing file readable by its owner only, which SQLite
-// then copies to the WAL. An existing file is not touched: closing a descriptor
-// of it would drop the locks that other connections of this process hold.
+// createPrivate creates a missing file readable by its owner only. SQLite gives the WAL the same permissions. An
+// existing file is not touched, because closing a descriptor of it would drop the locks that other connections
+// of this process hold.
 func createPrivate(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, os.ErrExist) {
@@ -145,7 +143,7 @@ func (s *Store) Close() error {
 	s.once.Do(func() {
 		close(s.closed)
 		var errs []error
-		// The writer last: the last connection moves the WAL into the database.
+		// Close the writer last, because the last connection checkpoints the WAL.
 		for _, p := range []pool{s.readers, s.writer} {
 			for range cap(p) {
 				c := <-p
@@ -160,7 +158,7 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// drop closes what a failed Open has opened.
+// drop closes the connections left by a failed Open.
 func (s *Store) drop() error {
 	var errs []error
 	for _, p := range []pool{s.readers, s.writer} {
@@ -218,7 +216,7 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 		return s.refused(op, err)
 	}
 	committed := false
-	defer func() { // after a panic too, or the one writer could never begin again
+	defer func() { // runs after a panic too, or the only writer would be stuck in this transaction
 		if !committed {
 			c.rollback(ctx)
 		}
@@ -256,7 +254,7 @@ func (s *Store) snapshot(ctx context.Context, op string, fn func(*conn) error) e
 		if err := c.exec(ctx, beginRead, 1); err != nil {
 			return err
 		}
-		// A read transaction has nothing to lose: it always ends by a rollback.
+		// A read transaction has nothing to commit, so always roll it back.
 		defer c.rollback(context.WithoutCancel(ctx))
 		return fn(c)
 	})

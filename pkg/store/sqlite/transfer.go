@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// Level 1 is public, state 1 live; the counters 2 and 3 are views and shares, those from 192 configured tallies.
+	// Level 1 is public and state 1 is live. Counters 2 and 3 are views and shares; 192 and up are configured tallies.
 	selectContents statement = `SELECT
 		EXISTS (SELECT 1 FROM items WHERE level <> 1 OR state <> 1 OR hide_counts), EXISTS (SELECT 1 FROM items),
 		EXISTS (SELECT 1 FROM blocks) OR EXISTS (SELECT 1 FROM item_blocks),

@@ -17,8 +17,8 @@ func CounterNames(ctx context.Context, first Reader) (likes.CounterNames, error)
 	return names, err
 }
 
-// CountersIn returns the counters that may have rows in a service with this first database. It
-// includes the declared ones, because a program that opens a store itself registers none.
+// CountersIn returns the counters that may have rows in a service, given its first database. It adds the
+// counters declared in this process, because a program that opens a store directly does not register them.
 func CountersIn(ctx context.Context, first any) (_ []likes.Counter, err error) {
 	var stored likes.CounterNames
 	if db, ok := first.(interface{ Tables() Store }); ok {

@@ -11,7 +11,7 @@ const Page = 2000
 
 // Reader reads rows.
 type Reader interface {
-	// Scan returns up to limit rows in key order, beginning after a key; nil: at the start.
+	// Scan returns up to limit rows in key order, beginning after a key, or at the start if after is nil.
 	Scan(ctx context.Context, t *Table, after *Row, limit int) ([]Row, error)
 	// Get returns the rows that exist for distinct keys, in any order.
 	Get(ctx context.Context, t *Table, keys []Row) ([]Row, error)
@@ -52,7 +52,7 @@ type Store interface {
 	SetNote(ctx context.Context, name, text string) error
 }
 
-// Change says that the row with a key was inserted, updated or deleted.
+// Change records that the row with the given key was inserted, updated or deleted.
 type Change struct {
 	ID    int64
 	Table *Table

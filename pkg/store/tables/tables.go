@@ -59,7 +59,7 @@ const (
 	Followed   Regions = iota // kept equal to the home region's; only for tables in the First database
 	Seeded                    // copied when the region joins, which then maintains them
 	Replayed                  // appended to the region's log
-	Configured                // not at all: servers write them from their configuration
+	Configured                // not copied; servers write them from their configuration
 )
 
 // Table is one table of a store.

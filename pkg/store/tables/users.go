@@ -28,7 +28,8 @@ func Relations() (all []Relation) {
 	return all
 }
 
-// Match returns the SQL condition for a user's rows. It lets an index leave out the rows without a user.
+// Match returns the SQL condition for a user's rows. It includes "> 0", so that a partial index that omits rows
+// without a user can serve it.
 func (r Relation) Match(user string) string {
 	return fmt.Sprintf("%[1]s = %[2]s and %[1]s > 0", r.Name, user)
 }

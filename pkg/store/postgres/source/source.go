@@ -48,7 +48,7 @@ type Rows struct {
 // the query is at fault.
 func Open(ctx context.Context, dsn, query string) (*Rows, error) {
 	config, err := pgconn.ParseConfig(dsn)
-	// A password with a raw / or @ ends up in other parts, so none of them is quoted.
+	// A password with an unescaped / or @ is parsed into other fields, so the error quotes no part of the DSN.
 	if err != nil || strings.Contains(config.Host+config.Database, "@") {
 		return nil, likes.Errorf(likes.ErrInvalid, "the connection string is not valid; want postgres://user:password@host:port/database, "+
 			"with special characters in the password percent-encoded, or the password in PGPASSWORD; check also sslmode and the files that it names")

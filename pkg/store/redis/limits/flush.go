@@ -63,7 +63,7 @@ func (s *Store) flush(ctx context.Context, _ int, ops []op, out []answer) error 
 
 type evalFunc func(ctx context.Context, c redis.Scripter, keys []string, args ...any) *redis.Cmd
 
-// run sends a run of the script for each group. Errors are in the commands.
+// run sends one script call for each group. Errors are stored in the commands.
 func (s *Store) run(ctx context.Context, ops []op, groups []*group, eval evalFunc) {
 	pipe := s.client.Pipeline()
 	for _, g := range groups {

@@ -34,7 +34,7 @@ type Config struct {
 	// Lanes is the number of concurrent pipelines, MaxBatch the decisions per pipeline, and MaxQueue the queue length
 	// per lane. Excess requests get likes.ErrOverloaded.
 	Lanes, MaxBatch, MaxQueue int
-	// Timeout is for a pipeline.
+	// Timeout limits one pipeline.
 	Timeout time.Duration
 	// Secret keys the hash of users and addresses. It has at least 16 bytes, and is the same on all instances.
 	Secret []byte
@@ -95,8 +95,7 @@ func Start(client redis.UniversalClient, cfg Config) (*Store, error) {
 // Close finishes running and queued requests, unless the context ends first.
 func (s *Store) Close(ctx context.Context) error { return s.batcher.Close(ctx) }
 
-// Take decides about one call. Its error is that of Redis, the context's, or
-// likes.ErrOverloaded.
+// Take decides whether to allow one call. It fails with a Redis error, the context's error, or likes.ErrOverloaded.
 func (s *Store) Take(ctx context.Context, r limit.Request) (limit.Usage, error) {
 	key, lane := s.name(r.Bucket, r.Key)
 	var out [1]batch.Answer[answer]

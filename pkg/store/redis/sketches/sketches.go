@@ -73,7 +73,7 @@ func (s *Sketches) SetSeeded(ctx context.Context, k store.Key, generation int64)
 	return err
 }
 
-// Estimate returns the likers of each region, and of all together, where each user counts once.
+// Estimate returns the estimated number of distinct likers in each region and across all regions.
 func (s *Sketches) Estimate(ctx context.Context, k store.Key) (byRegion map[string]int64, merged int64, err error) {
 	byRegion, keys := map[string]int64{}, make([]string, len(s.regions))
 	for i, r := range s.regions {
