@@ -27,7 +27,7 @@ func (d *Postgres) RunScript(ctx context.Context, name, script string, clients i
 	if err := d.Copy(ctx, "/tmp/script.sql", []byte(script)); err != nil {
 		return runner.Sample{}, err
 	}
-	// The time to connect is part of pgbench's duration, and not of its rate.
+	// pgbench counts connection time towards its duration, but excludes it from the rate.
 	seconds := int(math.Ceil(length.Seconds())) + clients/connectsPerSecond
 	_, port, _ := strings.Cut(d.Addr(), ":")
 	command := fmt.Sprintf("pgbench -U postgres -h /var/run/postgresql -p %s -n -M prepared -f /tmp/script.sql -c %d -j %d -T %d %s && times",

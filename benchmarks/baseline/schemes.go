@@ -5,11 +5,11 @@ type Scheme struct {
 	name string
 	// schema makes the tables; "" for likectl's own.
 	schema string
-	// like is a pgbench script that likes :item as :user. handler are its
-	// statements with parameters: $1 is the user, $2 the item.
+	// like is a pgbench script that likes :item as :user. handler holds the same statements with parameters: $1
+	// is the user, $2 the item.
 	like string
-	// Edges and Counters select (item, n): how many likes each item has, and what
-	// is counted for it.
+	// Edges and Counters are queries that select (item, n). n is the item's number of likes and its stored
+	// count, respectively.
 	Edges, Counters string
 	// drifts is set for a scheme that is known to miscount.
 	drifts bool
@@ -25,8 +25,8 @@ create table counters (
 	item_id bigint not null, item_type smallint not null, like_count bigint default 0,
 	updated_at timestamptz default now(), primary key (item_id, item_type));`
 
-// leanTables hold the same without a surrogate key. They serve both orders, by item
-// and by user, as the usual ones and likectl's do.
+// leanTables hold the same data without a surrogate key. Like usualTables and likectl's tables, they are indexed
+// both by item and by user.
 const leanTables = `
 create table user_likes (
 	item_id bigint not null, user_id bigint not null, created_at timestamptz default now(), item_type smallint not null,
@@ -97,7 +97,7 @@ commit;
 	}
 }
 
-// Registers are likectl's own tables.
+// Registers returns the scheme for likectl's own tables.
 func Registers() Scheme {
 	return Scheme{
 		name:     "likectl",

@@ -30,7 +30,7 @@ type Config struct {
 	// URL is the API's address. Only plain HTTP is supported, so that TLS is not measured.
 	URL   *url.URL
 	Admin Admin
-	// Metrics reads the server's metrics; nil: they are left out.
+	// Metrics reads the server's metrics. If it is nil, the result omits them.
 	Metrics *scrape.Client
 	// Token is a service token, ItemType and ItemNumber the type of all items.
 	Token      string
@@ -50,14 +50,14 @@ type Config struct {
 	// Preload is how many edges there must be before the run.
 	Preload int64
 
-	// Rate is in requests per second, 0: as fast as the connections go.
+	// Rate is in requests per second. 0 sends as fast as the connections allow.
 	Rate             float64
 	Poisson          bool
 	Connections      int
 	Warmup, Duration time.Duration
 	Timeout          time.Duration
 	Seed             uint64
-	// Watch are processes whose processor time is noted, by name.
+	// Watch maps names to the ids of the processes whose CPU time is recorded.
 	Watch map[string]int
 	// Log, if not nil, returns the database's WAL bytes and flush count.
 	Log func(context.Context) (bytes, flushes int64, err error)

@@ -21,7 +21,7 @@ type Capacity struct {
 
 // Search bounds the search for the knee.
 type Search struct {
-	// From is the first rate, To the greatest to be tried.
+	// From is the first rate to try, and To is the highest.
 	From, To float64
 	// Precision is the relative error at which the search stops.
 	Precision float64
@@ -38,12 +38,11 @@ const (
 	growth = 1.6
 	// comfortable is the fraction of the knee at which latencies are reported.
 	comfortable = 0.7
-	// tries is how often a rate is tried until it counts as missed: on a shared
-	// machine one run may be unlucky.
+	// tries is the number of failed runs after which a rate counts as missed. On a shared machine, one run may be unlucky.
 	tries = 2
 )
 
-// ErrLimited says that a search ended at the generator's own limit.
+// ErrLimited means that a search ended at the generator's own limit.
 var ErrLimited = errors.New("the generator or the machine was the limit, not the server")
 
 // Find searches for the highest sustainable rate (the knee): it doubles the rate, roughly, until a limit is missed,

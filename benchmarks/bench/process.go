@@ -99,8 +99,7 @@ func CPU(pid int) time.Duration {
 // tick is the unit of /proc/PID/stat. USER_HZ is 100 on Linux.
 const tick = 10 * time.Millisecond
 
-// processTimes reads all processes. Time of children that have ended is their
-// parent's (cutime, cstime).
+// processTimes reads the CPU time of every process. A parent's time includes its exited children (cutime, cstime).
 func processTimes() map[int]processTime {
 	all := map[int]processTime{}
 	procs, _ := procfs.AllProcs() // none on a system without /proc

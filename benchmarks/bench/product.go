@@ -12,10 +12,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// maxSignedIn tokens take about 300 MB.
+// maxSignedIn limits the number of signed-in users. That many tokens take about 300 MB.
 const maxSignedIn = 1_000_000
 
-// Naming keeps a run from changing the likes of real users, or the visibility of real items.
+// Naming returns an id scheme that keeps a run from changing the likes of real users, or the visibility of real items.
 func (c *Config) Naming() workload.Naming {
 	return workload.Naming{Text: c.IDs.Text, OwnUsers: true, OwnItems: c.Product}
 }

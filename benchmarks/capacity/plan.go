@@ -30,7 +30,8 @@ type Part struct {
 	Name     string  `json:"name"`
 	Cores    float64 `json:"cores"`
 	Machines int     `json:"machines"`
-	// Partitions are databases, Redis masters, Kafka partitions, or stripes of a hot item for aggregators.
+	// Partitions is the number of databases, Redis masters or Kafka partitions. For aggregators, it is the
+	// number of stripes of a hot item.
 	Partitions int     `json:"partitions"`
 	Memory     float64 `json:"memory_bytes"`
 	Disk       float64 `json:"disk_bytes"`
@@ -43,8 +44,8 @@ type Plan struct {
 	Tier    int     `json:"tier"`
 	// Exceeds says why the tier does not carry the load; empty if it does.
 	Exceeds []string `json:"exceeds"`
-	// Services is the number of independent services, each with a share of the items, that carry
-	// the load together. It is 0 if no number does.
+	// Services is the number of independent services, each with a share of the items, that carry the load
+	// together. It is 0 if no number of services is enough.
 	Services int `json:"services"`
 	// Lower says why each lower tier does not carry it.
 	Lower []string `json:"lower_tiers"`
@@ -62,7 +63,7 @@ type Plan struct {
 const (
 	edgeBytes     = 180
 	counterBytes  = 181 // in Redis
-	recentBytes   = 315 // in Redis, of a like in the last day
+	recentBytes   = 315 // in Redis, per like made in the last day
 	recordBytes   = 240 // in Kafka
 	filterBytes   = 10.0 / 8
 	instanceBytes = 256e6
@@ -79,8 +80,8 @@ const (
 	copies        = 3
 	day           = 24 * 60 * 60
 	logDays       = 7
-	// unfiltered is the factor by which a like costs Cassandra more without the filter, which adds three reads to its
-	// two writes.
+	// unfiltered multiplies a like's cost in Cassandra when there is no Bloom filter. A like then needs three
+	// reads besides its two writes.
 	unfiltered = 2.5
 )
 
@@ -145,7 +146,7 @@ func Size(tier int, l Load, m Machine, own *Measured) Plan {
 // part sizes a part by its CPU and disk, and by the memory that it must have.
 func (p *Plan) part(name string, memory, disk float64) Part {
 	likes, reads := p.Load.Likes, p.Load.Reads
-	// Each region stores all likes. Requests are shared by those that are left when one is lost.
+	// Each region stores all likes. If one region is lost, the others must share all requests.
 	if others := float64(p.Load.Regions - 1); p.Tier == topTier && others > 0 {
 		if reads /= others; name == api {
 			likes /= others
@@ -204,7 +205,7 @@ func (p *Plan) addParts() {
 	}
 }
 
-// partitionsFor returns the power of two of partitions that carries a rate.
+// partitionsFor returns the number of partitions needed for a rate, rounded up to a power of two.
 func partitionsFor(rate float64) int {
 	return 1 << ceil(math.Log2(max(1, rate/partitionRate/headroom)))
 }

@@ -10,14 +10,15 @@ import (
 // Ceiling is a limit that adding machines does not raise.
 type Ceiling struct {
 	Name string `json:"name"`
-	// Used is the share of it that the load takes.
+	// Used is the fraction of the limit that the load uses.
 	Used float64 `json:"used"`
 }
 
-// Assumptions about the work that does not divide, which [Basis] states. Times are in microseconds.
+// Assumptions about the work that cannot be spread over machines, which [Basis] states. Times are in microseconds.
 const (
 	pollCPU, leaseRowCPU, beatCPU = 50, 20, 1
-	// An item's row with its text id, and the share of requests that look one up in the database.
+	// The size of an item's row with its text id, the fraction of requests that read one from the database, and
+	// the CPU time of that read.
 	itemBytes, itemMisses, itemCPU = 250, 0.005, 20
 	// poolSize is the default of postgres.max_conns. maxConnections is the practical limit of Postgres without a
 	// pooler.
@@ -62,7 +63,8 @@ func (p *Plan) checkShared() {
 	// there. Both have to fit into the headroom.
 	polls := 2 * (p.processes()*pollCPU + partitions*leaseRowCPU) / 1e6
 	p.divisible("cores of each database for polls and leases", polls, p.Machine.Cores*(1-headroom))
-	// Each process also polls the journal, the migration record and the clock there. It can give up its slots.
+	// Each process also polls the journal, the migration record and the clock in the first database. That
+	// database's slots can be moved to others.
 	first := polls + (6*p.processes()*pollCPU+(l.Likes+l.Reads)*itemMisses*itemCPU)/1e6
 	p.divisible("cores of the first database for items and text ids", first, p.Machine.Cores*headroom)
 	p.divisible("GB in the first database for items and text ids", l.Edges/edgesPerItem*itemBytes/1e9, p.Machine.Disk*headroom/1e9)
@@ -78,7 +80,7 @@ func (p *Plan) filtered() bool {
 	return p.Tier >= 4 && p.Load.Edges/scanRate < day && 2*p.Load.Edges*filterBytes < p.Machine.Memory*headroom
 }
 
-// addNotes says what the table of parts does not show.
+// addNotes adds remarks that the table of parts cannot show.
 func (p *Plan) addNotes() {
 	l := p.Load
 	note := func(applies bool, format string, args ...any) {

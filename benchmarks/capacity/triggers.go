@@ -8,7 +8,7 @@ import (
 
 // Observation holds measurements of a running instance.
 type Observation struct {
-	// Before and Now are its metrics at the start and over the whole of a window.
+	// Before holds the instance's metrics at the start of the observation, and Now covers the whole observation.
 	Before, Now scrape.Signals
 	// Instances is how many API instances share the load equally.
 	Instances int
@@ -95,7 +95,7 @@ type Advice struct {
 	Commands []string `json:"commands"`
 }
 
-// Advise judges an observation of tier 1 to 5. server are the flags with which a command reaches the instance.
+// Advise judges an observation of tier 1 to 5. server holds the flags with which a command reaches the instance.
 func Advise(o *Observation, server string) Advice {
 	s := &o.Now
 	a := Advice{Tier: s.Tier, Triggers: Triggers(o), Commands: []string{}}

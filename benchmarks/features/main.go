@@ -1,5 +1,5 @@
-// Command features measures what text ids, the index of latest likers and live counts cost an
-// embedded tier 1, in the server's processor time. It needs Linux.
+// Command features measures the server CPU cost of three features at embedded tier 1: text ids, the index of
+// latest likers, and live counts. It needs Linux.
 //
 //	go run ./benchmarks/features -likectl bin/likectl
 package main

@@ -29,7 +29,7 @@ type Stats struct {
 
 // Interval is one second of a run, of all kinds together.
 type Interval struct {
-	At         time.Duration // its end, from the start of what is measured
+	At         time.Duration // the interval's end, relative to the start of the measurement
 	OK, Failed int64
 	P50, P99   time.Duration
 }

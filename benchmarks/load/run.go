@@ -38,13 +38,13 @@ type Config struct {
 	Burst   Burst
 	// Warmup is not recorded, Duration is.
 	Warmup, Duration time.Duration
-	// Requests ends a closed loop early, when so many have been sent. 0: no bound.
+	// Requests ends a closed loop after this many requests. 0 means no limit.
 	Requests int64
-	// Threads is GOMAXPROCS during the run; 0: one more than the cores. With 1, a closed loop costs least.
+	// Threads is GOMAXPROCS during the run. 0 means the number of cores plus one. With 1, a closed loop uses the least CPU.
 	Threads int
 	// Patience is how long a due request waits for a connection before it is dropped. 0 means no limit.
 	Patience time.Duration
-	// Timeout is for one request, from its sending.
+	// Timeout limits one request, starting when it is sent.
 	Timeout time.Duration
 	Seed    uint64
 	// Kinds is how many kinds of requests there are.
@@ -55,9 +55,9 @@ type Config struct {
 	Tick func(Interval)
 }
 
-// Result is what a run measured.
+// Result holds a run's measurements.
 type Result struct {
-	// Took is from the end of the warm-up to the last answer.
+	// Took is the time from the end of the warm-up to the last response.
 	Took time.Duration
 	// Due is how many requests were due in Duration.
 	Due int64
@@ -68,7 +68,7 @@ type Result struct {
 	Late *hdrhistogram.Histogram
 	// Unsent counts requests dropped because the backlog was full or Patience ran out.
 	Unsent int64
-	// CPU is the processor time that this process took in Took.
+	// CPU is the CPU time that this process used during Took.
 	CPU time.Duration
 }
 
@@ -213,8 +213,8 @@ func (r *run) connection(ctx context.Context, i int) {
 	}
 }
 
-// take returns the next request's instant, and whether the connection waited for
-// it; false when the run is over.
+// take returns when the next request is due, and whether the connection had to wait for it. ok is false when the
+// run is over.
 func (r *run) take(ctx context.Context) (at time.Duration, idle, ok bool) {
 	if r.cfg.Rate == 0 {
 		return 0, false, r.stop.Err() == nil && (r.cfg.Requests == 0 || r.taken.Add(1) <= r.cfg.Requests)
@@ -286,8 +286,7 @@ func quantile(h *hdrhistogram.Histogram, q float64) time.Duration {
 	return time.Duration(h.ValueAtQuantile(q)) * time.Microsecond
 }
 
-// cpuAt returns a channel with the process's processor time at an instant from now,
-// or at the context's end.
+// cpuAt returns a channel that receives this process's CPU time after the delay, or when the context ends.
 func cpuAt(ctx context.Context, after time.Duration) <-chan time.Duration {
 	out := make(chan time.Duration, 1)
 	go func() {

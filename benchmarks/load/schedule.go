@@ -13,12 +13,11 @@ type schedule struct {
 	at     float64    // nanoseconds
 }
 
-// Burst multiplies the rate at times.
+// Burst multiplies the rate periodically.
 type Burst struct {
 	// Factor multiplies the rate during a burst. 0 disables bursts.
 	Factor float64
-	// Every is from the start of one burst to the next, Length how long each
-	// takes; the first one begins after Every.
+	// Every is the time between the starts of two bursts, and before the first. Length is the duration of each.
 	Every, Length time.Duration
 }
 

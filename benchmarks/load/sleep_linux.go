@@ -13,7 +13,7 @@ type sleeper struct{ offset time.Duration }
 
 // newSleeper returns a sleeper for instants counted from start.
 func newSleeper(start time.Time) (sleeper, error) {
-	// The slack is the thread's own; 1 ns is the least (prctl(2)).
+	// Timer slack is set per thread, and its minimum is 1 ns; see prctl(2).
 	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0); err != nil {
 		return sleeper{}, err
 	}
@@ -24,7 +24,7 @@ func newSleeper(start time.Time) (sleeper, error) {
 	return sleeper{time.Duration(now.Nano()) - time.Since(start)}, nil
 }
 
-// until sleeps until an instant; a past one returns at once.
+// until sleeps until the given time. It returns at once if that time has passed.
 func (s sleeper) until(at time.Duration) error {
 	t := unix.NsecToTimespec(int64(s.offset + at))
 	for {

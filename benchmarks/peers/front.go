@@ -133,7 +133,7 @@ func frontScript(addr string, t runner.Traffic) func(int) runner.Script {
 	}
 }
 
-// naive measures two statements a like behind a handler.
+// naive measures an HTTP handler that runs two statements per like.
 func (l *lab) naive(ctx context.Context, t runner.Traffic, connections int, d time.Duration) (runner.Sample, error) {
 	return l.pg.Round(ctx, baseline.TwoStatements(), func(name string) (out runner.Sample, unsure int64, err error) {
 		f, err := l.front(ctx, "naive", l.pg.DSN(name))

@@ -50,8 +50,7 @@ func serveNothing(ctx context.Context, addr string) error {
 	}
 }
 
-// generated measures the load generator against a server that does nothing, as fast
-// as it is answered or at a rate.
+// generated measures the load generator against a server that does nothing, at the given rate or in a closed loop.
 func (l *lab) generated(ctx context.Context, connections int, rate float64, d time.Duration) (s runner.Sample, err error) {
 	p, err := l.front(ctx, "nothing", "")
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"likectl/benchmarks/workload"
 )
 
-// grown is a database of likectl with many likes, which stays from round to round.
+// grown is a likectl database with many likes, which is kept between rounds.
 type grown struct {
 	name string
 	rows int64
@@ -33,7 +33,7 @@ func (l *lab) grow(ctx context.Context, rows int64) (g grown, err error) {
 		"vacuum analyze edges", "vacuum analyze counters", "checkpoint")
 }
 
-// The load of reads while nothing else runs, for their latency.
+// The load used to measure read latency on an otherwise idle server.
 const (
 	readRate        = 500
 	readConnections = 8
@@ -144,8 +144,8 @@ func (l *lab) counting(ctx context.Context, g grown, pages bool, connections int
 	})
 }
 
-// cycle measures the log from a checkpoint on: at first every page that changes is
-// written whole, later few are. Extra has the bytes per like of the last part.
+// cycle measures WAL volume after a checkpoint. At first every changed page is logged in full; later few are.
+// Extra holds the bytes per like in the last quarter of the run.
 func (l *lab) cycle(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
 	if err := l.pg.Do(ctx, g.name, "checkpoint"); err != nil {
 		return s, err

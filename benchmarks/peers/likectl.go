@@ -68,8 +68,7 @@ func (l *lab) interfaced(ctx context.Context, t runner.Traffic, n int, d time.Du
 	})
 }
 
-// serve starts `likectl serve` on a database, without limits on callers: the load
-// comes from one address.
+// serve starts `likectl serve` on a database, without rate limits, because all load comes from one address.
 func (l *lab) serve(ctx context.Context, name string) (*process.Process, error) {
 	admin, err := porttest.Addr(ctx)
 	if err != nil {
@@ -106,7 +105,7 @@ func (l *lab) likes(addr string, t runner.Traffic, batchOf int) func(int) runner
 	return func(int) runner.Script { return runner.Likes(addr, l.Token, batchOf, runner.NewPicker(t).Like) }
 }
 
-// drive sends requests for a while, at a rate or, with 0, as fast as they are answered.
+// drive sends requests for d at the given rate, or in a closed loop if rate is 0.
 func drive(ctx context.Context, addr string, connections int, rate float64, d time.Duration, pids map[string]int, script func(int) runner.Script) (runner.Sample, int64, error) {
 	return runner.Drive(ctx, runner.Load{
 		Address: addr, Connections: connections, Rate: rate, Duration: d, Warmup: time.Duration(runner.Warmup * float64(d)), PIDs: pids, Script: script,

@@ -1,14 +1,13 @@
-// Command peers measures tier 1 of likectl beside what people use instead: plain
-// Postgres in several ways, a naive handler before it, PocketBase and Redis, all on
-// this machine, with the same durability, in interleaved rounds.
+// Command peers compares likectl's tier 1 with common alternatives: plain Postgres in several ways, a naive
+// handler in front of Postgres, PocketBase and Redis. All run on this machine, with the same durability, in
+// interleaved rounds.
 //
 //	make bench-peers           # everything: some 20 minutes
 //	make bench-peers SHORT=1   # to see that it works: less than 4 minutes
 //
-// Every round starts from empty tables. After it the counts are compared with the
-// edges, and the edges with what was acknowledged: one difference, and nothing is
-// published. The servers' durability is read back from them and is part of the
-// result.
+// Every round starts from empty tables. After it the counts are compared with the edges, and the edges with the
+// acknowledged likes. If anything differs, no result is published. The servers' durability settings are read
+// back and are part of the result.
 package main
 
 import (

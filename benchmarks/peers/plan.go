@@ -43,11 +43,11 @@ const (
 // plan says what is measured, and for how long.
 type plan struct {
 	only *regexp.Regexp
-	// length is one case in one round, scan one in the search for the best number
-	// of clients, cycle the one long run after a checkpoint.
+	// length is the duration of one case in a round, and scan its duration in the search for the best number of
+	// clients. cycle is the duration of the long run after a checkpoint.
 	length, scan, cycle time.Duration
 	rounds              int
-	// few and many are the likes of the grown databases.
+	// few and many are the numbers of likes in the grown databases.
 	few, many int64
 }
 
@@ -86,7 +86,7 @@ func (l *lab) scanned() []*runner.Case {
 	return all
 }
 
-// fixed are the cases of every round besides the scanned ones.
+// fixed returns the cases that run in every round besides the scanned ones.
 func (l *lab) fixed(few, many *grown) []*runner.Case {
 	var all []*runner.Case
 	add := func(system string, t runner.Traffic, n int, run func(ctx context.Context, d time.Duration) (runner.Sample, error)) {
@@ -207,8 +207,7 @@ func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*runn
 	return append(scan, rounds...), nil
 }
 
-// best returns, for each system and traffic that was scanned, the case with the best
-// number of clients and that with the most.
+// best returns, for each system and traffic that was scanned, the fastest case and the case with the most clients.
 func best(scan []*runner.Case) []*runner.Case {
 	var out []*runner.Case
 	take := func(c *runner.Case) {

@@ -18,12 +18,11 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// hotLikes is how many likes PocketBase's popular item has when its count is read.
-// likectl's has as many or more (see [grow]); its count costs the same with any.
+// hotLikes is how many likes PocketBase's popular item has when its count is read. likectl's item has as many or
+// more (see [grow]), but the cost of reading its count does not depend on that.
 const hotLikes = 100_000
 
-// SQLite's settings of PocketBase: its own, and the one that is as durable as the
-// other systems of the comparison.
+// Values of SQLite's synchronous setting: PocketBase's default, and the one that is as durable as the other systems.
 const (
 	asShipped = "NORMAL"
 	durable   = "FULL"
@@ -64,7 +63,7 @@ func (l *lab) baseSettings(ctx context.Context) (all []baseline.Setting, err err
 	return all, nil
 }
 
-// baseLikes measures likes: a record each.
+// baseLikes measures likes in PocketBase, which creates one record per like.
 func (l *lab) baseLikes(ctx context.Context, synchronous string, t runner.Traffic, connections int, d time.Duration) (s runner.Sample, err error) {
 	p, end, err := l.startBase(ctx, synchronous, 0)
 	if err != nil {

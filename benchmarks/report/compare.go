@@ -30,8 +30,7 @@ type Difference struct {
 	NewHigh Bound   `json:"new_high"`
 	// Change is New/Old - 1.
 	Change float64 `json:"change"`
-	// P is the probability of samples this different from equal servers
-	// (Mann-Whitney U test).
+	// P is the probability that identical servers would give samples this different (Mann-Whitney U test).
 	P float64 `json:"p"`
 	// Differs is true if the change is statistically significant and large enough to matter.
 	Differs bool `json:"differs"`
@@ -58,8 +57,8 @@ type Comparison struct {
 }
 
 const (
-	// alpha is the probability of finding any difference between equal servers; it
-	// is shared by the measures (Bonferroni).
+	// alpha is the probability of reporting any difference between identical servers. It is divided among the
+	// metrics (Bonferroni correction).
 	alpha = 0.01
 	// minChange is the smallest change reported. The seconds of one run are correlated, so smaller changes can look
 	// significant.

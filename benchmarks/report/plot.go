@@ -29,7 +29,7 @@ func distribution(runs []result.Run) (chart, error) {
 	return c, nil
 }
 
-// named returns a curve's name: with the rate where there are several runs.
+// named returns a curve's name, which includes the rate if there are several runs.
 func named(runs []result.Run, i int, kind string) string {
 	if len(runs) == 1 {
 		return kind

@@ -84,7 +84,7 @@ type Point struct {
 	// Log and Flushes are this second's WAL bytes and flushes.
 	Log     int64 `json:"log_bytes,omitempty"`
 	Flushes int64 `json:"log_flushes,omitempty"`
-	// CPU is the processors that each process used, by its name.
+	// CPU is the number of cores that each process used, by process name.
 	CPU map[string]float64 `json:"cpu,omitempty"`
 }
 
@@ -98,7 +98,7 @@ type Process struct {
 
 // Server holds figures from the server's own metrics.
 type Server struct {
-	// Commits are durable transactions of writes, Operations the likes in them.
+	// Commits is the number of durable write transactions, and Operations is the number of likes in them.
 	Commits    float64 `json:"commits"`
 	Operations float64 `json:"operations"`
 	// Log and Flushes are the database's WAL bytes and flush count, or 0 if not measured. Flushes is -1 if Postgres

@@ -9,7 +9,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Warmup is the part of a round that is not in the rate.
+// Warmup is the fraction of a round that is excluded from the rate.
 const Warmup = 0.15
 
 // Callers calls do in a closed loop from several goroutines, and stops at the first error.

@@ -25,7 +25,7 @@ type Load struct {
 	Rate float64
 	// Duration includes Warmup, which is left out of the rate and the latencies.
 	Duration, Warmup time.Duration
-	// Requests ends a closed loop early. 0: no bound.
+	// Requests ends a closed loop after this many requests. 0 means no limit.
 	Requests int64
 	Script   func(connection int) Script
 	// PIDs are the processes whose CPU time is counted, besides this one.
@@ -42,13 +42,12 @@ const (
 	Slowest  = "slowest_ms"
 )
 
-// Drive sends a load. unsure are the likes without a good response; they and Sample.Done
-// are valid with an error too.
+// Drive sends a load. unsure counts the likes without a good response. It and Sample.Done are valid even after an error.
 func Drive(ctx context.Context, l Load) (s Sample, unsure int64, err error) {
 	var to tally
 	threads := 0
 	if l.Rate == 0 {
-		threads = 1 // more would spend the servers' CPU time on waking each other
+		threads = 1 // more threads would take CPU time from the servers just to wake each other
 	}
 	m := NewMeter(true, l.PIDs)
 	got, err := load.Run(ctx, load.Config{

@@ -11,11 +11,11 @@ import (
 	"likectl/benchmarks/result"
 )
 
-// Report is what a run has found.
+// Report holds a run's results.
 type Report struct {
 	Started time.Time      `json:"started"`
 	Machine result.Machine `json:"machine"`
-	// Seconds is the length of a case in a round, Took that of everything.
+	// Seconds is the duration of one case in a round. Took is the duration of the whole run.
 	Seconds float64  `json:"seconds"`
 	Took    float64  `json:"took_s"`
 	Rounds  int      `json:"rounds"`
@@ -36,7 +36,7 @@ func (r *Report) Head(title string) string {
 		title, r.Started.Format("2006-01-02 15:04 MST"), m.CPUs, m.CPU, float64(m.Memory)/(1<<30), m.Kernel, m.Go, r.Rounds, r.Seconds, r.Took/60)
 }
 
-// Verdicts returns the targets and the rounds that are missing in Markdown.
+// Verdicts formats the targets and the missing rounds as Markdown.
 func (r *Report) Verdicts() string {
 	var b, missing strings.Builder
 	if len(r.Targets) > 0 {
@@ -79,7 +79,7 @@ func Digits(v float64) string {
 	return s
 }
 
-// Optional is Digits, and nothing for 0.
+// Optional is like Digits, but returns "" for 0.
 func Optional(v float64) string {
 	if v == 0 {
 		return ""

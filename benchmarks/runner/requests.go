@@ -59,8 +59,8 @@ func Post(b []byte, host, path, headers string, body []byte) []byte {
 // Status200 is a Script.Good that looks at the status alone.
 func Status200(status int, _ []byte) bool { return status == http.StatusOK }
 
-// EveryEntry is a Script.Good for batches: no entry has an error. The search begins at a
-// letter that pages do not contain, which makes it many times faster.
+// EveryEntry is a Script.Good for batches. It checks that no entry has an error. The search begins at a letter
+// that pages do not contain, which makes it many times faster.
 func EveryEntry(status int, body []byte) bool {
 	return status == http.StatusOK && !bytes.Contains(body, []byte("rror"))
 }

@@ -19,7 +19,7 @@ type Case struct {
 	System  string  `json:"system"`
 	Traffic Traffic `json:"traffic"`
 	Clients int     `json:"clients"`
-	// Scan: it was measured once, to find the best number of clients.
+	// Scan means that the case was measured once, to find the best number of clients.
 	Scan    bool     `json:"scan,omitempty"`
 	Samples []Sample `json:"samples"`
 	// Missing says why rounds gave no sample.

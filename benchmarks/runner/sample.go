@@ -23,12 +23,12 @@ type Sample struct {
 	// Syncs and WAL are the log's fsyncs and bytes per like, or 0 if not measured.
 	Syncs float64 `json:"fsyncs,omitempty"`
 	WAL   float64 `json:"wal_bytes,omitempty"`
-	// P50 and P99 are latencies in milliseconds, 0 where none are taken.
+	// P50 and P99 are latencies in milliseconds, or 0 if not measured.
 	P50 float64 `json:"p50_ms,omitempty"`
 	P99 float64 `json:"p99_ms,omitempty"`
 	// Drifted counts wrong counters. Only systems known to miscount may have any.
 	Drifted int64 `json:"drifted,omitempty"`
-	// Extra are measures of one case alone, by name.
+	// Extra holds measurements specific to this case, by name.
 	Extra map[string]float64 `json:"extra,omitempty"`
 }
 
@@ -51,7 +51,7 @@ const (
 // Meter adds up the processor time of processes from one instant to another.
 type Meter struct {
 	pids   map[string]int
-	self   bool // this process too, without its children: they are the servers
+	self   bool // also count this process, but not its children, which are the servers
 	before map[string]time.Duration
 }
 
@@ -73,7 +73,7 @@ func (m *Meter) read() map[string]time.Duration {
 	return out
 }
 
-// PerLike returns the time since the start, for each of n likes.
+// PerLike returns each process's CPU time since the start, divided by n likes.
 func (m *Meter) PerLike(n int64) map[string]float64 {
 	out := make(map[string]float64, len(m.pids)+1)
 	for name, cpu := range m.read() {
@@ -104,8 +104,8 @@ type Account struct {
 	Edges, Counted, Drifted int64
 }
 
-// Settle compares what a store holds with what was acknowledged. unsure are writes
-// that failed or had no answer: they may be there or not.
+// Settle compares a store's contents with the acknowledged writes. unsure counts the writes that failed or got
+// no response, which may or may not be stored.
 func (a Account) Settle(acknowledged, unsure int64) error {
 	switch {
 	case a.Drifted > 0 || a.Edges != a.Counted:

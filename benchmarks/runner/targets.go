@@ -12,9 +12,8 @@ import (
 type Target struct {
 	ID   string `json:"id"`
 	What string `json:"what"`
-	// Value is a median, Low and High the bounds of its confidence interval of 95 %
-	// (as far as the number of rounds gives one). Rounds are paired: a ratio is one of
-	// the same round.
+	// Value is a median. Low and High bound its 95% confidence interval, if there are enough rounds for one. A
+	// ratio always compares samples from the same round.
 	Value float64 `json:"value"`
 	Low   float64 `json:"low"`
 	High  float64 `json:"high"`
@@ -25,7 +24,7 @@ type Target struct {
 	Pass    bool    `json:"pass"`
 	// Upper applies the bound to High instead of the median.
 	Upper bool `json:"upper,omitempty"`
-	// Missing: its cases were run, and gave no figure.
+	// Missing means that the target's cases ran but produced no value.
 	Missing bool `json:"missing,omitempty"`
 	// Note is a remark for the report.
 	Note string `json:"note,omitempty"`
@@ -98,7 +97,7 @@ func (j *Judge) Find(system string, t Traffic, clients int) (found *Case) {
 	return found
 }
 
-// Ratio adds a target over a measure of a divided by that of b, round by round.
+// Ratio adds a target for the ratio of case a's measure to case b's, computed per round.
 func (j *Judge) Ratio(t Target, a, b *Case, of Measure) {
 	if a == nil || b == nil {
 		return

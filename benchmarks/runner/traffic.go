@@ -9,7 +9,7 @@ type Traffic string
 const (
 	Hot     Traffic = "hot"     // one item
 	Uniform Traffic = "uniform" // Items, evenly
-	Zipf    Traffic = "zipf"    // Items, the k-th most popular one by k^-Exponent
+	Zipf    Traffic = "zipf"    // Items, where the k-th most popular has weight k^-Exponent
 	Spread  Traffic = "spread"  // SpreadItems, of which the first Popular take half
 )
 

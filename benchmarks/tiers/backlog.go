@@ -51,7 +51,7 @@ func (s *system) applied(ctx context.Context) error {
 	return nil
 }
 
-// drain returns once the stores have all that was acknowledged.
+// drain waits until the stores hold every acknowledged like.
 func (s *system) drain(ctx context.Context) error {
 	if s.aggregator == nil {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// mostScanned is how many edges are worth reading from Cassandra for a check. Of more, a sample is checked.
+// mostScanned is the maximum number of edges that a check reads from Cassandra. Above it, only a sample is checked.
 const mostScanned = 500_000
 
 // endRound checks what was written since the last check, and vacuums, which autovacuum would

@@ -34,7 +34,7 @@ const fewLines, manyLines = 100_000, 1_000_000
 
 func lines(n int) runner.Traffic { return runner.Traffic(fmt.Sprint(n, " lines")) }
 
-// imports is `likectl import` into empty stores.
+// imports measures `likectl import` into empty stores.
 func (l *lab) imports() part {
 	p := part{name: "import", rounds: someRounds, timeout: 150 * time.Second, about: "`likectl import` of a CSV file into an empty store, from start to exit. " +
 		"The likes are those of *spread*, in random order.\nCOPY gets the same likes in the same order, in binary, and their counts; the tables and indexes are likectl's."}
@@ -67,7 +67,7 @@ func (l *lab) imports() part {
 	return p
 }
 
-// randomLikes are n likes of the load spread, the same for the same seed.
+// randomLikes returns n likes drawn from runner.Spread. The same seed gives the same likes.
 func randomLikes(n int, seed uint64) iter.Seq[likes.Edge] {
 	return func(yield func(likes.Edge) bool) {
 		pick := runner.SeededPicker(runner.Spread, seed)

@@ -9,7 +9,7 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// javaWarmup is about how long Java's optimising compiler takes a core of its own.
+// javaWarmup is roughly how long Java's optimising compiler keeps a core busy.
 const javaWarmup = time.Minute
 
 // warmJava puts a tier's Kafka and Cassandra under load before their first measurement. It uses a
@@ -23,7 +23,7 @@ func (l *lab) warmJava(ctx context.Context, tier int) error {
 	err := s.Enter(ctx)
 	for began := time.Now(); err == nil && time.Since(began).Seconds() < javaWarmup.Seconds()*min(l.scale, 1); {
 		load, _ := s.writes(runner.Spread, 2*time.Second)
-		load.Connections = 16 // small batches, since Java compiles a method by the number of its calls
+		load.Connections = 16 // small batches, since Java compiles a method only after enough calls
 		_, err = s.write(ctx, load)
 	}
 	s.unchecked = false

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/retry"
 )
 
-// The processes whose CPU time is told apart.
+// The processes whose CPU time is reported separately.
 const (
 	api        = "likectl"
 	aggregator = "aggregator"
@@ -66,7 +66,7 @@ func (l *lab) open(ctx context.Context) (err error) {
 	return err
 }
 
-// use returns the server of a name, running. It is started at its first use.
+// use returns the named server and makes sure that it is running. The first use starts it.
 func use[T server](ctx context.Context, l *lab, name string, open func(context.Context) (T, error)) (T, error) {
 	if s, ok := l.servers[name].(T); ok {
 		return s, l.thaw(ctx, name)

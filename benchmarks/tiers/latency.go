@@ -20,10 +20,10 @@ var (
 // knee is a name in Sample.Extra.
 const knee = "knee_per_s"
 
-// comfortable is the part of its knee at which a system is run.
+// comfortable is the fraction of a system's knee at which its latency is measured.
 const comfortable = 0.7
 
-// latency is the open-loop cases.
+// latency returns the open-loop cases.
 func (l *lab) latency(systems []*system) part {
 	p := part{name: "open loop", rounds: 1, timeout: time.Minute, about: `Poisson arrivals; latency counts from when a request was due, and includes the generator's own lateness.
 For *spread* and single counts (*count*), the knee is the highest rate whose P99 meets the tier's limit, found in four short
@@ -66,8 +66,8 @@ func (s *system) likeLatency(ctx context.Context, d time.Duration) (runner.Sampl
 	return belowKnee(ctx, s.write, l, fastest, writeLimit[s.tier], d)
 }
 
-// fastest measures the rate at which likes are counted in a closed loop. That of an earlier case
-// may be from a minute in which the machine was faster.
+// fastest measures the rate at which likes are counted in a closed loop. An earlier case's rate is not reused,
+// because the machine may have been faster then.
 func (s *system) fastest(ctx context.Context, load runner.Traffic) (rate float64, err error) {
 	got, err := s.flatOut(load)(ctx, time.Second)
 	return got.Rate, err
@@ -75,7 +75,7 @@ func (s *system) fastest(ctx context.Context, load runner.Traffic) (rate float64
 
 // belowKnee finds the knee by bisection on a logarithmic scale, and measures below it.
 func belowKnee(ctx context.Context, send func(context.Context, runner.Load) (runner.Sample, error), l runner.Load, fastest, limit float64, d time.Duration) (runner.Sample, error) {
-	const least = 200 // a second: a short run must have a 99th percentile
+	const least = 200 // per second, so that even a short run has a 99th percentile
 	low, high, found := min(max(fastest/64, least), fastest/3), fastest, 0.0
 	l.Warmup, l.Duration = warmup/3, warmup/3+d/4
 	for range 4 {

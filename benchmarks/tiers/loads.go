@@ -19,7 +19,7 @@ func aroundTier1(systems []*system) (ordered []*system) {
 	return ordered
 }
 
-// pages is warm pages of counts at each tier.
+// pages measures reading pages of counts with warm caches at each tier.
 func (l *lab) pages(systems []*system) part {
 	p := part{name: "pages", rounds: manyRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop: 50 counts by GET without a token, from %d connections, after every count has been read and %v of this load.
@@ -32,7 +32,7 @@ Scheduled reconciliation is off.`,
 	return p
 }
 
-// likes is likes of many items at the tiers that store them in Postgres, and in durable Redis.
+// likes measures likes of many items at the tiers that store them in Postgres, and in durable Redis.
 func (l *lab) likes(systems []*system) part {
 	p := part{name: "likes", rounds: mostRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop, on the same items, whose counts are in Redis. *spread*: single likes, from %d connections. *batch*: 50 likes
@@ -58,7 +58,7 @@ likes as the tier counts in the length of a run.`, singles, batches)}
 	return p
 }
 
-// otherLoads is the rest of the five loads at each tier, and plain Postgres.
+// otherLoads measures the rest of the five loads at each tier, and plain Postgres.
 func (l *lab) otherLoads(systems []*system) part {
 	p := part{name: "other loads", rounds: fewRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop. *hot*: single likes of one item. *has*: has_liked for 50 items, with the tokens of %s users who have 20 to 200

@@ -6,9 +6,9 @@
 //	go run ./benchmarks/tiers -only 'tier 3, batch' -profile p  # with CPU profiles
 //	go run ./benchmarks/tiers -list                             # the names of the cases
 //
-// Servers that a case does not need are frozen, except where cases are compared directly. A case that
-// fails is reported as missing. After writes, counts are compared with edges, and edges with
-// what was acknowledged: one difference, and nothing is published.
+// Servers that a case does not need are frozen, except where cases are compared directly. A case that fails is
+// reported as missing. After writes, counts are compared with edges, and edges with the acknowledged likes. If
+// anything differs, no result is published.
 package main
 
 import (
@@ -35,7 +35,7 @@ type options struct {
 	profile string
 	// scale multiplies the numbers of lines, edges and logged likes.
 	scale float64
-	// quota is the part of a core that each database has in the part scale-out.
+	// quota is the fraction of a core that each database gets in the scale-out benchmark.
 	quota float64
 }
 

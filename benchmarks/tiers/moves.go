@@ -17,7 +17,7 @@ import (
 // imported is how many likes a system has before it is migrated.
 const imported = 20_000
 
-// moves is `likectl migrate` between neighbouring tiers under load.
+// moves measures `likectl migrate` between neighbouring tiers under load.
 func (l *lab) moves() part {
 	p := part{name: "moves", optional: true, rounds: 1, timeout: 10 * time.Minute, about: `Migrations of one instance under *spread*, open loop, at a third of the rate that the slower tier sustains.
 *p99_at_rest_ms* is that tier at the same rate; *import_per_s* is the target's rate of import.`}

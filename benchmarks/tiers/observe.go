@@ -57,7 +57,7 @@ func (s *system) increase(ctx context.Context, figure func(metrics) float64, ste
 	return figure(after) - figure(before), err
 }
 
-// profiled runs a step, and with -profile stores CPU profiles of its first d.
+// profiled runs a step. With -profile, it also stores CPU profiles that start with the step and last for d.
 func (s *system) profiled(ctx context.Context, load runner.Traffic, d time.Duration, step func() error) error {
 	var all errgroup.Group
 	for name, p := range map[string]*instance{"api": s.api, "aggregator": s.aggregator} {

@@ -11,7 +11,7 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// part is cases whose rounds are interleaved, and a section of the report.
+// part is a group of cases whose rounds are interleaved. It forms one section of the report.
 type part struct {
 	name, about string
 	// optional parts are too slow for the default run.

@@ -13,14 +13,14 @@ import (
 	"likectl/pkg/likes"
 )
 
-// activeUsers are users 1 and up, who ask has_liked.
+// activeUsers is the number of users who call has_liked. Their ids start at 1.
 const activeUsers = 1000
 
 func edge(item, user int64) likes.Edge {
 	return likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(item)}, User: likes.UserID(user)}
 }
 
-// population is what every tier begins with: each active user has 20 to 200 likes, one of them on the
+// population yields the initial likes of every tier. Each active user has 20 to 200 likes, one of them on the
 // first page of items, and every item has a like.
 func population(yield func(likes.Edge) bool) {
 	pick, liked := runner.SeededPicker(runner.Spread, 1), map[int64]bool{}

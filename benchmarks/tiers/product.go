@@ -41,13 +41,13 @@ type site struct {
 
 	setup string
 	of    workload.Population
-	// userTokens are by user, from 1.
+	// userTokens holds one token per user, starting with user 1.
 	userTokens []string
 	// warmed is the instance whose caches are filled.
 	warmed *instance
 
 	mu sync.Mutex
-	// sent are all reactions: true if acknowledged, false if the outcome is unknown.
+	// sent holds every reaction sent. The value is true if it was acknowledged, and false if its outcome is unknown.
 	sent     map[reaction]bool
 	newItems int64
 }
@@ -80,7 +80,7 @@ func drawItem(pick *runner.Picker, of workload.Population) int64 {
 	return runner.Popular + 1 + pick.Int64N(of.Items-runner.Popular)
 }
 
-// firstReactions are three for each user on average. One user in 400 has about a quarter of them.
+// firstReactions returns the initial reactions, three per user on average. One user in 400 has about a quarter of them.
 func firstReactions(of workload.Population) map[reaction]bool {
 	all, pick := map[reaction]bool{}, runner.SeededPicker(runner.Spread, 1)
 	for int64(len(all)) < 3*of.Users {

@@ -26,7 +26,7 @@ const likeEvery, itemEvery = 200, 2000
 // siteTiers leaves out tier 5, whose regions are each a tier 4.
 var siteTiers = tiers[:4]
 
-// sites is a product's traffic at each tier.
+// sites measures a product's traffic at each tier.
 func (l *lab) sites() (parts []part) {
 	var tier1 *site
 	for _, tier := range siteTiers {
@@ -86,7 +86,7 @@ func goodRead(status int, body []byte) bool {
 	return status == http.StatusOK && workload.OnlyHidden(body)
 }
 
-// warm has every user read once, with a private item on the page, and every item be read.
+// warm fills the caches. Every user reads one page with a private item on it, and every item is read.
 func (s *site) warm(ctx context.Context, load runner.Traffic) error {
 	if s.warmed == s.api {
 		return nil

@@ -24,7 +24,8 @@ func (s *system) read(ctx context.Context, l runner.Load) (runner.Sample, error)
 // of Redis, and renews every count in use, not only those that have changed.
 const pageWarmup = 8 * time.Second
 
-// steady measures reads in a closed loop after a warm-up. asked is the answers that came from a database, by the metrics.
+// steady measures reads in a closed loop after a warm-up. asked extracts from the metrics how many results came
+// from a database.
 func (s *system) steady(ctx context.Context, load runner.Traffic, l runner.Load, asked func(metrics) float64) (got runner.Sample, err error) {
 	warm := l
 	warm.Duration = pageWarmup
@@ -131,7 +132,7 @@ func consecutive(first int64) (items [pageSize]int64) {
 	return items
 }
 
-// distinct draws a page on which no popular item stands twice.
+// distinct draws a page on which no popular item appears twice.
 func distinct(pick *runner.Picker) (items [pageSize]int64) {
 	var taken [runner.Popular + 1]bool
 	for i := range items {

@@ -13,12 +13,12 @@ import (
 // backlogEach is how many likes wait in the log for each database.
 const backlogEach = 75_000
 
-// startQuota is the part of a core with which a database opens the aggregator's connections in time.
+// startQuota is the fraction of a core that a database needs to open the aggregator's connections in time.
 const startQuota = 0.5
 
 func scaledOut(databases int) string { return fmt.Sprint("scale-out to ", databases) }
 
-// scaleOut is tier 3 over 1, 2 and 4 Postgres servers, each with a CPU quota that makes it the bottleneck.
+// scaleOut measures tier 3 over 1, 2 and 4 Postgres servers, each with a CPU quota that makes it the bottleneck.
 func (l *lab) scaleOut() part {
 	p := part{name: "scale-out", rounds: fewRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Tier 3 over 1, 2 and 4 Postgres servers, each confined to %g of a core. One aggregator applies a backlog of %s likes

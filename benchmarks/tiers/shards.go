@@ -67,7 +67,7 @@ func (s *system) promotion(ctx context.Context, d time.Duration) (got runner.Sam
 	return got, nil
 }
 
-// skew is the greatest value over the mean.
+// skew returns the maximum divided by the mean.
 func skew[T int64 | float64](all []T) float64 {
 	var sum T
 	for _, v := range all {

@@ -56,8 +56,8 @@ func (l *lab) size() (parts []part) {
 	return parts
 }
 
-// evenLikes are about n likes, in blocks of items that have the same likers. These are of one stripe,
-// so that Cassandra's partitions are few and quick to fill.
+// evenLikes returns about n likes, in blocks of items that have the same likers. A block's likers are all in one
+// stripe, so that Cassandra's partitions are few and quick to fill.
 func evenLikes(n int) iter.Seq[likes.Edge] {
 	const block = 64
 	stripes := config.Default().Kafka.Stripes

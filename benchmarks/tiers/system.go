@@ -58,9 +58,9 @@ type contents struct {
 	databases int
 	// preload is nil once it is stored.
 	preload iter.Seq[likes.Edge]
-	// edges are preloaded or acknowledged; unsure likes had no good response.
+	// edges counts the preloaded and acknowledged likes. unsure counts the likes without a good response.
 	edges, unsure int64
-	// created: the databases exist. unchecked: there are writes since the last check.
+	// created means that the databases exist. unchecked means that there have been writes since the last check.
 	created, unchecked bool
 }
 

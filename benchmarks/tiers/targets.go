@@ -94,7 +94,7 @@ func (v *verdicts) imports(o options) {
 	v.Ratio(atLeast("import", "rate over COPY", 0.4), v.of(intoPostgres, many), v.of(byCopy, many), runner.Rate)
 }
 
-// latency judges a P99. Without a knee it is missed, whatever the P99 at the lowest rate.
+// latency judges a P99 target. If no knee was found, the target is missed regardless of the P99 at the lowest rate.
 func (v *verdicts) latency(of string, limit float64, c *runner.Case) {
 	if c == nil {
 		return

@@ -19,7 +19,7 @@ const (
 const (
 	// pageSize is how many likes a batch has, and how many items a page.
 	pageSize = 50
-	// singles and batches are the connections for requests of one like, and of 50 likes or items.
+	// singles is the number of connections for single likes. batches is the number for requests of 50 likes or items.
 	singles, batches = 256, 64
 	// hotItem is not on any page, so that its shards at tier 4 do not slow the reads.
 	hotItem = runner.SpreadItems + 1
@@ -48,7 +48,7 @@ func (s *system) writes(load runner.Traffic, d time.Duration) (l runner.Load, si
 	return l, size
 }
 
-// likes is runner.Likes, except that a like which was only spooled has failed.
+// likes is like runner.Likes, but counts a like that was only spooled as failed.
 func (s *system) likes(size int, draw func() (item, user int64)) runner.Script {
 	script := runner.Likes(s.api.Addr, s.Token, size, draw)
 	script.Good = func(status int, body []byte) bool {

@@ -15,7 +15,7 @@ type Target struct {
 	// items.
 	Host, Token, ItemType string
 	Naming
-	// UserTokens are by user, from 1. They are set in the product set-up, where users sign in.
+	// UserTokens holds one token per user, starting with user 1. They are set in the product set-up, where users sign in.
 	UserTokens []string
 }
 
@@ -27,7 +27,7 @@ type source struct {
 	pick   picker
 	recent recent
 	body   []byte
-	user   int64 // of the request being made; 0: the service
+	user   int64 // the current request's user, or 0 for the service
 	liked  bool  // the state that the pending write requests
 }
 
@@ -114,7 +114,7 @@ func (s *source) edge() (e edge, liked bool) {
 	return e, true
 }
 
-// allowed replaces a user who may not see the item by its owner.
+// allowed substitutes the item's owner if the edge's user may not see the item.
 func (s *source) allowed(e edge) edge {
 	if s.target.UserTokens != nil && !s.pick.of.Sees(e.user, e.item) {
 		e.user = s.pick.of.Owner(e.item)

@@ -52,7 +52,7 @@ type Mix struct {
 	Liked float64
 	// Unlike and Repeat are the fractions of writes that undo or repeat an earlier like. The rest are new likes.
 	Unlike, Repeat float64
-	// Burst multiplies the rate at times.
+	// Burst multiplies the rate periodically.
 	Burst load.Burst
 }
 
