@@ -18,7 +18,7 @@ import (
 // The client is not told which.
 var ErrRefused = errors.New("refused")
 
-// LimitError says that a velocity limit is used up.
+// LimitError is returned when a velocity limit is exhausted.
 type LimitError struct {
 	// Limit is the name of the limit, one of [Reasons].
 	Limit string
@@ -75,7 +75,7 @@ type Config struct {
 	Refresh time.Duration
 	// Types provides the item type names that are sent to the scorer.
 	Types likes.ItemTypes
-	// TextUsers says that the list names users by text ids.
+	// TextUsers is true if the list names users by text ids.
 	TextUsers bool
 
 	Hooks Hooks

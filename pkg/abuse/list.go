@@ -30,7 +30,7 @@ type list struct {
 	users   map[likes.UserID]standing
 	devices map[Device]standing
 	nets    bart.Table[standing]
-	// textUsers: users holds the handles of text ids.
+	// textUsers is true if the keys of users are the handles of text ids.
 	textUsers bool
 }
 

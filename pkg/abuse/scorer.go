@@ -22,8 +22,7 @@ type Scorer struct {
 	// An empty URL disables the scorer.
 	outside.Endpoint
 
-	// FailClosed says that a like is refused (likes.ErrUnavailable) while the
-	// scorer does not answer. Otherwise it passes.
+	// FailClosed rejects likes with likes.ErrUnavailable while the scorer is down. By default they are allowed.
 	FailClosed bool
 }
 

@@ -31,7 +31,7 @@ func (h *Handler) WithBackup(write func(ctx context.Context, w io.Writer, noWait
 			return
 		}
 		defer running.Unlock()
-		// The server's timeouts are for short calls.
+		// Override the server's timeouts, which suit only short calls.
 		out := deadlineWriter{w, http.NewResponseController(w)}
 		_ = out.control.SetReadDeadline(time.Time{})
 		w.Header().Set("Content-Type", "application/zstd")

@@ -9,8 +9,8 @@ import (
 // PathBarrier is the path that [Barrier] serves.
 const PathBarrier = "/admin/v1/barrier"
 
-// Barrier returns the call that waits until all acknowledged operations are applied. It needs only
-// Authorize and Log of the configuration.
+// Barrier returns a handler that waits until all acknowledged operations are applied. It uses only
+// the Authorize and Log fields of the Config.
 func Barrier(c Config, wait func(context.Context) error) http.Handler {
 	h := &Handler{config: c, mux: http.NewServeMux()}
 	post(h, PathBarrier, func(ctx context.Context, none struct{}) (struct{}, error) { return none, wait(ctx) })

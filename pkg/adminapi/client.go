@@ -26,8 +26,8 @@ type Client struct {
 }
 
 // NewClient returns a client of the listener at a URL such as
-// http://127.0.0.1:9090, or ErrInvalid. token is asked for a token before each
-// call, so that a long command does not outlive its own.
+// http://127.0.0.1:9090, or ErrInvalid. token is called before each request, so
+// that a long command never sends an expired token.
 func NewClient(base string, token func() (string, error)) (*Client, error) {
 	base, err := BaseURL(base)
 	if err != nil {

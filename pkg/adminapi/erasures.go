@@ -54,7 +54,7 @@ type beginRequest struct {
 
 type beginAnswer struct{}
 
-// erasureRequest is about one user; Limit is for a step, Receipt for verify.
+// erasureRequest names one user. Only the step route uses Limit, and only the verify route uses Receipt.
 type erasureRequest struct {
 	User    int64          `json:"user_id,string"`
 	Limit   int            `json:"limit,omitempty"`

@@ -27,7 +27,7 @@ func Migrate[Q, A any](c Config, do func(context.Context, Q) (A, error)) http.Ha
 	return h
 }
 
-// Migrate sends a request to the handler of the same name and decodes the status that it returns.
+// Migrate sends a request to the server's [Migrate] handler and decodes the status that it returns.
 func (c *Client) Migrate(ctx context.Context, request, status any) error {
 	answer, err := ask[migrateAnswer[json.RawMessage]](ctx, c, PathMigrate, request)
 	if err := cmp.Or(err, answer.Error.err()); err != nil {

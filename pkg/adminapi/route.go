@@ -24,7 +24,8 @@ func post[Request, Answer any](h *Handler, path string, do func(context.Context,
 	})
 }
 
-// answerOr sends body, or the status from which the client restores the kind of the error.
+// answerOr sends body if err is nil. Otherwise it sends a status that the client maps back
+// to the error's kind.
 func (h *Handler) answerOr(w http.ResponseWriter, err error, body any) {
 	switch {
 	case err == nil:

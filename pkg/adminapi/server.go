@@ -42,7 +42,7 @@ type Config struct {
 	Spool Spool
 	// Types are the configured item types.
 	Types map[string]int
-	// Counters returns the service's counters; nil: the default ones.
+	// Counters returns the service's counters. If it is nil, the default counters are used.
 	Counters func() likes.CounterNames
 	IDs      ids.Codec
 	// MergeItems is nil where items cannot be merged.
@@ -57,7 +57,7 @@ type Config struct {
 	Reconciled func(reconcile.Config, reconcile.Summary, error)
 }
 
-// ErrForbidden says that the token is good but not an administrator's.
+// ErrForbidden means that the token is valid but lacks the admin scope.
 var ErrForbidden = errors.New("forbidden")
 
 // AdminOnly authorizes requests with a token of scope admin.
@@ -82,8 +82,7 @@ func AdminOnly(a *auth.Authority) func(*http.Request) error {
 type Handler struct {
 	config Config
 	mux    *http.ServeMux
-	// walking holds a value while a reconcile runs: two at a time would only
-	// double the load.
+	// walking is a semaphore that allows one reconciliation at a time. A second would only double the load.
 	walking chan struct{}
 	// rightAt is the start of the last run that left no difference, or zero. It is guarded by walking.
 	rightAt time.Time

@@ -118,7 +118,7 @@ func (a *Authority) policy(s *Source) *policy {
 
 // Token errors. Their messages reveal nothing about the key, so clients may see them.
 var (
-	// ErrExpired: the token was good once; a new one is needed.
+	// ErrExpired means that the token has expired and the client needs a new one.
 	ErrExpired = errors.New("token has expired")
 	// ErrToken: the token is malformed, forged or meant for somebody else.
 	ErrToken = errors.New("token is not valid")
@@ -136,7 +136,7 @@ func (a *Authority) Verify(token string) (Identity, error) {
 		return Identity{}, fmt.Errorf("%w: it has %d bytes, at most %d are read", ErrToken, len(token), maxRead)
 	}
 	if strings.ContainsAny(token, "\r\n") {
-		// base64 decoders skip line breaks: one token would have many spellings.
+		// Base64 decoders skip line breaks, so allowing them would give one token many spellings.
 		return Identity{}, ErrToken
 	}
 	issuer, id, err := a.verify(s, token)

@@ -80,8 +80,8 @@ func open(ctx context.Context, cfg Config, keys Keys, pause time.Duration) (*Aut
 	return a, nil
 }
 
-// CheckFiles reads the key files of the sources and nothing else. It returns the
-// error that Open would, before anything has been opened.
+// CheckFiles reads only the sources' key files, and returns the error that Open
+// would return for them. It can be called before anything is opened.
 func CheckFiles(issuer string, sources []Source) error {
 	cfg := Default(make([]byte, SecretSize))
 	cfg.Issuer = issuer

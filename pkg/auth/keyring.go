@@ -34,7 +34,7 @@ func (k *key) same(o *key) bool {
 // another's key by publishing the same kid.
 type keyID struct{ issuer, kid string }
 
-// ring holds the keys. It is never changed: a new one takes its place.
+// ring is an immutable set of keys. A change of keys replaces the whole ring.
 type ring map[keyID]*key
 
 // newRing merges key sets. For a duplicate id it keeps the first key and calls

@@ -87,8 +87,8 @@ func parseCertificates(members map[string]json.RawMessage, s *Source, p *policy)
 	return keys, bad, nil
 }
 
-// parsePEM reads the one public key of a PEM text. A certificate only carries the key: it is
-// trusted for where it came from, so its signer and dates are not checked.
+// parsePEM parses the single public key in a PEM text. A certificate's signer and dates are
+// not checked, because the key is trusted on the basis of its source.
 func parsePEM(doc []byte, kid, alg string, p *policy) (_ *key, err error) {
 	block, rest := pem.Decode(doc)
 	var public any

@@ -23,7 +23,7 @@ type policy struct {
 	user string
 	// audienceClaim must contain audience. If it is empty, times checks the aud claim instead.
 	audience, audienceClaim string
-	// scope is the claim with the scopes, or "": then each token has grants[0].
+	// scope names the claim that holds the scopes. If it is empty, every token gets grants[0].
 	scope string
 	// names maps claim values to scopes.
 	names map[string]Scope

@@ -33,7 +33,7 @@ type Source struct {
 	// Issuer and Audience are the required iss and aud claims.
 	Issuer, Audience string
 	// AudienceClaim is the claim that must contain Audience, for providers that name the
-	// application in client_id or azp. Empty: aud.
+	// application in client_id or azp. The default is aud.
 	AudienceClaim string
 	// Scopes lists the scopes that the keys may grant. It must not be empty.
 	Scopes []Scope
@@ -43,9 +43,9 @@ type Source struct {
 	// ScopeValues overrides the claim value for a scope, which defaults to the
 	// scope's name.
 	ScopeValues map[Scope]string
-	// UserClaim is the claim with the user id, a number or a text in the form that
-	// likes.ParseID reads. Empty: sub. Like the other claims it may be a path into
-	// objects, such as app_metadata.user_id.
+	// UserClaim names the claim that holds the user id, as a number or as a string
+	// that likes.ParseID accepts. The default is sub. Like the other claim names, it
+	// may be a path into nested objects, such as app_metadata.user_id.
 	UserClaim string
 }
 

@@ -38,7 +38,7 @@ type Config struct {
 	// MaxQueue limits the operations queued in a lane. Further ones are rejected
 	// immediately, so no operation waits for more than MaxQueue/MaxBatch flushes.
 	MaxQueue int
-	// FlushTimeout ends the context of a flush.
+	// FlushTimeout limits the duration of one flush.
 	FlushTimeout time.Duration
 	// Lead lets the caller of a single operation run the flush itself if the lane
 	// is idle. That saves two goroutine wake-ups, about 5% of a fast commit. The
@@ -147,7 +147,7 @@ func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []
 		}
 	}
 	if !c.wait(ctx) || !c.outwait(ctx) {
-		// Lanes may still write into the call, so it is left to the collector.
+		// Lanes may still write to the call, so it must not go back into the pool.
 		c.answerUnfinished(out, context.Cause(ctx))
 		b.observe(ctx, queued, c)
 		return

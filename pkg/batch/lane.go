@@ -112,7 +112,7 @@ func (l *lane[Op, Res]) run() {
 	}
 }
 
-// minBusy is the number of calls in a flush from which a lane may linger.
+// minBusy is the minimum number of calls that a flush must serve for its lane to linger afterwards.
 const minBusy = 16
 
 // linger lets the next batch grow after a flush; see [Config.Linger].

@@ -15,7 +15,7 @@ import (
 
 // cleaner is the state of the job that removes old pages and erased users.
 type cleaner struct {
-	// Scrubbed is the position up to which the erasures in the feed have been carried out.
+	// Scrubbed is the feed position up to which all erasures have been processed.
 	Scrubbed int64
 }
 
@@ -105,7 +105,7 @@ func (p page) anonymize(users map[likes.UserID]bool, hash func(outbox.Entry) uin
 
 // Hasher returns a keyed hash of an entry's edge or event, which stays the same when its user is erased.
 func (f *Feed) Hasher() func(outbox.Entry) uint64 {
-	key := f.Databases[0].HashUser(-1) // no user has that id, so this is a secret of the store
+	key := f.Databases[0].HashUser(-1) // no user has this id, so its hash serves as a secret key
 	k0, k1 := binary.LittleEndian.Uint64(key[:]), binary.LittleEndian.Uint64(key[8:])
 	return func(e outbox.Entry) uint64 {
 		if e.Anonymous {

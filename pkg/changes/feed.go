@@ -33,7 +33,7 @@ type Database interface {
 // Feed is one process's access to the feed. It must not be copied.
 type Feed struct {
 	Databases []Database
-	// Registers reports whether a new feed follows the edges of tier 4, not those in SQL.
+	// Registers reports whether a new feed should follow tier 4's edge store instead of the SQL edges.
 	Registers func() bool
 	// Instance names the process in leases. Alone means that no other one can open the store.
 	Instance  string
@@ -42,13 +42,13 @@ type Feed struct {
 	Log       *slog.Logger
 
 	Edges store.Edges
-	// StartingTotals has the tally that is added to a set's count, if there is one.
+	// StartingTotals maps a set counter to the tally, if any, that is added to its count.
 	StartingTotals map[likes.Counter]likes.Counter
 	Catalog        visibility.Source
 	IDs            ids.Codec
 	Types          likes.ItemTypes
 
-	behind sync.Map // by job: the time of the oldest work that it has not done
+	behind sync.Map // time of each job's oldest pending work
 }
 
 // pollEvery is how often idle jobs check for changes.
@@ -64,7 +64,7 @@ func (f *Feed) Record(ctx context.Context) error {
 	return nil
 }
 
-// gapNote says that the store's feed has been removed or left behind by a restore.
+// gapNote names the note that is set when the store's feed is removed, or is lost in a restore.
 const gapNote = "feed gap"
 
 // Remove stops recording, and deletes the feed and the top lists.
@@ -72,7 +72,7 @@ func (f *Feed) Remove(ctx context.Context) error {
 	if err := f.Databases[0].Tables().SetNote(ctx, gapNote, "yes"); err != nil {
 		return err
 	}
-	for n := len(f.Databases) - 1; n >= 0; n-- { // the first database shows whether this is done
+	for n := len(f.Databases) - 1; n >= 0; n-- { // database 0 goes last, since its state marks the removal as done
 		if err := f.Databases[n].Record(ctx, false, false); err != nil {
 			return err
 		}
@@ -84,16 +84,17 @@ func (f *Feed) Remove(ctx context.Context) error {
 func (f *Feed) Run(ctx context.Context, hooks []Webhook) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
-	_, _ = f.head(ctx) // the jobs would race to start a new feed; they report any error
+	_, _ = f.head(ctx) // start a new feed here, so the jobs do not race to; they report any error
 	for _, h := range hooks {
-		_ = runOnce(ctx, f, h.job(), startAtEnd) // before this instance sequences anything; the job repeats it
+		_ = runOnce(ctx, f, h.job(), startAtEnd) // must precede sequencing; the job retries after a failure
 		jobs.Go(func() { RunJob(ctx, f, h.job(), "webhook "+h.host(), h.deliver) })
 	}
 	jobs.Go(func() { RunJob(ctx, f, cleanerJob, "change feed cleanup", f.clean) })
 	RunJob(ctx, f, sequencerJob, "change feed", f.sequence)
 }
 
-// Settle empties the outboxes and removes erased users from the feed, unless a server does that.
+// Settle empties the outboxes and removes erased users from the feed, unless a server is already
+// running those jobs.
 func (f *Feed) Settle(ctx context.Context) error {
 	if on, err := f.Databases[0].Recording(ctx); !on {
 		return err

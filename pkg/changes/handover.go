@@ -9,14 +9,15 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// handover decides whose entries count while tiers 3 and 4 both apply every like, each at its own pace.
+// handover decides which tier's entries enter the feed during a migration, while tiers 3 and 4 both
+// apply every like, each at its own pace.
 //
-// The old tier's entries count until it closes. Shortly before, the migration marks the outbox twice, and after each
-// marker waits until both tiers have caught up with each other. From HoldOld on, the old tier's entries are also kept
-// aside, and from HoldBoth on the new tier's. The last marker then releases exactly those writes that the old tier
-// never applied.
+// The feed takes the old tier's entries until that tier closes. Shortly before then, the migration writes two
+// markers to the outbox, and after each waits until the tiers have caught up with each other. After the HoldOld
+// marker, the old tier's entries are also saved in a side table. After HoldBoth, so are the new tier's. A final
+// marker then adds to the feed exactly those saved writes that the old tier never applied.
 type handover struct {
-	// Registers says that the entries of tier 4 count.
+	// Registers is true if the feed takes tier 4's entries.
 	Registers bool
 	// Holding is the latest marker, and Held the number of rows kept aside.
 	Holding outbox.Kind
@@ -48,14 +49,15 @@ func (h *handover) admit(ctx context.Context, first Database, n int, rows []outb
 				edit.Put = append(edit.Put, outbox.Row{Table: held.Table, ID: held.From + h.Held, Data: row.Data})
 				h.Held++
 			}
-			// The tiers share the tables of tallies, which count each event once.
+			// Admit tally entries from either tier. The tiers share the tally tables, so each event appears only once.
 			admitted = append(admitted, slices.DeleteFunc(entries, func(e outbox.Entry) bool { return !h.counts(kind) && !e.Counter.IsTally() })...)
 		}
 	}
 	return admitted, nil
 }
 
-// missed returns the new tier's held entries that are later than the old tier's last.
+// missed returns the new tier's held entries that are later than the old tier's last
+// entry for the same edge.
 func (h *handover) missed(held []outbox.Row) (missed []outbox.Entry) {
 	last := map[likes.Edge]outbox.Entry{}
 	var candidates []outbox.Entry

@@ -21,7 +21,7 @@ const (
 	firstWebhookJob = 1 << 32
 )
 
-// A lease has expired when its row has not changed for leaseTTL, which needs no common clock.
+// A lease expires when its row has not changed for leaseTTL. This rule works without synchronized clocks.
 const leaseTTL = 8 * time.Second
 
 var errTakenOver = errors.New("another instance has taken the job over")
@@ -56,8 +56,8 @@ func LoadJob[S any](ctx context.Context, f *Feed, id int64) (j *Job[S], err erro
 	return j, json.Unmarshal(j.row.State, &j.State)
 }
 
-// Save stores the state and applies an edit of the first database, both or neither. After an
-// error the work must return, to start again from the saved state.
+// Save atomically stores the job's state and applies an edit to the first database. After an
+// error the job's work function must return, so that it restarts from the saved state.
 func (j *Job[S]) Save(ctx context.Context, e outbox.Edit) error {
 	state, err := json.Marshal(j.State)
 	if err != nil {
@@ -122,7 +122,7 @@ func (j *Job[S]) run(ctx context.Context, work func(context.Context, *Job[S]) er
 	renewing.Wait()
 	releasing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
-	_ = j.setHolder(releasing, "") // otherwise it expires
+	_ = j.setHolder(releasing, "") // if this fails, the lease expires
 	return err
 }
 

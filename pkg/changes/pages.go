@@ -38,7 +38,7 @@ func (f *Feed) ParseCursor(ctx context.Context, text string) (c Cursor, err erro
 		h, err := f.head(ctx)
 		return h.End, err
 	}
-	b, _ := base64.RawURLEncoding.DecodeString(text) // the comparison finds every error
+	b, _ := base64.RawURLEncoding.DecodeString(text) // the comparison below catches invalid input
 	if _, _ = binary.Decode(b, binary.BigEndian, &c); text != "" && c.String() != text {
 		return c, likes.Errorf(likes.ErrInvalid, "cursor: want the next_cursor of an earlier response, or now")
 	}

@@ -27,7 +27,7 @@ type Change struct {
 	ItemType string  `json:"item_type"`
 	Counter  string  `json:"counter"`
 	Action   string  `json:"action"`
-	// OwnerID and Count are the item's when the change is read. A hidden count is nil.
+	// OwnerID and Count are the item's values at the time the change is read. Count is nil if it is hidden.
 	OwnerID *string   `json:"owner_id"`
 	Count   *int64    `json:"count"`
 	Time    time.Time `json:"time"`
@@ -38,11 +38,12 @@ type Change struct {
 type Page struct {
 	Changes    []Change `json:"changes"`
 	NextCursor string   `json:"next_cursor"`
-	// More says that the feed goes on after NextCursor.
+	// More is true if the feed continues after NextCursor.
 	More bool `json:"more"`
 }
 
-// maxScans bounds a read that finds mostly views, which are in the feed for the top lists.
+// maxScans limits the scans per read. A read may have to skip many views, which the feed
+// holds only for the top lists.
 const maxScans, scanSize = 100, 1000
 
 // Read returns up to limit changes after a cursor of [Feed.ParseCursor].
@@ -171,7 +172,8 @@ func orNil(s string) *string {
 	return &s
 }
 
-// userNames leaves out erased users, whom the pages name until the next scrub.
+// userNames returns the users' ids as text. It omits erased users, whose ids
+// remain in the pages until the next scrub.
 func (f *Feed) userNames(ctx context.Context, users []int64) (map[int64]string, error) {
 	byHash := map[tables.Row]int64{}
 	for _, u := range users {

@@ -39,7 +39,7 @@ const firstRetry, lastRetry = time.Second, 5 * time.Minute
 // subscription is the state of a webhook's job.
 type subscription struct {
 	Sent Cursor
-	// Gap says that changes may have been skipped, and the receiver has not been told.
+	// Gap is true if changes may have been skipped and the receiver has not been notified yet.
 	Gap bool
 }
 
@@ -152,7 +152,8 @@ func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 	return err
 }
 
-// send posts a batch, if there is anything to say. With an error it returns the receiver's Retry-After.
+// send posts a batch, unless there is nothing to report. On failure it also returns the receiver's
+// Retry-After.
 func (h Webhook) send(ctx context.Context, client *http.Client, b batch, gap bool) (time.Duration, error) {
 	if len(b.changes) == 0 && !gap {
 		return 0, nil

@@ -74,7 +74,7 @@ func (c *Client) Top(ctx context.Context, q TopQuery) ([]Ranked, error) {
 }
 
 // FollowedLikers returns, for each of up to 50 items, up to three likers whom the user follows.
-// partial says that the user follows more people than were checked.
+// partial is true if the user follows more people than were checked.
 func (c *Client) FollowedLikers(
 	ctx context.Context, counter likes.Counter, user likes.UserID, t likes.ItemType, items []likes.ItemID,
 ) (likers [][]likes.UserID, partial bool, err error) {

@@ -29,7 +29,7 @@ type request struct {
 	tokens []string
 	// write is set if the request can change data.
 	write bool
-	// public: no token is sent.
+	// public is set if the request is sent without a bearer token.
 	public bool
 }
 

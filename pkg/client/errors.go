@@ -25,7 +25,8 @@ type Error struct {
 	Code string
 	// Detail is a human-readable explanation.
 	Detail string
-	// RequestID names the request in the server's log; empty for an entry.
+	// RequestID identifies the request in the server's log. It is empty if the error
+	// belongs to one entry of a batch.
 	RequestID string
 	// RetryAfter is the suggested delay before a retry. It is 0 if unknown, or if retrying will not help.
 	RetryAfter time.Duration

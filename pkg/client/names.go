@@ -57,7 +57,7 @@ func (c *Client) WithNames(names Names) *Client {
 	return &other
 }
 
-// Latest returns a client over the same connections whose listings begin with the newest like.
+// Latest returns a client that lists the newest likes first. It shares c's connections.
 func (c *Client) Latest() *Client {
 	other := *c
 	other.latest = true

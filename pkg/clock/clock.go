@@ -17,9 +17,9 @@ import (
 	"likectl/pkg/retry"
 )
 
-// driftPPM bounds how fast the machine's oscillator runs away from the
-// reference. RFC 5905 assumes 15 ppm for a disciplined clock; virtual machines
-// without one are seen at up to some 100.
+// driftPPM bounds the drift of the local clock from the reference, in parts per
+// million. RFC 5905 assumes 15 ppm for a disciplined clock. Virtual machines
+// without one drift by up to about 100 ppm.
 const driftPPM = 200
 
 // Reference reads the cluster's reference clock once.
@@ -78,9 +78,9 @@ func (c *Clock) Instance() uint16 { return c.tenure.Load().instance }
 // Now returns the estimated reference time as a strictly increasing timestamp.
 func (c *Clock) Now() likes.Clock { return c.Ahead(0) }
 
-// Ahead is like Now, but adds by. If by is the error bound, the result is the
-// latest that the true time can be. After [Clock.Outwait] on that result, every
-// instance issues greater clocks.
+// Ahead is like Now, but adds the duration by. If by is the error bound, the
+// result is an upper bound on the true time. After [Clock.Outwait] on that result,
+// every instance issues greater clocks.
 func (c *Clock) Ahead(by time.Duration) likes.Clock {
 	instance := c.Instance()
 	now := likes.ClockAt(c.Time().Add(by), instance)
@@ -158,10 +158,10 @@ func (c *Clock) Offset() time.Duration {
 	return 0
 }
 
-// Measure reads the reference a few times and keeps the reading with the
-// smallest bound, the earlier one included (Cristian, "Probabilistic clock
-// synchronization", 1989: the true time lies within half of the round trip
-// around its middle).
+// Measure reads the reference a few times and keeps the measurement with the
+// smallest error bound, which may be the existing one. The true time lies within
+// half a round trip of the round trip's midpoint (Cristian, "Probabilistic clock
+// synchronization", 1989).
 func (c *Clock) Measure(ctx context.Context, read Reference) error {
 	const readings = 4
 	best := c.sample.Load()

@@ -1,7 +1,7 @@
-// Package config is the configuration of likectl: one struct, one strict
-// loader. Precedence: flag, environment (LIKECTL_POSTGRES_DSN for postgres.dsn),
-// file, default. A key that does not exist is an error, wherever it stands in
-// the file, and so is a limit of 0 or below: there is no "unlimited".
+// Package config defines and loads likectl's configuration. In order of
+// precedence, values come from flags, the environment (LIKECTL_POSTGRES_DSN for
+// postgres.dsn), the file and the defaults. An unknown key anywhere in the file is
+// an error. So is a limit of 0 or below, since no value means "unlimited".
 package config
 
 import (
@@ -206,7 +206,7 @@ type Telemetry struct {
 	SampleRatio  float64 `mapstructure:"sample_ratio" doc:"share of requests that are traced, above 0 and at most 1; a traceparent header overrides it"`
 }
 
-// Secret is a value that no print, log or error shows.
+// Secret is a value that is redacted in output, logs and errors.
 type Secret string
 
 // String hides the value.
@@ -251,9 +251,9 @@ func Default() Config {
 		Aggregate:   defaultAggregate(),
 		Near:        Near{Entries: 200_000, MaxBytes: 100 << 20, Fresh: MaxNearFresh},
 		Spool:       Spool{MaxEntries: 1_000_000, MaxBytes: 1 << 30},
-		// Two lanes: while one waits for its flush the other one's statement
-		// runs, and the database joins both flushes into one. More lanes only
-		// make the batches smaller.
+		// With two lanes, one runs its statement while the other waits for its disk flush,
+		// and the database can merge the two flushes. More lanes only make the batches
+		// smaller.
 		Write:  Batch{Lanes: 2, MaxBatch: 512, MaxQueue: 8192, Timeout: 5 * time.Second},
 		Replay: Batch{Lanes: 1, MaxBatch: 1000, MaxQueue: 16384, Timeout: 30 * time.Second},
 		// A client waits for each view, as for a like. One lane is enough, since views can use larger batches.

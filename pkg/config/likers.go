@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Likers says who may list the users of each counter. One that it does not name is open to everyone.
+// Likers says who may list the users of each counter. A counter that is not listed is open to everyone.
 type Likers struct {
 	Everyone []string `mapstructure:"everyone" doc:"counters whose users every signed-in user may list; naming one silences doctor's warning"`
 	Owner    []string `mapstructure:"owner" doc:"counters whose users only the item's owner and services may list"`

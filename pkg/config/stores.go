@@ -10,7 +10,8 @@ import (
 	"likectl/pkg/store/redis"
 )
 
-// The server and the checks open every store from the values below, so that they cannot disagree.
+// The server and the checks both get their store settings from the methods below, so that they
+// cannot disagree.
 
 // Store returns the configuration for one of this section's databases.
 func (p Postgres) Store(dsn Secret) postgres.Config {

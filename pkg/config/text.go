@@ -40,8 +40,8 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 	return append(bad, strayVariables(os.Environ(), known)...)
 }
 
-// serviceLink matches the variables that Kubernetes gives every pod for each Service, whose
-// name may well be likectl or likectl-redis.
+// serviceLink matches the variables that Kubernetes sets in every pod for each Service.
+// They look like settings if the Service is named likectl or likectl-redis.
 var serviceLink = regexp.MustCompile(`^\w+_(SERVICE_HOST=|SERVICE_PORT(_\w+)?=|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?=|PORT=(tcp|udp|sctp)://)`)
 
 // strayVariables reports unknown LIKECTL_ variables, so that typos are not
@@ -94,7 +94,7 @@ func sameKind(from, to reflect.Kind, value any) (any, error) {
 	return value, nil
 }
 
-// nearest returns the word that takes the fewest edits (Levenshtein 1966).
+// nearest returns the candidate with the smallest Levenshtein distance from word.
 func nearest(word string, of []string) string {
 	return slices.MinFunc(of, func(a, b string) int { return distance(word, a) - distance(word, b) })
 }

@@ -58,7 +58,8 @@ const MaxRegions = 8
 
 var regionName = regexp.MustCompile(`^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$`)
 
-// RegionNumber returns the position of this process's region, which its clocks carry; 0 below tier 5.
+// RegionNumber returns the index of this process's region, which is encoded in its clocks. It returns
+// 0 below tier 5.
 func (c Config) RegionNumber() int {
 	return max(0, slices.IndexFunc(c.Regions, func(r Region) bool { return r.Name == c.Region }))
 }

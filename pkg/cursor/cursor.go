@@ -129,7 +129,7 @@ func decode(cur likes.Cursor, listing []byte, length int) ([]byte, error) {
 		return nil, errCursor()
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(string(cur))
-	// The decoder skips line breaks, so the length must be looked at again.
+	// The decoder skips line breaks, so the length must be checked again.
 	if err != nil || len(b) != length || string(b[:len(listing)]) != string(listing) {
 		return nil, errCursor()
 	}

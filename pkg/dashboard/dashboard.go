@@ -48,7 +48,7 @@ type Instance struct {
 	Admin string `json:"-"`
 	Data  string `json:"data"`
 	Store string `json:"-"`
-	// Changes says that the change feed is on.
+	// Changes is true if the change feed is on.
 	Changes bool `json:"-"`
 }
 
@@ -123,7 +123,8 @@ type state struct {
 	Backends []backend   `json:"backends"`
 	Peers    []peer      `json:"peers"`
 	Findings []finding   `json:"findings"`
-	// Interval is the period of one sample and Judged that of the findings, in seconds.
+	// Interval is the duration of one sample, and Judged is the period that the
+	// findings cover. Both are in seconds.
 	Interval float64 `json:"interval_s"`
 	Judged   float64 `json:"judged_s"`
 	// Times are the ends of the intervals, in Unix seconds.

@@ -33,7 +33,7 @@ func judge(in *Instance, s *scrape.Signals) []finding {
 			found = append(found, f)
 		}
 	}
-	// During an outage, its symptoms are part of its finding.
+	// During an outage, do not report its symptoms as separate findings.
 	outage := len(found) > 0 && found[0].Urgent
 	symptom := func(wrong bool, f finding) {
 		add(wrong && !outage, f)
@@ -50,7 +50,7 @@ func judge(in *Instance, s *scrape.Signals) []finding {
 		"They are on this instance's disk only, and not counted yet. Keep its data folder.", spool, "Spooled writes",
 	})
 
-	// sampled returns a figure, or 0 if the rate behind it is too low.
+	// sampled returns *v, or 0 if it is based on too few events.
 	sampled := func(v *float64, rate float64) float64 {
 		if v == nil || rate*s.Seconds < enough {
 			return 0

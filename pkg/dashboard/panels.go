@@ -30,7 +30,7 @@ const changesPanel = "Change feed lag"
 type panel struct {
 	Title string `json:"title"`
 	Unit  string `json:"unit"`
-	// Limit is the alert threshold; 0: there is none.
+	// Limit is the alert threshold, or 0 if there is none.
 	Limit float64 `json:"limit"`
 	// FromTier is the lowest tier that has the figure.
 	FromTier int `json:"from_tier"`

@@ -7,10 +7,10 @@
 //	  secret            32 random bytes, 0600
 //	  likes.db          the database (and likes.db-wal, likes.db-shm beside it)
 //
-// The lock is advisory and belongs to the open file: the kernel drops it when
-// the process ends, also after kill -9, so a stale lock cannot exist and the
-// pid in the file is for people only. The package needs a Unix system and a
-// local file system, as SQLite's WAL does.
+// The lock is advisory and belongs to the open file. The kernel releases it when
+// the process ends, even after kill -9, so it is never stale. The pid in the file
+// is only informational. The package needs a Unix system and a local file system,
+// as SQLite's WAL does.
 package datadir
 
 import (
@@ -79,8 +79,8 @@ func (d *Dir) Close() error {
 	return nil
 }
 
-// create makes the folder with everything above it and returns its absolute
-// path, so that a later change of the working directory moves nothing.
+// create creates the folder and its parents. It returns the absolute path, which
+// stays valid if the working directory changes.
 func create(path string) (string, error) {
 	if path == "" {
 		return "", errors.New("open data folder: its path is empty; name one with --data DIR")

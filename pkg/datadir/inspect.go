@@ -111,6 +111,6 @@ func space(path string) (free, size uint64, err error) {
 	}
 }
 
-// Lock takes the lock of a folder that exists, and nothing else. The error is a
+// Lock locks an existing folder without loading its secret. The error is a
 // [*LockedError] while another process has the folder open.
 func Lock(path string) (io.Closer, error) { return acquire(path) }

@@ -30,9 +30,9 @@ func (e *LockedError) Error() string {
 		"a second server needs a folder of its own (--data DIR), a command can be sent to the running one (--admin URL); or %s and try again", e.Path, holder, stop)
 }
 
-// acquire locks the folder and writes this process's pid into the lock file.
-// The file is never removed: a process that waits on a removed file and one
-// that creates it anew would both hold "the" lock.
+// acquire locks the folder and writes this process's pid into the lock file. The
+// file is never removed. Otherwise one process could lock the removed file while
+// another locks a newly created one.
 func acquire(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {

@@ -108,9 +108,9 @@ func readSecret(f *os.File) ([]byte, error) {
 	return secret, nil
 }
 
-// createSecret writes a whole new secret beside the path and links it there:
-// unlike a rename, a link never replaces the secret that another process made
-// meanwhile, and unlike O_EXCL it never shows half a file.
+// createSecret writes a new secret to a temporary file and hard-links it to path.
+// A rename could replace a secret that another process has just created, and
+// writing with O_EXCL could expose a partial file.
 func createSecret(path string) (err error) {
 	dir := filepath.Dir(path)
 	tmp, err := os.CreateTemp(dir, secretName+".new-*") // with mode 0600

@@ -20,7 +20,7 @@ type Filter struct {
 	Topic      string
 	Partitions []int
 	Offsets    []int64
-	// Reason is a part of the reason.
+	// Reason matches letters whose reason contains it.
 	Reason string
 	// Since (inclusive) and Until (exclusive) match the time of dead-lettering. Zero means no bound.
 	Since, Until time.Time

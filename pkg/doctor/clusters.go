@@ -8,8 +8,7 @@ import (
 	"likectl/pkg/store/postgres"
 )
 
-// clusters checks each of several databases as it would be checked alone, and then that
-// they agree on who is erased.
+// clusters checks each database separately, and then checks that all agree on which users are erased.
 func (r *Report) clusters(ctx context.Context, cfg config.Config, instances int) {
 	all := make([]*postgres.Inspection, len(cfg.Postgres.Clusters))
 	for i, c := range cfg.Postgres.Clusters {
@@ -31,8 +30,8 @@ func (r *Report) clusters(ctx context.Context, cfg config.Config, instances int)
 	}
 }
 
-// erasures compares a database's erasures with those of the first database. That one finishes each erasure last, so it
-// must be read first.
+// erasures compares a database's erasures with those of the first database. The first database finishes each
+// erasure last, so it must be read first.
 func (r *Report) erasures(i int, first, found *postgres.Inspection) {
 	check := fmt.Sprintf("database %d: erasures", i)
 	switch {

@@ -7,8 +7,8 @@ import (
 	"likectl/pkg/config"
 )
 
-// CheckLikers warns of lists that are open only by default: those of saves and of votes. It is not
-// part of [Run], which also decides whether a migration can start.
+// CheckLikers warns if the users behind saves or votes can be listed only because that is the
+// default. It is separate from [Run], because Run also decides whether a migration can start.
 func (r *Report) CheckLikers(cfg config.Config) {
 	open, decided := []string{"saves"}, slices.Concat(cfg.Likers.Everyone, cfg.Likers.Owner, cfg.Likers.Service)
 	for name, c := range cfg.Counters {

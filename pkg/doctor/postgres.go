@@ -20,7 +20,8 @@ import (
 const (
 	// maxOffset exceeds the skew of any two synchronized clocks.
 	maxOffset = time.Second
-	// maxTransaction exceeds all of likectl's transactions. A long transaction keeps vacuum from removing dead rows.
+	// maxTransaction is longer than any transaction that likectl runs. A long transaction keeps vacuum from removing
+	// dead rows.
 	maxTransaction = 15 * time.Minute
 	// maxAge is about half the transaction id age, 2^31, at which Postgres stops
 	// accepting writes. Autovacuum normally freezes at 200 million.

@@ -24,8 +24,8 @@ import (
 
 // Limits on an erasure run.
 const (
-	// DefaultPerSecond leaves most of a small database's time to its users: a
-	// user with a million likes takes 200 s, or longer on a slow one.
+	// DefaultPerSecond leaves most of a small database's capacity for user traffic.
+	// Erasing a user with a million likes takes 200 s, or longer on a slow database.
 	DefaultPerSecond = 5000
 	// MaxPerSecond exceeds any store's speed, so it disables throttling.
 	MaxPerSecond = 10_000_000
@@ -38,8 +38,8 @@ const (
 	// A step deletes at least minStep rows, since each step costs a commit. The first deletes firstStep rows.
 	minStep   = 50
 	firstStep = 200
-	// askEvery is the interval for polling a merge's backlog. The merge gives up
-	// if the backlog does not change for patience.
+	// askEvery is the interval for polling a merge's backlog. The merge gives up if
+	// the backlog does not change within the duration patience.
 	askEvery, patience = 200 * time.Millisecond, 90 * time.Second
 	// rest is the pause after a step, as a multiple of its duration. The rate limit alone would not protect a slow
 	// store.
@@ -115,7 +115,8 @@ type Work struct {
 }
 
 // New returns work that is ready to run, or ErrInvalid. ended is called for every
-// user whose erasure has ended, now or before; its error ends the work.
+// user whose erasure is finished, by this run or an earlier one. An error from
+// ended stops the run.
 func New(s Store, c Config, ended func(likes.UserID, store.Erasure) error) (*Work, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -229,7 +230,7 @@ func (w *Work) wait(ctx context.Context, u likes.UserID, now store.Erasure) (sto
 
 // step deletes some rows and returns the time taken. It adapts the next step's size to that time.
 func (w *Work) step(ctx context.Context, u likes.UserID) (now store.Erasure, took time.Duration, err error) {
-	// Not more than the rate allows in a second, so that rows never go in bursts.
+	// Limit a step to one second's worth of rows, to avoid bursts.
 	least, most := min(minStep, w.config.PerSecond), min(2*w.size, w.config.PerSecond, store.MaxErase)
 	err = retry.Do(ctx, func() error {
 		began := time.Now()

@@ -129,7 +129,7 @@ type ReceiptConfig struct {
 	Secret []byte
 	// Store is the kind of store.
 	Store string
-	// Cassandra: the edges are in Cassandra, whose tombstones outlive an erasure.
+	// Cassandra is true if the edges are in Cassandra, whose tombstones outlive an erasure.
 	Cassandra bool
 	// LogRetention and BackupRetention are how long logs and backups are kept,
 	// more than 0.

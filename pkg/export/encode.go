@@ -99,7 +99,7 @@ func appendTime(b []byte, t time.Time) []byte { return t.UTC().AppendFormat(b, t
 
 const (
 	csvHeader = "user_id" + csvColumns
-	// The column has another name, so that nobody imports pseudonyms as ids.
+	// The user column is renamed, so that pseudonyms cannot be imported as ids by mistake.
 	csvNamedHeader = "pseudonym" + csvColumns
 	csvColumns     = ",item_type,item_id,liked_at,counter\n"
 )

@@ -26,8 +26,8 @@ type Config struct {
 	// User restricts the export to one user. 0 means all.
 	User   likes.UserID
 	Format Format
-	// Types name the item types; a type without a name ends the export, since
-	// the file could not be imported.
+	// Types provides the item type names. A type without a name fails the export,
+	// since the file could not be imported.
 	Types likes.ItemTypes
 	// Pseudonyms, if not nil, replaces user ids.
 	Pseudonyms *Pseudonyms

@@ -17,7 +17,7 @@ type File struct {
 	path string // with links followed
 	file *os.File
 	zip  *gzip.Writer // nil if plain
-	// direct: the name is a pipe or device, which cannot be replaced.
+	// direct is true if the output is a pipe or device, which cannot be replaced.
 	direct bool
 }
 

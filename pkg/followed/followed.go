@@ -32,7 +32,8 @@ type Finder struct {
 }
 
 // Find returns each item's first likers by user id, without users who block the viewer or whom the
-// viewer blocks. partial says that the viewer follows more than MaxFollows users. Items are distinct.
+// viewer blocks. partial is true if the viewer follows more than MaxFollows users. Items are
+// distinct.
 func (f Finder) Find(ctx context.Context, c likes.Counter, viewer likes.UserID, items []likes.Item) (found []likes.Member, partial bool, err error) {
 	users, partial, err := f.follows(ctx, viewer)
 	if err != nil || len(users) == 0 || len(items) == 0 {
@@ -55,7 +56,7 @@ func (f Finder) Find(ctx context.Context, c likes.Counter, viewer likes.UserID, 
 		case n == 0:
 		case n >= int64(len(users)) || len(users) <= step:
 			popular = append(popular, item)
-		default: // its likers are the shorter list
+		default: // the item has fewer likers than the viewer has follows, so read the likers
 			likers, err := f.Edges.Likers(ctx, c, item, users[0]-1, len(users))
 			if err != nil {
 				return nil, false, err
@@ -88,7 +89,7 @@ func (f Finder) Find(ctx context.Context, c likes.Counter, viewer likes.UserID, 
 // follows returns the users whom the viewer follows and may see, ascending.
 func (f Finder) follows(ctx context.Context, viewer likes.UserID) (users []likes.UserID, partial bool, err error) {
 	var rows []tables.Row
-	for _, limit := range []int{step, MaxFollows + 1} { // a scan does not stop at the next follower
+	for _, limit := range []int{step, MaxFollows + 1} { // start small, since a scan runs on into other users' rows
 		if rows, err = f.Databases().Stores[0].Scan(ctx, tables.Follows, &tables.Row{N: [9]int64{int64(viewer)}}, limit); err != nil {
 			return nil, false, err
 		}

@@ -65,11 +65,11 @@ type Difference struct {
 	State State
 	// Err is why it was refused.
 	Err error
-	// Database is where it is missing.
+	// Database is the number of the database that differs.
 	Database int
 	// Edge identifies the edge. Its user is zero for an event or a counter.
 	Edge likes.Edge
-	// Partition and Offset are where the log has the record. A counter has none: -1.
+	// Partition and Offset locate the record in the log. They are -1 for a counter.
 	Partition int
 	Offset    int64
 	// Log and Stored are the edge's state in the log and in the database.

@@ -112,7 +112,7 @@ type Config struct {
 	Since, Until time.Time
 	// Partitions limits the scan. Empty means all.
 	Partitions []int
-	// DryRun: differences are listed, and nothing is changed.
+	// DryRun lists differences without repairing them.
 	DryRun bool
 	// PerSecond bounds how many records are read in a second, 1 to MaxPerSecond.
 	PerSecond int
@@ -204,8 +204,8 @@ func New(ctx context.Context, s Stores, c Config, found func(Difference) error) 
 	return w, nil
 }
 
-// plan computes the spans. It reads the applied offsets before the log's ends,
-// so that they cannot be ahead of them.
+// plan computes the spans. It reads the applied offsets before the log's ends, so
+// that no applied offset appears to be past the end.
 func (w *Walk) plan(ctx context.Context) error {
 	next, err := w.progress(ctx, w.Log.Partitions())
 	if err != nil {

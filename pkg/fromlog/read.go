@@ -42,8 +42,9 @@ func (p *pass) read(ctx context.Context, from, to int64) error {
 // Mirrored topics have gaps at transaction markers.
 const empty = 4
 
-// towards reads on towards an offset. A new leader's high watermark may lag,
-// which must not be mistaken for a gap.
+// towards reads the next records, and returns ErrUnavailable if the partition ends
+// before the offset to. A new leader's high watermark may lag, which must not be
+// mistaken for a gap.
 func towards(ctx context.Context, r store.LogReader, to int64) ([]store.Record, error) {
 	rs, end, err := r.Next(ctx)
 	if err == nil && len(rs) == 0 && end < to {

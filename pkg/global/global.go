@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Count is an absolute count as one region had it.
+// Count is a counter's absolute value in one region.
 type Count struct {
 	store.Key
 	Region     string

@@ -79,7 +79,7 @@ type Config struct {
 	Likers map[likes.Counter]Audience
 	// Writer applies all writes. It defaults to Service, with the exclusive groups of Counters.
 	Writer *rules.Writer
-	// Deferrer may be nil: then a like gets 503 if its text ids cannot be resolved.
+	// Deferrer accepts likes whose text ids cannot be resolved. If it is nil, they get 503.
 	Deferrer Deferrer
 	// LateRegions lists the regions whose likes are not arriving. It may be nil.
 	LateRegions func() string
@@ -103,7 +103,7 @@ type Config struct {
 	CORS         CORS
 	// BasePath, such as /likes, is stripped from request paths. It is for proxies that cannot rewrite paths.
 	BasePath string
-	// Gzip: long answers are compressed for clients that accept it.
+	// Gzip compresses large responses for clients that accept it.
 	Gzip     bool
 	Observer Observer
 	Tracer   trace.Tracer

@@ -41,7 +41,7 @@ type call struct {
 
 	taken []limit.Decision // rate limit decisions, for the response headers
 
-	// detached says that a stream has taken over the connection.
+	// detached is true if a stream has taken over the connection.
 	detached bool
 	// waited is the idle time of a long poll, which is not latency.
 	waited time.Duration
@@ -307,7 +307,7 @@ func (c *call) log(ctx context.Context, what string, status int, row *row, err e
 	case row.status == http.StatusInternalServerError:
 		level = slog.LevelError
 	case errors.Is(err, likes.ErrOverloaded), errors.Is(err, likes.ErrNotYet):
-		level = slog.LevelDebug // the metrics count them; a line each would add to the load
+		level = slog.LevelDebug // metrics count these errors; logging each would add to the load
 	}
 	var skipped int64
 	if level == slog.LevelWarn {

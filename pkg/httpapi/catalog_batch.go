@@ -34,7 +34,7 @@ func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error 
 		if err != nil {
 			return err
 		}
-		// Additions first: a removal creates no key, but must find one that the same batch creates.
+		// Resolve additions first. A removal creates no key, but must find one that the same batch creates.
 		for _, mode := range []ids.Mode{ids.Create, ids.Fresh} {
 			if err := c.resolveRows(ctx, mode, b.Rows); err != nil {
 				return err

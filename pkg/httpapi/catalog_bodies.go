@@ -44,7 +44,7 @@ var catalogFields = map[bulk.Table]struct{ required, optional fields }{
 	bulk.Follows: {fFollowerID | fFolloweeID, 0},
 }
 
-// catalogRow reads an item, a block or a follow. In a batch, the last two may have an action.
+// catalogRow reads an item, a block or a follow. In a batch, a block or a follow may have an action.
 func (d *decoder) catalogRow(table bulk.Table) (r bulk.Row, err error) {
 	want := catalogFields[table]
 	if d.list != 0 && table != bulk.Items {

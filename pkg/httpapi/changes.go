@@ -62,7 +62,7 @@ func (a *API) changes(ctx context.Context, c *call) error {
 	return err
 }
 
-// idle pauses a long poll. It returns false as soon as other requests or a migration wait for it.
+// idle pauses a long poll. It returns false as soon as the poll holds up other requests or a migration.
 func (a *API) idle(ctx context.Context) bool {
 	for range 10 {
 		if a.gate.Waiting() > 0 || a.cfg.Draining != nil && a.cfg.Draining() || retry.Sleep(ctx, 10*time.Millisecond) != nil {

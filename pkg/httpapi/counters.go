@@ -80,7 +80,7 @@ func (cs counters) parseSet(name []byte) (likes.Counter, error) {
 	return cs.names().ParseSet(clip(name))
 }
 
-// parseView reads a tally that needs no token.
+// parseView parses the name of a tally that clients may add to without a token.
 func (cs counters) parseView(name []byte) (likes.Counter, error) {
 	c, err := cs.parse(name)
 	if err == nil && (!c.IsTally() || c == likes.Shares) {

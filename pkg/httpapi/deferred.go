@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/rules"
 )
 
-// Deferrer durably accepts likes and unlikes while the dictionary of text ids is out of reach.
+// Deferrer durably accepts likes and unlikes while the dictionary of text ids is unavailable.
 type Deferrer interface {
 	// LikelyKey returns a key under which a name can be checked meanwhile, or 0.
 	LikelyKey(ids.Name) int64
@@ -41,7 +41,8 @@ func (c *call) deferOrFail(w *write, err error) {
 	w.Edge.User, w.deferred = w.viewer, true
 }
 
-// applyDeferred accepts the deferred writes, even if the dictionary has used up the request's time.
+// applyDeferred accepts the deferred writes, even if the request timed out while waiting for the
+// dictionary.
 func (c *call) applyDeferred(ctx context.Context, ws []write) {
 	var ms []likes.Mutation
 	for _, w := range remaining(ws) {

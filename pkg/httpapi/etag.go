@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// etag returns the entity tag of an item's counts. It is weak (RFC 9110, 8.8.1):
-// answers with the same counts differ in as_of, and mean the same.
+// etag returns the entity tag of an item's counts. It is weak (RFC 9110, 8.8.1),
+// because responses with the same counts are equivalent but differ in as_of.
 func (t *totals) etag(item int) string {
 	b := append(make([]byte, 0, 32), `W/"`...)
 	for i := range t.counters {

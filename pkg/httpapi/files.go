@@ -10,8 +10,8 @@ import (
 const spareFiles = 256
 
 // connsWithin returns how many connections a process may hold with this limit of
-// open files. Beyond the limit accept fails, and then net/http pauses for all
-// clients alike; our own cap must come first.
+// open files. The connection limit must be reached first, because at the file
+// limit accept fails and net/http then pauses for all clients.
 func connsWithin(want int, files uint64) int {
 	spare := min(uint64(spareFiles), files/2)
 	return int(min(uint64(want), files-spare))

@@ -4,12 +4,14 @@ package httpapi
 type grid[T any] struct {
 	answers []T // as a [likes.PageReader] returns them
 	read    int // the number of items in answers
-	// column is each item's position in answers plus 1, or 0 if it was not read; nil if all were.
+	// column holds each item's 1-based position in answers, or 0 if the item was not read. It is
+	// nil if all items were read.
 	column []int
 	unread T
 }
 
-// newGrid takes the answers for the positions at, or for all items if that is nil.
+// newGrid returns a grid of the answers for the items whose indexes are in at, or
+// for all items if at is nil.
 func newGrid[T any](items int, at []int, answers []T, unread T) grid[T] {
 	g := grid[T]{answers: answers, read: items, unread: unread}
 	if at != nil {

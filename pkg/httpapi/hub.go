@@ -92,7 +92,7 @@ type streamClient struct {
 type watcher struct {
 	end    context.CancelFunc
 	client streamClient
-	// Under the hub's lock, and written only by the stream itself.
+	// Guarded by the hub's lock, and written only by the stream itself.
 	interest
 	// since is the last round that started before this interest was registered.
 	since int64
@@ -222,7 +222,7 @@ func (h *hub) run(ctx context.Context) {
 	}
 }
 
-// begin returns an unread round and the viewers with text ids, or nil if nobody watches.
+// begin returns a new, empty round and the viewers with text ids. It returns nil if there are no streams.
 func (h *hub) begin() (*round, []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

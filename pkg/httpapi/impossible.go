@@ -6,7 +6,7 @@ import "likectl/pkg/likes"
 // edited by hand is found out before it wraps.
 const maxCount = 1 << 62
 
-// DriftObserver is an [Observer] that also counts stored counts that are out of range.
+// DriftObserver is an [Observer] that is also notified when a stored count is out of range.
 type DriftObserver interface{ ImpossibleCount() }
 
 var errImpossible = &problemError{

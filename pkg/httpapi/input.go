@@ -19,9 +19,10 @@ const (
 	jsonBody
 	// bodyOrQuery is for DELETE, whose body many gateways and clients drop.
 	bodyOrQuery
-	// beacon also takes what navigator.sendBeacon sends without a preflight: JSON as
-	// text/plain, or a form. Any web page can send those, so it is only for a route that needs
-	// no token: a gateway that turns cookies into tokens would otherwise let pages forge likes.
+	// beacon also accepts the bodies that navigator.sendBeacon sends without a preflight: JSON
+	// as text/plain, or a form. Use it only for routes that need no token. Any web page can
+	// send such bodies, so behind a gateway that turns cookies into tokens, pages could
+	// otherwise forge likes.
 	beacon
 )
 

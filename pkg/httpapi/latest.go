@@ -34,7 +34,7 @@ func byTime(of likes.Edge, read func(after likes.Member, limit int) ([]likes.Mem
 func (a *API) latestLikers(ctx context.Context, l *listing, item likes.Item) pager {
 	return byTime(likes.Edge{Counter: l.counter, Item: item}, func(after likes.Member, limit int) ([]likes.Member, error) {
 		if a.cfg.ByTime != nil {
-			// The service waits for the versions that the client has seen, and says if lists lag.
+			// Call the service first, because it waits for the client's versions and flags a stale listing.
 			if _, _, err := a.cfg.Service.Likers(ctx, l.counter, item, "", 1); err != nil {
 				return nil, err
 			}
@@ -54,7 +54,7 @@ func (a *API) latestLikers(ctx context.Context, l *listing, item likes.Item) pag
 }
 
 // latestLikes pages through a user's likes, newest first. Each page reads all of them, which
-// spares every like a second index.
+// avoids updating a second index on every like.
 func (a *API) latestLikes(ctx context.Context, l *listing, user likes.UserID) pager {
 	return byTime(likes.Edge{Counter: l.counter, User: user}, func(after likes.Member, limit int) ([]likes.Member, error) {
 		return pages.ScanLatest(after, limit, func(from likes.Cursor) ([]likes.Member, likes.Cursor, error) {

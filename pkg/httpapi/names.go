@@ -36,8 +36,8 @@ func (n *names) parse(kind ids.Kind, text string) (int64, error) {
 // maxEchoed is the longest invalid id that gets a per-item error. Most web servers reject longer URLs.
 const maxEchoed = 8 << 10
 
-// parseInPage is parse for one of several items that are read. An id that is too long, such as a
-// percent-encoded URL, fails alone; see [names.missing].
+// parseInPage is like parse, for one item of a multi-item read. An id that is too long, such as
+// a percent-encoded URL, fails only its own item; see [names.missing].
 func (n *names) parseInPage(text string) (int64, error) {
 	if n.isText(ids.Items) && len(text) > ids.MaxLength && len(text) <= maxEchoed {
 		return n.handle(ids.Items, text), nil

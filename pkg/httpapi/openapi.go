@@ -97,7 +97,7 @@ func (cs counters) enum(list []likes.Counter, more ...string) string {
 	return string(b) + "]"
 }
 
-// forAMinute is the Cache-Control of the document: it changes with a restart only.
+// forAMinute is the Cache-Control of the document, which changes only on restart.
 var forAMinute = []string{"public, max-age=60"}
 
 // serveDocument returns the handler of a document.

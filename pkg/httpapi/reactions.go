@@ -48,8 +48,8 @@ func (c *call) memberships(
 	return newGrid(len(items), at, members, likes.Membership{Err: likes.ErrNotFound})
 }
 
-// appendReactions appends the viewer's reactions, if there is a viewer, and the groups of the
-// counters that have one.
+// appendReactions appends the viewer's reactions, if there is a viewer, and the group of each
+// counter that belongs to one.
 func (c *call) appendReactions(b []byte, items []likes.Item, t *totals, mine [][]likes.Counter) []byte {
 	if mine != nil {
 		b = append(b, `,"mine":{`...)

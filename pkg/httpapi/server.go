@@ -165,7 +165,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// Refused returns how many connections were closed for being too many.
+// Refused returns how many connections were closed because the connection limit was reached.
 func (s *Server) Refused() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

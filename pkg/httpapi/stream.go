@@ -237,7 +237,7 @@ func (w *wire) WriteHeader(status int) {
 	_, _ = w.Write([]byte(b.String() + "\r\n")) // the next write fails too
 }
 
-// Write gives the client a limited time to take the bytes.
+// Write sends b, and fails if the client does not read it in time.
 func (w *wire) Write(b []byte) (int, error) {
 	if err := w.SetWriteDeadline(time.Now().Add(w.timeout)); err != nil {
 		return 0, err

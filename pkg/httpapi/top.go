@@ -118,7 +118,7 @@ func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.U
 	if err != nil {
 		return nil, err
 	}
-	if items, _ = those(look, items, countsShown); which.Window == top.AllTime { // as /v1/count has them
+	if items, _ = those(look, items, countsShown); which.Window == top.AllTime { // use the same counts as /v1/count
 		current := c.totals(ctx, []likes.Counter{which.Counter}, items, nil, nil)
 		for i, item := range items {
 			if current.err(i) == nil {

@@ -25,8 +25,8 @@ func (c *call) interest(body countsBody) (interest, error) {
 	return want, err
 }
 
-// feed turns rounds into the messages of one stream. It queues nothing: a client that is behind
-// gets the latest values next.
+// feed turns rounds into the messages of one stream. It queues nothing, so a client that is
+// behind gets the latest values next.
 type feed struct {
 	api *API
 	*watcher

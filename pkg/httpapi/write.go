@@ -151,7 +151,8 @@ func (c *call) checkAbuse(ctx context.Context, ws []write, device abuse.Device, 
 	}
 }
 
-// limitNewItems limits the views that would store a text id, because they need no token.
+// limitNewItems rate-limits views that would store a new text id, because anyone can
+// send views without a token.
 func (c *call) limitNewItems(ctx context.Context, ws []write) {
 	for _, w := range remaining(ws) {
 		if c.limitsNewItem(w) {

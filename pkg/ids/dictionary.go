@@ -45,7 +45,7 @@ type Config struct {
 	Absent time.Duration
 	// Journal, if not nil, reports changes to Copy. Cached lookups do not expire while it is current.
 	Journal *journal.Follower
-	// Collide leaves each id only 8 keys for its first two attempts. It is for tests.
+	// Collide forces collisions in tests, by limiting each id's first two attempts to 8 possible keys.
 	Collide bool
 }
 
@@ -56,7 +56,7 @@ const (
 	maxBatch = 2 * likes.MaxApply
 	// maxAttempts guards against a corrupt table. A billion ids have about one collision.
 	maxAttempts = 16
-	// cacheSize is about 50 MB.
+	// cacheSize is the number of cached keys, which take about 50 MB.
 	cacheSize = 1 << 19
 )
 

@@ -2,9 +2,9 @@
 //
 // A key is a keyed hash of the text, so every instance computes the same one. A table in the first
 // database says which text owns a key; a text whose key is taken tries the next one of its
-// sequence. A free key ends the search, so no row is deleted that another has skipped.
-// Erasing a user blanks the text
-// and leaves a second hash, by which the user's later writes still find the key and are refused.
+// sequence. A free key ends the search, so a row must not be deleted if another text's search
+// passes over it. Erasing a user blanks the text and leaves a second hash, by which the user's
+// later writes still find the key and are refused.
 package ids
 
 import (
@@ -33,7 +33,7 @@ const (
 // String returns the kind's key in the configuration.
 func (k Kind) String() string { return [...]string{"users", "items"}[k] }
 
-// The keys of users are below FirstItem, those of items below FirstHandle.
+// User keys are below FirstItem, and item keys are below FirstHandle.
 const (
 	FirstItem   = 1 << 61
 	FirstHandle = 1 << 62

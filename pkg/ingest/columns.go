@@ -79,7 +79,7 @@ type schema struct {
 	usersOnly bool
 	table     bulk.Table
 	rules     Rules
-	// hasType: rows need no item_type.
+	// hasType is true if rows may omit item_type.
 	hasType bool
 	text    ids.Text
 	types   likes.ItemTypes

@@ -28,7 +28,7 @@ type delimited struct {
 	above int
 	// list is set for a list of users to erase, which is checked more strictly.
 	list bool
-	// loose: rows may have any number of columns; see doubts.
+	// loose is true if rows may have any number of columns; see doubts.
 	loose bool
 	text  ids.Text
 	cells [][]byte // of the last row

@@ -98,7 +98,7 @@ type Import struct {
 	mu     sync.Mutex // guards the fields below
 	sum    Summary
 	failed error
-	lost   int64 // the first line of the batches that were not applied; 0: none
+	lost   int64 // first line of any unapplied batch, or 0
 }
 
 // lane is a queue of batches that are applied one after the other.

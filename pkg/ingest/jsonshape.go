@@ -52,7 +52,8 @@ func detectJSON(buf *bufio.Reader) jsonShape {
 	}
 }
 
-// commentFilter finds comments and code fences: lines that start with #, / or a backtick. No line of JSON does.
+// commentFilter finds comments and code fences: lines that start with #, / or a backtick. No line of JSON
+// starts that way.
 type commentFilter struct {
 	first byte // the current line's first non-space byte, or 0
 }

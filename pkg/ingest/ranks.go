@@ -14,8 +14,7 @@ import (
 const (
 	minFilterBits = 1 << 29
 	maxFilterBits = 1 << 33
-	// fileBytesPerBit gives a line of 40 bytes 8 bits, 2.4 % false positives with
-	// 4 hashes.
+	// fileBytesPerBit allots 8 bits to a 40-byte line, which gives 2.4% false positives with 4 hashes.
 	fileBytesPerBit = 5
 	filterHashes    = 4
 )

@@ -93,7 +93,7 @@ func foldValue(value []byte) string {
 // keep reports whether a record meets all conditions.
 func (r *Rules) keep(row *record) bool {
 	for _, c := range r.conditions {
-		value := "" // a JSON member that no object has had so far
+		value := "" // stays empty if the column has not appeared in any JSON object yet
 		if c.field != noField {
 			value = foldValue(row[c.field])
 		}

@@ -38,7 +38,7 @@ func ParseFormat(name string) (Format, error) {
 // Layout holds format options that override detection.
 type Layout struct {
 	Columns Columns
-	// NoHeader: the first row of delimited text is data.
+	// NoHeader is true if the first row of delimited text is data.
 	NoHeader bool
 	// Separator is the column separator. " " matches any run of spaces, and "" detects it.
 	Separator string

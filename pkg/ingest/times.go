@@ -81,7 +81,7 @@ var (
 type times struct {
 	zone   *time.Location
 	format TimeFormat
-	// order is DayFirst or MonthFirst once it is given or a date has shown it.
+	// order is DayFirst or MonthFirst once it is configured or inferred from an unambiguous date.
 	order TimeFormat
 	// shapes caches the candidate layouts, keyed by the text with every digit replaced by 1.
 	shapes map[string]map[TimeFormat][]layout

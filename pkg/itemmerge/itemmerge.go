@@ -1,9 +1,9 @@
-// Package itemmerge merges one item into another: the second gets the union of their likers, and the sum of their
+// Package itemmerge merges one item into another. The target gets the union of their likers, and the sum of their
 // tallies.
 //
-// A merge is recorded before it changes anything, and every step can be repeated, so anybody can finish an interrupted
-// one. The record stays, and directs later imports to the second item. The first keeps its tombstones, so that those
-// imports skip outdated rows.
+// A merge is recorded before it changes anything, and every step can be repeated, so anybody can finish an
+// interrupted one. The record stays, and directs later imports to the target. The source item keeps its
+// tombstones, so that those imports skip outdated rows.
 package itemmerge
 
 import (
@@ -31,7 +31,7 @@ type Request struct {
 // Moved is a merge's effect on one counter.
 type Moved struct {
 	Counter string `json:"counter"`
-	// Added is the second item's gain. Both is the number of users who had both items.
+	// Added is the increase in the target's count. Both is the number of users who had reacted to both items.
 	Added int64 `json:"added"`
 	Both  int64 `json:"both"`
 }
@@ -45,20 +45,21 @@ type Stores struct {
 	SetTotal func(context.Context, store.StartingTotal) error
 	// Settle is how long servers may still accept writes for an item after it was deleted.
 	Settle time.Duration
-	// Drain replaces the pause of Settle. It returns once no other machine accepts or holds writes for a deleted item.
+	// Drain, if set, is called instead of waiting for Settle. It returns once no other machine accepts or holds writes
+	// for a deleted item.
 	Drain func(ctx context.Context, item likes.Item, settle time.Duration) error
 	// Barrier waits until all acknowledged operations are applied. It is nil if writes are synchronous.
 	Barrier func(context.Context) error
 	Records *Records
 	Groups  rules.Groups
-	// Registered says that an item without a row in the catalog does not exist.
+	// Registered treats items without a catalog row as nonexistent.
 	Registered bool
 
 	counters likes.CounterNames
 }
 
-// Merge deletes the first item, so that it gets no more likes, and then moves its counters.
-// ErrInvalid says that nothing was changed.
+// Merge deletes the source item, so that it gets no more likes, and then moves its counters
+// to the target. After ErrInvalid, nothing has changed.
 func (s Stores) Merge(ctx context.Context, r Request) (all []Moved, err error) {
 	if r.Into, err = s.check(ctx, r); err != nil {
 		return nil, err
@@ -92,7 +93,7 @@ func (s Stores) Merge(ctx context.Context, r Request) (all []Moved, err error) {
 	}
 }
 
-// begin records the merge and closes the first item.
+// begin records the merge and closes the source item to writes.
 func (s Stores) begin(ctx context.Context, r Request) error {
 	if err := s.barrier(ctx); err != nil { // fail before changing anything
 		return err

@@ -71,7 +71,7 @@ func (s Stores) moveLikers(ctx context.Context, c likes.Counter, path []likes.It
 				return err
 			}
 			left, err := s.Edges.Likers(ctx, c, from, 0, 1)
-			if moved = new(Moved); err == nil && len(left) > 0 { // they have been counted
+			if moved = new(Moved); err == nil && len(left) > 0 { // a retry must not count these likers again
 				err = likes.Errorf(likes.ErrUnavailable, "the first item still has likes, perhaps of a user whom `likectl erase resume` has to finish")
 			}
 			return err
@@ -119,7 +119,7 @@ type liker struct {
 	user likes.UserID
 	from rules.Vote
 	into likes.Register
-	// rivals are the user's other votes of the group on the second item.
+	// rivals are the user's votes on the target item for other counters of the same group.
 	rivals []rules.Vote
 }
 
@@ -127,7 +127,8 @@ func (l liker) outvoted() bool {
 	return slices.ContainsFunc(l.rivals, func(v rules.Vote) bool { return v.Beats(l.from) })
 }
 
-// appendCopy appends the replays that give the second item the like, unless it has a later vote.
+// appendCopy appends the replays that copy the like to the target item, unless the user has a
+// later vote there.
 func (l liker) appendCopy(ms []likes.Mutation, into likes.Item) []likes.Mutation {
 	if l.outvoted() {
 		return ms
@@ -139,13 +140,13 @@ func (l liker) appendCopy(ms []likes.Mutation, into likes.Item) []likes.Mutation
 	return append(ms, likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: l.from.Counter, Item: into, User: l.user}, Fixed: union.Clock, LikedAt: union.LikedAt})
 }
 
-// read returns the next page of the first item's likers.
+// read returns the next page of the source item's likers.
 func (s Stores) read(ctx context.Context, c likes.Counter, r Request, after likes.UserID) ([]liker, error) {
 	members, err := s.Edges.Likers(ctx, c, r.From, after, likes.MaxApply)
 	if err != nil {
 		return nil, err
 	}
-	const readers = 2 // it leaves the other connections to the service
+	const readers = 2 // leave the other connections to the service
 	page := make([]liker, len(members))
 	reads, ctx := errgroup.WithContext(ctx)
 	reads.SetLimit(readers)

@@ -24,7 +24,7 @@ type Records struct {
 	Databases []tables.Store
 }
 
-// record is a merge of an item. The zero record says that there is none.
+// record describes an item's merge. The zero record means that the item was not merged.
 type record struct {
 	into     likes.Item
 	finished bool
@@ -99,8 +99,8 @@ func (r *Records) Unfinished(ctx context.Context) (merges []Request, err error) 
 	return merges, err
 }
 
-// Merged returns the path of each merged item among the given ones: the items from itself to the one
-// that has its likes now.
+// Merged returns a merge path for each given item that was merged. The path leads from that item to
+// the item that now holds its likes.
 func (s Stores) Merged(ctx context.Context, items []likes.Item) (map[likes.Item][]likes.Item, error) {
 	db, paths := s.Records.Databases[0], map[likes.Item][]likes.Item{}
 	if some, err := db.Scan(ctx, tables.ItemMerges, nil, 1); err != nil || len(some) == 0 {

@@ -5,8 +5,8 @@
 // current as of the last poll unless its key has changed since the stamp, so a read that races a
 // change is never trusted.
 //
-// The journal records buckets, not keys, so a follower's memory is fixed. A change also costs the
-// other keys of its bucket one read.
+// The journal records buckets, not keys, so a follower's memory is fixed. In exchange, a change
+// makes caches reread the other keys of its bucket too.
 package journal
 
 import (
@@ -83,7 +83,7 @@ func (f *Follower) Touch(buckets ...Bucket) {
 	}
 }
 
-// View is a follower at one instant. Its Stamp is for reads that begin afterwards.
+// View is a snapshot of a follower. Use its Stamp for reads that begin after the snapshot.
 type View struct {
 	Stamp
 	f      *Follower

@@ -23,7 +23,7 @@ type BackendConfig struct {
 	// Instead, if not nil, is called during an outage. A non-empty result
 	// replaces Means in Status and the log.
 	Instead func() string
-	// Vital marks a backend without which the process cannot serve, and is not ready.
+	// Vital marks a required backend. While it is down, the process cannot serve and fails its readiness check.
 	Vital bool
 	// Part marks one of several backends that divide a role's data. While any of
 	// them is up, an outage of the others degrades the mode only to ReadOnly.
@@ -42,7 +42,7 @@ type Backend struct {
 
 	state   atomic.Pointer[state]
 	proven  atomic.Bool           // it has responded at least once
-	last    atomic.Pointer[error] // the last failure; nil: a panic
+	last    atomic.Pointer[error] // the last failure, or nil after a panic
 	changed atomic.Bool           // a state change is not yet reported to the ladder
 	opened  atomic.Uint64         // how often it went down
 	ladder  atomic.Pointer[Ladder]

@@ -63,14 +63,14 @@ type Contract struct {
 	CountStaleness time.Duration `json:"count_staleness_ns"`
 	// EdgeStaleness is the same bound for Has, Likers and LikedBy.
 	EdgeStaleness time.Duration `json:"edge_staleness_ns"`
-	// ReadYourWrites: a version token makes later reads include its operation
-	// on every instance. Where CountStaleness is 0 that needs no token.
+	// ReadYourWrites is true if a version token makes later reads include its
+	// operation on every instance. Where CountStaleness is 0 that needs no token.
 	ReadYourWrites bool `json:"read_your_writes"`
-	// ExactChanged: of concurrent equal operations exactly one is Changed.
+	// ExactChanged is true if exactly one of several concurrent identical operations is reported as Changed.
 	ExactChanged bool `json:"exact_changed"`
-	// CountEqualsEdges: in every consistent snapshot the count equals the
-	// number of liked edges, not only once traffic has stopped. (Tallies have
-	// no edges; their counts are never derived again.)
+	// CountEqualsEdges is true if the count equals the number of liked edges in every
+	// consistent snapshot, even under traffic. It does not apply to tallies, which
+	// have no edges and are never recounted.
 	CountEqualsEdges bool `json:"count_equals_edges"`
 	// Losses describes the effect of each backend's failure.
 	Losses []Loss `json:"losses"`

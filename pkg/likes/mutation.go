@@ -100,7 +100,7 @@ const (
 	// Unchanged: the edge was already in the requested state, or the Add was a
 	// duplicate. The edge's clock still advances; see [Register.Issue].
 	Unchanged
-	// Accepted: durable, applied later; whether it changes anything is unknown.
+	// Accepted: the mutation is durable and will be applied later. Its effect is not known yet.
 	Accepted
 	// Superseded: a replay was ignored, because it is not newer than the stored
 	// register or because its user is erased.
@@ -123,9 +123,9 @@ func (o Outcome) String() string {
 	}
 }
 
-// Epoch numbers the histories of a store. It increases after a migration, and
-// after a failover that may have lost commits. Versions from different epochs
-// are not comparable.
+// Epoch is a store's generation number. It increases after a migration, and after
+// a failover that may have lost commits. Versions from different epochs are not
+// comparable.
 type Epoch int64
 
 // Mark is the opaque position of an operation in the log. It is empty at tiers
@@ -147,8 +147,8 @@ type Version struct {
 type Result struct {
 	Outcome Outcome
 	Version Version
-	// Count is the item's count just after an issued operation: it includes
-	// this one and is a value the count really had. Replays carry no count.
+	// Count is the item's count just after an issued operation. It includes that
+	// operation and is a value the count really had. Replays carry no count.
 	Count Count
 	Err   error
 }

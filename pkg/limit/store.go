@@ -28,8 +28,8 @@ func newStore(maxKeys int) *store {
 	return &store{keys: keys, start: time.Now()}
 }
 
-// now is the time by the monotonic clock: setting the machine's clock back by an
-// hour must not lock users out for an hour.
+// now returns the time by the monotonic clock, so that setting the system clock
+// back does not lock users out.
 func (s *store) now() time.Time { return s.start.Add(time.Since(s.start)) }
 
 // GetWithTime returns the key's value, -1 without one, and the time.

@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// newestThenUndated is [Newest] with the members that have no time at the end.
+// newestThenUndated is like [Newest], but sorts undated members last.
 func newestThenUndated(a, b likes.Member) int {
 	switch {
 	case a.Dated() == b.Dated():
@@ -19,8 +19,8 @@ func newestThenUndated(a, b likes.Member) int {
 	}
 }
 
-// UndatedLast reads a page from an index in the order of [Newest], but with the members that have
-// no time at the end. The index has them in the first second of 2020, between the dated ones.
+// UndatedLast reads a page from an index in the order of [Newest], but moves undated members to
+// the end. The index stores them under the first second of 2020, among the dated members.
 func UndatedLast(after likes.Member, limit int, read func(after likes.Member, limit int) ([]likes.Member, error)) (page []likes.Member, err error) {
 	endOfUndated := likes.Member{LikedAt: likes.Undated()}
 	startOfUndated := likes.Member{LikedAt: likes.Undated().Truncate(time.Second).Add(time.Second)}

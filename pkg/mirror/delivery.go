@@ -22,11 +22,12 @@ const (
 // Delivery tells when one region's log has every record that another region had accepted.
 //
 // Offsets differ between regions, and heartbeats overtake a backlog. But a flow keeps the order
-// within a partition, so it is enough to find the copy of each partition's last own record.
+// within a partition, so it is enough to find the copy of the last record that the origin
+// itself accepted in each partition.
 type Delivery struct {
 	Origin   string
 	From, To store.Log
-	// Retention is how long To keeps records at least.
+	// Retention is the minimum time for which To keeps records.
 	Retention time.Duration
 
 	searches []search
@@ -36,7 +37,7 @@ type Delivery struct {
 type search struct {
 	done bool
 	span int64
-	// Unless last is set, the origin has no record of its own at or after top.
+	// While last is nil, no record at or after the offset top was accepted by the origin itself.
 	top  int64
 	last *store.Record
 	// The copy is not within [low, high) of the target.

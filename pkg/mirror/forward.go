@@ -54,7 +54,7 @@ func (f *Forwarder) Run(ctx context.Context) {
 	})
 }
 
-// Left returns how many records before these ends of the log are not copied yet.
+// Left returns how many records below the given end offsets are not copied yet.
 func (f *Forwarder) Left(ends []store.LogBounds) (left int64) {
 	for p, next := range f.Offsets() {
 		left += max(0, ends[p].End-max(ends[p].First, next))

@@ -25,9 +25,9 @@ type Topic struct {
 // Flow is the result of a probe from one region to another.
 type Flow struct {
 	From, To string
-	// Lag is how long it took, by the prober's clock.
+	// Lag is how long the probe took to arrive, by the prober's clock.
 	Lag time.Duration
-	// Err is nil if it arrived in every partition, with the header, and did not come back.
+	// Err is nil if the probe arrived in every partition, with the header, and did not come back.
 	Err error
 }
 
@@ -119,7 +119,8 @@ type probe struct {
 type arrival struct {
 	partitions map[int]bool
 	last       time.Time
-	// unmarked: a copy had no header. via names a region other than the origin that sent one.
+	// unmarked is true if a copy lacked the mirror header. via names a region, other than the
+	// origin, that sent a copy.
 	unmarked bool
 	via      string
 }

@@ -23,8 +23,8 @@ func ends(ctx context.Context, log store.Log) ([]int64, error) {
 	return offsets, err
 }
 
-// tail passes the records of all partitions, from these offsets on, to got until the context ends.
-// It calls got from one goroutine for each partition, and outlasts outages.
+// tail calls got with each partition's records, starting at the given offsets, until the context
+// ends. It uses one goroutine per partition, and retries during outages.
 func tail(ctx context.Context, log store.Log, from []int64, got func(partition int, rs []store.Record)) {
 	var readers sync.WaitGroup
 	for p, next := range from {

@@ -43,8 +43,8 @@ func (c *Cache[K, V]) Use(key K, now time.Time) (value V, fresh bool) {
 	return value, fresh
 }
 
-// Renew refreshes recently used keys just before they expire, until the context ends. It calls fetch once the number
-// of due keys reaches least. fetch should offer the values that are cheap to get.
+// Renew refreshes recently used keys just before they expire, until the context ends. The argument least is the
+// minimum number of due keys for a call to fetch. fetch should offer the cache any values that it can get cheaply.
 func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func([]K)) {
 	tick := time.NewTicker(max(c.fresh/20, minRenewalPause))
 	defer tick.Stop()

@@ -10,7 +10,8 @@ import (
 // recentFor is well above the staleness that any tier allows its shared cache.
 const recentFor = 30 * time.Second
 
-// userTimes has the second until which a user's cached edges count as recent. Users share entries.
+// userTimes holds the time, in seconds, until which each user's cached edges count as recent.
+// Several users may share an entry.
 type userTimes [1<<16 + 1]atomic.Uint32
 
 func (t *userTimes) of(user likes.UserID) *atomic.Uint32 { return &t[uint64(user)%uint64(len(t))] }

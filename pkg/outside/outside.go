@@ -60,7 +60,7 @@ type Service struct {
 	turns     chan struct{}
 	breaker   *gobreaker.CircuitBreaker[struct{}]
 	tokenFile *reload.File           // may be nil
-	token     atomic.Pointer[string] // the header Authorization; nil: none
+	token     atomic.Pointer[string] // the Authorization header, or nil
 	last      atomic.Value           // the last failure, as text
 }
 

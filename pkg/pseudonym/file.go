@@ -94,7 +94,7 @@ func load(f *os.File, after time.Duration, now time.Time) (Salt, bool, error) {
 	return salt, true, nil
 }
 
-// check rejects a file that other users may have read: the salt turns pseudonyms into ids.
+// check rejects a file that other users may have read, because the salt reveals the ids behind pseudonyms.
 func check(f *os.File) error {
 	info, err := f.Stat()
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 
 // Limits on a scan.
 const (
-	// DefaultPerSecond leaves most of a small database's time to its users; a
+	// DefaultPerSecond leaves most of a small database's capacity for user traffic. A
 	// million counters take 50 s.
 	DefaultPerSecond = 20_000
 	// MaxPerSecond exceeds any store's speed, so it disables throttling.
@@ -52,7 +52,7 @@ type Config struct {
 	Cache Cache
 	// Votes, if not nil, is checked after the counters, for the items of Keys.
 	Votes Votes
-	// DryRun: differences are listed, not repaired.
+	// DryRun lists differences without repairing them.
 	DryRun bool
 	// PerSecond bounds how many counters are compared in a second, 1 to
 	// MaxPerSecond.
@@ -82,7 +82,7 @@ func (c Config) Validate() error {
 type Found struct {
 	// Drift is the mismatch.
 	store.Drift
-	// Repaired: a comparison after the repair found no difference any more.
+	// Repaired is true if the counter matched its edges after the repair.
 	Repaired bool
 	// RightAt is copied from Config. The drift arose after this time.
 	RightAt time.Time
@@ -116,7 +116,7 @@ type Walk struct {
 }
 
 // New returns a walk that is ready to run, or ErrInvalid. found is called for
-// every difference, after its repair; its error ends the walk.
+// every difference, after its repair. An error from found stops the scan.
 func New(a store.Auditor, c Config, found func(Found) error) (*Walk, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err

@@ -156,7 +156,8 @@ func (s *Schedule) compare(ctx context.Context, keys []store.Key, tolerance floa
 	return nil
 }
 
-// found reports a drift. The error is relative to the edges, so it is infinite if there are none.
+// found reports a drift. The relative error is the difference divided by the number of edges, so
+// it is infinite if there are none.
 func (s *Schedule) found(ctx context.Context, f Found, tolerance float64) {
 	if s.deps.Drifted != nil {
 		s.deps.Drifted(f)

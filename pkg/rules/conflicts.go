@@ -17,8 +17,8 @@ type Vote struct {
 	likes.Register
 }
 
-// Beats reports whether the vote is set and replaces another one. It compares when they were cast,
-// not their clocks, which a merge raises.
+// Beats reports whether the vote is set and replaces another one. It compares the times at which
+// the votes were cast, because a merge can raise their clocks.
 func (v Vote) Beats(other Vote) bool {
 	return v.Liked && cmp.Or(v.LikedAt.Compare(other.LikedAt), cmp.Compare(v.Counter, other.Counter)) > 0
 }

@@ -26,7 +26,7 @@ func (e *ErasedUsers) Has(user store.UserHash) (found bool) {
 	return found
 }
 
-// Follow reads the copy again and again until the context ends.
+// Follow reloads the copy periodically until the context ends.
 func (e *ErasedUsers) Follow(ctx context.Context, db tables.Reader) {
 	// The pause grows with the table, so that an instance reads at most 5,000 rows a second.
 	const minPause, pausePerRow = 2 * time.Second, 200 * time.Microsecond

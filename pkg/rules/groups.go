@@ -7,10 +7,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Groups has the rivals of each counter: the other counters of its exclusive group, ascending.
+// Groups maps each counter to its rivals, the other counters of its exclusive group, in ascending order.
 type Groups map[likes.Counter][]likes.Counter
 
-// NewGroups takes the name of each counter's group, "" for none.
+// NewGroups builds Groups from each counter's group name, which is "" for a counter without a group.
 func NewGroups(names map[likes.Counter]string) Groups {
 	groups := Groups{}
 	for _, rival := range slices.Sorted(maps.Keys(names)) {
@@ -23,8 +23,8 @@ func NewGroups(names map[likes.Counter]string) Groups {
 	return groups
 }
 
-// appendExclusive appends a mutation, and after a Set a Clear of each rival. In that order, concurrent requests can
-// leave a user with no counter of the group, but never with two.
+// appendExclusive appends a mutation. If it is a Set, a Clear of each rival counter follows it. In that order,
+// concurrent requests can leave a user with no counter of the group, but never with two.
 //
 // A replay clears at its own clock, so the latest vote wins in any order of arrival. On equal clocks the higher
 // counter wins: clearing both would lose the vote.

@@ -43,7 +43,7 @@ func (s *scan) fill(ctx context.Context) error {
 	return nil
 }
 
-// eachShared calls f for each item and user that several scans have.
+// eachShared calls f for each pair of item and user that appears in more than one scan.
 func eachShared(ctx context.Context, scans []*scan, f func(likes.Edge) error) error {
 	for {
 		var least likes.Edge

@@ -19,8 +19,9 @@ func (w *Writer) UserMerges(erasures erase.Store) erase.Store {
 	return &userMerges{Store: erasures, writer: w}
 }
 
-// userMerges resolves conflicts between a merge's last edge and its last step. That step forgets
-// the receiving user, so after a crash it would be too late.
+// userMerges resolves conflicts after a merge has moved its last edge, but before its last step.
+// That step forgets the receiving user, so a crash after it would leave the conflicts
+// unresolved.
 type userMerges struct {
 	erase.Store
 	writer *Writer
@@ -44,7 +45,7 @@ func (u *userMerges) StepErase(ctx context.Context, user likes.UserID, limit int
 	u.edgesLeft.Delete(user)
 	// Another process or region may have moved edges meanwhile.
 	if err := u.writer.resolveUser(ctx, before.Into); err != nil {
-		// Not wrapped: a retry would find the merge finished, and hide this.
+		// Do not wrap the error, because a retry would find the merge finished and hide the failure.
 		return after, fmt.Errorf("the users are merged, but their votes were not checked (%s); run `likectl reconcile --all`", err.Error())
 	}
 	return after, nil

@@ -4,8 +4,8 @@
 //   - An erased user's shares do not count. The stores themselves refuse that user's edges.
 //   - An imported row for a merged item goes to the item that took its place.
 //
-// The API and imports write through a [Writer]. Restores, migrations and the spool do not: they
-// copy operations that have already passed one.
+// The API and imports write through a [Writer]. Restores, migrations and the spool do not,
+// because they copy operations that have already passed through a Writer.
 package rules
 
 import (
@@ -24,8 +24,8 @@ type Writer struct {
 	Groups Groups
 	// Erased reports whether a user is known to be erased.
 	Erased func(context.Context, likes.UserID) bool
-	// Merged returns, for each merged item among the given ones, the items from itself to the one
-	// that has its likes now. It needs Edges.
+	// Merged returns a merge path for each given item that was merged. The path leads from that
+	// item to the item that now holds its likes. Setting Merged requires Edges.
 	Merged func(context.Context, []likes.Item) (map[likes.Item][]likes.Item, error)
 	Edges  Edges
 }
@@ -119,7 +119,7 @@ func (w *Writer) appendRedirected(ctx context.Context, all []likes.Mutation, m l
 	m.Edge.Item = path[last]
 	all = w.Groups.appendExclusive(all, m)
 	for i, r := range stored {
-		if m.Edge.Item = path[i]; r.Liked && m.Op == likes.Clear { // an unfinished merge must not move it
+		if m.Edge.Item = path[i]; r.Liked && m.Op == likes.Clear { // or an unfinished merge would move the like
 			all = append(all, m)
 		}
 	}

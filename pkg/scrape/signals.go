@@ -1,6 +1,6 @@
 package scrape
 
-// Signals are a [View] and the further figures that the dashboard and the advice on tiers need.
+// Signals extends a [View] with the figures needed by the dashboard and by tier recommendations.
 type Signals struct {
 	View
 	// Tier is 0 for a server that does not report it.

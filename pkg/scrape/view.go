@@ -55,7 +55,7 @@ type View struct {
 	Commits       float64  `json:"commits_per_s"`
 	Batch         *float64 `json:"operations_per_commit"`
 	CommitLatency Latency  `json:"commit"`
-	// FailedCommits applied nothing or are uncertain.
+	// FailedCommits counts transactions that failed or whose outcome is unknown.
 	FailedCommits float64 `json:"failed_commits_per_s"`
 	// Queued is how many operations wait now.
 	Queued float64 `json:"queued"`

@@ -10,12 +10,12 @@ import (
 // MaxStripes limits a layout's stripe count.
 const MaxStripes = 64
 
-// MaxPartitions is the most partitions of a layout with stripes.
+// MaxPartitions is the maximum number of partitions in a layout with stripes.
 const MaxPartitions = 4096
 
 // Layout says which partition of a log has an edge. The item's slot picks a group of partitions
-// and the user a stripe in it, so one item's likes are spread over Stripes partitions while each
-// edge stays in one. It is fixed for a topic: stored data depends on it.
+// and the user id picks a stripe within the group, so one item's likes are spread over Stripes
+// partitions while each edge stays in one. It is fixed for a topic: stored data depends on it.
 type Layout struct {
 	Partitions int
 	// Stripes is 0 at tier 3, where each item uses a single partition.

@@ -16,8 +16,8 @@ import (
 // Slots is the number of slots.
 const Slots = 256
 
-// golden is 2^64 divided by the golden ratio: as a multiplier it spreads numbers that
-// follow each other (Knuth, TAOCP 6.4).
+// golden is 2^64 divided by the golden ratio. As a multiplier, it spreads consecutive
+// numbers evenly (Knuth, TAOCP 6.4).
 const golden = 0x9e3779b97f4a7c15
 
 func number(item likes.Item) uint64 { return uint64(item.ID) ^ uint64(item.Type)<<48 } //nolint:gosec // the bits are the number

@@ -79,7 +79,8 @@ func (m *Mover) putCounts(ctx context.Context, r *Record, counts []store.Counted
 	})
 }
 
-// copyCounts copies the counts before the freeze, which then has to write only those that changed.
+// copyCounts copies the counts before the freeze, so that only changed counts have to be written
+// during the freeze.
 func (m *Mover) copyCounts(ctx context.Context, r *Record) error {
 	err := walkCounts(ctx, m.countsOf(r.Source), r, m.checkpoint(r), func(counts []store.Counted) error { return m.putCounts(ctx, r, counts) })
 	if err != nil {
@@ -181,7 +182,8 @@ func (m *Mover) Recover(ctx context.Context) (bool, error) {
 	return true, err
 }
 
-// undoFreeze thaws the source, and only then records that: [Mover.Recover] goes by the phase.
+// undoFreeze thaws the source before it saves the new phase, because [Mover.Recover] detects
+// a freeze by the saved phase.
 func (m *Mover) undoFreeze(ctx context.Context, r *Record) error {
 	if err := m.thaw(ctx, r); err != nil {
 		return err

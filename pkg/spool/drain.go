@@ -106,7 +106,7 @@ func (s *Spool) Drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 		return 0, errors.Join(failed, err)
 	}
 	if slices.ContainsFunc(whole, func(e Entry) bool { return e.texts != texts{} }) {
-		failed = cmp.Or(failed, s.emptyWAL(ctx)) // an erasure through another instance would not reach these copies
+		failed = cmp.Or(failed, s.emptyWAL(ctx)) // erasures on other instances would miss text ids left in the WAL
 	}
 	return len(v.all), failed
 }

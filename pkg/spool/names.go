@@ -13,8 +13,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// While the dictionary of text ids is out of reach, a like waits here with its texts. Its mutation
-// has their likely keys, so an erasure finds it like any other. Drain looks up the real keys.
+// While the dictionary of text ids is unavailable, a like is spooled with its text ids. Its
+// mutation holds their likely keys, so that an erasure can find it like any other entry. Drain
+// looks up the real keys.
 
 // texts are an entry's text ids, by [ids.Kind].
 type texts [2]string

@@ -37,7 +37,7 @@ type Entry struct {
 	// At is when it was spooled, by this machine's clock, to the microsecond.
 	At       time.Time
 	Mutation likes.Mutation
-	// Err says that the entry's bytes are damaged; there is no mutation then.
+	// Err is set if the entry is corrupt, in which case it has no mutation.
 	Err error
 
 	bytes int64

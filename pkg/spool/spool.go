@@ -260,7 +260,7 @@ func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) err
 	return nil
 }
 
-// sayFull logs a refusal unless one was logged lately. The lock writing is held.
+// sayFull logs that the spool is full, unless it did so recently. The caller holds s.writing.
 func (s *Spool) sayFull() {
 	if time.Since(s.saidFull) < sayFullEvery {
 		return

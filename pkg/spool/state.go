@@ -12,7 +12,8 @@ import (
 // state is an in-memory summary of the entries.
 type state struct {
 	mu sync.Mutex
-	// entries counts queued entries and aside rejected ones. bytes covers both.
+	// entries is the number of queued entries, and aside is the number of rejected
+	// ones. bytes is the size of both.
 	entries, aside int
 	bytes          int64
 	// last is the highest id assigned by this process. Ids are not reused,

@@ -55,7 +55,7 @@ func (v *View) Close() error { return v.db.Close() }
 
 // Status summarizes a spool's contents.
 type Status struct {
-	// Entries counts queued entries and Rejected rejected ones. Bytes covers both, like Spool.Bytes.
+	// Entries counts queued entries and Rejected counts rejected ones. Bytes covers both, like Spool.Bytes.
 	Entries, Rejected int
 	Bytes             int64
 	// Oldest and Newest are when the first and the last waiting entry were

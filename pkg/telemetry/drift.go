@@ -49,7 +49,7 @@ func newDrift(r prometheus.Registerer) *drift {
 	return d
 }
 
-// impossible is the cause of drift that a read has found.
+// impossible is the cause label for an out-of-range count that a read has found.
 const impossible = "impossible"
 
 // ImpossibleCount records a read of a counter that is negative or absurdly large.

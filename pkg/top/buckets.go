@@ -34,7 +34,8 @@ func eachBucket(data []byte, visit func(bucket, int64)) {
 	}
 }
 
-// startingTotals is the time from which a tally's event stands for an imported total.
+// startingTotals is the timestamp that marks imported totals. A tally event at or
+// after it is not a real event.
 var startingTotals = outbox.LikedAt(store.StartingTotal{}.At())
 
 // bucketOf returns the bucket of an edge's state, unless no window will ever have it.

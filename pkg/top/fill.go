@@ -21,7 +21,7 @@ var ErrFilling = errors.New("the top lists are being filled from the stored like
 // Stores says where the data is, besides the feed's databases.
 type Stores struct {
 	Slots shard.Map
-	// From tier 4 on, Registers has all edges that are committed so far, and Ledgers their counts.
+	// From tier 4 on, Registers has all edges that are committed so far, and Ledgers has their counts.
 	Registers store.Registers
 	Ledgers   []store.CountLedger
 }

@@ -3,9 +3,10 @@
 // One instance follows the change feed and stores each list as a single row, so reading a list costs
 // the same for any number of items. An index on the counts would instead slow every like down.
 //
-// A window counts the likes that began in it and still stand. The worker has these sums in memory,
-// and stores them by minute to expire them and to survive a restart. The all-time list keeps
-// candidates, and reads the stored count of each item that changes.
+// A window counts the likes that began in it and have not been undone. The worker keeps these sums
+// in memory. It also stores them per minute, so that it can expire old likes and recover after a
+// restart. The all-time list keeps candidates, and reads the stored count of each item that
+// changes.
 package top
 
 import (
@@ -108,7 +109,7 @@ type progress struct {
 	Cursor changes.Cursor
 	// Minute is the time of the stored lists, 0 before the first.
 	Minute int64
-	// Rows numbers the rows of buckets.
+	// Rows is the sequence number for bucket rows.
 	Rows uint32
 }
 

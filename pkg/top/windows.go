@@ -20,7 +20,7 @@ type sums [AllTime]struct {
 	weight float64
 }
 
-// ahead is how many minutes of the future count, because clocks differ.
+// ahead is how many minutes a window extends into the future, to allow for clock skew.
 const ahead = 1
 
 // covers returns 1 if the window ending at now includes the minute, and otherwise 0.
@@ -36,7 +36,8 @@ func decay(w int, age int64) float64 { return math.Exp2(-4 * float64(age) / floa
 // never is a time at which no window had any bucket.
 const never = math.MinInt64 / 2
 
-// count brings n likes of a bucket from the windows of an earlier time into the present ones.
+// count adds a bucket's n likes to the windows that the bucket has entered since the minute
+// earlier, and subtracts them from the windows that it has left.
 func (ws *windows) count(b bucket, n, earlier int64) {
 	board := Board{b.Counter, b.Item.Type}
 	s := ws.boards[board][b.Item.ID]

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// candidates is the length of an all-time list. The reserve above Depth replaces items that fall.
+	// candidates is the length of an all-time list. The entries beyond Depth replace items whose counts drop.
 	candidates = 2 * Depth
 	// maxStep is how many entries of the feed are counted in one transaction.
 	maxStep = 100_000
@@ -107,7 +107,8 @@ func (w *worker) step(ctx context.Context) (more bool, err error) {
 	return more, w.publish(ctx, next, w.bucketRows(deltas))
 }
 
-// exhausted reports whether so many candidates have fallen that unknown items belong in the list.
+// exhausted reports whether so many candidates have dropped out that untracked items may belong
+// in the list.
 func (r *ranking) exhausted() bool { return len(r.items) < Depth && r.floor.Count > 0 }
 
 // recount puts items into the all-time lists by their stored counts.
@@ -147,7 +148,8 @@ func (w *worker) recount(ctx context.Context, keys []store.Key) error {
 	return nil
 }
 
-// publish stores the lists that have changed, with the buckets and the cursor that they follow from.
+// publish stores the lists that have changed, with the buckets and the cursor from which they were
+// computed.
 func (w *worker) publish(ctx context.Context, cursor changes.Cursor, rows []outbox.Row) error {
 	began := time.Now()
 	for b := range w.windows.dirty {

@@ -58,8 +58,8 @@ func (c *client) Stop(context.Context) error {
 // UploadTraces implements [otlptrace.Client]. It logs failures itself, because
 // the SDK would print them.
 func (c *client) UploadTraces(ctx context.Context, spans []*tracepb.ResourceSpans) error {
-	// On the wire it is an ExportTraceServiceRequest: the same field with the
-	// same number (opentelemetry/proto/trace/v1/trace.proto says so).
+	// TracesData has the same wire format as ExportTraceServiceRequest; see
+	// opentelemetry/proto/trace/v1/trace.proto.
 	body, err := proto.Marshal(&tracepb.TracesData{ResourceSpans: spans})
 	if err == nil {
 		err = c.post(ctx, body)

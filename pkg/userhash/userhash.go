@@ -15,8 +15,8 @@ import (
 type Key [16]byte
 
 // Hash returns SipHash-2-4 with 128 bits (Aumasson and Bernstein,
-// https://www.aumasson.jp/siphash/siphash.pdf) of the id's eight bytes, key, id
-// and result in little-endian order as in the paper. It does not allocate.
+// https://www.aumasson.jp/siphash/siphash.pdf) of the id's eight bytes. The key,
+// the id and the result are little-endian, as in the paper. It does not allocate.
 func (k Key) Hash(user likes.UserID) store.UserHash {
 	var id [8]byte
 	binary.LittleEndian.PutUint64(id[:], uint64(user)) //nolint:gosec // the bits are the id

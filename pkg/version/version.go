@@ -118,8 +118,8 @@ func (s *scratch) veil(mark, tag []byte) {
 	}
 }
 
-// Append appends the token of a version. The error is ErrInvalid for a version
-// that Decode would refuse; b is returned as it was then.
+// Append appends the token of a version. If Decode would reject the version,
+// Append returns b unchanged and ErrInvalid.
 func (c *Codec) Append(b []byte, v likes.Version) ([]byte, error) {
 	if err := check(v); err != nil {
 		return b, err

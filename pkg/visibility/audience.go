@@ -12,7 +12,7 @@ type Relation struct {
 	// At is the item's index in the request.
 	At   int
 	User likes.UserID
-	// Blocked is as in [Facts]. Without it, the user follows the owner.
+	// Blocked is as in [Facts]. If it is false, the user follows the owner.
 	Blocked bool
 }
 

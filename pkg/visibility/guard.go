@@ -33,12 +33,13 @@ type Pairs interface {
 type Config struct {
 	Source     Source
 	Authorizer *Authorizer
-	// Relations belong to Source, and let [Guard.Audiences] decide. They may be nil.
+	// Relations reads the relations in Source's tables, for [Guard.Audiences]. It may be nil.
 	Relations Relations
 	// Rows reads the tables of Source in a form that can be cached. If it is nil, Source is asked
 	// for each viewer. Standby should implement it too.
 	Rows RowSource
-	// Journal follows the database of Rows, and keeps them cached until they change. It may be nil.
+	// Journal reports changes to the database behind Rows, so that rows can stay cached until they
+	// change. It may be nil.
 	Journal *journal.Follower
 	// Pairs is ignored.
 	//
@@ -78,7 +79,7 @@ type Guard struct {
 	// audiences is nil if there are no relations to read.
 	audiences func(context.Context, []likes.Item, []Audience) error
 	keep      time.Duration
-	// stale is how long past keep a decision stays usable during an outage.
+	// stale is how long an expired decision stays usable during an outage.
 	stale time.Duration
 	// rest is the end of the backoff after a failure. Until then, stale decisions
 	// are used without querying the source.

@@ -16,8 +16,8 @@ import (
 type Restricted struct {
 	// Items are not public, not live, hide their counts, or have users blocked from them.
 	Items []likes.Item
-	// Users block somebody or are blocked, and Owned are their items. A block can only keep
-	// one of these users from one of these items.
+	// Users lists the users who block or are blocked, and Owned lists their items. A block
+	// can only hide one of these items from one of these users.
 	Users []likes.UserID
 	Owned []likes.Item
 }

@@ -28,7 +28,7 @@ type lookup struct {
 // ruling is a decision from facts.
 type ruling struct {
 	Decision
-	// public: the item is open to everybody, and the viewer is not blocked.
+	// public is true if the item is open to everybody, and the viewer is not blocked.
 	public bool
 	// age is that of the oldest fact.
 	age time.Duration

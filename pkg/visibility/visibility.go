@@ -24,8 +24,8 @@ const (
 // State says whether an item is live, hidden or deleted.
 type State uint8
 
-// The states. Neither changes an edge or a stored count: an item that comes back
-// has the likes that it had.
+// The states. Hiding or deleting an item changes no edge or stored count, so a
+// restored item keeps its likes.
 const (
 	// Live items are visible according to their level.
 	Live State = iota + 1
@@ -47,8 +47,8 @@ type Item struct {
 
 // Facts are the inputs of one decision about an item and a viewer.
 type Facts struct {
-	// Known is false for an item that was never registered; then of the other
-	// fields only Blocked may be set.
+	// Known is false for an item that was never registered. In that case Blocked is
+	// the only other field that may be set.
 	Known      bool
 	Owner      likes.UserID
 	Level      Level
@@ -56,8 +56,8 @@ type Facts struct {
 	HideCounts bool
 	// Follows: the viewer follows the owner.
 	Follows bool
-	// Blocked: the viewer is blocked from this item, or the owner has blocked the
-	// viewer, or the viewer the owner.
+	// Blocked is true if the viewer is blocked from this item, or if either the owner
+	// or the viewer has blocked the other.
 	Blocked bool
 }
 

@@ -17,8 +17,8 @@ import (
 type lanes struct {
 	// wide holds, for each lane, the item that is spread over all lanes.
 	wide []atomic.Pointer[likes.Item]
-	// An item is spread when its batches reach size many, until they fall below
-	// few. Spreading is off if many is 0.
+	// many is the batch size at which an item starts being spread, and few is the size
+	// below which spreading stops. Spreading is off if many is 0.
 	many, few int
 }
 
