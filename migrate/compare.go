@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// maxSuspects is how many edges that differ are gathered before they are compared again.
+// maxSuspects is how many mismatched edges are collected before they are compared again.
 const maxSuspects = 5000
 
 // Verify implements [Move]. It scans each end and looks the registers up in the other. Under
@@ -86,8 +86,8 @@ func (m *Relayed) both(ctx context.Context, serving End, edges []likes.Edge) (ow
 	return own, other, err
 }
 
-// judge compares edges across a drain. After it, each end must have at least what the other had
-// before, however often the edge is written meanwhile.
+// judge compares edges before and after a drain. Afterwards, each end's register must be at least as
+// new as the other end's was before, however often the edge is written meanwhile.
 func (m *Relayed) judge(ctx context.Context, j *Job, repair bool, t *ranges.Totals, edges []likes.Edge) error {
 	if len(edges) == 0 {
 		return nil

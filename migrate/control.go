@@ -35,7 +35,7 @@ const DefaultMaxRate = 50_000
 // Request is an action with its options.
 type Request struct {
 	Action Action `json:"action"`
-	// To and Target name the last side: its tier, and the absolute path of its configuration.
+	// To and Target name the final side: its tier, and the absolute path of its configuration.
 	To     int    `json:"to,omitempty"`
 	Target string `json:"target,omitempty"`
 	// Execute carries the request out. Otherwise it is only checked.
@@ -96,7 +96,7 @@ func refuse(format string, args ...any) error {
 	return likes.Errorf(likes.ErrInvalid, format+"; nothing was changed", args...)
 }
 
-// Do carries out a request and returns the status after it. A plan that has failed is no error.
+// Do carries out a request and returns the status after it. A failed plan is reported in the status, not as an error.
 func (c Control) Do(ctx context.Context, q Request) (Status, error) {
 	s, err := c.status(ctx)
 	if err != nil {
@@ -211,8 +211,9 @@ func (r *Record) order(q Request) error {
 	return err
 }
 
-// goalOf returns the goal after a request, which is never one that lies behind. A request stops
-// at its own step even after an interrupted `run`, so that a rollback stays possible.
+// goalOf returns the goal after a request. It never returns a goal that the migration has already
+// passed. A request stops at its own step even after an interrupted `run`, so that a rollback stays
+// possible.
 func (r *Record) goalOf(q Request) (Goal, error) {
 	switch q.Action {
 	case ActionStart:
@@ -246,7 +247,7 @@ func (r *Record) goalOf(q Request) (Goal, error) {
 		case r.Step == Closing:
 			return r.Goal, refuse("%v is being closed; let this move finish, then migrate back", r.Side(Source))
 		}
-		// No instance serves the target, so one that cannot open it need not be waited for.
+		// No instance serves the target, so there is no need to wait for an instance that cannot open it.
 		if r.Asked = nil; r.Step == Starting || r.Step == Copying || r.Step == Prepared {
 			r.enter(Aborting)
 		}

@@ -42,8 +42,8 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 		Means: "likes are spooled on this machine and answered 202 accepted, applied when it is back; reads return the last known values, marked stale, " +
 			"or 503 if none is cached; without a replica this lasts for visibility.stale, " + cfg.Visibility.Stale.String(),
 		Instead: func() string { return cmp.Or(full(), t.withoutSight()) },
-		// A database that hangs is noticed before the commits under way give up, so the likes
-		// queued behind them reach the spool while their callers still wait.
+		// Detect a hung database before the running commits time out, so that the likes queued behind them
+		// reach the spool while their callers are still waiting.
 		Probe: pinged(s.All),
 	})
 	if err != nil {
@@ -78,7 +78,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	return nil
 }
 
-// nearCounters is near.entries, within about half of near.max_bytes.
+// nearCounters returns near.entries, capped so that counters use at most about half of near.max_bytes.
 func (t *Tier) nearCounters() int { return max(min(t.cfg.Near.Entries, t.cfg.Near.MaxBytes/512), 1) }
 
 func (t *Tier) writes() writepath.Config {

@@ -11,8 +11,8 @@ import (
 	"likectl/tiers/internal/logtier"
 )
 
-// spread divides views over stripes and heartbeats over keys, unless an older version may still be
-// reading the topic.
+// spread distributes views across stripes and heartbeats across cache keys, unless an older version
+// may still be reading the topic.
 func (t *Tier) spread(ctx context.Context, b *logtier.Backends) error {
 	var allowed atomic.Bool
 	if b.SpreadEvents = allowed.Load; len(b.Clusters) > 1 {

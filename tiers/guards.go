@@ -111,7 +111,7 @@ func (t *Tier) guard(c ladder.BackendConfig) (*ladder.Backend, error) {
 // Otherwise one slow probe during a busy startup would open the breaker and
 // spool the first likes.
 func proven(ctx context.Context, b *ladder.Backend) {
-	_ = b.Do(ctx, func(context.Context) error { return nil }) // which does not fail
+	_ = b.Do(ctx, func(context.Context) error { return nil }) // cannot fail
 }
 
 // saying returns a function that returns text while so() is true, and ""

@@ -26,15 +26,16 @@ import (
 // From tier 3 on an operation is acknowledged when the log has it.
 
 // appending bounds the requests to the log: one at a time, with room for four batches. Kafka's cost is
-// mostly per request, so a single like costs it 35 µs this way, and 57 with four requests at once.
+// mostly per request, so a like costs Kafka 35 µs this way, compared with 57 µs with four concurrent
+// requests.
 func appending(b config.Batch) batch.Config {
 	const batches = 4
 	b.Lanes, b.MaxBatch, b.MaxQueue = 1, batches*b.MaxBatch, batches*b.MaxQueue
 	return batching(b)
 }
 
-// reading bounds the reads before an append. At tier 3 they are one statement, much of whose cost is the
-// same for any size, so there are fewer and larger ones.
+// reading bounds the reads before an append. At tier 3 each batch is one statement with a largely
+// fixed cost, so batches are fewer and larger.
 func reading(b config.Batch, stripes int) batch.Config {
 	if stripes == 0 {
 		b.Lanes, b.MaxBatch, b.MaxQueue = (b.Lanes+1)/2, 2*b.MaxBatch, 2*b.MaxQueue
@@ -154,7 +155,8 @@ func (t *Tier) withoutID() string {
 	return "this instance takes no likes and answers 503, since it has no id until this database gives it one; instances that have theirs go on"
 }
 
-// ofInstance reports acknowledged operations as writes: at these tiers an instance commits none.
+// ofInstance reports acknowledged operations as writes, because at these tiers an instance makes no
+// commits to report.
 func (h *Hooks) ofInstance(lanes int) logtier.Hooks {
 	instance := h.Instance
 	if h.Wrote == nil {
@@ -167,8 +169,8 @@ func (h *Hooks) ofInstance(lanes int) logtier.Hooks {
 	return instance
 }
 
-// startAggregator applies the log to the databases in this process, and expires the events of
-// tallies, which at the other tiers the write path does.
+// startAggregator applies the log to the databases in this process. It also expires tally events,
+// which is the write path's job at the other tiers.
 func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks logtier.AggregatorHooks, forgot func(int, time.Duration, error)) error {
 	cfg := t.cfg
 	b.Clusters = slices.Clone(b.Clusters)

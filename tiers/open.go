@@ -26,8 +26,8 @@ import (
 
 // Options say what a tier is opened for.
 type Options struct {
-	// Serve opens all that the configured roles need. Without it the tier is for a command that
-	// works beside the servers.
+	// Serve opens everything that the configured roles need. Without it the tier is for a command that
+	// runs alongside the servers.
 	Serve bool
 	// Migrating allows a database that holds another tier's edges or counts.
 	Migrating bool
@@ -56,7 +56,7 @@ type Tier struct {
 	Turns   store.Turns
 	Walker  store.Walker
 	Catalog store.Catalog
-	// Cache compares cached counts with the store; nil: there is no cache.
+	// Cache compares cached counts with the store. It is nil if there is no cache.
 	Cache reconcile.Cache
 	// People erases and merges users directly in the stores. Erasures does the same, but waits for the log.
 	People   People
@@ -66,18 +66,18 @@ type Tier struct {
 
 	// Backends holds the circuit breakers for a ladder to probe.
 	Backends []*ladder.Backend
-	// Guarded runs queries to the first database behind its circuit breaker; nil: it has none.
+	// Guarded runs queries to the first database behind its circuit breaker. It is nil if there is no breaker.
 	Guarded func(context.Context, func(context.Context) error) error
 	// Standby, if not nil, serves visibility checks while the database is down. StandbyGuarded is its circuit breaker.
 	Standby        Visibility
 	StandbyGuarded func(context.Context, func(context.Context) error) error
-	// Spool is where operations wait during an outage; nil: they are refused.
+	// Spool is where operations wait during an outage. If it is nil, they are refused.
 	Spool ladder.Spool
 
 	// Queued returns how many operations wait for a transaction.
 	Queued func() int
-	// Behind says how far the databases are behind the log, for the partitions that this process
-	// applies; nil: it applies none.
+	// Behind says how far the databases are behind the log, for the partitions that this process applies.
+	// It is nil if the process applies none.
 	Behind func() []logtier.Behind
 	// Clock stamps this process's operations.
 	Clock *clock.Clock
@@ -89,8 +89,8 @@ type Tier struct {
 	Shards     hot.Shards
 	Sharded    func() int
 	FilterSize func() (keys, bytes int64)
-	// Flush writes committed edges that wait in the databases to the registers, and returns the
-	// offsets below which those have everything.
+	// Flush copies pending committed edges from the databases to the registers. It returns the offsets up
+	// to which the registers are complete.
 	Flush func(context.Context) ([]int64, error)
 	// Store is all stores as one. From tier 4 on its replays go through the log.
 	Store Store
@@ -150,8 +150,8 @@ func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, e
 // Close drains the write path and stops the tier's workers.
 func (t *Tier) Close(ctx context.Context) error { return t.opened.Close(ctx, t.log) }
 
-// WhenAnswered runs a step against the first database: now if that has responded, and otherwise
-// when it is back, before it counts as up.
+// WhenAnswered runs a step against the first database. If that database has not responded yet, the
+// step is deferred until it does, and runs before it is marked as up.
 func (t *Tier) WhenAnswered(ctx context.Context, step func(context.Context) error) error {
 	if t.stores.Answered() {
 		return step(ctx)

@@ -7,7 +7,7 @@ import (
 )
 
 // checkPlacement refuses a database whose likes the configured tier would not see, or would count
-// again. The first process of tier 4 on an empty one records where the edges go.
+// again. The first process of tier 4 on an empty database records where the edges are stored.
 func (t *Tier) checkPlacement(ctx context.Context, migrating bool) error {
 	db := t.stores.Databases[0]
 	unplaced, err := placement.Check(ctx, t.cfg, db, t.stores.All, migrating)

@@ -115,8 +115,8 @@ func (d roleDatabase) Dirty(ctx context.Context, age time.Duration, limit int) (
 	return d.role.dirty(ctx, d.Database, age, limit)
 }
 
-// maxOutwait is the longest wait for a clock. One further ahead was imported; a tier with a log
-// steps over it when it reads the row.
+// maxOutwait is the longest wait for a clock. A clock that is further ahead comes from an import, and
+// a log tier advances past it when it reads the row.
 const maxOutwait = 2 * time.Second
 
 // outwaiting wraps tier 2 while it runs alongside a log tier, which orders

@@ -47,22 +47,22 @@ type Log interface {
 // Backends that the tier does not need ([config.Needs]) are nil.
 type Stores struct {
 	Engine Engine
-	// All is Databases as one store. Slots says which of them has each slot, and Follow, unless
-	// it is nil, where slots have moved since.
+	// All is Databases as one store. Slots maps each slot to its database. Follow, if not nil, tracks
+	// later slot moves.
 	All       Store
 	Databases []Database
 	Slots     shard.Map
 	Follow    *slots.Follower
 
-	// Replica is a standby of the first database, whose position LogEnd returns.
+	// Replica is a standby of the first database. LogEnd returns the primary's WAL position.
 	Replica *postgres.Replica
 	LogEnd  func(context.Context) (postgres.Place, error)
 
 	Cache *redis.Store
 	Spool *spool.Spool
 
-	// Registers has the edges from tier 4 on.
-	// RegistersFound says that they responded when they were opened.
+	// Registers has the edges from tier 4 on. RegistersFound reports whether that store responded when it
+	// was opened.
 	Registers      store.Registers
 	RegistersFound bool
 

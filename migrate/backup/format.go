@@ -40,7 +40,7 @@ const (
 // required are the tables with which every file of version 1 begins, in this order.
 var required = []*tables.Table{tables.Items, tables.Blocks, tables.ItemBlocks, tables.Follows, tables.Edges, tables.Counters, tables.Events}
 
-// optional says whether a file leaves out a table that has no rows, or that its release did not have.
+// optional reports whether a file may omit a table, because it is empty or the writer's release did not have it.
 func optional(t *tables.Table) bool {
 	return !slices.Contains(required, t) && t != tables.Erasures && t != tables.ItemTypes // the header has the item types
 }

@@ -44,8 +44,8 @@ func unfinished(s Summary) string {
 
 const unfinishedPrefix = "the store holds only part of a backup"
 
-// Accepts changes nothing. It returns ErrInvalid unless the target is empty or holds an interrupted
-// restore of the same backup, and says which of the two.
+// Accepts returns ErrInvalid unless the target is empty or holds an interrupted restore of the same
+// backup, in which case resumes is true. It changes nothing.
 func (t Target) Accepts(ctx context.Context, s Summary) (resumes bool, err error) {
 	note, err := t.Databases[0].Note(ctx, tables.Closed)
 	switch {

@@ -15,8 +15,9 @@ import (
 // laterVotes is a section of version 2 that is restored like edges.
 var laterVotes = &tables.Table{Name: "later_votes", Keys: tables.Edges.Keys, Columns: tables.Edges.Columns}
 
-// Votes keeps exclusive groups in a backup without a snapshot. A vote that is switched during the scan
-// could be read in both counters or in neither, so the backup adds the log's votes of that time.
+// Votes keeps exclusive groups consistent in a backup that has no a snapshot. A vote that is switched
+// during the scan could be read in both counters or in neither, so the backup adds the votes that were
+// logged during the scan.
 type Votes struct {
 	Groups rules.Groups
 	Log    store.Log
@@ -67,8 +68,8 @@ func (s Source) walkVotes(ctx context.Context, from []int64, f func([]tables.Row
 	return flush()
 }
 
-// appendEdges appends a record's vote, if it has one. It clears the rivals itself, because the
-// records that do so may come after the end of the scan.
+// appendEdges appends a record's vote, if it has one. It clears the group's other counters itself,
+// because the records that do so may come after the end of the scan.
 func (v Votes) appendEdges(page []store.SlotEdge, r store.Record) []store.SlotEdge {
 	m, err := event.Parse(r.Value)
 	if err != nil || m.Fixed <= 1 || len(v.Groups[m.Edge.Counter]) == 0 { // the aggregators dead-letter a malformed one

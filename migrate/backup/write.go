@@ -53,7 +53,8 @@ func (s Source) Write(ctx context.Context, w io.Writer) error {
 // write reads the edges first and the catalog last, so that the file has the name and the visibility
 // of every user and item that it refers to.
 func (s Source) write(ctx context.Context, e *encoder) error {
-	// The stamp comes first: the header waits for the log, which may hold the end of a finished merge.
+	// Take the stamp first, because building the header waits for the log, which may still hold the last
+	// records of a finished merge.
 	before, refusal := s.stamp(ctx, s.Databases[0])
 	h, err := s.header(ctx)
 	if err := cmp.Or(err, refusal); err != nil {

@@ -50,7 +50,8 @@ func (s *Service) drain(ctx context.Context) {
 	}
 }
 
-// readSetRun comes after a pass, so that it covers every row that the pass did not find.
+// readSetRun reads the generation of the user sets. It must run after a pass, so that the generation
+// covers every dirty row that the pass did not find.
 func (s *Service) readSetRun(ctx context.Context) error {
 	if s.sets == nil {
 		return nil
@@ -145,7 +146,7 @@ func (s *Service) remove(ctx context.Context, ids []int64) error {
 	return s.ofPrimary.Do(ctx, func(ctx context.Context) error { return s.primary.Clean(ctx, ids) })
 }
 
-// cleaner gathers the rows of batches that the cache has confirmed.
+// cleaner collects the ids of dirty rows whose cache updates are confirmed, for deletion.
 type cleaner struct {
 	mu   sync.Mutex
 	ids  []int64

@@ -72,8 +72,8 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	return out
 }
 
-// inMemory returns an edge from its user's set or the in-process cache, whichever is newer, unless
-// it has to be looked up.
+// inMemory returns an edge from its user's set or the in-process cache, whichever is newer. It reports
+// false if the edge must be fetched.
 func (s *Service) inMemory(e likes.Edge, set usersets.Set, epoch likes.Epoch, now time.Time) (edge, bool) {
 	v, fresh := s.edges.Fresh(e, now)
 	if set != "" {

@@ -103,7 +103,7 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 		ask[i] = store.CellOf(k)
 	}
 	if s.watching() && s.cache.Up() {
-		// Whatever was committed before the last pass took its rows is in the cache.
+		// The cache includes every commit that was old enough for the last pass to handle.
 		then := asOf.Add(-s.sincePass() - s.timing.drainAge).UnixMicro()
 		got := s.cache.Get(ctx, ask)
 		s.counts.Prefetch(len(keys), func(i int) store.Key { return keys[i] })

@@ -18,8 +18,8 @@ type timing struct {
 	// complete pass. It spans three passes, so one may fail. A value is wrong for
 	// at most blind + drainAge, plus any delay at a Redis node.
 	blind time.Duration
-	// cleanEvery is how long the rows of confirmed batches are gathered before one
-	// statement removes them. Below drainAge, or every pass would find them.
+	// cleanEvery is how long the rows of confirmed batches are gathered before one statement removes them.
+	// It must be below drainAge, or every pass would find them.
 	cleanEvery time.Duration
 	// recoverEvery is the interval between attempts to replay the spool.
 	recoverEvery time.Duration
@@ -46,9 +46,9 @@ type timing struct {
 	closeBehind time.Duration
 	// minRenewal is the minimum batch size of a background refresh.
 	minRenewal int
-	// setItems is the number of items from which a read of one counter uses the user's set.
+	// setItems is the minimum number of items for which a read of one counter uses the user's cached set.
 	setItems int
-	// bulk is the number of writes from which a commit fills no cache entries.
+	// bulk is the batch size at or above which a commit fills no cache entries.
 	bulk int
 }
 
@@ -73,7 +73,6 @@ const (
 	fewEdges = 4
 	// lagRows limits the dirty rows that Lag counts.
 	lagRows = 1000
-	// maxUncleaned bounds the ids that wait to be removed; beyond it the passes
-	// find them.
+	// maxUncleaned limits the dirty rows queued for deletion. Later passes delete any that do not fit.
 	maxUncleaned = 10_000
 )

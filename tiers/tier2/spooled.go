@@ -146,7 +146,7 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 	if err := s.spool.Append(ctx, ms); err != nil {
 		return err
 	}
-	hold, _ := s.clock.Until(fixed) // the error is known, see above
+	hold, _ := s.clock.Until(fixed) // the clock error is known; see above
 	hold = max(hold, time.Until(until))
 	for n, i := range at {
 		out[i] = store.Written{Accepted: true, Clock: ms[n].Fixed, Hold: max(hold, s.ahead(ms[n].Fixed))}

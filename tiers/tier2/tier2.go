@@ -224,8 +224,8 @@ func (g guarded) list(ctx context.Context, page func(context.Context, listing.St
 	return ms, err
 }
 
-// closeBehind says whether a listing from the replica is within the contract's bound. The
-// replica only moves on, so it holds for the time of the read as well.
+// closeBehind reports whether a listing from the replica is within the contract's bound. The replica
+// only advances, so the result still holds when the listing is read.
 func (s *Service) closeBehind() bool {
 	return s.replica != nil && s.replicaAsOf != nil && time.Since(s.replicaAsOf()) <= s.timing.closeBehind
 }

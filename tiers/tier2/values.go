@@ -12,7 +12,7 @@ import (
 type count struct {
 	store.CellValue
 	asOf int64 // microseconds since 1970, by the service's clock
-	// stored: it came from the primary just now.
+	// stored means that the count came directly from the primary.
 	stored bool
 	stale  bool
 }
@@ -59,9 +59,9 @@ func (e edge) answer() likes.Membership {
 
 // floor is the minimum version that tokens require of an item's count.
 type floor struct {
-	// asked: there is a token.
+	// asked means that the item has a token.
 	asked bool
-	// value: the count must be of this epoch and at least this version.
+	// value holds the required epoch and the minimum version.
 	value store.CellValue
 	// edges holds tokens with a clock but no count version: those of tier 1, replays and spooled operations. Only the
 	// primary can check them.

@@ -21,6 +21,6 @@
 //
 // # What a failure loses
 //
-// A cut between regions loses nothing unless it outlasts the log's retention. A region that is lost
-// for good takes with it the likes that no other region had received.
+// A network partition between regions loses nothing unless it outlasts the log's retention. A region
+// that is lost for good takes with it the likes that no other region had received.
 package tier5

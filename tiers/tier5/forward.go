@@ -11,8 +11,9 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// atHome makes a change in the home region's stores, and then checks there that the region is still home. A promotion
-// records itself before it copies, so it copies every change that passes this check.
+// atHome makes a change in the home region's stores, and then checks there that the region is still
+// home. A promotion is recorded before it starts copying, so it will copy every change that passes
+// this check.
 func (r *Regions) atHome(ctx context.Context, change func(context.Context, *Stores) error) error {
 	v := r.View()
 	if !v.TakesChanges(v.Home) {
@@ -52,8 +53,8 @@ func FollowerName(region string) string { return "region " + region }
 // copyWait is how long a response waits for its change to come back from the home region.
 const copyWait = 2 * time.Second
 
-// ChangeCatalog makes a change in the home region. In another region it then waits for the copy,
-// so that the client reads its own write and the change outlives a loss of home.
+// ChangeCatalog makes a change in the home region. In another region it then waits for the copy, so
+// that the client reads its own write and the change survives the loss of the home region.
 func (r *Regions) ChangeCatalog(ctx context.Context, change func(context.Context, *Stores) error) error {
 	var changed *Stores
 	err := r.atHome(ctx, func(ctx context.Context, home *Stores) error {
@@ -71,7 +72,8 @@ func (r *Regions) ChangeCatalog(ctx context.Context, change func(context.Context
 	return err
 }
 
-// awaitCopied gives up silently: the change is stored in any case.
+// awaitCopied waits for the follower to copy the change. It gives up silently, because the home region
+// has already stored the change.
 func awaitCopied(ctx context.Context, home tables.Feed, follower string) {
 	pending, _ := home.Changes(ctx, follower, 0, tables.Page)
 	if len(pending) == 0 {
@@ -82,7 +84,7 @@ func awaitCopied(ctx context.Context, home tables.Feed, follower string) {
 	}
 }
 
-// Catalog returns a catalog that reads the region's own and writes in the home region.
+// Catalog returns a catalog that reads from this region and writes to the home region.
 func (r *Regions) Catalog(own store.Catalog) store.Catalog { return catalog{own, r} }
 
 type catalog struct {

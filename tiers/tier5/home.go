@@ -29,7 +29,7 @@ func AtHome(db clusters.DB, peers []*Peer) *HomeStore {
 	return &HomeStore{DB: db, peers: func() []*Peer { return peers }}
 }
 
-// Databases returns the region's databases, whose erasures wait for the others while it is home.
+// Databases returns the region's databases. While the region is home, their erasures wait for the other regions.
 func (r *Regions) Databases() *HomeStore {
 	return &HomeStore{DB: r.own.All, peers: func() []*Peer {
 		if v := r.View(); v.HomePeer == nil {
@@ -85,8 +85,8 @@ func (w *waits) count(user likes.UserID, pending []string) (int64, error) {
 	return int64(len(pending)), nil
 }
 
-// Erasures returns erasures that begin in the home region. One counts as finished only if every
-// region confirms it, so that neither a receipt nor a check overlooks a region.
+// Erasures returns a store that begins erasures in the home region. An erasure counts as finished only
+// if every region confirms it, so that neither a receipt nor a check overlooks a region.
 func (r *Regions) Erasures(own erase.Store) erase.Store { return &erasures{Store: own, regions: r} }
 
 type erasures struct {

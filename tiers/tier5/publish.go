@@ -21,7 +21,7 @@ const (
 	maxChanged, maxLikers = 100_000, 1_000_000
 	// page is how many counters or likers are read and written at a time.
 	page = 500
-	// scanRate is the counters a second of a scan, and seedRate the likers a second of a seeding.
+	// scanRate limits Scan, in counters per second. seedRate limits Seed, in likers per second.
 	scanRate, seedRate = 2000, 50_000
 	// seedAfter is how long all aggregators are given to notice that a counter is hot.
 	seedAfter = 3 * time.Second
@@ -68,10 +68,10 @@ type Publisher struct {
 	Own      *Stores
 	Changes  *Changes
 	Sketches *sketches.Sketches
-	// Global is nil if there is none. Audit is how long it keeps versions; 0: not at all.
+	// Global is the optional global counter store. Audit is how long it keeps old versions; 0 keeps none.
 	Global global.Store
 	Audit  time.Duration
-	// AuditOnly: Flink writes the counts.
+	// AuditOnly writes only the audit trail, because Flink writes the counts.
 	AuditOnly bool
 }
 
@@ -122,7 +122,7 @@ func temporary(err error) error {
 	return likes.Errorf(likes.ErrUnavailable, "%w", err)
 }
 
-// Seed adds to the sketches the likers from before their items became hot. One aggregator calls it.
+// Seed adds users who liked an item before it became hot to the item's sketches. One aggregator calls it.
 func (p *Publisher) Seed(ctx context.Context) error {
 	shapes, err := p.hot(ctx)
 	for i := 0; err == nil && i < len(shapes); i++ {

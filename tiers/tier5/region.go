@@ -48,7 +48,7 @@ func (s *Stores) SameService(o *Stores) bool {
 	return s.Databases[0].HashUser(1) == o.Databases[0].HashUser(1)
 }
 
-// Counts reads counters from the databases; the result answers keys by position.
+// Counts reads counters from the databases, and returns them in the order of keys.
 func (s *Stores) Counts(ctx context.Context, keys []store.Key) ([]store.Counted, error) {
 	out := make([]store.Counted, len(keys))
 	for c, db := range s.Databases {
@@ -113,7 +113,7 @@ type Peer struct {
 	failed time.Time
 }
 
-// askTimeout ends a short query to another region. After a failure, none is sent for askAgain.
+// askTimeout limits a short query to another region. askAgain is how long queries are suspended after a failure.
 const askTimeout, askAgain = 10 * time.Second, 2 * time.Second
 
 // ask runs a short query. It fails at once while the peer is known to be out of reach.
@@ -132,7 +132,7 @@ func (p *Peer) try(ctx context.Context, timeout time.Duration, query func(contex
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	s, err := p.Open(limited)
-	if err != nil { // not wrapped: a fault in the configuration is not the client's
+	if err != nil { // not wrapped: a configuration error is not the client's fault
 		err = likes.Errorf(likes.ErrUnavailable, "%s", err.Error())
 	} else {
 		err = query(limited, s)

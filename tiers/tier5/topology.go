@@ -30,7 +30,7 @@ const TopologyNote = "topology"
 
 // Text returns the stored form.
 func (t Topology) Text() string {
-	text, _ := json.Marshal(t) // strings and numbers
+	text, _ := json.Marshal(t) // cannot fail for strings and numbers
 	return string(text)
 }
 
@@ -46,7 +46,8 @@ func (t Topology) TakesChanges(region string) bool {
 	return !t.Exists() || t.Home == region && t.Replacing == ""
 }
 
-// After reports whether t replaces o. If both sides of a cut have promoted a region, the name decides.
+// After reports whether t replaces o. If both sides of a network partition have promoted a region, the
+// region's name breaks the tie.
 func (t Topology) After(o Topology) bool {
 	if !t.Exists() || !o.Exists() {
 		return t.Exists()

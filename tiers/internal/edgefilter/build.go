@@ -26,12 +26,12 @@ const (
 // Database is a database whose filters a [Builder] maintains.
 type Database interface {
 	Filter() *Filter
-	// Position returns the epoch and all offsets. The epoch is 0 while filters cannot be used. With
-	// flush, the registers then have everything below those offsets.
+	// Position returns the epoch and all offsets. The epoch is 0 while filters cannot be used. With flush,
+	// it also ensures that the registers hold everything below those offsets.
 	Position(ctx context.Context, flush bool) (likes.Epoch, []int64, error)
 }
 
-// Builder builds the filters of all databases. Several at once waste work, but do no harm.
+// Builder builds the filters of all databases. Running several at once is wasteful but safe.
 type Builder struct {
 	Databases []Database
 	Slots     func() *shard.Map
@@ -128,7 +128,8 @@ func (b *Builder) check(ctx context.Context) (due [][]*view, unread error) {
 	return due, unread
 }
 
-// follow catches up to an offset for as long as that makes progress. An idle partition has no windows to do it.
+// follow advances a filter towards the offset next until it stops making progress. Windows normally do
+// this, but an idle partition has none.
 func (f *Filter) follow(ctx context.Context, v *view, next int64) (err error) {
 	for epoch, before := v.epoch, int64(-1); err == nil && v.epoch == epoch && v.ahead < next && v.sure > before; {
 		before = v.sure

@@ -33,7 +33,7 @@ type Config struct {
 	Guard ladder.Guard
 }
 
-// Filter is the filters of one database. It is safe for concurrent use. A nil Filter says "maybe".
+// Filter holds the filters of one database. It is safe for concurrent use. A nil Filter says "maybe".
 type Filter struct {
 	cfg    Config
 	prefix string
@@ -59,11 +59,11 @@ type Answer struct {
 	below int64
 }
 
-// Lacks reports whether the filter lacked the edge, however old the filter was.
+// Lacks reports whether the edge was missing from the filter, even if the filter was outdated.
 func (a Answer) Lacks() bool { return a.epoch != 0 }
 
-// Absent reports whether the edge has no register in a database with this epoch, which has applied
-// the edge's partition up to next.
+// Absent reports whether the edge certainly has no register, given the database's epoch and the
+// offset, next, up to which it has applied the edge's partition.
 func (a Answer) Absent(epoch likes.Epoch, next int64) bool {
 	return a.Lacks() && a.epoch == epoch && a.below >= next
 }
@@ -97,7 +97,7 @@ type view struct {
 	err    error
 }
 
-// viewsOf returns an unread view for each of the partitions, followed by those of other edges.
+// viewsOf returns an unread view for each of the partitions, followed by views for the edges in other partitions.
 func (f *Filter) viewsOf(partitions []int, edges []likes.Edge) (views []*view) {
 	known := map[int]*view{}
 	of := func(p int) *view {

@@ -1,10 +1,10 @@
 // Package hotitems promotes counters that are written very often to a row and a cache entry for
 // each stripe, and folds them back when they are quiet.
 //
-// Aggregators see the writes of all instances. Users are spread evenly over an item's stripes, so
-// each aggregator estimates the item's whole rate from the stripes that it holds, and needs to ask
-// nobody. Promoting twice changes nothing. To fold, all must have found it quiet: whoever sees it
-// busy records that in the database.
+// Aggregators see the writes of all instances. Users are spread evenly over an item's stripes, so each
+// aggregator estimates the item's whole rate from the stripes that it holds, without coordination.
+// Promoting twice changes nothing. A counter is folded only if all aggregators find it quiet, so each
+// one records in the database when it sees the counter busy.
 package hotitems
 
 import (
@@ -28,7 +28,7 @@ func Promote(ctx context.Context, db store.CountLedger, k store.Key, shards int,
 	return changed && err == nil, err
 }
 
-// Fold joins the shards of a counter that was last busy before an instant, and says whether it did.
+// Fold merges a counter's shards if it has not been busy since quietSince, and reports whether it did.
 func Fold(ctx context.Context, db store.CountLedger, k store.Key, quietSince time.Time) (changed bool, err error) {
 	err = db.Reshape(ctx, k, func(s *store.Shape) (bool, error) {
 		changed = s.Shards > 0 && s.BusyAt.Before(quietSince)
@@ -90,7 +90,7 @@ func (d *Detector) Committed(writes []store.Write) {
 	}
 }
 
-// Sharded returns how many counters of the database had shards when it was last asked.
+// Sharded returns the number of sharded counters, as last read from the database.
 func (d *Detector) Sharded() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -120,8 +120,8 @@ func (d *Detector) Run(ctx context.Context) {
 	}
 }
 
-// measure ends a step. A counter is followed from a step in which it is busy, until it has been
-// quiet for a window.
+// measure ends a step. A counter is tracked from its first busy step until it has been quiet for a
+// whole window.
 func (d *Detector) measure(took time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

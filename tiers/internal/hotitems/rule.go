@@ -2,7 +2,7 @@ package hotitems
 
 import "time"
 
-// steps is how many readings of a counter's rate a window has.
+// steps is the number of samples of a counter's rate per window.
 const steps = 40
 
 // The causes of a promotion.
@@ -14,17 +14,17 @@ const (
 
 // Rule says when a counter is promoted to shards, and when it is folded back.
 type Rule struct {
-	// Threshold is the writes a second, on average over Window, from which a counter is promoted.
+	// Threshold is the rate at which a counter is promoted, in writes per second averaged over Window.
 	Threshold float64
 	Window    time.Duration
-	// Predict also promotes one whose rate is rising to the threshold.
+	// Predict also promotes a counter whose rate is rising towards the threshold.
 	Predict bool
 	// A counter is folded when its rate has been below FoldBelow for FoldAfter.
 	FoldBelow float64
 	FoldAfter time.Duration
 }
 
-// history is the writes a second in each step of the last window, the newest last.
+// history holds the writes per second for each step of the last window, oldest first.
 type history [steps]float32
 
 func (h *history) push(rate float64) {
@@ -32,7 +32,7 @@ func (h *history) push(rate float64) {
 	h[steps-1] = float32(rate)
 }
 
-// mean returns the rate over n steps that end so many steps ago.
+// mean returns the average rate over n steps, skipping the newest ago steps.
 func (h *history) mean(n, ago int) (rate float64) {
 	for _, r := range h[steps-ago-n : steps-ago] {
 		rate += float64(r)

@@ -1,6 +1,6 @@
 // Package instanceid leases the id that an instance's clocks carry, for the tiers that order
-// operations by clock alone. It comes from the first database, which is also the reference
-// clock: an instance that has never reached it takes no likes, for either reason.
+// operations by clock alone. The id comes from the first database, which is also the reference clock.
+// An instance needs both, so it accepts no likes until it has reached that database once.
 package instanceid
 
 import (

@@ -52,8 +52,7 @@ const (
 	minLife, maxLife = 100 * time.Millisecond, time.Minute
 	// maxWindow keeps a transaction below about a second.
 	maxWindow = 100_000
-	// maxHeld is how many events of a partition are held decoded and wait for a window:
-	// some 130 bytes each.
+	// maxHeld limits the decoded events per partition that wait for a window. Each takes about 130 bytes.
 	maxHeld = 1024
 	// chunk is how many records a reader decodes per lock acquisition.
 	chunk = 256
@@ -70,8 +69,8 @@ const (
 	leaseEvery = 2 * beatEvery
 	// retryFrom and retryMost are the first and the maximum retry delay.
 	retryFrom, retryMost = 20 * time.Millisecond, time.Second
-	// putKeys is how many cells are read or written at a time: far below a cache's
-	// timeout.
+	// putKeys is the number of cache entries per request. It is small enough to finish well within the
+	// cache's timeout.
 	putKeys = 512
 	// maxUnpublished limits the counters per partition that wait for the cache to
 	// recover, since every window stores the list. Beyond it, the epoch is raised
@@ -181,8 +180,7 @@ func (a *Aggregator) Close(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Behind is how far the partitions of a database that this process holds are behind the
-// log.
+// Behind describes a database's backlog in the partitions that this process holds.
 type Behind struct {
 	// Held is the number of leased partitions, and Records their backlog as of
 	// the last fetch.
@@ -228,7 +226,7 @@ type applier struct {
 	blindAt time.Time     // start of the log's outage, or zero; guarded by leasing
 	mu      sync.Mutex
 	intakes map[int]*intake // of the partitions that are held
-	looked  []bool          // of each partition: see replaced
+	looked  []bool          // by partition: checked for truncation; see replaced
 }
 
 // grant is a lease as the ledger last reported it.

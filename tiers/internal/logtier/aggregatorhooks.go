@@ -10,7 +10,7 @@ import (
 // AggregatorHooks are optional callbacks for metrics. They may be called concurrently. cluster is the database's
 // number.
 type AggregatorHooks struct {
-	// Leased is called after every call for leases; shares is how many are held.
+	// Leased is called after each lease request, with the number of leases held.
 	Leased func(cluster, shares int, err error)
 	// Window is called after every try to commit a window.
 	Window func(cluster int, w WindowStats, took time.Duration, err error)

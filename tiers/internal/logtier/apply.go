@@ -30,7 +30,7 @@ type operation struct {
 	// the spool.
 	offset int64
 	err    error
-	// sent: an earlier try may have appended it.
+	// sent means that an earlier attempt may already have appended the operation.
 	sent bool
 }
 
@@ -127,8 +127,7 @@ func (s *Service) answered(ms []likes.Mutation, out []likes.Result) {
 	}
 }
 
-// refuse fails each operation for which of returns an error, and removes it
-// from the call.
+// refuse fails each operation for which the callback returns an error, and removes it from the call.
 func (c *call) refuse(of func(*operation) error, out []likes.Result) {
 	left := c.ops[:0]
 	for i := range c.ops {
@@ -163,7 +162,7 @@ func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 			o.known = known{err: a.Err, refused: errors.Is(a.Err, likes.ErrOverloaded)}
 		}
 	}
-	// As at the other tiers, a replay of an erased user is passed over and is no error.
+	// As at the other tiers, a replay of an erased user is skipped without an error.
 	c.ops = slices.DeleteFunc(c.ops, func(o operation) bool {
 		skip := o.known.Erased && !o.issued && o.Op != likes.Add
 		if skip {
@@ -185,8 +184,8 @@ func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 	}, out)
 }
 
-// within returns a context limited to most, and to half of the caller's
-// remaining time, leaving the rest for later stages.
+// within returns a context whose timeout is the shorter of most and half of the caller's remaining
+// time. This leaves the rest for later stages.
 func (s *Service) within(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
 	if until, ok := ctx.Deadline(); ok {
 		most = min(most, time.Until(until)/2)
@@ -194,8 +193,8 @@ func (s *Service) within(ctx context.Context, most time.Duration) (context.Conte
 	return context.WithTimeout(ctx, most)
 }
 
-// order gives issued operations their clocks, and each one the count that includes it.
-// Operations of one call on one edge, or item, follow each other.
+// order assigns clocks to issued operations, and computes the count after each operation. Operations
+// of one call on the same edge or item take effect in sequence.
 func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 	e, sure := s.Clock.Bound()
 	if !sure {

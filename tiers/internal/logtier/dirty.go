@@ -20,7 +20,7 @@ type sweeper struct {
 	held bool
 }
 
-// dirtyRows is how many rows a step takes: each names up to a thousand edges.
+// dirtyRows is the number of rows per scan step. Each row lists up to a thousand edges.
 const dirtyRows = 100
 
 // grant records whether this process holds the sweeper's lease, and if so
@@ -40,7 +40,7 @@ func (s *sweeper) holds() bool {
 	return s.held
 }
 
-// run passes over the rows whenever the lease is renewed, until the context ends.
+// run scans the dirty rows whenever the lease is renewed, until the context ends.
 func (s *sweeper) run(ctx context.Context) {
 	for {
 		select {

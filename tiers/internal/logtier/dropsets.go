@@ -8,9 +8,10 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// A lane drops the sets of each window's users. Unlike unpublished counters, these users are not
-// in the ledger: a share that may have missed a drop begins a new run ([store.Beat.SetRun]), which
-// invalidates all sets. That costs each active user one read, and only after a fault or a takeover.
+// A lane evicts the cached sets of each window's users. Unlike unpublished counters, these users are
+// not in the ledger. Instead, a share that may have missed an eviction begins a new run
+// ([store.Beat.SetRun]), which invalidates all sets. That costs each active user one read, and only
+// after a fault or a takeover.
 
 // maxUndropped bounds the users that a lane remembers while the cache is down.
 const maxUndropped = 1 << 16
@@ -28,7 +29,7 @@ func (l *lane) dropSets(ctx context.Context, writes []store.Write) {
 	}
 }
 
-// lateWriter is a ledger that writes edges after their window's commit, and after a crash much later.
+// lateWriter is a ledger that writes edges after their window's commit. After a crash, the delay can be long.
 type lateWriter interface{ Written(store.Share) bool }
 
 // setRunOf returns the run for a share's heartbeat, 0 if some set may lack a committed write.

@@ -243,8 +243,8 @@ func (s *Service) lastEdge(e likes.Edge, recent edge, set usersets.Set, cause er
 	return near.Answer[edge]{Value: recent}
 }
 
-// mayBeOvertaken reports whether a write from another region, which never appears among the
-// recents, may have been counted since an operation.
+// mayBeOvertaken reports whether a write from another region may have been applied after the operation
+// v. Such writes never appear in recents.
 func (s *Service) mayBeOvertaken(e likes.Edge, v edge) bool {
 	applied := s.beats[s.cluster(e.Item)].applied[s.partition(e)].Load()
 	return s.own.RegionName != "" && (applied == nil || likes.Clock(v.Version).Time().Add(s.timing.doubt).UnixMicro() < applied.at)

@@ -12,11 +12,11 @@ import (
 type Hooks struct {
 	// Flushed is called after every request to the log with n operations.
 	Flushed func(kind string, n int, took time.Duration, err error)
-	// Waited is called for every operation's wait for a request to a database or the log,
-	// with the call's context and when it was queued.
+	// Waited is called each time an operation has waited for a request to a database or the log. It
+	// receives the call's context and the time at which the operation was queued.
 	Waited func(ctx context.Context, kind string, queued time.Time, f batch.Flight)
-	// Answered is called with the mutations of every call that were acknowledged, and
-	// their results. The slices change when it returns.
+	// Answered is called with each call's acknowledged mutations and their results. It must not retain the
+	// slices.
 	Answered func(ms []likes.Mutation, results []likes.Result)
 	// Read is called for every call that asked for counts or edges.
 	Read func(kind string, from Reads)

@@ -19,7 +19,8 @@ type held struct {
 	likes.Mutation
 	offset int64
 	at     int64 // when it was appended, in milliseconds since 1970
-	// mirrored: at is from another log, and says nothing about what was acknowledged here.
+	// mirrored means that the timestamp is from another region's log, so it does not show which records
+	// were acknowledged in this region.
 	mirrored bool
 	first    bool // see [event.Event.First]
 }
@@ -167,8 +168,8 @@ func mirrored(r *store.Record) bool {
 	return ok
 }
 
-// forgotten says whether a record is a mirrored event so old that the database cannot tell any more
-// whether it has counted it. A region that joins is sent such events, and has them in its snapshot.
+// forgotten reports whether a record is a mirrored event that is too old for the database to
+// deduplicate. A joining region receives such events, but its snapshot already includes them.
 func (p *applier) forgotten(m likes.Mutation, r *store.Record) bool {
 	return m.Op == likes.Add && mirrored(r) && time.Since(r.Time) > p.cfg.Remembered
 }

@@ -51,8 +51,8 @@ func (s *Service) partitionOf(m *likes.Mutation) int {
 	return s.partition(m.Edge)
 }
 
-// markedPartition returns the byte by which a version token names the partition of an edge's record.
-// For an event it adds the stripe, which does not follow from the edge.
+// markedPartition returns the byte that identifies a record's partition in a version token. For an
+// event it also encodes the stripe, which cannot be derived from the edge.
 func (s *Service) markedPartition(e likes.Edge, partition int) int {
 	return (s.partition(e) + s.layout.StripeOf(partition) - s.layout.StripeOf(s.partition(e))) & 0xff
 }

@@ -34,12 +34,12 @@ type lane struct {
 	over    bool        // the epoch changed, so the offsets must be reloaded
 	wait    pause       // after a window that failed
 	due     time.Time   // when it is tried again
-	lingers time.Time   // until when the next window may grow
+	lingers time.Time   // the next window may collect records until this time
 
 	leftWait  pause          // after a publication that failed
 	leftDue   time.Time      // when to retry the unpublished counters
 	beaten    time.Time      // time of the last heartbeats
-	undropped []likes.UserID // whose sets may lack a committed write
+	undropped []likes.UserID // users whose sets may lack a committed write
 	readers   sync.WaitGroup
 	spare
 }
@@ -58,7 +58,7 @@ type share struct {
 	new  bool // left was inherited from the previous holder
 	// told is the time in the last heartbeat, up to which the cache was current.
 	told time.Time
-	// setRun is [store.Beat.SetRun]; 0: a new run has to begin.
+	// setRun is [store.Beat.SetRun], or 0 if a new run must begin.
 	setRun int64
 
 	intake *intake

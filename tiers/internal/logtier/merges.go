@@ -20,8 +20,8 @@ type People interface {
 // Otherwise they would be dropped instead of moved.
 type Merges struct {
 	People
-	// Ends returns where the log ends, Spooled how many operations wait in this machine's
-	// spool, and Left how many records before some ends are not applied.
+	// Ends returns the log's end offsets. Spooled counts the operations in this machine's spool. Left
+	// counts the unapplied records below the given offsets.
 	Ends    func(context.Context) ([]store.LogBounds, error)
 	Spooled func(context.Context) (int64, error)
 	Left    func(context.Context, []store.LogBounds) (int64, error)
@@ -68,7 +68,7 @@ func (a *Merges) StepErase(ctx context.Context, user likes.UserID, limit int) (s
 	return a.People.StepErase(ctx, user, limit)
 }
 
-// wait returns how many operations an announced merge still waits for; 0: none.
+// wait returns how many operations an announced merge still waits for.
 func (a *Merges) wait(ctx context.Context, user, into likes.UserID) (int64, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

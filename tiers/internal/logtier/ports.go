@@ -41,12 +41,12 @@ type Backends struct {
 	Slots    shard.Map
 	// Follow tracks slot moves. If it is nil, Slots is fixed.
 	Follow *slots.Follower
-	// Topic names the log, by which the ledgers keep its offsets.
+	// Topic is the log's name. The ledgers store their offsets under it.
 	Topic string
 	// Stripes is the number of partitions per item ([shard.Layout]). If it is positive, the databases version and may
 	// shard their counts ([store.CountLedger]).
 	Stripes int
-	// SpreadEvents reports whether views and shares go to all stripes; nil: to stripe 0.
+	// SpreadEvents reports whether views and shares go to all stripes. If it is nil, they go to stripe 0.
 	SpreadEvents func() bool
 	Log          store.Log
 	Cells        store.Cells

@@ -23,10 +23,9 @@ type timing struct {
 	// learn limits a write's wait for its snapshot, so that a hung database does
 	// not block appends. After it, the response has no count.
 	learn time.Duration
-	// waitMost is the longest commit wait. An instance with a larger clock error
-	// rejects writes, which takes over an hour without the reference clock.
-	// askEvery is the interval for polling the database about an operation whose
-	// clock is further ahead.
+	// waitMost is the longest commit wait. An instance with a larger clock error rejects writes, but the
+	// error grows that large only after more than an hour without the reference clock. askEvery is the
+	// interval for polling the database about an operation whose clock is further ahead.
 	waitMost, askEvery time.Duration
 	// tries is the number of append attempts with a spool, and lastTries without
 	// one. The delay starts at retryFrom and doubles. A leader election takes a
@@ -46,7 +45,7 @@ type timing struct {
 	// minCached is the minimum batch size for reading counts from the cache before an append. Below it, the round trip
 	// costs more than it saves.
 	minCached int
-	// setItems is the number of items from which a read of one counter uses the user's set.
+	// setItems is the minimum number of items for which a read of one counter uses the user's cached set.
 	setItems int
 }
 

@@ -33,7 +33,7 @@ type Own struct {
 	Region uint8
 	// RegionName distinguishes the regions' logs in version tokens, since their topics share a name.
 	RegionName string
-	// TypeName names item types in events, for other tools; nil: they have none.
+	// TypeName names item types in events, for other tools. If it is nil, events carry no type names.
 	TypeName func(likes.ItemType) string
 }
 
@@ -85,7 +85,7 @@ type Service struct {
 	cache *cells.Cache
 	fills []*coalesce.Reader[store.Key, count] // from each database
 	beats []beats                              // of each database
-	ends  ends                                 // the log's partition count
+	ends  ends                                 // the log's end offsets from recent polls
 
 	stop    context.CancelFunc
 	workers sync.WaitGroup
@@ -175,8 +175,8 @@ func (s *Service) openBatchers(cfg Config) (err error) {
 	return err
 }
 
-// Close refuses new mutations and returns when all accepted ones are answered, or when
-// the context ends. What is in the spool by then stays there.
+// Close refuses new mutations and returns when all accepted ones are answered, or when the context
+// ends. Spooled operations stay in the spool.
 func (s *Service) Close(ctx context.Context) error {
 	s.calls.close()
 	select {
@@ -195,8 +195,8 @@ func (s *Service) Queued() int { return s.reads.Queued() + s.appends.Queued() }
 // Contract implements [likes.Service].
 func (s *Service) Contract() likes.Contract { return s.contract }
 
-// group and cluster say where an item belongs, partition where an edge does. Without stripes a
-// group is one partition.
+// group and cluster locate an item, and partition locates an edge. Without stripes a group is one
+// partition.
 func (s *Service) group(item likes.Item) int   { return s.layout.Group(item) }
 func (s *Service) partition(e likes.Edge) int  { return s.layout.Partition(e) }
 func (s *Service) cluster(item likes.Item) int { return s.slots.Map().Home.Cluster(item) }

@@ -12,7 +12,7 @@ import (
 // shards of the same generation; anything else is a miss. A change of generation leaves a dirty
 // row, which drops the counter's own entry.
 
-// baseOf returns what a counter's own cache entry holds for a count.
+// baseOf returns the value to store in a counter's main cache entry, as opposed to those of its shards.
 func baseOf(v store.CellValue, stripes int) store.CellValue {
 	if stripes > 0 && store.Sharded(v.Version) {
 		v.Version, v.N = store.FirstVersion(store.Generation(v.Version)), 0

@@ -26,8 +26,8 @@ func newSteps() (*steps, error) {
 	return &steps{last: last}, err
 }
 
-// clock returns present, if that is later than seen and clear of earlier steps.
-// Otherwise it returns this instance's lowest clock that is.
+// clock returns present, if that is later than seen and clear of earlier steps. Otherwise it returns
+// this instance's lowest clock that meets both conditions.
 func (s *steps) clock(e likes.Edge, present, seen likes.Clock, instance uint16) likes.Clock {
 	if present > seen && int64(present) > s.newest.Load() {
 		return present

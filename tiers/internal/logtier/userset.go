@@ -12,17 +12,17 @@ import (
 )
 
 // A user's set comes from the databases alone, without recents. So it is used only while the
-// heartbeats show that the log was applied, and the writers' sets dropped, up to a moment ago.
+// heartbeats show that, up to a moment ago, the log was applied and the writers' sets were evicted.
 
 // setState sums up the heartbeats of all partitions that a slot map uses.
 type setState struct {
 	generation usersets.Generation
-	// asOf: sets have every operation acknowledged before it.
+	// asOf is the time up to which sets include every acknowledged operation.
 	asOf   time.Time
 	epochs usersets.Generation
 }
 
-// epochs changes with the epoch of any database, and with the slot map.
+// epochs returns a generation that changes whenever a database's epoch or the slot map does.
 func (s *Service) epochs() (g usersets.Generation) {
 	m := s.slots.Map()
 	for c := range s.Clusters {
@@ -89,8 +89,8 @@ func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int)
 	return slices.Concat(parts...), err
 }
 
-// inMemory returns an edge from its user's set or the in-process cache, whichever is newer, unless it
-// has to be looked up.
+// inMemory returns an edge from its user's set or the in-process cache, whichever is newer. It reports
+// false if the edge must be fetched.
 func (s *Service) inMemory(e likes.Edge, set usersets.Set, now time.Time) (edge, bool) {
 	v, fresh := s.edges.Fresh(e, now)
 	if set != "" {

@@ -111,22 +111,22 @@ func (s *Service) told(cluster, group int) time.Time {
 // believed reports whether the cache was up to date for a group a moment ago.
 func (s *Service) believed(cluster, group int) bool { return s.lately(s.told(cluster, group)) }
 
-// lately reports whether a heartbeat's time is recent. One in the future is from before the
-// reference clock went back.
+// lately reports whether a heartbeat's time is recent. A time in the future does not count, because it
+// means that the reference clock was set back.
 func (s *Service) lately(at time.Time) bool {
 	e, known := s.Clock.Bound()
 	age := s.Clock.Time().Add(e).Sub(at)
 	return known && age >= 0 && age < s.timing.blind
 }
 
-// progressOf returns how far all partitions of a group are applied by their heartbeats, nil if
-// that is not known.
+// progressOf returns how far all of a group's partitions are applied, according to their heartbeats,
+// or nil if unknown.
 func (s *Service) progressOf(cluster, group int) *progress {
 	return s.slowest(s.beats[cluster].applied, group)
 }
 
-// slowest returns the least progress in a group. One that lies in the future is from before the
-// reference clock went back.
+// slowest returns the progress of a group's slowest partition. A time in the future means that the
+// reference clock was set back.
 func (s *Service) slowest(all []atomic.Pointer[progress], group int) (least *progress) {
 	e, _ := s.Clock.Bound()
 	latest := s.Clock.Time().Add(e).UnixMicro()

@@ -65,17 +65,17 @@ func (l *lane) window(ctx context.Context) bool {
 	return true
 }
 
-// linger returns the minimum interval between windows when there is no backlog. Much of a transaction's cost is the
-// same for any size, so windows grow with the load. A lone like is applied at once, and so is a partition that can
-// hold no more. Longer windows would be cheaper still, but a list that is read with a version token waits only 200 ms
-// for one.
+// linger returns the minimum interval between windows when there is no backlog. Much of a
+// transaction's cost is the same for any size, so windows grow with the load. A lone like is applied
+// at once, and so is a partition whose buffer is full. Longer windows would be cheaper still, but a
+// list that is read with a version token waits only 200 ms for one.
 func linger(events int) time.Duration {
 	const perEvent, most = 4 * time.Millisecond, 100 * time.Millisecond
 	return min(time.Duration(events-1)*perEvent, most)
 }
 
-// grown returns the size limit after a window that succeeded. Doubling after a slow one would have
-// every second window time out, and the store do its work for nothing.
+// grown returns the size limit after a window that succeeded. It does not double the limit after a
+// slow window, because every second window would then time out and waste the store's work.
 func grown(most int, took time.Duration) int {
 	if took > time.Second {
 		return most + 1 + most/16
@@ -131,7 +131,7 @@ func (l *lane) gather() (w store.Window, stats WindowStats) {
 	return w, stats
 }
 
-// touches notes that the window may change a counter from a partition. Keys come in order.
+// touches records that a partition's records in this window may change a counter. Calls must be in key order.
 func (l *lane) touches(k store.Key, partition int) {
 	s := l.of[partition]
 	if len(s.keys) > 0 && s.keys[len(s.keys)-1] == k {

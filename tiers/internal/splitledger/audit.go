@@ -32,12 +32,12 @@ func (s *Store) keysAfter(ctx context.Context, after store.Key, limit int) (keys
 	return keys[:min(len(keys), limit)], nil
 }
 
-// registersFirst is the position of a walk that has compared all counters and goes on with the
-// registers. Later positions are keys of shards.
+// registersFirst is the scan position after the last counter and before the first register. Later
+// positions are keys of shards.
 var registersFirst = store.Key{Counter: -1}
 
-// Audit implements [store.Auditor] in two passes, since the registers have no key order: first
-// over the counters, then over the registers for items that have lost theirs.
+// Audit implements [store.Auditor] in two passes, since the registers have no key order: first over
+// the counters, then over the registers for items that have lost their counter.
 func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.Audit, err error) {
 	if limit < 1 {
 		return a, likes.Errorf(likes.ErrInvalid, "an audit of %d counters, want 1 or more", limit)
@@ -124,7 +124,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	return s.Of(k.Item).repair(ctx, k)
 }
 
-// sample returns up to n counters of each database, and about how many all have.
+// sample returns up to n counters of each database, and an estimate of the total number of counters.
 func (s *Store) sample(ctx context.Context, n int) (keys []store.Key, total int64, err error) {
 	for _, l := range s.ledgers {
 		some, of, err := l.SampleCounts(ctx, n)
@@ -145,7 +145,7 @@ func (s *Store) Sample(ctx context.Context, n int) ([]store.Key, error) {
 	return keys[:min(n, len(keys))], err
 }
 
-// estimateFrom is how many counters estimates are made from.
+// estimateFrom is the number of counters sampled for an estimate.
 const estimateFrom = 1000
 
 // Estimate implements [store.Auditor].

@@ -12,11 +12,11 @@
 //     transaction;
 //  4. writes the changed registers.
 //
-// Writing the registers first would lose a like: after a crash the record is applied again, finds
-// its register there and counts nothing. As it is, the registers only ever receive what is
-// committed, each under its own clock. So anybody may write a redo record at any time, and an
-// aggregator that has lost its lease does no harm. The truth is the registers overlaid with the
-// redo records.
+// Writing the registers first would lose a like: after a crash the record is applied again, finds its
+// register there and counts nothing. With the commit first, the registers receive only committed
+// writes, each with its own clock. So any process may write a redo record at any time, and an
+// aggregator that has lost its lease does no harm. The truth is the registers overlaid with the redo
+// records.
 //
 // If the database loses commits, replaying the log does not restore the counts, since the
 // registers already have those records. Reconcile does.

@@ -19,7 +19,7 @@ import (
 // merge. When those are applied, it deletes the edges from the by-user table. Blocks, follows and items are erased
 // last, in the database.
 
-// stepWait is how long a step waits for the log before it says that it is waiting.
+// stepWait is how long a step waits for the log before it returns and reports the backlog.
 const stepWait = time.Second
 
 // erasure is this process's progress on one erasure. Losing it only repeats some work.
@@ -60,8 +60,8 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	return at, err
 }
 
-// eraseEdges removes up to limit of a user's edges. It says whether none is left, or for how many
-// records of the log it waits.
+// eraseEdges removes up to limit of a user's edges. It reports whether all are gone, or else how many
+// log records it is waiting for.
 func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit int) (done bool, waits int64, err error) {
 	s.mu.Lock()
 	e := s.erasures[user]

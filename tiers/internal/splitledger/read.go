@@ -47,10 +47,10 @@ func edgesOf(lookups []*lookup) []likes.Edge {
 	return edges
 }
 
-// EdgesAt implements [store.Ledger] without a common snapshot. It reads the registers, then
-// counts and redo records, then the registers again. The snapshot's register is at least the first
-// reading overlaid with the redo record, and at most the second; where they differ, the item is
-// read again. An edge that the filter does not know up to the snapshot's offset is not read at all.
+// EdgesAt implements [store.Ledger] without a common snapshot. It reads the registers, then counts and
+// redo records, then the registers again. The snapshot's register is at least the first reading
+// overlaid with the redo record, and at most the second; where they differ, the item is read again.
+// The registers are not read for an edge that the filter rules out as of the snapshot's offset.
 func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error {
 	all := make([]lookup, len(edges))
 	todo := make([]*lookup, len(edges))

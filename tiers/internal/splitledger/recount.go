@@ -11,14 +11,14 @@ import (
 	"likectl/pkg/store"
 )
 
-// A counter is compared by reading its version and the redo records, counting its registers, and
-// reading the version again: it moves whenever a register flips. One that keeps moving is counted
-// while the database's windows are paused, if it is small enough for that to be brief.
+// To check a counter, read its version and the redo records, count its registers, and read the version
+// again. The version changes whenever a register flips. If it keeps changing, the database's windows
+// are paused for the count, provided that the counter is small enough to keep the pause brief.
 
 const (
 	// parallel is how many items are read from the registers at once.
 	parallel = 8
-	// pauseMost bounds a pause of the windows, and pauseEdges the counters for which one is tried.
+	// pauseMost limits how long windows are paused. pauseEdges is the size limit of a counter that may cause a pause.
 	pauseMost, pauseEdges = 500 * time.Millisecond, 20_000
 )
 
@@ -87,8 +87,8 @@ func (l *Ledger) countLiked(ctx context.Context, k store.Key, records [][]byte) 
 	return n, nil
 }
 
-// paused recounts a busy counter while no window commits, and with repair stores the result. It
-// stays unstable if that would take too long.
+// paused recounts a busy counter while no window commits, and stores the result if repair is set. The
+// result stays unstable if the recount would take too long.
 func (l *Ledger) paused(ctx context.Context, c recounted, repair bool) (recounted, error) {
 	if c.Edges > pauseEdges {
 		return c, nil
@@ -130,8 +130,8 @@ func (l *Ledger) audit(ctx context.Context, keys []store.Key, a *store.Audit) er
 	return err
 }
 
-// repair sets a counter to the number of its liked registers, if its version is still the one
-// that they were counted at.
+// repair sets a counter to the number of its liked registers, unless its version has changed since
+// they were counted.
 func (l *Ledger) repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	all, err := l.recount(ctx, []store.Key{k})
 	if err != nil {

@@ -85,8 +85,8 @@ func (l *Ledger) writeRedo(ctx context.Context, records [][]byte) error {
 	return l.put(ctx, rs)
 }
 
-// Flush writes the redo records of all partitions. It returns offsets, by partition, below which
-// the registers then have every record that was this database's to apply.
+// Flush writes the redo records of all partitions. It returns an offset for each partition. All of
+// this database's records below that offset are then in the registers.
 func (l *Ledger) Flush(ctx context.Context) ([]int64, error) {
 	_, next, err := l.Position(ctx, true)
 	return next, err
@@ -118,9 +118,9 @@ type progress struct {
 // tidyTimeout bounds the work that a lease renewal starts.
 const tidyTimeout = 10 * time.Second
 
-// Lease implements [store.Ledger]. It also has the redo records of new and of idle partitions
-// written and cleared, for which no window may come. That is done in the background, so that an
-// outage of the registers does not cost the leases.
+// Lease implements [store.Ledger]. It also writes and clears the redo records of new and idle
+// partitions, since no window may come to do so. That is done in the background, so that an outage of
+// the registers does not cost the leases.
 func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, error) {
 	shares, err := l.Database.Lease(ctx, ask)
 	if err != nil {
@@ -155,10 +155,10 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 	return shares, nil
 }
 
-// Leads reports whether this process held the database's extra lease, that of the dirty rows, at its last renewal.
+// Leads reports whether this process held the lease on the database's dirty rows at its last renewal.
 func (l *Ledger) Leads() bool { return l.leads.Load() }
 
-// tidy writes and clears the redo records of shares. They would otherwise name users for ever.
+// tidy writes and clears the redo records of shares. Otherwise the records would retain user ids forever.
 func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
 	q := store.CountQuery{Topic: l.cfg.Topic, Redo: true}
 	for _, s := range shares {

@@ -26,8 +26,8 @@ func (l *Ledger) hasTurn(snap *store.CountSnapshot) bool {
 	return snap.Turn == "" || snap.Turn == l.cfg.Topic
 }
 
-// ReadCounts implements [store.CountLedger]. With q.Redo, the registers then have all that other
-// topics had committed in the snapshot.
+// ReadCounts implements [store.CountLedger]. If q.Redo is set, it also ensures that the registers hold
+// every edge that other topics had committed as of the snapshot.
 func (l *Ledger) ReadCounts(ctx context.Context, q store.CountQuery) (store.CountSnapshot, error) {
 	snap, err := l.Database.ReadCounts(ctx, q)
 	if err == nil && q.Redo {

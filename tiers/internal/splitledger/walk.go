@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// WalkEdges implements [store.Walker]: the counters give the order, and the registers the edges. An
-// item that has lost its counter is missed until reconcile has restored that.
+// WalkEdges implements [store.Walker]. It scans the counters in order and reads their edges from the
+// registers. An item that has lost its counter is skipped until reconcile restores the counter.
 func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (page store.EdgePage, err error) {
 	if err := store.CheckWalk(limit); err != nil {
 		return page, err

@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	// MinItems is the usual number of items from which a read of one counter uses the set.
+	// MinItems is the default minimum number of items for which a read of one counter uses the set.
 	MinItems = 5
-	// maxEdges is the size from which a user's set is not kept.
+	// maxEdges is the size at which a user's set becomes too large to cache.
 	maxEdges = 2000
 	// maxLarge limits the remembered users whose sets are too large to cache.
 	maxLarge = 1 << 16
