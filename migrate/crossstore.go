@@ -18,8 +18,8 @@ import (
 const (
 	// follower is the name under which each store records its changes for the other.
 	follower = "migration"
-	// standbyNote closes the store that does not serve. It stays after the move, so that nobody
-	// serves the outdated rows.
+	// standbyNote is the note that marks the standby store as closed. It stays after the move, so that
+	// nobody serves the outdated rows.
 	standbyNote = "`likectl migrate` keeps this store out of service: it is a copy, and another store has the current data; " +
 		"use the configuration of that one, which `likectl migrate status --admin URL` names"
 
@@ -167,11 +167,12 @@ func (m *CrossStore) Drain(ctx context.Context, j *Job, from End) error {
 // Retire implements [Move]. It leaves the closed store alone, which may be unreachable.
 func (m *CrossStore) Retire(ctx context.Context, _ *Job, _ End) error { return m.copier.Stop(ctx) }
 
-// TakeOver puts a store into service that the record has named to serve, and does nothing if it
-// serves already. It may be repeated after a crash. before returns the store that served until now.
+// TakeOver puts next into service, once the record has named it as the serving store. It does nothing
+// if next already serves. It may be repeated after a crash. before returns the store that served until
+// now.
 //
-// Requests were held and drained before the record was saved; the last drain is for what background
-// work has written since.
+// Requests were held and drained before the record was saved; the last drain copies any later
+// background writes.
 func TakeOver(ctx context.Context, next tables.Store, before func() (tables.Store, error)) error {
 	if note, err := next.Note(ctx, tables.Closed); err != nil || note == "" {
 		return err

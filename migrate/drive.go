@@ -180,7 +180,7 @@ func (d *driver) verify(ctx context.Context, repair, cutover bool) error {
 	})
 }
 
-// blocker says why the step's work cannot begin; "" if it can.
+// blocker returns the reason why the step's work cannot begin, or "" if it can.
 func (d *driver) blocker(ctx context.Context) (string, error) {
 	if d.Record().Paused {
 		return "paused; continue with `likectl migrate resume --execute`", nil
@@ -192,7 +192,7 @@ func (d *driver) blocker(ctx context.Context) (string, error) {
 	return d.r.blocker(all), nil
 }
 
-// blocker says which instance keeps the step from going on; "" if none does.
+// blocker describes the instance that is blocking the step, or returns "" if there is none.
 func (r *Record) blocker(all []Member) string {
 	// The fence stops a lost instance from writing to a database, but not to a log.
 	logged := r.Side(Source).Needs().Log || r.Side(Target).Needs().Log

@@ -36,7 +36,7 @@ func (f *File) LoadMigration(context.Context) ([]byte, error) {
 	return f.text, nil
 }
 
-// SaveMigration implements [Registry]. The folder's lock is all the fence that it needs.
+// SaveMigration implements [Registry]. It needs no fence, because the data folder is locked.
 func (f *File) SaveMigration(_ context.Context, version int64, text []byte, _ []string) (bool, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -47,7 +47,7 @@ func (m InPlace) Verify(ctx context.Context, j *Job, v *Verification) error {
 	return VerifyCounts(ctx, j, m.Auditor, v)
 }
 
-// AwaitApplied returns once all that is in a log now has been applied.
+// AwaitApplied returns once every record currently in the log has been applied.
 func AwaitApplied(ctx context.Context, j *Job, log Log) error {
 	ends, err := log.Ends(ctx)
 	if err != nil {

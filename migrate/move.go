@@ -25,10 +25,10 @@ type Move interface {
 	Feed(ctx context.Context, j *Job) error
 	// Copy copies the data that predates the feeds to the target.
 	Copy(ctx context.Context, j *Job) error
-	// Verify compares the ends under traffic and notes in v what it has checked and found. With
-	// v.Repair it also corrects the end that does not serve.
+	// Verify compares the ends under traffic and records the results in v. With v.Repair it also corrects
+	// the end that does not serve.
 	Verify(ctx context.Context, j *Job, v *Verification) error
-	// Drain returns once the other end has all that this one has acknowledged so far.
+	// Drain returns once the other end has every write that the given end has acknowledged so far.
 	Drain(ctx context.Context, j *Job, from End) error
 	// Retire cleans up after an end that every instance has closed for good.
 	Retire(ctx context.Context, j *Job, closed End) error
@@ -53,15 +53,15 @@ func (Nothing) Retire(context.Context, *Job, End) error { return nil }
 var errOvertaken = errors.New("the migration has moved on")
 
 const (
-	// reportEvery is the least time between two saves of progress.
+	// reportEvery is the minimum interval between saves of progress.
 	reportEvery = 500 * time.Millisecond
-	// checkEvery is the time between two checks of something that is waited for.
+	// checkEvery is the polling interval while waiting for a condition.
 	checkEvery = 50 * time.Millisecond
 )
 
 // Job is a move's access to the record during one step. It is safe for concurrent use.
 type Job struct {
-	// Record is as it was when the step's work began.
+	// Record is a copy of the record from when the step's work began.
 	Record Record
 
 	reg    Registry

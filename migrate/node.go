@@ -30,7 +30,7 @@ const (
 	// How often an instance reads the record and sends a heartbeat, without and during a migration.
 	idlePoll, idleHeartbeat     = time.Second, 5 * time.Second
 	activePoll, activeHeartbeat = 100 * time.Millisecond, time.Second
-	// driverSilence is after how long another instance takes over from a silent driver.
+	// driverSilence is how long the driver may go without a heartbeat before another instance takes over.
 	driverSilence = 4 * time.Second
 	// retryAfter is the pause after a failure. Where a tier cannot be opened it grows to maxBackoff,
 	// since each try may use up an instance id for a minute.
@@ -57,7 +57,7 @@ type Node struct {
 	failedAt time.Time
 	backoff  time.Duration
 	release  *func()
-	driving  *Record // nil: it neither drives nor helps
+	driving  *Record // nil unless this instance drives or helps
 	helping  bool
 	stop     context.CancelFunc
 	driver   sync.WaitGroup
@@ -82,8 +82,9 @@ func (n *Node) Wake() {
 	}
 }
 
-// Join lists the instance and follows the record once. It is called before requests are served:
-// a driver then either waits for this instance or has saved its step before it was read here.
+// Join registers the instance and follows the record once. Call it before serving requests. That way,
+// either the driver waits for this instance, or the record that Join reads already has the driver's
+// new step.
 func (n *Node) Join(ctx context.Context) error {
 	if err := n.heartbeat(ctx); err != nil {
 		return err
@@ -117,8 +118,8 @@ func (n *Node) Run(ctx context.Context) {
 	}
 }
 
-// Leave removes the instance from the list, after it has stopped serving. One that leaves
-// operations in its spool stays listed, so that no migration finishes without them unnoticed.
+// Leave removes the instance from the list, after it has stopped serving. An instance with spooled
+// operations stays listed, so that a migration cannot silently finish without them.
 func (n *Node) Leave(ctx context.Context) {
 	if n.sentAt.IsZero() || n.host.Describe().Spooled > 0 {
 		return
@@ -208,8 +209,8 @@ func (n *Node) heartbeat(ctx context.Context) error {
 	return err
 }
 
-// elect starts or stops the driver. It is the first instance by name that is able to. The others
-// help with a backfill.
+// elect starts or stops the driver. The first eligible instance in name order drives. The others help
+// with a backfill.
 func (n *Node) elect(ctx context.Context, r Record, all []Member) {
 	work, helping := n.drive, false
 	for _, m := range all {

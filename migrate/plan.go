@@ -11,7 +11,7 @@ import (
 
 // Plan is what a migration would do.
 type Plan struct {
-	// Route has a single side if the service is where it was asked to go.
+	// Route has a single side if the service is already on the requested side.
 	Route []Side `json:"route"`
 	// Findings are the results of checking the target.
 	Findings []doctor.Finding `json:"findings"`
@@ -28,8 +28,8 @@ type Plan struct {
 // Cost is the time that a store takes to look up one edge, and to compare one count with its edges.
 type Cost struct{ Lookup, Count time.Duration }
 
-// write estimates the copying of an edge, since a plan writes nothing. The edge passes through a
-// log or a copier, and is then read once and written twice.
+// write estimates the time to copy one edge, which cannot be measured because planning writes nothing.
+// The edge passes through a log or a copier, and is then read once and written twice.
 func (c Cost) write() time.Duration { return 30*time.Microsecond + 4*c.Lookup }
 
 func (p *Plan) cost(s Side) Cost {
@@ -39,7 +39,7 @@ func (p *Plan) cost(s Side) Cost {
 	return p.SQL
 }
 
-// time returns how long some rows take at a cost each, or at the rate limit if that is slower.
+// time returns how long the rows take at the given cost per row, or at the rate limit if that is slower.
 func (p *Plan) time(rows int64, each time.Duration) time.Duration {
 	return (time.Duration(rows) * max(each, time.Second/time.Duration(p.MaxRate))).Round(time.Second)
 }
@@ -59,8 +59,8 @@ func (p *Plan) Feasible() bool {
 	return !slices.ContainsFunc(p.Findings, func(f doctor.Finding) bool { return f.State == doctor.Fail })
 }
 
-// requireCache fails a Redis that cannot be reached. doctor only warns of it, since a running
-// service does without.
+// requireCache fails the plan if Redis is unreachable. doctor only warns about that, since a running
+// service can work without Redis.
 func (p *Plan) requireCache() {
 	for i, f := range p.Findings {
 		if f.Check == "redis" && strings.Contains(f.Do, "redis.addrs") {
@@ -74,9 +74,9 @@ func (p *Plan) Fail(check, found, means, do string) {
 	p.Findings = append(p.Findings, doctor.Finding{Check: check, State: doctor.Fail, Found: found, Means: means, Do: do})
 }
 
-// Route returns the sides from one to another, one tier at a time. The database changes between SQLite and Postgres at
-// tier 1. Sides in between use the configuration of the higher end that has their database, which names all the
-// backends that they need.
+// Route returns the sides from one to another, one tier at a time. The database changes between SQLite
+// and Postgres at tier 1. An intermediate side uses the configuration of the higher end that has the
+// same database, because that configuration names every backend it needs.
 func Route(from, to Side) []Side {
 	route := []Side{from}
 	add := func(tier int, like Side) {

@@ -53,7 +53,7 @@ type Side struct {
 	Fingerprint string `json:"fingerprint,omitempty"`
 	// Topic is its log, if it has one.
 	Topic string `json:"topic,omitempty"`
-	// Generation names its keys in the cache.
+	// Generation determines the prefix of the side's cache keys.
 	Generation int `json:"generation,omitempty"`
 	// Region is the home region's name in a configuration of tier 5. Regions has the names of all
 	// regions, separated by spaces, if the side is of tier 5.
@@ -69,7 +69,7 @@ func (s Side) Same(o Side) bool {
 	return s.Tier == o.Tier && s.Embedded == o.Embedded && s.Generation == o.Generation
 }
 
-// CachePrefix begins the side's keys in Redis. A service that was never migrated has none.
+// CachePrefix returns the prefix of the side's keys in Redis. A service that was never migrated has none.
 func (s Side) CachePrefix() string {
 	if s.Generation == 0 {
 		return ""
@@ -77,7 +77,7 @@ func (s Side) CachePrefix() string {
 	return strconv.FormatInt(int64(s.Generation), 36) + ":"
 }
 
-// Writer is the name under which the fence knows a process of this side.
+// Writer returns the name that identifies this side's processes in the fence.
 func (s Side) Writer(command bool) string {
 	s.Tier = min(s.Tier, RegionTier)
 	if command {
@@ -105,10 +105,10 @@ func (s Side) String() string {
 	return fmt.Sprintf("tier %d", s.Tier)
 }
 
-// Record is the state of the latest migration. The zero Record says that there was none.
+// Record is the state of the latest migration. The zero Record means that there was none.
 type Record struct {
-	// Version counts all changes. Sequence counts changes of step, which instances confirm, and
-	// Orders those by the operator, which interrupt the work under way.
+	// Version counts all changes. Sequence counts changes of step, which instances confirm. Orders counts
+	// the operator's changes, which interrupt the work under way.
 	Version  int64 `json:"version"`
 	Sequence int64 `json:"sequence"`
 	Orders   int64 `json:"orders"`
@@ -124,7 +124,7 @@ type Record struct {
 	MaxRate   int       `json:"max_rate"`
 	Started   time.Time `json:"started"`
 
-	// Regional says that this or an earlier migration involved tier 5.
+	// Regional reports whether this or an earlier migration involved tier 5.
 	Regional bool `json:"regional,omitempty"`
 	// Generations is the last generation given to a side, and Retired are topics no longer read.
 	Generations int      `json:"generations"`
@@ -147,7 +147,7 @@ type Progress struct {
 	Total int64  `json:"total,omitempty"`
 	// Rate is in rows per second.
 	Rate float64 `json:"rate,omitempty"`
-	// Waiting says why the work is slowed or stands still, and Problem what is being retried.
+	// Waiting is the reason why the work is slowed or stalled. Problem is the error that is being retried.
 	Waiting string `json:"waiting,omitempty"`
 	Problem string `json:"problem,omitempty"`
 }
@@ -212,8 +212,8 @@ func (r *Record) BothOpen() bool {
 	return r.Mixed() || r.Step == Copying || r.Step == Prepared || r.Step == Switched
 }
 
-// Exclusive reports whether the two ends can never serve at once: they share no database. Such a
-// move needs a single instance, which holds its requests for the last drain.
+// Exclusive reports whether the two ends can never serve at once, because they share no database. Such
+// a move needs a single instance, which holds its requests for the last drain.
 func (r *Record) Exclusive() bool { return r.Side(Source).Embedded != r.Side(Target).Embedded }
 
 // Copies reports whether the two ends keep the edges in different places.

@@ -29,8 +29,8 @@ func (r *Record) ChangesRegions() bool {
 	return r.Exists() && changesRegions(r.Side(Source), r.Side(Target))
 }
 
-// Open returns the sides that instances have open, first the one that answers requests. While other
-// regions may run, that is tier 5, because erasures must wait for them.
+// Open returns the sides that instances have open, starting with the one that answers requests. While
+// other regions may run, that side is tier 5, because erasures must wait for them.
 func (r *Record) Open() []Side {
 	serving, other := r.Side(r.Serving()), r.Side(r.Serving().Other())
 	switch {

@@ -20,10 +20,10 @@ type Peer = registry.Peer
 type Member struct {
 	// Name stays the same when the instance restarts.
 	Name string `json:"name"`
-	// Tier is the one that it serves, and Confirmed the record's Sequence that it has followed.
+	// Tier is the tier that the instance serves. Confirmed is the last Sequence of the record that it has followed.
 	Tier      int   `json:"tier"`
 	Confirmed int64 `json:"confirmed"`
-	// Aggregates: it applies the log of every open tier that has one.
+	// Aggregates means that the instance applies the log of every open tier that has one.
 	Aggregates bool `json:"aggregates"`
 	// Grows is true if the instance's version supports slot moves and topic changes at tier 4.
 	Grows bool `json:"grows,omitempty"`
@@ -38,8 +38,8 @@ type Member struct {
 }
 
 const (
-	// An instance is taken for dead after silentAfter. Its row is removed after forgetAfter, which
-	// outlasts the lease without which it cannot append to a log.
+	// An instance is presumed dead after silentAfter. Its row is removed after forgetAfter, which is
+	// longer than the lease that it needs to append to a log.
 	silentAfter = 20 * time.Second
 	forgetAfter = 2 * time.Hour
 )
@@ -56,7 +56,7 @@ func Load(ctx context.Context, reg Registry) (Record, error) {
 	return Parse(text)
 }
 
-// Parse decodes a record; no text is the zero Record.
+// Parse decodes a record. Empty text gives the zero Record.
 func Parse(text []byte) (r Record, err error) {
 	if len(text) == 0 {
 		return r, nil

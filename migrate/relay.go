@@ -52,7 +52,7 @@ type Relayed struct {
 	Drop func(context.Context, *Job, End) error
 
 	mu      sync.Mutex
-	relayed [2][]int64 // for each partition, the offset below which all is passed on
+	relayed [2][]int64 // for each partition, the first offset that is not relayed yet
 }
 
 const (
@@ -76,8 +76,8 @@ func (m *Relayed) Retire(ctx context.Context, j *Job, closed End) error {
 	return m.Drop(ctx, j, closed)
 }
 
-// Copy implements [Move]. It first fixes where the relay begins. That is after every instance has
-// opened both tiers, and so erases users in both.
+// Copy implements [Move]. It first records the relay's starting offsets. By then every instance has
+// opened both tiers, so erasures apply to both.
 func (m *Relayed) Copy(ctx context.Context, j *Job) (err error) {
 	var from [2][]int64
 	if err := j.Load(ctx, relayCheckpoint, &from); err != nil {

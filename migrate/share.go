@@ -26,7 +26,7 @@ type Divisible interface {
 
 const (
 	boundsCheckpoint = "backfill bounds"
-	// Every range has a checkpoint in the one record, which limits their number.
+	// Every range stores its checkpoint in the migration record, so there must not be too many.
 	rangesEach, maxRanges = 4, 64
 )
 
@@ -105,7 +105,7 @@ func (m *Relayed) copyShare(ctx context.Context, j *Job, bounds []store.Key) err
 	pacer := pace.New(j.Record.MaxRate)
 	runner := ranges.Runner{Checkpoints: j, Resumed: func(int64) {}, Pace: func(ctx context.Context, rows int) error {
 		copied += rows
-		if err := pacer.Wait(ctx, rows*len(names)); err != nil { // the limit is for all together
+		if err := pacer.Wait(ctx, rows*len(names)); err != nil { // the rate limit is shared by all instances
 			return err
 		}
 		j.mu.Lock()

@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// Spooled returns how many operations wait in the spools of the listed instances, except those
-// that skip accepts. It fails for an instance that has stopped with some.
+// Spooled returns how many operations wait in the spools of the listed instances, except those for
+// which skip returns true. It fails if an instance has stopped with operations in its spool.
 //
-// Unless since is zero, each instance must have reported after that time, and counts as one
-// operation until then: an instance that cannot reach the database spools without saying so.
+// Unless since is zero, each instance must have reported after that time. One that has not counts as
+// one operation, because an instance that cannot reach the database may be spooling but cannot report
+// it.
 func Spooled(ctx context.Context, reg Registry, since time.Time, skip func(name string) bool) (n int64, err error) {
 	waited := time.Since(since)
 	all, err := members(ctx, reg)

@@ -32,8 +32,8 @@ type AllRegions struct {
 // reachTimeout is how long a region's databases may take to open.
 const reachTimeout = 20 * time.Second
 
-// WithRegions opens the databases of all reachable regions and calls do. For a stopped data folder, it starts the
-// regions itself.
+// WithRegions opens the databases of all reachable regions and calls do. If the regions are embedded
+// and no server is using the data folder, it starts them itself.
 func WithRegions(ctx context.Context, cfg config.Config, do func(*AllRegions) error) (err error) {
 	a := &AllRegions{cfg: cfg, reached: map[string]*Tier{}, failed: map[string]error{}}
 	if cfg.Embedded || len(cfg.Regions) == 0 {
@@ -151,7 +151,7 @@ func (a *AllRegions) Join(ctx context.Context, progress func(rows int)) (j regio
 		if both[i], err = a.Whole(ctx, name); err != nil {
 			return j, err
 		}
-		// Tokens and versions of one region are presented in the others.
+		// Clients use one region's access and version tokens in the others, so all need the same secret.
 		if err := a.reached[name].requireSecret(ctx, a.cfg); err != nil {
 			return j, fmt.Errorf("all regions need the same secret; copy it from an instance in %s: %w", a.Home, err)
 		}

@@ -19,11 +19,11 @@ import (
 // takeover of a dead aggregator's partitions.
 const backlogPatience = 30 * time.Second
 
-// Barrier returns once the stores have every operation that was acknowledged before the call, or
-// with the reason why not. It covers the spools, the other regions and the log.
+// Barrier waits until the stores have every operation that was acknowledged before the call, or
+// returns an error that says why they do not. It covers the spools, the other regions and the log.
 func (t *Tier) Barrier(ctx context.Context) error {
 	if t.shared != nil {
-		if err := t.awaitSpool(ctx); err != nil { // for its advice
+		if err := t.awaitSpool(ctx); err != nil { // its error tells the operator what to do
 			return err
 		}
 		if err := awaitStages(ctx, t.upstream(false)); err != nil {

@@ -7,7 +7,8 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// WriteCatalog implements [bulk.Writer] in the first database, at tier 5 in that of the home region.
+// WriteCatalog implements [bulk.Writer] by writing to the first database. At tier 5 it writes to the
+// home region's first database.
 func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Result, err error) {
 	write := func(ctx context.Context, s *tier5.Stores) (err error) {
 		result, err = s.Databases[0].(bulk.Writer).WriteCatalog(ctx, b) //nolint:forcetypeassert // both SQL stores are one

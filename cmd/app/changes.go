@@ -87,7 +87,7 @@ func (s *stack) openFeed(ctx context.Context) error {
 	return nil
 }
 
-// webhooks are on standby outside the home region, since every region has every change.
+// webhooks returns the webhooks. They are on standby outside the home region, since every region sees every change.
 func (s *stack) webhooks() []changes.Webhook {
 	c := s.cfg.Changes
 	if s.tokens == nil {

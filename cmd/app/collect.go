@@ -42,7 +42,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		if err := c.Stopped(ctx); err != nil {
 			return sum, err
 		}
-		if err := t.RecordIDs(ctx, t.ids.Text); err != nil { // no name may be left to show their kind
+		if err := t.RecordIDs(ctx, t.ids.Text); err != nil { // there may be no name left to infer the kind from
 			return sum, err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// checkCounters refuses configured counters that contradict those of the store, and with register
+// checkCounters refuses configured counters that contradict those of the store. If register is set, it
 // adds the new ones.
 func (t *Tier) checkCounters(ctx context.Context, cfg config.Config, register bool) error {
 	db := t.tables()[0]

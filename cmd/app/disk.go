@@ -12,8 +12,8 @@ import (
 // minFree is the free space below which the disk counts as full.
 const minFree = 64 << 10
 
-// watchDisk makes an embedded tier with a spool not ready while its disk is full. The breakers
-// do not notice: reads and small probes go on succeeding, and the spool is on the same disk.
+// watchDisk reports an embedded tier that has a spool as not ready while its disk is full. The
+// breakers do not notice: reads and small probes go on succeeding, and the spool is on the same disk.
 func (t *Tier) watchDisk(ctx context.Context, data string) error {
 	policy := ladder.CounterDBPolicy()
 	policy.TripAfter = 2 // one probe may be late on a busy machine

@@ -61,7 +61,7 @@ func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
 	e.mirrors.Go(ctx, "offsets of the mirror", func(ctx context.Context) {
 		// Saving the previous round's offsets leaves the targets time to write those records to disk.
 		for text := saved; retry.Sleep(ctx, 5*time.Second) == nil; {
-			_ = notes.SetNote(ctx, mirrorNote, text) // older offsets do as well
+			_ = notes.SetNote(ctx, mirrorNote, text) // older offsets are safe too
 			now, _ := json.Marshal(mirrorOffsets{targets, events.Offsets(), beats.Offsets()})
 			text = string(now)
 		}

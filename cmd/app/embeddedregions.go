@@ -140,7 +140,7 @@ func (e *embeddedRegions) open(ctx context.Context, name string) (err error) {
 func (e *embeddedRegions) serve(ctx context.Context, cfg config.Config) (s *Server, err error) {
 	n, first, log := len(*e.running.Load()), cfg, e.server.log.With("region", cfg.Region)
 	cfg.Listen, cfg.AdminListen, err = portAfter(cfg.Listen, n), portAfter(cfg.AdminListen, n), syscall.EADDRINUSE
-	if cfg.Listen != first.AdminListen && cfg.AdminListen != first.Listen { // which may not be bound yet
+	if cfg.Listen != first.AdminListen && cfg.AdminListen != first.Listen { // those may not be bound yet
 		s, err = openServer(ctx, cfg, log, false)
 	}
 	if errors.Is(err, syscall.EADDRINUSE) { // checking first would race with outgoing connections

@@ -83,7 +83,7 @@ func (s *stack) eraseFunc() httpapi.EraseFunc {
 	registry := s.erasuresWithSpool()
 	return func(ctx context.Context, user likes.UserID) (erase.Receipt, error) {
 		err := registry.BeginErase(ctx, []likes.UserID{user}, 0)
-		select { // it may be recorded despite an error
+		select { // the erasure may be recorded despite an error
 		case s.erasureBegun <- struct{}{}:
 		default:
 		}

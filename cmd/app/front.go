@@ -37,8 +37,8 @@ type front struct {
 	held    atomic.Pointer[chan struct{}] // nil: requests pass
 }
 
-// enter returns the stack for a request, counted in its calls; nil if the request was held for
-// too long.
+// enter returns the stack for a request and counts the request as in flight. It returns nil if the
+// request was held for too long.
 func (f *front) enter() *stack {
 	for {
 		s := f.serving.Load()

@@ -112,7 +112,7 @@ func (h *host) Move(r migrate.Record) (migrate.Move, error) {
 
 func (h *host) record() *migrate.Record { return h.followed.Load() }
 
-// serve sends the requests to a stack, and makes the one before a standby.
+// serve sends the requests to a stack, and makes the previous stack a standby.
 func (h *host) serve(ctx context.Context, to *stack) error {
 	from := h.serving.Load()
 	if from == to {

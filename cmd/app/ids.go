@@ -54,7 +54,7 @@ func (t *Tier) openIDs(cfg config.Config) error {
 		return nil
 	}
 	own := guardedNames{t.stores.Databases[0].(ids.Store), t} //nolint:forcetypeassert // both SQL stores are one
-	// No user has the id 0, so its hash is a secret that goes wherever the store is copied.
+	// No user has id 0, so its hash can serve as a secret that is the same in every copy of the store.
 	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.stores.All.HashUser(0) }, Collide: collide, Journal: t.journal}
 	if cfg.Needs().Cache {
 		c.Absent = min(cfg.Near.Fresh, cfg.Visibility.Cache)
@@ -76,8 +76,8 @@ func (t *Tier) openIDs(cfg config.Config) error {
 // IDs returns the ids of the store, for a command that reads or writes some.
 func (t *Tier) IDs(ctx context.Context) (ids.Codec, error) { return t.ids, t.checkIDs(ctx, false) }
 
-// checkIDs refuses a configuration whose kinds of ids are not those of the store. They can change
-// only while no data has such an id, and back to integers only by a starting server.
+// checkIDs refuses a configuration whose kinds of ids are not those of the store. A kind can change
+// only while no data uses ids of that kind. Only a starting server may change it back to integers.
 func (t *Tier) checkIDs(ctx context.Context, starting bool) error {
 	p, err := readProfile(ctx, t.tables()[0])
 	if err != nil {
@@ -146,7 +146,7 @@ func (t *Tier) uses(ctx context.Context, kind ids.Kind) (bool, error) {
 				return false, err
 			}
 		}
-		// From tier 4 on only the counts are here. `hot promote` makes one without any like.
+		// From tier 4 on the database has only counts. `hot promote` can create a count that has no likes.
 		keys, err := t.stores.Databases[n].CountKeys(ctx, store.Key{}, likes.MaxRead)
 		if err != nil || len(keys) == likes.MaxRead {
 			return true, err
@@ -159,8 +159,8 @@ func (t *Tier) uses(ctx context.Context, kind ids.Kind) (bool, error) {
 	return false, nil
 }
 
-// ParseID checks an id of a flag before any store is opened. It returns an integer id, or else
-// leaves the text to the store's [ids.Codec], if that may have text ids.
+// ParseID checks an id from a flag before any store is opened. It parses an integer id itself. If the
+// store may have text ids, it leaves the text for the store's [ids.Codec] to resolve.
 func ParseID(cfg config.Config, admin string, kind ids.Kind, text string) (id int64, name string, err error) {
 	if id, err = likes.ParseID(text); err == nil || admin == "" && !cfg.IDs.Text().Of(kind) {
 		return id, "", err

@@ -34,7 +34,7 @@ type Installation struct {
 	Transfer store.Transfer
 	// Shards is nil for stores below tier 4.
 	Shards hot.Shards
-	// Alone says that no instance is running, so a migration goes on only until Close.
+	// Alone means that no instance is running, so a migration runs only until Close.
 	Alone bool
 }
 

@@ -34,7 +34,7 @@ func (t *Tier) addPeers(serve bool) {
 	})
 }
 
-// embeddedPeer returns a region of this process. With wait, it waits while they start.
+// embeddedPeer returns a region of this process. If wait is set, it waits for the regions to start.
 func (t *Tier) embeddedPeer(ctx context.Context, name string, wait bool) (*tier5.Stores, error) {
 	for {
 		all := t.embedded.Load()
@@ -75,8 +75,8 @@ func (p *peer) open(ctx context.Context) (*tier5.Stores, error) {
 	return p.region.Stores, nil
 }
 
-// openJoined opens the databases of a region that has joined. Joining replaces the key for the
-// hashes of users, which an open database does not read again.
+// openJoined opens the databases of a region that has joined. Joining replaces the user hash key, and
+// a database that is already open would not reread it.
 func openJoined(ctx context.Context, cfg config.Config, log *slog.Logger) (*Region, error) {
 	r, err := openRegion(ctx, cfg, false, log)
 	if err != nil {

@@ -125,8 +125,8 @@ type reopenError struct{ cfg config.Config }
 
 func (*reopenError) Error() string { return "the store is served with another configuration" }
 
-// followProfile returns a [reopenError] if the store can complete a command's configuration: with
-// its counters, and for a data folder also with its tier and regions.
+// followProfile returns a [reopenError] if the store has settings that a command's configuration
+// lacks. These are the counters and, for a data folder, the tier and regions.
 func (t *Tier) followProfile(ctx context.Context) error {
 	p, err := t.profile(ctx)
 	if err != nil {

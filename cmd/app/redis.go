@@ -34,8 +34,8 @@ func (t *Tier) openCache(ctx context.Context, cfg config.Config) error {
 	return nil
 }
 
-// ShareLimits makes all instances count calls together, in Redis. The secret must be
-// loaded: users and addresses are known there by its hash only.
+// ShareLimits makes all instances share their rate limits in Redis. The secret must be loaded, because
+// it is used to hash the users and addresses stored there.
 func (t *Tier) ShareLimits(cfg config.Config) error {
 	if t.stores.Cache == nil || !cfg.Limits.Enabled || !cfg.Limits.Shared {
 		return nil

@@ -36,8 +36,8 @@ type Region struct {
 	t *Tier
 }
 
-// OpenRegion opens the databases of the configuration's region; with whole, also its log and its
-// edges, and then it creates missing topics.
+// OpenRegion opens the databases of the configuration's region. If whole is set, it also opens the log
+// and the edge store, and creates missing topics.
 func OpenRegion(ctx context.Context, cfg config.Config, whole bool) (*Region, error) {
 	return openRegion(ctx, cfg, whole, Quiet())
 }

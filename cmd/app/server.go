@@ -286,8 +286,8 @@ func (s *Server) Serve(ctx context.Context) error {
 	return err
 }
 
-// leave has load balancers send requests elsewhere before the listeners close. It
-// returns early, with the error, if a listener fails meanwhile.
+// leave gives load balancers time to send requests elsewhere before the listeners close. It returns
+// early, with the error, if a listener fails meanwhile.
 func (s *Server) leave() error {
 	if s.cfg.StopDelay == 0 {
 		return nil
@@ -305,7 +305,7 @@ func (s *Server) leave() error {
 	}
 }
 
-// bannerTTL is how long the banner's token is good: for trying things out.
+// bannerTTL is the lifetime of the banner's token, which is only for trying things out.
 const bannerTTL = time.Hour
 
 // Banner describes the running server and gives an example request.
@@ -371,8 +371,7 @@ func (s *Server) announce() {
 	s.log.Info("listening", "api", s.Addr(), "admin", s.admin.Addr().String(), "tier", c.Tier, "roles", s.cfg.Roles, "backend", s.tier().Backend)
 }
 
-// itemType is a configured item type for the example, the one with the least
-// number.
+// itemType returns the lowest-numbered configured item type, for the example.
 func (s *Server) itemType() string {
 	types := s.cfg.Items.Types
 	return slices.MinFunc(slices.Collect(maps.Keys(types)), func(a, b string) int { return types[a] - types[b] })

@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/config"
 )
 
-// Which tier a process opens is decided by its configuration until the service has been migrated,
-// and by the record of the migration from then on.
+// The configuration decides which tier a process opens. Once the service has been migrated, the
+// migration record decides instead.
 
 // hintIn returns the path of an instance's copy of the record, for a start without the database.
 func hintIn(data string) string { return filepath.Join(data, "migration.last.json") }

@@ -1,5 +1,5 @@
-// Package app is the only wiring: configuration, stores, tier, handlers,
-// listeners, opened in this order and closed in reverse.
+// Package app wires the program together. It sets up the configuration, stores, tier, handlers and
+// listeners in that order, and closes them in reverse.
 package app
 
 import (
@@ -71,8 +71,8 @@ type Tier struct {
 	kafka    kafka.Config // of the log, once it is open
 }
 
-// OpenTier opens the stores that the configuration names and the tier over them, for a command
-// that works beside the servers. Either all is open or nothing is.
+// OpenTier opens the configured stores and their tier, for a command that runs alongside the servers.
+// On error, nothing is left open.
 func OpenTier(ctx context.Context, cfg config.Config, log *slog.Logger, hooks writepath.Hooks) (*Tier, error) {
 	return openTier(ctx, cfg, tiers.Options{Log: log, Hooks: tiers.Hooks{Hooks: tier2.Hooks{Hooks: hooks}}}, true)
 }
@@ -184,7 +184,7 @@ func (t *Tier) openDatabases(ctx context.Context, cfg config.Config, serve bool)
 // openOthers opens the tier's backends other than its databases. They may be down.
 func (t *Tier) openOthers(ctx context.Context, cfg config.Config, serve bool) error {
 	needs := cfg.Needs()
-	if !serve && !needs.Registers { // it works on the databases alone
+	if !serve && !needs.Registers { // the command needs only the databases
 		t.stores.Ends = func(ctx context.Context) ([]store.LogBounds, error) {
 			_, ends, err := t.logEnds(ctx)
 			return ends, err
@@ -252,8 +252,8 @@ func (t *Tier) openEmbedded(ctx context.Context, cfg config.Config) error {
 	return nil
 }
 
-// within waits for a store to close at most until the context ends: a server that
-// hangs is not worth waiting for, since everything answered is committed.
+// within waits for a store to close, but gives up when the context ends. There is no need to wait for
+// a hung server, since every acknowledged write is committed.
 func within(ctx context.Context, closeStore func() error) error {
 	closed := make(chan error, 1)
 	go func() { closed <- closeStore() }()

@@ -32,7 +32,7 @@ func (x transfer) Contents(ctx context.Context) (store.Contents, error) {
 	return db.Contents(ctx)
 }
 
-// SetStartingTotals also passes the totals of merged items on, within this region.
+// SetStartingTotals also forwards the totals of merged items to their merge targets, within this region.
 func (x transfer) SetStartingTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
 	changed, err := x.setTotals(ctx, totals)
 	if err != nil {

@@ -123,7 +123,7 @@ func Run(ctx context.Context, out, errOut io.Writer, o Options) error {
 	return verdict(&r, o.Expect)
 }
 
-// outOf returns an error that names the flag if nothing can be stored there.
+// outOf returns an error that names the flag if the path is not writable.
 func outOf(path string) error {
 	if err := result.CheckPath(path); err != nil {
 		return fmt.Errorf("--out: %w", err)

@@ -37,7 +37,7 @@ func Usagef(format string, args ...any) error {
 	return WithCode(Usage, fmt.Errorf(format, args...))
 }
 
-// Unchanged adds to an error that nothing was changed, unless it says so already.
+// Unchanged adds a note that nothing was changed to an error, unless the error already has one.
 func Unchanged(err error) error {
 	const text = "nothing was changed"
 	if strings.Contains(err.Error(), text) {

@@ -95,7 +95,7 @@ func Validate(w io.Writer, output cli.Output, e *config.Explained) error {
 	return err
 }
 
-// refused is the error of a configuration that is not valid, a line per problem.
+// refused returns the error for an invalid configuration, with one line per problem.
 func refused(e *config.Explained) error {
 	err := e.Err()
 	if errors.Is(err, likes.ErrInvalid) {

@@ -26,14 +26,13 @@ type Options struct {
 	// Name and IntoName replace User and Into for text ids.
 	Name, IntoName string
 	DryRun         bool
-	// Receipt is the file that the receipt is written to, or is read from to be
-	// verified; empty: none.
+	// Receipt is the optional receipt file. An erasure writes it, and a verification reads it.
 	Receipt string
 	// PerSecond bounds how many rows are erased in a second.
 	PerSecond int
 	Output    cli.Output
-	// Admin is the URL of a running server's admin listener; empty: the command
-	// opens the store itself.
+	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the store
+	// itself.
 	Admin  string
 	Config config.Config
 }

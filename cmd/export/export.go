@@ -32,8 +32,8 @@ type Options struct {
 	Pseudonymise Pseudonymise
 	// NoWait leaves out acknowledged operations that still wait in the log or the spool.
 	NoWait bool
-	// Admin is the URL of a running server's admin listener; empty: the command
-	// opens the stores itself.
+	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the stores
+	// itself.
 	Admin  string
 	Config config.Config
 }

@@ -16,7 +16,7 @@ import (
 
 // Pseudonymise holds the options for pseudonyms.
 type Pseudonymise struct {
-	// SaltFile holds the salt; empty: user ids are written.
+	// SaltFile holds the salt. If it is empty, real user ids are written.
 	SaltFile string
 	// RotateAfter is the age at which the salt is replaced.
 	RotateAfter time.Duration

@@ -32,8 +32,8 @@ type Options struct {
 	// Batch is the number of lines in a call, 1 to likes.MaxApply.
 	Batch  int
 	Output cli.Output
-	// Admin is the URL of a running server's admin listener; empty: the command
-	// opens the stores itself.
+	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the stores
+	// itself.
 	Admin string
 	// Create allows creating a new embedded store.
 	Create bool

@@ -103,7 +103,7 @@ func (r report) print(w io.Writer, output cli.Output) error {
 	return nil
 }
 
-// table returns the numbers, tabs between their columns.
+// table returns the numbers in tab-separated columns.
 func (r report) table() string {
 	text := "file\t" + r.File + "\n"
 	if r.Target != "" {

@@ -19,10 +19,10 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Options are what a subcommand is told.
+// Options are the parsed flags and arguments.
 type Options struct {
 	Config config.Config
-	// Admin is the URL of a running server's admin listener; "": the store is opened.
+	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the store itself.
 	Admin   string
 	Request migrate.Request
 	// Watch keeps printing the status until the migration waits for the operator or ends.

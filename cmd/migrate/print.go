@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/doctor"
 )
 
-// printPlan prints a plan that is not carried out, and fails if it could not be.
+// printPlan prints a plan without executing it, and returns an error if the plan is not feasible.
 func printPlan(w io.Writer, o Options, s *migrate.Status) (err error) {
 	p := s.Plan
 	if o.Output == cli.JSON {

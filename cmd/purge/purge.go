@@ -26,8 +26,8 @@ type Options struct {
 	// PerSecond bounds how many rows are erased in a second.
 	PerSecond int
 	Output    cli.Output
-	// Admin is the URL of a running server's admin listener; empty: the command
-	// opens the store itself.
+	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the store
+	// itself.
 	Admin  string
 	Config config.Config
 }

@@ -24,7 +24,7 @@ import (
 type Options struct {
 	// URL is the base URL of a listener of the server.
 	URL string
-	// Wait is how long it may take to become ready; 0: it is asked once.
+	// Wait is how long to wait for the server to become ready. If it is 0, the server is checked once.
 	Wait   time.Duration
 	Output cli.Output
 }

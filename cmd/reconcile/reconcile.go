@@ -17,15 +17,15 @@ import (
 
 // Options are the parsed flags and arguments.
 type Options struct {
-	// Items are the TYPE:ID of the items to check; none: all counters.
+	// Items lists the items to check, as TYPE:ID. If it is empty, all counters are checked.
 	Items   []string
 	Counter string
 	DryRun  bool
 	// PerSecond bounds how many counters are compared in a second.
 	PerSecond int
 	Output    cli.Output
-	// Admin is the URL of a running server's admin listener; empty: the command
-	// opens the stores itself.
+	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the stores
+	// itself.
 	Admin  string
 	Config config.Config
 	// FromLog compares edges, events and counters with the log, using the options in Log.

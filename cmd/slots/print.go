@@ -23,7 +23,7 @@ type row struct {
 	Place    string `json:"place"`
 	Slots    string `json:"slots"`
 	Number   int    `json:"number"`
-	// nil if they were not counted.
+	// The sizes are nil if the rows were not counted.
 	Counters *int64 `json:"counters,omitempty"`
 	Edges    *int64 `json:"edges,omitempty"`
 	Bytes    *int64 `json:"bytes,omitempty"`

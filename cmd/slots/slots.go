@@ -1,5 +1,5 @@
-// Package slots is the command `likectl slots`: which database has which part of the items
-// from tier 3 on, and moving parts from one to another while the service runs.
+// Package slots is the command `likectl slots`. From tier 3 on, it shows which database holds each
+// slot, and moves slots between databases while the service runs.
 package slots
 
 import (

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Difference is a row that is not in the target as it is in the source.
+// Difference is a row that differs between the source and the target.
 type Difference struct {
 	Table *tables.Table
 	// Source and Target are the rows; nil where there is none.
@@ -53,14 +53,14 @@ type Page struct {
 	Next        Position
 }
 
-// Copy makes the target equal to the source, from a position on. It calls done after each page,
-// which is the place to wait and to save the position. Run [Copier.Run] beside it.
+// Copy makes the target equal to the source, starting at a position. It calls done after each page, so
+// that the caller can throttle and save the position. Run [Copier.Run] concurrently.
 func (c *Copier) Copy(ctx context.Context, from Position, done func(Page) error) error {
 	return c.pass(ctx, from, done, c.repair)
 }
 
-// Verify compares all rows, and with repair makes the target's equal to the source's. Rows whose
-// change is still to be copied are not differences.
+// Verify compares all rows, and corrects the target if repair is set. Rows whose change is still to be
+// copied are not differences.
 func (c *Copier) Verify(ctx context.Context, repair bool, done func(Page) error) error {
 	return c.pass(ctx, Position{}, done, c.verifier(repair))
 }
@@ -132,7 +132,7 @@ func (c *Copier) compare(ctx context.Context, at Position) (page Page, err error
 }
 
 // dropPending removes the differences that a recorded change explains. It runs after the rows were
-// read, so it sees every change that they showed.
+// read, so every change reflected in those rows is already recorded.
 func (c *Copier) dropPending(ctx context.Context, p *Page) error {
 	for after := int64(0); ; {
 		changes, err := c.From.Changes(ctx, c.Name, after, tables.Page)

@@ -1,4 +1,4 @@
-// Package copier keeps tables of one SQL store equal to those of another while that one takes writes.
+// Package copier keeps tables in a target SQL store equal to those in a source that is still taking writes.
 //
 // Scanning by clock would miss changes: clocks are not indexed, replays carry old ones, erasures delete rows and the
 // catalog has none. So triggers in the source record the keys that change, and the copier reads the present rows of

@@ -29,8 +29,8 @@ func missedErasures(ctx context.Context, from, to *tier5.Stores) (missed []table
 	return missed, err
 }
 
-// eraseMissed begins the erasures that another region made without this one: under a configuration
-// of tier 4, or under a former home.
+// eraseMissed begins the erasures that another region carried out without this region, either under a
+// configuration of tier 4, or under a former home.
 func (w *Workers) eraseMissed(ctx context.Context, p *tier5.Peer) error {
 	there, err := p.Open(ctx)
 	if err != nil || !there.SameService(w.Own) { // the follower reports a foreign database
@@ -63,8 +63,8 @@ func adopterOf(s *tier5.Stores) adopter {
 	}}
 }
 
-// adopt begins erasures from their records. A finished one has only the hash of its user, who is
-// found by hashing all users here.
+// adopt begins erasures from their records. A finished erasure stores only the user's hash, so adopt
+// finds the user by hashing all users in this region.
 func (a adopter) adopt(ctx context.Context, records []tables.Row) error {
 	finished := map[string]tables.Row{}
 	for _, r := range records {
@@ -75,8 +75,8 @@ func (a adopter) adopt(ctx context.Context, records []tables.Row) error {
 	if err := errors.Join(a.beginUnfinished(ctx, records), a.beginFound(ctx, finished)); err != nil || len(finished) == 0 {
 		return err
 	}
-	// The other users have no rows here. Their records refuse new ones, and a second scan finds
-	// any that were written during the first.
+	// The other users have no rows here. Their erasure records block new rows, and a second scan finds any
+	// that were written during the first.
 	if err := a.writeEverywhere(ctx, tables.Batch{Table: tables.Erasures, Put: slices.Collect(maps.Values(finished))}); err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (a adopter) beginFound(ctx context.Context, missed map[string]tables.Row) e
 			if err := a.writeEverywhere(ctx, tables.Batch{Table: tables.Erasures, Delete: []tables.Row{record}}); err != nil {
 				return err
 			}
-			// Also for a merge: the mirror has brought the other user's new edges.
+			// Treat a merge as a plain erasure, because the mirror has already copied the target user's new edges.
 			if err := a.begin(ctx, []likes.UserID{user}, 0); err != nil {
 				return err
 			}

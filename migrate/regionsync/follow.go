@@ -29,7 +29,7 @@ func followedTables() []*tables.Table {
 	return tables.Where(func(t *tables.Table) bool { return t.Regions == tables.Followed })
 }
 
-// catalogCopier copies for as long as the region's own topology is the given one.
+// catalogCopier returns a copier that works only while the region's topology matches the given one.
 func catalogCopier(own, home *tier5.Stores, under tier5.Topology) *copier.Copier {
 	return &copier.Copier{Name: tier5.FollowerName(own.Region), From: home.Tables(), To: replica{own.Tables(), own, home, under}, Tables: followedTables()}
 }
@@ -120,7 +120,8 @@ func (f *follower) step(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	// Read first and begin last: a merge moves the user's blocks and follows, which must be current.
+	// Read the erasures before copying the catalog, and begin them afterwards. A merge moves the user's
+	// blocks and follows, which must be current.
 	users, err := home.Databases[0].Unfinished(ctx, store.MaxErase)
 	if err != nil {
 		return err
@@ -142,8 +143,8 @@ func (f *follower) drain(ctx context.Context) error {
 	return writeNote(ctx, f.own, positionNote, now)
 }
 
-// start refuses to follow a database of another service, such as an empty one in place of a lost
-// home region: the catalog here would be deleted.
+// start refuses to follow a database of another service, such as an empty one in place of a lost home
+// region. Following it would delete this region's catalog.
 func (f *follower) start(ctx context.Context, home *tier5.Stores) (err error) {
 	member, err1 := tier5.Member(ctx, home.Databases[0])
 	theirs, err2 := home.Tables().HashKey(ctx)

@@ -16,7 +16,7 @@ import (
 
 // Joined counts the rows that a region was given.
 type Joined struct {
-	// Already: it had joined before, and nothing was copied.
+	// Already means that the region had joined before, so nothing was copied.
 	Already bool `json:"already"`
 
 	Erasures int64 `json:"erasures"`
@@ -104,7 +104,7 @@ func fill(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Join
 	return j, err
 }
 
-// editTopology changes the home region's topology, from where the other regions take it.
+// editTopology changes the home region's topology, which the other regions then copy.
 func editTopology(ctx context.Context, home *tier5.Stores, edit func(*tier5.Topology)) (tier5.Topology, error) {
 	t, err := home.Topology(ctx)
 	if err != nil || !t.Exists() {
@@ -123,8 +123,8 @@ func editTopology(ctx context.Context, home *tier5.Stores, edit func(*tier5.Topo
 // joinedNote stores the log's end offsets at the time of joining.
 const joinedNote = "joined"
 
-// Uncounted returns how many of the records that a region was given on joining it has yet to apply.
-// With an error the number is above 0 if the region is known not to have finished.
+// Uncounted returns how many of the records copied during the join the region has yet to apply. Even
+// with an error, the number is positive if the region is known to be unfinished.
 func Uncounted(ctx context.Context, own *tier5.Stores) (int64, error) {
 	var ends []store.LogBounds
 	if err := readNote(ctx, own, joinedNote, &ends); err != nil || ends == nil {
@@ -206,9 +206,10 @@ func databasesOf(s *tier5.Stores) tables.Databases {
 	return tables.Databases{Stores: tables.Map(s.Databases, tier5.Database.Tables), Slots: s.Slots}
 }
 
-// seed copies the [tables.Seeded] tables that are divided by slot, or the others. Tallies and the ids
-// of their events come from one snapshot, so the mirror's copy of an event counts only if the snapshot
-// lacked it. An unfinished erasure stays unfinished, and the region's servers carry it out.
+// seed copies the [tables.Seeded] tables that are divided by slot if bySlot is set, and the remaining
+// ones otherwise. Tallies and the ids of their events come from one snapshot, so the mirror's copy of
+// an event counts only if the snapshot lacked it. An unfinished erasure stays unfinished, and the
+// region's servers carry it out.
 func seed(ctx context.Context, own, home *tier5.Stores, bySlot bool, copied func(int)) error {
 	return databasesOf(home).Snapshot(ctx, func(s tables.Snapshot) error {
 		for _, t := range tables.Where(func(t *tables.Table) bool { return t.Regions == tables.Seeded && (t.Home == tables.BySlot) == bySlot }) {

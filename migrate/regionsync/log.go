@@ -21,7 +21,7 @@ func scan(ctx context.Context, s *tier5.Stores, f func([]store.SlotEdge) error) 
 	return tables.WalkEdges(ctx, s.Registers, nil, scanPage, func(rs []store.SlotEdge, _ []byte) error { return f(rs) })
 }
 
-// replay appends another region's registers to a region's log, marked so that they stay there.
+// replay appends another region's registers to a region's log, marked so that they are not mirrored.
 func replay(ctx context.Context, to *tier5.Stores, origin string, rs []store.SlotEdge) error {
 	return retry.Do(ctx, func() error {
 		return event.AppendTo(ctx, to.Log, to.Layout, tables.Map(rs, tables.Replay), map[string]string{store.Mirrored: origin})

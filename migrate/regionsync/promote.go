@@ -14,9 +14,9 @@ import (
 
 // Promotion makes a region the home region.
 //
-// It first records the next epoch in every region in reach, which stops all changes and all copying
-// from the old home. It then completes the new home's data, and records that it takes changes. If it
-// is interrupted, running it again finishes it.
+// It first records the next epoch in every reachable region, which stops all changes and all copying
+// from the old home. It then completes the new home's data, and records that the new home accepts
+// changes. If it is interrupted, running it again finishes it.
 type Promotion struct {
 	// Regions are the reachable regions, and Topology is the newest of their topologies.
 	Regions  []*tier5.Stores
@@ -32,12 +32,12 @@ type Promoted struct {
 	From  string `json:"from"`
 	To    string `json:"to"`
 	Epoch int64  `json:"epoch"`
-	// Lost says that the old home is out of reach. Its changes after LostAfter are lost; that time is
-	// zero if unknown.
+	// Lost means that the old home is unreachable. Its changes after LostAfter are lost; that time is zero
+	// if unknown.
 	Lost        bool      `json:"lost"`
 	LostAfter   time.Time `json:"lost_after,omitzero"`
 	Unreachable []string  `json:"unreachable"`
-	// Rows and Erasures are taken from other regions.
+	// Rows and Erasures count the rows and erasures copied from other regions.
 	Rows     int  `json:"rows"`
 	Erasures int  `json:"erasures"`
 	Executed bool `json:"executed"`
@@ -92,7 +92,7 @@ func (p Promotion) publish(ctx context.Context, t tier5.Topology) error {
 	return nil
 }
 
-// complete gives the new home the data that it lacks, and has it record changes for the others.
+// complete gives the new home the data that it lacks, and makes it record its changes for the other regions.
 func (p Promotion) complete(ctx context.Context, old *tier5.Stores, next tier5.Topology, out *Promoted) error {
 	var own position
 	if err := readNote(ctx, p.Home, positionNote, &own); err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 // tallies finds totals of views and shares that are lower than in the other region. They cannot be
-// repaired: without their events, nothing says which ones each region has counted.
+// repaired, because without the events there is no way to tell which ones each region has counted.
 func (p pair) tallies() ranges.Work {
 	return p.scanning(tables.Counters, &suspects[tables.Row]{lacking: p.lowerTallies})
 }
@@ -66,8 +66,9 @@ func (e tallyEvent) startingTotal() (t store.StartingTotal, ok bool) {
 	return t, t.At().Equal(e.applied)
 }
 
-// lackingEvents leaves out events that the region may have counted and since forgotten. If the id
-// does not show the event's age, the region's total must be too low as well.
+// lackingEvents returns the events that a region lacks, except those that the region may have counted
+// and since forgotten. If the id does not show the event's age, the region's total must be too low as
+// well.
 func (p pair) lackingEvents(ctx context.Context, rows []tables.Row) (lacking []tables.Row, err error) {
 	has, err := rowsBySlot(ctx, p.to, tables.Events, rows)
 	if err != nil {

@@ -24,8 +24,8 @@ const (
 type Comparison struct {
 	From string `json:"from"`
 	To   string `json:"to"`
-	// Edges is how many From has, unlikes included, and Missing how many of those To lacks or has
-	// in an older state.
+	// Edges counts the edges in From, including unlikes. Missing counts those that are absent or older in
+	// To.
 	Edges   int64 `json:"edges"`
 	Missing int64 `json:"missing"`
 

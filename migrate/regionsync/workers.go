@@ -174,8 +174,8 @@ func (w *Workers) lead(ctx context.Context) {
 	w.Metrics.ForgetLeader()
 }
 
-// erase takes each unfinished erasure as far as it goes without waiting, so that one that waits for
-// another region does not hold up the rest.
+// erase advances each unfinished erasure until it would have to wait. An erasure that waits for
+// another region thus does not block the rest.
 func (w *Workers) erase(ctx context.Context) (failed error) {
 	users, err := w.Erasures.Unfinished(ctx, store.MaxErase)
 	if err != nil {

@@ -95,7 +95,7 @@ func CheckSameService(ctx context.Context, side migrate.Registry, r *migrate.Rec
 	return err
 }
 
-// Open returns the sides that a process opens for a record, first the one that answers requests.
+// Open returns the sides that a process opens for a record, starting with the one that answers requests.
 func Open(own config.Config, r *migrate.Record) []migrate.Side {
 	all := r.Open()
 	if all[0].Tier != r.Running(all[0], own.Tier).Tier {

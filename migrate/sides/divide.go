@@ -15,7 +15,7 @@ const sampledCounters = 20_000
 
 // Divide implements [migrate.Divisible]. The ranges have about equal numbers of counters.
 func (t logged) Divide(ctx context.Context, n int) (bounds []store.Key, err error) {
-	if t.Stores.Registers != nil { // they have no key order
+	if t.Stores.Registers != nil { // registers have no key order
 		return nil, nil
 	}
 	keys, err := t.Sampler.Sample(ctx, sampledCounters)

@@ -14,7 +14,7 @@ type feedHandover struct {
 	serving *Tier
 }
 
-// Drain implements [migrate.Move]. The drain of the step Switched is the last before the source closes.
+// Drain implements [migrate.Move]. The drain in the Switched step is the last one before the source closes.
 func (m feedHandover) Drain(ctx context.Context, j *migrate.Job, from migrate.End) error {
 	if j.Record.Step == migrate.Switched {
 		for _, k := range []outbox.Kind{outbox.HoldOld, outbox.HoldBoth} {

@@ -82,7 +82,7 @@ func (t *Tier) allowTopic(ctx context.Context, topic string) error {
 }
 
 // dropEdges deletes the edges and counts of a side that shares the tier's databases and is closed.
-// Left where they are, they would outlive erasures and spoil a later move back.
+// Otherwise they would outlive erasures and spoil a later move back.
 func (t *Tier) dropEdges(ctx context.Context, own config.Config, r *migrate.Record, side migrate.Side) error {
 	if side.Needs().Registers && !side.Embedded {
 		cfg, err := Config(own, r, side)

@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// ThroughServer refuses to steer a move between SQLite and Postgres through the record in Postgres,
-// which stops being current when SQLite takes over.
+// ThroughServer refuses to control a move between SQLite and Postgres directly through Postgres, whose
+// record goes stale once SQLite takes over.
 func ThroughServer(cfg config.Config, c migrate.Control) migrate.Control {
 	plan := c.Plan
 	c.Plan = func(ctx context.Context, from migrate.Side, q migrate.Request) (*migrate.Plan, error) {
@@ -31,7 +31,7 @@ func ThroughServer(cfg config.Config, c migrate.Control) migrate.Control {
 	return c
 }
 
-// NeedsAdmin is the refusal of [ThroughServer].
+// NeedsAdmin returns the error with which [ThroughServer] refuses a move.
 func NeedsAdmin(cfg config.Config) error {
 	return invalid("a move between SQLite and Postgres is run through the server: add --admin http://%s", cfg.AdminListen)
 }
@@ -97,7 +97,7 @@ func (p planner) checkPostgres(ctx context.Context, cfg config.Config, side migr
 		p.Fail("target index", "the target database lacks the index for lists.latest_likers, which the service uses", "the target cannot be opened",
 			"set lists.latest_likers in the target's configuration, and run `"+Command("likectl schema up", cfg)+"`")
 	}
-	// In a closed database the list of instances is outdated, and has this one.
+	// A closed database has an outdated list of instances, which includes this instance.
 	if note, err := db.Tables().Note(ctx, tables.Closed); err != nil {
 		return err
 	} else if note == "" {

@@ -20,8 +20,8 @@ import (
 	"likectl/tiers"
 )
 
-// Control returns the control of the migrations of the service that a tier belongs to. own is the
-// configuration that the process was given.
+// Control returns the migration control for the tier's service. own is the configuration that the
+// process was given.
 func Control(own config.Config, reg migrate.Registry, t *Tier) migrate.Control {
 	return migrate.Control{Registry: reg, Current: t.Side, Plan: func(ctx context.Context, from migrate.Side, q migrate.Request) (*migrate.Plan, error) {
 		p := planner{own: own, t: t, reg: reg, Plan: &migrate.Plan{MaxRate: cmp.Or(q.MaxRate, migrate.DefaultMaxRate)}}
@@ -262,15 +262,16 @@ func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error
 	return nil
 }
 
-// isCopy reports whether a database lacks the heartbeats of the running instances. A copy has the
-// service's hash key. If this cannot tell, the instances refuse it when they open the target.
+// isCopy reports whether a database lacks the heartbeats of the running instances. The hash key is no
+// help, because a copy has the same one. If this check misses a copy, the instances refuse it when
+// they open the target.
 func (p planner) isCopy(ctx context.Context, db *postgres.Store) bool {
 	here, err1 := p.reg.Peers(ctx, 10*time.Second)
 	there, err2 := db.Peers(ctx, time.Minute)
 	return errors.Join(err1, err2) == nil && len(here) > 0 && len(there) == 0
 }
 
-// checkTopic requires a topic without records that these databases have not applied.
+// checkTopic rejects a topic that has records which these databases have not applied.
 func (p planner) checkTopic(ctx context.Context, cfg config.Config) error {
 	c := cfg.Kafka.Store()
 	ends, err := TopicEnds(ctx, c)
@@ -309,7 +310,7 @@ func (p planner) checkOlder(ctx context.Context) error {
 	return nil
 }
 
-// ErrNoTopic says that the brokers do not have a topic.
+// ErrNoTopic means that the brokers do not have a topic.
 var ErrNoTopic = errors.New("set kafka.topic and kafka.addrs as the servers have them")
 
 // TopicEnds returns where a topic ends, however many partitions it has.

@@ -103,7 +103,7 @@ func (p planner) checkRegion(ctx context.Context, all config.Config, name string
 	if joined, err := regionsync.HasJoined(ctx, s); joined || err != nil {
 		return cmp.Or(err, errors.New("its database has been a region before"))
 	}
-	// As tier 4, since the mirror does not run yet.
+	// Check the region as tier 4, since the mirror is not running yet.
 	cfg = inRegion(cfg, migrate.Side{Tier: RegionTier}, name)
 	cfg.Tier = RegionTier
 	for _, f := range doctor.Run(ctx, cfg, 1).Findings {

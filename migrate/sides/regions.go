@@ -48,8 +48,8 @@ func named(names []string) []config.Region {
 	return tables.Map(names, func(name string) config.Region { return config.Region{Name: name} })
 }
 
-// Region returns the configuration of a region. One that has joined since own was loaded is looked
-// up in own's file and in the topology's.
+// Region returns the configuration of a region. A region that joined after own was loaded is looked up
+// in own's file and in the files that the topology lists.
 func Region(own config.Config, t tier5.Topology, name string) (config.Config, error) {
 	if i := slices.Index(own.RegionNames(), name); i >= 0 {
 		return own.In(own.Regions[i]), nil

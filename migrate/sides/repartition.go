@@ -40,7 +40,7 @@ func (m repartition) Prepare(ctx context.Context, j *migrate.Job) error {
 	return m.Allow(ctx)
 }
 
-// takeTurn gives the serving topic the turn everywhere, and writes the edges that the other has left.
+// takeTurn gives the serving topic the turn in every database, and writes the other topic's pending edges.
 func (m repartition) takeTurn(ctx context.Context) error {
 	at := placement.Of(m.serving.Config)
 	for _, db := range m.serving.Postgres {

@@ -1,5 +1,5 @@
-// Package collect deletes the text ids of unused items, such as those that anonymous views have
-// invented. Servers cache keys, so none may be running.
+// Package collect deletes the text ids of unused items, such as those created by anonymous views.
+// Servers cache keys, so no server may be running.
 package collect
 
 import (
@@ -40,14 +40,14 @@ type Options struct {
 // Collector is one run.
 type Collector struct {
 	Options
-	// Databases begins with a region's first.
+	// Databases must begin with the first database of a region.
 	Databases  []Database
 	Dictionary ids.Config
 	// Stopped fails if a server is running. It is called before each deletion.
 	Stopped func(context.Context) error
 }
 
-// candidates has the views of each key that is not known to be used.
+// candidates maps each possibly unused key to its number of views.
 type candidates map[int64]int64
 
 // Run deletes the unused ids with their tallies. It can be repeated after an interruption.
@@ -72,7 +72,7 @@ func (c Collector) Run(ctx context.Context) (sum Summary, err error) {
 		for _, views := range unused {
 			sum.Unused, sum.Views = sum.Unused+1, sum.Views+views
 		}
-		for _, db := range slices.Backward(c.Databases) { // the names that a repeat looks for go last
+		for _, db := range slices.Backward(c.Databases) { // first database last, since a rerun reads the names from it
 			if err := c.delete(ctx, db.Tables(), unused); err != nil {
 				return sum, err
 			}

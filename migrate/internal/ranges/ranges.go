@@ -45,7 +45,7 @@ func (t *Totals) Add(o Totals) {
 
 // Work is a scan whose pages may be repeated.
 type Work struct {
-	// Name begins the names of the checkpoints.
+	// Name is the prefix of the checkpoint names.
 	Name   string
 	Ranges int
 	// Page handles the page of range n at a cursor. The first cursor is nil, and so is the one after
@@ -60,7 +60,7 @@ type Runner struct {
 	Checkpoints Checkpoints
 	// Prefix separates this runner's checkpoints from others in the same store.
 	Prefix string
-	// Pace is called after each page, and Resumed with the rows that an earlier run has done.
+	// Pace is called after each page. Resumed is called with the number of rows that an earlier run finished.
 	Pace    func(ctx context.Context, rows int) error
 	Resumed func(rows int64)
 }

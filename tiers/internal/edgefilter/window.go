@@ -38,7 +38,7 @@ func (f *Filter) Add(ctx context.Context, epoch likes.Epoch, advances []store.Ad
 			lagging.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 				defer cancel()
-				_ = f.catchUp(ctx, v, min(a.From, v.sure+2*(a.To-a.From)+catchUpRecords)) // on failure, the window reads its edges
+				_ = f.catchUp(ctx, v, min(a.From, v.sure+2*(a.To-a.From)+catchUpRecords)) // on failure, the edges are read
 			})
 		}
 	}
