@@ -257,6 +257,7 @@ func TestEveryDocumentedCodeHasItsKind(t *testing.T) {
 		"uncertain": likes.ErrUncertain, "timeout": likes.ErrUncertain, "internal": likes.ErrUncertain,
 		"unauthorized": likes.ErrInvalid, "token_expired": likes.ErrInvalid, "token_invalid": likes.ErrInvalid, "forbidden": likes.ErrInvalid, "refused": likes.ErrInvalid,
 		"no_such_route": likes.ErrInvalid, "method_not_allowed": likes.ErrInvalid, "body_too_large": likes.ErrInvalid, "unsupported_media_type": likes.ErrInvalid, "header_too_large": likes.ErrInvalid,
+		"cursor_expired": likes.ErrInvalid,
 	}
 	f := newFixture(t)
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, f.server.URL+"/openapi.json", http.NoBody)
