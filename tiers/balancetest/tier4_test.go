@@ -50,12 +50,13 @@ func TestTier4WhileCassandraAndAggregatorsDie(t *testing.T) {
 		return tiertest.Outage{Name: name, For: d, Stale: true, Fails: true, Modes: []int{1, 3}, Start: tiertest.FaultOf(t, name, start, end).Start}
 	}
 	outages := []tiertest.Outage{
-		down("Cassandra killed (SIGKILL)", longtest.Pick(4*time.Second, 20*time.Second), cassandra.Kill, cassandra.Start),
 		// Writes time out, and arrive when it goes on.
 		down("Cassandra paused", 4*time.Second, cassandra.Pause, cassandra.Unpause),
 	}
 	// In make test, TestTier4Kills and the simulations cover crashes of aggregators.
 	nightly := []tiertest.Outage{
+		// Under this load, its restart takes two minutes.
+		down("Cassandra killed (SIGKILL)", 20*time.Second, cassandra.Kill, cassandra.Start),
 		{
 			Name: "an aggregator killed between its commit and Cassandra",
 			Start: func(ctx context.Context) (func(context.Context) error, error) {
