@@ -54,28 +54,28 @@ func shipped(tier int) Costs {
 	const measured = "measured"
 	type cpu = map[string]float64
 	cpus := [len(kinds)]cpu{
-		{api: 94, postgres: 58, generator: 38},
+		{api: 131, postgres: 76, generator: 49},
 		{api: 56, postgres: 16, generator: 22},
-		{api: 278, postgres: 200, generator: 56},
+		{api: 307, postgres: 167, generator: 57},
 		{api: 155, postgres: 216, generator: 50},
-		{api: 484, postgres: 571, generator: 82},
+		{api: 314, postgres: 308, generator: 56},
 	}
 	if tier >= 2 {
 		cpus = [len(kinds)]cpu{
-			{api: 122, postgres: 49, redis: 53, generator: 35},
+			{api: 155, postgres: 63, redis: 65, generator: 43},
 			{api: 50, redis: 7, generator: 20},
-			{api: 167, postgres: 7, redis: 4, generator: 48},
+			{api: 224, postgres: 10, redis: 5, generator: 59},
 			{api: 348, postgres: 229, redis: 2, generator: 59},
-			{api: 311, postgres: 10, redis: 28, generator: 57},
+			{api: 298, postgres: 12, redis: 25, generator: 53},
 		}
 	}
 	read := measured
 	if tier >= 3 {
-		cpus[0] = cpu{api: 234, aggregator: 41, postgres: 70, redis: 96, kafka: 120, generator: 70}
+		cpus[0] = cpu{api: 267, aggregator: 52, postgres: 92, redis: 106, kafka: 265, generator: 83}
 		read = "extrapolated from tier 2"
 	}
 	if tier >= 4 {
-		cpus[0] = cpu{api: 284, aggregator: 172, postgres: 132, redis: 99, kafka: 216, cassandra: 707, generator: 113}
+		cpus[0] = cpu{api: 320, aggregator: 189, postgres: 132, redis: 135, kafka: 167, cassandra: 723, generator: 138}
 		cpus[3][cassandra], cpus[3][postgres] = cpus[3][postgres], 0
 	}
 	costs := Costs{{kinds[0], cpus[0], measured}}
