@@ -1,19 +1,17 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 )
-
-// maxSuspects is how many mismatched edges are collected before they are compared again.
-const maxSuspects = 5000
 
 // Verify implements [Move]. It scans each end and looks the registers up in the other. Under
 // traffic many differ for a moment, so a difference counts only if it outlasts a drain.
@@ -25,19 +23,7 @@ func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 	}
 	j.Begin(ctx, "comparing edges", 0, 2*total)
 	for _, e := range []End{serving, serving.Other()} {
-		var suspects []likes.Edge
-		settle := func(ctx context.Context, t *ranges.Totals) error {
-			defer func() { suspects = suspects[:0] }()
-			return m.judge(ctx, j, v.Repair, t, suspects)
-		}
-		w := ranges.Edges(fmt.Sprint("edges ", e), m.Ends[e], min(scanPage, j.Record.MaxRate), func(ctx context.Context, rs []store.SlotEdge, t *ranges.Totals) (err error) {
-			if suspects, err = m.suspect(ctx, suspects, rs, e.Other(), e == serving); err != nil || len(suspects) < maxSuspects {
-				return err
-			}
-			return settle(ctx, t)
-		})
-		w.Settle = settle
-		if err := j.Compare(ctx, v, w); err != nil {
+		if err := j.Compare(ctx, v, m.comparing(j, e, v.Repair)); err != nil {
 			return err
 		}
 	}
@@ -49,76 +35,63 @@ func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 	return nil
 }
 
-// suspect collects edges whose state differs in one tier. After the first scan it collects only missing edges, since
-// the others were already compared.
-func (m *Relayed) suspect(ctx context.Context, suspects []likes.Edge, rs []store.SlotEdge, in End, first bool) ([]likes.Edge, error) {
-	edges := tables.Map(rs, func(r store.SlotEdge) likes.Edge { return r.Edge })
-	there, err := m.get(ctx, in, edges)
-	for i := 0; err == nil && i < len(rs); i++ {
-		if !there[i].Erased && !equal(rs[i].Register, there[i].Register) && (first || there[i].Clock == 0) {
-			suspects = append(suspects, edges[i])
-		}
+// suspects has the edges that differed when they were scanned, with their clocks at each end.
+type suspects map[likes.Edge][2]likes.Clock
+
+// comparing looks one end's edges up in the other. The standby is scanned last, and only for edges
+// that the serving end lacks, since the others have been compared by then.
+func (m *Relayed) comparing(j *Job, e End, repair bool) ranges.Work {
+	found := suspects{}
+	w := ranges.Edges(fmt.Sprint("edges ", e), m.Ends[e], min(scanPage, j.Record.MaxRate), func(ctx context.Context, rs []store.SlotEdge) error {
+		return m.lookup(ctx, e.Other(), rs, func(r store.SlotEdge, has likes.Register) {
+			if !equal(r.Register, has) && (e == j.Record.Serving() || has.Clock == 0) {
+				var clocks [2]likes.Clock
+				clocks[e], clocks[e.Other()] = r.Clock, has.Clock
+				found[r.Edge] = clocks
+			}
+		})
+	})
+	w.Settle = func(ctx context.Context, t *ranges.Totals) error {
+		defer clear(found)
+		return m.judge(ctx, j, repair, t, found)
 	}
-	return suspects, err
+	return w
 }
 
 func equal(a, b likes.Register) bool {
 	return a.Clock == b.Clock && a.Liked == b.Liked && (!a.Liked || a.LikedAt.Equal(b.LikedAt))
 }
 
-func (m *Relayed) get(ctx context.Context, in End, edges []likes.Edge) ([]store.EdgeAt, error) {
-	out := make([]store.EdgeAt, 0, len(edges))
-	for some := range slices.Chunk(edges, likes.MaxRead) {
-		n := len(out)
-		out = out[:n+len(some)]
-		if err := retry.Do(ctx, func() error { return m.Ends[in].Get(ctx, some, out[n:]) }); err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
+func (m *Relayed) lookup(ctx context.Context, in End, rs []store.SlotEdge, f func(store.SlotEdge, likes.Register)) error {
+	return tables.Lookup(ctx, rs, func(edges []likes.Edge, out []store.EdgeAt) error { return m.Ends[in].Get(ctx, edges, out) }, f)
 }
 
-// both reads edges from the serving tier and from the standby.
-func (m *Relayed) both(ctx context.Context, serving End, edges []likes.Edge) (own, other []store.EdgeAt, err error) {
-	if own, err = m.get(ctx, serving, edges); err == nil {
-		other, err = m.get(ctx, serving.Other(), edges)
-	}
-	return own, other, err
-}
-
-// judge compares edges before and after a drain. Afterwards, each end's register must be at least as
-// new as the other end's was before, however often the edge is written meanwhile.
-func (m *Relayed) judge(ctx context.Context, j *Job, repair bool, t *ranges.Totals, edges []likes.Edge) error {
-	if len(edges) == 0 {
+// judge compares edges again after a drain. Each end's register must then be at least as new as the
+// other end's was before, however often the edge is written meanwhile.
+func (m *Relayed) judge(ctx context.Context, j *Job, repair bool, t *ranges.Totals, before suspects) error {
+	if len(before) == 0 {
 		return nil
 	}
+	var own, repairs []store.SlotEdge
 	serving := j.Record.Serving()
-	ownBefore, otherBefore, err := m.both(ctx, serving, edges)
-	for _, e := range []End{serving, serving.Other()} {
-		if err == nil {
-			err = m.Drain(ctx, j, e)
-		}
-	}
+	edges := tables.Map(slices.SortedFunc(maps.Keys(before), likes.Edge.Compare), func(e likes.Edge) store.SlotEdge { return store.SlotEdge{Edge: e} })
+	err := cmp.Or(m.Drain(ctx, j, serving), m.Drain(ctx, j, serving.Other()), m.lookup(ctx, serving, edges, func(r store.SlotEdge, has likes.Register) {
+		own = append(own, store.SlotEdge{Edge: r.Edge, Register: has})
+	}))
 	if err != nil {
 		return err
 	}
-	own, other, err := m.both(ctx, serving, edges)
-	if err != nil {
-		return err
-	}
-	var repairs []store.SlotEdge
-	for i, e := range edges {
-		a, b := own[i].Register, other[i].Register
-		lagging := b.Clock >= ownBefore[i].Clock && a.Clock >= otherBefore[i].Clock && a.Clock != b.Clock
-		if own[i].Erased || a.Clock == store.Gone || other[i].Erased || equal(a, b) || lagging {
-			continue
+	err = m.lookup(ctx, serving.Other(), own, func(a store.SlotEdge, b likes.Register) {
+		lagging := b.Clock >= before[a.Edge][serving] && a.Clock >= before[a.Edge][serving.Other()] && a.Clock != b.Clock
+		if a.Clock == store.Gone || equal(a.Register, b) || lagging {
+			return
 		}
-		t.Found(repair, "%s: %s in tier %d", Describe(e), difference(a, b), j.Record.Side(serving.Other()).Tier)
+		t.Found(repair, "%s: %s in tier %d", Describe(a.Edge), difference(a.Register, b), j.Record.Side(serving.Other()).Tier)
 		if b.Clock >= a.Clock { // the serving tier's state must win in both
 			a.Clock = min(b.Clock.Next(), likes.MaxClock)
 		}
-		repairs = append(repairs, store.SlotEdge{Edge: e, Register: a})
-	}
+		repairs = append(repairs, a)
+	})
 	for _, e := range []End{serving, serving.Other()} {
 		if err == nil && repair && len(repairs) > 0 {
 			if err = m.send(ctx, e, tables.Map(repairs, tables.Replay)); err == nil {

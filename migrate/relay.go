@@ -120,7 +120,7 @@ func (m *Relayed) backfill(ctx context.Context, j *Job) error {
 // copying returns the work that appends a scan's registers to the target's log.
 func (m *Relayed) copying(j *Job, name string, from tables.EdgeScanner) ranges.Work {
 	unchecked := 0
-	return ranges.Edges(name, from, min(scanPage, j.Record.MaxRate), func(ctx context.Context, rs []store.SlotEdge, _ *ranges.Totals) error {
+	return ranges.Edges(name, from, min(scanPage, j.Record.MaxRate), func(ctx context.Context, rs []store.SlotEdge) error {
 		err := m.send(ctx, Target, tables.Map(rs, tables.Replay))
 		if unchecked += len(rs); err == nil && unchecked >= maxBacklog/4 {
 			err, unchecked = j.Await(ctx, func() (string, error) { return m.backlog(ctx, j.Record.Side(Target)) }), 0

@@ -122,7 +122,7 @@ func (c *Copier) step(ctx context.Context, at Position, handle handler) (Page, e
 
 func (c *Copier) compare(ctx context.Context, at Position) (page Page, err error) {
 	t := c.Tables[at.Table]
-	page.Rows, at.After, err = tables.Diff(ctx, c.From, c.To, t, at.After, func(source, target *tables.Row) {
+	page.Rows, at.After, err = tables.Diff(ctx, t.Pages(c.From, nil, tables.Page), t.Pages(c.To, nil, tables.Page), t, at.After, func(source, target *tables.Row) {
 		page.Differences = append(page.Differences, Difference{t, source, target})
 	})
 	if page.Next = at; at.After == nil {

@@ -74,15 +74,15 @@ func (c *Copier) copyChanges(ctx context.Context) (int, error) {
 	for t, changed := range keys {
 		slices.SortFunc(changed, t.Compare)
 		changed = slices.Compact(changed)
-		rows, err := c.From.Get(ctx, t, changed)
+		rows, err := tables.ByKey(ctx, c.From, t, changed)
 		if err != nil {
 			return 0, err
 		}
-		there := make(map[tables.Row]bool, len(rows))
-		for _, r := range rows {
-			there[t.Key(r)] = true
+		b := tables.Batch{Table: t}
+		for _, key := range changed {
+			b.Repair(rows[key], &key)
 		}
-		batches = append(batches, tables.Batch{Table: t, Put: rows, Delete: slices.DeleteFunc(changed, func(k tables.Row) bool { return there[k] })})
+		batches = append(batches, b)
 	}
 	if err := c.To.Write(ctx, batches...); err != nil {
 		return 0, err

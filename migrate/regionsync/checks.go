@@ -56,21 +56,11 @@ func newerEdges(ctx context.Context, s *tier5.Stores, rs []store.SlotEdge) (newe
 	return newer, nil
 }
 
-// rowsByKey reads the rows that a store has for the keys of some rows.
-func rowsByKey(ctx context.Context, db tables.Reader, t *tables.Table, rows []tables.Row) (map[tables.Row]*tables.Row, error) {
-	found, err := db.Get(ctx, t, tables.Map(rows, t.Key))
-	byKey := make(map[tables.Row]*tables.Row, len(found))
-	for i, r := range found {
-		byKey[t.Key(r)] = &found[i]
-	}
-	return byKey, err
-}
-
-// rowsBySlot is rowsByKey for a table that is divided among a region's databases.
+// rowsBySlot is tables.ByKey for a table that is divided among a region's databases.
 func rowsBySlot(ctx context.Context, s *tier5.Stores, t *tables.Table, rows []tables.Row) (map[tables.Row]*tables.Row, error) {
 	all := map[tables.Row]*tables.Row{}
 	for n, db := range s.Databases {
-		some, err := rowsByKey(ctx, db.Tables(), t, inDatabase(s, n, t, rows))
+		some, err := tables.ByKey(ctx, db.Tables(), t, inDatabase(s, n, t, rows))
 		if err != nil {
 			return nil, err
 		}
@@ -90,14 +80,12 @@ func (p pair) scanning(t *tables.Table, s *suspects[tables.Row]) ranges.Work {
 		databases = len(p.from.Databases)
 	}
 	return s.settling(ranges.Keyed(t.Name, databases, func(ctx context.Context, n int, after *tables.Row, sum *ranges.Totals) (next *tables.Row, err error) {
-		rows, err := p.from.Databases[n].Tables().Scan(ctx, t, after, scanPage)
+		rows, next, err := t.Pages(p.from.Databases[n].Tables(), nil, scanPage)(ctx, after)
 		if err != nil {
 			return nil, fmt.Errorf("region %s: %w", p.from.Region, err)
 		}
-		if sum.Rows += int64(len(rows)); len(rows) == scanPage {
-			next = new(t.Key(rows[scanPage-1]))
-		}
-		return next, s.add(ctx, inDatabase(p.from, n, t, rows), sum)
+		sum.Rows += int64(len(rows))
+		return next, s.add(ctx, inDatabase(p.from, n, t, rows))
 	}))
 }
 
@@ -113,8 +101,8 @@ func (p pair) erasures() ranges.Work {
 // catalog compares a table with the home region's.
 func (p pair) catalog(t *tables.Table) ranges.Work {
 	differences := func(ctx context.Context, keys []tables.Row) (tables.Batch, error) {
-		source, err1 := rowsByKey(ctx, p.from.Tables(), t, keys)
-		target, err2 := rowsByKey(ctx, p.to.Tables(), t, keys)
+		source, err1 := tables.ByKey(ctx, p.from.Tables(), t, keys)
+		target, err2 := tables.ByKey(ctx, p.to.Tables(), t, keys)
 		b := tables.Batch{Table: t}
 		for _, key := range slices.SortedFunc(slices.Values(tables.Map(keys, t.Key)), t.Compare) {
 			if want, has := source[key], target[key]; want != has && (want == nil || has == nil || *want != *has) {
@@ -146,8 +134,8 @@ func (p pair) catalog(t *tables.Table) ranges.Work {
 	}
 	return s.settling(ranges.Keyed(t.Name, 1, func(ctx context.Context, _ int, after *tables.Row, sum *ranges.Totals) (*tables.Row, error) {
 		var keys []tables.Row
-		n, next, err := tables.Diff(ctx, p.from.Tables(), p.to.Tables(), t, after, func(source, target *tables.Row) { keys = append(keys, *cmp.Or(source, target)) })
+		n, next, err := tables.Diff(ctx, t.Pages(p.from.Tables(), nil, tables.Page), t.Pages(p.to.Tables(), nil, tables.Page), t, after, func(source, target *tables.Row) { keys = append(keys, *cmp.Or(source, target)) })
 		sum.Rows += int64(n)
-		return next, cmp.Or(err, s.add(ctx, keys, sum))
+		return next, cmp.Or(err, s.add(ctx, keys))
 	}))
 }

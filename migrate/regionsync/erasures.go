@@ -15,7 +15,7 @@ import (
 
 // lackingErasures returns the records of erasures that a region does not have.
 func lackingErasures(ctx context.Context, s *tier5.Stores, records []tables.Row) ([]tables.Row, error) {
-	has, err := rowsByKey(ctx, s.Tables(), tables.Erasures, records)
+	has, err := tables.ByKey(ctx, s.Tables(), tables.Erasures, records)
 	return slices.DeleteFunc(slices.Clone(records), func(r tables.Row) bool { return has[tables.Erasures.Key(r)] != nil }), err
 }
 
@@ -174,7 +174,7 @@ func withoutErased(ctx context.Context, s *tier5.Stores, t *tables.Table, rows [
 	if len(users) == 0 {
 		return rows, nil
 	}
-	erased, err := rowsByKey(ctx, s.Tables(), tables.Erasures, slices.Collect(maps.Keys(users)))
+	erased, err := tables.ByKey(ctx, s.Tables(), tables.Erasures, slices.Collect(maps.Keys(users)))
 	for _, r := range rows {
 		keep := true
 		for _, i := range columns {

@@ -90,7 +90,7 @@ func fill(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Join
 		{&j.Erasures, seeding("erasures", own, home, false)},
 		{&j.Catalog, catalog.Copying()},
 		{&j.Tallies, seeding("views and shares", own, home, true)},
-		{&j.Edges, ranges.Edges("edges", home.Registers, scanPage, func(ctx context.Context, rs []store.SlotEdge, _ *ranges.Totals) error {
+		{&j.Edges, ranges.Edges("edges", home.Registers, scanPage, func(ctx context.Context, rs []store.SlotEdge) error {
 			return replay(ctx, own, home.Region, rs)
 		})},
 	} {

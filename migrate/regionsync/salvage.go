@@ -19,23 +19,21 @@ func (p Promotion) salvage(ctx context.Context, from *tier5.Stores, out *Promote
 		out.LostAfter = theirs.At
 	}
 	for _, t := range followedTables() {
-		for after, more := (*tables.Row)(nil), true; more; more = after != nil {
-			b := tables.Batch{Table: t}
-			_, next, err := tables.Diff(ctx, from.Tables(), p.Home.Tables(), t, after, func(other, own *tables.Row) {
-				if keep := survivor(t, own, other, fresher); keep != own && (keep == nil || own == nil || *keep != *own) {
-					b.Repair(keep, own)
-				}
-			})
-			if err == nil {
-				b.Put, err = withoutErased(ctx, p.Home, t, b.Put)
+		merge := func(b *tables.Batch, other, own *tables.Row) {
+			if keep := survivor(t, own, other, fresher); keep != own && (keep == nil || own == nil || *keep != *own) {
+				b.Repair(keep, own)
 			}
+		}
+		_, err := tables.Sync(ctx, t.Pages(from.Tables(), nil, tables.Page), t.Pages(p.Home.Tables(), nil, tables.Page), t, merge, func(b tables.Batch) (err error) {
+			b.Put, err = withoutErased(ctx, p.Home, t, b.Put)
 			changed := len(b.Put) + len(b.Delete)
-			if out.Rows, after = out.Rows+changed, next; err == nil && p.Execute && changed > 0 {
-				err = p.Home.Tables().Write(ctx, b)
-			}
-			if err != nil {
+			if out.Rows += changed; err != nil || !p.Execute || changed == 0 {
 				return err
 			}
+			return p.Home.Tables().Write(ctx, b)
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil

@@ -16,8 +16,6 @@ import (
 const (
 	// scanPage is how many rows are read at a time.
 	scanPage = 1000
-	// maxSuspects is how many differences are gathered before they are checked again.
-	maxSuspects = 100_000
 )
 
 // Comparison counts the data that one region has and another lacks.
@@ -136,14 +134,7 @@ type suspects[T any] struct {
 }
 
 // add checks a page of rows.
-func (s *suspects[T]) add(ctx context.Context, page []T, t *ranges.Totals) error {
-	if err := s.keepLacking(ctx, page); err != nil || len(s.rows) < maxSuspects {
-		return err
-	}
-	return s.settle(ctx, t)
-}
-
-func (s *suspects[T]) keepLacking(ctx context.Context, rows []T) error {
+func (s *suspects[T]) add(ctx context.Context, rows []T) error {
 	for some := range slices.Chunk(rows, scanPage) {
 		some, err := s.lacking(ctx, some)
 		if err != nil {
@@ -160,7 +151,7 @@ func (s *suspects[T]) settle(ctx context.Context, t *ranges.Totals) error {
 	for pause, last := 100*time.Millisecond, false; len(s.rows) > 0 && !last; pause *= 2 {
 		rows := s.rows
 		s.rows, last = nil, time.Until(end) <= pause
-		if err := cmp.Or(retry.Sleep(ctx, min(pause, time.Until(end))), awaitApplied(ctx, s.to), s.keepLacking(ctx, rows)); err != nil {
+		if err := cmp.Or(retry.Sleep(ctx, min(pause, time.Until(end))), awaitApplied(ctx, s.to), s.add(ctx, rows)); err != nil {
 			return err
 		}
 	}

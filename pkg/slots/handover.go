@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
-	"slices"
 	"time"
 
 	"likectl/pkg/killpoint"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
@@ -216,97 +213,43 @@ func (m *Mover) thaw(ctx context.Context, r *Record) error {
 	})
 }
 
-// digest holds a row count and a checksum per slot.
-type digest [shard.Slots]struct {
-	rows int64
-	sum  uint64
-}
-
-var digestSeed = maphash.MakeSeed()
-
-func (d *digest) add(item likes.Item, row tables.Row) {
-	of := &d[shard.Slot(item)]
-	of.rows++
-	of.sum += maphash.Comparable(digestSeed, row) // a sum is independent of row order
-}
-
-func (d *digest) rows() (n int64) {
-	for _, of := range d {
-		n += of.rows
-	}
-	return n
-}
-
-// differences compares two databases' digests.
-func differences(what string, source, target *digest) (all []Difference) {
-	for s := range source {
-		if a, b := source[s], target[s]; a != b {
-			all = append(all, Difference{Slot: s, What: what, SourceRows: a.rows, TargetRows: b.rows, SourceChecksum: a.sum, TargetChecksum: b.sum})
-		}
-	}
-	return all
-}
-
 // verify compares the frozen source with the copy. It also copies the tallies, which cannot be rebuilt because old
 // events have expired.
 func (h *hold) verify(ctx context.Context) (report Report, err error) {
-	from, to := h.Databases[h.r.Source], h.Databases[h.r.Target]
-	var source, target digest
-	if err := h.counters(ctx, from, &source, to.PutTallies); err != nil {
-		return report, err
+	from, to, found := h.Databases[h.r.Source], h.Databases[h.r.Target], &DifferenceError{}
+	counters := func(db Database) tables.Pager { // a count of 0 may have no row in the other database
+		return pages(db.SlotCounters, &h.r.set, tables.CountRow, store.CellOf, store.KeyOf).Where(func(r tables.Row) bool { return tables.CountOf(r).N != 0 || isTally(&r) })
 	}
-	if err := h.counters(ctx, to, &target, nil); err != nil {
-		return report, err
-	}
-	if h.r.striped() {
-		if err := h.finishCounts(ctx, &source, &target); err != nil {
-			return report, err
+	report.Counters, err = tables.Sync(ctx, counters(from), counters(to), tables.Counters, func(b *tables.Batch, source, target *tables.Row) {
+		if isTally(source) {
+			b.Repair(source, target)
+		} else {
+			found.add(b, source, target)
+		}
+	}, func(b tables.Batch) error {
+		if err := h.freeze(ctx); err != nil {
+			return err
+		}
+		return try(ctx, func() error { return to.PutTallies(ctx, tables.Map(b.Put, tables.CountOf)) })
+	})
+	if err == nil && h.r.striped() {
+		var n int64
+		if n, err = h.copyCounts(ctx, h.r, h.freeze); err == nil {
+			report.Counters, err = report.Counters+n, h.awaitRedo(ctx)
 		}
 	}
-	differ := differences("counters", &source, &target)
-	report.Counters = source.rows()
-	if h.r.Rows <= h.MaxFrozen {
-		var a, b digest
-		if err := h.registers(ctx, from, &a); err != nil {
-			return report, err
-		}
-		if err := h.registers(ctx, to, &b); err != nil {
-			return report, err
-		}
-		differ = append(differ, differences("registers", &a, &b)...)
-		report.Registers = a.rows()
+	if err == nil && h.r.Rows <= h.MaxFrozen {
+		same := func(e likes.Edge) likes.Edge { return e }
+		edges := func(db Database) tables.Pager { return pages(db.SlotEdges, &h.r.set, tables.EdgeRow, same, same) }
+		report.Registers, err = tables.Sync(ctx, edges(from), edges(to), tables.Edges, found.add, func(tables.Batch) error { return h.freeze(ctx) })
 	}
-	if len(differ) > 0 {
-		return report, &DifferenceError{differ}
+	if err == nil && len(found.Differences) > 0 {
+		err = found
 	}
-	return report, nil
+	return report, err
 }
 
-// counters digests a database's counters. It skips zeros, which may have no row
-// in the other database. tallies, if not nil, receives the tallies.
-func (h *hold) counters(ctx context.Context, db Database, d *digest, tallies func(context.Context, []store.Counted) error) error {
-	return walk(ctx, db.SlotCounters, &h.r.set, new(store.Key), h.freeze, func(rows []store.Counted) error {
-		for _, c := range rows {
-			if c.N != 0 {
-				d.add(c.Item, tables.CountRow(c))
-			}
-		}
-		if tallies == nil {
-			return nil
-		}
-		rows = slices.DeleteFunc(rows, func(c store.Counted) bool { return !c.Counter.IsTally() })
-		return try(ctx, func() error { return tallies(ctx, rows) })
-	})
-}
-
-func (h *hold) registers(ctx context.Context, db Database, d *digest) error {
-	return walk(ctx, db.SlotEdges, &h.r.set, new(likes.Edge), h.freeze, func(rows []store.SlotEdge) error {
-		for _, e := range rows {
-			d.add(e.Item, tables.EdgeRow(e))
-		}
-		return nil
-	})
-}
+func isTally(r *tables.Row) bool { return r != nil && tables.CountOf(*r).Counter.IsTally() }
 
 // Cleaned is the result of [Mover.Clean].
 type Cleaned struct {

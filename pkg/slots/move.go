@@ -1,11 +1,13 @@
 package slots
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"likectl/pkg/killpoint"
@@ -99,17 +101,34 @@ type DifferenceError struct{ Differences []Difference }
 
 // Difference describes a slot whose copy differs from the source.
 type Difference struct {
-	Slot                           int
-	What                           string
-	SourceRows, TargetRows         int64
+	Slot int
+	// What is "counters" or "registers". First names the first row that differs.
+	What, First string
+	// SourceRows and TargetRows count the rows without an equal row in the other database.
+	SourceRows, TargetRows int64
+	// Deprecated: rows are compared one by one, so these are 0.
 	SourceChecksum, TargetChecksum uint64
 }
 
+func (e *DifferenceError) add(b *tables.Batch, source, target *tables.Row) {
+	row, what := *cmp.Or(source, target), strings.Replace(b.Table.Name, tables.Edges.Name, "registers", 1)
+	slot := shard.Slot(b.Table.ItemOf(row))
+	i := slices.IndexFunc(e.Differences, func(d Difference) bool { return d.Slot == slot && d.What == what })
+	if i < 0 {
+		i, e.Differences = len(e.Differences), append(e.Differences, Difference{Slot: slot, What: what, First: b.Table.Describe(row)})
+	}
+	if source != nil {
+		e.Differences[i].SourceRows++
+	}
+	if target != nil {
+		e.Differences[i].TargetRows++
+	}
+}
+
 func (e *DifferenceError) Error() string {
-	d := e.Differences[0]
-	return fmt.Sprintf("the copy differs in %d slots, first in the %s of slot %d: %d rows of the source (checksum %016x) and %d of the target (%016x); "+
+	return fmt.Sprintf("the copy differs in %d slots, first in the %s of slot %d (%s); "+
 		"the slots are where they were, and stay announced as moving: `likectl reconcile` finds counters that do not equal their edges, then move again, or give up with --abort",
-		len(e.Differences), d.What, d.Slot, d.SourceRows, d.SourceChecksum, d.TargetRows, d.TargetChecksum)
+		len(e.Differences), e.Differences[0].What, e.Differences[0].Slot, e.Differences[0].First)
 }
 
 // errGone means that records which the copy needs have expired from the log.
@@ -512,9 +531,6 @@ func (m *Mover) follow(ctx context.Context, r *Record) error {
 
 // compare reads every register of the source and writes those that the target lacks or has in an older state.
 func (m *Mover) compare(ctx context.Context, r *Record) error {
-	if r.striped() {
-		return m.copyCounts(ctx, r)
-	}
 	from, to := m.Databases[r.Source], m.Databases[r.Target]
 	err := walk(ctx, from.SlotEdges, &r.set, &r.Edge, m.checkpoint(r), func(rows []store.SlotEdge) error {
 		newer, err := tables.Newer(ctx, rows, func(edges []likes.Edge, at []store.EdgeAt) error {
@@ -525,6 +541,9 @@ func (m *Mover) compare(ctx context.Context, r *Record) error {
 		}
 		return put(ctx, to, newer)
 	})
+	if err == nil && r.striped() { // so that the freeze has to write only the counts that change from now on
+		_, err = m.copyCounts(ctx, r, m.checkpoint(r))
+	}
 	if err != nil {
 		return err
 	}

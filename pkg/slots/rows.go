@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
@@ -30,11 +31,26 @@ func walk[Row, Key any](ctx context.Context, read func(context.Context, *shard.S
 	}
 }
 
+// pages presents a scan of the slots' edges or counters as rows. row and key convert its results, and position is
+// the inverse of key.
+func pages[Row, Key any](read func(context.Context, *shard.Set, Key, int) (store.SlotPage[Row, Key], error), of *shard.Set,
+	row func(Row) tables.Row, key func(Key) likes.Edge, position func(likes.Edge) Key,
+) tables.Pager {
+	return func(ctx context.Context, after *tables.Row) (_ []tables.Row, next *tables.Row, err error) {
+		var page store.SlotPage[Row, Key]
+		at := position(tables.EdgeOf(*cmp.Or(after, &tables.Row{})).Edge) // a counter's key is a prefix of an edge's
+		if err = try(ctx, func() (err error) { page, err = read(ctx, of, at, step); return err }); page.More {
+			next = new(tables.EdgeRow(store.SlotEdge{Edge: key(page.Next)}))
+		}
+		return tables.Map(page.Rows, row), next, err
+	}
+}
+
 // syncPlain copies the slots' rows of the tables that the log does not update. Without a source it deletes them. It
 // returns the number of rows removed.
 func syncPlain(ctx context.Context, from, to Database, of *shard.Set, tick func(context.Context) error) (removed int64, err error) {
 	type plain interface{ Tables() tables.Store }
-	var source tables.Reader = noRows{}
+	var source tables.Pager = tables.NoRows
 	all := tables.All()
 	if _, ok := to.(countDatabase); ok && from == nil {
 		all = append(all, edgeCounts)
@@ -48,26 +64,16 @@ func syncPlain(ctx context.Context, from, to Database, of *shard.Set, tick func(
 		if !writable || !readable && from != nil {
 			return removed, fmt.Errorf("a database has no method Tables, which moving %s needs", t.Name)
 		} else if readable {
-			source = db.Tables()
+			source = t.Pages(db.Tables(), nil, tables.Page)
 		}
-		for after, more := (*tables.Row)(nil), true; more; more = after != nil {
-			b := tables.Batch{Table: t}
-			_, after, err = tables.Diff(ctx, source, target.Tables(), t, after, func(want, has *tables.Row) {
-				if of[shard.Slot(t.ItemOf(*cmp.Or(want, has)))] {
-					b.Repair(want, has)
-				}
-			})
-			if err := errors.Join(err, target.Tables().Write(ctx, b), tick(ctx)); err != nil {
-				return removed, err
-			}
+		moving := func(r tables.Row) bool { return of.Has(t.ItemOf(r)) }
+		_, err := tables.Sync(ctx, source.Where(moving), t.Pages(target.Tables(), nil, tables.Page).Where(moving), t, (*tables.Batch).Repair, func(b tables.Batch) error {
 			removed += int64(len(b.Delete))
+			return errors.Join(target.Tables().Write(ctx, b), tick(ctx))
+		})
+		if err != nil {
+			return removed, err
 		}
 	}
 	return removed, nil
-}
-
-type noRows struct{ tables.Reader }
-
-func (noRows) Scan(context.Context, *tables.Table, *tables.Row, int) ([]tables.Row, error) {
-	return nil, nil
 }

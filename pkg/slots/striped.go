@@ -46,8 +46,8 @@ func (m *Mover) countsOf(database int) countDatabase {
 	return m.Databases[database].(countDatabase) //nolint:forcetypeassert // as Mover.Stripes demands
 }
 
-// walkCounts calls f with every page of a database's set counters in the moving slots.
-func walkCounts(ctx context.Context, db countDatabase, r *Record, tick func(context.Context) error, f func([]store.Counted) error) error {
+// countPages reads a database's set counters in the moving slots. A hot counter is one row, with the sum of its shards.
+func countPages(db countDatabase, r *Record) tables.Pager {
 	read := func(ctx context.Context, of *shard.Set, after store.Key, limit int) (page store.SlotPage[store.Counted, store.Key], err error) {
 		keys, err := db.CountKeys(ctx, after, limit)
 		if err != nil || len(keys) == 0 {
@@ -58,55 +58,20 @@ func walkCounts(ctx context.Context, db countDatabase, r *Record, tick func(cont
 		page.Rows = snap.Counts
 		return page, err
 	}
-	return walk(ctx, read, &r.set, new(store.Key), tick, f)
+	return pages(read, &r.set, func(c store.Counted) tables.Row {
+		return tables.Row{N: [9]int64{int64(c.Counter), int64(c.Item.Type), int64(c.Item.ID), 0, c.N, 1}}
+	}, store.CellOf, store.KeyOf)
 }
 
-// putCounts writes those counts that differ in the target. A hot counter arrives without shards.
-func (m *Mover) putCounts(ctx context.Context, r *Record, counts []store.Counted) error {
+// copyCounts writes the counts that differ in the target, and returns how many it compared.
+func (m *Mover) copyCounts(ctx context.Context, r *Record, tick func(context.Context) error) (int64, error) {
 	to := m.countsOf(r.Target)
-	return try(ctx, func() error {
-		has, err := to.ReadCounts(ctx, store.CountQuery{Topic: r.Topic, Keys: tables.Map(counts, func(c store.Counted) store.Key { return c.Key })})
-		if err != nil {
+	return tables.Sync(ctx, countPages(m.countsOf(r.Source), r), countPages(to, r), edgeCounts, (*tables.Batch).Repair, func(b tables.Batch) error {
+		if err := tick(ctx); err != nil {
 			return err
 		}
-		b := tables.Batch{Table: edgeCounts}
-		for i, c := range counts {
-			if old := has.Counts[i]; old.Version == 0 || old.N != c.N {
-				b.Put = append(b.Put, tables.Row{N: [9]int64{int64(c.Counter), int64(c.Item.Type), int64(c.Item.ID), 0, c.N, 1}})
-			}
-		}
-		return to.Tables().Write(ctx, b)
+		return try(ctx, func() error { return to.Tables().Write(ctx, b) })
 	})
-}
-
-// copyCounts copies the counts before the freeze, so that only changed counts have to be written
-// during the freeze.
-func (m *Mover) copyCounts(ctx context.Context, r *Record) error {
-	err := walkCounts(ctx, m.countsOf(r.Source), r, m.checkpoint(r), func(counts []store.Counted) error { return m.putCounts(ctx, r, counts) })
-	if err != nil {
-		return err
-	}
-	return m.follow(ctx, r)
-}
-
-// finishCounts copies the frozen counts, and adds those of both databases to their digests.
-func (h *hold) finishCounts(ctx context.Context, source, target *digest) error {
-	note := func(d *digest, counts []store.Counted) {
-		for _, c := range counts {
-			d.add(c.Item, tables.CountRow(store.Counted{Key: c.Key, N: c.N}))
-		}
-	}
-	err := walkCounts(ctx, h.countsOf(h.r.Source), h.r, h.freeze, func(counts []store.Counted) error {
-		note(source, counts)
-		return h.putCounts(ctx, h.r, counts)
-	})
-	if err != nil {
-		return err
-	}
-	if err := h.awaitRedo(ctx); err != nil {
-		return err
-	}
-	return walkCounts(ctx, h.countsOf(h.r.Target), h.r, h.freeze, func(counts []store.Counted) error { note(target, counts); return nil })
 }
 
 // awaitRedo waits until the source's aggregators have written and cleared the frozen partitions' redo records.

@@ -71,7 +71,8 @@ type checkpoint struct {
 	Done   bool
 }
 
-const saveEvery = time.Second
+// A checkpoint is saved after saveEvery, or after maxUnsettled rows, which bounds the memory for deferred work.
+const saveEvery, maxUnsettled = time.Second, 100_000
 
 // Run finishes all ranges and returns their totals, including those of earlier runs.
 func (r Runner) Run(ctx context.Context, w Work) (sum Totals, err error) {
@@ -93,14 +94,14 @@ func (r Runner) finish(ctx context.Context, w Work, n int) (Totals, error) {
 	var at checkpoint
 	err := r.Checkpoints.Load(ctx, name, &at)
 	r.Resumed(at.Rows)
-	for due := time.Now().Add(saveEvery); err == nil && !at.Done; {
+	for due, saved := time.Now().Add(saveEvery), at.Rows; err == nil && !at.Done; {
 		before := at.Rows
 		if at.Cursor, err = w.Page(ctx, n, at.Cursor, &at.Totals); err != nil {
 			break
 		}
-		if at.Done = at.Cursor == nil; at.Done || time.Now().After(due) {
+		if at.Done = at.Cursor == nil; at.Done || time.Now().After(due) || at.Rows-saved >= maxUnsettled {
 			began := time.Now()
-			err = r.save(ctx, w, name, &at)
+			saved, err = at.Rows, r.save(ctx, w, name, &at)
 			due = time.Now().Add(max(saveEvery, 2*time.Since(began))) // settling may wait for a log
 		}
 		if err == nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // Edges returns the work that passes every page of a store's edges to f, without those of erased users.
-func Edges(name string, s tables.EdgeScanner, limit int, f func(context.Context, []store.SlotEdge, *Totals) error) Work {
+func Edges(name string, s tables.EdgeScanner, limit int, f func(context.Context, []store.SlotEdge) error) Work {
 	return Work{Name: name, Ranges: 1, Page: func(ctx context.Context, _ int, cursor []byte, t *Totals) ([]byte, error) {
 		rs, next, err := s.Scan(ctx, cursor, limit)
 		if err != nil {
@@ -19,7 +19,7 @@ func Edges(name string, s tables.EdgeScanner, limit int, f func(context.Context,
 		}
 		rs = slices.DeleteFunc(rs, func(r store.SlotEdge) bool { return r.Clock == store.Gone })
 		t.Rows += int64(len(rs))
-		return next, f(ctx, rs, t)
+		return next, f(ctx, rs)
 	}}
 }
 

@@ -5,21 +5,51 @@ import (
 	"slices"
 )
 
+// Pager reads the rows after a key, in key order. The first key is nil, and so is the one after the
+// last page. A page may be empty although more follow.
+type Pager func(ctx context.Context, after *Row) (rows []Row, next *Row, err error)
+
+// NoRows is the [Pager] of an empty table.
+func NoRows(context.Context, *Row) ([]Row, *Row, error) { return nil, nil, nil }
+
+// Pages reads a store's table up to and including the key last, or to its end if that is nil.
+func (t *Table) Pages(r Reader, last *Row, limit int) Pager {
+	return func(ctx context.Context, after *Row) (rows []Row, next *Row, err error) {
+		rows, err = r.Scan(ctx, t, after, limit)
+		if rows = t.through(rows, last); len(rows) == limit {
+			next = new(t.Key(rows[limit-1]))
+		}
+		return rows, next, err
+	}
+}
+
+func (t *Table) through(rows []Row, last *Row) []Row {
+	return slices.DeleteFunc(rows, func(r Row) bool { return last != nil && t.Compare(r, *last) > 0 })
+}
+
+// Where returns the pages with only the rows that meet a condition.
+func (p Pager) Where(keep func(Row) bool) Pager {
+	return func(ctx context.Context, after *Row) ([]Row, *Row, error) {
+		rows, next, err := p(ctx, after)
+		return slices.DeleteFunc(rows, func(r Row) bool { return !keep(r) }), next, err
+	}
+}
+
 // Diff compares the next page of a table in two stores. It calls differ for each key whose rows are
 // not equal, with nil for a missing row. It returns how many rows of the source it compared, and
 // the key after which to continue, which is nil at the end.
-func Diff(ctx context.Context, from, to Reader, t *Table, after *Row, differ func(source, target *Row)) (n int, next *Row, err error) {
+func Diff(ctx context.Context, from, to Pager, t *Table, after *Row, differ func(source, target *Row)) (n int, next *Row, err error) {
 	var sides [2][]Row
-	for i, r := range []Reader{from, to} {
-		if sides[i], err = r.Scan(ctx, t, after, Page); err != nil {
+	for i, read := range []Pager{from, to} {
+		var end *Row
+		if sides[i], end, err = read(ctx, after); err != nil {
 			return 0, nil, err
 		}
-		if len(sides[i]) == Page && (next == nil || t.Compare(sides[i][Page-1], *next) < 0) {
-			next = new(t.Key(sides[i][Page-1]))
+		if end != nil && (next == nil || t.Compare(*end, *next) < 0) {
+			next = end
 		}
 	}
-	beyond := func(r Row) bool { return next != nil && t.Compare(r, *next) > 0 }
-	source, target := slices.DeleteFunc(sides[0], beyond), slices.DeleteFunc(sides[1], beyond)
+	source, target := t.through(sides[0], next), t.through(sides[1], next)
 	for n = len(source); len(source) > 0 || len(target) > 0; {
 		switch {
 		case len(target) == 0 || len(source) > 0 && t.Compare(source[0], target[0]) < 0:
@@ -45,4 +75,26 @@ func (b *Batch) Repair(source, target *Row) {
 	} else {
 		b.Delete = append(b.Delete, *target)
 	}
+}
+
+// Sync compares a whole table and writes a batch for each page. differ fills the batch; [Batch.Repair]
+// makes the target an exact copy. Sync returns how many rows the source has.
+func Sync(ctx context.Context, from, to Pager, t *Table, differ func(b *Batch, source, target *Row), write func(Batch) error) (rows int64, err error) {
+	for after, more := (*Row)(nil), true; more && err == nil; more = after != nil {
+		b, n := Batch{Table: t}, 0
+		if n, after, err = Diff(ctx, from, to, t, after, func(source, target *Row) { differ(&b, source, target) }); err == nil {
+			rows, err = rows+int64(n), write(b)
+		}
+	}
+	return rows, err
+}
+
+// ByKey reads the rows that a store has for the distinct keys of some rows.
+func ByKey(ctx context.Context, db Reader, t *Table, rows []Row) (map[Row]*Row, error) {
+	found, err := db.Get(ctx, t, Map(rows, t.Key))
+	byKey := make(map[Row]*Row, len(found))
+	for i, r := range found {
+		byKey[t.Key(r)] = &found[i]
+	}
+	return byKey, err
 }

@@ -39,18 +39,28 @@ func Replay(e store.SlotEdge) likes.Mutation {
 	return m
 }
 
-// Newer returns the edges whose replay would change another store. get reads that store's state.
-func Newer(ctx context.Context, rs []store.SlotEdge, get func([]likes.Edge, []store.EdgeAt) error) (newer []store.SlotEdge, err error) {
+// Lookup calls f with each edge and its state in a store, which get reads. It skips erased users.
+func Lookup(ctx context.Context, rs []store.SlotEdge, get func([]likes.Edge, []store.EdgeAt) error, f func(r store.SlotEdge, has likes.Register)) error {
 	for some := range slices.Chunk(rs, likes.MaxRead) {
 		edges, has := Map(some, func(r store.SlotEdge) likes.Edge { return r.Edge }), make([]store.EdgeAt, len(some))
 		if err := retry.Do(ctx, func() error { return get(edges, has) }); err != nil {
-			return nil, err
+			return err
 		}
 		for i, r := range some {
-			if _, changes := has[i].Replay(r.Liked, min(r.Clock, likes.MaxClock), r.LikedAt); changes && !has[i].Erased {
-				newer = append(newer, r)
+			if !has[i].Erased {
+				f(r, has[i].Register)
 			}
 		}
 	}
-	return newer, nil
+	return nil
+}
+
+// Newer returns the edges whose replay would change another store. get reads that store's state.
+func Newer(ctx context.Context, rs []store.SlotEdge, get func([]likes.Edge, []store.EdgeAt) error) (newer []store.SlotEdge, err error) {
+	err = Lookup(ctx, rs, get, func(r store.SlotEdge, has likes.Register) {
+		if _, changes := has.Replay(r.Liked, min(r.Clock, likes.MaxClock), r.LikedAt); changes {
+			newer = append(newer, r)
+		}
+	})
+	return newer, err
 }
