@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"likectl/pkg/config"
+	"likectl/pkg/ladder"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
@@ -111,8 +113,7 @@ func (p *process) openStores(tb testing.TB, cfg config.Config) {
 	s.Engine, s.Ends, s.Registers, s.RegistersFound = tiers.Postgres, s.Log.Bounds, edges, true
 }
 
-// start opens a process, until close or the end of the test. Its backends are not probed: on a busy
-// machine probes time out, and outages are tested with fleets.
+// start opens a process, until close or the end of the test.
 func start(tb testing.TB, cfg config.Config, o tiers.Options, wrap ...func(*tiers.Stores)) *process {
 	tb.Helper()
 	p, ctx := &process{}, context.WithoutCancel(tb.Context())
@@ -126,7 +127,19 @@ func start(tb testing.TB, cfg config.Config, o tiers.Options, wrap ...func(*tier
 	p.Tier, err = tiers.Open(ctx, cfg, p.stores, o)
 	require.NoError(tb, err)
 	p.opened.Push("tier", p.Close)
+	p.opened.Go(ctx, "probes", p.probeOpenBreakers)
 	return p
+}
+
+// probeOpenBreakers probes the backends that a busy machine has made look down, since only a probe closes
+// a circuit breaker. It leaves the others alone, because their probes could time out too.
+func (p *process) probeOpenBreakers(ctx context.Context) {
+	for retry.Sleep(ctx, 100*time.Millisecond) == nil {
+		down := slices.DeleteFunc(slices.Clone(p.Backends), (*ladder.Backend).Up)
+		if l, err := ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Log: quiet}, down...); err == nil {
+			_ = l.Close(ctx) // Start has probed once
+		}
+	}
 }
 
 func (p *process) close(ctx context.Context) error { return p.opened.Close(ctx, quiet) }

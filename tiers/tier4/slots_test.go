@@ -117,6 +117,9 @@ func TestSlotsMoveAlthoughTheMoverStallsOrDies(t *testing.T) {
 			return nil
 		}
 		require.NoError(t, execute(ctx, cfg, post(2), "update likectl_slots set changed_at = now() - interval '1 hour'"))
+		for target := p.Backends[1]; target.Up(); { // as when windows time out behind the switch
+			_ = target.Do(ctx, func(context.Context) error { return likes.ErrUnavailable })
+		}
 		return errors.Join(retry.Sleep(ctx, 1500*time.Millisecond), errKilled)
 	})
 	// Its switch arrives after the source has been thawed.
