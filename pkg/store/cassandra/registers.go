@@ -188,33 +188,3 @@ func (s *Store) DropUser(ctx context.Context, c likes.Counter, user likes.UserID
 		return on.ExecuteBatch(batch)
 	})
 }
-
-// Scan implements [store.Registers]; the cursor is the driver's paging state.
-func (s *Store) Scan(ctx context.Context, cursor []byte, limit int) (rs []store.SlotEdge, next []byte, err error) {
-	err = s.do(ctx, "scan edges", likes.ErrUnavailable, 1, func(ctx context.Context, on *gocql.Session, _ int) (err error) {
-		rows := on.Query(registerColumns + "user_likes").WithContext(ctx).PageSize(limit).PageState(cursor).Iter()
-		next = append([]byte(nil), rows.PageState()...)
-		rs, err = collect(rows)
-		return err
-	})
-	return rs, next, err
-}
-
-// ScanItems implements [store.Registers] in the order of the partitions' tokens.
-func (s *Store) ScanItems(ctx context.Context, after store.Key, limit int) (keys []store.Key, err error) {
-	const partition = "counter, item_type, item_id, stripe"
-	cql, args := "SELECT DISTINCT "+partition+" FROM item_likes", []any(nil)
-	if whole, stripe := after.Whole(); after != (store.Key{}) {
-		cql, args = cql+" WHERE token("+partition+") > token(?, ?, ?, ?)", itemArgs(whole, stripe)
-	}
-	err = s.do(ctx, "scan items", likes.ErrUnavailable, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
-		rows := on.Query(cql+" LIMIT ?", append(args, limit)...).WithContext(ctx).Iter()
-		var k store.Key
-		keys = nil
-		for stripe := 0; rows.Scan((*int16)(&k.Counter), (*int16)(&k.Item.Type), (*int64)(&k.Item.ID), &stripe); {
-			keys = append(keys, k.Shard(stripe))
-		}
-		return rows.Close()
-	})
-	return keys, err
-}

@@ -43,7 +43,7 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.
 		return a, likes.Errorf(likes.ErrInvalid, "an audit of %d counters, want 1 or more", limit)
 	}
 	if _, stripe := after.Whole(); after == registersFirst || stripe >= 0 {
-		return s.auditUncounted(ctx, after, limit)
+		return s.AuditUncounted(ctx, s.cfg.Registers, after, limit)
 	}
 	keys, err := s.keysAfter(ctx, after, limit)
 	if err != nil {
@@ -56,13 +56,17 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.
 	return a, err
 }
 
-// auditUncounted scans the next Cassandra partitions for items that have edges but no counter.
-func (s *Store) auditUncounted(ctx context.Context, after store.Key, limit int) (a store.Audit, err error) {
+// EdgeRegisters returns the edge store.
+func (s *Store) EdgeRegisters() store.Registers { return s.cfg.Registers }
+
+// AuditUncounted scans the next Cassandra partitions of r, which may be a part of the edge store, for
+// items that have edges but no counter.
+func (s *Store) AuditUncounted(ctx context.Context, r store.Registers, after store.Key, limit int) (a store.Audit, err error) {
 	if after == registersFirst {
 		after = store.Key{}
 	}
 	var stripes []store.Key
-	err = s.ledgers[0].ask(ctx, func(ctx context.Context, r store.Registers) (err error) {
+	err = s.ledgers[0].ask(ctx, func(ctx context.Context, _ store.Registers) (err error) {
 		stripes, err = r.ScanItems(ctx, after, limit)
 		return err
 	})
