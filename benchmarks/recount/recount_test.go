@@ -15,14 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/cmd/app"
 	"likectl/cmd/imports"
 	"likectl/cmd/schema"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/writepath"
 	containers "likectl/testcontainers"
 )
 
@@ -158,7 +157,7 @@ func compare(t *testing.T, data, path string) {
 	require.NoError(t, err)
 	types, err := cfg.ItemTypes()
 	require.NoError(t, err)
-	tier, err := app.OpenTier(t.Context(), cfg, app.Quiet(), writepath.Hooks{})
+	tier, err := installation.OpenTier(t.Context(), cfg, installation.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, tier.Close(context.Background())) }()
 	var items []likes.Item

@@ -3,35 +3,26 @@ package app
 import (
 	"context"
 	"errors"
-	"log/slog"
 
-	"likectl/cmd/cli"
 	"likectl/pkg/abuse"
-	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/telemetry"
+	"likectl/pkg/usage"
 	"likectl/pkg/visibility"
 )
 
-// openGuard returns the abuse guard, or nil if no rule is configured. It runs before any store is opened, because exit
-// code 2 promises that nothing changed.
-func openGuard(ctx context.Context, cfg config.Config, metrics *telemetry.Metrics, log *slog.Logger) (*abuse.Guard, error) {
-	c := cfg.Guard()
+// openGuard opens the abuse guard, if any rule is configured.
+func (s *Server) openGuard(ctx context.Context) (err error) {
+	c := s.cfg.Guard()
 	if c.Empty() {
-		return nil, nil //nolint:nilnil // no guard is no error
+		return nil
 	}
-	types, err := cfg.ItemTypes()
-	if err != nil {
-		return nil, err
+	s.metrics.Abuse(abuse.Reasons(), abuse.Results())
+	c.Types, c.TextUsers, c.Log = s.types, s.cfg.IDs.Text().Users, s.log
+	c.Hooks = abuse.Hooks{Refused: s.metrics.AbuseRefused, Scored: s.metrics.Scored, Read: s.metrics.AbuseRead}
+	if s.guard, err = abuse.Open(ctx, c); err == nil {
+		s.opened.Push("guard against abuse", s.guard.Close)
 	}
-	metrics.Abuse(abuse.Reasons(), abuse.Results())
-	c.Types, c.TextUsers, c.Log = types, cfg.IDs.Text().Users, log
-	c.Hooks = abuse.Hooks{Refused: metrics.AbuseRefused, Scored: metrics.Scored, Read: metrics.AbuseRead}
-	g, err := abuse.Open(ctx, c)
-	if errors.Is(err, likes.ErrInvalid) {
-		err = cli.WithCode(cli.Usage, err)
-	}
-	return g, err
+	return usage.Mark(err)
 }
 
 // ownersFrom returns a lookup of items' owners. It only gets items that the caller may see, so an

@@ -7,7 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/internal/collect"
+	"likectl/migrate/installation"
+	"likectl/migrate/installation/collect"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -23,9 +24,9 @@ func TestCollectKeepsEveryIDThatIsInUse(t *testing.T) {
 		var cfg config.Config
 		t.Run("fill tier "+setup, func(t *testing.T) {
 			s := serveText(t, setup, settings)[0]
-			ctx, ann, db := t.Context(), caller{t, s, "ann"}, s.tier().tables()[0]
+			ctx, ann, db := t.Context(), caller{t, s, "ann"}, s.tier().Tables()[0]
 			old := func(name string, counter likes.Counter, n int64) { // its event ids have expired
-				id, err := Key(ctx, s.tier().ids, ids.Items, ids.Create, likes.ItemID(0), name)
+				id, err := installation.Key[likes.ItemID](ctx, s.tier().Codec, ids.Items, ids.Create, name)
 				require.NoError(t, err)
 				row := tables.CountRow(store.Counted{Key: store.Key{Counter: counter, Item: likes.Item{Type: 1, ID: id}}, N: n})
 				require.NoError(t, db.Write(ctx, tables.Batch{Table: tables.Counters, Put: []tables.Row{row}}))
@@ -41,7 +42,7 @@ func TestCollectKeepsEveryIDThatIsInUse(t *testing.T) {
 			cfg = s.cfg
 		})
 		run := func(maxViews int64, dryRun bool) collect.Summary {
-			sum, err := CollectIDs(t.Context(), cfg, collect.Options{MaxViews: maxViews, DryRun: dryRun, Read: func(int) {}})
+			sum, err := installation.CollectIDs(t.Context(), cfg, collect.Options{MaxViews: maxViews, DryRun: dryRun, Read: func(int) {}})
 			require.NoError(t, err)
 			return sum
 		}

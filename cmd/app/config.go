@@ -1,120 +1,105 @@
 package app
 
 import (
-	"errors"
-	"log/slog"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/migrate/sides"
+	"likectl/pkg/adminapi"
 	"likectl/pkg/config"
-	"likectl/pkg/likes"
+	"likectl/pkg/usage"
 )
 
-// StoreFlags are a command's configuration file and the flags that override it.
-type StoreFlags struct {
-	File string
-	// overrides maps keys of the configuration to flags that set them.
-	overrides map[string]*pflag.Flag
+// flagKeys maps the flags that override the configuration to their keys.
+var flagKeys = map[string]string{
+	"data": "data", "embedded": "embedded", "dsn": "postgres.dsn", "region": "region",
+	"tier": "tier", "listen": "listen", "admin-listen": "admin_listen", "roles": "roles", "demo": "demo",
 }
 
-// AddStoreFlags adds -c, --data, --embedded and --dsn to a command.
-func AddStoreFlags(cmd *cobra.Command) *StoreFlags {
-	f := &StoreFlags{overrides: make(map[string]*pflag.Flag)}
+// AddStoreFlags adds -c, --data, --embedded, --dsn and --region to a command and its subcommands.
+func AddStoreFlags(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
-	flags.StringVarP(&f.File, "config", "c", "", "configuration file, such as configs/tier1.yaml")
-	d := config.Default()
-	flags.String("data", d.Data, "data folder: holds the secret, the spool and the embedded database")
+	flags.StringP("config", "c", "", "configuration file, such as configs/tier1.yaml")
+	flags.String("data", config.Default().Data, "data folder: holds the secret, the spool and the embedded database")
 	flags.Bool("embedded", false, "store the likes in SQLite in the data folder, even with -c or --tier")
 	flags.String("dsn", "", "Postgres connection string; prefer LIKECTL_POSTGRES_DSN, flags are visible to other users")
 	flags.String("region", "", "at tier 5: the region to work in")
-	f.Override("region", flags.Lookup("region"))
-	f.Override("data", flags.Lookup("data"))
-	f.Override("embedded", flags.Lookup("embedded"))
-	f.Override("postgres.dsn", flags.Lookup("dsn"))
-	return f
 }
 
-// Override makes a flag, if it is given, override a key.
-func (f *StoreFlags) Override(key string, flag *pflag.Flag) { f.overrides[key] = flag }
-
 // AddServeFlags adds the flags that only a server takes.
-func AddServeFlags(cmd *cobra.Command, f *StoreFlags) {
+func AddServeFlags(cmd *cobra.Command) {
 	d := config.Default()
 	set := cmd.PersistentFlags()
 	set.Int("tier", d.Tier, "architecture {1|2|3|4|5}")
 	set.String("listen", d.Listen, "address of the API")
 	set.String("admin-listen", d.AdminListen, "loopback address of metrics, profiles and the admin API")
 	set.String("roles", strings.Join(d.Roles, ","), "roles of this instance, a list of api, aggregator (from tier 3 on) and reconciler")
-	for key, name := range map[string]string{"tier": "tier", "listen": "listen", "admin_listen": "admin-listen", "roles": "roles"} {
-		f.Override(key, set.Lookup(name))
+}
+
+// AdminUsage is the help text of --admin.
+const AdminUsage = "run through the server with this admin listener, such as http://127.0.0.1:9090; the token is made from the secret in --data"
+
+// UseTarget is [UseStores] for a command that can also work through a running server.
+func UseTarget(cmd *cobra.Command, at *installation.Target) {
+	UseStores(cmd, &at.Config)
+	cmd.PersistentFlags().StringVar(&at.Admin, "admin", "", AdminUsage)
+}
+
+// UseStores adds the store flags. Before the command or a subcommand runs, it loads cfg and checks that it names a store.
+func UseStores(cmd *cobra.Command, cfg *config.Config) {
+	AddStoreFlags(cmd)
+	UseConfig(cmd, cfg, func(cmd *cobra.Command) error { return CheckStores(cmd, *cfg) })
+}
+
+// UseServer is for a command that needs a running server. --admin defaults to the configuration's listener.
+func UseServer(cmd *cobra.Command, at *installation.Target) {
+	cmd.Flags().StringVar(&at.Admin, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener; with -c, that of the file")
+	UseConfig(cmd, &at.Config, func(cmd *cobra.Command) (err error) {
+		if !cmd.Flags().Changed("admin") {
+			at.Admin = "http://" + at.Config.AdminListen
+		} else if at.Admin, err = adminapi.BaseURL(at.Admin); err != nil {
+			return cli.Usagef("--admin: %w", err)
+		}
+		return CheckStores(cmd, at.Config)
+	})
+}
+
+// UseConfig loads cfg before the command or a subcommand runs, and then calls check unless it is nil.
+func UseConfig(cmd *cobra.Command, cfg *config.Config, check func(*cobra.Command) error) {
+	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if *cfg, err = config.Load(Sources(cmd)); err == nil && check != nil {
+			err = check(cmd)
+		}
+		if err == nil {
+			cfg.Counters.Declare()
+		}
+		return usage.Mark(err)
 	}
 }
 
-// Load returns the configuration of a command that opens its store. Its errors
-// carry the exit code 2.
-func (f *StoreFlags) Load() (config.Config, error) {
-	cfg, err := f.LoadAny()
-	if err == nil {
-		tier := f.overrides["tier"]
-		err = sides.CheckBackends(cfg, f.File != "" || tier != nil && tier.Changed)
-	}
-	return cfg, asUsage(err)
-}
-
-// LoadFor is Load for a command that asks the running server at a URL instead,
-// unless the URL is empty. Then no store is needed, and naming one is a mistake.
-func (f *StoreFlags) LoadFor(admin string) (config.Config, error) {
-	if admin == "" {
-		return f.Load()
-	}
-	for _, key := range []string{"postgres.dsn", "embedded"} {
-		if flag := f.overrides[key]; flag.Changed {
-			return config.Config{}, cli.Usagef("--admin and --%s exclude each other: the server has its store", flag.Name)
+// Sources returns a command's configuration file and the keys that its flags override.
+func Sources(cmd *cobra.Command) (file string, overrides map[string]any) {
+	overrides = map[string]any{}
+	for name, key := range flagKeys {
+		if cmd.Flags().Changed(name) {
+			overrides[key] = cmd.Flag(name).Value.String()
 		}
 	}
-	return f.LoadAny()
+	return cmd.Flag("config").Value.String(), overrides
 }
 
-// LoadAny returns the configuration without checking which stores it selects.
-func (f *StoreFlags) LoadAny() (config.Config, error) {
-	cfg, err := config.Load(f.File, f.given())
-	if err == nil {
-		cfg.Counters.Declare()
+// CheckStores refuses an ambiguous choice of store. With --admin no store is needed, and naming one is a mistake.
+func CheckStores(cmd *cobra.Command, cfg config.Config) error {
+	if admin, _ := cmd.Flags().GetString("admin"); admin == "" {
+		return sides.CheckBackends(cfg, cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("tier"))
 	}
-	return cfg, asUsage(err)
-}
-
-// Explain returns the configuration, valid or not, and where its values are
-// from. Its errors carry the exit code 2.
-func (f *StoreFlags) Explain() (*config.Explained, error) {
-	e, err := config.Explain(f.File, f.given())
-	return e, asUsage(err)
-}
-
-// given are the keys that flags override.
-func (f *StoreFlags) given() map[string]any {
-	given := make(map[string]any)
-	for key, flag := range f.overrides {
-		if flag.Changed {
-			given[key] = flag.Value.String()
+	for _, name := range []string{"dsn", "embedded"} {
+		if cmd.Flags().Changed(name) {
+			return cli.Usagef("--admin and --%s exclude each other: the server has its store", name)
 		}
 	}
-	return given
-}
-
-func asUsage(err error) error {
-	if errors.Is(err, likes.ErrInvalid) {
-		return cli.WithCode(cli.Usage, err)
-	}
-	return err
-}
-
-// Quiet is the logger of commands that print their own results: warnings only.
-func Quiet() *slog.Logger {
-	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/migrate/installation"
 	"likectl/pkg/export"
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
@@ -21,7 +22,7 @@ func TestCountersBelongToAService(t *testing.T) {
 	for _, s := range []*Server{serve("1", 20, 21), serve("4", 22, 20), serve("1", 23, 22)} {
 		ann := caller{t, s, "ann"}
 		ann.write("POST", "/v1/like", post("a", `"counter":"up"`))
-		require.NoError(t, With(ctx, s.cfg, "http://"+s.AdminAddr(), func(in *Installation) error {
+		require.NoError(t, installation.Target{Config: s.cfg, Admin: "http://" + s.AdminAddr()}.With(ctx, installation.Options{}, func(in *installation.Installation) error {
 			from, _ := in.Item(ctx, ids.Create, "post:a")
 			into, _ := in.Item(ctx, ids.Create, "post:b")
 			moved, err := in.MergeItems(ctx, itemmerge.Request{From: from, Into: into})
@@ -29,7 +30,7 @@ func TestCountersBelongToAService(t *testing.T) {
 			require.Contains(t, moved, itemmerge.Moved{Counter: "up", Added: 1})
 
 			var file bytes.Buffer
-			work, err := export.New(in.Walker, &file, export.Config{Format: export.CSV, Types: in.Types, IDs: s.tier().ids})
+			work, err := export.New(in.Walker, &file, export.Config{Format: export.CSV, Types: in.Types, IDs: s.tier().Codec})
 			require.NoError(t, err)
 			_, err = work.Run(ctx)
 			require.Regexp(t, `\n"ann",post,"b",.*,up\n$`, file.String())

@@ -13,10 +13,10 @@ func TestAnItemStaysPrivateThroughACutoverAndARollback(t *testing.T) {
 	s := serveText(t, "1", map[string]any{"visibility.cache": "1m"})[0]
 	do := func(q migrate.Request) {
 		q.Execute = true
-		_, err := s.migrate(t.Context(), q)
+		_, err := s.host.Migrate(t.Context(), q)
 		require.NoError(t, err)
 		require.Eventually(t, func() bool {
-			status, err := s.migrate(t.Context(), migrate.Request{Action: migrate.ActionStatus})
+			status, err := s.host.Migrate(t.Context(), migrate.Request{Action: migrate.ActionStatus})
 			return err == nil && status.Arrived()
 		}, 2*time.Minute, 20*time.Millisecond)
 	}

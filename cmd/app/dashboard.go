@@ -5,10 +5,11 @@ import (
 	"os"
 	"path/filepath"
 
-	"likectl/cmd/cli"
 	"likectl/migrate"
+	"likectl/migrate/installation"
 	"likectl/pkg/dashboard"
 	"likectl/pkg/telemetry"
+	"likectl/pkg/usage"
 )
 
 // startDashboard starts to record the history that the dashboard shows.
@@ -16,12 +17,12 @@ func (s *Server) startDashboard(ctx context.Context) *dashboard.Dashboard {
 	host, _ := os.Hostname() // it is only shown
 	version := telemetry.ReadBuild().Version
 	d := dashboard.New(s.metrics.Gatherer(), func() dashboard.Instance {
-		serving := s.host.serving.Load()
-		cfg := serving.tier.cfg
+		serving := s.host.Serving()
+		cfg := serving.Tier.Config
 		in := dashboard.Instance{
-			Host: host, Version: version, Architecture: serving.tier.Service.Contract().Name, Tier: cfg.Tier, Roles: s.cfg.Roles,
-			Region: cfg.Region, Regions: serving.tier.regionNames(), Migration: migrationOf(s.node.Record()), Status: serving.ladder.Status(),
-			Admin: "http://" + s.cfg.AdminListen, Data: shellPath(s.cfg.Data), Changes: records(s.cfg),
+			Host: host, Version: version, Architecture: serving.Tier.Service.Contract().Name, Tier: cfg.Tier, Roles: s.cfg.Roles,
+			Region: cfg.Region, Regions: serving.Tier.RegionNames(), Migration: migrationOf(s.host.Node.Record()), Status: serving.Ladder.Status(),
+			Admin: "http://" + s.cfg.AdminListen, Data: shellPath(s.cfg.Data), Changes: installation.RecordsChanges(s.cfg),
 		}
 		in.Store = "--data " + in.Data
 		if file := cfg.File(); file != "" {
@@ -41,7 +42,7 @@ func shellPath(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {
 		path = abs
 	}
-	return cli.Quoted(path)
+	return usage.Quoted(path)
 }
 
 func migrationOf(r *migrate.Record) *dashboard.Migration {

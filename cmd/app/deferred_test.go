@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -31,10 +32,10 @@ func TestLikesWaitForTheDictionary(t *testing.T) {
 			c, ann := caller{t, s, "backend"}, caller{t, s, "ann"}
 			elsewhere := s.cfg // so that the server has not cached the user
 			elsewhere.Postgres.DSN = config.Secret(dsn)
-			command, err := OpenExisting(t.Context(), elsewhere)
+			command, err := installation.OpenTier(t.Context(), elsewhere, installation.Options{})
 			require.NoError(t, err)
 			defer func() { require.NoError(t, command.Close(t.Context())) }()
-			require.Eventually(t, s.host.serving.Load().visibility.Unrestricted, time.Minute, 20*time.Millisecond)
+			require.Eventually(t, s.host.Serving().Visibility.Unrestricted, time.Minute, 20*time.Millisecond)
 
 			proxy.Down(t)
 			ann.until("202 ", "POST", "/v1/like", post("new"))
@@ -42,13 +43,12 @@ func TestLikesWaitForTheDictionary(t *testing.T) {
 				ann.until("202 ", "POST", "/v1/like", `{"item_type":"post","item_id":"new","counter":"`+vote+`"}`)
 			}
 			c.as(erased).until("202 ", "POST", "/v1/like", post("new"))
-			user, err := Key(t.Context(), command.ids, ids.Users, ids.Create, likes.UserID(0), erased)
+			user, err := installation.Key[likes.UserID](t.Context(), command.Codec, ids.Users, ids.Create, erased)
 			require.NoError(t, err)
 			eraseUser(t, command.Erasures, user)
 			proxy.Up(t)
 
-			require.NoError(t, s.tier().awaitSpool(t.Context()))
-			require.NoError(t, s.tier().awaitLog(t.Context()))
+			require.NoError(t, s.tier().Barrier(t.Context()))
 			c.until(`{"likes":1,"up":0,"down":1}`, "GET", "/v1/count?item_type=post&item_id=new&counter_types=likes,up,down", "")
 			c.until(`"user_id":"ann"`, "GET", "/v1/likers?item_type=post&item_id=new", "")
 			require.Eventually(t, func() bool {

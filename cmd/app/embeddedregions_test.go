@@ -46,5 +46,5 @@ func TestARegionStartsIfItsPortIsTakenWhileItOpens(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- all.Serve(t.Context()) }()
 	t.Cleanup(func() { require.NoError(t, <-ended) })
-	require.NotEqual(t, portAfter(wanted, 1), serversOf(all)[1].Addr())
+	require.NotEqual(t, portAfter(wanted, 1), all.regions()[1].Addr())
 }

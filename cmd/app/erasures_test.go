@@ -8,11 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/logtest"
-	"likectl/pkg/writepath"
 )
 
 // A server resumes an interrupted erasure, can be stopped during it, and logs only the user's hash.
@@ -20,14 +19,14 @@ func TestServer_FinishesErasuresThatBrokeOff(t *testing.T) {
 	cfg := config.Default()
 	cfg.Data, cfg.Listen, cfg.AdminListen = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
 	const user, rows = likes.UserID(7_431_765_002), 300
-	withTier := func(do func(*app.Tier)) {
-		tier, err := app.OpenTier(t.Context(), cfg, app.Quiet(), writepath.Hooks{})
+	withTier := func(do func(*installation.Tier)) {
+		tier, err := installation.OpenTier(t.Context(), cfg, installation.Options{Create: true, Register: true, KeepBacklog: true})
 		require.NoError(t, err)
 		do(tier)
 		require.NoError(t, tier.Close(t.Context()))
 	}
 	var hash string
-	withTier(func(tier *app.Tier) {
+	withTier(func(tier *installation.Tier) {
 		ms := make([]likes.Mutation, rows)
 		for i := range ms {
 			ms[i] = likes.Mutation{Op: likes.Set, Edge: likes.Edge{
@@ -52,7 +51,7 @@ func TestServer_FinishesErasuresThatBrokeOff(t *testing.T) {
 	cfg.Erase.MaxRate = 1 // for 300 rows: it is stopped long before
 	serve(nil)
 	require.NotContains(t, log.String(), "finished an erasure")
-	withTier(func(tier *app.Tier) {
+	withTier(func(tier *installation.Tier) {
 		left, err := tier.People.Remains(t.Context(), user)
 		require.NoError(t, err)
 		require.True(t, left.Any())
@@ -62,7 +61,7 @@ func TestServer_FinishesErasuresThatBrokeOff(t *testing.T) {
 	serve(func() bool { return strings.Contains(log.String(), "no erasure is left unfinished") })
 	require.Contains(t, log.String(), "user_hash="+hash)
 	require.NotContains(t, log.String(), "7431765002")
-	withTier(func(tier *app.Tier) {
+	withTier(func(tier *installation.Tier) {
 		left, err := tier.People.Remains(t.Context(), user)
 		require.NoError(t, err)
 		require.False(t, left.Any())

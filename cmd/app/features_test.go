@@ -141,7 +141,7 @@ func checkNewNames(home, far caller) {
 }
 
 func requireNoName(c caller, names ...string) {
-	require.NoError(c.t, tables.Walk(c.t.Context(), c.s.tier().tables()[0], tables.TextIDs, func(rows []tables.Row) error {
+	require.NoError(c.t, tables.Walk(c.t.Context(), c.s.tier().Tables()[0], tables.TextIDs, func(rows []tables.Row) error {
 		for _, r := range rows {
 			require.NotContains(c.t, names, r.Bytes)
 		}
@@ -215,7 +215,7 @@ func checkLive(home, far caller) {
 }
 
 func (c caller) key(kind ids.Kind, text string) int64 {
-	keys, err := c.s.tier().ids.Parse(c.t.Context(), kind, ids.Fresh, text)
+	keys, err := c.s.tier().Codec.Parse(c.t.Context(), kind, ids.Fresh, text)
 	require.NoError(c.t, err)
 	return keys[0]
 }

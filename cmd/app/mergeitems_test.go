@@ -40,18 +40,18 @@ func TestMergesKeepTheRules(t *testing.T) {
 			far.write("POST", "/v1/view", post("c"))
 
 			// An interrupted merge blocks backups until a server has finished it.
-			broken, crash := tier.itemMerges(), errors.New("crash")
+			broken, crash := tier.ItemMerges(), errors.New("crash")
 			broken.Apply = func(_ context.Context, ms []likes.Mutation) []likes.Result {
 				return slices.Repeat([]likes.Result{{Err: crash}}, len(ms))
 			}
 			_, err := broken.Merge(ctx, itemmerge.Request{From: item("a"), Into: item("b")})
 			require.ErrorIs(t, err, crash)
-			require.ErrorContains(t, tier.Backup(ctx, io.Discard, true), "merge-items")
+			require.ErrorContains(t, tier.BackupSource(ctx, true).Write(ctx, io.Discard), "merge-items")
 			stored, err := broken.Records.Recorder.PutItemMerge(ctx, item("a"), item("c"), false)
 			require.NoError(t, err)
 			require.False(t, stored, "a concurrent merge into another item")
-			tier.resumeItemMerges(ctx)
-			require.NoError(t, tier.Backup(ctx, io.Discard, true))
+			tier.ResumeItemMerges(ctx)
+			require.NoError(t, tier.BackupSource(ctx, true).Write(ctx, io.Discard))
 			counts("b", `{"views":1,"up":1,"down":1}`)
 
 			// Earlier versions kept no record, and their merges still count once.

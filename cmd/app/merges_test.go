@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/app"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
@@ -26,7 +27,7 @@ func TestMergeWaitsForTheLog(t *testing.T) {
 	cfg.Data, cfg.Listen, cfg.AdminListen = filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "127.0.0.1:0"
 	cfg.Roles = []string{config.RoleAPI} // nobody applies the log
 	merge := func(s *app.Server) (*erase.Work, erase.Registry, func()) {
-		admin, err := app.AdminClient(cfg, "http://"+s.AdminAddr())
+		admin, err := installation.AdminClient(cfg, "http://"+s.AdminAddr())
 		require.NoError(t, err)
 		work, err := erase.New(admin, erase.Config{Users: []likes.UserID{from}, Into: into, PerSecond: erase.DefaultPerSecond},
 			func(likes.UserID, store.Erasure) error { return nil })

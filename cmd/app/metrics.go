@@ -1,20 +1,62 @@
 package app
 
 import (
+	"context"
 	"time"
 
+	"likectl/migrate/installation"
+	"likectl/pkg/hot"
 	"likectl/pkg/store"
 	"likectl/pkg/telemetry"
+	"likectl/pkg/tracing"
+	"likectl/pkg/writepath"
 	"likectl/tiers/tier2"
 	"likectl/tiers/tier3"
 )
 
-// cacheHooks returns the metrics callbacks for the cache and the spool.
-func cacheHooks(m *telemetry.Metrics) tier2.Hooks {
-	return tier2.Hooks{
-		Read: func(kind string, from tier2.Reads) { countReads(m, kind, from) },
-		Told: m.CacheTold, Drained: m.CacheDrained, Spooled: m.Spooled, Replayed: m.Replayed,
+// openHooks connects the tier's measurements to the metrics, the hot items and the reconciler.
+func (s *Server) openHooks(context.Context) (err error) {
+	m, hooks := s.metrics, &s.host.Hooks
+	if s.hot, err = hot.New(s.cfg.Write.Lanes); err != nil {
+		return err
 	}
+	m.Gauge("likectl_hot_items", "Items with more writes per second than hot.threshold, over the last 10 seconds.", func() float64 {
+		return float64(s.hot.Above(float64(s.cfg.Hot.Threshold), hot.Sudden))
+	})
+	hooks.Hooks = tier2.Hooks{
+		Hooks: writepath.Hooks{Flushed: m.Flushed, Forgot: m.Forgot, Wrote: s.hot.Wrote, Answered: m.Answered},
+		Read:  func(kind string, from tier2.Reads) { countReads(m, kind, from) },
+		Told:  m.CacheTold, Drained: m.CacheDrained, Spooled: m.Spooled, Replayed: m.Replayed,
+	}
+	hooks.Instance = tier3.Hooks{
+		Flushed: m.Flushed, Answered: m.Answered, Spooled: m.Spooled, Replayed: m.Replayed, Noted: m.LogNoted, Watched: m.LogWatched,
+		Read: func(kind string, from tier3.Reads) { countReads(m, kind, tier2.Reads(from)) },
+	}
+	hooks.Aggregator = tier3.AggregatorHooks{
+		Window: func(cluster int, w tier3.WindowStats, took time.Duration, err error) {
+			m.LogWindow(cluster, w.Events, w.Applied, took, err)
+		},
+		Published:  m.LogPublished,
+		DeadLetter: func(_, _ int, _ int64, _, err error) { m.LogDeadLetter(err) },
+		OutOfLog:   func(_ int, what *store.OutOfLogError) { m.LogOutOf(what.From >= what.First) },
+	}
+	hooks.Looked, hooks.Resharded = m.EdgesLooked, m.Resharded
+	s.reconciling, err = reconcileOnSchedule(s.cfg, m, &hooks.Hooks.Hooks) //nolint:contextcheck // its passes are nobody's call; Close ends them
+	return err
+}
+
+// openTraces starts the trace exporter, if tracing is configured.
+func (s *Server) openTraces(ctx context.Context) error {
+	c, on := s.cfg.Telemetry.Tracing(telemetry.ReadBuild().Version, s.log)
+	if !on {
+		return nil
+	}
+	traces, err := tracing.Open(ctx, c)
+	if err == nil {
+		s.opened.Push("traces", traces.Close)
+		s.host.Hooks.Waited, s.host.Hooks.Instance.Waited, s.tracer = traces.Waited, traces.Waited, traces.Tracer()
+	}
+	return err
 }
 
 // countReads counts where the answers of a call came from.
@@ -26,25 +68,8 @@ func countReads(m *telemetry.Metrics, kind string, from tier2.Reads) {
 	m.CacheRead(kind, "failed", from.Failed)
 }
 
-// logHooks returns the metrics callbacks for the log.
-func logHooks(m *telemetry.Metrics) (tier3.Hooks, tier3.AggregatorHooks) {
-	instance := tier3.Hooks{
-		Flushed: m.Flushed, Answered: m.Answered, Spooled: m.Spooled, Replayed: m.Replayed, Noted: m.LogNoted, Watched: m.LogWatched,
-		Read: func(kind string, from tier3.Reads) { countReads(m, kind, tier2.Reads(from)) },
-	}
-	aggregator := tier3.AggregatorHooks{
-		Window: func(cluster int, w tier3.WindowStats, took time.Duration, err error) {
-			m.LogWindow(cluster, w.Events, w.Applied, took, err)
-		},
-		Published:  m.LogPublished,
-		DeadLetter: func(_, _ int, _ int64, _, err error) { m.LogDeadLetter(err) },
-		OutOfLog:   func(_ int, what *store.OutOfLogError) { m.LogOutOf(what.From >= what.First) },
-	}
-	return instance, aggregator
-}
-
 // gauges registers the gauges for lag and queue lengths.
-func gauges(m *telemetry.Metrics, t func() *Tier) {
+func gauges(m *telemetry.Metrics, t func() *installation.Tier) {
 	behind := func(of func(tier3.Behind) float64) func() float64 {
 		return func() (worst float64) {
 			t := t()
@@ -88,4 +113,11 @@ func gauges(m *telemetry.Metrics, t func() *Tier) {
 	}
 	m.Gauge("likectl_filter_edges", "Edges in the service's Bloom filters.", func() float64 { keys, _ := filter(); return float64(keys) })
 	m.Gauge("likectl_filter_bytes", "Size of the service's Bloom filters; 0 while one is missing.", func() float64 { _, bytes := filter(); return float64(bytes) })
+}
+
+func (s *Server) feedGauges() {
+	s.metrics.Gauge("likectl_changes_lag_seconds", "How long the change feed or the top lists have been behind, if this instance keeps them.",
+		func() float64 { lag, _ := s.host.Serving().Feed.Lag(); return lag.Seconds() })
+	s.metrics.Gauge("likectl_webhook_lag_seconds", "Age of the oldest change that a webhook of this instance has not accepted.",
+		func() float64 { _, lag := s.host.Serving().Feed.Lag(); return lag.Seconds() })
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/app"
+	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
@@ -40,7 +41,7 @@ func TestTheMetricsAreThoseOfTheReadme(t *testing.T) {
 
 	like(t, cfg.Data, server.Addr())
 	like(t, cfg.Data, server.Addr()) // again: unchanged
-	admin, err := app.AdminClient(cfg, "http://"+cfg.AdminListen)
+	admin, err := installation.AdminClient(cfg, "http://"+cfg.AdminListen)
 	require.NoError(t, err)
 	defer admin.Close()
 	sum, err := admin.Reconcile(t.Context(), reconcile.Config{PerSecond: reconcile.MaxPerSecond, DryRun: true},

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/erase"
@@ -20,7 +22,6 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
-	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
 
@@ -35,15 +36,15 @@ func stoppedRegions(t *testing.T) (config.Config, likes.UserID) {
 	})
 	require.NoError(t, err)
 	cfg.Regions, cfg.Counters = cfg.Regions[:2], config.Counters{"heart": {ID: 10, Kind: "set"}}
-	all, err := Open(ctx, cfg, Quiet(), false)
+	all, err := Open(ctx, cfg, installation.Quiet(), false)
 	require.NoError(t, err)
-	ann, err := Key(ctx, serversOf(all)[1].tier().ids, ids.Users, ids.Create, likes.UserID(0), "ann@example.com")
+	ann, err := installation.Key[likes.UserID](ctx, all.regions()[1].tier().Codec, ids.Users, ids.Create, "ann@example.com")
 	require.NoError(t, err)
 	ended, end := context.WithCancel(ctx)
 	end()
 	require.NoError(t, all.Serve(ended))
 
-	s, err := spool.Open(ctx, spool.PathIn(cfg.In(cfg.Regions[1]).Data), spool.Config{MaxEntries: 10, MaxBytes: 1 << 20, Log: Quiet()})
+	s, err := spool.Open(ctx, spool.PathIn(cfg.In(cfg.Regions[1]).Data), spool.Config{MaxEntries: 10, MaxBytes: 1 << 20, Log: installation.Quiet()})
 	require.NoError(t, err)
 	edge := likes.Edge{Counter: cfg.Counters["heart"].Stored(), Item: likes.Item{Type: 1, ID: 1}, User: ann}
 	require.NoError(t, s.Append(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge, Fixed: likes.ClockAt(time.Now(), 1)}}))
@@ -71,9 +72,9 @@ func eraseUser(t *testing.T, s erase.Store, user likes.UserID) erase.Summary {
 func requireGone(t *testing.T, cfg config.Config, ann likes.UserID) {
 	t.Helper()
 	other := cfg.In(cfg.Regions[1])
-	r, err := OpenRegion(t.Context(), other, false)
+	r, err := installation.OpenStores(t.Context(), other, sides.Databases, nil)
 	require.NoError(t, err)
-	require.NoError(t, tables.WalkEdges(t.Context(), r.Registers, nil, 100, func(rs []store.SlotEdge, _ []byte) error {
+	require.NoError(t, tables.WalkEdges(t.Context(), r.Region().Registers, nil, 100, func(rs []store.SlotEdge, _ []byte) error {
 		require.False(t, slices.ContainsFunc(rs, func(e store.SlotEdge) bool { return e.User == ann }))
 		return nil
 	}))
@@ -86,10 +87,10 @@ func requireGone(t *testing.T, cfg config.Config, ann likes.UserID) {
 // dropProfile makes the home region's store look like one of an earlier release.
 func dropProfile(t *testing.T, cfg config.Config) {
 	t.Helper()
-	r, err := OpenRegion(t.Context(), cfg, false)
+	r, err := installation.OpenStores(t.Context(), cfg, sides.Databases, nil)
 	require.NoError(t, err)
-	require.NoError(t, r.Databases[0].Tables().SetNote(t.Context(), profileNote, ""))
-	require.NoError(t, r.Tables().SetNote(t.Context(), tier5.TopologyNote, ""))
+	require.NoError(t, r.Region().Databases[0].Tables().SetNote(t.Context(), "profile", ""))
+	require.NoError(t, r.Region().Tables().SetNote(t.Context(), tier5.TopologyNote, ""))
 	require.NoError(t, r.Close(t.Context()))
 }
 
@@ -101,15 +102,15 @@ func TestACommandOnStoppedRegionsReachesAllOfThem(t *testing.T) {
 		}
 		lower := cfg
 		lower.Tier, lower.Region, lower.Regions = 4, "", nil
-		_, err := Open(t.Context(), lower, Quiet(), false)
+		_, err := Open(t.Context(), lower, installation.Quiet(), false)
 		require.ErrorContains(t, err, "one region of tier 5")
 		if fewer := cfg; !recorded { // a recorded topology names the missing region
 			fewer.Regions = cfg.Regions[:1]
-			_, err = OpenExisting(t.Context(), fewer)
+			_, err = installation.OpenTier(t.Context(), fewer, installation.Options{})
 			require.Equal(t, cli.Usage, cli.CodeOf(err))
 		}
 
-		home, err := OpenExisting(t.Context(), byFolder(cfg.Data))
+		home, err := installation.OpenTier(t.Context(), byFolder(cfg.Data), installation.Options{})
 		require.NoError(t, err)
 		has, err := home.Erasures.Remains(t.Context(), ann)
 		require.NoError(t, err)
@@ -122,14 +123,14 @@ func TestACommandOnStoppedRegionsReachesAllOfThem(t *testing.T) {
 
 func TestOwnersFixTheKindOfUserIDs(t *testing.T) {
 	cfg := byFolder(t.TempDir())
-	tier, err := openForImport(t.Context(), cfg, true)
+	tier, err := installation.OpenTier(t.Context(), cfg, installation.Options{Create: true, Register: true})
 	require.NoError(t, err)
 	items := []tables.Row{{N: [9]int64{1, 1, 0}}, {N: [9]int64{1, 2, 7}}} // only the second has an owner
-	require.NoError(t, tier.tables()[0].Write(t.Context(), tables.Batch{Table: tables.Items, Put: items}))
+	require.NoError(t, tier.Tables()[0].Write(t.Context(), tables.Batch{Table: tables.Items, Put: items}))
 	require.NoError(t, tier.Close(t.Context()))
 
 	cfg.IDs.Users = "text"
-	_, err = openForImport(t.Context(), cfg, false)
+	_, err = installation.OpenTier(t.Context(), cfg, installation.Options{Create: false, Register: true})
 	require.ErrorContains(t, err, "the store has integer ids for users")
 }
 
@@ -137,10 +138,10 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 	const idle = likes.UserID(7) // has no edges
 	ctx := t.Context()
 	cfg, ann := stoppedRegions(t)
-	home, err := OpenExisting(ctx, cfg)
+	home, err := installation.OpenTier(ctx, cfg, installation.Options{})
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
-		counts, err := home.embedded.Load().tier("eu-west").stores.Region(cfg).Counts(ctx, []store.Key{{Counter: cfg.Counters["heart"].Stored(), Item: likes.Item{Type: 1, ID: 1}}})
+		counts, err := home.EmbeddedRegions()[1].Stores.Region(cfg).Counts(ctx, []store.Key{{Counter: cfg.Counters["heart"].Stored(), Item: likes.Item{Type: 1, ID: 1}}})
 		return err == nil && counts[0].N == 1
 	}, time.Minute, 20*time.Millisecond)
 	// An earlier release let a command that knew only the home region erase.
@@ -148,27 +149,27 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 	alone.Regions = cfg.Regions[:1]
 	closeWith := func(revision int64, regions config.Config) {
 		require.NoError(t, home.Close(ctx))
-		r, err := OpenRegion(ctx, cfg, false)
+		r, err := installation.OpenStores(ctx, cfg, sides.Databases, nil)
 		require.NoError(t, err)
-		_, err = r.Adopt(ctx, tier5.Topology{Revision: revision, Home: cfg.Home(), Regions: regions.RegionNames()})
+		_, err = r.Region().Adopt(ctx, tier5.Topology{Revision: revision, Home: cfg.Home(), Regions: regions.RegionNames()})
 		require.NoError(t, errors.Join(err, r.Close(ctx)))
 	}
 	closeWith(1, alone)
-	home, err = OpenExisting(ctx, alone)
+	home, err = installation.OpenTier(ctx, alone, installation.Options{})
 	require.NoError(t, err)
 	eraseUser(t, home.Erasures, ann)
 	eraseUser(t, home.Erasures, idle)
 	closeWith(2, cfg)
 
-	home, err = openTier(ctx, cfg, tiers.Options{Log: Quiet()}, false) // the other region is not running
+	home, err = installation.OpenTier(ctx, cfg, installation.Options{KeepBacklog: true}) // the other region is not running
 	require.NoError(t, err)
-	receipts, err := home.receipts(cfg, home.Erasures)
+	receipts, err := home.Receipts(cfg)
 	require.NoError(t, err)
 	_, err = receipts.Receipt(ctx, ann)
 	require.ErrorIs(t, err, likes.ErrNotYet)
 	require.NoError(t, home.Close(ctx))
 
-	home, err = OpenExisting(ctx, cfg)
+	home, err = installation.OpenTier(ctx, cfg, installation.Options{})
 	require.NoError(t, err)
 	eraseUser(t, home.Erasures, ann)
 	eraseUser(t, home.Erasures, idle)
@@ -180,7 +181,7 @@ func TestAnErasureCoversTheCountersOfOtherProcesses(t *testing.T) {
 	ctx, tier := t.Context(), serveText(t, "4", nil)[0].tier()
 	edge := likes.Edge{Counter: likes.ConfiguredCounter(61, false), Item: likes.Item{Type: 1, ID: 1}, User: 1}
 	added := []tables.Row{{N: [9]int64{int64(edge.Counter)}, Bytes: "newer"}}
-	require.NoError(t, tier.tables()[0].Write(ctx, tables.Batch{Table: tables.CounterTypes, Put: added}))
+	require.NoError(t, tier.Tables()[0].Write(ctx, tables.Batch{Table: tables.CounterTypes, Put: added}))
 	require.NoError(t, tier.Service.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge, Fixed: likes.ClockAt(time.Now(), 1)}})[0].Err)
 	require.NoError(t, tier.Barrier(ctx))
 

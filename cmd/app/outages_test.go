@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/app"
+	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/childtest"
 	"likectl/pkg/config"
@@ -134,19 +135,19 @@ func TestOnPostgres(t *testing.T) {
 		s, err := postgres.Open(t.Context(), cfg.Postgres.Store(cfg.Postgres.DSN))
 		require.NoError(t, err)
 		defer func() { require.NoError(t, s.Close()) }()
-		require.NoError(t, app.Refusal(t.Context(), cfg))
+		require.NoError(t, installation.Refusal(t.Context(), cfg))
 		placed, err := s.Placements(t.Context())
 		require.NoError(t, err)
 		require.Empty(t, placed, "a check records nothing")
 
 		require.NoError(t, s.Place(t.Context(), store.Placement{Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Keyspace: cfg.Cassandra.Keyspace}))
-		require.NoError(t, app.Refusal(t.Context(), cfg))
+		require.NoError(t, installation.Refusal(t.Context(), cfg))
 		cfg.Kafka.Stripes = 1
-		require.ErrorContains(t, app.Refusal(t.Context(), cfg), "kafka.stripes 2")
+		require.ErrorContains(t, installation.Refusal(t.Context(), cfg), "kafka.stripes 2")
 		cfg.Tier = 1
 		_, err = app.Open(t.Context(), cfg, slog.New(slog.DiscardHandler), false)
 		require.ErrorIs(t, err, likes.ErrInvalid)
-		require.EqualError(t, app.Refusal(t.Context(), cfg), err.Error())
+		require.EqualError(t, installation.Refusal(t.Context(), cfg), err.Error())
 	})
 }
 

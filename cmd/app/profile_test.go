@@ -11,6 +11,8 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate"
+	"likectl/migrate/installation"
+	"likectl/migrate/installation/profile"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
@@ -27,7 +29,7 @@ func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) 
 		target := filepath.Join(t.TempDir(), "target.yaml")
 		require.NoError(t, os.WriteFile(target, fmt.Appendf(nil, "postgres: {dsn: %q}", dsn), 0o600))
 		s := serveText(t, "1", map[string]any{"lists.latest_likers": true})[0]
-		status, err := s.migrate(ctx, migrate.Request{Action: migrate.ActionPlan, Target: target})
+		status, err := s.host.Migrate(ctx, migrate.Request{Action: migrate.ActionPlan, Target: target})
 		require.NoError(t, err)
 		require.False(t, status.Plan.Feasible())
 		require.Contains(t, fmt.Sprint(status.Plan.Findings), "lacks the index for lists.latest_likers")
@@ -40,30 +42,30 @@ func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) 
 		require.NoError(t, os.WriteFile(target, fmt.Appendf(nil, "postgres: {dsn: %q}\nids: {users: text, items: text, nfc: true}", dsn), 0o600))
 		s := serveText(t, "1", map[string]any{"ids.nfc": true})[0]
 		caller{t, s, "ann"}.write("POST", "/v1/like", post("a"))
-		_, err = s.migrate(ctx, migrate.Request{Action: migrate.ActionRun, Target: target, Execute: true})
+		_, err = s.host.Migrate(ctx, migrate.Request{Action: migrate.ActionRun, Target: target, Execute: true})
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { return s.tier().shared != nil && !s.node.Record().Active() }, time.Minute, 20*time.Millisecond)
-		without := s.tier().cfg
+		require.Eventually(t, func() bool { return s.tier().Postgres != nil && !s.host.Node.Record().Active() }, time.Minute, 20*time.Millisecond)
+		without := s.tier().Config
 		without.IDs.NFC = false
-		require.ErrorContains(t, With(ctx, without, "", func(in *Installation) error { _, err := in.IDs(ctx); return err }), "set ids.nfc to true")
+		require.ErrorContains(t, installation.Target{Config: without, Admin: ""}.With(ctx, installation.Options{}, func(*installation.Installation) error { return nil }), "set ids.nfc to true")
 	})
 
 	cfg := byFolder(t.TempDir())
 	cfg.Postgres.DSN = config.Secret(dsn)
-	tier, err := OpenExisting(ctx, cfg)
+	tier, err := installation.OpenTier(ctx, cfg, installation.Options{})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, tier.Close(ctx)) }()
 	require.NoError(t, tier.Barrier(ctx))
 
 	t.Run("the log", func(t *testing.T) {
-		require.NoError(t, tier.editProfile(ctx, func(p *profile) { p.Tier = 3 }))
+		require.NoError(t, tier.EditProfile(ctx, func(p *profile.Profile) { p.Tier = 3 }))
 		require.Equal(t, cli.Usage, cli.CodeOf(tier.Barrier(ctx)))
 		require.ErrorContains(t, tier.Erasures.BeginErase(ctx, []likes.UserID{1}, 2), "does not name its log")
 	})
 	t.Run("the regions", func(t *testing.T) {
-		require.NoError(t, tier.editProfile(ctx, func(p *profile) { p.Tier, p.Regions = 5, []string{"a", "b"} }))
+		require.NoError(t, tier.EditProfile(ctx, func(p *profile.Profile) { p.Tier, p.Regions = 5, []string{"a", "b"} }))
 		require.ErrorContains(t, tier.Erasures.BeginErase(ctx, []likes.UserID{1}, 0), "one region of tier 5")
-		_, err := OpenExisting(ctx, cfg)
+		_, err := installation.OpenTier(ctx, cfg, installation.Options{})
 		require.Equal(t, cli.Usage, cli.CodeOf(err))
 	})
 }

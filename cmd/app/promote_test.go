@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/migrate/installation"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
@@ -18,10 +19,10 @@ import (
 // The second region becomes home and is lost, while the first lags behind the third.
 func TestRegionsSurviveTheLossOfHome(t *testing.T) {
 	ctx, servers := t.Context(), serveText(t, "5", map[string]any{"erase.api": true})
-	first, all := servers[0].tier(), servers[0].tier().embedded.Load()
+	first, all := servers[0].tier(), servers[0].tier().AsSide().Embedded
 	us, ap := caller{t, servers[0], "backend"}, caller{t, servers[2], "backend"}
 	running := func() []*tier5.Stores {
-		return tables.Map(*all.running.Load(), func(r embeddedRegion) *tier5.Stores { return r.stores.Region(r.cfg) })
+		return tables.Map(first.EmbeddedRegions(), func(r installation.EmbeddedRegion) *tier5.Stores { return r.Region() })
 	}
 	promote := func(region int, lost, execute bool) (regionsync.Promoted, error) {
 		topology, err := running()[0].Topology(ctx)
@@ -36,13 +37,14 @@ func TestRegionsSurviveTheLossOfHome(t *testing.T) {
 	_, err := promote(1, false, true)
 	require.NoError(t, err)
 
-	first.stopRegionWorkers()
+	first.StopRegionWorkers()
 	ap.until("200 ", "PUT", "/v1/blocks", block)
 	ap.until("200 ", "DELETE", "/v1/items", post("gone"))
 	ap.until("202 ", "DELETE", "/v1/users/eve", "")
 	ap.as("ann").until("404 ", "GET", count+"gone", "")
 	require.Contains(t, us.as("bob").call("GET", count+"a", ""), "200 ", "the first region lags")
-	require.NoError(t, all.stop(ctx, "eu-west"))
+	_, err = all.Stop(ctx, "eu-west")
+	require.NoError(t, err)
 
 	require.Contains(t, ap.call("DELETE", "/v1/blocks", block), "503 ")
 	for _, user := range []string{"new", "fickle"} {
@@ -59,12 +61,12 @@ func TestRegionsSurviveTheLossOfHome(t *testing.T) {
 	done, err := promote(0, true, true)
 	require.NoError(t, err)
 	require.Equal(t, []any{int64(2), dry.Rows}, []any{done.Epoch, done.Rows}, "the dry run changed nothing")
-	first.startRegionWorkers(ctx, servers[0].host.regionMetrics, func() {})
+	first.StartRegionWorkers(ctx, servers[0].host.RegionMetrics(), func() {})
 	ap.until("200 ", "DELETE", "/v1/items", post("later"))
 
 	_, err = all.Start(ctx, "eu-west")
 	require.NoError(t, err)
-	for _, s := range slices.Backward(serversOf(servers[0])) {
+	for _, s := range slices.Backward(servers[0].regions()) {
 		c := caller{t, s, "ann"}
 		c.until("404 ", "GET", count+"later", "")
 		c.until(`"likes":1`, "GET", count+"fresh", "")

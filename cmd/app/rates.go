@@ -1,18 +1,15 @@
 package app
 
 import (
-	"log/slog"
-
-	"likectl/pkg/config"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/limit"
-	"likectl/pkg/telemetry"
+	"likectl/pkg/store/redis/limits"
 )
 
 // rates builds the configured rate limiters, if they are enabled. They count in Redis if it is available and sharing
 // is on.
-func rates(all config.Config, store limit.Store, metrics *telemetry.Metrics, log *slog.Logger) (httpapi.Rates, error) {
-	cfg := all.Limits
+func (s *stack) rates() (httpapi.Rates, error) {
+	cfg, metrics := s.cfg.Limits, s.metrics
 	proxies, err := cfg.Proxies()
 	if err != nil {
 		return httpapi.Rates{}, err
@@ -20,7 +17,7 @@ func rates(all config.Config, store limit.Store, metrics *telemetry.Metrics, log
 	if !cfg.Enabled {
 		return httpapi.Rates{Proxies: proxies}, nil // abuse rules and streams still need the client's address
 	}
-	shared, err := sharedLimits(all, store, metrics, log)
+	shared, err := s.sharedLimits()
 	if err != nil {
 		return httpapi.Rates{}, err
 	}
@@ -46,12 +43,17 @@ func rates(all config.Config, store limit.Store, metrics *telemetry.Metrics, log
 }
 
 // sharedLimits returns nil if every process counts for itself.
-func sharedLimits(cfg config.Config, store limit.Store, metrics *telemetry.Metrics, log *slog.Logger) (*limit.Shared, error) {
-	if store == nil || !cfg.Limits.Shared {
+func (s *stack) sharedLimits() (*limit.Shared, error) {
+	if s.Tier.Stores.Cache == nil || !s.cfg.Limits.Shared {
 		return nil, nil //nolint:nilnil // limiters of a nil one count in the process
 	}
-	c := limit.DefaultShared()
-	c.Timeout = cfg.Redis.Timeout
-	c.Decided, c.Failed, c.Log = metrics.LimitDecided, metrics.LimitFailed, log
+	c, inRedis := limit.DefaultShared(), limits.Default(s.Tier.Secret) // it hashes users and addresses
+	c.Timeout, inRedis.Timeout = s.cfg.Redis.Timeout, s.cfg.Redis.Timeout
+	c.Decided, c.Failed, c.Log = s.metrics.LimitDecided, s.metrics.LimitFailed, s.log
+	store, err := limits.Start(s.Tier.Stores.Cache.Client(), inRedis)
+	if err != nil {
+		return nil, err
+	}
+	s.Opened.Push("limits", store.Close)
 	return limit.NewShared(store, c)
 }

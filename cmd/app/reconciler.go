@@ -29,13 +29,13 @@ func reconcileOnSchedule(cfg config.Config, metrics *telemetry.Metrics, hooks *w
 			Sample: c.Sample, Every: c.Every, Tolerance: c.Tolerance,
 			BigEvery: c.BigEvery, BigTolerance: c.BigTolerance, PerSecond: c.MaxRate,
 		}, reconcile.Deps{
-			Auditor: s.tier.Auditor, Sampler: s.tier.Sampler, Turns: s.tier.Turns, Recent: recent, Log: s.log,
-			Cache: s.tier.Cache, Drifted: metrics.Drifted, Reconciled: metrics.Reconciled, Cached: metrics.CacheCompared,
+			Auditor: s.Tier.Auditor, Sampler: s.Tier.Sampler, Turns: s.Tier.Turns, Recent: recent, Log: s.log,
+			Cache: s.Tier.Cache, Drifted: metrics.Drifted, Reconciled: metrics.Reconciled, Cached: metrics.CacheCompared,
 		})
 		if err != nil {
 			return err
 		}
-		s.workers.Push("scheduled reconcile", schedule.Close)
+		s.Workers.Push("scheduled reconcile", schedule.Close)
 		return nil
 	}, nil
 }

@@ -10,6 +10,7 @@ import (
 	_ "modernc.org/sqlite"
 
 	"likectl/cmd/app"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 )
 
@@ -20,7 +21,7 @@ func TestAServerRepairsOnSchedule(t *testing.T) {
 	cfg.Reconcile.Every = 20 * time.Millisecond
 	run := func(roles ...string) (server *app.Server, stop func()) {
 		cfg.Roles = roles
-		return startServer(t, cfg, app.Quiet())
+		return startServer(t, cfg, installation.Quiet())
 	}
 	server, stop := run(config.RoleAPI)
 	like(t, cfg.Data, server.Addr())

@@ -1,6 +1,9 @@
+// Package app wires the program together. It turns flags into a configuration, and puts the handlers
+// and listeners of a server over an open installation.
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,13 +16,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
+	"strings"
+	"sync"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
 
-	"likectl/cmd/cli"
-	"likectl/migrate"
+	"likectl/migrate/host"
+	"likectl/migrate/installation"
 	"likectl/pkg/abuse"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/auth"
@@ -29,22 +33,22 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/telemetry"
+	"likectl/pkg/usage"
 	"likectl/pkg/visibility"
-	"likectl/pkg/writepath"
-	"likectl/tiers"
 )
 
 // Server is a tier behind its two listeners.
 type Server struct {
 	cfg  config.Config
 	log  *slog.Logger
-	host host
-	node *migrate.Node
+	host host.Host
 
 	// These fields outlive a migration.
 	metrics     *telemetry.Metrics
-	hooks       tiers.Hooks
+	types       likes.ItemTypes
+	keys        []auth.Source
 	reconciling func(*stack) error     // nil: the instance does not have that role
 	outside     *visibility.Authorizer // may be nil
 	hot         *hot.Tracker
@@ -54,9 +58,8 @@ type Server struct {
 	api         net.Listener
 	admin       net.Listener
 
-	opened   lifecycle.Stack
-	stopping atomic.Bool
-	failed   chan error // a listener ended by itself
+	opened lifecycle.Stack
+	failed chan error // a listener ended by itself
 }
 
 // Open opens the tier and both listeners. Requests are answered from then on. With adopt, it registers the local
@@ -68,120 +71,88 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	return openServer(ctx, cfg, log, adopt)
 }
 
-func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (s *Server, err error) {
-	s = &Server{cfg: cfg, log: log, failed: make(chan error, 2)}
-	opened := &s.opened // returning an error sets s to nil before the deferred call
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, opened.Close(context.WithoutCancel(ctx), log))
+func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
+	s := &Server{cfg: cfg, log: log, metrics: telemetry.New(), failed: make(chan error, 2)}
+	s.host = host.Host{Config: cfg, Log: log, RegionMetrics: sync.OnceValue(s.metrics.Regions), Server: s}
+	openTier := func(ctx context.Context) error { return s.openTier(ctx, adopt) }
+	// The stores come late, because exit code 2 promises that nothing changed.
+	for _, step := range []func(context.Context) error{s.readConfig, s.openAuthorizer, s.openGuard, s.openHooks, s.openTraces, openTier, s.openListeners} {
+		if err := step(ctx); err != nil {
+			return nil, errors.Join(err, s.Close(context.WithoutCancel(ctx)))
 		}
-	}()
-	sources, err := keySources(cfg)
-	if err != nil {
-		return nil, err
-	}
-	outside, err := openAuthorizer(ctx, cfg, log)
-	if err != nil {
-		return nil, err
-	}
-	if outside != nil {
-		s.opened.Push("authorizer", outside.Close)
-	}
-	metrics := telemetry.New()
-	if s.guard, err = openGuard(ctx, cfg, metrics, log); err != nil {
-		return nil, err
-	}
-	if s.guard != nil {
-		s.opened.Push("guard against abuse", s.guard.Close)
-	}
-	if s.hot, err = newHot(cfg, metrics); err != nil {
-		return nil, err
-	}
-	hooks := tiers.Hooks{Hooks: cacheHooks(metrics)}
-	hooks.Instance, hooks.Aggregator = logHooks(metrics)
-	hooks.Looked, hooks.Resharded = metrics.EdgesLooked, metrics.Resharded
-	hooks.Hooks.Hooks = writepath.Hooks{Flushed: metrics.Flushed, Forgot: metrics.Forgot, Wrote: s.hot.Wrote, Answered: metrics.Answered}
-	traces, err := s.openTraces(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if traces != nil {
-		hooks.Waited, hooks.Instance.Waited, s.tracer = traces.Waited, traces.Waited, traces.Tracer()
-	}
-	reconciling, err := reconcileOnSchedule(cfg, metrics, &hooks.Hooks.Hooks) //nolint:contextcheck // its passes are nobody's call; Close ends them
-	if err != nil {
-		return nil, err
-	}
-	s.metrics, s.hooks, s.reconciling, s.outside = metrics, hooks, reconciling, outside
-	t, err := openTier(ctx, cfg, tiers.Options{Serve: true, Hooks: hooks, Log: log}, true)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.openTokens(ctx, t, sources, adopt); err != nil {
-		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
-	}
-	if err := t.WhenAnswered(ctx, t.recordProfile); err != nil { // a read-only database still serves reads
-		log.Warn("the store's record of its tier and regions was not updated; commands go by the earlier one until the next start", "error", err)
-	}
-	t.warnUnapplied(ctx, t.cfg)
-	t.warnMoved(cfg)
-	if err := s.start(ctx, t); err != nil {
-		return nil, err
-	}
-	gauges(metrics, s.tier)
-	s.feedGauges()
-	metrics.Ladder(func() ladder.Status { return s.host.serving.Load().ladder.Status() })
-	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().cfg.Tier) })
-	adminServer, err := httpapi.NewAdminServer(s.adminListener(ctx), s.bounds(adminConnections), log)
-	if err != nil {
-		return nil, err
-	}
-	if s.admin, err = s.listen(ctx, "admin listener", cfg.AdminListen, adminServer); err != nil {
-		return nil, err
-	}
-	if !cfg.Has(config.RoleAPI) {
-		return s, nil
-	}
-	metrics.Gauge("likectl_waiting_requests", "Requests queued behind http.max_in_flight.", func() float64 { return float64(s.host.serving.Load().api.Waiting()) })
-	metrics.Gauge("likectl_live_streams", "Open streams of live counts.", func() float64 { n, _ := s.host.serving.Load().api.Watching(); return float64(n) })
-	metrics.Gauge("likectl_live_items", "Items that streams of live counts watch.", func() float64 { _, n := s.host.serving.Load().api.Watching(); return float64(n) })
-	apiServer, err := httpapi.NewServer(&s.host.front, s.bounds(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // its requests are not part of the start; Shutdown ends them
-	if err != nil {
-		return nil, err
-	}
-	if s.api, err = s.listen(ctx, "API listener", cfg.Listen, apiServer); err != nil {
-		return nil, err
 	}
 	return s, nil
 }
 
-// tier returns the tier that serves.
-func (s *Server) tier() *Tier { return s.host.serving.Load().tier }
+// Close stops accepting requests, answers those in flight, and closes everything.
+func (s *Server) Close(ctx context.Context) error { return s.opened.Close(ctx, s.log) }
 
-// openTokens loads the first tier's secret and the keys of other issuers.
-func (s *Server) openTokens(ctx context.Context, t *Tier, sources []auth.Source, adopt bool) (err error) {
-	cfg := s.cfg
-	if err := t.LoadSecret(ctx, cfg, adopt); err != nil {
+// readConfig parses the item types and checks the files of auth.keys.
+func (s *Server) readConfig(context.Context) (err error) {
+	if s.types, err = s.cfg.ItemTypes(); err == nil {
+		s.keys, err = s.cfg.Auth.Sources()
+	}
+	return usage.Mark(cmp.Or(err, auth.CheckFiles(s.cfg.Auth.Issuer, s.keys)))
+}
+
+// openTier opens the first tier, its secret and the keys of other issuers.
+func (s *Server) openTier(ctx context.Context, adopt bool) error {
+	t, err := installation.OpenTier(ctx, s.cfg, installation.Options{Serve: true, Register: true, Hooks: s.host.Hooks, Log: s.log})
+	if err != nil {
 		return err
 	}
-	s.tokens, err = auth.Open(ctx, authConfig(cfg, t.Secret, cfg.Auth.Cache), auth.Keys{
-		Sources: sources, FileEvery: cfg.Auth.FileRefresh, URLEvery: cfg.Auth.JWKSRefresh, Log: s.log, Read: s.metrics.KeysRead,
-	})
+	if err = t.LoadSecret(ctx, adopt); err == nil {
+		s.tokens, err = auth.Open(ctx, installation.AuthConfig(s.cfg, t.Secret, s.cfg.Auth.Cache), auth.Keys{
+			Sources: s.keys, FileEvery: s.cfg.Auth.FileRefresh, URLEvery: s.cfg.Auth.JWKSRefresh, Log: s.log, Read: s.metrics.KeysRead,
+		})
+	}
+	if _, err := t.OrClose(ctx, err); err != nil {
+		return err
+	}
+	s.opened.Push("token keys", s.tokens.Close)
+	if err := t.WhenAnswered(ctx, t.RecordProfile); err != nil { // a read-only database still serves reads
+		s.log.Warn("the store's record of its tier and regions was not updated; commands go by the earlier one until the next start", "error", err)
+	}
+	t.WarnUnapplied(ctx)
+	t.WarnMoved(s.cfg)
+	return s.host.Start(ctx, t, &s.opened)
+}
+
+func (s *Server) openListeners(ctx context.Context) error {
+	cfg, log, metrics := s.cfg, s.log, s.metrics
+	gauges(metrics, s.tier)
+	s.feedGauges()
+	metrics.Ladder(func() ladder.Status { return s.host.Serving().Ladder.Status() })
+	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().Config.Tier) })
+	adminServer, err := httpapi.NewAdminServer(s.adminListener(ctx), s.bounds(adminConnections), log)
 	if err == nil {
-		s.opened.Push("token keys", s.tokens.Close)
+		s.admin, err = s.listen(ctx, "admin listener", cfg.AdminListen, adminServer)
+	}
+	if err != nil || !cfg.Has(config.RoleAPI) {
+		return err
+	}
+	metrics.Gauge("likectl_waiting_requests", "Requests queued behind http.max_in_flight.", func() float64 { return float64(s.host.Serving().API.Waiting()) })
+	metrics.Gauge("likectl_live_streams", "Open streams of live counts.", func() float64 { n, _ := s.host.Serving().API.Watching(); return float64(n) })
+	metrics.Gauge("likectl_live_items", "Items that streams of live counts watch.", func() float64 { _, n := s.host.Serving().API.Watching(); return float64(n) })
+	apiServer, err := httpapi.NewServer(&s.host, s.bounds(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // its requests are not part of the start; Shutdown ends them
+	if err == nil {
+		s.api, err = s.listen(ctx, "API listener", cfg.Listen, apiServer)
 	}
 	return err
 }
+
+// tier returns the tier that serves.
+func (s *Server) tier() *installation.Tier { return s.host.Serving().Tier }
 
 // adminListener returns the admin listener's routes. Those that depend on the tier are the stack's.
 func (s *Server) adminListener(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	for _, path := range []string{"GET /healthz", "GET /readyz", "/admin/v1/"} {
-		mux.HandleFunc(path, s.host.serveAdmin)
+		mux.HandleFunc(path, s.host.ServeAdmin)
 	}
 	mux.HandleFunc("GET /{$}", adminIndex)
 	admins := adminapi.Config{Authorize: adminapi.AdminOnly(s.tokens), Log: s.log}
-	mux.Handle(adminapi.PathMigrate, adminapi.Migrate(admins, s.migrate))
+	mux.Handle(adminapi.PathMigrate, adminapi.Migrate(admins, s.host.Migrate))
 	mux.Handle(adminapi.PathBarrier, adminapi.Barrier(admins, func(ctx context.Context) error { return s.tier().Barrier(ctx) }))
 	mux.Handle("GET /metrics", s.metrics.Handler())
 	s.startDashboard(ctx).Register(mux)
@@ -271,7 +242,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	// The caller's context has ended, so shutdown needs a new one.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.Stop)
 	defer cancel()
-	err = errors.Join(err, s.opened.Close(ctx, s.log))
+	err = errors.Join(err, s.Close(ctx))
 	waiting := 0
 	if s.tier().Spool != nil {
 		waiting = s.tier().Spool.Len()
@@ -292,8 +263,8 @@ func (s *Server) leave() error {
 	if s.cfg.StopDelay == 0 {
 		return nil
 	}
-	s.stopping.Store(true)
-	s.host.serving.Load().health.Stopping()
+	s.host.Stopping.Store(true)
+	s.host.Serving().Health.Stopping()
 	s.log.Info("stopping: /readyz returns 503, requests are still served", "for", s.cfg.StopDelay)
 	delay := time.NewTimer(s.cfg.StopDelay)
 	defer delay.Stop()
@@ -332,8 +303,12 @@ func (s *Server) Banner(w io.Writer, terminal bool) error {
 	if err == nil && s.cfg.Demo {
 		_, err = fmt.Fprintf(w, "  or open http://%s/demo in two windows\n\n", s.Addr())
 	}
-	if all := s.tier().embedded.Load(); err == nil && all != nil {
-		_, err = fmt.Fprintln(w, all.banner())
+	if err == nil && s.tier().EmbeddedRegions() != nil {
+		lines := tables.Map(s.regions(), func(r *Server) string {
+			home := map[bool]string{true: " (home)"}[r.tier().Stores.Regions.IsHome()]
+			return fmt.Sprintf("  %-9s http://%s, admin http://%s%s\n", r.tier().Config.Region, r.Addr(), r.AdminAddr(), home)
+		})
+		_, err = fmt.Fprintf(w, "  then read the count in another region; all accept the same tokens:\n\n%s\n", strings.Join(lines, ""))
 	}
 	return err
 }
@@ -351,24 +326,14 @@ func (s *Server) exampleToken(terminal bool) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("$(%s token --user 1 --ttl %v --data %s)", cli.Quoted(program), bannerTTL, cli.Quoted(data)), nil
+	return fmt.Sprintf("$(%s token --user 1 --ttl %v --data %s)", usage.Quoted(program), bannerTTL, usage.Quoted(data)), nil
 }
 
 // Announce logs the banner's facts, without a token, for the server and its embedded regions.
 func (s *Server) Announce() {
-	s.announce()
-	if all := s.tier().embedded.Load(); all != nil {
-		for _, r := range (*all.running.Load())[1:] {
-			if r.server != nil {
-				r.server.announce()
-			}
-		}
+	for _, r := range s.regions() {
+		r.log.Info("listening", "api", r.Addr(), "admin", r.AdminAddr(), "tier", r.tier().Service.Contract().Tier, "roles", r.cfg.Roles, "backend", r.tier().Backend)
 	}
-}
-
-func (s *Server) announce() {
-	c := s.tier().Service.Contract()
-	s.log.Info("listening", "api", s.Addr(), "admin", s.admin.Addr().String(), "tier", c.Tier, "roles", s.cfg.Roles, "backend", s.tier().Backend)
 }
 
 // itemType returns the lowest-numbered configured item type, for the example.

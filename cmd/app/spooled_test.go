@@ -8,11 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
-	"likectl/pkg/writepath"
 )
 
 // An erased user's rejected entries leave the spool, whichever process erased the user. Other rejected entries stay
@@ -37,14 +36,14 @@ func TestServer_TakesErasedUsersOutOfItsSpool(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, s.Aside())
 	require.NoError(t, s.Close(t.Context()))
-	tier, err := app.OpenTier(t.Context(), cfg, app.Quiet(), writepath.Hooks{})
+	tier, err := installation.OpenTier(t.Context(), cfg, installation.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
 	require.NoError(t, tier.People.BeginErase(t.Context(), []likes.UserID{elsewhere}, 0))
 	_, err = tier.People.StepErase(t.Context(), elsewhere, 10)
 	require.NoError(t, err)
 	require.NoError(t, tier.Close(t.Context()))
 
-	server, stop := startServer(t, cfg, app.Quiet())
+	server, stop := startServer(t, cfg, installation.Quiet())
 	left := func() []likes.UserID {
 		v, err := spool.OpenView(t.Context(), spool.PathIn(cfg.Data))
 		require.NoError(t, err)
@@ -60,7 +59,7 @@ func TestServer_TakesErasedUsersOutOfItsSpool(t *testing.T) {
 	require.Eventually(t, func() bool { return len(left()) == 2 }, 20*time.Second, time.Millisecond)
 	require.Equal(t, []likes.UserID{here, nobody}, left())
 
-	client, err := app.AdminClient(cfg, "http://"+server.AdminAddr())
+	client, err := installation.AdminClient(cfg, "http://"+server.AdminAddr())
 	require.NoError(t, err)
 	defer client.Close()
 	require.NoError(t, client.BeginErase(t.Context(), []likes.UserID{here}, 0))

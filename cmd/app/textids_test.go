@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/client"
 	"likectl/pkg/config"
@@ -24,7 +25,6 @@ import (
 	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
 )
@@ -61,30 +61,22 @@ func serveText(t *testing.T, setup string, more map[string]any) []*Server {
 	ended := make(chan error, 1)
 	go func() { ended <- first.Serve(t.Context()) }()
 	t.Cleanup(func() { require.NoError(t, <-ended) })
-	for _, s := range serversOf(first) {
-		require.Eventually(t, func() bool { return s.host.serving.Load().ready(t.Context()) == nil }, 2*time.Minute, 20*time.Millisecond)
+	for _, s := range first.regions() {
+		require.Eventually(t, func() bool { return s.host.Serving().Ready(t.Context()) == nil }, 2*time.Minute, 20*time.Millisecond)
 	}
-	return serversOf(first)
-}
-
-// serversOf returns a server and those of its embedded regions.
-func serversOf(first *Server) []*Server {
-	if all := first.tier().embedded.Load(); all != nil {
-		return tables.Map(*all.running.Load(), func(r embeddedRegion) *Server { return r.server })
-	}
-	return []*Server{first}
+	return first.regions()
 }
 
 func collideHashes(t *testing.T) {
 	t.Helper()
-	collide = true
-	t.Cleanup(func() { collide = false })
+	installation.Collide = true
+	t.Cleanup(func() { installation.Collide = false })
 }
 
 // settle returns when a server's reads show all that it has acknowledged.
-func settle(ctx context.Context, t *Tier) error {
+func settle(ctx context.Context, t *installation.Tier) error {
 	ask := reflect.ValueOf(t.Service).MethodByName("Lag") // its type is internal to the tiers
-	for applied := (time.Time{}); ask.IsValid() && t.cfg.Needs().Log; {
+	for applied := (time.Time{}); ask.IsValid() && t.Config.Needs().Log; {
 		var lag struct {
 			Records, Dirty int64
 			Blind          bool
@@ -106,10 +98,10 @@ func settle(ctx context.Context, t *Tier) error {
 			return err
 		}
 	}
-	if !t.cfg.Needs().Cache {
+	if !t.Config.Needs().Cache {
 		return nil
 	}
-	return retry.Sleep(ctx, 2*t.cfg.Near.Fresh)
+	return retry.Sleep(ctx, 2*t.Config.Near.Fresh)
 }
 
 // awkward spells numbers as ids that need escaping everywhere.

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/app"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
@@ -51,7 +52,7 @@ func TestTierThreeInOneProcess(t *testing.T) {
 			require.Eventually(t, func() bool { return strings.Contains(scrape(t, cfg.AdminListen), line+"\n") },
 				time.Minute, 20*time.Millisecond, line)
 		}
-		admin, err := app.AdminClient(cfg, "http://"+cfg.AdminListen)
+		admin, err := installation.AdminClient(cfg, "http://"+cfg.AdminListen)
 		require.NoError(t, err)
 		defer admin.Close()
 		hot, err := admin.Hot(t.Context(), 10)

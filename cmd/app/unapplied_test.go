@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/logtest"
@@ -33,7 +33,7 @@ func saidAt(t *testing.T, tier int, data string) string {
 // spoolLike leaves a like of item 1 in the spool of a data folder.
 func spoolLike(t *testing.T, data string) {
 	t.Helper()
-	s, err := spool.Open(t.Context(), spool.PathIn(data), spool.Config{MaxEntries: 100, MaxBytes: 1 << 20, Log: app.Quiet()})
+	s, err := spool.Open(t.Context(), spool.PathIn(data), spool.Config{MaxEntries: 100, MaxBytes: 1 << 20, Log: installation.Quiet()})
 	require.NoError(t, err)
 	e := likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}
 	require.NoError(t, s.Append(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: e, Fixed: likes.ClockAt(time.Now(), 1)}}))
@@ -43,7 +43,7 @@ func spoolLike(t *testing.T, data string) {
 // drainSpool serves until nothing waits in the spool and item 1 has the given number of likes.
 func drainSpool(t *testing.T, cfg config.Config, want int64) {
 	t.Helper()
-	server, stop := startServer(t, cfg, app.Quiet())
+	server, stop := startServer(t, cfg, installation.Quiet())
 	defer stop()
 	v, err := spool.OpenView(t.Context(), spool.PathIn(cfg.Data))
 	require.NoError(t, err)

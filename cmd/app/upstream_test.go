@@ -12,8 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
-	"likectl/cmd/internal/collect"
 	"likectl/migrate"
+	"likectl/migrate/installation"
+	"likectl/migrate/installation/collect"
 	"likectl/pkg/ids"
 	"likectl/pkg/ingest"
 	"likectl/pkg/itemmerge"
@@ -46,15 +47,15 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 	}
 
 	t.Run("token finds the text ids", func(t *testing.T) {
-		require.True(t, HasTextUsers(ctx, byFolder(s.cfg.Data)))
+		require.True(t, installation.HasTextUsers(ctx, byFolder(s.cfg.Data)))
 		cfg := byFolder(t.TempDir())
-		require.False(t, HasTextUsers(ctx, cfg))
+		require.False(t, installation.HasTextUsers(ctx, cfg))
 		cfg.Postgres = s.cfg.Postgres
-		require.True(t, HasTextUsers(ctx, cfg))
+		require.True(t, installation.HasTextUsers(ctx, cfg))
 	})
 
 	t.Run("ids are not collected beside a server", func(t *testing.T) {
-		_, err := CollectIDs(ctx, s.cfg, collect.Options{})
+		_, err := installation.CollectIDs(ctx, s.cfg, collect.Options{})
 		require.ErrorContains(t, err, "stop all instances")
 	})
 
@@ -62,7 +63,7 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 		const other = "elsewhere,127.0.0.1:9090,/data"
 		report := func(spooled int) {
 			state, _ := json.Marshal(migrate.Member{Tier: 2, Spooled: spooled})
-			require.NoError(t, tier.shared.Heartbeat(ctx, other, state))
+			require.NoError(t, tier.Postgres[0].Heartbeat(ctx, other, state))
 		}
 		guest, member := user("guest"), user("member")
 		merge := func(ctx context.Context) error { return tier.Erasures.BeginErase(ctx, []likes.UserID{guest}, member) }
@@ -94,11 +95,11 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 
 	t.Run("an outage keeps the rules", func(t *testing.T) {
 		file := "user_id,item_type,item_id,liked_at\nann,post,ahead," + time.Now().Add(2*time.Hour).Format(time.RFC3339) + "\n"
-		rows, err := ingest.OpenReader(strings.NewReader(file), ingest.ReaderConfig{Types: likes.DefaultItemTypes(), Text: tier.ids.Text})
+		rows, err := ingest.OpenReader(strings.NewReader(file), ingest.ReaderConfig{Types: likes.DefaultItemTypes(), Text: tier.Codec.Text})
 		require.NoError(t, err)
 		work, err := ingest.NewImport(rows, tier.Writer().Apply, ingest.DefaultConfig())
 		require.NoError(t, err)
-		work.SetKeysWith(tier.ids)
+		work.SetKeysWith(tier.Codec)
 		_, err = work.Run(ctx)
 		require.NoError(t, err)
 		const count = "/v1/count?item_type=post&item_id=ahead"
@@ -106,7 +107,7 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 
 		gone, _ := user("gone"), user("ann")
 		eraseUser(t, tier.Erasures, gone)
-		require.Eventually(t, func() bool { return tier.ErasedUsers.Has(tier.stores.All.HashUser(gone)) }, time.Minute, 20*time.Millisecond)
+		require.Eventually(t, func() bool { return tier.ErasedUsers.Has(tier.Stores.All.HashUser(gone)) }, time.Minute, 20*time.Millisecond)
 		pg.Kill(t)
 		ann.until("202 {", "POST", "/v1/share", post("a"))
 		share := ann.as("gone").call("POST", "/v1/share", post("a"))

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/backup"
+	"likectl/migrate/installation"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -41,7 +42,7 @@ func TestABackupOfTier4KeepsOneVoteOfASwitch(t *testing.T) {
 	}
 	vote("ann", "both", "up")
 	vote("ann", "neither", "down")
-	source := tier.backupSource(ctx, false)
+	source := tier.BackupSource(ctx, false)
 	source.Registers = tornRegisters{source.Registers, likes.ConfiguredCounter(10, false), func() {
 		vote("ann", "both", "down")
 		vote("ann", "neither", "up")
@@ -55,7 +56,9 @@ func TestABackupOfTier4KeepsOneVoteOfASwitch(t *testing.T) {
 	sum, err := backup.Check(bytes.NewReader(file.Bytes()), new(backup.Progress))
 	require.NoError(t, err)
 	data := t.TempDir()
-	empty, target, err := OpenForRestore(ctx, byFolder(data))
+	empty, err := installation.OpenTier(ctx, byFolder(data), installation.Options{Create: true, Restore: true, KeepBacklog: true})
+	require.NoError(t, err)
+	target, err := empty.RestoreTarget(ctx)
 	require.NoError(t, err)
 	require.NoError(t, errors.Join(target.Restore(ctx, &file, sum, new(backup.Progress)), empty.Close(ctx)))
 	settings["data"] = data

@@ -15,6 +15,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/global"
 	"likectl/pkg/likes"
@@ -36,16 +37,13 @@ func NewCmd() *cobra.Command {
 		Example: "  likectl audit --item post:123 -c configs/tier5.yaml --region us-west",
 		Args:    cobra.NoArgs,
 	}
-	flags := app.AddStoreFlags(cmd)
+	var cfg config.Config
+	app.UseStores(cmd, &cfg)
 	item := cmd.Flags().String("item", "", "the item, such as post:123")
 	counter := cmd.Flags().String("counter", likes.Likes.String(), "likes, saves or a set from counter_types")
 	limit := cmd.Flags().Int("limit", 20, "versions to show for each region, 1 to 10000")
 	cli.OutputFlag(cmd, &output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cfg, err := flags.Load()
-		if err != nil {
-			return err
-		}
 		types, err := cfg.ItemTypes()
 		if err != nil {
 			return err
@@ -59,15 +57,15 @@ func NewCmd() *cobra.Command {
 		case !cfg.Needs().Regions || cfg.Embedded:
 			return cli.Usagef("give the configuration of a tier 5 service on real backends with -c; to compare a count with its likes, use `likectl reconcile --item`")
 		}
-		p, closeAll, err := app.OpenPublished(cmd.Context(), cfg)
+		t, err := installation.OpenPublished(cmd.Context(), cfg)
 		if err != nil {
 			return err
 		}
-		r, err := read(cmd.Context(), p, k, *limit)
+		r, err := read(cmd.Context(), t.Publisher(), k, *limit)
 		if err == nil {
 			err = r.print(cmd.OutOrStdout(), output, cfg)
 		}
-		return errors.Join(err, closeAll(context.WithoutCancel(cmd.Context())))
+		return errors.Join(err, t.Close(context.WithoutCancel(cmd.Context())))
 	}
 	return cmd
 }

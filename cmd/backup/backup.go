@@ -15,16 +15,16 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/backup"
-	"likectl/pkg/config"
+	"likectl/migrate/installation"
 	"likectl/pkg/export"
 	"likectl/pkg/progress"
 )
 
 type options struct {
-	path, admin string
-	noWait      bool
-	output      cli.Output
-	config      config.Config
+	path   string
+	noWait bool
+	output cli.Output
+	installation.Target
 }
 
 // NewCmd returns the command.
@@ -48,10 +48,9 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
   likectl backup - --data likectl-data | gpg --encrypt -r ops > likes.backup.gpg`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	stores := app.AddStoreFlags(cmd)
+	app.UseTarget(cmd, &o.Target)
 	set := cmd.Flags()
 	set.StringVarP(&o.path, "out", "o", "", "write to this `FILE`; the same as giving it as the argument")
-	set.StringVar(&o.admin, "admin", "", "back up the running server with this admin listener, such as http://127.0.0.1:9090")
 	set.BoolVar(&o.noWait, "no-wait", false, "leave out acknowledged operations that still wait in the log or the spool")
 	set.Var(&o.output, "output", "form of the summary")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
@@ -67,9 +66,6 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 			return cli.Usagef("%s: a backup is compressed with zstd; leave out .gz", o.path)
 		case o.path == "-" && progress.IsTerminal(cmd.OutOrStdout()):
 			return cli.Usagef("a backup is not text and standard output is a terminal; name a file")
-		}
-		if o.config, err = stores.LoadFor(o.admin); err != nil {
-			return err
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
@@ -115,7 +111,7 @@ func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Sum
 	}
 	var p backup.Progress
 	defer progress.Start(errOut, "rows", p.Sample).Stop()
-	err = app.With(ctx, o.config, o.admin, func(in *app.Installation) error {
+	err = o.With(ctx, installation.Options{AnyIDs: true}, func(in *installation.Installation) error {
 		r, err := in.Backup(ctx, o.noWait)
 		if err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"likectl/benchmarks/result"
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -46,7 +47,7 @@ func serve(t *testing.T) (api, admin, data string) {
 func serveWith(t *testing.T, cfg config.Config) (api, admin, data string) {
 	t.Helper()
 	cfg.Data, cfg.Listen, cfg.AdminListen = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
-	s, err := app.Open(t.Context(), cfg, app.Quiet(), false)
+	s, err := app.Open(t.Context(), cfg, installation.Quiet(), false)
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
@@ -220,7 +221,7 @@ func TestARunFollowsItsFileAndLeavesOtherLikesAlone(t *testing.T) {
 		text := fmt.Sprintf("listen: %s\nadmin_listen: %s\ndata: %s\n", api, url, data)
 		require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(text, "http://", "")), 0o600))
 		cfg.Data = data
-		admin, _, err := app.AskServer(t.Context(), cfg, url)
+		admin, err := installation.AdminClient(cfg, url)
 		require.NoError(t, err)
 		t.Cleanup(admin.Close)
 		codec, err := admin.IDs(t.Context())

@@ -12,28 +12,28 @@ import (
 	"likectl/benchmarks/workload"
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/pkg/adminapi"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 )
 
 // flags holds the raw flags that all measurements share.
 type flags struct {
-	url, admin, workload, itemType string
-	connections                    int
-	duration, warmup, timeout      time.Duration
-	users, items, preload          int64
-	seed                           uint64
-	poisson, unchecked, product    bool
-	watch                          []string
-	stores                         *app.StoreFlags
-	given                          func(flag string) bool
+	url, workload, itemType     string
+	connections                 int
+	duration, warmup, timeout   time.Duration
+	users, items, preload       int64
+	seed                        uint64
+	poisson, unchecked, product bool
+	watch                       []string
+	target                      installation.Target
+	given                       func(flag string) bool
 }
 
 func (f *flags) add(cmd *cobra.Command) {
 	defaults := config.Default()
 	set := cmd.Flags()
 	set.StringVar(&f.url, "url", "http://"+defaults.Listen, "`URL` of the API; with -c, that of the file")
-	set.StringVar(&f.admin, "admin", "http://"+defaults.AdminListen, "`URL` of the server's admin listener, for the preload, the check and its metrics")
+	app.UseServer(cmd, &f.target)
 	set.StringVar(&f.workload, "workload", "default", "workload to send; likectl bench run --help lists them")
 	set.IntVar(&f.connections, "connections", 64, "connections, 1 to 100000")
 	set.DurationVar(&f.duration, "duration", 10*time.Second, "how long to measure")
@@ -48,7 +48,8 @@ func (f *flags) add(cmd *cobra.Command) {
 	set.BoolVar(&f.product, "product", false, "use signed-in users, owners, private items, blocks and follows")
 	set.BoolVar(&f.unchecked, "no-check", false, "skip the final comparison of counts with likes")
 	set.StringArrayVar(&f.watch, "watch", nil, "`NAME=PID` of a process whose CPU time is recorded, children included; repeatable")
-	f.stores, f.given = app.AddStoreFlags(cmd), set.Changed
+	app.AddStoreFlags(cmd)
+	f.given = set.Changed
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("workload", cobra.FixedCompletions(workload.Names(), cobra.ShellCompDirectiveNoFileComp)))
 }
 
@@ -97,15 +98,7 @@ func (f *flags) server(o *Options) (err error) {
 			return err
 		}
 	}
-	if o.Admin, err = adminapi.BaseURL(f.admin); err != nil {
-		return cli.Usagef("--admin: %w", err)
-	}
-	if o.Config, err = f.stores.LoadFor(o.Admin); err != nil {
-		return err
-	}
-	if !f.given("admin") {
-		o.Admin = "http://" + o.Config.AdminListen
-	}
+	o.Target = f.target
 	if !f.given("url") {
 		o.Bench.URL.Host = o.Config.Listen
 	}

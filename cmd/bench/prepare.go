@@ -7,19 +7,16 @@ import (
 	"time"
 
 	"likectl/benchmarks/bench"
-	"likectl/cmd/app"
-	"likectl/pkg/adminapi"
+	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 )
 
 // prepare gives a run the server's kinds of ids and its tokens, and warns if the store has likes.
-func prepare(ctx context.Context, errOut io.Writer, c *bench.Config, cfg config.Config, admin *adminapi.Client, ttl time.Duration) (err error) {
-	if c.IDs, err = admin.IDs(ctx); err != nil {
-		return err
-	}
-	tokens, err := app.Minter(cfg)
+func prepare(ctx context.Context, errOut io.Writer, c *bench.Config, cfg config.Config, admin *installation.Installation, ttl time.Duration) (err error) {
+	c.IDs = admin.IDs
+	tokens, err := installation.Minter(cfg)
 	if err != nil {
 		return err
 	}

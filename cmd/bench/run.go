@@ -16,11 +16,10 @@ import (
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/client"
-	"likectl/pkg/config"
 	"likectl/pkg/progress"
 	"likectl/pkg/scrape"
 	"likectl/pkg/store/postgres"
@@ -31,10 +30,7 @@ import (
 type Options struct {
 	// Bench configures the run, except for settings read from the server.
 	Bench bench.Config
-	// Config has the data folder with the secret that tokens are made with.
-	Config config.Config
-	// Admin is the base URL of the admin listener.
-	Admin  string
+	installation.Target
 	Expect []string
 	// Out is the file that the result is stored in, or "".
 	Out    string
@@ -175,22 +171,24 @@ func answers(ctx context.Context, url string) error {
 // connect completes the configuration from the server, with tokens that last for the given number of runs. It also
 // returns a cleanup function.
 func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c bench.Config, end func(), err error) {
-	admin, types, err := app.AskServer(ctx, o.Config, o.Admin)
+	admin, err := o.Open(ctx, installation.Options{})
 	if err != nil {
 		return c, nil, fmt.Errorf("nothing was sent: %w", err)
 	}
+	defer func() {
+		if err != nil {
+			_ = admin.Close(ctx) // a client has nothing to lose
+		}
+	}()
 	c = o.Bench
 	if err := answers(ctx, c.URL.String()); err != nil {
-		admin.Close()
 		return c, nil, err
 	}
-	kind, ok := types.Type(c.ItemType)
+	kind, ok := admin.Types.Type(c.ItemType)
 	if !ok {
-		admin.Close()
 		return c, nil, cli.Usagef("--item-type %s: the server at %s has no such item type", c.ItemType, o.Admin)
 	}
 	if err := prepare(ctx, errOut, &c, o.Config, admin, tokenTime(c, runs)); err != nil {
-		admin.Close()
 		return c, nil, fmt.Errorf("nothing was sent: %w", err)
 	}
 	c.Admin, c.ItemNumber, c.Metrics = admin, kind, scrape.NewClient(o.Admin)
@@ -200,7 +198,6 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 	if dsn := o.Config.Postgres.DSN.Reveal(); dsn != "" {
 		wal, err := postgres.OpenWAL(ctx, dsn)
 		if err != nil {
-			admin.Close()
 			return c, nil, fmt.Errorf("nothing was sent: %w", err)
 		}
 		c.Log = wal.Read
@@ -212,7 +209,7 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 		p.stop()
 		closeLog()
 		c.Metrics.Close()
-		admin.Close()
+		_ = admin.Close(ctx)
 	}, nil
 }
 

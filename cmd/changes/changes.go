@@ -16,11 +16,13 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 )
 
 type options struct {
+	installation.Target
 	cursor, cursorFile string
 	follow             bool
 }
@@ -28,7 +30,6 @@ type options struct {
 // NewCmd returns the command.
 func NewCmd() *cobra.Command {
 	var o options
-	var admin string
 	cmd := &cobra.Command{
 		Use:   "changes [--follow]",
 		Short: "Print the change feed as JSON lines",
@@ -40,24 +41,21 @@ If a server is running on the data folder, use --admin.`,
   likectl changes --cursor-file changes.cursor -c likectl.yaml >> changes.jsonl`,
 		Args: cobra.NoArgs,
 	}
-	stores := app.AddStoreFlags(cmd)
+	app.UseTarget(cmd, &o.Target)
 	set := cmd.Flags()
 	set.BoolVarP(&o.follow, "follow", "f", false, "keep printing new changes until interrupted")
 	set.StringVar(&o.cursor, "cursor", "", "start after this `CURSOR`, or now (default: the oldest change)")
 	set.StringVar(&o.cursorFile, "cursor-file", "", "keep the cursor in this `FILE`; if it exists, it overrides --cursor")
-	set.StringVar(&admin, "admin", "", "ask the server with this admin listener, such as http://127.0.0.1:9090")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cfg, err := stores.LoadFor(admin)
-		if err != nil {
-			return err
-		}
 		if saved, err := os.ReadFile(o.cursorFile); err == nil {
 			o.cursor = strings.TrimSpace(string(saved))
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return cli.Usagef("--cursor-file: %w", err)
 		}
 		ctx := cmd.Context()
-		err = app.With(ctx, cfg, admin, func(in *app.Installation) error { return o.print(ctx, in, cmd.OutOrStdout(), cmd.ErrOrStderr()) })
+		err := o.With(ctx, installation.Options{}, func(in *installation.Installation) error {
+			return o.print(ctx, in, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		})
 		if errors.Is(err, likes.ErrInvalid) {
 			return cli.WithCode(cli.Usage, err)
 		}
@@ -72,7 +70,7 @@ If a server is running on the data folder, use --admin.`,
 	return cmd
 }
 
-func (o *options) print(ctx context.Context, in *app.Installation, out, messages io.Writer) error {
+func (o *options) print(ctx context.Context, in *installation.Installation, out, messages io.Writer) error {
 	lines := json.NewEncoder(out)
 	lines.SetEscapeHTML(false)
 	for {

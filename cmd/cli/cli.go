@@ -27,6 +27,7 @@ type codeError struct {
 }
 
 func (e *codeError) Error() string { return e.err.Error() }
+func (e *codeError) ExitCode() int { return e.code }
 func (e *codeError) Unwrap() error { return e.err }
 
 // WithCode returns err with the exit code that the process ends with.
@@ -66,9 +67,9 @@ func CodeOf(err error) int {
 	if err == nil {
 		return OK
 	}
-	var e *codeError
+	var e interface{ ExitCode() int }
 	if errors.As(err, &e) {
-		return e.code
+		return e.ExitCode()
 	}
 	return Failure
 }

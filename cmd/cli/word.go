@@ -2,7 +2,8 @@ package cli
 
 import (
 	"regexp"
-	"strings"
+
+	"likectl/pkg/usage"
 )
 
 var plainWord = regexp.MustCompile(`^[\w.@:/+-]+$`)
@@ -12,8 +13,5 @@ func Word(id string) string {
 	if plainWord.MatchString(id) {
 		return id
 	}
-	return Quoted(id)
+	return usage.Quoted(id)
 }
-
-// Quoted returns any text in a shell's single quotes.
-func Quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -12,7 +12,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
-	"likectl/pkg/likes"
+	"likectl/pkg/usage"
 )
 
 // NewCmd returns the command with its subcommands.
@@ -27,19 +27,22 @@ and no backend is contacted: likectl doctor checks those.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	flags := app.AddStoreFlags(cmd)
-	app.AddServeFlags(cmd, flags)
+	app.AddStoreFlags(cmd)
+	app.AddServeFlags(cmd)
 	sub := func(use, short, example string, run func(io.Writer, cli.Output, *config.Explained) error) {
 		var output cli.Output
 		c := &cobra.Command{
 			Use: use, Short: short, Example: example, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error {
-				e, err := flags.Explain()
+				e, err := config.Explain(app.Sources(cmd))
 				if err != nil {
-					return err
+					return usage.Mark(err)
 				}
-				if use == "validate" {
-					flags.Preflight(cmd.Context(), e)
+				if use == "validate" && len(e.Problems) == 0 { // the remaining offline checks of serve
+					if err := app.CheckStores(cmd, e.Config); err != nil {
+						e.Problems = append(e.Problems, config.Problem{Key: "tier", Text: err.Error()})
+					}
+					e.Problems = append(e.Problems, e.Config.Preflight(cmd.Context())...)
 				}
 				return run(cmd.OutOrStdout(), output, e)
 			},
@@ -58,7 +61,7 @@ and no backend is contacted: likectl doctor checks those.`,
 // Print lists the settings, also those of a configuration that is not valid.
 func Print(w io.Writer, output cli.Output, e *config.Explained) error {
 	if output == cli.JSON {
-		return errors.Join(json.NewEncoder(w).Encode(e.Settings), refused(e))
+		return errors.Join(json.NewEncoder(w).Encode(e.Settings), usage.Mark(e.Err()))
 	}
 	rows := [][]string{{"KEY", "VALUE", "ORIGIN"}}
 	for _, s := range e.Settings {
@@ -68,7 +71,7 @@ func Print(w io.Writer, output cli.Output, e *config.Explained) error {
 		}
 		rows = append(rows, []string{s.Key, value, s.Origin})
 	}
-	return errors.Join(cli.PrintTable(w, rows), refused(e))
+	return errors.Join(cli.PrintTable(w, rows), usage.Mark(e.Err()))
 }
 
 // verdict is the answer of validate in JSON.
@@ -82,9 +85,9 @@ type verdict struct {
 func Validate(w io.Writer, output cli.Output, e *config.Explained) error {
 	if output == cli.JSON {
 		v := verdict{e.File, len(e.Problems) == 0, append([]config.Problem{}, e.Problems...)}
-		return errors.Join(json.NewEncoder(w).Encode(v), refused(e))
+		return errors.Join(json.NewEncoder(w).Encode(v), usage.Mark(e.Err()))
 	}
-	if err := refused(e); err != nil {
+	if err := usage.Mark(e.Err()); err != nil {
 		return err
 	}
 	what := "the configuration is valid"
@@ -92,14 +95,5 @@ func Validate(w io.Writer, output cli.Output, e *config.Explained) error {
 		what = e.File + " is valid"
 	}
 	_, err := fmt.Fprintln(w, what)
-	return err
-}
-
-// refused returns the error for an invalid configuration, with one line per problem.
-func refused(e *config.Explained) error {
-	err := e.Err()
-	if errors.Is(err, likes.ErrInvalid) {
-		return cli.WithCode(cli.Usage, err)
-	}
 	return err
 }

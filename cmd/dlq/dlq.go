@@ -12,6 +12,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/deadletter"
 	"likectl/pkg/likes"
@@ -40,19 +41,7 @@ type logs func(ctx context.Context, cfg config.Config) (main, dead store.Log, cl
 type run func(ctx context.Context, w io.Writer, open logs, o Options) error
 
 // NewCmd returns the command with its subcommands.
-func NewCmd() *cobra.Command {
-	return newCmd(func(ctx context.Context, cfg config.Config) (main, dead store.Log, closeBoth func(context.Context) error, err error) {
-		return opened(app.OpenLogs(ctx, cfg))
-	}, List, Replay)
-}
-
-// opened converts the two logs to interfaces, keeping a nil pointer nil.
-func opened[L store.Log](main, dead L, closeBoth func(context.Context) error, err error) (store.Log, store.Log, func(context.Context) error, error) {
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	return main, dead, closeBoth, nil
-}
+func NewCmd() *cobra.Command { return newCmd(installation.OpenLogs, List, Replay) }
 
 func newCmd(open logs, list, replay run) *cobra.Command {
 	cmd := &cobra.Command{
@@ -67,12 +56,12 @@ keeps its timestamp, and a view or share counts once within events.retention.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	file := cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the topics and their brokers")
-	cmd.AddCommand(newListCmd(file, open, list), newReplayCmd(file, open, replay))
+	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the topics and their brokers")
+	cmd.AddCommand(newListCmd(open, list), newReplayCmd(open, replay))
 	return cmd
 }
 
-func newListCmd(file *string, open logs, list run) *cobra.Command {
+func newListCmd(open logs, list run) *cobra.Command {
 	var o Options
 	var after string
 	cmd := &cobra.Command{
@@ -86,6 +75,7 @@ value. Nothing is changed.`,
   likectl dlq list -c configs/tier3.yaml --reason version --since 24h --limit 20`,
 		Args: cobra.NoArgs,
 	}
+	app.UseConfig(cmd, &o.Config, nil)
 	chosen := filterFlags(cmd, &o.Filter)
 	cmd.Flags().StringVar(&after, "after", "", "start after this `POSITION`, as printed by the previous page")
 	cmd.Flags().IntVar(&o.Limit, "limit", 100, "maximum number of entries to list")
@@ -99,7 +89,7 @@ value. Nothing is changed.`,
 				return cli.Usagef("--after: %w", err)
 			}
 		}
-		if err := o.complete(*file, chosen); err != nil {
+		if err := o.complete(chosen); err != nil {
 			return err
 		}
 		return list(cmd.Context(), cmd.OutOrStdout(), open, o)
@@ -107,7 +97,7 @@ value. Nothing is changed.`,
 	return cmd
 }
 
-func newReplayCmd(file *string, open logs, replay run) *cobra.Command {
+func newReplayCmd(open logs, replay run) *cobra.Command {
 	var o Options
 	cmd := &cobra.Command{
 		Use:   "replay",
@@ -123,11 +113,12 @@ different item is ambiguous and is not replayed.`,
   likectl dlq replay -c configs/tier3.yaml --partition 3 --offset 17 --dry-run=false -o json`,
 		Args: cobra.NoArgs,
 	}
+	app.UseConfig(cmd, &o.Config, nil)
 	chosen := filterFlags(cmd, &o.Filter)
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", true, "change nothing; --dry-run=false replays")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := o.complete(*file, chosen); err != nil {
+		if err := o.complete(chosen); err != nil {
 			return err
 		}
 		return replay(cmd.Context(), cmd.OutOrStdout(), open, o)
@@ -150,8 +141,8 @@ func filterFlags(cmd *cobra.Command, f *deadletter.Filter) *times {
 	return &t
 }
 
-// complete reads the configuration and the times.
-func (o *Options) complete(file string, t *times) (err error) {
+// complete parses the times and checks the configuration.
+func (o *Options) complete(t *times) (err error) {
 	now := time.Now()
 	if o.Since, err = cli.ParseTime("--since", t.since, now); err != nil {
 		return err
@@ -162,17 +153,11 @@ func (o *Options) complete(file string, t *times) (err error) {
 	if !o.Since.IsZero() && !o.Until.IsZero() && !o.Since.Before(o.Until) {
 		return cli.Usagef("--since %s is not before --until %s: the range is empty", t.since, t.until)
 	}
-	switch o.Config, err = config.Load(file, nil); {
-	case errors.Is(err, likes.ErrInvalid):
-		return cli.WithCode(cli.Usage, err)
-	case err != nil:
-		return err
-	case len(o.Config.Kafka.Addrs) == 0:
+	if len(o.Config.Kafka.Addrs) == 0 {
 		return cli.Usagef("no Kafka is configured, and only tiers with a log have dead letters: give the configuration of the service " +
 			"with -c, as in -c configs/tier3.yaml, or set LIKECTL_KAFKA_ADDRS")
-	default:
-		return nil
 	}
+	return nil
 }
 
 // List prints a page of dead letters.

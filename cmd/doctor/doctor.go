@@ -13,6 +13,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 )
@@ -54,17 +55,13 @@ The exit code is 1 if anything failed, else 0.`,
   likectl doctor --data /var/lib/likectl --output json`,
 		Args: cobra.NoArgs,
 	}
-	stores := app.AddStoreFlags(cmd)
+	app.UseStores(cmd, &o.Config)
 	cmd.Flags().Int("tier", config.Default().Tier, "architecture {1|2|3|4|5}")
-	stores.Override("tier", cmd.Flags().Lookup("tier"))
 	cmd.Flags().IntVar(&o.Instances, "instances", 1, "servers that share the backends, 1 to 512")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if o.Instances < 1 || o.Instances > maxInstances {
 			return cli.Usagef("--instances is %d, want 1 to %d", o.Instances, maxInstances)
-		}
-		if o.Config, err = stores.Load(); err != nil {
-			return err
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), o)
 	}
@@ -75,7 +72,7 @@ The exit code is 1 if anything failed, else 0.`,
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	report := doctor.Run(ctx, o.Config, o.Instances)
 	report.CheckLikers(o.Config)
-	if err := app.Refusal(ctx, o.Config); err != nil {
+	if err := installation.Refusal(ctx, o.Config); err != nil {
 		report.Findings = append(report.Findings, doctor.Finding{
 			Check: "tier", State: doctor.Fail, Found: err.Error(), Means: "the service does not start",
 			Do: "do as the message says; give doctor the same -c, --tier and --embedded as serve",

@@ -13,7 +13,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/pkg/config"
+	"likectl/migrate/installation"
 	"likectl/pkg/erase"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -23,7 +23,7 @@ import (
 type Options struct {
 	// User is erased, or merged into Into unless that is 0.
 	User, Into likes.UserID
-	// Name and IntoName replace User and Into for text ids.
+	// Name and IntoName are their ids as given.
 	Name, IntoName string
 	DryRun         bool
 	// Receipt is the optional receipt file. An erasure writes it, and a verification reads it.
@@ -31,10 +31,7 @@ type Options struct {
 	// PerSecond bounds how many rows are erased in a second.
 	PerSecond int
 	Output    cli.Output
-	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the store
-	// itself.
-	Admin  string
-	Config config.Config
+	installation.Target
 }
 
 // runFunc runs a command.
@@ -69,10 +66,9 @@ If a server is running on the data folder, use --admin.`,
   likectl erase --user 42 -c configs/tier1.yaml --max-rate 1000`,
 		Args: cobra.NoArgs,
 	}
-	stores := app.AddStoreFlags(cmd)
-	cmd.PersistentFlags().StringVar(&o.Admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
-	// prepare adds the shared flags and the user's id to a command.
-	prepare := func(cmd *cobra.Command, user *string, run runFunc) {
+	app.UseTarget(cmd, &o.Target)
+	// prepare adds the shared flags and checks to a command.
+	prepare := func(cmd *cobra.Command, run runFunc) {
 		cli.OutputFlag(cmd, &o.Output)
 		cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 			if cmd.Flags().Lookup("max-rate") != nil {
@@ -80,11 +76,8 @@ If a server is running on the data folder, use --admin.`,
 					return err
 				}
 			}
-			if o.Config, err = stores.LoadFor(o.Admin); err != nil {
-				return err
-			}
-			if user != nil {
-				if o.User, o.Name, err = o.parseUser("--user", *user); err != nil {
+			if cmd.Flags().Lookup("user") != nil {
+				if err := o.checkUser("--user", o.Name); err != nil {
 					return err
 				}
 			}
@@ -92,13 +85,12 @@ If a server is running on the data folder, use --admin.`,
 		}
 	}
 
-	var erased, verified string
 	set := cmd.Flags()
-	set.StringVar(&erased, "user", "", "erase the user with this `ID`")
+	set.StringVar(&o.Name, "user", "", "erase the user with this `ID`")
 	set.BoolVar(&o.DryRun, "dry-run", false, "show what would be erased, change nothing")
 	set.StringVar(&o.Receipt, "receipt", "", "write the receipt to this `FILE`, as JSON")
 	RateFlag(set, &o.PerSecond)
-	prepare(cmd, &erased, run)
+	prepare(cmd, run)
 
 	check := &cobra.Command{
 		Use:   "verify --user ID",
@@ -109,9 +101,9 @@ If a check fails, the exit code is 4 and the output says why.`,
 		Example: "  likectl erase verify --user 42 --receipt 42.json",
 		Args:    cobra.NoArgs,
 	}
-	check.Flags().StringVar(&verified, "user", "", "the user with this `ID`")
+	check.Flags().StringVar(&o.Name, "user", "", "the user with this `ID`")
 	check.Flags().StringVar(&o.Receipt, "receipt", "", "also check this receipt, a `FILE` written by erase")
-	prepare(check, &verified, verify)
+	prepare(check, verify)
 
 	list := &cobra.Command{
 		Use:     "status",
@@ -119,7 +111,7 @@ If a check fails, the exit code is 4 and the output says why.`,
 		Example: "  likectl erase status --output json",
 		Args:    cobra.NoArgs,
 	}
-	prepare(list, nil, status)
+	prepare(list, status)
 
 	again := &cobra.Command{
 		Use:     "resume",
@@ -128,7 +120,7 @@ If a check fails, the exit code is 4 and the output says why.`,
 		Args:    cobra.NoArgs,
 	}
 	RateFlag(again.Flags(), &o.PerSecond)
-	prepare(again, nil, resume)
+	prepare(again, resume)
 	cmd.AddCommand(check, list, again)
 	return cmd
 }
@@ -138,7 +130,6 @@ func NewMergeCmd() *cobra.Command { return newMergeCmd(run) }
 
 func newMergeCmd(run runFunc) *cobra.Command {
 	var o Options
-	var from, into string
 	cmd := &cobra.Command{
 		Use:   "merge-users --from ID --into ID",
 		Short: "Move a user's likes to another user and erase the first; it cannot be undone",
@@ -158,30 +149,20 @@ If a server is running on the data folder, use --admin.`,
   likectl merge-users --from 41 --into 42 --admin http://127.0.0.1:9090`,
 		Args: cobra.NoArgs,
 	}
-	stores := app.AddStoreFlags(cmd)
+	app.UseTarget(cmd, &o.Target)
 	set := cmd.Flags()
-	set.StringVar(&from, "from", "", "the user with this `ID` is merged and erased")
-	set.StringVar(&into, "into", "", "into the user with this `ID`")
+	set.StringVar(&o.Name, "from", "", "the user with this `ID` is merged and erased")
+	set.StringVar(&o.IntoName, "into", "", "into the user with this `ID`")
 	set.BoolVar(&o.DryRun, "dry-run", false, "show what would be moved, change nothing")
 	set.StringVar(&o.Receipt, "receipt", "", "write the receipt to this `FILE`, as JSON")
-	set.StringVar(&o.Admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
 	RateFlag(set, &o.PerSecond)
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
-		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
+		if err := cmp.Or(o.checkUser("--from", o.Name), o.checkUser("--into", o.IntoName), CheckRate(o.PerSecond)); err != nil {
 			return err
 		}
-		if o.User, o.Name, err = o.parseUser("--from", from); err != nil {
-			return err
-		}
-		if o.Into, o.IntoName, err = o.parseUser("--into", into); err != nil {
-			return err
-		}
-		if from == into {
+		if o.Name == o.IntoName {
 			return cli.Usagef("--from and --into are the same user; nothing was changed")
-		}
-		if err := CheckRate(o.PerSecond); err != nil {
-			return err
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
@@ -201,26 +182,23 @@ func CheckRate(n int) error {
 	return nil
 }
 
-func (o *Options) parseUser(flag, text string) (likes.UserID, string, error) {
+func (o *Options) checkUser(flag, text string) error {
 	if text == "" {
-		return 0, "", cli.Usagef("%s is missing, want the id of a user; nothing was changed", flag)
+		return cli.Usagef("%s is missing, want the id of a user; nothing was changed", flag)
 	}
-	id, name, err := app.ParseID(o.Config, o.Admin, ids.Users, text)
-	if err != nil {
-		return 0, "", cli.Usagef("%s: %w; nothing was changed", flag, err)
+	if err := o.CheckUser(text); err != nil {
+		return cli.Usagef("%s: %w; nothing was changed", flag, err)
 	}
-	return likes.UserID(id), name, nil
+	return nil
 }
 
-// resolve turns the users into keys, and keeps their ids in Name and IntoName for messages.
+// resolve turns the users into keys.
 func (o *Options) resolve(ctx context.Context, codec ids.Codec, mode ids.Mode) (err error) {
-	o.Name = cmp.Or(o.Name, id(o.User))
-	if o.Into != 0 || o.IntoName != "" {
-		o.IntoName = cmp.Or(o.IntoName, id(o.Into))
-		o.Into, err = app.Key(ctx, codec, ids.Users, mode, o.Into, o.IntoName)
+	if o.IntoName != "" {
+		o.Into, err = installation.Key[likes.UserID](ctx, codec, ids.Users, mode, o.IntoName)
 	}
 	if err == nil {
-		o.User, err = app.Key(ctx, codec, ids.Users, mode, o.User, o.Name)
+		o.User, err = installation.Key[likes.UserID](ctx, codec, ids.Users, mode, o.Name)
 	}
 	if err != nil {
 		return cli.Unchanged(err)

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/erase"
 	"likectl/pkg/export"
 	"likectl/pkg/ids"
@@ -22,8 +22,8 @@ import (
 )
 
 // within opens the erasure registry, calls do, and closes it.
-func within(ctx context.Context, o Options, do func(*app.Erasures) error) (err error) {
-	e, err := app.OpenErasures(ctx, o.Config, o.Admin)
+func within(ctx context.Context, o Options, do func(*installation.Installation) error) (err error) {
+	e, err := o.Open(ctx, installation.Options{Erase: true})
 	if err != nil {
 		return cli.Unchanged(err)
 	}
@@ -33,7 +33,7 @@ func within(ctx context.Context, o Options, do func(*app.Erasures) error) (err e
 
 // run erases or merges a user and prints the receipt.
 func run(ctx context.Context, out, errOut io.Writer, o Options) error {
-	return within(ctx, o, func(e *app.Erasures) error {
+	return within(ctx, o, func(e *installation.Installation) error {
 		mode := ids.Create // create the id, so that an unknown user's later writes are rejected too
 		if o.DryRun {
 			mode = ids.Fresh
@@ -81,7 +81,7 @@ func save(file *export.File, receipt erase.Receipt, err error) error {
 }
 
 // eraseUser works until the user is erased and returns the receipt.
-func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Erasures) (erase.Receipt, error) {
+func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *installation.Installation) (erase.Receipt, error) {
 	left, err := e.Remains(ctx, o.User)
 	if err != nil {
 		return erase.Receipt{}, cli.Unchanged(err)
@@ -147,7 +147,7 @@ func verify(ctx context.Context, out, _ io.Writer, o Options) error {
 		}
 		receipt = &r
 	}
-	return within(ctx, o, func(e *app.Erasures) error {
+	return within(ctx, o, func(e *installation.Installation) error {
 		if err := o.resolve(ctx, e.IDs, ids.Fresh); err != nil {
 			return err
 		}
@@ -189,7 +189,7 @@ func readReceipt(path string) (erase.Receipt, error) {
 }
 
 func status(ctx context.Context, out, _ io.Writer, o Options) error {
-	return within(ctx, o, func(e *app.Erasures) error {
+	return within(ctx, o, func(e *installation.Installation) error {
 		users, err := e.Unfinished(ctx, store.MaxErase)
 		if err != nil {
 			return err
@@ -219,7 +219,7 @@ func status(ctx context.Context, out, _ io.Writer, o Options) error {
 }
 
 func resume(ctx context.Context, out, errOut io.Writer, o Options) error {
-	return within(ctx, o, func(e *app.Erasures) error {
+	return within(ctx, o, func(e *installation.Installation) error {
 		var users atomic.Int64
 		bar := progress.Start(errOut, "users", func() progress.Sample { return progress.Sample{Done: users.Load()} })
 		sum, err := erase.Resume(ctx, e, o.PerSecond, func(likes.UserID, store.Erasure) error { users.Add(1); return nil })

@@ -8,11 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/writepath"
 )
 
 func execute(t *testing.T, args ...string) (out string, err error) {
@@ -32,7 +31,7 @@ func stored(t *testing.T) string {
 	t.Helper()
 	cfg := config.Default()
 	cfg.Data = t.TempDir()
-	tier, err := app.OpenTier(t.Context(), cfg, app.Quiet(), writepath.Hooks{})
+	tier, err := installation.OpenTier(t.Context(), cfg, installation.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
 	for _, user := range []likes.UserID{5, 6} {
 		edge := likes.Edge{Counter: likes.Likes, User: user, Item: likes.Item{Type: 1, ID: 1}}

@@ -11,9 +11,8 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/pkg/config"
+	"likectl/migrate/installation"
 	"likectl/pkg/export"
-	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
 )
@@ -23,19 +22,14 @@ type Options struct {
 	// Path is the file, - for standard output.
 	Path   string
 	Format export.Format
-	// Counter and User select edges, unless they are zero.
+	// Counter and User select edges, unless they are empty.
 	Counter string
-	User    likes.UserID
-	// UserName replaces User for a text id.
-	UserName string
+	User    string
 	// Pseudonymise puts pseudonyms in place of user ids.
 	Pseudonymise Pseudonymise
 	// NoWait leaves out acknowledged operations that still wait in the log or the spool.
 	NoWait bool
-	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the stores
-	// itself.
-	Admin  string
-	Config config.Config
+	installation.Target
 }
 
 // NewCmd returns the command.
@@ -43,7 +37,7 @@ func NewCmd() *cobra.Command { return newCmd(run) }
 
 func newCmd(run func(ctx context.Context, out, errOut io.Writer, o Options) error) *cobra.Command {
 	var o Options
-	var format, user string
+	var format string
 	cmd := &cobra.Command{
 		Use:   "export",
 		Short: "Write all likes and saves, or one user's, as CSV, JSONL or Parquet",
@@ -72,15 +66,14 @@ While a server runs on the data folder, export through it with --admin.
   likectl export -o likes.csv --admin http://127.0.0.1:9090`,
 		Args: cobra.NoArgs,
 	}
-	stores := app.AddStoreFlags(cmd)
+	app.UseTarget(cmd, &o.Target)
 	pseudonymise := addPseudonymise(cmd)
 	set := cmd.Flags()
 	set.StringVarP(&o.Path, "out", "o", "-", "`FILE` to write, - for standard output")
 	set.StringVar(&format, "format", "", "form of the output {csv|jsonl|parquet}; default: what the file's name ends with, else csv")
 	set.StringVar(&o.Counter, "counter", "", "only this counter's edges: likes, saves or a configured set; default: all")
-	set.StringVar(&user, "user", "", "only the edges of the user with this `ID`")
+	set.StringVar(&o.User, "user", "", "only the edges of the user with this `ID`")
 	set.BoolVar(&o.NoWait, "no-wait", false, "do not wait for acknowledged likes that are still in the log or the spool")
-	set.StringVar(&o.Admin, "admin", "", "export from the running server with this admin listener, such as http://127.0.0.1:9090")
 	for flag, values := range map[string][]string{
 		"format": export.Formats(), "counter": {likes.Likes.String(), likes.Saves.String()},
 	} {
@@ -90,15 +83,8 @@ While a server runs on the data folder, export through it with --admin.
 		if o.Format, err = formatOf(format, o.Path, cmd.OutOrStdout()); err != nil {
 			return err
 		}
-		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
-			return err
-		}
-		if set.Changed("user") {
-			id, name, err := app.ParseID(o.Config, o.Admin, ids.Users, user)
-			if err != nil {
-				return cli.Usagef("--user: %w", err)
-			}
-			o.User, o.UserName = likes.UserID(id), name
+		if err := o.CheckUser(o.User); err != nil && set.Changed("user") {
+			return cli.Usagef("--user: %w", err)
 		}
 		if o.Path == "" {
 			return cli.Usagef("--out is empty, want a file, or - for standard output")

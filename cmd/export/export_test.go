@@ -15,13 +15,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/cmd/imports"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/writepath"
 	containers "likectl/testcontainers"
 )
 
@@ -110,10 +109,10 @@ func TestInterruptedLeavesNoFile(t *testing.T) {
 	dir := t.TempDir()
 	cfg := config.Default()
 	cfg.Data = filepath.Join(dir, "data")
-	tier, err := app.OpenTier(t.Context(), cfg, app.Quiet(), writepath.Hooks{})
+	tier, err := installation.OpenTier(t.Context(), cfg, installation.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
 	require.NoError(t, tier.Close(t.Context()))
-	in, err := app.OpenInstallation(t.Context(), cfg, "")
+	in, err := installation.Target{Config: cfg}.Open(t.Context(), installation.Options{})
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -58,7 +58,7 @@ func addPseudonymise(cmd *cobra.Command) func(o Options) (Pseudonymise, error) {
 			return Pseudonymise{}, nil
 		}
 		switch {
-		case o.User != 0 || o.UserName != "":
+		case o.User != "":
 			return p, cli.Usagef("--pseudonymise and --user exclude each other: a file of one known user hides nobody")
 		case p.SaltFile == "":
 			return p, cli.Usagef("--pseudonymise needs --salt-file FILE; it is made if it is missing, and must be kept secret and be kept: " +

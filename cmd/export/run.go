@@ -7,8 +7,8 @@ import (
 	"io"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/export"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -17,7 +17,7 @@ import (
 
 // run exports the edges and prints their number.
 func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
-	s, err := app.OpenInstallation(ctx, o.Config, o.Admin)
+	s, err := o.Open(ctx, installation.Options{})
 	if err != nil {
 		return fmt.Errorf("nothing was exported: %w", err)
 	}
@@ -43,12 +43,12 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	}
 	_, err = fmt.Fprintf(errOut, "exported %s and %s%s to %s in %.3f s\n%s",
 		cli.Count(sum.ByCounter[likes.Likes], "like"), cli.Count(sum.ByCounter[likes.Saves], "save"), more, o.name(), time.Since(began).Seconds(),
-		omitted(ctx, s.Transfer))
+		omitted(ctx, s))
 	return err
 }
 
 // exportTo writes to a file that appears when it is complete, or to out.
-func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *app.Installation) (export.Summary, error) {
+func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *installation.Installation) (export.Summary, error) {
 	if o.Path == "-" {
 		return write(ctx, out, errOut, o, s)
 	}
@@ -63,24 +63,23 @@ func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *app.Inst
 	return sum, file.Commit()
 }
 
-func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Installation) (export.Summary, error) {
+func write(ctx context.Context, out, errOut io.Writer, o Options, s *installation.Installation) (export.Summary, error) {
 	counter, err := s.Types.Counters.ParseSet(o.Counter)
 	if err != nil && o.Counter != "" {
 		return export.Summary{}, cli.Usagef("--counter: %w", err)
 	}
-	codec, err := s.IDs(ctx)
-	if err == nil && (o.User != 0 || o.UserName != "") {
-		o.User, err = app.Key(ctx, codec, ids.Users, ids.Fresh, o.User, o.UserName)
-	}
-	if err != nil {
-		return export.Summary{}, err
+	var user likes.UserID
+	if o.User != "" {
+		if user, err = installation.Key[likes.UserID](ctx, s.IDs, ids.Users, ids.Fresh, o.User); err != nil {
+			return export.Summary{}, err
+		}
 	}
 	pseudonyms, err := o.Pseudonymise.open(errOut)
 	if err != nil {
 		return export.Summary{}, err
 	}
 	work, err := export.New(s.Walker, out, export.Config{
-		Counter: counter, User: o.User, Format: o.Format, Types: s.Types, Pseudonyms: pseudonyms, IDs: codec,
+		Counter: counter, User: user, Format: o.Format, Types: s.Types, Pseudonyms: pseudonyms, IDs: s.IDs,
 	})
 	if err != nil {
 		return export.Summary{}, err

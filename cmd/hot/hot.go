@@ -14,6 +14,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -34,15 +35,11 @@ promote and fold do it by hand. A count is exact either way.`,
   likectl hot fold post:123 -c configs/tier4.yaml`,
 		Args: cobra.NoArgs,
 	}
-	flags := app.AddStoreFlags(cmd)
-	admin := cmd.PersistentFlags().String("admin", "", "URL of a running server's admin listener, instead of opening the stores")
+	var at installation.Target
+	app.UseTarget(cmd, &at)
 	cli.OutputFlag(cmd, &output)
-	with := func(ctx context.Context, do func(*app.Installation) error) error {
-		cfg, err := flags.LoadFor(*admin)
-		if err != nil {
-			return err
-		}
-		return app.With(ctx, cfg, *admin, func(in *app.Installation) error {
+	with := func(ctx context.Context, do func(*installation.Installation) error) error {
+		return at.With(ctx, installation.Options{}, func(in *installation.Installation) error {
 			if in.Shards == nil {
 				return cli.Usagef("tiers 1 to 3 keep every counter in one row; give the configuration of a tier 4 service with -c, or a running server with --admin URL")
 			}
@@ -50,7 +47,7 @@ promote and fold do it by hand. A count is exact either way.`,
 		})
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return with(cmd.Context(), func(in *app.Installation) error {
+		return with(cmd.Context(), func(in *installation.Installation) error {
 			return list(cmd.Context(), cmd.OutOrStdout(), in, output)
 		})
 	}
@@ -72,7 +69,7 @@ promote and fold do it by hand. A count is exact either way.`,
 		c.Example = "  likectl hot " + c.Name() + " post:123 -c configs/tier4.yaml"
 		counter := c.Flags().String("counter", likes.Likes.String(), "likes, saves or a set from counter_types")
 		c.RunE = func(c *cobra.Command, args []string) error {
-			return with(c.Context(), func(in *app.Installation) (err error) {
+			return with(c.Context(), func(in *installation.Installation) (err error) {
 				var k store.Key
 				if k.Counter, err = in.Types.Counters.ParseSet(*counter); err != nil {
 					return cli.WithCode(cli.Usage, err)
@@ -117,16 +114,15 @@ type row struct {
 }
 
 // list prints the sharded counters, the busiest first.
-func list(ctx context.Context, w io.Writer, in *app.Installation, output cli.Output) error {
-	codec, idsErr := in.IDs(ctx)
+func list(ctx context.Context, w io.Writer, in *installation.Installation, output cli.Output) error {
 	all, err := in.Shards.Sharded(ctx)
-	if err := cmp.Or(idsErr, err); err != nil {
+	if err != nil {
 		return err
 	}
 	slices.SortStableFunc(all, func(a, b store.Shape) int { return cmp.Compare(b.Rate, a.Rate) })
 	rows, table := []row{}, [][]string{{"ITEM", "COUNTER", "COUNT", "SHARDS", "CAUSE", "WRITES/S", "LAST BUSY"}}
 	for _, s := range all {
-		r := row{in.Types.Counters.Name(s.Counter), in.Types.Name(s.Item.Type), adminapi.ItemName(ctx, codec, s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
+		r := row{in.Types.Counters.Name(s.Counter), in.Types.Name(s.Item.Type), adminapi.ItemName(ctx, in.IDs, s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
 		rows, table = append(rows, r), append(table, []string{
 			r.ItemType + ":" + r.ItemID, r.Counter, fmt.Sprint(r.Count), fmt.Sprint(r.Shards), r.Cause, fmt.Sprint(r.PerSecond), r.BusyAt.Format(time.RFC3339),
 		})

@@ -13,6 +13,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	containers "likectl/testcontainers"
@@ -31,7 +32,7 @@ func serve(t *testing.T, file, data string) (admin string, call func(method, pat
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(t.Context()) }()
 	t.Cleanup(func() { require.NoError(t, <-ended) })
-	minter, err := app.Minter(cfg)
+	minter, err := installation.Minter(cfg)
 	require.NoError(t, err)
 	token, err := minter.Mint(1, auth.Service, time.Hour)
 	require.NoError(t, err)

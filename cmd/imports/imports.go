@@ -10,7 +10,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/pkg/config"
+	"likectl/migrate/installation"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 )
@@ -32,12 +32,9 @@ type Options struct {
 	// Batch is the number of lines in a call, 1 to likes.MaxApply.
 	Batch  int
 	Output cli.Output
-	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the stores
-	// itself.
-	Admin string
 	// Create allows creating a new embedded store.
 	Create bool
-	Config config.Config
+	installation.Target
 
 	database string // the name of From, without its password
 }
@@ -101,7 +98,7 @@ While a server runs on the data folder, import through it with --admin.`,
 			return cobra.ExactArgs(1)(cmd, args)
 		},
 	}
-	stores := app.AddStoreFlags(cmd)
+	app.UseTarget(cmd, &o.Target)
 	reading := addReadingFlags(cmd, &o.Counter)
 	set := cmd.Flags()
 	set.StringVar(&o.From, "from", "", "read from this Postgres database instead of a file: a `URL` such as postgres://user@host/db")
@@ -110,7 +107,6 @@ While a server runs on the data folder, import through it with --admin.`,
 	set.StringVar(&onError, "on-error", "stop", "what to do at a bad line {stop|skip}")
 	set.BoolVar(&o.DryRun, "dry-run", false, "read and check the whole input, apply nothing")
 	set.IntVar(&o.Batch, "batch", ingest.DefaultConfig().Batch, "lines in one call, 1 to 1000")
-	set.StringVar(&o.Admin, "admin", "", "import through the running server with this admin listener, such as http://127.0.0.1:9090")
 	set.BoolVar(&o.Create, "create", false, "make a new SQLite store in the data folder if there is none")
 	cli.OutputFlag(cmd, &o.Output)
 	for flag, values := range map[string][]string{
@@ -141,9 +137,6 @@ While a server runs on the data folder, import through it with --admin.`,
 		}
 		if o.Create && o.Admin != "" {
 			return cli.Usagef("--admin and --create exclude each other: the server has its store")
-		}
-		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
-			return err
 		}
 		return run(cmd.Context(), streams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)
 	}

@@ -16,15 +16,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 	"likectl/pkg/memory"
-	"likectl/pkg/writepath"
 )
 
 // execute runs the command and returns what it printed and its exit code.
@@ -71,11 +70,11 @@ func decode(t *testing.T, out string) report {
 
 // tier opens the embedded store in a folder, as another process would after the
 // command.
-func tier(t *testing.T, data string) *app.Tier {
+func tier(t *testing.T, data string) *installation.Tier {
 	t.Helper()
 	cfg := config.Default()
 	cfg.Data = data
-	tier, err := app.OpenTier(t.Context(), cfg, app.Quiet(), writepath.Hooks{})
+	tier, err := installation.OpenTier(t.Context(), cfg, installation.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
 	return tier
 }
@@ -240,7 +239,7 @@ func TestWhatFailsBeforeAnythingWasApplied(t *testing.T) {
 		{likes.ErrInvalid, "likes of product:4250 by user 7: boom; nothing was imported"},
 		{likes.ErrFenced, "nothing was imported"},
 	} {
-		o := Options{Path: "x.csv", Batch: 1, Config: config.Default()}
+		o := Options{Path: "x.csv", Batch: 1, Target: installation.Target{Config: config.Default()}}
 		in := &input{Reader: strings.NewReader("user_id,item_type,item_id\n7,product,4250\n"), close: func() error { return nil }}
 		var out bytes.Buffer
 		err = importInto(t.Context(), streams{out: &out, err: io.Discard}, o, in, &target{
@@ -262,7 +261,7 @@ func TestInterruptedWhileItWaitsForInput(t *testing.T) {
 	seen := make(chan struct{}, 1)
 	go func() {
 		defer close(done)
-		o := Options{Path: "-", Batch: 1, Config: config.Default()}
+		o := Options{Path: "-", Batch: 1, Target: installation.Target{Config: config.Default()}}
 		in, err := openInput(ctx, stdin, "-")
 		if err != nil {
 			t.Error(err)

@@ -8,8 +8,8 @@ import (
 	"io"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/ingest"
@@ -22,7 +22,7 @@ type target struct {
 	types likes.ItemTypes
 	text  ids.Text
 	// open is called once the input has been found readable, so that a refused file leaves no new store.
-	open func() (*app.Installation, error)
+	open func() (*installation.Installation, error)
 	// lanes is the number of calls in flight; 0 is the default.
 	lanes int
 }
@@ -53,8 +53,10 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 		return err
 	}
 	defer func() { _ = in.close() }() // read-only, so a close error loses nothing
-	t := &target{open: func() (*app.Installation, error) { return app.ForImport(o.Create).Open(ctx, o.Config, o.Admin) }}
-	if t.types, t.text, err = app.Describe(ctx, o.Config, o.Admin); err != nil {
+	t := &target{open: func() (*installation.Installation, error) {
+		return o.Open(ctx, installation.Options{Create: o.Create, Register: true})
+	}}
+	if t.types, t.text, err = o.Describe(ctx); err != nil {
 		return fmt.Errorf("nothing was imported: %w", err)
 	}
 	if o.Counter != "" {
@@ -70,7 +72,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 
 func importInto(ctx context.Context, s streams, o Options, in *input, t *target) (err error) {
 	var apply ingest.ApplyFunc // nil in a dry run
-	to, reading := new(app.Installation), o.Reading
+	to, reading := new(installation.Installation), o.Reading
 	reading.Format, reading.Types, reading.Totals, reading.Text = o.Format, t.types, true, t.text
 	reader, err := in.open(ctx, s.err, reading, o.Skip)
 	switch {
@@ -95,13 +97,9 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 		return err
 	}
 	if !o.DryRun {
-		codec, err := to.IDs(ctx)
-		if err != nil {
-			return err
-		}
-		work.SetTotalsWith(to.Transfer.SetStartingTotals)
+		work.SetTotalsWith(to.SetStartingTotals)
 		work.SetCatalogWith(to)
-		work.SetKeysWith(codec.Resolver)
+		work.SetKeysWith(to.IDs.Resolver)
 	}
 	began := time.Now()
 	bar := progress.Start(s.err, "lines", func() progress.Sample {

@@ -8,12 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
-	"likectl/pkg/ids"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
-	"likectl/pkg/store"
 )
 
 func TestAFileIsSortedAndAPipeIsNot(t *testing.T) {
@@ -57,19 +55,16 @@ func TestOnlyDefaultReplaySettingsAreWidened(t *testing.T) {
 
 // applier is an installation that only applies likes.
 type applier struct {
-	app.Access
-	store.Transfer
+	installation.Access
 	apply ingest.ApplyFunc
 }
 
 func (a applier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	return a.apply(ctx, ms)
 }
-func (applier) IDs(context.Context) (ids.Codec, error) { return ids.Codec{}, nil }
-func (applier) Close(context.Context) error            { return nil }
 
-func applying(apply ingest.ApplyFunc) func() (*app.Installation, error) {
-	return func() (*app.Installation, error) {
-		return &app.Installation{Access: applier{apply: apply}, Transfer: applier{}}, nil
+func applying(apply ingest.ApplyFunc) func() (*installation.Installation, error) {
+	return func() (*installation.Installation, error) {
+		return &installation.Installation{Access: applier{apply: apply}, Close: func(context.Context) error { return nil }}, nil
 	}
 }

@@ -8,14 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/cmd/internal/collect"
+	"likectl/migrate/installation"
+	"likectl/migrate/installation/collect"
+	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/progress"
 )
 
-func newCollectCmd(stores *app.StoreFlags) *cobra.Command {
+func newCollectCmd(cfg *config.Config) *cobra.Command {
 	var read atomic.Int64
 	var output cli.Output
 	o := collect.Options{Read: func(rows int) { read.Add(int64(rows)) }}
@@ -40,12 +41,8 @@ If the command is interrupted, run it again.`,
 		if o.MaxViews < 0 {
 			return cli.Usagef("--max-views is %d, want 0 or more", o.MaxViews)
 		}
-		cfg, err := stores.Load()
-		if err != nil {
-			return err
-		}
 		bar := progress.Start(cmd.ErrOrStderr(), "rows", func() progress.Sample { return progress.Sample{Done: read.Load()} })
-		sum, err := app.CollectIDs(cmd.Context(), cfg, o)
+		sum, err := installation.CollectIDs(cmd.Context(), *cfg, o)
 		bar.Stop()
 		verb := "deleted"
 		switch {

@@ -11,15 +11,18 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/usage"
 )
 
 var errUnknown = errors.New("the store has no such id")
 
 // NewCmd returns the command.
 func NewCmd() *cobra.Command {
-	var admin, user, item, key string
+	var at installation.Target
+	var user, item, key string
 	cmd := &cobra.Command{
 		Use:   "key --user ID | --item ID | --number KEY",
 		Short: "Translate between a text id and its stored number",
@@ -31,34 +34,23 @@ If a server is running on the data folder, use --admin.`,
   likectl key --number 3120754219856331977 -c likectl.yaml`,
 		Args: cobra.NoArgs,
 	}
-	stores := app.AddStoreFlags(cmd)
-	cmd.AddCommand(newCollectCmd(stores))
+	app.UseStores(cmd, &at.Config)
+	cmd.AddCommand(newCollectCmd(&at.Config))
 	set := cmd.Flags()
 	set.StringVar(&user, "user", "", "the text `ID` of a user")
 	set.StringVar(&item, "item", "", "the text `ID` of an item, without its type")
 	set.StringVar(&key, "number", "", "a stored `KEY`")
-	set.StringVar(&admin, "admin", "", "ask the server with this admin listener, such as http://127.0.0.1:9090")
+	set.StringVar(&at.Admin, "admin", "", app.AdminUsage)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if given := user + item + key; given == "" || given != user && given != item && given != key {
 			return cli.Usagef("give one of --user, --item and --number")
 		}
-		cfg, err := stores.LoadFor(admin)
-		if err != nil {
-			return err
-		}
-		return app.With(cmd.Context(), cfg, admin, func(in *app.Installation) error {
-			codec, err := in.IDs(cmd.Context())
-			if err != nil {
-				return err
-			}
-			answer, err := translate(cmd.Context(), codec, user, item, key)
-			if errors.Is(err, likes.ErrInvalid) {
-				return cli.WithCode(cli.Usage, err)
-			}
+		return at.With(cmd.Context(), installation.Options{}, func(in *installation.Installation) error {
+			answer, err := translate(cmd.Context(), in.IDs, user, item, key)
 			if err == nil {
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), answer)
 			}
-			return err
+			return usage.Mark(err)
 		})
 	}
 	return cmd

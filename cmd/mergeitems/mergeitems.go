@@ -14,6 +14,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
@@ -30,7 +31,7 @@ type report struct {
 // NewCmd returns the command.
 func NewCmd() *cobra.Command {
 	var r report
-	var admin string
+	var at installation.Target
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "merge-items --from TYPE:ID --into TYPE:ID",
@@ -47,22 +48,17 @@ If a server is running on the data folder, use --admin.`,
   likectl merge-items --from post:41 --into reel:7 --admin http://127.0.0.1:9090`,
 		Args: cobra.NoArgs,
 	}
-	stores := app.AddStoreFlags(cmd)
+	app.UseTarget(cmd, &at)
 	set := cmd.Flags()
 	set.StringVar(&r.From, "from", "", "the item `TYPE:ID` is merged and deleted")
 	set.StringVar(&r.Into, "into", "", "into the item `TYPE:ID`")
 	set.BoolVar(&r.DryRun, "dry-run", false, "show what would be moved, change nothing")
-	set.StringVar(&admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
 	cli.OutputFlag(cmd, &output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if r.From == "" || r.Into == "" {
 			return cli.Usagef("--from and --into are both needed, such as --from post:41 --into post:42; nothing was changed")
 		}
-		cfg, err := stores.LoadFor(admin)
-		if err != nil {
-			return err
-		}
-		if err := app.With(cmd.Context(), cfg, admin, func(in *app.Installation) error { return r.merge(cmd.Context(), in) }); err != nil {
+		if err := at.With(cmd.Context(), installation.Options{}, func(in *installation.Installation) error { return r.merge(cmd.Context(), in) }); err != nil {
 			return err
 		}
 		return r.print(cmd.OutOrStdout(), output)
@@ -70,7 +66,7 @@ If a server is running on the data folder, use --admin.`,
 	return cmd
 }
 
-func (r *report) merge(ctx context.Context, in *app.Installation) (err error) {
+func (r *report) merge(ctx context.Context, in *installation.Installation) (err error) {
 	request := itemmerge.Request{DryRun: r.DryRun}
 	// Validate both ids before creating a key for either.
 	for _, mode := range []ids.Mode{ids.Fresh, ids.Create} {

@@ -14,16 +14,16 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate"
-	"likectl/pkg/config"
-	"likectl/pkg/likes"
+	"likectl/migrate/host"
+	"likectl/migrate/installation"
+	"likectl/pkg/datadir"
 	"likectl/pkg/retry"
+	"likectl/pkg/usage"
 )
 
 // Options are the parsed flags and arguments.
 type Options struct {
-	Config config.Config
-	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the store itself.
-	Admin   string
+	installation.Target
 	Request migrate.Request
 	// Watch keeps printing the status until the migration waits for the operator or ends.
 	Watch  bool
@@ -63,9 +63,8 @@ needs no --target.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	var o Options
-	stores := app.AddStoreFlags(cmd)
+	app.UseTarget(cmd, &o.Target)
 	flags := cmd.PersistentFlags()
-	flags.StringVar(&o.Admin, "admin", "", "admin listener of a running instance, such as http://127.0.0.1:9090; the token is made from the secret in --data")
 	flags.IntVar(&o.Request.To, "to", 0, "tier to move to (default: that of --target)")
 	flags.StringVar(&o.Request.Target, "target", "", "configuration file of the tier to move to")
 	flags.BoolVar(&o.Request.Execute, "execute", false, "carry the command out; without it, it is only checked")
@@ -83,9 +82,6 @@ needs no --target.`,
 				if o.Request.Target, err = filepath.Abs(o.Request.Target); err != nil {
 					return err
 				}
-			}
-			if o.Config, err = stores.LoadFor(o.Admin); err != nil {
-				return err
 			}
 			return Run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 		}
@@ -118,16 +114,22 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	}
 	q.Execute = q.Execute && q.Action != migrate.ActionPlan && q.Action != migrate.ActionStatus
 	waits := q.Execute && q.Action != migrate.ActionPause && q.Action != migrate.ActionEvict
-	service, err := app.ForMigration(waits).Open(ctx, o.Config, o.Admin)
-	if err != nil {
+	service, err := o.Open(ctx, installation.Options{Migrate: true, KeepBacklog: true, AnyIDs: true})
+	if errors.As(err, new(*datadir.LockedError)) {
+		return fmt.Errorf("%w; to migrate a running server, add --admin http://%s", err, o.Config.AdminListen)
+	} else if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
+	alone := false
+	if waits {
+		if alone, err = host.StandIn(ctx, o.Config, service); err != nil {
+			return err
+		}
+	}
 	s, err := service.Migrate(ctx, q)
-	if errors.Is(err, likes.ErrInvalid) {
-		return cli.WithCode(cli.Usage, err)
-	} else if err != nil {
-		return err
+	if err != nil {
+		return usage.Mark(err)
 	}
 	plan, goal := s.Plan, s.Record.Goal
 	if plan != nil && (!q.Execute || !plan.Feasible() || len(plan.Route) == 1) {
@@ -137,7 +139,7 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 		printWarnings(notes, plan)
 	}
 	// Do not wait after a resume: the copy may take hours, and the original command is already waiting.
-	if o.Watch || waits && (q.Action != migrate.ActionResume || service.Alone) {
+	if o.Watch || waits && (q.Action != migrate.ActionResume || alone) {
 		if s, err = wait(ctx, notes, service, s); err != nil {
 			return err
 		}
@@ -161,7 +163,7 @@ const (
 )
 
 // wait prints the progress until the migration reaches its goal.
-func wait(ctx context.Context, notes io.Writer, service *app.Installation, s migrate.Status) (migrate.Status, error) {
+func wait(ctx context.Context, notes io.Writer, service *installation.Installation, s migrate.Status) (migrate.Status, error) {
 	var said, phase string
 	var saidAt time.Time
 	for read := time.Now(); !s.Arrived(); {

@@ -11,7 +11,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/cmd/erase"
-	"likectl/pkg/config"
+	"likectl/migrate/installation"
 	"likectl/pkg/ingest"
 )
 
@@ -26,10 +26,7 @@ type Options struct {
 	// PerSecond bounds how many rows are erased in a second.
 	PerSecond int
 	Output    cli.Output
-	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the store
-	// itself.
-	Admin  string
-	Config config.Config
+	installation.Target
 }
 
 // name names the list in messages.
@@ -74,13 +71,12 @@ While a server runs on the data folder, purge through it with --admin.`,
   likectl purge --users - -c configs/tier1.yaml --max-rate 1000`,
 		Args: cobra.NoArgs,
 	}
-	stores := app.AddStoreFlags(cmd)
+	app.UseTarget(cmd, &o.Target)
 	layout := cli.LayoutFlags(cmd, "user_id=AccountId")
 	set := cmd.Flags()
 	set.StringVar(&o.Path, "users", "", "the list of users: a `FILE`, - for standard input")
 	set.StringVar(&onError, "on-error", "stop", "what to do at a bad line {stop|skip}")
 	set.BoolVar(&o.DryRun, "dry-run", false, "show the ids and how much would be erased; erase nothing")
-	set.StringVar(&o.Admin, "admin", "", "purge in the running server with this admin listener, such as http://127.0.0.1:9090")
 	erase.RateFlag(set, &o.PerSecond)
 	cli.OutputFlag(cmd, &o.Output)
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("on-error",
@@ -97,9 +93,6 @@ While a server runs on the data folder, purge through it with --admin.`,
 			return err
 		}
 		if err := erase.CheckRate(o.PerSecond); err != nil {
-			return err
-		}
-		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
 			return err
 		}
 		return run(cmd.Context(), streams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/erase"
 	"likectl/pkg/ids"
 	"likectl/pkg/ingest"
@@ -24,7 +24,7 @@ import (
 
 // run erases the listed users and prints a report, also after a failure.
 func run(ctx context.Context, s streams, o Options) (err error) {
-	_, text, err := app.Describe(ctx, o.Config, o.Admin)
+	_, text, err := o.Describe(ctx)
 	if err != nil {
 		return cli.Unchanged(err)
 	}
@@ -32,7 +32,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	e, err := app.OpenErasures(ctx, o.Config, o.Admin)
+	e, err := o.Open(ctx, installation.Options{Erase: true})
 	if err != nil {
 		return cli.Unchanged(err)
 	}
@@ -97,7 +97,7 @@ func read(ctx context.Context, stdin io.Reader, o Options, text bool) (ingest.Us
 }
 
 // purge erases the users.
-func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserID, e *app.Erasures) (erase.Summary, error) {
+func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserID, e *installation.Installation) (erase.Summary, error) {
 	work, err := erase.New(e, erase.Config{Users: users, PerSecond: o.PerSecond}, func(likes.UserID, store.Erasure) error { return nil })
 	if err != nil {
 		return erase.Summary{}, cli.WithCode(cli.Usage, err)
@@ -111,7 +111,7 @@ func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserI
 }
 
 // preview sums the users' rows, and counts the users who are already erased.
-func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *app.Erasures) (erase.Summary, error) {
+func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *installation.Installation) (erase.Summary, error) {
 	var sum erase.Summary
 	var done atomic.Int64
 	bar := progress.Start(errOut, "users", func() progress.Sample {

@@ -8,43 +8,39 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/fromlog"
-	"likectl/pkg/likes"
 	"likectl/pkg/progress"
+	"likectl/pkg/usage"
 )
 
 // runFromLog compares the databases with the log, or rewinds them.
 func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
-	types, err := o.Config.ItemTypes()
-	if err != nil {
-		return err
+	if !o.Config.Needs().Log {
+		return cli.Usagef("nothing was compared: tier %d has no log: each like is in its database when it is acknowledged; "+
+			"pass the configuration of a tier 3 service, as in -c configs/tier3.yaml", o.Config.Tier)
 	}
-	t, err := app.OpenWithLog(ctx, o.Config)
+	t, err := installation.OpenTier(ctx, o.Config, installation.Options{KeepBacklog: true})
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
 	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
-	types.Counters = t.Counters()
-	p := &logPrinter{w: out, o: o, types: types, target: t.Backend}
-	walk, err := fromlog.New(ctx, t.Stores, fromlog.Config{
+	stores, err := t.WithLog(ctx)
+	if err != nil {
+		return fmt.Errorf("nothing was compared: %w", err)
+	}
+	p := &logPrinter{w: out, o: o, types: t.Types(), target: t.Backend}
+	walk, err := fromlog.New(ctx, stores, fromlog.Config{
 		Since: o.Log.Since, Until: o.Log.Until, Partitions: o.Log.Partitions, DryRun: o.DryRun, PerSecond: o.PerSecond, Remembered: o.Config.Events.Retention,
 	}, p.found)
 	if err != nil {
-		return asUsage(err)
+		return usage.Mark(err)
 	}
 	if o.Log.Rewind {
 		return rewind(ctx, p, errOut, o, walk)
 	}
 	return compareLog(ctx, p, errOut, o, walk)
-}
-
-func asUsage(err error) error {
-	if errors.Is(err, likes.ErrInvalid) {
-		return cli.WithCode(cli.Usage, err)
-	}
-	return err
 }
 
 func compareLog(ctx context.Context, p *logPrinter, errOut io.Writer, o Options, walk *fromlog.Walk) error {
@@ -82,7 +78,7 @@ func logVerdict(o Options, sum fromlog.Summary, err error) error {
 func rewind(ctx context.Context, p *logPrinter, errOut io.Writer, o Options, walk *fromlog.Walk) error {
 	all, err := walk.Rewinding(ctx)
 	if err != nil {
-		return asUsage(err)
+		return usage.Mark(err)
 	}
 	began := time.Now()
 	var r rewinding

@@ -20,6 +20,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/event"
@@ -412,7 +413,7 @@ func TestFromLogInOneProcess(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(ctx) }()
-	minter, err := app.Minter(cfg)
+	minter, err := installation.Minter(cfg)
 	require.NoError(t, err)
 	token, err := minter.Mint(1, auth.User, time.Minute)
 	require.NoError(t, err)

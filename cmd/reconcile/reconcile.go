@@ -10,7 +10,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/pkg/config"
+	"likectl/migrate/installation"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 )
@@ -24,10 +24,7 @@ type Options struct {
 	// PerSecond bounds how many counters are compared in a second.
 	PerSecond int
 	Output    cli.Output
-	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the stores
-	// itself.
-	Admin  string
-	Config config.Config
+	installation.Target
 	// FromLog compares edges, events and counters with the log, using the options in Log.
 	FromLog bool
 	Log     LogOptions
@@ -87,7 +84,7 @@ If a server is running on the data folder, use --admin.`,
   likectl reconcile --from-log --rewind --since 2026-01-31T12:00:00Z -c configs/tier3.yaml`,
 		Args: cobra.NoArgs,
 	}
-	stores := app.AddStoreFlags(cmd)
+	app.UseTarget(cmd, &o.Target)
 	set := cmd.Flags()
 	set.BoolVar(&o.DryRun, "dry-run", false, "list differences, repair nothing")
 	set.BoolVar(&all, "all", false, "compare and repair all counters")
@@ -95,7 +92,6 @@ If a server is running on the data folder, use --admin.`,
 	set.StringVar(&o.Counter, "counter", likes.Likes.String(), "which counter of the items: likes, saves or a configured set")
 	set.IntVar(&o.PerSecond, "max-rate", reconcile.DefaultPerSecond, "maximum counters checked or log records read per second, 1 to 10000000")
 	fromLog := logFlags(cmd, &o)
-	set.StringVar(&o.Admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
 	cli.OutputFlag(cmd, &o.Output)
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("counter",
 		cobra.FixedCompletions([]string{likes.Likes.String(), likes.Saves.String()}, cobra.ShellCompDirectiveNoFileComp)))
@@ -104,9 +100,6 @@ If a server is running on the data folder, use --admin.`,
 			return err
 		}
 		if err := fromLog.complete(&o, time.Now()); err != nil {
-			return err
-		}
-		if o.Config, err = stores.LoadFor(o.Admin); err != nil {
 			return err
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)

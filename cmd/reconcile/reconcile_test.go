@@ -16,15 +16,14 @@ import (
 	"github.com/stretchr/testify/require"
 	_ "modernc.org/sqlite"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
-	"likectl/pkg/writepath"
 )
 
 func execute(t *testing.T, args ...string) (out string, code int, err error) {
@@ -39,11 +38,11 @@ func execute(t *testing.T, args ...string) (out string, code int, err error) {
 	return stdout.String(), cli.CodeOf(err), err
 }
 
-func open1(t *testing.T, data string) *app.Tier {
+func open1(t *testing.T, data string) *installation.Tier {
 	t.Helper()
 	cfg := config.Default()
 	cfg.Data = data
-	tier, err := app.OpenTier(t.Context(), cfg, app.Quiet(), writepath.Hooks{})
+	tier, err := installation.OpenTier(t.Context(), cfg, installation.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
 	return tier
 }

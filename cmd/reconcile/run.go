@@ -5,11 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
 	"likectl/pkg/progress"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
@@ -20,7 +24,7 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	if o.FromLog {
 		return runFromLog(ctx, out, errOut, o)
 	}
-	t, err := app.OpenInstallation(ctx, o.Config, o.Admin)
+	t, err := o.Open(ctx, installation.Options{AnyIDs: !slices.ContainsFunc(o.Items, isID)})
 	if err != nil {
 		return fmt.Errorf("no counter was compared: %w", err)
 	}
@@ -28,18 +32,27 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	return walkAndPrint(ctx, out, errOut, o, t)
 }
 
-func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.Installation) error {
+// isID reports whether TYPE:ID has an id, and not the stored number that `likectl key` prints for a text id.
+func isID(item string) bool {
+	n, err := likes.ParseID(item[strings.Index(item, ":")+1:])
+	return err != nil || n <= ids.FirstItem
+}
+
+func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *installation.Installation) error {
 	counter, err := t.Types.Counters.ParseSet(o.Counter)
 	if err != nil {
 		return cli.Usagef("--counter: %w", err)
 	}
 	config := reconcile.Config{DryRun: o.DryRun, PerSecond: o.PerSecond}
 	for _, text := range o.Items {
-		item, err := t.StoredItem(ctx, text)
+		k, err := cli.ParseKey(t.Types, o.Counter, text)
+		if isID(text) {
+			k.Item, err = t.Item(ctx, ids.Fresh, text)
+		}
 		if err != nil {
 			return fmt.Errorf("--item: %w", err)
 		}
-		config.Keys = append(config.Keys, store.Key{Counter: counter, Item: item})
+		config.Keys = append(config.Keys, store.Key{Counter: counter, Item: k.Item})
 	}
 	var done, total atomic.Int64
 	began := time.Now()

@@ -9,13 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/mirror"
 )
 
-func mirrorConfigCmd(flags *app.StoreFlags) *cobra.Command {
+func mirrorConfigCmd(cfg *config.Config) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "mirror-config",
 		Short: "Print the properties of the MirrorMaker 2 that connects two regions",
@@ -34,7 +33,7 @@ already mirrored records before they cross the link.`,
 	cmd.MarkFlagsMutuallyExclusive("from", "dir")
 	cmd.MarkFlagsMutuallyExclusive("to", "dir")
 	tasks := cmd.Flags().Int("tasks", 1, fmt.Sprintf("tasks of each flow; heartbeats and probes cover up to %d", mirror.ProbePartitions))
-	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) error {
+	cmd.RunE = onServers(cfg, func(cmd *cobra.Command, _ []string) error {
 		mesh, names := cfg.Mesh(), cfg.RegionNames()
 		mesh.From, mesh.To, mesh.Tasks = *from, *to, *tasks
 		switch {

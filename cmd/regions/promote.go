@@ -10,13 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/allregions"
 	"likectl/migrate/regionsync"
+	"likectl/pkg/config"
 	"likectl/pkg/likes"
 )
 
-func promoteCmd(flags *app.StoreFlags) *cobra.Command {
+func promoteCmd(cfg *config.Config) *cobra.Command {
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "promote NAME",
@@ -37,11 +38,7 @@ finished, those changes get 503. Likes go on.`,
 	lost := cmd.Flags().Bool("lost", false, "promote even if the old home is out of reach")
 	execute := cmd.Flags().Bool("execute", false, "carry the promotion out")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		cfg, err := flags.LoadAny()
-		if err != nil {
-			return err
-		}
-		return app.WithRegions(cmd.Context(), cfg, func(all *app.AllRegions) error {
+		return allregions.With(cmd.Context(), *cfg, func(all *allregions.Regions) error {
 			p, err := all.Promote(cmd.Context(), args[0], *lost, *execute)
 			switch {
 			case err != nil && *execute && !errors.Is(err, likes.ErrInvalid):

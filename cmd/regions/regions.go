@@ -15,7 +15,10 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/allregions"
+	"likectl/migrate/installation"
 	"likectl/migrate/regionsync"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/progress"
 )
@@ -37,32 +40,32 @@ The exit code is 1 if a flow does not work or a region is out of reach, 4 if cou
   likectl regions verify -c configs/tier5.yaml --repair`,
 		Args: cobra.NoArgs,
 	}
-	flags := app.AddStoreFlags(cmd)
+	cfg := new(config.Config)
+	app.AddStoreFlags(cmd)
+	app.UseConfig(cmd, cfg, nil)
 	cli.OutputFlag(cmd, &output)
 	timeout := cmd.Flags().Duration("timeout", 20*time.Second, "how long to wait for probes, and for a region's databases")
 	sample := cmd.Flags().Int("sample", 1000, "counters to compare for each pair, 1 to 100000")
-	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) error {
+	cmd.RunE = onServers(cfg, func(cmd *cobra.Command, _ []string) error {
 		if *timeout <= 0 || *sample < 1 || *sample > 100_000 {
 			return cli.Usagef("want --timeout above 0 and --sample from 1 to 100000")
 		}
-		return printStatus(cmd.OutOrStdout(), output, status(cmd.Context(), cfg, *timeout, *sample))
+		return printStatus(cmd.OutOrStdout(), output, status(cmd.Context(), *cfg, *timeout, *sample))
 	})
-	cmd.AddCommand(mirrorConfigCmd(flags), joinCmd(flags), leaveCmd(flags), promoteCmd(flags), verifyCmd(flags), seedCmd(flags))
+	cmd.AddCommand(mirrorConfigCmd(cfg), joinCmd(cfg), leaveCmd(cfg), promoteCmd(cfg), verifyCmd(cfg), seedCmd(cfg))
 	return cmd
 }
 
-// run gives a command the configuration of a service with real regions.
-func run(flags *app.StoreFlags, do func(*cobra.Command, config.Config, []string) error) func(*cobra.Command, []string) error {
+// onServers refuses a configuration without real regions.
+func onServers(cfg *config.Config, do func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		switch cfg, err := flags.LoadAny(); {
-		case err != nil:
-			return err
-		case cfg.Embedded, len(cfg.Regions) == 0 && app.HasEmbeddedRegions(cfg):
+		switch {
+		case cfg.Embedded, len(cfg.Regions) == 0 && allregions.HasEmbeddedRegions(*cfg):
 			return cli.Usagef("embedded regions join and are mirrored inside `likectl serve`; each one's admin listener shows lag and divergence under /metrics")
 		case len(cfg.Regions) == 0:
-			return app.ErrNoRegions
+			return allregions.ErrNoRegions
 		default:
-			return do(cmd, cfg, args)
+			return do(cmd, args)
 		}
 	}
 }
@@ -74,7 +77,7 @@ func counting(w io.Writer, unit string) (add func(int), stop func()) {
 	return func(n int) { done.Add(int64(n)) }, r.Stop
 }
 
-func joinCmd(flags *app.StoreFlags) *cobra.Command {
+func joinCmd(cfg *config.Config) *cobra.Command {
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "join",
@@ -90,10 +93,10 @@ other steps of adding a region.`,
 		Args: cobra.NoArgs,
 	}
 	cli.OutputFlag(cmd, &output)
-	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) error {
+	cmd.RunE = onServers(cfg, func(cmd *cobra.Command, _ []string) error {
 		add, stop := counting(cmd.ErrOrStderr(), "rows")
 		var j regionsync.Joined
-		err := app.WithRegions(cmd.Context(), cfg, func(all *app.AllRegions) (err error) { j, err = all.Join(cmd.Context(), add); return err })
+		err := allregions.With(cmd.Context(), *cfg, func(all *allregions.Regions) (err error) { j, err = all.Join(cmd.Context(), add); return err })
 		if stop(); err != nil {
 			return err
 		}
@@ -111,7 +114,7 @@ other steps of adding a region.`,
 	return cmd
 }
 
-func leaveCmd(flags *app.StoreFlags) *cobra.Command {
+func leaveCmd(cfg *config.Config) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "leave NAME",
 		Short: "Remove a region that is lost for good",
@@ -122,11 +125,11 @@ To remove a region that still runs, use likectl migrate, which first copies its 
 		Example: "  likectl regions leave ap-south -c configs/tier5.yaml",
 		Args:    cobra.ExactArgs(1),
 	}
-	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, args []string) error {
+	cmd.RunE = onServers(cfg, func(cmd *cobra.Command, args []string) error {
 		if slices.Contains(cfg.RegionNames(), args[0]) {
 			return cli.Usagef("%s is still in regions; remove it from the configuration first; nothing was changed", args[0])
 		}
-		return app.WithRegions(cmd.Context(), cfg, func(all *app.AllRegions) error {
+		return allregions.With(cmd.Context(), *cfg, func(all *allregions.Regions) error {
 			err := all.Leave(cmd.Context(), args[0])
 			if err == nil {
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s records no changes for %s\n", all.Home, args[0])
@@ -137,7 +140,7 @@ To remove a region that still runs, use likectl migrate, which first copies its 
 	return cmd
 }
 
-func seedCmd(flags *app.StoreFlags) *cobra.Command {
+func seedCmd(cfg *config.Config) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "seed",
 		Short: "Append every like and save of a region to its log again, for a new Flink job",
@@ -148,17 +151,17 @@ It changes no count, is not mirrored, and is safe under traffic.`,
 		Example: "  likectl regions seed -c configs/tier5.yaml --region us-west",
 		Args:    cobra.NoArgs,
 	}
-	cmd.RunE = run(flags, func(cmd *cobra.Command, cfg config.Config, _ []string) error {
+	cmd.RunE = onServers(cfg, func(cmd *cobra.Command, _ []string) error {
 		if cfg.Region == "" {
 			return cli.Usagef("name the region with --region, one of %v", cfg.RegionNames())
 		}
-		own, err := app.OpenRegion(cmd.Context(), cfg, true)
+		own, err := installation.OpenStores(cmd.Context(), *cfg, sides.WithLog, nil)
 		if err != nil {
 			return err
 		}
 		add, stop := counting(cmd.ErrOrStderr(), "edges")
 		var edges int64
-		err = regionsync.Seed(cmd.Context(), own.Stores, func(n int) { edges += int64(n); add(n) })
+		err = regionsync.Seed(cmd.Context(), own.Region(), func(n int) { edges += int64(n); add(n) })
 		if stop(); err == nil {
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "appended %s to the log of %s\n", cli.Count(edges, "edge"), cfg.Region)
 		}

@@ -9,13 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/allregions"
 	"likectl/migrate/regionsync"
+	"likectl/pkg/config"
 	"likectl/tiers/tier5"
 )
 
-func verifyCmd(flags *app.StoreFlags) *cobra.Command {
+func verifyCmd(cfg *config.Config) *cobra.Command {
 	var output cli.Output
 	var v regionsync.Verification
 	cmd := &cobra.Command{
@@ -38,14 +39,10 @@ The exit code is 4 if differences remain.`,
 	cmd.Flags().BoolVar(&v.Restart, "restart", false, "start from the beginning instead of resuming an interrupted run")
 	cmd.Flags().DurationVar(&v.Grace, "grace", 5*time.Second, "how long a row may take to arrive before it counts as missing")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cfg, err := flags.LoadAny()
-		if err != nil {
-			return err
-		}
 		if v.Grace < 0 {
 			return cli.Usagef("--grace is %v, want 0s or more", v.Grace)
 		}
-		return app.WithRegions(cmd.Context(), cfg, func(all *app.AllRegions) (err error) {
+		return allregions.With(cmd.Context(), *cfg, func(all *allregions.Regions) (err error) {
 			v.Regions = make([]*tier5.Stores, len(all.Regions))
 			for i, name := range all.Regions {
 				if v.Regions[i], err = all.Whole(cmd.Context(), name); err != nil {

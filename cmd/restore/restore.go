@@ -18,6 +18,8 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/backup"
+	"likectl/migrate/installation"
+	"likectl/migrate/installation/profile"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
@@ -51,15 +53,16 @@ servers and other commands refuse the store.`,
   likectl restore likes.backup --check`,
 		Args: cobra.ExactArgs(1),
 	}
-	stores := app.AddStoreFlags(cmd)
+	app.UseStores(cmd, &o.config)
+	load := cmd.PersistentPreRunE
+	cmd.PersistentPreRunE = nil // --check needs no configuration
 	cmd.Flags().Int("tier", config.Default().Tier, "the tier that will serve the store; tiers 1 to 3 share one form")
-	stores.Override("tier", cmd.Flags().Lookup("tier"))
 	cmd.Flags().BoolVar(&o.check, "check", false, "only check the file and list what it holds; needs no store")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the file and the store, and write nothing")
 	cli.OutputFlag(cmd, &o.output)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if o.path = args[0]; !o.check {
-			if o.config, err = stores.Load(); err != nil {
+			if err := load(cmd, args); err != nil {
 				return err
 			}
 		}
@@ -153,24 +156,24 @@ func check(ctx context.Context, in io.Reader, errOut io.Writer, path string) (fi
 
 // restore returns the name of the store.
 func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.Writer, o options) (into string, err error) {
-	configured := map[string]likes.ItemType{}
-	for name, n := range o.config.Items.Types {
-		configured[name] = likes.ItemType(n)
-	}
-	if err := backup.SameTypes(sum.Header.ItemTypes, configured, "items.types of the configuration"); err != nil {
+	if err := backup.SameTypes(sum.Header.ItemTypes, profile.ItemTypes(o.config), "items.types of the configuration"); err != nil {
 		return "", unchanged(ctx, err)
 	}
-	if _, err := app.NewCounters(o.config, sum.CounterTypes, "the backup"); err != nil {
+	if _, err := profile.NewCounters(o.config, sum.CounterTypes, "the backup"); err != nil {
 		return "", err
 	}
-	if o.dryRun && app.RequireStore(o.config) != nil {
+	if o.dryRun && installation.RequireStore(o.config) != nil {
 		return "a new data folder, " + o.config.Data, nil
 	}
-	tier, target, err := app.OpenForRestore(ctx, o.config)
+	tier, err := installation.OpenTier(ctx, o.config, installation.Options{Create: true, Restore: true, KeepBacklog: true})
 	if err != nil {
 		return "", unchanged(ctx, err)
 	}
 	defer func() { err = errors.Join(err, tier.Close(context.WithoutCancel(ctx))) }()
+	target, err := tier.RestoreTarget(ctx)
+	if err != nil {
+		return "", unchanged(ctx, err)
+	}
 	resumes, err := target.Accepts(ctx, sum)
 	if err != nil {
 		return "", unchanged(ctx, fmt.Errorf("%s: %w", tier.Backend, err))

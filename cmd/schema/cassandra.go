@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -44,7 +44,7 @@ func withKeyspace(ctx context.Context, cfg config.Config, list []store.Migration
 
 // globalUp creates the tables of the global counter store, if there is one.
 func globalUp(ctx context.Context, cfg config.Config) error {
-	s, err := app.OpenGlobal(ctx, cfg)
+	s, err := installation.OpenGlobal(ctx, cfg)
 	if s == nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/store"
@@ -31,18 +32,15 @@ func NewCmd() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	flags := app.AddStoreFlags(cmd)
+	var cfg config.Config
+	app.UseStores(cmd, &cfg)
 	sub := func(use, short, example string, run func(context.Context, config.Config) ([]store.Migration, error), creates bool) {
 		var output cli.Output
 		c := &cobra.Command{
 			Use: use, Short: short, Example: example, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error {
-				cfg, err := flags.Load()
-				if err != nil {
-					return err
-				}
 				if !creates || !cmd.Flags().Changed("data") {
-					if err := app.RequireStore(cfg); err != nil {
+					if err := installation.RequireStore(cfg); err != nil {
 						return err
 					}
 				}
@@ -65,10 +63,7 @@ func NewCmd() *cobra.Command {
 		Use: "rename-type OLD NEW", Short: "Rename an item type in the store, keeping its likes", Args: cobra.ExactArgs(2),
 		Example: "  likectl schema rename-type post article -c configs/tier1.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			cfg, err := flags.Load()
-			if err == nil {
-				err = app.RenameItemType(cmd.Context(), cfg, args[0], args[1])
-			}
+			err := installation.RenameItemType(cmd.Context(), cfg, args[0], args[1])
 			if err == nil {
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "renamed %s to %s; put the new name into items.types and restart the servers\n", args[0], args[1])
 			}
@@ -170,7 +165,7 @@ func each(cfg config.Config, do func(dsn string) ([]store.Migration, error)) (al
 			all = append(all, m)
 		}
 		if err != nil {
-			return all, app.Unreached(cfg, err)
+			return all, installation.Unreached(cfg, err)
 		}
 	}
 	return all, nil

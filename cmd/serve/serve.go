@@ -54,17 +54,13 @@ command to try. With a configuration file it uses the backends named there.`,
   likectl serve -c configs/tier3.yaml --roles aggregator`,
 		Args: cobra.NoArgs,
 	}
-	flags := app.AddStoreFlags(cmd)
-	app.AddServeFlags(cmd, flags)
+	var o Options
+	app.UseStores(cmd, &o.Config)
+	app.AddServeFlags(cmd)
 	cmd.Flags().Bool("demo", false, "serve a page of like buttons at /demo, on a loopback address only")
-	flags.Override("demo", cmd.Flags().Lookup("demo"))
-	adopt := cmd.Flags().Bool("adopt-secret", false, "register this data folder's secret as the one that all instances must use")
+	cmd.Flags().BoolVar(&o.AdoptSecret, "adopt-secret", false, "register this data folder's secret as the one that all instances must use")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cfg, err := flags.Load()
-		if err != nil {
-			return err
-		}
-		return run(cmd.Context(), cmd.ErrOrStderr(), Options{Config: cfg, AdoptSecret: *adopt})
+		return run(cmd.Context(), cmd.ErrOrStderr(), o)
 	}
 	return cmd
 }

@@ -13,6 +13,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
@@ -51,20 +52,12 @@ append new databases at the end.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	file := cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the databases and the log")
-	cmd.AddCommand(newListCmd(file, app.OpenSlots), newMoveCmd(file, app.OpenSlots), newCleanCmd(file, app.OpenSlots))
+	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the databases and the log")
+	cmd.AddCommand(newListCmd(installation.OpenSlots), newMoveCmd(installation.OpenSlots), newCleanCmd(installation.OpenSlots))
 	return cmd
 }
 
-func load(file string) (config.Config, error) {
-	cfg, err := config.Load(file, nil)
-	if errors.Is(err, likes.ErrInvalid) {
-		err = cli.WithCode(cli.Usage, err)
-	}
-	return cfg, err
-}
-
-func newListCmd(file *string, open open) *cobra.Command {
+func newListCmd(open open) *cobra.Command {
 	var o Options
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -75,18 +68,16 @@ million rows. Nothing is changed.`,
 		Example: "  likectl slots list -c configs/tier3.yaml\n  likectl slots list -c configs/tier3.yaml --fast -o json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if o.Config, err = load(*file); err != nil {
-				return err
-			}
 			return List(cmd.Context(), cmd.OutOrStdout(), open, o)
 		},
 	}
 	cmd.Flags().BoolVar(&o.Fast, "fast", false, "skip counting")
 	cli.OutputFlag(cmd, &o.Output)
+	app.UseConfig(cmd, &o.Config, nil)
 	return cmd
 }
 
-func newMoveCmd(file *string, open open) *cobra.Command {
+func newMoveCmd(open open) *cobra.Command {
 	var o Options
 	var set string
 	cmd := &cobra.Command{
@@ -115,6 +106,7 @@ The exit code is 4 if the copy differs from the original. The slots then stay wh
 	flags.BoolVar(&o.Abort, "abort", false, "cancel the move in progress; its slots stay where they are")
 	flags.Int64Var(&o.MaxFrozen, "max-frozen", 1_000_000, "verify all edges again while counts are paused, unless the two databases have more edges than this")
 	cli.OutputFlag(cmd, &o.Output)
+	app.UseConfig(cmd, &o.Config, nil)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		switch {
 		case o.Abort && (set != "" || o.To != ""):
@@ -129,15 +121,12 @@ The exit code is 4 if the copy differs from the original. The slots then stay wh
 				return cli.Usagef("--slots: %w", err)
 			}
 		}
-		if o.Config, err = load(*file); err != nil {
-			return err
-		}
 		return Move(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), open, o)
 	}
 	return cmd
 }
 
-func newCleanCmd(file *string, open open) *cobra.Command {
+func newCleanCmd(open open) *cobra.Command {
 	var o Options
 	cmd := &cobra.Command{
 		Use:   "clean",
@@ -149,14 +138,12 @@ have the new map yet.`,
 		Example: "  likectl slots clean -c configs/tier3.yaml --dry-run\n  likectl slots clean -c configs/tier3.yaml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if o.Config, err = load(*file); err != nil {
-				return err
-			}
 			return Clean(cmd.Context(), cmd.OutOrStdout(), open, o)
 		},
 	}
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show which slots would be cleaned, delete nothing")
 	cli.OutputFlag(cmd, &o.Output)
+	app.UseConfig(cmd, &o.Config, nil)
 	return cmd
 }
 

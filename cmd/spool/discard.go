@@ -14,10 +14,10 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
-	"likectl/pkg/likes"
 	"likectl/pkg/spool"
 )
 
@@ -30,8 +30,7 @@ type discard struct {
 	output cli.Output
 }
 
-// newDiscardCmd returns the command; file and data are the flags of its parent.
-func newDiscardCmd(file, data *string) *cobra.Command {
+func newDiscardCmd() *cobra.Command {
 	var d discard
 	cmd := &cobra.Command{
 		Use: "discard [ID...]", Short: "Permanently delete rejected operations",
@@ -54,21 +53,12 @@ If a server is running on the data folder, use --admin.`,
 				}
 				d.ids = append(d.ids, id)
 			}
-			overrides := map[string]any{}
-			if cmd.Flags().Changed("data") {
-				overrides["data"] = *data
-			}
-			var err error
-			if d.cfg, err = config.Load(*file, overrides); errors.Is(err, likes.ErrInvalid) {
-				return cli.WithCode(cli.Usage, err)
-			} else if err != nil {
-				return err
-			}
 			return d.run(cmd.Context(), cmd.OutOrStdout())
 		},
 	}
 	cmd.Flags().BoolVar(&d.all, "all", false, "discard all rejected operations")
-	cmd.Flags().StringVar(&d.admin, "admin", "", "run through the server with this admin listener, such as http://127.0.0.1:9090")
+	cmd.Flags().StringVar(&d.admin, "admin", "", app.AdminUsage)
+	app.UseConfig(cmd, &d.cfg, nil)
 	cli.OutputFlag(cmd, &d.output)
 	return cmd
 }
@@ -88,7 +78,7 @@ func (d discard) run(ctx context.Context, w io.Writer) error {
 // discard deletes entries through the server, or directly in an existing spool.
 func (d discard) discard(ctx context.Context) (n int, err error) {
 	if d.admin != "" {
-		client, err := app.AdminClient(d.cfg, d.admin)
+		client, err := installation.AdminClient(d.cfg, d.admin)
 		if err != nil {
 			return 0, err
 		}

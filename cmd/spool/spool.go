@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -43,27 +44,17 @@ marked as rejected. It takes space in the spool until likectl spool discard dele
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	file := cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for its data folder and item types")
-	data := cmd.PersistentFlags().String("data", config.Default().Data, "data folder that contains the spool")
+	var cfg config.Config
+	app.UseConfig(cmd, &cfg, nil)
+	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for its data folder and item types")
+	cmd.PersistentFlags().String("data", config.Default().Data, "data folder that contains the spool")
 	sub := func(use, short, example string, list bool, run func(context.Context, io.Writer, Options) error) {
 		var o Options
 		c := &cobra.Command{
 			Use: use, Short: short, Example: example, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error {
-				overrides := map[string]any{}
-				if cmd.Flags().Changed("data") {
-					overrides["data"] = *data
-				}
-				cfg, err := config.Load(*file, overrides)
-				if err == nil {
-					o.Data = cfg.Data
-					o.Types, err = cfg.ItemTypes()
-				}
-				if errors.Is(err, likes.ErrInvalid) {
-					return cli.WithCode(cli.Usage, err)
-				} else if err != nil {
-					return err
-				}
+				o.Data = cfg.Data
+				o.Types, _ = cfg.ItemTypes() // the configuration is checked
 				if list && (o.After < 0 || o.Limit < 1 || o.Limit > maxLimit) {
 					return cli.Usagef("--after is %d and --limit %d, want at least 0, and 1 to %d", o.After, o.Limit, maxLimit)
 				}
@@ -83,7 +74,7 @@ marked as rejected. It takes space in the spool until likectl spool discard dele
 		"  likectl spool list --limit 20", true, List)
 	sub("rejected", "List rejected operations, with the reason",
 		"  likectl spool rejected -o json", true, ListRejected)
-	cmd.AddCommand(newDiscardCmd(file, data))
+	cmd.AddCommand(newDiscardCmd())
 	return cmd
 }
 

@@ -16,7 +16,7 @@ import (
 	"likectl/benchmarks/capacity"
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/pkg/adminapi"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/retry"
 	"likectl/pkg/scrape"
@@ -36,37 +36,27 @@ Run it at the peak of your load. During an outage it gives no advice, and exits 
 		Args:    cobra.NoArgs,
 	}
 	set := cmd.Flags()
-	admin := set.String("admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener")
+	var at installation.Target
+	app.UseServer(cmd, &at)
 	window := set.Duration("window", 10*time.Second, "how long to watch, 100ms to 1h")
 	instances := set.Int("instances", 1, "number of API instances that share the load")
 	cpu := set.Float64("database-cpu", 0, "the database's usual CPU use in `PERCENT`, from your monitoring")
-	stores := app.AddStoreFlags(cmd)
+	app.AddStoreFlags(cmd)
 	var output cli.Output
 	cli.OutputFlag(cmd, &output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *window < 100*time.Millisecond || *window > time.Hour || *instances < 1 || !(*cpu >= 0 && *cpu <= 100) {
 			return cli.Usagef("want --window from 100ms to 1h, --instances of 1 or more, and --database-cpu from 0 to 100")
 		}
-		url, err := adminapi.BaseURL(*admin)
-		if err != nil {
-			return cli.Usagef("--admin: %w", err)
-		}
-		cfg, err := stores.LoadFor(url)
+		o, err := observe(cmd.Context(), at.Admin, *window)
 		if err != nil {
 			return err
 		}
-		if !set.Changed("admin") {
-			url = "http://" + cfg.AdminListen
-		}
-		o, err := observe(cmd.Context(), url, *window)
-		if err != nil {
-			return err
-		}
-		o.Instances, o.Hottest = *instances, hottest(cmd.Context(), cfg, url)
+		o.Instances, o.Hottest = *instances, hottest(cmd.Context(), at.Config, at.Admin)
 		if set.Changed("database-cpu") {
 			o.DatabaseCPU = cpu
 		}
-		advice := capacity.Advise(o, fmt.Sprintf("--admin %s --data %s", url, cfg.Data))
+		advice := capacity.Advise(o, fmt.Sprintf("--admin %s --data %s", at.Admin, at.Config.Data))
 		if err := printAdvice(cmd.OutOrStdout(), output, &advice, &o.Now); err != nil || !advice.Reached {
 			return err
 		}
@@ -101,7 +91,7 @@ func observe(ctx context.Context, admin string, window time.Duration) (*capacity
 
 // hottest returns the rate of the busiest item, or nil without the server's secret.
 func hottest(ctx context.Context, cfg config.Config, admin string) *float64 {
-	client, err := app.AdminClient(cfg, admin)
+	client, err := installation.AdminClient(cfg, admin)
 	if err != nil {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
@@ -35,9 +36,10 @@ type Options struct {
 
 // flags holds the unparsed options.
 type flags struct {
-	user, scope, file, data string
-	ttl                     cli.Days
-	create                  bool
+	user, scope string
+	config      config.Config
+	ttl         cli.Days
+	create      bool
 }
 
 // NewCmd returns the command.
@@ -75,9 +77,10 @@ until it expires. The only way to revoke it is to replace the secret.`,
 	set.StringVar(&f.scope, "scope", auth.User.String(), "scope of the token {user|service|admin}")
 	f.ttl = cli.Days(24 * time.Hour)
 	set.Var(&f.ttl, "ttl", "how long it is valid, such as 30d or 12h, at least 1s")
-	set.StringVar(&f.data, "data", config.Default().Data, "data folder with the secret")
+	app.UseConfig(cmd, &f.config, nil)
+	set.String("data", config.Default().Data, "data folder with the secret")
 	set.BoolVar(&f.create, "create", false, "create the data folder and secret if they do not exist")
-	set.StringVarP(&f.file, "config", "c", "", "configuration file, for its data folder, issuer, audience and ids.users")
+	set.StringP("config", "c", "", "configuration file, for its data folder, issuer, audience and ids.users")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("scope", cobra.FixedCompletions(
 		[]string{auth.User.String(), auth.Service.String(), auth.Admin.String()}, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
@@ -95,20 +98,10 @@ func (f *flags) options(ctx context.Context, given func(string) bool) (Options, 
 	if most := cli.Days(auth.MaxTTL); f.ttl < cli.Days(time.Second) || f.ttl > most {
 		return Options{}, cli.Usagef("--ttl: %v, want 1s to %v", &f.ttl, &most)
 	}
-	overrides := map[string]any{}
-	if given("data") {
-		overrides["data"] = f.data
-	}
-	cfg, err := config.Load(f.file, overrides)
-	switch {
-	case errors.Is(err, likes.ErrInvalid):
-		return Options{}, cli.WithCode(cli.Usage, err)
-	case err != nil:
-		return Options{}, err
-	}
+	cfg := f.config
 	o := Options{Scope: scope, TTL: time.Duration(f.ttl), Data: cfg.Data, Create: f.create, Auth: cfg.Auth}
 	user, err := likes.ParseID(f.user)
-	if o.User = likes.UserID(user); cfg.IDs.Text().Users || err != nil && app.HasTextUsers(ctx, cfg) {
+	if o.User = likes.UserID(user); cfg.IDs.Text().Users || err != nil && installation.HasTextUsers(ctx, cfg) {
 		o.Name, err = f.user, ids.Check(f.user)
 	} else if err != nil {
 		err = fmt.Errorf("%w; for text ids, give the server's file with -c or set LIKECTL_IDS_USERS=text", err)
@@ -125,9 +118,7 @@ func Run(w io.Writer, o Options) error {
 	if err != nil {
 		return err
 	}
-	authority, err := auth.New(auth.Config{
-		Secret: secret, Issuer: o.Auth.Issuer, Audience: o.Auth.Audience, Leeway: o.Auth.Leeway, CacheSize: 1,
-	})
+	authority, err := auth.New(installation.AuthConfig(config.Config{Auth: o.Auth}, secret, 1))
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"likectl/cmd/app"
+	"likectl/migrate/installation"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/scrape"
 )
@@ -28,7 +28,7 @@ type hotItems struct {
 }
 
 func openHot(o Options) hotItems {
-	client, err := app.AdminClient(o.Config, o.Admin)
+	client, err := installation.AdminClient(o.Config, o.Admin)
 	return hotItems{client, err}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
@@ -25,7 +26,7 @@ func start(t *testing.T) config.Config {
 	cfg := config.Default()
 	cfg.Data = t.TempDir()
 	cfg.Listen, cfg.AdminListen = porttest.MustAddr(t), porttest.MustAddr(t)
-	s, err := app.Open(t.Context(), cfg, app.Quiet(), false)
+	s, err := app.Open(t.Context(), cfg, installation.Quiet(), false)
 	require.NoError(t, err)
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(t.Context()) }() // which ends before clean-ups run
@@ -63,7 +64,7 @@ func TestHotItemsOfARunningServer(t *testing.T) {
 	cfg := start(t)
 	likeMany(t, cfg, "77", 300)
 	likeMany(t, cfg, "9223372036854775807", 10)
-	o := Options{Admin: "http://" + cfg.AdminListen, Config: cfg, Once: true, Interval: minInterval, Output: cli.JSON}
+	o := Options{Target: installation.Target{Admin: "http://" + cfg.AdminListen, Config: cfg}, Once: true, Interval: minInterval, Output: cli.JSON}
 	var out bytes.Buffer
 	require.NoError(t, Run(t.Context(), &out, o))
 	var v view

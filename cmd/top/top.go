@@ -13,8 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/pkg/adminapi"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/progress"
 	"likectl/pkg/scrape"
@@ -22,10 +23,7 @@ import (
 
 // Options are the parsed flags and arguments.
 type Options struct {
-	// Admin is the base URL of the server's admin listener.
-	Admin string
-	// Config has the data folder with the server's secret, for the hot items.
-	Config   config.Config
+	installation.Target
 	Interval time.Duration
 	// Once ends after one interval.
 	Once   bool
@@ -42,7 +40,6 @@ func NewCmd() *cobra.Command { return newCmd(Run) }
 
 func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command {
 	var o Options
-	var file, data string
 	cmd := &cobra.Command{
 		Use:   "top",
 		Short: "Watch a running server: rates, latencies, batches, queue, mode",
@@ -72,28 +69,15 @@ Latencies are interpolated from histogram buckets, up to a maximum of 5 s.`,
 		Args: cobra.NoArgs,
 	}
 	set := cmd.Flags()
-	set.StringVar(&o.Admin, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener")
+	app.UseServer(cmd, &o.Target)
 	set.DurationVar(&o.Interval, "interval", time.Second, "refresh interval, 100ms to 1h")
 	set.BoolVar(&o.Once, "once", false, "print one view after one interval, then exit")
-	set.StringVarP(&file, "config", "c", "", "configuration file that names the admin listener and the data folder")
-	set.StringVar(&data, "data", config.Default().Data, "the server's data folder, with its secret")
+	set.StringP("config", "c", "", "configuration file that names the admin listener and the data folder")
+	set.String("data", config.Default().Data, "the server's data folder, with its secret")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if o.Interval < minInterval || o.Interval > maxInterval {
 			return cli.Usagef("--interval is %v, want %v to %v", o.Interval, minInterval, maxInterval)
-		}
-		if o.Admin, err = adminapi.BaseURL(o.Admin); err != nil {
-			return cli.Usagef("--admin: %w", err)
-		}
-		overrides := map[string]any{}
-		if set.Changed("data") {
-			overrides["data"] = data
-		}
-		if o.Config, err = config.Load(file, overrides); err != nil {
-			return cli.WithCode(cli.Usage, err)
-		}
-		if !set.Changed("admin") {
-			o.Admin = "http://" + o.Config.AdminListen
 		}
 		o.Terminal = progress.IsTerminal(cmd.OutOrStdout())
 		return run(cmd.Context(), cmd.OutOrStdout(), o)

@@ -1,0 +1,201 @@
+// Package allregions carries out the commands that need every region of a service: join, leave and promote.
+package allregions
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"likectl/migrate"
+	"likectl/migrate/installation"
+	"likectl/migrate/regionsync"
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/datadir"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/usage"
+	"likectl/tiers/tier5"
+)
+
+// Regions is a command's access to the regions of a service, some of which may be down.
+type Regions struct {
+	// Topology is the newest topology among the reachable regions.
+	tier5.Topology
+	cfg     config.Config
+	reached map[string]*installation.Tier
+	failed  map[string]error
+	opened  lifecycle.Stack
+}
+
+// reachTimeout is how long a region's databases may take to open.
+const reachTimeout = 20 * time.Second
+
+// With opens the databases of all reachable regions and calls do. If the regions are embedded
+// and no server is using the data folder, it starts them itself.
+func With(ctx context.Context, cfg config.Config, do func(*Regions) error) (err error) {
+	a := &Regions{cfg: cfg, reached: map[string]*installation.Tier{}, failed: map[string]error{}}
+	if cfg.Embedded || len(cfg.Regions) == 0 {
+		err = a.runEmbedded(ctx)
+	} else {
+		a.reachAll(ctx)
+	}
+	if err == nil {
+		err = do(a)
+	}
+	return errors.Join(usage.Mark(err), a.opened.Close(context.WithoutCancel(ctx), installation.Quiet()))
+}
+
+// ErrNoRegions refuses a service below tier 5.
+var ErrNoRegions = usage.Errorf("no regions are configured; give the configuration of a tier 5 service with -c; configs/tier5.yaml is an example")
+
+func (a *Regions) runEmbedded(ctx context.Context) error {
+	if a.cfg.Postgres.DSN != "" || installation.RequireStore(a.cfg) != nil {
+		return ErrNoRegions
+	}
+	t, err := installation.OpenTier(ctx, a.cfg, installation.Options{})
+	if locked := (*datadir.LockedError)(nil); errors.As(err, &locked) {
+		return usage.Errorf("a server is using the data folder %s; stop it first; nothing was changed", a.cfg.Data)
+	} else if err != nil {
+		return err
+	}
+	if a.opened.Push("regions", t.Close); t.EmbeddedRegions() == nil {
+		return ErrNoRegions
+	}
+	a.cfg, a.Topology = t.Config, t.Stores.Regions.View().Topology
+	for _, r := range t.EmbeddedRegions() {
+		a.reached[r.Config.Region] = r.Tier
+	}
+	return nil
+}
+
+func (a *Regions) reachAll(ctx context.Context) {
+	for names := a.cfg.RegionNames(); len(names) > 0; names = names[1:] {
+		if _, tried := a.failed[names[0]]; !tried {
+			a.failed[names[0]] = a.reach(ctx, names[0])
+			names = append(names, a.Regions...) // the configuration may lack some
+		}
+	}
+	if !a.Exists() {
+		a.Home, a.Regions = a.cfg.Home(), a.cfg.RegionNames()
+	}
+}
+
+func (a *Regions) reach(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	cfg, err := sides.Region(a.cfg, a.Topology, name)
+	if err != nil {
+		return err
+	}
+	r, err := installation.OpenStores(ctx, cfg, sides.Databases, nil)
+	if err != nil {
+		return err
+	}
+	a.opened.Push("region "+name, r.Close)
+	t, err := r.Region().Topology(ctx)
+	if err != nil {
+		return fmt.Errorf("region %s: %w", name, err)
+	}
+	if a.reached[name] = r; t.After(a.Topology) {
+		a.Topology = t
+	}
+	return nil
+}
+
+// Whole returns a region with its log and its edges.
+func (a *Regions) Whole(ctx context.Context, name string) (*tier5.Stores, error) {
+	t := a.reached[name]
+	if t == nil {
+		return nil, cmp.Or(a.failed[name], usage.Errorf("%q is not one of the regions %v", name, a.Regions))
+	}
+	err := t.AddStores(ctx, sides.WithLog)
+	return t.Region(), err
+}
+
+// home returns the home region's databases. A service that has no topology yet gets one.
+func (a *Regions) home(ctx context.Context) (*tier5.Stores, error) {
+	t := a.reached[a.Home]
+	if t == nil {
+		return nil, fmt.Errorf("the home region is out of reach; if it is lost, run `likectl regions promote NAME --lost` first: %w", a.failed[a.Home])
+	}
+	home := t.Region()
+	_, err := home.Adopt(ctx, a.Topology)
+	return home, err
+}
+
+// Join fills the configuration's region from the home region. If it has already joined, no other region is contacted.
+func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsync.Joined, err error) {
+	name := a.cfg.Region
+	if name == "" || name == a.Home && a.Epoch == 0 {
+		return j, usage.Errorf("name the region that joins with --region; %s is the home region, which the others join", a.Home)
+	}
+	if t := a.reached[name]; t != nil {
+		if j.Already, err = regionsync.HasJoined(ctx, t.Region()); j.Already || err != nil {
+			return j, err
+		}
+	}
+	if _, err := a.home(ctx); err != nil {
+		return j, err
+	}
+	if r, err := migrate.Load(ctx, a.reached[a.Home].Registry()); err != nil || r.Regional && !r.Open()[0].Needs().Regions {
+		return j, cmp.Or(err, usage.Errorf("the service has been migrated away from tier 5; add regions with `likectl migrate`; nothing was changed"))
+	}
+	var both [2]*tier5.Stores
+	for i, name := range []string{a.Home, name} {
+		if both[i], err = a.Whole(ctx, name); err != nil {
+			return j, err
+		}
+		// Clients use one region's access and version tokens in the others, so all need the same secret.
+		if err := a.reached[name].RequireSecret(ctx); err != nil {
+			return j, fmt.Errorf("all regions need the same secret; copy it from an instance in %s: %w", a.Home, err)
+		}
+	}
+	return regionsync.Join(ctx, both[1], both[0], progress)
+}
+
+// Leave removes a region without copying anything from it.
+func (a *Regions) Leave(ctx context.Context, name string) error {
+	if name == a.Home {
+		return usage.Errorf("%s is the home region; run `likectl regions promote NAME` first; nothing was changed", name)
+	}
+	home, err := a.home(ctx)
+	if err != nil {
+		return err
+	}
+	return regionsync.Leave(ctx, home, name)
+}
+
+// Promote makes a region home; see [regionsync.Promotion].
+func (a *Regions) Promote(ctx context.Context, name string, lost, execute bool) (out regionsync.Promoted, err error) {
+	p := regionsync.Promotion{Topology: a.Topology, Lost: lost, Execute: execute}
+	if !a.Has(name) {
+		return out, usage.Errorf("%q is not one of the regions %v; nothing was changed", name, a.Regions)
+	}
+	if p.Home, err = a.Whole(ctx, name); err != nil {
+		return out, err
+	}
+	if joined, err := regionsync.HasJoined(ctx, p.Home); !joined || err != nil {
+		return out, cmp.Or(err, usage.Errorf("region %s has not joined yet; nothing was changed", name))
+	}
+	for _, region := range a.Regions {
+		t := a.reached[region]
+		if t == nil {
+			continue
+		}
+		if r, err := migrate.Load(ctx, t.Registry()); region == a.Home && (err != nil || r.Active()) {
+			return out, cmp.Or(err, usage.Errorf("a migration is under way; finish it or roll it back first; nothing was changed"))
+		}
+		p.Regions = append(p.Regions, t.Region())
+	}
+	return p.Run(ctx)
+}
+
+// HasEmbeddedRegions reports whether the data folder contains other regions' folders.
+func HasEmbeddedRegions(cfg config.Config) bool {
+	_, err := os.Stat(filepath.Join(cfg.Data, "regions"))
+	return err == nil
+}

@@ -1,0 +1,58 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"likectl/migrate"
+	"likectl/migrate/installation"
+	"likectl/migrate/sides"
+	"likectl/pkg/datadir"
+	"likectl/pkg/store/tables"
+)
+
+// crossStore returns the move between SQLite and Postgres.
+func (h *Host) crossStore(r *migrate.Record) (migrate.Move, error) {
+	serving := h.Serving().Tier
+	var standby tables.Store
+	if s := h.find(r.Side(r.Serving().Other())); s != nil {
+		standby = s.Tier.Tables()[0]
+	} else if r.BothOpen() {
+		return nil, fmt.Errorf("%v is not open", r.Side(r.Serving().Other()))
+	}
+	return migrate.NewCrossStore(r, serving.Tables()[0], standby, func(ctx context.Context, f func(tables.Store) error) error {
+		cfg, err := sides.Config(h.Config, r, r.Side(migrate.Target))
+		if err != nil {
+			return err
+		}
+		t, err := serving.OpenSide(ctx, cfg, r.Side(migrate.Target), installation.Options{})
+		if err != nil {
+			return err
+		}
+		if err = f(t.Tables()[0]); err == nil {
+			err = t.RecordIDs(ctx, serving.Config.IDs.Text())
+		}
+		if err == nil && !t.Side.Embedded { // so that tokens stay valid
+			err = t.Postgres[0].ClaimSecret(ctx, datadir.Fingerprint(serving.Secret), true)
+		}
+		return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+	}), nil
+}
+
+// takeOver hands the migration record and write access to the next stack, if it uses another store.
+func (h *Host) takeOver(ctx context.Context, r *migrate.Record, next *Stack) error {
+	if !r.Exclusive() || !r.BothOpen() {
+		return nil
+	}
+	if err := migrate.HandOver(ctx, *r, next.Tier.Registry()); err != nil {
+		return err
+	}
+	return migrate.TakeOver(ctx, next.Tier.Tables()[0], func() (tables.Store, error) {
+		before, err := h.open(ctx, r, r.Side(r.Serving().Other()))
+		if err != nil {
+			return nil, err
+		}
+		return before.Tier.Tables()[0], nil
+	})
+}

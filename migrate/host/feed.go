@@ -1,0 +1,79 @@
+package host
+
+import (
+	"context"
+	"errors"
+
+	"likectl/migrate/installation"
+	"likectl/pkg/changes"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/top"
+	"likectl/pkg/usage"
+	"likectl/tiers/tier5"
+)
+
+// openFeed turns on change recording before the stack accepts its first write.
+func (s *Stack) openFeed(ctx context.Context) error {
+	t := s.Tier
+	s.Feed = t.NewFeed()
+	s.Feed.Instance, s.Feed.Retention = installation.InstanceName(s.host.Config), s.host.Config.Changes.Retention
+	for _, h := range s.webhooks() {
+		if _, err := h.Secrets(); err != nil {
+			return usage.Errorf("changes.webhooks: %w", err)
+		}
+	}
+	if t.Placed && t.Side.Embedded == s.host.Serving().Tier.Side.Embedded {
+		return nil
+	} else if t.Placed { // in a migration, the second store records changes if the serving store does
+		on, err := s.host.Serving().Feed.Databases[0].Recording(ctx)
+		if err != nil {
+			return err
+		}
+		return s.Feed.Databases[0].Record(ctx, on, true)
+	}
+	if !installation.RecordsChanges(s.host.Config) || !t.Stores.Answered() {
+		return nil
+	}
+	err := s.Feed.Record(ctx)
+	for _, db := range s.Feed.Databases {
+		if err == nil && !t.Record.Active() { // an empty store may have changed its tier without a migration
+			_, err = db.Mark(ctx, outbox.Use(t.Side.Needs().Registers))
+		}
+	}
+	if errors.Is(err, likes.ErrInvalid) {
+		return usage.Mark(err)
+	} else if err != nil {
+		s.host.Log.Warn("the change feed has not started yet, and is retried", "error", err)
+	}
+	return nil
+}
+
+// webhooks returns the webhooks. They are on standby outside the home region, since every region sees every change.
+func (s *Stack) webhooks() []changes.Webhook {
+	c := s.host.Config.Changes
+	if s.host.Server == nil {
+		return nil
+	}
+	return tables.Map(c.Webhooks, func(h config.Webhook) changes.Webhook {
+		return changes.Webhook{URL: h.URL, SecretFile: h.SecretFile, MaxBatch: c.WebhookBatch, Timeout: c.WebhookTimeout, Standby: !s.Tier.Stores.Regions.IsHome()}
+	})
+}
+
+func (s *Stack) startFeed(ctx context.Context) {
+	switch regions := s.Tier.Stores.Regions; {
+	case installation.RecordsChanges(s.host.Config) && regions != nil: // the webhooks move with the home region
+		s.Workers.Go(ctx, "change feed", func(ctx context.Context) {
+			regions.EachView(ctx, func(ctx context.Context, _ *tier5.View) { s.Feed.Run(ctx, s.webhooks()) })
+		})
+	case installation.RecordsChanges(s.host.Config):
+		s.Workers.Go(ctx, "change feed", func(ctx context.Context) { s.Feed.Run(ctx, s.webhooks()) })
+	case s.host.Server != nil:
+		s.Workers.Go(ctx, "unused change feed", s.Feed.RemoveIfUnused)
+	}
+	if installation.Ranks(s.host.Config) {
+		s.Workers.Go(ctx, "top lists", top.New(s.Feed, s.Tier.TopStores).Run)
+	}
+}

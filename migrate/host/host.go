@@ -1,0 +1,242 @@
+// Package host runs a process's tier, and replaces it during a migration without dropping a request.
+package host
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"likectl/migrate"
+	"likectl/migrate/installation"
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/journal"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/telemetry"
+	"likectl/tiers"
+)
+
+// Host opens, swaps and closes stacks as a migration asks. Its node calls Follow and
+// Describe from one goroutine, and Move only while Follow is not running.
+type Host struct {
+	front
+	Config config.Config
+	Log    *slog.Logger
+	Hooks  tiers.Hooks
+	// RegionMetrics is called for each stack of tier 5.
+	RegionMetrics func() *telemetry.Regions
+	// Server is nil in a process that only carries out a migration.
+	Server Server
+	// Stopping makes a stack that takes over report that it is not ready.
+	Stopping atomic.Bool
+	Node     *migrate.Node
+
+	stacks []*Stack
+}
+
+// Server is the part of a process that answers requests.
+type Server interface {
+	installation.Server
+	// AddHandlers completes a new stack.
+	AddHandlers(context.Context, *Stack) error
+}
+
+var _ migrate.Host = (*Host)(nil)
+
+// Describe implements [migrate.Host].
+func (h *Host) Describe() migrate.Member {
+	m := migrate.Member{Tier: h.Serving().Tier.Side.Tier, Aggregates: true}
+	for _, s := range h.stacks {
+		m.Aggregates = m.Aggregates && (!s.Tier.Side.Needs().Log || s.Tier.Behind != nil)
+		for _, b := range s.Tier.Backends {
+			if !b.Up() {
+				m.Down = b.Name()
+			}
+		}
+	}
+	if waiting := h.Serving().Tier.LocalSpool(); waiting != nil {
+		m.Spooled = waiting.Len()
+	}
+	return m
+}
+
+// Follow implements [migrate.Host].
+func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
+	h.Serving().Tier.SetMigration(&r)
+	wanted := sides.Open(h.Config, &r)
+	h.keep(ctx, wanted)
+	serving, err := h.open(ctx, &r, wanted[0])
+	if err != nil {
+		return err
+	}
+	cached := slices.ContainsFunc(wanted, func(s migrate.Side) bool { return s.Needs().Cache && (r.Mixed() || s == wanted[0]) })
+	if err := serving.Tier.SetCached(ctx, cached); err != nil {
+		return err
+	}
+	if err := h.takeOver(ctx, &r, serving); err != nil {
+		return err
+	}
+	serving.Tier.SetRole(sides.Role(&r))
+	if err := h.serve(ctx, serving); err != nil {
+		return err
+	}
+	h.keep(ctx, wanted)
+	if !wanted[0].Embedded {
+		text, _ := json.Marshal(r)
+		_ = os.WriteFile(installation.HintIn(h.Config.Data), text, 0o600) // the folder of tier 1 may be read-only
+	}
+	if len(wanted) > 1 {
+		_, err = h.open(ctx, &r, wanted[1])
+	} else if serving.Tier.Placed && h.Server != nil { // a command may lack the servers' ids and counters
+		err = serving.Tier.RecordProfile(ctx)
+	}
+	return err
+}
+
+// Move implements [migrate.Host].
+func (h *Host) Move(r migrate.Record) (migrate.Move, error) {
+	if r.Exclusive() {
+		return h.crossStore(&r)
+	}
+	open := tables.Map(h.stacks, func(s *Stack) *sides.Tier { return s.Tier.AsSide() })
+	return h.Serving().Tier.AsSide().Move(h.Config, &r, open), nil
+}
+
+// serve sends the requests to a stack, and makes the previous stack a standby.
+func (h *Host) serve(ctx context.Context, to *Stack) error {
+	from := h.Serving()
+	if from == to {
+		return nil
+	}
+	if from != nil {
+		_ = from.Workers.Close(ctx, h.Log) // errors are logged there
+		to.forgetCatalog()
+		defer to.forgetCatalog() // for the requests in flight
+	}
+	if err := h.swap(ctx, to); err != nil {
+		return err
+	}
+	if from != nil {
+		from.Tier.SetRole(tiers.Standby)
+	}
+	if h.Stopping.Load() {
+		to.Health.Stopping()
+	}
+	if to.startFeed(ctx); to.StartWorkers == nil {
+		return nil
+	}
+	return to.StartWorkers(ctx)
+}
+
+// forgetCatalog drops the cached visibility and text ids of a standby, which has not seen the
+// changes made through the other stack.
+func (s *Stack) forgetCatalog() {
+	s.Tier.Journal.Touch(journal.All)
+	s.Visibility.ForgetItem(likes.Item{}) // also drops "nothing is restricted"
+}
+
+// keep closes every stack that is neither serving nor one of the given sides.
+func (h *Host) keep(ctx context.Context, wanted []migrate.Side) {
+	h.stacks = slices.DeleteFunc(h.stacks, func(s *Stack) bool {
+		if s == h.Serving() || slices.ContainsFunc(wanted, s.Tier.Side.Same) {
+			return false
+		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.Config.Stop)
+		defer cancel()
+		_ = s.close(ctx) // errors are logged there
+		return true
+	})
+}
+
+// find returns the open stack of a side; nil if there is none.
+func (h *Host) find(side migrate.Side) *Stack {
+	if i := slices.IndexFunc(h.stacks, func(s *Stack) bool { return s.Tier.Side.Same(side) }); i >= 0 {
+		return h.stacks[i]
+	}
+	return nil
+}
+
+// warmUp is how long a new stack may take to become ready.
+const warmUp = 10 * time.Second
+
+// open returns the stack of a side, which it opens as a standby if need be.
+func (h *Host) open(ctx context.Context, r *migrate.Record, side migrate.Side) (*Stack, error) {
+	if s := h.find(side); s != nil {
+		return s, nil
+	}
+	s, err := h.openSide(ctx, r, side)
+	if err != nil {
+		return nil, fmt.Errorf("open %v: %w", side, err)
+	}
+	for began := time.Now(); ; {
+		if err = s.Ready(ctx); err == nil || time.Since(began) > warmUp || retry.Sleep(ctx, 50*time.Millisecond) != nil {
+			break
+		}
+	}
+	// Later on the tier has data of its own, and is needed even while a backend is down.
+	if err != nil && r.Step == migrate.Copying {
+		return nil, errors.Join(fmt.Errorf("%v is not ready: %w", side, err), s.close(context.WithoutCancel(ctx)))
+	}
+	h.stacks = append(h.stacks, s)
+	return s, nil
+}
+
+func (h *Host) openSide(ctx context.Context, r *migrate.Record, side migrate.Side) (*Stack, error) {
+	cfg, err := sides.Checked(h.Config, r, side)
+	if err != nil {
+		return nil, err
+	}
+	serving := h.Serving().Tier
+	t, err := serving.OpenSide(ctx, cfg, side, installation.Options{Serve: true, Hooks: h.Hooks, Register: !r.Exclusive()}) // item types are copied
+	if err == nil && side.Embedded == serving.Side.Embedded {
+		t, err = t.OrClose(ctx, sides.CheckSameService(ctx, t.Registry(), r))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return h.newStack(ctx, t)
+}
+
+// close closes all stacks, the one that serves first.
+func (h *Host) close(ctx context.Context) (err error) {
+	for _, s := range h.stacks {
+		err = errors.Join(err, s.Workers.Close(ctx, h.Log))
+	}
+	for _, s := range h.stacks {
+		err = errors.Join(err, s.close(ctx))
+	}
+	return err
+}
+
+// registry returns the serving stack's registry.
+type registry struct{ h *Host }
+
+func (r registry) now() migrate.Registry { return r.h.Serving().Tier.Registry() }
+
+func (r registry) LoadMigration(ctx context.Context) ([]byte, error) {
+	return r.now().LoadMigration(ctx)
+}
+
+func (r registry) SaveMigration(ctx context.Context, version int64, record []byte, writers []string) (bool, error) {
+	return r.now().SaveMigration(ctx, version, record, writers)
+}
+
+func (r registry) Heartbeat(ctx context.Context, name string, state []byte) error {
+	return r.now().Heartbeat(ctx, name, state)
+}
+
+func (r registry) Peers(ctx context.Context, forget time.Duration) ([]migrate.Peer, error) {
+	return r.now().Peers(ctx, forget)
+}
+
+func (r registry) RemovePeer(ctx context.Context, name string) error {
+	return r.now().RemovePeer(ctx, name)
+}

@@ -1,0 +1,74 @@
+package host
+
+import (
+	"context"
+	"sync"
+
+	"likectl/migrate"
+	"likectl/migrate/installation"
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/telemetry"
+	"likectl/pkg/usage"
+)
+
+// Start builds the first stack on a tier, takes ownership of the tier, and follows migrations until opened is closed.
+func (h *Host) Start(ctx context.Context, t *installation.Tier, opened *lifecycle.Stack) error {
+	t.SetMigration(&t.Record)
+	first, err := h.newStack(ctx, t)
+	if err != nil {
+		return err
+	}
+	h.stacks = []*Stack{first}
+	opened.Push("tiers", h.close)
+	if err := h.serve(ctx, first); err != nil {
+		return err
+	}
+	h.Node = migrate.NewNode(installation.InstanceName(h.Config), registry{h}, h, h.Log)
+	if t.Stores.Answered() {
+		if err := h.Node.Join(ctx); err != nil {
+			h.Log.Warn("this instance is not listed for migrations yet", "error", err)
+		}
+	}
+	opened.Push("list of instances", func(ctx context.Context) error { h.Node.Leave(ctx); return nil })
+	opened.Go(ctx, "migrations", h.Node.Run)
+	return nil
+}
+
+// Migrate carries out a request of `likectl migrate`.
+func (h *Host) Migrate(ctx context.Context, q migrate.Request) (migrate.Status, error) {
+	if q.Execute {
+		defer h.Node.Wake()
+	}
+	return sides.Control(h.Config, registry{h}, h.Serving().Tier.AsSide()).Do(ctx, q)
+}
+
+// StandIn makes a command act as an instance without listeners, unless an instance is running. The
+// migration then runs until the installation is closed, and only its Migrate may be used.
+func StandIn(ctx context.Context, cfg config.Config, in *installation.Installation) (alone bool, err error) {
+	if in.Tier == nil {
+		return false, nil
+	}
+	status, err := in.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
+	if err == nil && len(status.Instances) > 0 && status.Record.Active() && migrate.CrossesStores(status.Record.Route) {
+		err = usage.Mark(sides.NeedsAdmin(cfg))
+	}
+	if err != nil || len(status.Instances) > 0 {
+		return false, err
+	}
+	if err := in.Close(ctx); err != nil {
+		return false, err
+	}
+	if in.Tier.Config.Needs().Regions { // the data folder may have named them
+		cfg = in.Tier.Config
+	}
+	cfg.Roles = []string{config.RoleAggregator}
+	t, err := installation.OpenTier(ctx, cfg, installation.Options{Serve: true})
+	if err != nil {
+		return false, err
+	}
+	h, opened := &Host{Config: cfg, Log: installation.Quiet(), RegionMetrics: sync.OnceValue(telemetry.New().Regions)}, new(lifecycle.Stack)
+	in.Migrate, in.Close = h.Migrate, func(ctx context.Context) error { return opened.Close(ctx, h.Log) }
+	return true, h.Start(ctx, t, opened)
+}

@@ -1,0 +1,129 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"likectl/migrate/installation"
+	"likectl/migrate/regionsync"
+	"likectl/pkg/changes"
+	"likectl/pkg/config"
+	"likectl/pkg/httpapi"
+	"likectl/pkg/ladder"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/visibility"
+)
+
+// Stack is a tier with the handlers over it. A host has one, and two during a migration.
+type Stack struct {
+	Tier   *installation.Tier
+	Ladder *ladder.Ladder
+	Health *httpapi.Health
+	Feed   *changes.Feed
+	// The [Server] sets the next four. API and Visibility stay nil in an instance without that role.
+	API        *httpapi.API
+	Visibility *visibility.Guard
+	Admin      http.Handler
+	// StartWorkers is called whenever the stack begins to serve.
+	StartWorkers func(context.Context) error
+	// Opened closes with the stack, and Workers when it stops serving.
+	Opened, Workers lifecycle.Stack
+
+	host  *Host
+	calls calls
+}
+
+// newStack builds a stack and takes ownership of its tier. The tier's secret must be loaded.
+func (h *Host) newStack(ctx context.Context, t *installation.Tier) (s *Stack, err error) {
+	s = &Stack{Tier: t, host: h}
+	s.Opened.Push("tier", t.Close)
+	if s.Ladder, err = t.StartProbes(ctx, h.Log); err == nil {
+		s.Health = httpapi.NewHealth(h.Log, s.Ladder)
+		err = s.openFeed(ctx)
+	}
+	if err == nil && t.Config.Needs().Regions {
+		t.StartRegionWorkers(ctx, h.RegionMetrics(), s.Health.Stopping)
+		if t.Config.Embedded && t.Config.Region == t.Config.Home() {
+			err = t.StartEmbedded(ctx, h.Server)
+		}
+		if err == nil && h.Config.Has(config.RoleAPI) {
+			s.warmUp(ctx)
+		}
+	}
+	if err == nil && h.Server != nil {
+		err = h.Server.AddHandlers(ctx, s)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.close(context.WithoutCancel(ctx)))
+	}
+	return s, nil
+}
+
+// Draining reports whether the stack is about to be replaced, or has been.
+func (s *Stack) Draining() bool { return s.host.held.Load() != nil || s.host.Serving() != s }
+
+// warmUp keeps an instance unready until its newly joined region has caught up and the Bloom filter is built.
+func (s *Stack) warmUp(ctx context.Context) {
+	t := s.Tier
+	uncounted := func(ctx context.Context) (int64, error) {
+		ctx, cancel := context.WithTimeout(ctx, warmUp)
+		defer cancel()
+		return regionsync.Uncounted(ctx, t.Region())
+	}
+	left, _ := uncounted(ctx) // a backend that is down shows in the mode
+	if left == 0 {
+		return
+	}
+	s.Health.Warming(true)
+	s.host.Log.Info("not ready until this region's aggregators have counted what it was given on joining", "records", left)
+	s.Opened.Go(ctx, "warming up", func(ctx context.Context) {
+		for retry.Sleep(ctx, 200*time.Millisecond) == nil {
+			if left, err := uncounted(ctx); left > 0 || err != nil {
+				continue
+			}
+			if t.FilterSize != nil {
+				if _, bytes := t.FilterSize(); bytes == 0 {
+					continue
+				}
+			}
+			s.Health.Warming(false)
+			return
+		}
+	})
+}
+
+func (s *Stack) close(ctx context.Context) error {
+	return errors.Join(s.Workers.Close(ctx, s.host.Log), s.Opened.Close(ctx, s.host.Log))
+}
+
+// Ready returns nil if all backends are up and counts are fresh.
+func (s *Stack) Ready(ctx context.Context) error {
+	t := s.Tier
+	for _, b := range t.Backends {
+		if !b.Up() {
+			return b.Err()
+		}
+	}
+	if t.Stores.Cache != nil {
+		if err := t.Stores.Cache.Ping(ctx); err != nil {
+			return err
+		}
+	}
+	if t.Stores.Log != nil {
+		if err := t.Stores.Log.Ping(ctx); err != nil {
+			return err
+		}
+	}
+	if t.Held != nil && t.Held() == 0 {
+		return errors.New("it has no instance id yet")
+	}
+	count := t.Service.Counts(ctx, likes.Likes, []likes.Item{{Type: 1, ID: likes.ItemID(time.Now().UnixMicro())}}, nil)[0] // never a cached one
+	if count.Err == nil && count.Source == likes.FromStale {
+		return errors.New("its counts are behind the log")
+	}
+	return count.Err
+}

@@ -1,0 +1,47 @@
+package installation
+
+import (
+	"errors"
+	"time"
+
+	"likectl/pkg/adminapi"
+	"likectl/pkg/auth"
+	"likectl/pkg/config"
+	"likectl/pkg/datadir"
+	"likectl/pkg/likes"
+	"likectl/pkg/usage"
+)
+
+// adminTTL is the lifetime of a per-call token. It only needs to cover clock skew.
+const adminTTL = time.Minute
+
+// AdminClient returns a client of the admin listener at a URL. It signs its own tokens with the data
+// folder's secret: a user who can read that file could also open the store.
+func AdminClient(cfg config.Config, url string) (*adminapi.Client, error) {
+	tokens, err := Minter(cfg)
+	if err != nil {
+		return nil, err
+	}
+	client, err := adminapi.NewClient(url, func() (string, error) { return tokens.Mint(1, auth.Admin, adminTTL) })
+	if errors.Is(err, likes.ErrInvalid) {
+		err = usage.Errorf("--admin: %w", err)
+	}
+	return client, err
+}
+
+// Minter returns a signer of tokens with the secret in the configured data folder.
+func Minter(cfg config.Config) (*auth.Authority, error) {
+	secret, err := datadir.LoadSecret(cfg.Data)
+	if err != nil {
+		return nil, err
+	}
+	return auth.New(AuthConfig(cfg, secret, 1))
+}
+
+// AuthConfig is the configuration of the tokens that the secret signs.
+func AuthConfig(cfg config.Config, secret []byte, cache int) auth.Config {
+	return auth.Config{
+		Secret: secret, Issuer: cfg.Auth.Issuer, Audience: cfg.Auth.Audience, Leeway: cfg.Auth.Leeway, CacheSize: cache,
+		TextUsers: cfg.IDs.Text().Users,
+	}
+}

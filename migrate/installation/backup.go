@@ -1,0 +1,71 @@
+package installation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"likectl/migrate/backup"
+	"likectl/migrate/installation/profile"
+	"likectl/migrate/sides"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+)
+
+// Backup returns the stream of a backup, which the caller must check and close.
+func (t *Tier) Backup(ctx context.Context, noWait bool) (io.ReadCloser, error) {
+	r, w := io.Pipe()
+	t.offline.Go(ctx, "backup", func(context.Context) { _ = w.CloseWithError(t.BackupSource(ctx, noWait).Write(ctx, w)) }) //nolint:contextcheck // the command's interrupt ends it
+	return r, nil
+}
+
+// BackupSource returns the stores to back up. Unless noWait is set, it first waits at the [Tier.Barrier].
+func (t *Tier) BackupSource(ctx context.Context, noWait bool) backup.Source {
+	catchUp := func(ctx context.Context) (err error) {
+		if !noWait {
+			if err := t.Barrier(ctx); err != nil {
+				return fmt.Errorf("%w; --no-wait makes a backup without them", err)
+			}
+		}
+		if t.Flush != nil {
+			_, err = t.Flush(ctx)
+		}
+		return err
+	}
+	p, profileErr := profile.Read(ctx, t.Tables()[0])
+	return backup.Source{
+		Tier: t.Config.Tier, Databases: t.Tables(), Registers: t.Stores.Registers, Slots: t.settledSlots, IDs: p.IDs,
+		Votes:   backup.Votes{Groups: t.Rules().Groups, Log: t.Stores.Log, Flush: t.Flush},
+		CatchUp: func(ctx context.Context) error { return cmp.Or(profileErr, catchUp(ctx)) }, // the stream reports it
+	}
+}
+
+// settledSlots returns the newest map that any database has.
+func (t *Tier) settledSlots(ctx context.Context) (shard.Map, error) {
+	newest := store.SlotMap{Home: t.Stores.Slots}
+	for _, db := range t.Stores.Databases {
+		maps, ok := db.(store.SlotMaps)
+		if !ok {
+			continue
+		}
+		m, _, err := maps.SlotMap(ctx)
+		if err != nil {
+			return shard.Map{}, err
+		}
+		if m.Version > newest.Version {
+			newest = m
+		}
+	}
+	if settled := newest.In(store.SlotSettled); settled.Len() < shard.Slots {
+		return shard.Map{}, errors.New("slots are being moved between databases; wait until `likectl slots list` shows all of them settled")
+	}
+	return newest.Home, nil
+}
+
+// RestoreTarget returns the stores to restore a backup into. It refuses them while an instance runs.
+func (t *Tier) RestoreTarget(ctx context.Context) (backup.Target, error) {
+	target := backup.Target{Databases: t.Tables(), Registers: t.Stores.Registers, Slots: t.Stores.Slots, ItemTypes: t.Stores.All, Apply: t.Service.Apply, Reset: t.NewFeed().Remove}
+	return target, sides.RefuseRunning(ctx, t.Registry())
+}

@@ -1,0 +1,108 @@
+package installation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"likectl/migrate"
+	"likectl/migrate/backup"
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/spool"
+	"likectl/pkg/store"
+	"likectl/pkg/usage"
+)
+
+// backlogPatience is how long a barrier waits for a backlog that does not shrink. It covers the
+// takeover of a dead aggregator's partitions.
+const backlogPatience = 30 * time.Second
+
+// Barrier waits until the stores have every operation that was acknowledged before the call, or
+// returns an error that says why they do not. It covers the spools, the other regions and the log.
+func (t *Tier) Barrier(ctx context.Context) error {
+	shared := t.shared != nil
+	// This machine's spool comes first, since its error tells the operator what to do.
+	return inOrder(ctx, when(shared, t.awaitSpool), when(shared, awaitStages(t.upstream(false)...)), t.localBarrier)
+}
+
+// localBarrier covers this machine's spool, the log, and all embedded regions.
+func (t *Tier) localBarrier(ctx context.Context) error {
+	all := t.embedded.Load()
+	return inOrder(ctx, t.awaitSpool, when(all != nil, all.awaitMirrors), t.awaitLog)
+}
+
+// await waits for a backlog. It fails at once for a data folder whose backlog no process is applying.
+func (t *Tier) await(ctx context.Context, appliedHere bool, backlog func() (int64, error)) error {
+	if t.shared == nil && !appliedHere {
+		return backup.Await(ctx, 0, backlog)
+	}
+	return backup.Await(ctx, backlogPatience, backlog)
+}
+
+func (t *Tier) awaitSpool(ctx context.Context) error {
+	if err := t.await(ctx, t.Stores.Spool != nil, func() (int64, error) { return leftInSpool(ctx, t.Config.Data) }); err != nil {
+		return fmt.Errorf("acknowledged operations wait in the spool in %s (%w): a server of tier 2 or higher must be running on that folder", t.Config.Data, err)
+	}
+	return nil
+}
+
+func (t *Tier) awaitLog(ctx context.Context) error {
+	topic, ends, err := t.logEnds(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot tell whether acknowledged operations wait in the log: %w", err)
+	}
+	if err := t.await(ctx, t.Behind != nil, func() (int64, error) { return t.leftInLog(ctx, topic, ends) }); err != nil {
+		return fmt.Errorf("acknowledged operations wait in the log (%w): a server of tier 3 or higher with the aggregator role must be running", err)
+	}
+	if t.Flush != nil {
+		_, err = t.Flush(ctx)
+	}
+	return err
+}
+
+// logEnds returns where the store's log ends, whatever tier is configured; nil if it has no log.
+func (t *Tier) logEnds(ctx context.Context) (topic string, ends []store.LogBounds, err error) {
+	if topic = t.Config.Kafka.Topic; t.Stores.Log != nil {
+		ends, err = t.Stores.Log.Bounds(ctx)
+		return topic, ends, err
+	}
+	p, err1 := t.Profile(ctx)
+	r, err2 := migrate.Load(ctx, t.Registry())
+	if r.Exists() {
+		p.Tier, p.Topic = t.Side.Tier, t.Side.Topic
+	}
+	logged := config.NeedsOf(p.Tier).Log
+	if err := errors.Join(err1, err2); err != nil || r.Exists() && !logged { // a migration drains the log that it leaves
+		return topic, nil, err
+	}
+	switch {
+	case t.Config.Needs().Log && len(t.Config.Kafka.Addrs) > 0:
+		ends, err = sides.TopicEnds(ctx, t.Config.Kafka.Store())
+		if errors.Is(err, sides.ErrNoTopic) && !logged { // no server has started yet
+			err = nil
+		}
+	case t.shared == nil:
+		topic = cmp.Or(p.Topic, topic)
+		ends, err = t.local.logEnds(ctx, topic)
+	case logged:
+		err = usage.Errorf("the service runs at tier %d, and this configuration does not name its log; nothing was changed; "+
+			"give the service's configuration with -c, or a running server with --admin URL", p.Tier)
+	}
+	return topic, ends, err
+}
+
+// leftInLog returns how many records below the given offsets are not applied.
+func (t *Tier) leftInLog(ctx context.Context, topic string, ends []store.LogBounds) (int64, error) {
+	ledgers := t.Stores.Ledgers(topic) // slots may have moved since the tier was opened
+	ledgers.Stripes = t.Config.Layout().Stripes
+	return ledgers.Left(ctx, ends)
+}
+
+// leftInSpool returns how many operations wait in a data folder's spool, if it has one.
+func leftInSpool(ctx context.Context, data string) (int64, error) {
+	status, err := spool.StatusIn(ctx, data)
+	return int64(status.Entries), err
+}

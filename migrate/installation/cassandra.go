@@ -1,0 +1,24 @@
+package installation
+
+import (
+	"context"
+
+	"likectl/pkg/store/cassandra"
+	"likectl/pkg/usage"
+)
+
+func (t *Tier) openCassandra(ctx context.Context) error {
+	c, err := t.Config.CassandraStore()
+	if err != nil {
+		return usage.Mark(err)
+	}
+	c.SchemaUp, c.Logger = schemaUp(t.Config), t.log
+	edges, err := cassandra.Open(ctx, c)
+	if err != nil {
+		return usage.Mark(err)
+	}
+	t.opened.Push("cassandra", func(ctx context.Context) error { return within(ctx, edges.Close) })
+	t.Stores.Registers, t.Stores.RegistersFound = edges, edges.Connected()
+	t.Backend += ", " + edges.String()
+	return nil
+}

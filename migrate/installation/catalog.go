@@ -1,0 +1,53 @@
+package installation
+
+import (
+	"context"
+	"errors"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
+	"likectl/pkg/visibility"
+	"likectl/tiers"
+	"likectl/tiers/tier5"
+)
+
+// WriteCatalog implements [bulk.Writer] by writing to the first database. At tier 5 it writes to the
+// home region's first database.
+func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Result, err error) {
+	write := func(ctx context.Context, s *tier5.Stores) (err error) {
+		result, err = s.Databases[0].(bulk.Writer).WriteCatalog(ctx, b) //nolint:forcetypeassert // both SQL stores are one
+		return err
+	}
+	if t.Stores.Regions == nil {
+		err = write(ctx, t.Region())
+	} else {
+		err = t.Stores.Regions.ChangeCatalog(ctx, write)
+	}
+	return result, err
+}
+
+// GuardedCatalog returns the catalog behind the database's circuit breaker. It falls back to the standby.
+func (t *Tier) GuardedCatalog() store.Catalog { return catalog{t.Catalog, t, t} }
+
+type catalog struct {
+	store.Catalog
+	bulk.Writer // for the API's batch routes
+	t           *Tier
+}
+
+func (c catalog) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []visibility.Facts) error {
+	return c.ask(ctx, func(ctx context.Context, s tiers.Visibility) error { return s.Facts(ctx, viewer, items, out) })
+}
+
+func (c catalog) Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error {
+	return c.ask(ctx, func(ctx context.Context, s tiers.Visibility) error { return s.Blocked(ctx, viewer, users, out) })
+}
+
+func (c catalog) ask(ctx context.Context, question func(context.Context, tiers.Visibility) error) error {
+	err := c.t.guarded(ctx, func(ctx context.Context) error { return question(ctx, c.Catalog) })
+	if c.t.Standby != nil && errors.Is(err, likes.ErrUnavailable) {
+		err = c.t.StandbyGuarded(ctx, func(ctx context.Context) error { return question(ctx, c.t.Standby) })
+	}
+	return err
+}

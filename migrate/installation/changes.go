@@ -1,0 +1,83 @@
+package installation
+
+import (
+	"context"
+	"errors"
+
+	"likectl/migrate"
+	"likectl/pkg/changes"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/top"
+	"likectl/pkg/usage"
+)
+
+// RecordsChanges reports whether a configuration needs the change feed, which the top lists also read.
+func RecordsChanges(cfg config.Config) bool { return cfg.Changes.Enabled || Ranks(cfg) }
+
+// Ranks reports whether a configuration needs the top lists.
+func Ranks(cfg config.Config) bool { return cfg.Top.Enabled || cfg.Demo }
+
+// NewFeed returns the tier's change feed, whether or not it is enabled.
+func (t *Tier) NewFeed() *changes.Feed {
+	f := &changes.Feed{
+		Registers: t.feedHasRegisters, Instance: "command " + InstanceName(t.Config), Alone: t.shared == nil, Log: t.log,
+		Edges: t.Store, StartingTotals: map[likes.Counter]likes.Counter{}, Catalog: t.Catalog, IDs: t.Codec, Types: t.Types(),
+	}
+	for _, c := range APICounters(t.Config) {
+		if c.StartingTotals != 0 {
+			f.StartingTotals[c.Counter] = c.StartingTotals
+		}
+	}
+	for _, db := range t.Stores.Databases {
+		f.Databases = append(f.Databases, db.(changes.Database)) //nolint:forcetypeassert // both SQL stores are one
+	}
+	return f
+}
+
+// feedHasRegisters reports whether the feed follows the edges of tier 4. It stays with a migration's
+// source until that closes.
+func (t *Tier) feedHasRegisters() bool {
+	if r := t.Migration(); r.BothOpen() {
+		return r.Side(migrate.Source).Needs().Registers
+	}
+	return t.Side.Needs().Registers
+}
+
+// TopStores returns the stores that the top lists are filled from.
+func (t *Tier) TopStores(ctx context.Context) (stores top.Stores, err error) {
+	if t.feedHasRegisters() != t.Side.Needs().Registers {
+		return stores, errors.New("the top lists are filled when the migration has finished")
+	}
+	if stores.Slots, err = t.settledSlots(ctx); err != nil || t.Flush == nil {
+		return stores, err
+	}
+	stores.Registers = t.Stores.Registers
+	for _, db := range t.Stores.Databases {
+		stores.Ledgers = append(stores.Ledgers, db)
+	}
+	_, err = t.Flush(ctx)
+	return stores, err
+}
+
+// ChangesPage returns a page of the feed.
+func (t *Tier) ChangesPage(ctx context.Context, cursor string) (page changes.Page, err error) {
+	f := t.NewFeed()
+	if on, err := f.Databases[0].Recording(ctx); err != nil {
+		return page, err
+	} else if !on {
+		return page, usage.Errorf("the store has no change feed; set changes.enabled: true and restart the servers")
+	}
+	if page, err = f.Read(ctx, cursor, likes.MaxPage); errors.Is(err, changes.ErrExpired) {
+		err = usage.Errorf("%w", err)
+	}
+	return page, err
+}
+
+// ReadChanges is [Tier.ChangesPage] for a command, which first does the work of a stopped server.
+func (t *Tier) ReadChanges(ctx context.Context, cursor string) (changes.Page, error) {
+	if err := t.NewFeed().Settle(ctx); err != nil {
+		return changes.Page{}, err
+	}
+	return t.ChangesPage(ctx, cursor)
+}

@@ -1,0 +1,68 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"likectl/migrate"
+	"likectl/migrate/installation/collect"
+	"likectl/pkg/config"
+	"likectl/pkg/ids"
+	"likectl/pkg/usage"
+	"likectl/tiers/tier5"
+)
+
+// CollectIDs deletes the text ids of unused items in all regions.
+func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum collect.Summary, err error) {
+	t, err := OpenTier(ctx, cfg, Options{})
+	if err != nil {
+		return sum, err
+	}
+	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
+	switch err := t.CheckIDs(ctx, false); {
+	case err != nil:
+		return sum, err
+	case !t.Codec.Items:
+		return sum, usage.Errorf("the items have integer ids, which take no room of their own")
+	case t.Record.Active():
+		return sum, usage.Errorf("ids cannot be collected during a migration; finish it or roll it back first")
+	}
+	c := collect.Collector{Options: o, Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide}}
+	add := func(_ config.Config, region *tier5.Stores) (int64, error) {
+		for _, db := range region.Databases {
+			c.Databases = append(c.Databases, db)
+		}
+		return 0, nil
+	}
+	_, _ = add(t.Config, t.Region())
+	if _, err := t.sumOverPeers(ctx, add); err != nil {
+		return sum, err
+	}
+	if c.Stopped = func(ctx context.Context) error { return requireStopped(ctx, c.Databases) }; !o.DryRun {
+		if err := c.Stopped(ctx); err != nil {
+			return sum, err
+		}
+		if err := t.RecordIDs(ctx, t.Codec.Text); err != nil { // there may be no name left to infer the kind from
+			return sum, err
+		}
+	}
+	if err := t.Barrier(ctx); err != nil {
+		return sum, err
+	}
+	return c.Run(ctx)
+}
+
+// requireStopped refuses shared databases that list an instance. A data folder has its lock instead.
+func requireStopped(ctx context.Context, all []collect.Database) error {
+	for _, db := range all {
+		if registry, shared := db.(migrate.Registry); shared {
+			if listed, err := registry.Peers(ctx, 2*time.Hour); err != nil {
+				return err
+			} else if len(listed) > 0 {
+				return usage.Errorf("instance %s may be using these ids; stop all instances, or if it is gone for good run `likectl migrate evict '%[1]s' --execute`", listed[0].Name)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,43 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"os"
+
+	"likectl/pkg/datadir"
+	"likectl/pkg/ladder"
+)
+
+// minFree is the free space below which the disk counts as full.
+const minFree = 64 << 10
+
+// watchDisk reports an embedded tier that has a spool as not ready while its disk is full. The
+// breakers do not notice: reads and small probes go on succeeding, and the spool is on the same disk.
+func (t *Tier) watchDisk(ctx context.Context) error {
+	policy := ladder.CounterDBPolicy()
+	policy.TripAfter = 2 // one probe may be late on a busy machine
+	b, err := ladder.NewBackend(ladder.BackendConfig{
+		Name: "writes", Role: ladder.Primary, Vital: true, Policy: policy,
+		Means: "the disk of the data folder is full: likes and all other writes are answered 503, reads continue; acknowledged writes are safe",
+		Probe: func(context.Context) error { return checkRoom(t.Config.Data) },
+	})
+	if err != nil {
+		return err
+	}
+	t.Backends = append(t.Backends, b)
+	return b.Do(ctx, func(context.Context) error { return nil }) // so that a late first probe does not count as an outage
+}
+
+// checkRoom confirms a lack of space with a write: root may use blocks that are not reported as free.
+func checkRoom(dir string) error {
+	if free, err := datadir.Free(dir); err == nil && free >= minFree {
+		return nil
+	}
+	f, err := os.CreateTemp(dir, "probe-*")
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(make([]byte, minFree))
+	return errors.Join(err, f.Close(), os.Remove(f.Name()))
+}

@@ -1,0 +1,90 @@
+package installation
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"likectl/pkg/mirror"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// link restarts the mirrors between the running regions.
+func (e *embeddedRegions) link(ctx context.Context) error {
+	e.forwarders = nil
+	if err := errors.Join(e.mirrors.Close(ctx, e.first.log), e.first.Stores.Regions.Refresh(ctx)); err != nil {
+		return err
+	}
+	for _, r := range *e.running.Load() {
+		if err := e.mirror(ctx, r.Tier); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mirrorNote holds a region's mirrorOffsets.
+const mirrorNote = "mirror"
+
+// mirrorOffsets say how far a region's topics have been copied. If the targets change, the mirror
+// starts over, which changes no count.
+type mirrorOffsets struct {
+	Targets       string
+	Events, Beats []int64
+}
+
+// mirror copies a region's topics to those of the others.
+func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
+	var logs, probes []store.Log
+	targets := fmt.Sprint(e.first.Stores.Regions.View().Revision)
+	for _, r := range *e.running.Load() {
+		if r.Tier != t {
+			logs, probes, targets = append(logs, r.Stores.Log), append(probes, r.probes), targets+" "+r.Config.Region
+		}
+	}
+	notes := t.Tables()[0]
+	saved, err := notes.Note(ctx, mirrorNote)
+	if err != nil {
+		return err
+	}
+	var from mirrorOffsets
+	if json.Unmarshal([]byte(saved), &from) != nil || from.Targets != targets {
+		from = mirrorOffsets{}
+	}
+	events, beats := mirror.NewForwarder(t.Config.Region, t.Stores.Log, from.Events, logs...), mirror.NewForwarder(t.Config.Region, t.probes, from.Beats, probes...)
+	e.forwarders = append(e.forwarders, events)
+	e.mirrors.Go(ctx, "mirror of likes", events.Run)
+	e.mirrors.Go(ctx, "mirror of heartbeats", beats.Run)
+	e.mirrors.Go(ctx, "offsets of the mirror", func(ctx context.Context) {
+		// Saving the previous round's offsets leaves the targets time to write those records to disk.
+		for text := saved; retry.Sleep(ctx, 5*time.Second) == nil; {
+			_ = notes.SetNote(ctx, mirrorNote, text) // older offsets are safe too
+			now, _ := json.Marshal(mirrorOffsets{targets, events.Offsets(), beats.Offsets()})
+			text = string(now)
+		}
+	})
+	return nil
+}
+
+// awaitMirrors returns when every region's log has all operations that any region has acknowledged.
+func (e *embeddedRegions) awaitMirrors(ctx context.Context) error {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	for i, f := range e.forwarders {
+		r := (*e.running.Load())[i]
+		if err := r.awaitSpool(ctx); err != nil {
+			return err
+		}
+		ends, err := r.Stores.Log.Bounds(ctx)
+		if err == nil {
+			err = r.await(ctx, true, func() (int64, error) { return f.Left(ends), nil })
+		}
+		if err != nil {
+			return fmt.Errorf("operations that region %s acknowledged are not mirrored yet: %w", r.Config.Region, err)
+		}
+	}
+	return nil
+}

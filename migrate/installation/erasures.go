@@ -1,0 +1,72 @@
+package installation
+
+import (
+	"context"
+
+	"likectl/pkg/config"
+	"likectl/pkg/erase"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/usage"
+)
+
+// Receipts returns the erasures with signed receipts. The secret must be loaded.
+func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
+	return erase.NewLocal(t.Erasures, erase.ReceiptConfig{
+		Secret: t.Secret, Store: string(t.Stores.Engine), LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
+		Cassandra: cfg.Needs().Registers && !cfg.Embedded,
+	})
+}
+
+// checkedErasures refuses to begin an erasure or a merge that this process could not complete.
+type checkedErasures struct {
+	erase.Store
+	t *Tier
+}
+
+// BeginErase implements [erase.Store].
+func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
+	err := e.t.CheckRegions(ctx, false) // a region may have joined since this server started
+	switch {
+	case err != nil || into == 0:
+	case e.t.Migration().Active():
+		err = usage.Errorf("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
+	case e.t.Config.Needs().Log: // the merge is announced first, and waits afterwards
+		err = e.t.checkUpstream(ctx)
+	default:
+		err = inOrder(ctx, e.t.checkUpstream, e.t.localBarrier, awaitStages(e.t.upstream(true)...))
+	}
+	if err != nil {
+		return err
+	}
+	return e.Store.BeginErase(ctx, users, into)
+}
+
+// StepErase implements [erase.Store].
+func (e checkedErasures) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
+	s, err := e.both()
+	if err != nil {
+		return store.Erasure{}, err
+	}
+	return s.StepErase(ctx, user, limit)
+}
+
+// Remains implements [erase.Store].
+func (e checkedErasures) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
+	s, err := e.both()
+	if err != nil {
+		return store.Remains{}, err
+	}
+	return s.Remains(ctx, user)
+}
+
+// both returns tier 4's erasures while a migration keeps edges in two stores, since they cover both.
+func (e checkedErasures) both() (erase.Store, error) {
+	if r := e.t.Migration(); e.t.Side.Needs().Registers || !r.BothOpen() || !r.Copies() || r.Exclusive() {
+		return e.Store, nil
+	}
+	if t := e.t.local.striped.Load(); t != nil {
+		return t.Erasures, nil
+	}
+	return nil, likes.Errorf(likes.ErrUnavailable, "this instance has not opened both tiers of the migration yet; the erasure goes on when it has")
+}

@@ -1,0 +1,59 @@
+package installation
+
+import (
+	"context"
+
+	"likectl/pkg/config"
+	"likectl/pkg/global"
+	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/postgres/globalcounts"
+	"likectl/pkg/store/redis/sketches"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/usage"
+	"likectl/tiers/tier5"
+)
+
+// OpenGlobal returns the configured global counter store, without connecting to it; nil if there is none.
+func OpenGlobal(ctx context.Context, cfg config.Config) (global.Store, error) {
+	switch g := cfg.Global; {
+	case g.DSN != "":
+		s, err := globalcounts.Open(ctx, g.DSN.Reveal())
+		if err != nil {
+			return nil, usage.Mark(err)
+		}
+		return s, nil
+	case g.Keyspace != "":
+		c, err := cfg.CassandraStore()
+		if err != nil {
+			return nil, usage.Mark(err)
+		}
+		c.Keyspace = g.Keyspace
+		return cassandra.OpenGlobal(c, tables.Map(cfg.Regions, func(r config.Region) string { return r.Datacenter })), nil
+	default:
+		return nil, nil //nolint:nilnil // there is none, which is no error
+	}
+}
+
+// openGlobal opens the global counter store until the tier closes.
+func (t *Tier) openGlobal(ctx context.Context) (err error) {
+	if t.global, err = OpenGlobal(ctx, t.Config); t.global != nil {
+		t.opened.Push("global counter store", func(ctx context.Context) error { return within(ctx, t.global.Close) })
+	}
+	return err
+}
+
+// Publisher returns the stores that are derived from a region's counts.
+func (t *Tier) Publisher() *tier5.Publisher {
+	p := &tier5.Publisher{Own: t.Region(), Sketches: sketches.New(t.Stores.Cache.Client(), t.Config.RegionNames()), Global: t.global}
+	p.AuditOnly = t.Config.Global.Writer == config.WriterFlink
+	if t.Config.Global.Audit {
+		p.Audit = t.Config.Global.AuditRetention
+	}
+	return p
+}
+
+// OpenPublished opens a region's databases, sketches and global counter store for reading.
+func OpenPublished(ctx context.Context, cfg config.Config) (*Tier, error) {
+	t := newTier(cfg, Options{})
+	return t.OrClose(ctx, inOrder(ctx, t.openDatabases, t.openCache, t.openGlobal))
+}

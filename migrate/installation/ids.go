@@ -1,0 +1,81 @@
+package installation
+
+import (
+	"context"
+	"os"
+
+	"likectl/migrate/installation/profile"
+	"likectl/pkg/config"
+	"likectl/pkg/ids"
+	"likectl/pkg/journal"
+	"likectl/pkg/spool"
+	"likectl/pkg/usage"
+)
+
+// Collide is [ids.Config.Collide], for tests.
+var Collide bool
+
+// guarded runs a query to the first database behind its circuit breaker, if it has one.
+func (t *Tier) guarded(ctx context.Context, query func(context.Context) error) error {
+	if t.Guarded == nil {
+		return query(ctx)
+	}
+	return t.Guarded(ctx, query)
+}
+
+// guardedNames is the dictionary in the first database.
+type guardedNames struct {
+	db ids.Store
+	t  *Tier
+}
+
+func (g guardedNames) Names(ctx context.Context, keys []int64) (found []ids.Entry, err error) {
+	err = g.t.guarded(ctx, func(ctx context.Context) (err error) { found, err = g.db.Names(ctx, keys); return err })
+	return found, err
+}
+
+func (g guardedNames) AddNames(ctx context.Context, entries []ids.Entry) (found []ids.Entry, err error) {
+	err = g.t.guarded(ctx, func(ctx context.Context) (err error) { found, err = g.db.AddNames(ctx, entries); return err })
+	return found, err
+}
+
+// openIDs starts the dictionary of text ids, if there are any.
+func (t *Tier) openIDs(context.Context) error {
+	t.Journal = journal.New()
+	if t.Codec.Text = t.Config.IDs.Text(); !t.Codec.Any() {
+		return nil
+	}
+	own := guardedNames{t.Stores.Databases[0].(ids.Store), t} //nolint:forcetypeassert // both SQL stores are one
+	// No user has id 0, so its hash can serve as a secret that is the same in every copy of the store.
+	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide, Journal: t.Journal}
+	if t.Config.Needs().Cache {
+		c.Absent = min(t.Config.Near.Fresh, t.Config.Visibility.Cache)
+	}
+	if regions := t.Stores.Regions; regions != nil {
+		c.Store = regions.Names(own)
+	}
+	dictionary, err := ids.Start(c)
+	if err == nil {
+		t.Codec.Resolver = t.Codec.Normalizing(dictionary)
+		t.opened.Push("text ids", dictionary.Close)
+		if t.Stores.Spool != nil {
+			t.Deferrer = spool.Deferrer{Spool: t.Stores.Spool, Clock: t.Clock, Dictionary: dictionary}
+		}
+	}
+	return err
+}
+
+// HasTextUsers reports whether a service has text ids for users. A server may be running on it.
+func HasTextUsers(ctx context.Context, cfg config.Config) bool {
+	_, err := os.Stat(profile.TextUsersMarker(cfg))
+	return cfg.IDs.Text().Users || err == nil || peekProfile(ctx, cfg).IDs.Users
+}
+
+// Key returns the key of an integer id or a text id.
+func Key[T ~int64](ctx context.Context, codec ids.Codec, kind ids.Kind, mode ids.Mode, text string) (T, error) {
+	keys, err := codec.Parse(ctx, kind, mode, text)
+	if err != nil {
+		return 0, usage.Mark(err)
+	}
+	return T(keys[0]), nil
+}

@@ -1,0 +1,144 @@
+// Package installation opens a service for a command or a server. It follows the tier, regions, ids and
+// counters that the store records, chooses between a server's admin API and the stores, and waits for backlogs.
+package installation
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+
+	"likectl/migrate"
+	"likectl/migrate/sides"
+	"likectl/pkg/changes"
+	"likectl/pkg/config"
+	"likectl/pkg/erase"
+	"likectl/pkg/hot"
+	"likectl/pkg/ids"
+	"likectl/pkg/itemmerge"
+	"likectl/pkg/likes"
+	"likectl/pkg/reconcile"
+	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
+	"likectl/pkg/usage"
+)
+
+// Target names the service that a command works on.
+type Target struct {
+	Config config.Config
+	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the stores itself.
+	Admin string
+}
+
+// Installation is an open [Target].
+type Installation struct {
+	Access
+	store.Walker
+	// Registry needs [Options.Erase].
+	erase.Registry
+	// Name briefly describes the store or server.
+	Name  string
+	Types likes.ItemTypes
+	IDs   ids.Codec
+	// Shards is nil for stores below tier 4.
+	Shards hot.Shards
+	// Migrate needs [Options.Migrate].
+	Migrate func(context.Context, migrate.Request) (migrate.Status, error)
+	Close   func(context.Context) error
+	// Tier is nil if the command works through a server.
+	Tier *Tier
+}
+
+// Access is implemented by both [adminapi.Client] and [Tier], which documents the methods.
+type Access interface {
+	bulk.Writer
+	store.Transfer
+	Barrier(context.Context) error
+	Apply(context.Context, []likes.Mutation) []likes.Result
+	Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error)
+	MergeItems(context.Context, itemmerge.Request) ([]itemmerge.Moved, error)
+	ReadChanges(ctx context.Context, cursor string) (changes.Page, error)
+	Backup(ctx context.Context, noWait bool) (io.ReadCloser, error)
+}
+
+// Open connects to the admin listener, or without one opens the stores.
+func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
+	if at.Admin != "" {
+		return at.connect(ctx)
+	}
+	t, err := OpenTier(ctx, at.Config, o)
+	if err != nil {
+		return nil, err
+	}
+	in := &Installation{Access: t, Walker: t.Walker, Name: t.Backend, Types: t.Types(), IDs: t.Codec, Shards: t.Shards, Close: t.Close, Tier: t}
+	if o.Migrate {
+		in.Migrate = sides.ThroughServer(at.Config, sides.Control(at.Config, t.Registry(), t.AsSide())).Do
+	}
+	err = inOrder(ctx, when(o.Erase, t.RequireSecret), when(!o.AnyIDs, func(ctx context.Context) error { return t.CheckIDs(ctx, false) }))
+	if err == nil && o.Erase {
+		t.offline.Push("erased users in the change feed", t.NewFeed().Settle)
+		in.Registry, err = t.Receipts(t.Config)
+	}
+	_, err = t.OrClose(ctx, err)
+	return in, err
+}
+
+func (at Target) connect(ctx context.Context) (*Installation, error) {
+	c, err := AdminClient(at.Config, at.Admin)
+	if err != nil {
+		return nil, err
+	}
+	in := &Installation{Access: c, Walker: c, Registry: c, Name: "the server at " + at.Admin, Shards: c, Close: func(context.Context) error { c.Close(); return nil }}
+	in.Migrate = func(ctx context.Context, q migrate.Request) (s migrate.Status, err error) {
+		err = c.Migrate(ctx, q, &s)
+		return s, err
+	}
+	if in.Types, err = c.ItemTypes(ctx); err == nil {
+		in.IDs, err = c.IDs(ctx)
+	}
+	if err != nil {
+		c.Close()
+	}
+	return in, err
+}
+
+// With opens the installation, calls do, and closes it.
+func (at Target) With(ctx context.Context, o Options, do func(*Installation) error) error {
+	in, err := at.Open(ctx, o)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(in), in.Close(context.WithoutCancel(ctx)))
+}
+
+// Describe returns the names and kinds of ids in a command's input. It neither creates nor locks a store.
+func (at Target) Describe(ctx context.Context) (types likes.ItemTypes, text ids.Text, err error) {
+	if at.Admin != "" {
+		err = at.With(ctx, Options{}, func(in *Installation) error { types, text = in.Types, in.IDs.Text; return nil })
+		return types, text, err
+	}
+	if len(at.Config.Counters) == 0 {
+		at.Config.Counters = peekProfile(ctx, at.Config).Counters
+	}
+	types, err = at.Config.ItemTypes()
+	return types, at.Config.IDs.Text(), err
+}
+
+// CheckUser checks the form of a user's id before any store is opened.
+func (at Target) CheckUser(text string) error {
+	if _, err := likes.ParseID(text); at.Admin == "" && !at.Config.IDs.Text().Users {
+		return err
+	}
+	return ids.Check(text)
+}
+
+// Item returns the item that is written as TYPE:ID.
+func (in *Installation) Item(ctx context.Context, mode ids.Mode, text string) (likes.Item, error) {
+	name, id, _ := strings.Cut(text, ":")
+	t, known := in.Types.Type(name)
+	if !known || id == "" {
+		return likes.Item{}, usage.Errorf("%q is not an item: want TYPE:ID with one of the types %s", text, strings.Join(in.Types.Names(), ", "))
+	}
+	key, err := Key[likes.ItemID](ctx, in.IDs, ids.Items, mode, id)
+	return likes.Item{Type: t, ID: key}, err
+}

@@ -1,0 +1,43 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/usage"
+)
+
+// RenameItemType gives an item type of the store another name. Its number, and so its likes, stay.
+func RenameItemType(ctx context.Context, cfg config.Config, from, to string) (err error) {
+	if _, err := likes.NewItemTypes(map[string]likes.ItemType{to: 1}); err != nil {
+		return usage.Mark(err)
+	}
+	cfg.Items.Types = nil // the configuration may have either name
+	t, err := OpenTier(ctx, cfg, Options{KeepBacklog: true})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
+	from, to = strings.ToLower(from), strings.ToLower(to) // stores keep names in lower case
+	switch stored, err := t.Stores.All.ItemTypes(ctx); {
+	case err != nil:
+		return err
+	case stored[from] == 0 || stored[to] != 0:
+		return usage.Errorf("the store has the item types %v; name one of them, and then an unused name; nothing was changed", slices.Sorted(maps.Keys(stored)))
+	default:
+		return t.Tables()[0].Write(ctx, tables.Batch{Table: tables.ItemTypes, Put: []tables.Row{{N: [9]int64{int64(stored[from])}, Bytes: to}}})
+	}
+}
+
+// Types returns the configured item types with the service's counters.
+func (t *Tier) Types() likes.ItemTypes {
+	types, _ := t.Config.ItemTypes() // the configuration is checked
+	types.Counters = t.Counters()
+	return types
+}

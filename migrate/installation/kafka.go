@@ -1,0 +1,134 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/fromlog"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/kafka"
+	kafkastandin "likectl/pkg/store/kafka/standin"
+	"likectl/pkg/usage"
+	"likectl/tiers"
+)
+
+// logConfig returns the log's configuration. Without brokers it starts the in-process substitute.
+func (t *Tier) logConfig(ctx context.Context) (kafka.Config, error) {
+	c := t.Config.Kafka.Store()
+	c.Create, c.Logger = true, t.log
+	if len(c.Addrs) > 0 {
+		return c, nil
+	}
+	t.local.logMu.Lock()
+	defer t.local.logMu.Unlock()
+	if t.local.kafka == "" {
+		broker, err := kafkastandin.Start(ctx, filepath.Join(t.Config.Data, logFolder))
+		if err != nil {
+			return c, err
+		}
+		t.local.opened.Push("kafka stand-in", func(context.Context) error { broker.Close(); return nil })
+		t.local.kafka = broker.Addr()
+	}
+	c.Addrs, c.Replication, c.MinISR = []string{t.local.kafka}, 1, 1
+	return c, nil
+}
+
+// logFolder is the Kafka substitute's folder within the data folder.
+const logFolder = "kafka"
+
+// OpenLogs opens the log and the dead-letter topic. It creates neither, so that a misspelled topic is
+// an error and not an empty result.
+func OpenLogs(ctx context.Context, cfg config.Config) (_, _ store.Log, closeBoth func(context.Context) error, err error) {
+	c := cfg.Kafka.Store()
+	main, err := kafka.Open(ctx, c)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	c.Topic = cfg.Kafka.DeadLetterTopic
+	dead, err := kafka.Open(ctx, c)
+	if err != nil {
+		return nil, nil, nil, errors.Join(err, main.Close())
+	}
+	return main, dead, func(context.Context) error { return errors.Join(main.Close(), dead.Close()) }, nil
+}
+
+// openLog opens the log, and makes its topic if that is missing.
+func (t *Tier) openLog(ctx context.Context) (err error) {
+	if t.kafka, err = t.logConfig(ctx); err == nil {
+		t.Stores.Log, err = t.openLate(ctx, t.kafka)
+	}
+	return err
+}
+
+// openDeadLetters opens or creates the dead-letter topic. Call it after openLog.
+func (t *Tier) openDeadLetters(ctx context.Context) (err error) {
+	c := t.kafka
+	c.Topic = t.Config.Kafka.DeadLetterTopic
+	t.Stores.Dead, err = t.openLate(ctx, c)
+	return err
+}
+
+func (t *Tier) openLate(ctx context.Context, c kafka.Config) (tiers.Log, error) {
+	log, err := kafka.OpenLate(ctx, c, t.log)
+	if err != nil {
+		return nil, usage.Mark(err) // retrying cannot fix the configuration
+	}
+	t.opened.Push("log "+c.Topic, log.Close)
+	return log, nil
+}
+
+// logEnds returns where the data folder's log ends; nil if it has none.
+func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, error) {
+	dir := filepath.Join(l.dir.Path(), logFolder)
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	l.logMu.Lock()
+	defer l.logMu.Unlock()
+	c := config.Default().Kafka.Store() // the substitute takes no login
+	if c.Addrs, c.Topic = []string{l.kafka}, topic; l.kafka == "" {
+		broker, err := kafkastandin.Start(ctx, dir)
+		if err != nil {
+			return nil, err
+		}
+		defer broker.Close()
+		c.Addrs = []string{broker.Addr()}
+	}
+	return sides.TopicEnds(ctx, c)
+}
+
+// WithLog returns the databases with their log, for comparing the two. It creates no topic.
+func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
+	c, err := t.logConfig(ctx)
+	if err != nil {
+		return s, err
+	}
+	c.Create = false
+	log, err := kafka.Open(ctx, c)
+	if err != nil {
+		return s, usage.Mark(err)
+	}
+	t.opened.Push("log "+c.Topic, func(context.Context) error { return log.Close() })
+	if t.Stores.Log == nil { // otherwise the backend's name already includes the log
+		t.Backend = fmt.Sprintf("%v, %s", log, t.Backend)
+	}
+	s = t.Ledgers
+	s.Log = log
+	if f := t.Stores.Follow; f != nil {
+		version := f.Map().Version
+		s.Moved = func() error {
+			if f.Map().Version == version {
+				return nil
+			}
+			return likes.Errorf(likes.ErrUnavailable, "slots moved to another database during this run, so missing rows may be there; nothing more is changed; run it again")
+		}
+	}
+	return s, nil
+}

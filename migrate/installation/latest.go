@@ -1,0 +1,39 @@
+package installation
+
+import (
+	"context"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/listing"
+	"likectl/pkg/usage"
+)
+
+// OpenByTime returns the index of likers by time, or nil without lists.latest_likers.
+func (t *Tier) OpenByTime(ctx context.Context) (listing.ByTime, error) {
+	on := t.Config.Lists.LatestLikers
+	if t.shared == nil {
+		if err := t.local.db.IndexByTime(ctx, on); err != nil {
+			return nil, err
+		}
+	}
+	if !on {
+		return nil, nil //nolint:nilnil // there is none, which is no error
+	}
+	if registers, ok := t.Stores.Registers.(listing.ByTime); ok {
+		return registers, nil
+	}
+	for _, db := range t.Postgres {
+		if indexed, err := db.IndexedByTime(ctx); err == nil && !indexed { // a database that is down shows in the mode
+			return nil, usage.Errorf("%s lacks the index that lists.latest_likers needs; nothing was changed; run `%s`", t.Backend, schemaUp(t.Config))
+		}
+	}
+	return byDatabase{t}, nil
+}
+
+// byDatabase asks the database that has the item.
+type byDatabase struct{ t *Tier }
+
+func (b byDatabase) LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) ([]likes.Member, error) {
+	slots := b.t.Stores.Ledgers("").Slots
+	return b.t.Stores.Databases[slots.Cluster(item)].(listing.ByTime).LatestLikers(ctx, c, item, after, limit) //nolint:forcetypeassert // both SQL stores are one
+}

@@ -1,0 +1,71 @@
+package installation
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"likectl/migrate"
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/datadir"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/spool"
+	"likectl/pkg/store/sqlite"
+)
+
+// local holds the resources that a process can open only once. During a migration two tiers share it,
+// and the last one closes it. Each part is nil or empty until a tier needs it.
+type local struct {
+	dir      *datadir.Dir
+	db       *sqlite.Store
+	registry *migrate.File
+	spool    atomic.Pointer[spool.Spool]
+	followed atomic.Pointer[migrate.Record]
+	// striped is the open tier that keeps its edges in Cassandra.
+	striped atomic.Pointer[Tier]
+	// The addresses of the in-process substitutes.
+	redis, kafka string
+	logMu        sync.Mutex // guards kafka and the files of its log
+
+	users  int
+	opened lifecycle.Stack
+}
+
+// use takes a reference, and returns the function that releases it.
+func (l *local) use(log *slog.Logger) func(context.Context) error {
+	l.users++
+	return func(ctx context.Context) error {
+		if l.users--; l.users > 0 {
+			return nil
+		}
+		return l.opened.Close(ctx, log)
+	}
+}
+
+// openFolder opens the embedded store, unless it is open.
+func (l *local) openFolder(ctx context.Context, cfg config.Config) (err error) {
+	if l.dir == nil {
+		if l.dir, err = datadir.Open(cfg.Data); err != nil {
+			return err
+		}
+		l.opened.Push("data folder", func(context.Context) error { return l.dir.Close() })
+	}
+	if l.registry == nil {
+		if l.registry, err = migrate.OpenFile(sides.RecordIn(l.dir.Path())); err != nil {
+			return err
+		}
+	}
+	if l.db == nil {
+		open := sqlite.Open
+		if cfg.Needs().Cache {
+			open = sqlite.OpenCached
+		}
+		if l.db, err = open(ctx, l.dir.Database()); err != nil {
+			return err
+		}
+		l.opened.Push("sqlite", func(context.Context) error { return l.db.Close() })
+	}
+	return nil
+}

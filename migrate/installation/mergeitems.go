@@ -1,0 +1,63 @@
+package installation
+
+import (
+	"context"
+	"time"
+
+	"likectl/pkg/config"
+	"likectl/pkg/itemmerge"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/tiers/tier5"
+)
+
+// MergeItems merges one item into another.
+func (t *Tier) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge.Moved, error) {
+	if err := t.Stores.Regions.RequireHome("items are merged"); err != nil && !r.DryRun {
+		return nil, err
+	}
+	if err := t.checkUpstream(ctx); err != nil {
+		return nil, err
+	}
+	return t.ItemMerges().Merge(ctx, r)
+}
+
+// ItemMerges returns the stores that merge items.
+func (t *Tier) ItemMerges() itemmerge.Stores {
+	recorder := t.Stores.Databases[0].(itemmerge.Recorder) //nolint:forcetypeassert // both SQL stores are one
+	return itemmerge.Stores{
+		Edges: t.Store, Catalog: t.Catalog, Apply: t.Service.Apply, SetTotal: t.setTotalEverywhere,
+		Settle: t.Config.Visibility.Cache + t.Service.Contract().EdgeStaleness, Barrier: t.localBarrier, Drain: t.drainItem,
+		Records: &itemmerge.Records{Recorder: recorder, Databases: t.Tables()},
+		Groups:  t.Rules().Groups, Registered: t.Config.Items.Registered,
+	}
+}
+
+// ResumeItemMerges finishes interrupted merges, in case nobody reruns the command.
+func (t *Tier) ResumeItemMerges(ctx context.Context) {
+	for t.Stores.Regions.IsHome() {
+		merges, err := t.ItemMerges().Records.Unfinished(ctx)
+		for _, r := range merges {
+			if _, failed := t.MergeItems(ctx, r); failed != nil && ctx.Err() == nil {
+				t.log.Warn("an interrupted merge of items is still unfinished; retrying", "from", r.From, "into", r.Into, "error", failed)
+				err = failed
+			}
+		}
+		if err == nil || retry.Sleep(ctx, 10*time.Second) != nil {
+			return
+		}
+	}
+}
+
+// setTotalEverywhere sets a starting total in every region: the mirror does not carry them.
+func (t *Tier) setTotalEverywhere(ctx context.Context, total store.StartingTotal) error {
+	totals := []store.StartingTotal{total}
+	if _, err := t.setTotals(ctx, totals); err != nil {
+		return err
+	}
+	_, err := t.sumOverPeers(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+		_, err := there.Databases[there.Slots.Cluster(total.Item)].(store.Transfer).SetStartingTotals(ctx, totals) //nolint:forcetypeassert // both SQL stores are one
+		return 0, err
+	})
+	return err
+}

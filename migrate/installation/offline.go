@@ -1,0 +1,84 @@
+package installation
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+
+	"likectl/pkg/config"
+	"likectl/pkg/telemetry"
+	"likectl/pkg/usage"
+)
+
+// A stopped data folder has no server to apply its spool and its log, or to carry changes between
+// its regions. A command therefore does that work itself.
+
+// applyBacklog applies the backlog of a data folder, and returns the tier to use instead of t. If that
+// fails the store still opens, and [Tier.Barrier] stops the commands that need the backlog.
+func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
+	if t.shared != nil || !t.Config.Needs().Regions && t.Barrier(ctx) == nil {
+		return t, nil
+	}
+	served := t.Config
+	served.Tier, served.Embedded = max(served.Tier, 2), true
+	if topic, ends, _ := t.logEnds(ctx); len(ends) > 0 && !served.Needs().Registers { // the barrier reports an error
+		served.Tier, served.Kafka.Topic, served.Kafka.Partitions = 3, topic, len(ends)
+	}
+	if err := t.Close(ctx); err != nil {
+		return nil, err
+	}
+	running, err := runOffline(ctx, served)
+	if err != nil {
+		return nil, err
+	}
+	if err := running.Barrier(ctx); err != nil {
+		t.log.Warn("the data folder's backlog was not applied", "error", err)
+	}
+	if served.Needs().Regions {
+		return running, nil
+	}
+	if err := running.Close(context.WithoutCancel(ctx)); err != nil {
+		return nil, err
+	}
+	return openRecorded(ctx, t.Config, t.options)
+}
+
+// runOffline runs a data folder's tier, with all its regions, as a server without listeners would.
+// It returns the configuration's region, whose Close stops them all.
+func runOffline(ctx context.Context, cfg config.Config) (*Tier, error) {
+	if !cfg.Needs().Regions {
+		return openHeadless(ctx, cfg)
+	}
+	first, err := openHeadless(ctx, cfg.In(cfg.Regions[0]))
+	if err != nil {
+		return nil, err
+	}
+	err = first.StartEmbedded(ctx, nil)
+	own := first.embeddedTier(cfg.Region)
+	if err != nil || own == nil {
+		return first.OrClose(ctx, cmp.Or(err, usage.Errorf("the data folder has no region %s", cfg.Region)))
+	}
+	own.offline.Push("regions", func(ctx context.Context) error { return first.opened.Close(ctx, first.log) })
+	return own, nil
+}
+
+// openHeadless runs one tier with its background work.
+func openHeadless(ctx context.Context, cfg config.Config) (*Tier, error) {
+	cfg.Roles, cfg.Filter.Enabled = []string{config.RoleAPI, config.RoleAggregator}, false
+	cfg.HTTP.RequestTimeout = 0 // a merge has no requests in flight to wait for
+	t, err := OpenTier(ctx, cfg, Options{Serve: true})
+	if err != nil {
+		return nil, err
+	}
+	if _, err := t.StartProbes(ctx, slog.New(slog.DiscardHandler)); err != nil {
+		return t.OrClose(ctx, err)
+	}
+	if t.Stores.Spool != nil {
+		t.Stores.Spool.ResolveWith(t.Codec.Resolver)
+	}
+	t.opened.Push("change feed", t.NewFeed().Settle)
+	if t.Config.Needs().Regions {
+		t.StartRegionWorkers(ctx, telemetry.New().Regions(), func() {})
+	}
+	return t, nil
+}

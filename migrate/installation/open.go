@@ -1,0 +1,136 @@
+package installation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"likectl/migrate"
+	"likectl/migrate/installation/profile"
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/datadir"
+	"likectl/tiers"
+)
+
+// Options say what an installation is opened for. The zero value suits most commands. It neither
+// creates a store nor registers item types, so that a forgotten -c changes nothing.
+type Options struct {
+	// Create allows a new data folder. Register adds the configured item types, counters and kinds of ids.
+	Create, Register bool
+	// KeepBacklog leaves the spool and the log of a stopped data folder unapplied.
+	KeepBacklog bool
+	// AnyIDs is for a command that neither reads nor prints ids. Erase provides the registry of erasures.
+	AnyIDs, Erase bool
+	// Migrate allows a store that is being migrated, and Restore one that is out of service.
+	Migrate, Restore bool
+	// Serve opens everything that the configured roles need.
+	Serve bool
+	Hooks tiers.Hooks
+	// Log defaults to [Quiet].
+	Log *slog.Logger
+}
+
+func newTier(cfg config.Config, o Options) *Tier {
+	return &Tier{Databases: profile.Databases{Config: cfg}, Side: sides.Of(cfg), options: o, local: new(local), log: cmp.Or(o.Log, Quiet())}
+}
+
+// OrClose returns the tier if err is nil. Otherwise it closes the tier.
+func (t *Tier) OrClose(ctx context.Context, err error) (*Tier, error) {
+	if err != nil {
+		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+	}
+	return t, nil
+}
+
+// OpenTier opens the configured stores and their tier. On error, nothing is left open.
+func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) {
+	if err := RequireStore(cfg); err != nil && !o.Create && !o.Serve {
+		return nil, err
+	}
+	t, err := openRecorded(ctx, cfg, o)
+	if err == nil && !o.Serve && !o.KeepBacklog {
+		t, err = t.applyBacklog(ctx)
+	}
+	if err != nil || o.Serve || !o.Register {
+		return t, err
+	}
+	err = t.EditProfile(ctx, func(p *profile.Profile) {
+		if p.IDs = cfg.IDs.Text(); p.Tier == 0 { // once a server has run, keep its counters
+			p.Counters = t.Config.Counters
+		}
+	})
+	if err == nil && RecordsChanges(cfg) {
+		err = t.NewFeed().Record(ctx)
+	}
+	return t.OrClose(ctx, err)
+}
+
+// reopenError has the configuration that the store must be opened with instead.
+type reopenError struct{ cfg config.Config }
+
+func (e *reopenError) Error() string {
+	return fmt.Sprintf("the service has been migrated to %v", sides.Of(e.cfg))
+}
+
+// openRecorded opens the tier that the store's migration record and profile lead to.
+func openRecorded(ctx context.Context, own config.Config, o Options) (*Tier, error) {
+	const tries = 8 // the record may change meanwhile, or lead to another database with its own
+	for try, next := 1, (&reopenError{own}); ; try++ {
+		t := newTier(next.cfg, o)
+		findSide := func(ctx context.Context) error { return t.findSide(ctx, own) }
+		opened, err := t.OrClose(ctx, inOrder(ctx, t.openDatabases, findSide, when(!o.Serve && !o.Restore, t.followProfile), t.openRest))
+		if !errors.As(err, &next) || try == tries || o.Restore {
+			return opened, err
+		}
+	}
+}
+
+// OpenSide opens another side of a migration, which shares this tier's data folder.
+func (t *Tier) OpenSide(ctx context.Context, cfg config.Config, side migrate.Side, o Options) (*Tier, error) {
+	next := newTier(cfg, o)
+	next.Side, next.Placed, next.Secret, next.local, next.log = side, true, t.Secret, t.local, t.log
+	return next.OrClose(ctx, inOrder(ctx, next.openDatabases, next.openRest))
+}
+
+// OpenStores opens stores of the configuration's region, without checks and without a tier over them.
+func OpenStores(ctx context.Context, cfg config.Config, stores sides.RegionStores, log *slog.Logger) (*Tier, error) {
+	t := newTier(cfg, Options{Log: log})
+	return t.OrClose(ctx, t.AddStores(ctx, stores))
+}
+
+// AddStores opens the given stores, unless they are open.
+func (t *Tier) AddStores(ctx context.Context, stores sides.RegionStores) error {
+	log, edges := stores >= sides.WithLog && t.Stores.Log == nil, stores >= sides.WithEdges && t.Stores.Registers == nil && !t.Side.Embedded
+	if err := inOrder(ctx, when(t.Stores.All == nil, t.openDatabases), when(log, t.openLog), when(log, t.openProbes), when(edges, t.openCassandra)); err != nil {
+		return fmt.Errorf("region %s: %w", t.Config.Region, err)
+	}
+	return nil
+}
+
+// RequireStore returns an error that says how to name a store if the one that
+// was named is an embedded one that does not exist.
+func RequireStore(cfg config.Config) error {
+	if cfg.Postgres.DSN != "" {
+		return nil
+	}
+	_, err := os.Stat(datadir.DatabaseIn(cfg.Data))
+	if !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	dir := cfg.Data
+	if abs, err := filepath.Abs(dir); err == nil {
+		dir = abs
+	}
+	return fmt.Errorf("there are no likes in the data folder %s, and it was not touched; name the store with --data, -c FILE, --dsn or "+
+		"LIKECTL_POSTGRES_DSN, or a running server with --admin URL; `likectl serve --data %s` makes a new one", dir, cfg.Data)
+}
+
+// Quiet is the logger of commands that print their own results: warnings only.
+func Quiet() *slog.Logger {
+	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+}

@@ -1,0 +1,118 @@
+package installation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"likectl/migrate"
+	"likectl/migrate/installation/profile"
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/datadir"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/placement"
+	"likectl/pkg/store"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/usage"
+)
+
+// peek lets read see the databases, without locking or changing them. It does nothing if Postgres cannot be opened.
+func peek(ctx context.Context, cfg config.Config, read func(migrate.Registry, []peeked) error) error {
+	if cfg.Postgres.DSN == "" {
+		record, err := migrate.OpenFile(sides.RecordIn(cfg.Data))
+		if err != nil {
+			return err
+		}
+		return sqlite.View(ctx, datadir.DatabaseIn(cfg.Data), func(db *sqlite.Store) error { return read(record, []peeked{anySchema{db}}) })
+	}
+	var first *postgres.Store
+	var all []peeked
+	for _, dsn := range cfg.Postgres.DSNs() {
+		c := cfg.Postgres.Store(dsn)
+		c.Passive, c.AllowUnsafe = true, true
+		db, err := postgres.Open(ctx, c)
+		if err != nil {
+			return nil //nolint:nilerr // the command's own connection reports it
+		}
+		defer func() { _ = db.Close() }() // read-only, so a close error loses nothing
+		first, all = cmp.Or(first, db), append(all, db)
+	}
+	return read(first, all)
+}
+
+// peekProfile returns the store's profile. It is empty if it cannot be read.
+func peekProfile(ctx context.Context, cfg config.Config) (p profile.Profile) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	_ = peek(ctx, cfg, func(_ migrate.Registry, all []peeked) error {
+		p, _ = profile.Read(ctx, all[0].Tables())
+		named, err := profile.HasNames(ctx, all[0].Tables(), ids.Users) // an earlier release wrote no profile
+		p.IDs.Users = p.IDs.Users || named
+		return err
+	})
+	return p
+}
+
+// Refusal returns the error, if any, with which serve would reject these databases. It changes nothing, and returns
+// nil if they cannot be read.
+func Refusal(ctx context.Context, cfg config.Config) error {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	if err := peek(ctx, cfg, func(r migrate.Registry, all []peeked) error { return refusal(ctx, cfg, r, all) }); errors.Is(err, likes.ErrInvalid) {
+		return err
+	}
+	return nil
+}
+
+// refuseClosed refuses a store that is half restored, or that a migration fills or has left.
+func refuseClosed(ctx context.Context, r *migrate.Record, db tables.Store) error {
+	why, err := db.Note(ctx, tables.Closed)
+	if why != "" && (!r.Active() || !r.Exclusive()) { // otherwise the migration opens it
+		return usage.Errorf("%s", why)
+	}
+	return err
+}
+
+// anySchema is a database whose schema may be older than tier 4. serve would add the empty table.
+type anySchema struct{ *sqlite.Store }
+
+func (s anySchema) Placements(ctx context.Context) ([]store.Placement, error) {
+	all, _ := s.Store.Placements(ctx)
+	return all, nil
+}
+
+// peeked is a database that [peek] has opened.
+type peeked interface {
+	store.Walker
+	placement.Database
+	Tables() tables.Store
+}
+
+// refusal repeats the checks of [OpenTier]: the migration record, a closed store, and the placement.
+func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, all []peeked) error {
+	record, err := migrate.Load(ctx, registry)
+	if err != nil {
+		return err
+	}
+	if record.Exists() && !sides.Matches(cfg, &record, record.Open()[0]) {
+		moved, err := sides.MovedConfig(cfg, &record, true)
+		if err != nil || moved.Postgres.DSN != cfg.Postgres.DSN { // then these databases are not served
+			return err
+		}
+		cfg = moved
+	}
+	if err := refuseClosed(ctx, &record, all[0].Tables()); errors.Is(err, likes.ErrInvalid) { // an old schema has no notes
+		return err
+	}
+	for _, edges := range all {
+		if _, err := placement.Check(ctx, cfg, all[0], edges, record.Active()); err != nil {
+			return err
+		}
+	}
+	return nil
+}

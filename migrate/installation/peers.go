@@ -1,0 +1,99 @@
+package installation
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/pkg/store/kafka"
+	"likectl/tiers/tier5"
+)
+
+// addPeers registers the other regions at tier 5, without connecting to them.
+func (t *Tier) addPeers(context.Context) error {
+	var peers lifecycle.Stack // the topology's lock guards it until the tier closes
+	t.opened.Push("other regions", func(ctx context.Context) error { return peers.Close(ctx, t.log) })
+	t.Stores.Regions = tier5.NewRegions(t.Region(), t.Config.RegionNames(), func(name string) *tier5.Peer {
+		if t.Config.Embedded {
+			return &tier5.Peer{Name: name, Open: func(ctx context.Context) (*tier5.Stores, error) { return t.embeddedPeer(ctx, name) }}
+		}
+		t.peerLogs.Store(name, lazily(t, &peers, name, func(ctx context.Context, cfg config.Config) (store.Log, step, error) {
+			log, err := kafka.Open(ctx, cfg.Kafka.Store())
+			return log, func(context.Context) error { return log.Close() }, err
+		}))
+		return &tier5.Peer{Name: name, Open: lazily(t, &peers, name, t.openJoined)}
+	})
+	return nil
+}
+
+// embeddedPeer returns a region of this process. A server waits for the regions to start.
+func (t *Tier) embeddedPeer(ctx context.Context, name string) (*tier5.Stores, error) {
+	for {
+		all := t.embedded.Load()
+		starting := all == nil || !all.started.Load()
+		if other := t.embeddedTier(name); other != nil {
+			return other.Region(), nil
+		}
+		if !t.options.Serve || !starting || retry.Sleep(ctx, 20*time.Millisecond) != nil {
+			return nil, likes.Errorf(likes.ErrUnavailable, "the embedded region %s is not running", name)
+		}
+	}
+}
+
+// lazily returns a function that opens a store of another region when it is first needed.
+func lazily[S any](t *Tier, opened *lifecycle.Stack, region string, open func(context.Context, config.Config) (S, step, error)) func(context.Context) (S, error) {
+	var s S
+	var closeStore step
+	lock := make(chan struct{}, 1) // it can time out
+	opened.Push("region "+region, func(ctx context.Context) error {
+		lock <- struct{}{}
+		defer func() { <-lock }()
+		return inOrder(ctx, closeStore)
+	})
+	return func(ctx context.Context) (none S, _ error) {
+		select {
+		case lock <- struct{}{}:
+			defer func() { <-lock }()
+		case <-ctx.Done():
+			return none, likes.Errorf(likes.ErrUnavailable, "region %s: %w", region, ctx.Err())
+		}
+		if closeStore != nil {
+			return s, nil
+		}
+		cfg, err := t.regionConfig(region)
+		if err == nil {
+			s, closeStore, err = open(ctx, cfg)
+		}
+		closeStore = when(err == nil, closeStore)
+		return s, err
+	}
+}
+
+// peerLog returns another region's log.
+func (t *Tier) peerLog(ctx context.Context, there *tier5.Stores) (store.Log, error) {
+	stored, _ := t.peerLogs.Load(there.Region)
+	if open, ok := stored.(func(context.Context) (store.Log, error)); ok {
+		return open(ctx)
+	}
+	return there.Log, nil // the region is embedded
+}
+
+// openJoined opens the databases of a region that has joined. Joining replaces the user hash key, and
+// a database that is already open would not reread it.
+func (t *Tier) openJoined(ctx context.Context, cfg config.Config) (*tier5.Stores, step, error) {
+	r, err := OpenStores(ctx, cfg, sides.Databases, t.log.With("peer", cfg.Region))
+	if err != nil {
+		return nil, nil, err
+	}
+	if member, err := r.Member(ctx); err != nil || member != cfg.Region {
+		_, err = r.OrClose(ctx, cmp.Or(err, likes.Errorf(likes.ErrUnavailable, "region %s has not joined yet", cfg.Region)))
+		return nil, nil, err
+	}
+	return r.Region(), r.Close, nil
+}

@@ -1,0 +1,141 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/slots"
+	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/usage"
+	"likectl/tiers"
+)
+
+// openPostgres opens the configured databases and combines them into one store.
+func (t *Tier) openPostgres(ctx context.Context) (err error) {
+	s := &t.Stores
+	s.Engine = tiers.Postgres
+	if s.Slots, err = t.Config.Postgres.Slots(); err != nil {
+		return err
+	}
+	var all []clusters.DB
+	var maps []store.SlotMaps
+	for i, dsn := range t.Config.Postgres.DSNs() {
+		db, err := t.openOne(ctx, dsn)
+		if err != nil {
+			return fmt.Errorf("database %d: %w", i, err)
+		}
+		if i == 0 {
+			t.shared = db
+		}
+		t.Postgres = append(t.Postgres, db)
+		s.Databases, all, maps = append(s.Databases, db), append(all, db), append(maps, db)
+	}
+	if t.Config.Needs().Log {
+		err = t.followSlots(ctx, maps)
+	} else {
+		err = alone(ctx, t.shared)
+	}
+	switch {
+	case err != nil:
+	case len(all) == 1:
+		s.All = t.shared
+	case s.Follow != nil:
+		s.All, err = clusters.Following(s.Follow, all)
+	default:
+		s.All, err = clusters.New(s.Slots, all)
+	}
+	if err == nil {
+		t.Backend = fmt.Sprint(s.All)
+	}
+	return err
+}
+
+// followSlots follows the map of slots that the databases have, if any instance has given them one.
+func (t *Tier) followSlots(ctx context.Context, maps []store.SlotMaps) error {
+	if err := t.alignSlots(ctx, maps); err != nil {
+		return usage.Mark(err)
+	}
+	follow, run, err := slots.Join(ctx, maps, t.Stores.Slots, t.options.Serve, t.log)
+	if err != nil || follow == nil {
+		return usage.Mark(err)
+	}
+	home := follow.Map().Home
+	if home != t.Stores.Slots && t.Config.Postgres.SlotsGiven() {
+		t.log.Warn("slots have been moved: the slots in postgres.clusters are ignored in favor of the databases' own map; `likectl slots list` " +
+			"shows it")
+	}
+	t.Stores.Slots, t.Stores.Follow = home, follow
+	t.opened.Go(ctx, "map of slots", run)
+	return nil
+}
+
+// openReplica opens the standby that serves reads while the primary is down. If it is down or lagging now, it is used
+// once it recovers.
+func (t *Tier) openReplica(ctx context.Context) error {
+	c := t.Config.Postgres.Store(t.Config.Postgres.ReplicaDSN)
+	c.SchemaUp, c.Logger, c.Late = schemaUp(t.Config), t.log, true
+	replica, err := postgres.OpenReplica(ctx, c)
+	if err != nil {
+		return fmt.Errorf("postgres.replica_dsn: %w", err)
+	}
+	t.opened.Push("replica", func(ctx context.Context) error { return within(ctx, replica.Close) })
+	t.Stores.Replica, t.Stores.LogEnd = replica, t.shared.LogEnd
+	return nil
+}
+
+// alone rejects a configuration that names only one of a service's databases. An erasure would otherwise miss likes
+// and still report success.
+func alone(ctx context.Context, db *postgres.Store) error {
+	m, _, err := db.SlotMap(ctx)
+	if err != nil {
+		return err
+	}
+	if n := m.Home.Clusters(); m.Version > 0 && n > 1 {
+		return usage.Errorf("%v is one of %d databases of tier 3: give the service's configuration with -c; nothing was changed", db, n)
+	}
+	return nil
+}
+
+// openOne opens one database of several.
+func (t *Tier) openOne(ctx context.Context, dsn config.Secret) (*postgres.Store, error) {
+	late := t.options.Serve && t.Config.Needs().Log
+	c := t.Config.Postgres.Store(dsn)
+	c.Writers, c.SchemaUp, c.Logger = t.Config.Writers(), schemaUp(t.Config), t.log
+	c.Cached, c.FollowCached, c.Late = t.Config.Needs().Cache, !t.options.Serve, late
+	c.Writer = t.Side.Writer(!t.options.Serve)
+	if late {
+		c.Accept = t.key.Accept
+	}
+	if t.Config.Needs().Log {
+		c.Topic = t.Config.Kafka.Topic
+	}
+	db, err := postgres.Open(ctx, c)
+	if err != nil {
+		return nil, Unreached(t.Config, err)
+	}
+	t.opened.Push("postgres", func(ctx context.Context) error { return within(ctx, db.Close) })
+	return db, nil
+}
+
+// schemaUp returns the command that makes the schema for a configuration.
+func schemaUp(cfg config.Config) string { return sides.Command("likectl schema up", cfg) }
+
+// Unreached adds the effect on likes and a diagnostic command to a database connection error. A configuration mismatch
+// becomes a usage error.
+func Unreached(cfg config.Config, err error) error {
+	if !errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrInvalid) {
+		return usage.Mark(err)
+	}
+	key := "postgres.dsn"
+	if len(cfg.Postgres.Clusters) > 0 {
+		key = "postgres.clusters"
+	}
+	return fmt.Errorf("%w; no like is lost, and nothing was changed; check that the server is running, and check %s and the password (there, in "+
+		"PGPASSWORD or ~/.pgpass): `%s`", err, key, sides.Command("likectl doctor", cfg))
+}

@@ -1,0 +1,116 @@
+package profile
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"likectl/pkg/config"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/usage"
+)
+
+// CheckIDs refuses a configuration whose kinds of ids are not those of the store. A kind can change
+// only while no data uses ids of that kind. Only a starting server may change it back to integers.
+func (d *Databases) CheckIDs(ctx context.Context, starting bool) error {
+	p, err := Read(ctx, d.Tables()[0])
+	if err != nil {
+		return err
+	}
+	for _, kind := range []ids.Kind{ids.Users, ids.Items} {
+		text, used := d.Config.IDs.Text().Of(kind), false
+		// Check the data first, because a name is stored before the rows that use it. A replica region may receive
+		// them in any order.
+		if text && !p.IDs.Of(kind) && d.Config.Region == d.Config.Home() && !d.Placed {
+			if used, err = d.uses(ctx, kind); err != nil {
+				return err
+			}
+		}
+		switch named, err := HasNames(ctx, d.Tables()[0], kind); {
+		case err != nil:
+			return err
+		case !text && (named || p.IDs.Of(kind) && !starting):
+			return usage.Errorf("the store has text ids for %v, but ids.%[1]v is integer; nothing was changed; set it to text in the file given with -c, or set LIKECTL_IDS_%s=text",
+				kind, strings.ToUpper(kind.String()))
+		case used && !named:
+			return usage.Errorf("the store has integer ids for %v, but ids.%[1]v is text; nothing was changed; set it to integer, or export the likes and import them into a new store", kind)
+		}
+	}
+	return d.checkNormalization(ctx, p.IDs)
+}
+
+// HasNames reports whether a database has a text id of a kind.
+func HasNames(ctx context.Context, db tables.Store, kind ids.Kind) (bool, error) {
+	first := int64(kind) * ids.FirstItem
+	rows, err := db.Scan(ctx, tables.TextIDs, &tables.Row{N: [9]int64{first}}, 1)
+	return len(rows) > 0 && rows[0].N[0] < first+ids.FirstItem, err
+}
+
+// uses reports whether any data refers to an id of a kind.
+func (d *Databases) uses(ctx context.Context, kind ids.Kind) (bool, error) {
+	errFound := errors.New("found")
+	for n, db := range d.Tables() {
+		for _, table := range tables.All() {
+			column := table.Index("item_id")
+			if kind == ids.Users {
+				column = slices.IndexFunc(table.Columns, tables.Column.IsUser)
+			}
+			if column < 0 {
+				continue
+			}
+			err := tables.Walk(ctx, db, table, func(rows []tables.Row) error {
+				// A finished erasure has only the hash of its user.
+				if table == tables.Erasures || slices.ContainsFunc(rows, func(r tables.Row) bool { return r.N[column] != 0 }) {
+					return errFound
+				}
+				return nil
+			})
+			if errors.Is(err, errFound) {
+				return true, nil
+			} else if err != nil {
+				return false, err
+			}
+		}
+		// From tier 4 on the database has only counts. `hot promote` can create a count that has no likes.
+		keys, err := d.Stores.Databases[n].CountKeys(ctx, store.Key{}, likes.MaxRead)
+		if err != nil || len(keys) == likes.MaxRead {
+			return true, err
+		}
+		counts, err := d.Region().Counts(ctx, keys)
+		if err != nil || slices.ContainsFunc(counts, func(c store.Counted) bool { return c.N != 0 }) {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// TextUsersMarker names an empty file that marks a service on Postgres as having text user ids. Commands that are
+// given only the data folder read it.
+func TextUsersMarker(cfg config.Config) string { return filepath.Join(cfg.Data, "text-users") }
+
+// checkNormalization refuses a change of ids.nfc or ids.lowercase_uuids that would separate an id
+// from its data. stored is the setting that the store was last used with.
+func (d *Databases) checkNormalization(ctx context.Context, stored ids.Text) error {
+	want := d.Config.IDs.Text()
+	if want.NFC == stored.NFC && want.LowercaseUUIDs == stored.LowercaseUUIDs {
+		return nil
+	}
+	switchedOff := stored.NFC && !want.NFC || stored.LowercaseUUIDs && !want.LowercaseUUIDs
+	return tables.Walk(ctx, d.Tables()[0], tables.TextIDs, func(rows []tables.Row) error {
+		for _, row := range rows {
+			if switchedOff {
+				return usage.Errorf("the store normalizes its ids; nothing was changed; set ids.nfc to %t and ids.lowercase_uuids to %t", stored.NFC, stored.LowercaseUUIDs)
+			}
+			if want.Normalize(row.Bytes) != row.Bytes {
+				return usage.Errorf("the store has ids that ids.nfc or ids.lowercase_uuids would make unreachable, such as the one that `likectl key --number %d` shows; "+
+					"nothing was changed; leave the setting out, or export the likes and import them into a new store that has it", row.N[0])
+			}
+		}
+		return nil
+	})
+}

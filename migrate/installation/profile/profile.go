@@ -1,0 +1,161 @@
+// Package profile records in a store how it is served: its tier, regions, kinds of ids and counters.
+// It refuses a configuration that contradicts that record or the data.
+package profile
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/usage"
+	"likectl/tiers"
+	"likectl/tiers/tier5"
+)
+
+// Databases are a service's open databases, with the configuration to check against them.
+type Databases struct {
+	Config config.Config
+	Stores tiers.Stores
+	// Placed is set if a migration chose this store, which it may still be filling.
+	Placed bool
+
+	counters atomic.Pointer[likes.CounterNames]
+}
+
+// Region returns the stores in the form that work between regions needs.
+func (d *Databases) Region() *tier5.Stores { return d.Stores.Region(d.Config) }
+
+// Tables returns the databases as plain rows.
+func (d *Databases) Tables() []tables.Store {
+	return tables.Map(d.Region().Databases, tier5.Database.Tables)
+}
+
+// Profile is a store's record of how it is served. Servers write it when they start. A command
+// follows it, or refuses a configuration that contradicts it.
+type Profile struct {
+	// Tier is 0 until a server has written the profile.
+	Tier  int    `json:"tier"`
+	Topic string `json:"topic,omitempty"`
+	// Regions has the home region first.
+	Regions  []string        `json:"regions,omitempty"`
+	IDs      ids.Text        `json:"text_ids"`
+	Counters config.Counters `json:"counters,omitempty"`
+}
+
+const profileNote = "profile"
+
+// Read returns the profile in a first database. It is empty if there is none.
+func Read(ctx context.Context, db tables.Store) (p Profile, err error) {
+	text, err := db.Note(ctx, profileNote)
+	if err == nil && text != "" {
+		err = json.Unmarshal([]byte(text), &p)
+	}
+	return p, err
+}
+
+// EditProfile writes the profile if edit changes it.
+func (d *Databases) EditProfile(ctx context.Context, edit func(*Profile)) error {
+	p, err := Read(ctx, d.Tables()[0])
+	if err != nil {
+		return err
+	}
+	before, _ := json.Marshal(p)
+	edit(&p)
+	if after, _ := json.Marshal(p); !bytes.Equal(before, after) {
+		return d.Tables()[0].SetNote(ctx, profileNote, string(after))
+	}
+	return nil
+}
+
+// RecordProfile records the tier's configuration as the one that serves the store.
+func (d *Databases) RecordProfile(ctx context.Context) error {
+	if _ = os.Remove(TextUsersMarker(d.Config)); d.Stores.Engine == tiers.Postgres && d.Config.IDs.Text().Users {
+		_ = os.WriteFile(TextUsersMarker(d.Config), nil, 0o600) // the folder may be read-only
+	}
+	return d.EditProfile(ctx, func(p *Profile) {
+		// A tier without a log keeps the topic, which may still have unapplied records.
+		*p = Profile{d.Config.Tier, cmp.Or(sides.Of(d.Config).Topic, p.Topic), d.Config.RegionNames(), d.Config.IDs.Text(), d.Config.Counters}
+	})
+}
+
+// Profile returns the store's profile. For a store of an earlier release, which has none, it
+// derives the tier and the regions from the data.
+func (d *Databases) Profile(ctx context.Context) (Profile, error) {
+	p, err := Read(ctx, d.Tables()[0])
+	if err != nil || p.Tier != 0 {
+		return p, err
+	}
+	if applied, err := d.Stores.Databases[0].Progress(ctx, d.Config.Kafka.Topic); err != nil {
+		return p, err
+	} else if len(applied) > 0 {
+		p.Tier = 3
+	}
+	member, err := d.Member(ctx)
+	if member == "" {
+		return p, err
+	}
+	if p.Tier = 5; d.Stores.Engine == tiers.SQLite {
+		folders, _ := os.ReadDir(filepath.Join(d.Config.Data, "regions")) // only the home region has it
+		for i, folder := range folders {
+			if i == 0 {
+				p.Regions = []string{member}
+			}
+			if folder.IsDir() {
+				p.Regions = append(p.Regions, folder.Name())
+			}
+		}
+	}
+	return p, nil
+}
+
+// Member returns the region that the store belongs to, or "".
+func (d *Databases) Member(ctx context.Context) (string, error) {
+	return tier5.Member(ctx, d.Region().Databases[0])
+}
+
+// RecordIDs records the kinds of ids and their normal forms.
+func (d *Databases) RecordIDs(ctx context.Context, text ids.Text) error {
+	return d.EditProfile(ctx, func(p *Profile) { p.IDs = text })
+}
+
+// CheckRegions refuses a configuration that cannot reach all regions, since an erasure would miss
+// some. A server of tier 5 still starts, so that likes go on.
+func (d *Databases) CheckRegions(ctx context.Context, starting bool) error {
+	topology, err := tier5.ReadTopology(ctx, d.Tables()[0])
+	if err == nil && !topology.Exists() { // a store of an earlier release
+		var p Profile
+		if p, err = d.Profile(ctx); !config.NeedsOf(p.Tier).Regions {
+			return err
+		}
+		topology.Regions = p.Regions
+	}
+	if err != nil || starting && (d.Config.Needs().Regions || len(topology.Regions) == 0) {
+		return err
+	}
+	if !d.Config.Needs().Regions {
+		if member, err := d.Member(ctx); err != nil || slices.Equal(topology.Regions, []string{member}) {
+			return err
+		}
+		return usage.Errorf("this store is one region of tier 5, and tier %d would miss the others; nothing was changed; "+
+			"use the configuration that the servers of tier 5 run with, or leave that tier with `likectl migrate`", d.Config.Tier)
+	}
+	for _, name := range topology.Regions {
+		if _, err := sides.Region(d.Config, topology, name); err != nil {
+			return usage.Errorf("%v; nothing was changed", err)
+		}
+		if !topology.Exists() && !slices.Contains(d.Config.RegionNames(), name) {
+			return usage.Errorf("the service has the regions %v, but the configuration has %v; nothing was changed", topology.Regions, d.Config.RegionNames())
+		}
+	}
+	return nil
+}

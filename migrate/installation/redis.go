@@ -1,0 +1,33 @@
+package installation
+
+import (
+	"context"
+	"fmt"
+
+	"likectl/migrate/sides"
+	"likectl/pkg/store/redis"
+	"likectl/pkg/store/redis/standin"
+)
+
+func (t *Tier) openCache(ctx context.Context) error {
+	c := t.Config.Redis.Store()
+	if len(c.Addrs) == 0 { // embedded mode
+		if t.local.redis == "" {
+			server, err := standin.Start(ctx)
+			if err != nil {
+				return err
+			}
+			t.local.opened.Push("redis stand-in", func(context.Context) error { server.Close(); return nil })
+			t.local.redis = server.Addr()
+		}
+		c.Addrs = []string{t.local.redis}
+	}
+	c.Logger, c.Prefix = t.log, c.Prefix+t.Side.CachePrefix()
+	cells, err := redis.Open(ctx, c)
+	if err != nil {
+		return fmt.Errorf("%w; check redis.addrs, redis.username and redis.password (LIKECTL_REDIS_PASSWORD): `%s`", err, sides.Command("likectl doctor", t.Config))
+	}
+	t.opened.Push("redis", func(context.Context) error { return cells.Close() })
+	t.Stores.Cache = cells
+	return nil
+}

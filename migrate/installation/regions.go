@@ -1,0 +1,90 @@
+package installation
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/datadir"
+	"likectl/pkg/global"
+	"likectl/pkg/mirror"
+	"likectl/pkg/usage"
+	"likectl/tiers"
+	"likectl/tiers/tier5"
+)
+
+// regional holds the parts that a [Tier] has at tier 5 only.
+type regional struct {
+	probes tiers.Log
+	// peerLogs maps each other region to the function that opens its log.
+	peerLogs sync.Map
+	global   global.Store // may be nil
+	// StopRegionWorkers is nil in a process that runs none.
+	StopRegionWorkers func()
+	monitor           *mirror.Monitor // belongs to the workers
+	// late is a string that lists the regions whose likes are not arriving.
+	late atomic.Value
+	// embedded is set if all regions run in this process.
+	embedded atomic.Pointer[embeddedRegions]
+}
+
+// openOther implements [sides.Tier.OpenRegion]. A region that is opened whole gets this service's secret.
+func (t *Tier) openOther(ctx context.Context, cfg config.Config, stores sides.RegionStores) (*tier5.Stores, func(), error) {
+	if running := t.embeddedTier(cfg.Region); running != nil {
+		return running.Region(), func() {}, nil
+	}
+	if cfg.Embedded {
+		if err := shareSecret(cfg.Data, t.Secret); err != nil {
+			return nil, nil, err
+		}
+	}
+	r, err := OpenStores(ctx, cfg, stores, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, nil, err
+	}
+	release := func() { _ = r.Close(context.WithoutCancel(ctx)) } // its writes are committed
+	if stores == sides.WithLog && t.Secret != nil && !cfg.Embedded {
+		err = r.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), false)
+	}
+	if err != nil {
+		release()
+		return nil, nil, fmt.Errorf("region %s: %w", cfg.Region, err)
+	}
+	return r.Region(), release, nil
+}
+
+// openProbes opens the topic of heartbeats, after openLog.
+func (t *Tier) openProbes(ctx context.Context) (err error) {
+	t.probes, err = t.openLate(ctx, mirror.Probes(t.kafka))
+	return err
+}
+
+// regionConfig returns the configuration of one of the service's regions.
+func (t *Tier) regionConfig(name string) (config.Config, error) {
+	return sides.Region(t.Config, t.Stores.Regions.View().Topology, name)
+}
+
+// RegionNames returns the service's regions, home first.
+func (t *Tier) RegionNames() []string {
+	if t.Stores.Regions == nil {
+		return []string{}
+	}
+	v := t.Stores.Regions.View()
+	return append([]string{v.Home}, slices.DeleteFunc(slices.Clone(v.Regions), func(name string) bool { return name == v.Home })...)
+}
+
+// followTopology keeps the tier's view of the regions current until it closes.
+func (t *Tier) followTopology(ctx context.Context) error {
+	regions, consult := t.Stores.Regions, !t.Config.Embedded && t.Stores.Answered()
+	err := t.WhenAnswered(ctx, func(ctx context.Context) error { return regions.Start(ctx, consult, t.options.Serve) })
+	if home := regions.View().Home; err == nil && t.options.Serve && !slices.Contains(t.Config.RegionNames(), home) {
+		t.log.Warn("the configuration lacks the home region, and does not change it; if that region is lost, run `likectl regions promote NAME --lost`", "home", home)
+	}
+	t.opened.Go(ctx, "topology", func(ctx context.Context) { regions.Run(ctx, t.options.Serve && t.Config.Has(config.RoleAggregator)) })
+	return usage.Mark(err)
+}

@@ -1,0 +1,72 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"likectl/pkg/config"
+	"likectl/pkg/httpapi"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
+	"likectl/pkg/reconcile"
+	"likectl/pkg/retry"
+	"likectl/pkg/rules"
+)
+
+// Writer returns the write path for requests and imports.
+func (t *Tier) Writer() *rules.Writer {
+	w := t.Rules()
+	w.Merged = t.ItemMerges().Merged
+	return w
+}
+
+// Conflicts returns reconcile's check of exclusive groups.
+func (t *Tier) Conflicts() rules.Conflicts {
+	return rules.Conflicts{Writer: t.Rules(), Walker: t.Walker, Barrier: t.localBarrier}
+}
+
+// APICounters leaves out the tallies of starting totals, so that no request can add to them.
+func APICounters(cfg config.Config) (all []httpapi.Counter) {
+	starts := map[string]likes.Counter{}
+	names := make([]string, 0, len(cfg.Counters))
+	for name, c := range cfg.Counters {
+		if c.AddsTo != "" {
+			name, starts[c.AddsTo] = c.AddsTo, c.Stored()
+		}
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		c := cfg.Counters[name] // zero for likes or saves
+		counter, _ := cfg.Counters.Names().Parse(name)
+		all = append(all, httpapi.Counter{Name: name, Counter: counter, Group: c.Group, Weight: c.Weight, StartingTotals: starts[name]})
+	}
+	return all
+}
+
+// Apply applies replays, subject to the same rules as other writes.
+func (t *Tier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	return t.Writer().Apply(ctx, ms)
+}
+
+// Reconcile skips the cache, which only a server compares.
+func (t *Tier) Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error) {
+	c.Votes = t.Conflicts()
+	walk, err := reconcile.New(t.Auditor, c, found)
+	if err != nil {
+		return reconcile.Summary{}, err
+	}
+	var reporting lifecycle.Stack
+	reporting.Go(ctx, "progress", func(ctx context.Context) {
+		for retry.Sleep(ctx, 100*time.Millisecond) == nil {
+			at(walk.Progress())
+		}
+	})
+	sum, err := walk.Run(ctx)
+	if t.Config.Needs().Cache {
+		sum.Cache.Skipped = max(int(sum.Checked), len(c.Keys))
+	}
+	return sum, errors.Join(err, reporting.Close(context.WithoutCancel(ctx), t.log))
+}

@@ -1,0 +1,67 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+
+	"likectl/pkg/datadir"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/usage"
+)
+
+// LoadSecret loads the secret, or creates it for the first instance. It refuses a secret that
+// differs from the other instances', unless adopt is set. While the database is down, that check is deferred.
+func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
+	if t.shared == nil {
+		return nil // an embedded store has already loaded its secret
+	}
+	_, err := datadir.LoadSecret(t.Config.Data)
+	missing := errors.Is(err, fs.ErrNotExist)
+	if missing && !t.Stores.Answered() {
+		return likes.Errorf(likes.ErrUnavailable, "%s does not respond, and there is no secret in %s: a new one might differ from that of the other instances; nothing was "+
+			"served; copy the file from a running instance, or start this one when the database is back",
+			t.Backend, datadir.SecretIn(t.Config.Data))
+	}
+	if t.Secret, err = datadir.Secret(t.Config.Data); err != nil {
+		return err
+	}
+	if missing {
+		t.log.Warn("made a new secret; instances on the same database need a copy of it", "file", datadir.SecretIn(t.Config.Data))
+	}
+	return t.WhenAnswered(ctx, func(ctx context.Context) error { return t.claimSecret(ctx, adopt) })
+}
+
+func (t *Tier) claimSecret(ctx context.Context, adopt bool) error {
+	// A database is often slow while many instances start.
+	err := retry.Do(ctx, func() error { return t.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), adopt) })
+	if errors.Is(err, postgres.ErrOtherSecret) {
+		return usage.Errorf("%s: %w than %s, so each would refuse the other's tokens; nothing was changed; copy the file from a running instance; or, to "+
+			"replace the secret everywhere, start this one with --adopt-secret and give the others a copy",
+			t.Backend, err, datadir.SecretIn(t.Config.Data))
+	}
+	return err
+}
+
+// RequireSecret loads the secret and checks that the store's instances use it. It never creates one.
+func (t *Tier) RequireSecret(ctx context.Context) error {
+	if t.shared == nil {
+		return nil // an embedded store has already loaded its secret
+	}
+	secret, err := datadir.LoadSecret(t.Config.Data)
+	if errors.Is(err, fs.ErrNotExist) {
+		return usage.Errorf("receipts are signed with the secret of the instances on %s: %w", t.Backend, err)
+	}
+	if err != nil {
+		return err
+	}
+	err = t.shared.ClaimSecret(ctx, datadir.Fingerprint(secret), false)
+	if errors.Is(err, postgres.ErrOtherSecret) {
+		return usage.Errorf("%s: %w than %s, so receipts would fail verification; set --data to the data folder of an instance",
+			t.Backend, err, datadir.SecretIn(t.Config.Data))
+	}
+	t.Secret = secret
+	return err
+}

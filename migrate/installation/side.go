@@ -1,0 +1,172 @@
+package installation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"likectl/migrate"
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/ladder"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/usage"
+)
+
+// The configuration decides which tier a process opens. Once the service has been migrated, the
+// migration record decides instead.
+
+// HintIn returns the path of an instance's copy of the record, for a start without the database.
+func HintIn(data string) string { return filepath.Join(data, "migration.last.json") }
+
+// Registry returns where the tier's service keeps its migrations.
+func (t *Tier) Registry() migrate.Registry {
+	if t.shared != nil {
+		return t.shared
+	}
+	return t.local.registry
+}
+
+// findSide reads the record once the databases are open, and adopts the side that serves.
+func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
+	cfg, serve := t.Config, t.options.Serve
+	if t.Stores.Answered() {
+		t.Record, err = migrate.Load(ctx, t.Registry())
+	} else {
+		text, _ := os.ReadFile(HintIn(cfg.Data)) // fall back to the configuration
+		t.Record, _ = migrate.Parse(text)
+	}
+	if err != nil || !t.Record.Exists() {
+		return err
+	}
+	side := sides.Open(cfg, &t.Record)[0]
+	if !sides.Matches(cfg, &t.Record, side) {
+		if err := t.forwardRecord(ctx, cfg); err != nil {
+			t.log.Debug("the record of the migration was not passed on", "error", err) // opening that store reports it
+		}
+		moved, err := sides.MovedConfig(own, &t.Record, serve)
+		return cmp.Or[error](usage.Mark(err), &reopenError{moved})
+	}
+	if !serve && t.Record.Active() && (t.Record.Copies() || t.Record.Repartitions()) && !t.options.Migrate {
+		return usage.Errorf("a migration to %v is under way, and would miss what a command writes to the store directly; "+
+			"go through a running server with --admin URL, or wait until it has finished; nothing was changed", t.Record.Side(migrate.Target))
+	}
+	t.Side = side
+	return nil
+}
+
+// WarnMoved logs how to update a configuration that a migration has made outdated.
+func (t *Tier) WarnMoved(own config.Config) {
+	if was := sides.Of(own); !t.Record.Active() && (was.Tier != t.Side.Tier || was.Embedded != t.Side.Embedded || was.Topic != t.Side.Topic && !was.Embedded) {
+		t.log.Warn(fmt.Sprintf("this service has been migrated and is served as %v, but the configuration is that of %v; %s", t.Side, was, sides.RestartAdvice(t.Side)))
+	}
+}
+
+// AsSide returns the tier as migrations see it.
+func (t *Tier) AsSide() *sides.Tier {
+	s := &sides.Tier{Tier: t.Tier, Side: t.Side, Config: t.Config, Stores: &t.Stores, Postgres: t.Postgres, OpenRegion: t.openOther}
+	if e := t.embedded.Load(); e != nil {
+		s.Embedded = e
+	}
+	return s
+}
+
+// followProfile returns a [reopenError] if the store has settings that a command's configuration
+// lacks. These are the counters and, for a data folder, the tier and regions.
+func (t *Tier) followProfile(ctx context.Context) error {
+	p, err := t.Profile(ctx)
+	if err != nil {
+		return err
+	}
+	cfg := t.Config
+	if len(cfg.Counters) == 0 && len(p.Counters) > 0 {
+		cfg.Counters = p.Counters
+		return &reopenError{cfg}
+	}
+	if t.shared != nil {
+		return nil
+	}
+	placements, err := t.local.db.Placements(ctx)
+	if err != nil {
+		return err
+	}
+	for _, at := range placements {
+		if !t.Record.Exists() || at.Topic == t.Side.Topic {
+			cfg.Tier, cfg.Embedded, cfg.Cassandra.Keyspace = max(cfg.Tier, sides.RegionTier), true, at.Keyspace
+			cfg.Kafka.Topic, cfg.Kafka.Partitions, cfg.Kafka.Stripes = at.Topic, at.Partitions, at.Stripes
+		}
+	}
+	if len(p.Regions) > 0 && !cfg.Needs().Regions && !t.Record.Regional {
+		for _, name := range p.Regions {
+			cfg.Regions = append(cfg.Regions, config.Region{Name: name})
+		}
+		cfg.Tier, cfg.Embedded = p.Tier, true
+		cfg.Region, err = t.Member(ctx)
+	}
+	if err == nil && sides.Fingerprint(cfg) != sides.Fingerprint(t.Config) {
+		return &reopenError{cfg}
+	}
+	return err
+}
+
+// forwardRecord copies the migration record to the store that it names, in case a crash interrupted the handover.
+func (t *Tier) forwardRecord(ctx context.Context, own config.Config) (err error) {
+	side := t.Record.Side(t.Record.Serving())
+	if !t.Record.Mixed() || side.Embedded == t.Side.Embedded {
+		return nil
+	}
+	cfg, err := sides.Load(own, side)
+	if err != nil {
+		return err
+	}
+	next, err := t.OpenSide(ctx, cfg, side, Options{})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, next.Close(context.WithoutCancel(ctx))) }()
+	if note, err := next.Tables()[0].Note(ctx, tables.Closed); err != nil || note == "" {
+		return err
+	}
+	return migrate.HandOver(ctx, t.Record, next.Registry())
+}
+
+// InstanceName stays the same across restarts, and differs between instances that run at once.
+func InstanceName(cfg config.Config) string {
+	name, _ := os.Hostname()
+	data, _ := filepath.Abs(cfg.Data)
+	return fmt.Sprintf("%s,%s,%s", name, cfg.AdminListen, data)
+}
+
+// Migration returns the newest migration record that this process follows.
+func (t *Tier) Migration() *migrate.Record { return cmp.Or(t.local.followed.Load(), &t.Record) }
+
+// SetMigration sets the record for all tiers of this process.
+func (t *Tier) SetMigration(r *migrate.Record) { t.local.followed.Store(r) }
+
+// SetCached tells the data folder's database, if it is open, whether a cache depends on its writes.
+func (t *Tier) SetCached(ctx context.Context, cached bool) error {
+	if t.local.db == nil {
+		return nil
+	}
+	return t.local.db.SetCached(ctx, cached)
+}
+
+// StartProbes starts to watch the backends, until the tier closes.
+func (t *Tier) StartProbes(ctx context.Context, log *slog.Logger) (*ladder.Ladder, error) {
+	l, err := ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Spool: t.Spool, Log: log}, t.Backends...)
+	if err != nil {
+		return nil, err
+	}
+	if t.Side.Needs().Registers {
+		t.local.striped.Store(t)
+	}
+	t.opened.Push("probes", func(ctx context.Context) error {
+		t.local.striped.CompareAndSwap(t, nil)
+		return l.Close(ctx)
+	})
+	return l, nil
+}

@@ -1,0 +1,65 @@
+package installation
+
+import (
+	"context"
+	"fmt"
+
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/placement"
+	"likectl/pkg/slots"
+	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/usage"
+)
+
+// OpenSlots returns a slot mover for the configured databases, and their names. Opening the log is optional.
+func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover, names []string, closeAll func(context.Context) error, err error) {
+	if !cfg.Needs().Log || cfg.Postgres.DSN == "" {
+		return nil, nil, nil, usage.Errorf("slots exist only from tier 3 on: pass the configuration of the service, as in -c configs/tier3.yaml")
+	}
+	if log && cfg.Needs().Regions {
+		return nil, nil, nil, usage.Errorf("slots cannot be moved at tier 5; nothing was changed; join a region with more databases, and let this one leave")
+	}
+	t, m := newTier(cfg, Options{}), &slots.Mover{Topic: cfg.Kafka.Topic, Stripes: cfg.Layout().Stripes}
+	defer func() { _, err = t.OrClose(ctx, err) }()
+	var first *postgres.Store
+	for i, dsn := range cfg.Postgres.DSNs() {
+		// Leave Cached off: the rows that a move writes are not in any cache.
+		db, err := postgres.Open(ctx, postgres.Config{
+			DSN: dsn.Reveal(), MaxConns: max(cfg.Postgres.MaxConns, 4), Writers: 1, StatementTimeout: cfg.Postgres.StatementTimeout,
+			AllowUnsafe: cfg.Postgres.AllowUnsafe, SchemaUp: schemaUp(cfg), Topic: m.Topic,
+		})
+		if err != nil {
+			return nil, nil, nil, fmt.Errorf("database %d: %w", i, Unreached(cfg, err))
+		}
+		t.opened.Push("postgres", func(ctx context.Context) error { return within(ctx, db.Close) })
+		if i == 0 {
+			m.First, first = db, db
+		}
+		m.Databases, names = append(m.Databases, db), append(names, db.String())
+	}
+	if !log {
+		return m, names, t.Close, nil
+	}
+	if r, err := migrate.Load(ctx, first); err != nil {
+		return nil, nil, nil, err
+	} else if r.Active() {
+		return nil, nil, nil, usage.Errorf("slots cannot be moved during a migration; nothing was changed; finish it or roll it back first")
+	}
+	if _, err := placement.Check(ctx, cfg, first, first, false); err != nil { // another tier's move would lose the counts
+		return nil, nil, nil, usage.Mark(err)
+	}
+	if m.Stripes > 0 {
+		if err := migrate.RequireGrowth(ctx, first); err != nil {
+			return nil, nil, nil, usage.Mark(err)
+		}
+	}
+	l, err := kafka.Open(ctx, cfg.Kafka.Store())
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	t.opened.Push("kafka", func(context.Context) error { return l.Close() })
+	m.Log = l
+	return m, names, t.Close, nil
+}

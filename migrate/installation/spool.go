@@ -1,0 +1,34 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"likectl/pkg/datadir"
+	"likectl/pkg/spool"
+	"likectl/pkg/usage"
+)
+
+func (t *Tier) openSpool(ctx context.Context) error {
+	if t.Stores.Spool = t.LocalSpool(); t.Stores.Spool != nil {
+		return nil
+	}
+	s, err := spool.Open(ctx, spool.PathIn(t.Config.Data), spool.Config{
+		MaxEntries: t.Config.Spool.MaxEntries, MaxBytes: int64(t.Config.Spool.MaxBytes), Log: t.log,
+	})
+	if locked := (*datadir.LockedError)(nil); errors.As(err, &locked) {
+		return usage.Errorf("the spool in the data folder %s is another instance's: %w; from tier 2 on each instance needs a data folder "+
+			"of its own, with a copy of the secret: --data DIR", t.Config.Data, err)
+	}
+	if err != nil {
+		return fmt.Errorf("open the spool: %w", err)
+	}
+	t.local.opened.Push("spool", s.Close)
+	t.local.spool.Store(s)
+	t.Stores.Spool = s
+	return nil
+}
+
+// LocalSpool returns this process's spool, which an earlier tier may have opened, or nil.
+func (t *Tier) LocalSpool() *spool.Spool { return t.local.spool.Load() }

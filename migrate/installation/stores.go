@@ -1,0 +1,193 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"likectl/migrate"
+	"likectl/migrate/installation/profile"
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/httpapi"
+	"likectl/pkg/ids"
+	"likectl/pkg/journal"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/usage"
+	"likectl/tiers"
+)
+
+// Tier is an open tier with the stores below it. After [OpenStores] it has only the stores.
+type Tier struct {
+	*tiers.Tier
+	profile.Databases
+	// Secret signs tokens. On a shared store it is set by [Tier.LoadSecret].
+	Secret []byte
+	// Backend says in a few words where the data is.
+	Backend string
+	// Side is the migration side that the tier was opened as, and Record the record at that time.
+	Side     migrate.Side
+	Record   migrate.Record
+	Postgres []*postgres.Store
+	// Journal is followed only by a process that serves the API.
+	Journal  *journal.Follower
+	Codec    ids.Codec
+	Deferrer httpapi.Deferrer // nil without text ids or a spool
+
+	regional
+	options Options
+	local   *local
+	opened  lifecycle.Stack
+	offline lifecycle.Stack // a command's own work, which ends first
+	log     *slog.Logger
+	shared  *postgres.Store // the first database; nil if this process is alone
+	key     clusters.OneKey
+	kafka   kafka.Config // of the log, once it is open
+}
+
+// step is one part of opening a tier.
+type step = func(context.Context) error
+
+// when returns a step, or nil if it is not needed.
+func when(needed bool, s step) step {
+	if !needed {
+		return nil
+	}
+	return s
+}
+
+// inOrder runs the steps that are not nil, until one fails.
+func inOrder(ctx context.Context, steps ...step) (err error) {
+	for _, s := range steps {
+		if s != nil && err == nil {
+			err = s(ctx)
+		}
+	}
+	return err
+}
+
+func (t *Tier) openDatabases(ctx context.Context) error {
+	t.opened.Push("data folder", t.local.use(t.log))
+	if t.Config.Postgres.DSN == "" {
+		return t.openEmbedded(ctx)
+	}
+	return t.openPostgres(ctx)
+}
+
+// check refuses a configuration that contradicts the first database.
+func (t *Tier) check(ctx context.Context) error {
+	o := t.options
+	if err := inOrder(ctx, when(!o.Restore && !t.Placed, func(ctx context.Context) error { return refuseClosed(ctx, &t.Record, t.Tables()[0]) }),
+		func(ctx context.Context) error { return t.CheckRegions(ctx, o.Serve) },
+		when(o.Register, func(ctx context.Context) error { return t.CheckIDs(ctx, o.Serve) }),
+		func(ctx context.Context) error { return t.CheckCounters(ctx, o.Register) },
+		func(ctx context.Context) error { return t.CheckTypes(ctx, o.Register) },
+	); err != nil {
+		return fmt.Errorf("%s: %w", t.Backend, err)
+	}
+	return nil
+}
+
+// openRest opens everything above the databases. The check comes first if it can, because opening
+// the other stores creates topics and a spool.
+func (t *Tier) openRest(ctx context.Context) error {
+	answered, needs := t.Stores.Answered(), t.Config.Needs()
+	t.Stores.Upstream, t.Stores.Ends = t.userBacklog, func(ctx context.Context) ([]store.LogBounds, error) {
+		_, ends, err := t.logEnds(ctx)
+		return ends, err
+	}
+	return inOrder(ctx, when(answered, t.check),
+		when(t.options.Serve || needs.Registers, t.openOthers), // below tier 4, a command needs only the databases
+		t.assemble, when(needs.Regions, t.followTopology), t.openIDs,
+		when(t.options.Serve && needs.Cache && t.shared == nil, t.watchDisk),
+		when(!answered, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.check) }))
+}
+
+func (t *Tier) assemble(ctx context.Context) (err error) {
+	o := tiers.Options{Serve: t.options.Serve, Hooks: t.options.Hooks, Log: t.log, Role: sides.Role(&t.Record), Migrating: t.Record.Active()}
+	if t.Placed && o.Serve {
+		o.Role, o.Migrating = tiers.Standby, t.Migration().Active()
+	}
+	if t.Tier, err = tiers.Open(ctx, t.Config, t.Stores, o); err == nil {
+		t.opened.Push("tier", t.Tier.Close)
+		t.Erasures = checkedErasures{t.Erasures, t}
+	}
+	return usage.Mark(err)
+}
+
+// openOthers opens the tier's backends other than its databases. They may be down.
+func (t *Tier) openOthers(ctx context.Context) error {
+	needs, serve := t.Config.Needs(), t.options.Serve
+	return inOrder(ctx, when(needs.Cache, t.openCache),
+		when(needs.Log, t.openLog),
+		when(needs.Log && (!serve || t.Config.Has(config.RoleAggregator)), t.openDeadLetters),
+		when(needs.Registers && t.Stores.Registers == nil, t.openCassandra),
+		when(needs.Regions && serve, t.openProbes),
+		when(needs.Regions && serve, t.openGlobal),
+		when(needs.Cache && serve, t.openSpool),
+		when(needs.Cache && !needs.Log && t.Config.Postgres.ReplicaDSN != "", t.openReplica),
+		when(needs.Regions, t.addPeers), t.nameBackends)
+}
+
+// nameBackends adds the other stores to the name of the databases.
+func (t *Tier) nameBackends(context.Context) error {
+	switch needs := t.Config.Needs(); {
+	case needs.Log:
+		if t.Backend = fmt.Sprintf("%v, %s, %v", t.Stores.Log, t.Backend, t.Stores.Cache); t.Config.Embedded {
+			t.Backend += " (kafka and redis are in-process substitutes, not for production)"
+			if needs.Registers {
+				t.Backend += "; SQLite stands in for Cassandra"
+			}
+		}
+	case needs.Cache:
+		if t.Backend += " behind " + t.Stores.Cache.String(); len(t.Config.Redis.Addrs) == 0 {
+			t.Backend += " (an in-process substitute, not for production)"
+		}
+	}
+	return nil
+}
+
+// Close drains the write path and closes the stores.
+func (t *Tier) Close(ctx context.Context) error {
+	return errors.Join(t.offline.Close(ctx, t.log), t.opened.Close(ctx, t.log))
+}
+
+func (t *Tier) openEmbedded(ctx context.Context) error {
+	if err := t.local.openFolder(ctx, t.Config); err != nil {
+		return err
+	}
+	dir, db := t.local.dir, t.local.db
+	t.Stores = tiers.Stores{Engine: tiers.SQLite, All: db, Databases: []tiers.Database{db}} // the zero map gives it all slots
+	if t.Config.Needs().Registers {
+		t.Stores.Registers, t.Stores.RegistersFound = db.EdgeRegisters(), true
+	}
+	t.Secret, t.Backend = dir.Secret(), "embedded SQLite in "+dir.Path()
+	return nil
+}
+
+// within waits for a store to close, but gives up when the context ends. There is no need to wait for
+// a hung server, since every acknowledged write is committed.
+func within(ctx context.Context, closeStore func() error) error {
+	closed := make(chan error, 1)
+	go func() { closed <- closeStore() }()
+	select {
+	case err := <-closed:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("connections not closed in time: %w", ctx.Err())
+	}
+}
+
+// UserHash returns the hash that identifies a user in logs.
+func (t *Tier) UserHash(u likes.UserID) string {
+	if !t.Stores.Answered() {
+		return "unknown"
+	}
+	return t.Stores.All.HashUser(u).String()
+}

@@ -1,0 +1,46 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/usage"
+)
+
+// WarnUnapplied warns of operations that a higher tier has left in the data folder. The server still
+// starts: a lower tier is a fallback, and they can be applied later.
+func (t *Tier) WarnUnapplied(ctx context.Context) {
+	if !t.Config.Needs().Log && t.Config.Postgres.DSN == "" {
+		topic, ends, endsErr := t.logEnds(ctx)
+		n, err := t.leftInLog(ctx, topic, ends)
+		if err := errors.Join(endsErr, err); err != nil {
+			t.log.Warn("cannot check whether the tier 3 log in the data folder has unapplied operations", "error", err)
+		} else if n > 0 {
+			t.log.Warn("acknowledged operations wait in the log of tier 3, and are missing at this tier; to apply them, stop and run `"+
+				serveAt(3, t.Config)+"`, configured as it was, until likectl_log_lag_records stays at 0", "records", n)
+		}
+	}
+	if !t.Config.Needs().Cache {
+		if n, err := leftInSpool(ctx, t.Config.Data); err != nil {
+			t.log.Warn("cannot check whether the spool in the data folder has unapplied operations", "error", err)
+		} else if n > 0 {
+			t.log.Warn("acknowledged operations wait in the spool, and are missing at this tier; to apply them, stop and run `"+
+				serveAt(2, t.Config)+"`, or the server that has left them, until likectl_spool_operations is 0", "operations", n)
+		}
+	}
+}
+
+// serveAt returns the command that serves the same likes at another tier.
+func serveAt(tier int, cfg config.Config) string {
+	name := fmt.Sprintf("likectl serve --tier %d", tier)
+	if cfg.Postgres.DSN != "" || cfg.File() != "" {
+		name = sides.Command(name, cfg)
+	}
+	if cfg.Postgres.DSN == "" {
+		name += " --embedded"
+	}
+	return name + " --data " + usage.Quoted(cfg.Data)
+}

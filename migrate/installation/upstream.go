@@ -1,0 +1,172 @@
+package installation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"likectl/migrate"
+	"likectl/migrate/backup"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/mirror"
+	"likectl/pkg/retry"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/usage"
+	"likectl/pkg/visibility"
+	"likectl/tiers/tier5"
+)
+
+// Acknowledged operations may not have reached this region's log or database yet: they wait in
+// the spool of another instance, or in another region.
+
+// stage is one backlog to wait for. left receives the time at which the earlier stages finished.
+type stage struct {
+	name string
+	left func(ctx context.Context, since time.Time) (int64, error)
+}
+
+// stages are waits that must finish in order. They are polled, so that a user merge can report its backlog.
+type stages struct {
+	rest  []stage
+	since time.Time
+}
+
+// await waits until all stages have finished. If a backlog stops shrinking, it returns its size with the error.
+func (s *stages) await(ctx context.Context, patience time.Duration) (left int64, err error) {
+	for ; len(s.rest) > 0; s.rest, s.since = s.rest[1:], time.Now() {
+		if err := backup.Await(ctx, patience, func() (int64, error) {
+			if left, err = s.rest[0].left(ctx, s.since); err != nil {
+				left = 0
+			}
+			return left, err
+		}); err != nil {
+			return left, fmt.Errorf("gave up waiting for %s: %w", s.rest[0].name, err)
+		}
+	}
+	return 0, nil
+}
+
+func awaitStages(all ...stage) step {
+	return func(ctx context.Context) error {
+		_, err := (&stages{all, time.Now()}).await(ctx, backlogPatience)
+		return err
+	}
+}
+
+// upstream waits for the spools of all regions and then for the mirror. With confirmed, it waits
+// for a new report of every instance instead of trusting the last one.
+func (t *Tier) upstream(confirmed bool) []stage {
+	spooled := func(ctx context.Context, cfg config.Config, first any, since time.Time) (int64, error) {
+		n, err := leftInSpool(ctx, cfg.Data)
+		registry, shared := first.(migrate.Registry)
+		if !shared || err != nil {
+			return n, err
+		}
+		if !confirmed {
+			since = time.Time{}
+		}
+		others, err := migrate.Spooled(ctx, registry, since, func(name string) bool { return sameFolder(name, InstanceName(cfg)) })
+		return n + others, err
+	}
+	spools := stage{"the operations in the spools of all instances", func(ctx context.Context, since time.Time) (int64, error) {
+		n, err := spooled(ctx, t.Config, t.Stores.Databases[0], since)
+		others, peerErr := t.sumOverPeers(ctx, func(cfg config.Config, there *tier5.Stores) (int64, error) {
+			return spooled(ctx, cfg, there.Databases[0], since)
+		})
+		return n + others, errors.Join(err, peerErr)
+	}}
+	deliveries := map[string]*mirror.Delivery{}
+	return []stage{spools, {"the records that MirrorMaker has yet to deliver (see `likectl regions`)", func(ctx context.Context, _ time.Time) (int64, error) {
+		return t.sumOverPeers(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+			if deliveries[there.Region] == nil {
+				from, err := t.peerLog(ctx, there)
+				if err != nil {
+					return 0, err
+				}
+				deliveries[there.Region] = &mirror.Delivery{Origin: there.Region, From: from, To: t.Stores.Log, Retention: t.kafka.Retention}
+			}
+			return deliveries[there.Region].Left(ctx)
+		})
+	}}}
+}
+
+// sameFolder reports whether two instances' names have the same machine and data folder.
+func sameFolder(a, b string) bool {
+	x, y := strings.SplitN(a, ",", 3), strings.SplitN(b, ",", 3)
+	return x[0] == y[0] && x[len(x)-1] == y[len(y)-1]
+}
+
+func (t *Tier) sumOverPeers(ctx context.Context, f func(config.Config, *tier5.Stores) (int64, error)) (sum int64, err error) {
+	for _, p := range t.Stores.Regions.Peers() {
+		var n int64
+		there, err := p.Open(ctx)
+		cfg, unknown := t.regionConfig(p.Name)
+		if err = cmp.Or(err, unknown); err == nil {
+			n, err = f(cfg, there)
+		}
+		if sum += n; err != nil {
+			return 0, fmt.Errorf("region %s: %w", p.Name, err)
+		}
+	}
+	return sum, nil
+}
+
+// closedEverywhere waits until the other regions refuse writes for a merged user or item.
+func (t *Tier) closedEverywhere(closed func(context.Context, tier5.Database) (bool, error)) stage {
+	return stage{"the regions that have yet to learn of the merge", func(ctx context.Context, _ time.Time) (int64, error) {
+		return t.sumOverPeers(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+			if is, err := closed(ctx, there.Databases[0]); !is {
+				return 1, err
+			}
+			return 0, nil
+		})
+	}}
+}
+
+// inFlight waits for the requests that began before a merge was known.
+func inFlight(d time.Duration) stage {
+	return stage{"running requests", func(_ context.Context, since time.Time) (int64, error) {
+		return int64(max(0, d-time.Since(since)+time.Second-1) / time.Second), nil
+	}}
+}
+
+// userBacklog implements [tiers.Stores.Upstream].
+func (t *Tier) userBacklog(user likes.UserID) func(context.Context) (int64, error) {
+	announced := t.closedEverywhere(func(ctx context.Context, db tier5.Database) (bool, error) {
+		_, known, err := db.Erasure(ctx, user)
+		return known, err
+	})
+	all := &stages{append([]stage{announced, inFlight(t.Config.HTTP.RequestTimeout)}, t.upstream(true)...), time.Now()}
+	return func(ctx context.Context) (int64, error) {
+		left, err := all.await(ctx, 0)
+		if left == 0 && err != nil {
+			return 0, likes.Errorf(likes.ErrUnavailable, "%s", err.Error())
+		}
+		return left, nil
+	}
+}
+
+// drainItem implements [itemmerge.Stores.Drain].
+func (t *Tier) drainItem(ctx context.Context, item likes.Item, settle time.Duration) error {
+	deleted := t.closedEverywhere(func(ctx context.Context, db tier5.Database) (bool, error) {
+		rows, err := db.Tables().Get(ctx, tables.Items, []tables.Row{{N: [9]int64{int64(item.Type), int64(item.ID)}}})
+		return len(rows) > 0 && rows[0].N[tables.Items.Index("state")] == int64(visibility.Deleted), err
+	})
+	return inOrder(ctx, awaitStages(deleted, inFlight(settle)), awaitStages(t.upstream(true)...))
+}
+
+// checkUpstream fails if a merge would wait for an instance or a region that is down.
+func (t *Tier) checkUpstream(ctx context.Context) error {
+	for _, s := range t.upstream(true) {
+		if _, err := s.left(ctx, time.Now()); retry.Temporary(err) || ctx.Err() != nil {
+			return cmp.Or(err, ctx.Err())
+		} else if err != nil {
+			return usage.Errorf("a merge needs every acknowledged operation, but %s", err.Error())
+		}
+	}
+	return nil
+}

@@ -1,0 +1,26 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/bubbletest"
+)
+
+func TestAStoreThatHangsIsNotWaitedForLongerThanAStopMayTake(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		hang := make(chan struct{})
+		began := time.Now()
+		require.ErrorIs(t, within(ctx, func() error { <-hang; return nil }), context.DeadlineExceeded)
+		require.Equal(t, time.Second, time.Since(began))
+		close(hang)
+		broken := errors.New("broken")
+		require.ErrorIs(t, within(t.Context(), func() error { return broken }), broken)
+	})
+}

@@ -1,0 +1,63 @@
+package erase
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// Worker finishes erasures in a server's background. Instances that do so at the same time share the work.
+type Worker struct {
+	Registry
+	begun chan struct{}
+}
+
+// NewWorker returns a worker. The caller must call its Run method.
+func NewWorker(r Registry) *Worker { return &Worker{r, make(chan struct{}, 1)} }
+
+// Erase begins an erasure. It returns the receipt, or ErrNotYet until the erasure has finished.
+func (w *Worker) Erase(ctx context.Context, user likes.UserID) (Receipt, error) {
+	err := w.BeginErase(ctx, []likes.UserID{user}, 0)
+	select { // the erasure may be recorded despite an error
+	case w.begun <- struct{}{}:
+	default:
+	}
+	if errors.Is(err, likes.ErrUnavailable) {
+		err = likes.Errorf(likes.ErrUncertain, "begin an erasure: %w", err)
+	}
+	if err != nil {
+		return Receipt{}, err
+	}
+	receipt, err := w.Receipt(ctx, user)
+	if err != nil { // whatever the cause, the erasure is recorded
+		err = likes.ErrNotYet
+	}
+	return receipt, err
+}
+
+// Run finishes the interrupted erasures, and then each one that Erase begins. It waits out outages.
+func (w *Worker) Run(ctx context.Context, perSecond int, log *slog.Logger) {
+	for ctx.Err() == nil {
+		sum, err := Resume(ctx, w.Registry, perSecond, func(_ likes.UserID, e store.Erasure) error {
+			log.Info("finished an erasure", "user_hash", e.User.String(), "merged", e.Merged)
+			return nil
+		})
+		switch {
+		case retry.Temporary(err) && retry.Sleep(ctx, 10*time.Second) == nil:
+			continue
+		case err != nil && ctx.Err() == nil:
+			log.Error("some erasures are unfinished; writes for their users are refused; `likectl erase resume` finishes them", "error", err)
+		case sum.Users > 0:
+			log.Info("no erasure is left unfinished", "users", sum.Users, "rows", sum.Rows())
+		}
+		select {
+		case <-w.begun:
+		case <-ctx.Done():
+		}
+	}
+}
