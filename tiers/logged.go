@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/instanceid"
 	"likectl/tiers/internal/logtier"
@@ -122,7 +123,7 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 // callbacks for transaction outcomes.
 func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 	s := t.stores
-	done := make([]func(error), len(s.Databases))
+	done, guards := make([]func(error), len(s.Databases)), make([]ladder.Guard, len(s.Databases))
 	for i, db := range s.Databases {
 		c := ladder.BackendConfig{
 			Name: string(s.Engine), Part: true,
@@ -138,10 +139,11 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 		if err != nil {
 			return nil, err
 		}
-		done[i], b.Clusters[i].Guard = told, guard
-		if i == 0 {
-			t.Guarded = guard.Do
-		}
+		done[i], b.Clusters[i].Guard, guards[i] = told, guard, guard
+	}
+	t.Guarded = guards[0].Do
+	if several, ok := s.All.(*clusters.Store); ok {
+		t.Guarded = several.Guard(guards)
 	}
 	return done, nil
 }

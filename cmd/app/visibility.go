@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/visibility"
 )
@@ -34,8 +33,8 @@ func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (
 		return visibility.New(v)
 	}
 	v.Source, v.Do = t.Catalog, t.Guarded
-	v.Relations, _ = t.Stores.Databases[0].(visibility.Relations)
-	v.Rows, _ = t.Stores.Databases[0].(visibility.RowSource)
+	v.Relations, _ = t.Stores.All.(visibility.Relations)
+	v.Rows, _ = t.Stores.All.(visibility.RowSource)
 	v.Journal = t.Journal
 	if lister, ok := t.Stores.All.(visibility.Lister); ok { // from tier 4 on, the wrapped catalog is not a Lister
 		v.Source = struct {
@@ -54,10 +53,10 @@ func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (
 
 // followJournal keeps cached visibility and text ids current until the stack closes.
 func (s *stack) followJournal(ctx context.Context) {
-	follower, read := s.Tier.Journal, s.Tier.Stores.Databases[0].(journal.Store).FollowJournal() //nolint:forcetypeassert // both SQL stores are one
+	follower, readers := s.Tier.Journal, s.Tier.Stores.Journals()
 	if s.Tier.Stores.Answered() {
-		_ = follower.Poll(ctx, read) // the first poll invalidates everything, so it comes before any read; Follow retries
+		follower.PollAll(ctx, readers) // the first poll invalidates everything, so it comes before any read
 	}
 	maxAge := min(s.cfg.Visibility.Cache, s.cfg.Near.Fresh)
-	s.Opened.Go(ctx, "journal", func(ctx context.Context) { follower.Follow(ctx, read, maxAge, s.log) })
+	s.Opened.Go(ctx, "journal", func(ctx context.Context) { follower.FollowAll(ctx, readers, maxAge, s.log) })
 }

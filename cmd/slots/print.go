@@ -34,6 +34,8 @@ type list struct {
 	Version   int64         `json:"version"`
 	Databases []row         `json:"databases"`
 	Move      *slots.Record `json:"move,omitempty"`
+	// Items says where the items and text ids are.
+	Items string `json:"items"`
 }
 
 // sizes holds each database's slot sizes.
@@ -89,7 +91,11 @@ func List(ctx context.Context, w io.Writer, open open, o Options) error {
 		if err != nil {
 			return err
 		}
-		l := list{Version: now.Version}
+		layout, _, err := slots.CatalogOf(m.Databases).Newest(ctx)
+		if err != nil {
+			return err
+		}
+		l := list{Version: now.Version, Items: itemsState(&layout, now.Home)}
 		if l.Move, err = m.Pending(ctx); err != nil {
 			return err
 		}
@@ -129,6 +135,11 @@ func printList(w io.Writer, o Options, l list) error {
 		table = append(table, cells)
 	}
 	err := cli.PrintTable(w, table)
+	advice := map[string]string{inFirst: "; `likectl slots spread` divides them", beingMoved: "; if that was interrupted, run `likectl slots spread`, with --undo to go back"}
+	if len(l.Databases) > 1 {
+		_, e := fmt.Fprintf(w, "\nitems and text ids are %s%s\n", l.Items, advice[l.Items])
+		err = errors.Join(err, e)
+	}
 	if r := l.Move; r != nil {
 		_, e := fmt.Fprintf(w, "\nslots %s are being moved from database %d to %d since %s, in phase %s: resume with `likectl slots move`, or cancel with --abort\n",
 			short(r.Slots), r.Source, r.Target, r.Started.Format(time.RFC3339), r.Phase)
@@ -186,6 +197,7 @@ func Move(ctx context.Context, w, talk io.Writer, open open, o Options) error {
 		m.Say = func(p slots.Phase, r *slots.Record) {
 			_, _ = fmt.Fprintf(talk, "slots %s from database %d to %d: %s\n", short(r.Slots), r.Source, r.Target, doing[p]) // progress output is best effort
 		}
+		m.CopiedItems = reportItems(talk)
 		done, err := m.Move(ctx, want)
 		return errors.Join(err, printDone(w, o, done, err))
 	})

@@ -31,6 +31,8 @@ type Options struct {
 	Fast bool
 	// DryRun changes nothing, Abort gives up the move that is under way.
 	DryRun, Abort bool
+	// Undo moves items and text ids back to the first database.
+	Undo bool
 	// MaxFrozen is passed to [slots.Mover].
 	MaxFrozen int64
 }
@@ -53,7 +55,7 @@ append new databases at the end.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the databases and the log")
-	cmd.AddCommand(newListCmd(installation.OpenSlots), newMoveCmd(installation.OpenSlots), newCleanCmd(installation.OpenSlots))
+	cmd.AddCommand(newListCmd(installation.OpenSlots), newMoveCmd(installation.OpenSlots), newSpreadCmd(installation.OpenSlots), newCleanCmd(installation.OpenSlots))
 	return cmd
 }
 

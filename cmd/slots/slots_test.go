@@ -4,6 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
+	"io"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -11,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/slots"
@@ -147,4 +153,45 @@ func TestSlotsAreListedAndMoved(t *testing.T) {
 		o.To = to
 		require.Equal(t, cli.Usage, cli.CodeOf(Move(ctx, &out, &talk, s.open, o)), to)
 	}
+}
+
+func TestSpreadItemsFollowTheirSlots(t *testing.T) {
+	s, ctx := newStand(t), t.Context()
+	item := likes.Item{Type: 1, ID: 1} // in slot 149
+	_, _, err := s.dbs[0].PutItem(ctx, store.ItemChange{Item: item})
+	require.NoError(t, err)
+	run := func(command func(context.Context, io.Writer, io.Writer, open, Options) error, o Options, home int, state string) string {
+		t.Helper()
+		var out, listed bytes.Buffer
+		o.Slots[149] = true
+		require.NoError(t, command(ctx, &out, io.Discard, s.open, o))
+		require.NoError(t, List(ctx, &listed, s.open, Options{Fast: true}))
+		require.Contains(t, listed.String(), state)
+		for n, db := range s.dbs {
+			has, err := db.Contents(ctx)
+			require.NoError(t, err)
+			require.Equal(t, n == home, has.Items, "database %d", n)
+		}
+		return out.String()
+	}
+	run(Move, Options{To: "1"}, 0, inFirst)
+	require.Regexp(t, `149 +0 +1\s+dry run`, run(Spread, Options{DryRun: true}, 0, inFirst))
+	require.JSONEq(t, `{"moves":[{"slots":"149","source":0,"target":1}],"rows":1}`, run(Spread, Options{Output: cli.JSON}, 1, bySlot))
+	run(Move, Options{To: "0"}, 0, bySlot)
+	run(Move, Options{To: "1"}, 1, bySlot)
+	unused := httptest.NewServer(nil)
+	defer unused.Close()
+	region := fmt.Sprintf("postgres: [%q, %q], redis: [%[3]q], kafka: [%[3]q], cassandra: [%[3]q]", s.dsns[0], s.dsns[1], unused.Listener.Addr())
+	file := filepath.Join(t.TempDir(), "tier5.yaml")
+	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "tier: 5\nkafka: {topic: likes}\ndata: %q\nregion: us\nregions: [{name: us, keyspace: us, %s}]", t.TempDir(), region), 0o600))
+	cfg, err := config.Load(file, nil)
+	require.NoError(t, err)
+	_, err = installation.OpenTier(ctx, cfg, installation.Options{})
+	require.ErrorContains(t, err, "slots spread --undo", "regions would miss the spread items")
+	require.Contains(t, run(Spread, Options{Undo: true}, 0, inFirst), inFirst)
+
+	require.NoError(t, s.dbs[0].Tables().SetNote(ctx, "profile", `{"tier":5,"regions":["us","eu"]}`))
+	err = Spread(ctx, io.Discard, io.Discard, s.open, Options{})
+	require.ErrorContains(t, err, "tier 5")
+	require.Equal(t, cli.Usage, cli.CodeOf(err))
 }

@@ -3,17 +3,18 @@ package e2etest
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
-	"likectl/pkg/shard"
+	"likectl/tiers/tiertest"
 )
 
 func setsPartitions(v string) bool { return strings.HasPrefix(v, "LIKECTL_KAFKA_PARTITIONS") }
@@ -24,12 +25,29 @@ func (f *fleet) await(condition string) {
 	require.NoError(f.t, f.sql("set statement_timeout = '3min'; do $$ begin while not ("+condition+") loop perform pg_sleep(0.005); end loop; end $$"))
 }
 
-// Tier 4 gains a database and doubles its partitions under load, with a hot item and a kill -9 in each move.
+// number returns the result of a query in the first database.
+func (f *fleet) number(query string, args ...any) (n int) {
+	conn, err := pgx.Connect(f.t.Context(), f.dsn)
+	require.NoError(f.t, err)
+	defer func() { _ = conn.Close(f.t.Context()) }()
+	require.NoError(f.t, conn.QueryRow(f.t.Context(), query, args...).Scan(&n))
+	return n
+}
+
+// stallHandover delays the first process that takes items over, so that it can be killed while no database has them.
+const stallHandover = `
+create sequence handovers;
+create function stall() returns trigger language plpgsql as $$ begin perform pg_sleep(1) where nextval('handovers') = 1; return new; end $$;
+create trigger stall before update on likectl_slots for each row when (new.catalog_home is not null) execute function stall()`
+
+// Tier 4 gains a database and doubles its partitions under load, with a hot item and a kill -9 in each move. It has
+// text ids and private items, which are spread too.
 func TestTier4Grows(t *testing.T) {
 	longtest.Only(t, "migrate")
 	f := newFleet(t)
 	f.dsn = newDatabase(t)
-	f.env = slices.DeleteFunc(f.env, setsPartitions)
+	f.env = append(slices.DeleteFunc(f.env, setsPartitions), textIDs...)
+	second := &fleet{t: t, dsn: newDatabase(t)}
 	rewrite := func(from, name string, pairs ...string) string {
 		text, err := os.ReadFile(from)
 		require.NoError(t, err)
@@ -47,24 +65,35 @@ func TestTier4Grows(t *testing.T) {
 	}
 	l := startLoad(f)
 	l.crashes.Store(true)
+	p := startPosting(l)
 	f.admin(0, "hot", "promote", fmt.Sprint("post:", l.base))
 
-	rewrite(file, "tier4.yaml", fmt.Sprintf("dsn: %q", f.dsn), fmt.Sprintf("clusters: [{dsn: %q}, {dsn: %q}]", f.dsn, newDatabase(t)))
+	rewrite(file, "tier4.yaml", fmt.Sprintf("dsn: %q", f.dsn), fmt.Sprintf("clusters: [{dsn: %q}, {dsn: %q}]", f.dsn, second.dsn))
 	run(0, "schema", "up")
 	for _, s := range f.servers {
 		require.NoError(t, s.Stop())
 		require.NoError(t, s.Start(t.Context()))
 	}
-	half := fmt.Sprintf("%d-255/2", shard.Slot(likes.Item{Type: 1, ID: likes.ItemID(l.base)})%2) // with the hot item
+	run(0, "slots", "spread")
+	half := fmt.Sprintf("%d-255/2", f.number("select likectl_slot(1::smallint, key_number) from text_ids where name = $1", fmt.Sprint(l.base))%2) // with the hot item
+	killMoveAt := func(condition string) {
+		move := f.command(t.Context(), "slots", "move", "--slots", half, "--to", "1", "-c", file)
+		move.Stderr = t.Output()
+		require.NoError(t, move.Start())
+		f.await(condition)
+		require.NoError(t, move.Process.Kill())
+		require.Error(t, move.Wait())
+	}
 	frozen := "exists (select from likectl_slots where position('\\x02' in states) > 0)"
-	move := f.command(t.Context(), "slots", "move", "--slots", half, "--to", "1", "-c", file)
-	move.Stderr = t.Output()
-	require.NoError(t, move.Start())
-	f.await(frozen)
-	require.NoError(t, move.Process.Kill())
-	require.Error(t, move.Wait())
+	killMoveAt(frozen)
 	f.await("not " + frozen)
 	l.more()
+	require.NoError(t, second.sql(stallHandover))
+	const divided = "(select catalog_home is not null from likectl_slots)"
+	killMoveAt(divided)
+	second.await(divided)
+	l.more()
+	require.Contains(t, run(0, "slots", "list"), "items and text ids are being moved")
 	t.Log(run(0, "slots", "move", "--slots", half, "--to", "1"))
 	require.Contains(t, run(0, "slots", "list"), half)
 	l.more()
@@ -92,6 +121,19 @@ func TestTier4Grows(t *testing.T) {
 	f.await("(select clock_timestamp() - changed_at > '15s' from likectl_slots)")
 	t.Log(run(0, "slots", "clean"), run(0, "slots", "list"))
 	require.Contains(t, f.admin(0, "hot"), fmt.Sprint(l.base))
+	p.verify()
+
+	const rows = "select count(*) from items"
+	here, there := f.number(rows), second.number(rows)
+	require.Positive(t, min(here, there))
+	require.Equal(t, len(p.ids)+1, here+there)
+	require.Contains(t, run(0, "key", "collect", "--dry-run", "-o", "json"), fmt.Sprintf(`"ids":%d,`, len(p.ids)+1+items))
+	backup, restored := filepath.Join(f.dir, "backup"), &fleet{t: t, dsn: newDatabase(t)}
+	run(0, "backup", backup)
+	tiertest.Likectl(t, f.bin, f.env, "restore", backup, "--dsn", restored.dsn, "--data", f.data(0))
+	require.Equal(t, here+there, restored.number(rows+" join text_ids on key_number = item_id where level = 3"))
+	t.Log(run(0, "slots", "spread", "--undo"))
+	require.Equal(t, []int{here + there, 0}, []int{f.number(rows), second.number(rows)})
 	l.finish()
 }
 

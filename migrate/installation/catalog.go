@@ -12,11 +12,11 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// WriteCatalog implements [bulk.Writer] by writing to the first database. At tier 5 it writes to the
-// home region's first database.
+// WriteCatalog implements [bulk.Writer]. At tier 5 it writes to the
+// home region.
 func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Result, err error) {
 	write := func(ctx context.Context, s *tier5.Stores) (err error) {
-		result, err = s.Databases[0].(bulk.Writer).WriteCatalog(ctx, b) //nolint:forcetypeassert // both SQL stores are one
+		result, err = s.All.(bulk.Writer).WriteCatalog(ctx, b) //nolint:forcetypeassert // every SQL store is one
 		return err
 	}
 	if t.Stores.Regions == nil {

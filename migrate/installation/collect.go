@@ -28,7 +28,14 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 	case t.Record.Active():
 		return sum, usage.Errorf("ids cannot be collected during a migration; finish it or roll it back first")
 	}
-	c := collect.Collector{Options: o, Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide}}
+	if len(t.Postgres) > 1 { // a scan could miss a moving row in both databases
+		release, err := t.shared.LockMove(ctx)
+		if err != nil {
+			return sum, err
+		}
+		defer release()
+	}
+	c := collect.Collector{Options: o, Names: t.Stores.SpreadRows(), Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide}}
 	add := func(_ config.Config, region *tier5.Stores) (int64, error) {
 		for _, db := range region.Databases {
 			c.Databases = append(c.Databases, db)

@@ -23,7 +23,7 @@ func (t *Tier) guarded(ctx context.Context, query func(context.Context) error) e
 	return t.Guarded(ctx, query)
 }
 
-// guardedNames is the dictionary in the first database.
+// guardedNames is the stored dictionary.
 type guardedNames struct {
 	db ids.Store
 	t  *Tier
@@ -45,7 +45,7 @@ func (t *Tier) openIDs(context.Context) error {
 	if t.Codec.Text = t.Config.IDs.Text(); !t.Codec.Any() {
 		return nil
 	}
-	own := guardedNames{t.Stores.Databases[0].(ids.Store), t} //nolint:forcetypeassert // both SQL stores are one
+	own := guardedNames{t.Stores.All.(ids.Store), t} //nolint:forcetypeassert // every SQL store is one
 	// No user has id 0, so its hash can serve as a secret that is the same in every copy of the store.
 	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide, Journal: t.Journal}
 	if t.Config.Needs().Cache {

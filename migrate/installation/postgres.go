@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 	"likectl/tiers"
 )
@@ -50,8 +51,28 @@ func (t *Tier) openPostgres(ctx context.Context) (err error) {
 	default:
 		s.All, err = clusters.New(s.Slots, all)
 	}
-	if err == nil {
-		t.Backend = fmt.Sprint(s.All)
+	if err != nil {
+		return err
+	}
+	t.Backend = fmt.Sprint(s.All)
+	return t.checkLayout(ctx)
+}
+
+// checkLayout refuses a configuration that would miss items which are spread by slot.
+func (t *Tier) checkLayout(ctx context.Context) (err error) {
+	var l tables.Layout
+	several, ok := t.Stores.All.(*clusters.Store)
+	if ok {
+		l = several.Layout(ctx)
+	}
+	if l.Version == 0 && t.Stores.Answered() {
+		l, err = tables.LayoutOf(ctx, t.shared.Tables())
+	}
+	switch {
+	case l.InUse() && t.Config.Needs().Regions:
+		return usage.Errorf("tier 5 needs all items and text ids in the first database; nothing was changed; run `likectl slots spread --undo` first")
+	case l.Home.Clusters() > len(t.Postgres):
+		return usage.Errorf("items and text ids are in %d databases: give a configuration that lists them all; nothing was changed", l.Home.Clusters())
 	}
 	return err
 }

@@ -2,15 +2,18 @@ package installation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"likectl/migrate"
+	"likectl/migrate/installation/profile"
 	"likectl/pkg/config"
 	"likectl/pkg/placement"
 	"likectl/pkg/slots"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/usage"
+	"likectl/tiers/tier5"
 )
 
 // OpenSlots returns a slot mover for the configured databases, and their names. Opening the log is optional.
@@ -62,4 +65,21 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 	t.opened.Push("kafka", func(context.Context) error { return l.Close() })
 	m.Log = l
 	return m, names, t.Close, nil
+}
+
+// CheckSpread refuses to spread items and text ids while a migration, a region or an instance would miss them.
+func CheckSpread(ctx context.Context, m *slots.Mover, cfg config.Config) error {
+	first := m.First.(*postgres.Store) //nolint:forcetypeassert // as OpenSlots opens it
+	r, err1 := migrate.Load(ctx, first)
+	p, err2 := profile.Read(ctx, first.Tables())
+	regions, err3 := tier5.ReadTopology(ctx, first.Tables())
+	switch err := errors.Join(err1, err2, err3); {
+	case err != nil:
+		return err
+	case r.Active():
+		return usage.Errorf("items cannot be spread during a migration; nothing was changed; finish it or roll it back first")
+	case cfg.Needs().Regions || len(p.Regions) > 0 || len(regions.Regions) > 1:
+		return usage.Errorf("items cannot be spread at tier 5, whose regions copy them from the first database; nothing was changed")
+	}
+	return usage.Mark(migrate.RequireGrowth(ctx, first))
 }

@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/tables"
 	"likectl/tiers"
 )
 
@@ -233,6 +234,11 @@ func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error
 	cfg, err := Load(p.own, to)
 	if err != nil {
 		return invalid("%v", err)
+	}
+	if l, err := tables.LayoutOf(ctx, p.t.Postgres[0].Tables()); err != nil {
+		return err
+	} else if l.InUse() && (to.Needs().Regions || !to.Needs().Log) {
+		p.Fail("items", "items and text ids are spread by slot", fmt.Sprintf("tier %d needs them in the first database", to.Tier), "run `likectl slots spread --undo`")
 	}
 	want := len(p.t.Postgres)
 	if !to.Needs().Log {

@@ -1,7 +1,7 @@
 // Package journal lets a process cache items, blocks, follows and text ids until they change.
 //
-// Triggers in the first database record every change, whoever makes it. A [Follower] polls that
-// journal. A cache takes a [Stamp] before it reads a row and keeps it with the value. The value is
+// Triggers in each database record every change, whoever makes it. A [Follower] polls these
+// journals. A cache takes a [Stamp] before it reads a row and keeps it with the value. The value is
 // current as of the last poll unless its key has changed since the stamp, so a read that races a
 // change is never trusted.
 //
@@ -12,6 +12,7 @@ package journal
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -60,9 +61,11 @@ type Stamp struct {
 // Follower knows which buckets have changed. It is safe for concurrent use.
 type Follower struct {
 	start  time.Time
-	polled atomic.Int64 // when the last successful poll began, as in Stamp.At
+	polled atomic.Int64 // the earliest of polls
 
-	mu       sync.Mutex // serializes writers
+	mu sync.Mutex // serializes writers
+	// When the last successful poll of each database began, as in Stamp.At.
+	polls    []time.Duration
 	revision atomic.Uint64
 	// The revision of each bucket's last change; All comes first.
 	changed []atomic.Uint64
@@ -100,8 +103,8 @@ func (v *View) Unchanged(s Stamp, b Bucket) bool {
 	return v.f.changed[0].Load() <= s.revision && v.f.changed[b+1].Load() <= s.revision
 }
 
-// Age returns the time since an unchanged cached value was last confirmed. The value must come from the journal's
-// database.
+// Age returns the time since an unchanged cached value was last confirmed. The value must come from a database
+// whose journal is followed.
 func (v *View) Age(s Stamp) time.Duration { return v.At - max(s.At, v.polled) }
 
 const (
@@ -116,25 +119,58 @@ const (
 
 // Poll reads the journal once.
 func (f *Follower) Poll(ctx context.Context, read Reader) error {
+	return f.poll(ctx, []Reader{read}, 0)
+}
+
+func (f *Follower) poll(ctx context.Context, all []Reader, n int) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	began := time.Since(f.start)
-	buckets, err := read(ctx)
+	buckets, err := all[n](ctx)
 	if err == nil {
 		f.Touch(buckets...)
-		f.polled.Store(int64(began))
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if len(f.polls) != len(all) {
+			f.polls = make([]time.Duration, len(all))
+		}
+		f.polls[n] = began
+		f.polled.Store(int64(slices.Min(f.polls)))
 	}
 	return err
 }
 
 // Follow polls often enough to keep values younger than maxAge, until the context ends.
 func (f *Follower) Follow(ctx context.Context, read Reader, maxAge time.Duration, log *slog.Logger) {
+	f.FollowAll(ctx, []Reader{read}, maxAge, log)
+}
+
+// PollAll reads the journals of several databases once, and ignores those that fail.
+func (f *Follower) PollAll(ctx context.Context, all []Reader) {
+	concurrently(len(all), func(n int) { _ = f.poll(ctx, all, n) })
+}
+
+// FollowAll is like Follow for several databases. While one is down no cached value is confirmed, but the
+// others' changes still arrive in time.
+func (f *Follower) FollowAll(ctx context.Context, all []Reader, maxAge time.Duration, log *slog.Logger) {
+	concurrently(len(all), func(n int) { f.follow(ctx, all, n, maxAge, log) })
+}
+
+func concurrently(count int, f func(n int)) {
+	var each sync.WaitGroup
+	for n := range count {
+		each.Go(func() { f(n) })
+	}
+	each.Wait()
+}
+
+func (f *Follower) follow(ctx context.Context, all []Reader, n int, maxAge time.Duration, log *slog.Logger) {
 	for failures := 0; retry.Sleep(ctx, min(max(maxAge/pollsPerAge, minPause), maxPause)) == nil; {
-		if err := f.Poll(ctx, read); err == nil {
+		if err := f.poll(ctx, all, n); err == nil {
 			failures = 0
 		} else if failures++; failures == warnAfter {
 			log.Warn("the table likectl_journal cannot be read, so items, blocks and follows are cached only for visibility.cache; "+
-				"if the database is up, grant this role select and delete on it", "error", err)
+				"if the database is up, grant this role select and delete on it", "database", n, "error", err)
 		}
 	}
 }

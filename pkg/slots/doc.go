@@ -32,6 +32,7 @@
 // going back is a new move.
 //
 // From tier 4 on the edges stay where they are, and counts are copied: see striped.go.
+// Items and text ids follow afterwards, if they are spread: see catalog.go.
 //
 // # Consistency of reads
 //

@@ -74,6 +74,8 @@ type Mover struct {
 	Settle time.Duration
 	// Say, if not nil, receives progress reports.
 	Say func(phase Phase, r *Record)
+	// CopiedItems, if not nil, receives the number of items and text ids copied from a database so far.
+	CopiedItems func(source int, rows int64)
 }
 
 // Want describes a requested move.
@@ -210,6 +212,9 @@ func (m *Mover) Move(ctx context.Context, want Want) (done []Report, err error) 
 				return done, err
 			}
 			moves, err := Plan(&newest, want, len(m.Databases))
+			if err == nil && len(moves) == 0 {
+				_, err = m.moveCatalog(ctx, newest.Home)
+			}
 			if err != nil || len(moves) == 0 {
 				return done, err
 			}
@@ -236,6 +241,9 @@ func (m *Mover) Abort(ctx context.Context) (*Record, error) {
 	}
 	defer release()
 	r, err := m.Pending(ctx)
+	if err == nil && r == nil {
+		_, err = CatalogOf(m.Databases).settle(ctx)
+	}
 	if err != nil || r == nil {
 		return nil, err
 	}

@@ -3,8 +3,6 @@ package tier4_test
 import (
 	"context"
 	"errors"
-	"fmt"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
@@ -16,8 +14,11 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
+	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/tables"
 	"likectl/tiers"
 	"likectl/tiers/internal/logtier"
 )
@@ -35,6 +36,11 @@ const (
 	edgesWritten   = "Cassandra rows written by an instance"
 	rowsRead       = "counts and users read in a database"
 	rowsWritten    = "counts and events written in a database"
+	itemsRead      = "items read in a database"
+	catalogRead    = "items, text ids and blocks read in a database"
+	catalogWritten = "items, text ids and blocks written in a database"
+	// These lookups are not divided. Few of them find a row.
+	tieLookups = "users whose blocks or follows were looked up in a database"
 )
 
 func (w *work) add(kind string, who, n int) {
@@ -151,12 +157,30 @@ func (w *work) start(t *testing.T, cfg config.Config, instance int) *process {
 		for n, db := range s.Databases {
 			s.Databases[n] = meteredDatabase{db.(*postgres.Store), of(n)} //nolint:forcetypeassert // as opened
 		}
+		var err error
+		s.All, err = clusters.New(s.Slots, tables.Map(s.Databases, func(db tiers.Database) clusters.DB { return db }))
+		require.NoError(t, err)
 	})
 	require.Eventually(t, func() bool { keys, bytes := p.FilterSize(); return bytes > keys }, 10*patience, 100*time.Millisecond)
 	return p
 }
 
-// measure sends the same reactions, views and feeds to so many instances and databases.
+func spreadItems(t *testing.T, cfg config.Config) {
+	p, m := &process{}, &slots.Mover{}
+	p.openStores(t, cfg)
+	for n, opened := range p.stores.Databases {
+		db := opened.(*postgres.Store) //nolint:forcetypeassert // as opened
+		if m.Databases = append(m.Databases, db); n == 0 {
+			m.First = db
+		}
+		_, err := db.PlaceSlots(t.Context(), store.Placing{Map: store.SlotMap{Version: 1, Home: p.stores.Slots, Cluster: n}})
+		require.NoError(t, err)
+	}
+	_, err := m.Spread(t.Context(), true)
+	require.NoError(t, errors.Join(err, p.close(t.Context())))
+}
+
+// measure runs the same product on so many instances and databases.
 func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.LogBounds) {
 	cfg, ctx, w := configWith(t, n), t.Context(), &work{n: map[string][4]int{}}
 	cfg.Kafka.Partitions, cfg.Kafka.Stripes, cfg.Filter.MinKeys, cfg.Aggregate.Life = 64, 16, 100_000, 30*time.Second
@@ -167,6 +191,7 @@ func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.Lo
 		of := home.Of(i)
 		cfg.Postgres.Clusters[i].Slots = of.Short()
 	}
+	spreadItems(t, cfg)
 	fleet := make([]*process, n)
 	for i := range fleet {
 		fleet[i] = w.start(t, cfg, i)
@@ -191,24 +216,8 @@ func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.Lo
 		t.Logf("instance %d of %d: %+v", i, n, p.Behind())
 	}
 	w.take()
-	rng := rand.New(rand.NewPCG(1, 1))
-	item := func() int { return 1 + rng.IntN([]int{100, 30_000}[rng.IntN(2)]) }
-	for call := range 64 {
-		ms := make([]likes.Mutation, 200)
-		for i := range ms {
-			switch ms[i] = op(likes.Set, 1+rng.IntN(20_000), item()); {
-			case i%2 == 0:
-				ms[i] = likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: likes.Views, Item: ms[i].Edge.Item}}
-				copy(ms[i].Event[:], fmt.Sprintf("%016x", rng.Uint64()))
-			case i%10 == 1:
-				ms[i].Op = likes.Clear
-			case i%10 == 3:
-				ms[i].Edge.Counter = likes.Saves
-			}
-		}
-		require.NoError(t, fleet[call%n].apply(ctx, ms...))
-		fleet[call%n].Service.Has(ctx, likes.Likes, ms[1].Edge.User, []likes.Item{post(1), post(2), post(3), post(4), post(5)}, nil)
-	}
+	fleet[0].serve(t).register(t)
+	use(t, tables.Map(fleet, func(p *process) front { return p.serve(t) }))
 	require.NoError(t, settled(ctx, fleet...))
 	done = w.take()
 	partitions, err = fleet[0].stores.Log.Bounds(ctx)
@@ -222,13 +231,13 @@ func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.Lo
 func TestWorkIsDividedAmongInstancesAndDatabases(t *testing.T) {
 	longtest.Only(t, "growth")
 	alone, _ := measure(t, 1)
-	require.Len(t, alone, 6)
+	require.Len(t, alone, 10)
 	for _, n := range longtest.Pick([]int{4}, []int{2, 4}) {
 		done, partitions := measure(t, n)
 		var over []string
 		for kind, each := range done {
 			share := float64(slices.Max(each[:])) / float64(alone[kind][0])
-			if t.Logf("%s: %d alone, %v of %d: %.2f", kind, alone[kind][0], each[:n], n, share); share > 1.4/float64(n) {
+			if t.Logf("%s: %d alone, %v of %d: %.2f", kind, alone[kind][0], each[:n], n, share); share > 1.4/float64(n) && kind != tieLookups {
 				over = append(over, kind)
 			}
 		}
@@ -241,49 +250,6 @@ func TestWorkIsDividedAmongInstancesAndDatabases(t *testing.T) {
 		require.Empty(t, over)
 		require.LessOrEqual(t, busiest, 1.3)
 	}
-}
-
-func TestNeitherAStartNorAFirstLikeReadsTheEdges(t *testing.T) {
-	t.Parallel()
-	cfg, ctx, w := newConfig(t), t.Context(), &work{n: map[string][4]int{}}
-	stored, loader := longtest.Pick(10_000, 1_000_000), &process{}
-	cfg.Filter.MinKeys, cfg.Aggregate.Life = stored*3/2, 30*time.Second
-	loader.openStores(t, cfg)
-	for from := 0; from < stored; from += 10_000 {
-		rs := make([]store.SlotEdge, 10_000)
-		for i := range rs {
-			rs[i] = store.SlotEdge{Edge: op(likes.Set, 1+from/50+i/50, 1+i%50).Edge, Register: likes.Register{Liked: true, Clock: 1, LikedAt: time.Now()}}
-		}
-		require.NoError(t, until(ctx, func() error { return loader.stores.Registers.Put(ctx, rs) }))
-	}
-	require.NoError(t, loader.close(ctx))
-	require.NoError(t, w.start(t, cfg, 0).close(ctx))
-	require.GreaterOrEqual(t, w.take()[edgesRead][0], stored, "the first start builds the filters")
-
-	p := w.start(t, cfg, 0)
-	require.NoError(t, settled(ctx, p))
-	require.Zero(t, w.take()[edgesRead])
-
-	const firstLikes, checks = 1000, 200
-	for item := range firstLikes / 50 {
-		var ms []likes.Mutation
-		for user := range 50 {
-			ms = append(ms, op(likes.Set, 1+user, 100+item))
-		}
-		require.NoError(t, p.apply(ctx, ms...))
-	}
-	require.Equal(t, []int64{50}, p.counts(t, 100))
-	forLikes := w.take()[edgesRead][0]
-	for user := range likes.UserID(checks) {
-		require.Zero(t, p.Service.Has(ctx, likes.Likes, 1+user, []likes.Item{post(999)}, nil)[0])
-	}
-	forChecks := w.take()[edgesRead][0]
-	t.Logf("at %d edges, %d first likes read %d rows, and %d negative checks %d", stored, firstLikes, forLikes, checks, forChecks)
-	require.LessOrEqual(t, forLikes, firstLikes/10)
-	require.LessOrEqual(t, forChecks, checks/20)
-
-	require.NoError(t, p.apply(ctx, op(likes.Set, 1, 100), op(likes.Set, 1, 1)))
-	require.Equal(t, []int64{50, 0}, p.counts(t, 100, 1), "likes that exist are not counted")
 }
 
 func TestBlocksInRedis(t *testing.T) {

@@ -40,7 +40,8 @@ type Options struct {
 // Collector is one run.
 type Collector struct {
 	Options
-	// Databases must begin with the first database of a region.
+	// Names reads one region's text ids. Databases must begin with that region's.
+	Names      tables.Reader
 	Databases  []Database
 	Dictionary ids.Config
 	// Stopped fails if a server is running. It is called before each deletion.
@@ -55,7 +56,7 @@ func (c Collector) Run(ctx context.Context) (sum Summary, err error) {
 	for after, more := (tables.Row{N: [9]int64{ids.FirstItem}}), true; more; {
 		unused := candidates{}
 		for more && len(unused) < perPass {
-			rows, err := c.Databases[0].Tables().Scan(ctx, tables.TextIDs, &after, tables.Page)
+			rows, err := c.Names.Scan(ctx, tables.TextIDs, &after, tables.Page)
 			if more = len(rows) == tables.Page; err != nil {
 				return sum, err
 			}
@@ -72,9 +73,12 @@ func (c Collector) Run(ctx context.Context) (sum Summary, err error) {
 		for _, views := range unused {
 			sum.Unused, sum.Views = sum.Unused+1, sum.Views+views
 		}
-		for _, db := range slices.Backward(c.Databases) { // first database last, since a rerun reads the names from it
-			if err := c.delete(ctx, db.Tables(), unused); err != nil {
-				return sum, err
+		// A rerun begins with the rows of c.Names, so they are deleted last.
+		for _, t := range []*tables.Table{tables.Counters, tables.TextIDs} {
+			for _, db := range slices.Backward(c.Databases) {
+				if err := c.delete(ctx, db.Tables(), t, unused); err != nil {
+					return sum, err
+				}
 			}
 		}
 	}
@@ -147,25 +151,19 @@ func dropCounted(ctx context.Context, db Database, unused candidates) error {
 	}
 }
 
-func (c Collector) delete(ctx context.Context, db tables.Store, unused candidates) error {
+func (c Collector) delete(ctx context.Context, db tables.Store, t *tables.Table, unused candidates) error {
 	if c.DryRun || len(unused) == 0 {
 		return nil
 	}
-	for _, t := range []*tables.Table{tables.Counters, tables.TextIDs} {
-		key := max(0, t.Index("item_id"))
-		err := tables.Walk(ctx, db, t, func(rows []tables.Row) error {
-			c.Read(len(rows))
-			if rows = slices.DeleteFunc(rows, func(r tables.Row) bool { _, found := unused[r.N[key]]; return !found }); len(rows) == 0 {
-				return nil
-			}
-			if err := c.Stopped(ctx); err != nil {
-				return err
-			}
-			return db.Write(ctx, tables.Batch{Table: t, Delete: rows})
-		})
-		if err != nil {
+	key := max(0, t.Index("item_id"))
+	return tables.Walk(ctx, db, t, func(rows []tables.Row) error {
+		c.Read(len(rows))
+		if rows = slices.DeleteFunc(rows, func(r tables.Row) bool { _, found := unused[r.N[key]]; return !found }); len(rows) == 0 {
+			return nil
+		}
+		if err := c.Stopped(ctx); err != nil {
 			return err
 		}
-	}
-	return nil
+		return db.Write(ctx, tables.Batch{Table: t, Delete: rows})
+	})
 }

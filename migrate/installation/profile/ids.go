@@ -31,7 +31,11 @@ func (d *Databases) CheckIDs(ctx context.Context, starting bool) error {
 				return err
 			}
 		}
-		switch named, err := HasNames(ctx, d.Tables()[0], kind); {
+		var names tables.Reader = d.Tables()[0]
+		if text != p.IDs.Of(kind) { // otherwise a start needs only the first database
+			names = d.Stores.SpreadRows()
+		}
+		switch named, err := HasNames(ctx, names, kind); {
 		case err != nil:
 			return err
 		case !text && (named || p.IDs.Of(kind) && !starting):
@@ -45,7 +49,7 @@ func (d *Databases) CheckIDs(ctx context.Context, starting bool) error {
 }
 
 // HasNames reports whether a database has a text id of a kind.
-func HasNames(ctx context.Context, db tables.Store, kind ids.Kind) (bool, error) {
+func HasNames(ctx context.Context, db tables.Reader, kind ids.Kind) (bool, error) {
 	first := int64(kind) * ids.FirstItem
 	rows, err := db.Scan(ctx, tables.TextIDs, &tables.Row{N: [9]int64{first}}, 1)
 	return len(rows) > 0 && rows[0].N[0] < first+ids.FirstItem, err
@@ -101,7 +105,7 @@ func (d *Databases) checkNormalization(ctx context.Context, stored ids.Text) err
 		return nil
 	}
 	switchedOff := stored.NFC && !want.NFC || stored.LowercaseUUIDs && !want.LowercaseUUIDs
-	return tables.Walk(ctx, d.Tables()[0], tables.TextIDs, func(rows []tables.Row) error {
+	return tables.Walk(ctx, d.Stores.SpreadRows(), tables.TextIDs, func(rows []tables.Row) error {
 		for _, row := range rows {
 			if switchedOff {
 				return usage.Errorf("the store normalizes its ids; nothing was changed; set ids.nfc to %t and ids.lowercase_uuids to %t", stored.NFC, stored.LowercaseUUIDs)

@@ -11,11 +11,6 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// PutItem implements [store.Catalog] in database 0.
-func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (visibility.Item, bool, error) {
-	return s.dbs[0].PutItem(ctx, c)
-}
-
 // PutBlock implements [store.Catalog] in database 0.
 func (s *Store) PutBlock(ctx context.Context, b store.Block, on bool) (bool, error) {
 	return s.dbs[0].PutBlock(ctx, b, on)
@@ -26,22 +21,9 @@ func (s *Store) PutFollow(ctx context.Context, f store.Follow, on bool) (bool, e
 	return s.dbs[0].PutFollow(ctx, f, on)
 }
 
-// Facts implements [store.Catalog] in database 0.
-func (s *Store) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []visibility.Facts) error {
-	return s.dbs[0].Facts(ctx, viewer, items, out)
-}
-
-// Restricts implements [store.Catalog] in database 0.
-func (s *Store) Restricts(ctx context.Context) (bool, error) { return s.dbs[0].Restricts(ctx) }
-
 // Blocked implements [store.Catalog] in database 0.
 func (s *Store) Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error {
 	return s.dbs[0].Blocked(ctx, viewer, users, out)
-}
-
-// Owned implements [store.Owner] in database 0.
-func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item, limit int) ([]visibility.Item, error) {
-	return s.dbs[0].Owned(ctx, owner, after, limit)
 }
 
 // totalsPage is the page size for summing a user's totals.

@@ -33,6 +33,7 @@ type Store struct {
 	slots  *shard.Map // pinned at the start of a call
 	follow *slots.Follower
 	dbs    []DB
+	*router
 }
 
 var _ DB = (*Store)(nil)
@@ -67,7 +68,7 @@ func Following(f *slots.Follower, dbs []DB) (*Store, error) {
 				"users erased in one could be liked for in the other; `likectl schema up` gives a new database the key", c, db)
 		}
 	}
-	return &Store{slots: home, follow: f, dbs: dbs}, nil
+	return &Store{slots: home, follow: f, dbs: dbs, router: newRouter(dbs)}, nil
 }
 
 // now returns a view of the store with the slot map pinned. A call must use one
@@ -77,7 +78,7 @@ func (s *Store) now() *Store {
 	if home == s.slots {
 		return s
 	}
-	return &Store{slots: home, follow: s.follow, dbs: s.dbs}
+	return &Store{slots: home, follow: s.follow, dbs: s.dbs, router: s.router}
 }
 
 // String names the databases.

@@ -120,13 +120,19 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	if !all[0].there || all[0].Begun.IsZero() {
 		return store.Erasure{}, store.ErrNotBegun(user)
 	}
+	for c := range all {
+		if err := s.begin(ctx, c, user, all); err != nil {
+			return store.Erasure{}, err
+		}
+	}
+	// No database gives up the user's items or name from now on, but one may just have done so.
+	if err := s.catalog.FinishHandover(ctx); err != nil {
+		return store.Erasure{}, err
+	}
 	for i := range all {
 		c := (i + 1) % len(all)
 		if all[c].finished() {
 			continue
-		}
-		if err := s.begin(ctx, c, user, all); err != nil {
-			return store.Erasure{}, err
 		}
 		before := all[c].rows()
 		if all[c].Erasure, err = s.dbs[c].StepErase(ctx, user, limit); err != nil {

@@ -149,7 +149,7 @@ func (s server) Int(ctx context.Context, query string) (n int64, err error) {
 }
 
 // servers returns databases in Postgres, of which the first is joined by the others.
-func servers(tb testing.TB, n int, cached bool) (dbs []storetest.Store) { //nolint:unparam // so many databases
+func servers(tb testing.TB, n int, cached bool) (dbs []storetest.Store) {
 	tb.Helper()
 	var first string
 	for i := range n {

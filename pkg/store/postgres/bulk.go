@@ -37,6 +37,7 @@ positions as materialized (select jsonb_object_agg(type || ':' || item, n) as by
 changed as (
 	insert into items as i (item_type, item_id, owner_id, level, state, hide_counts)
 	select type, item, case when erased then 0 else usr end, greatest(lvl, 1), greatest(st, 1), hide is true from w
+	where (select likectl_keeps($1::smallint[], $2::bigint[], $12::bool))
 	on conflict (item_type, item_id) do update set (owner_id, level, state, hide_counts) = ` + mergedItemSQL + `
 	where (i.owner_id, i.level, i.state, i.hide_counts) <> ` + mergedItemSQL + `
 	returning 1)`
@@ -73,7 +74,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 	var erased []likes.UserID
 	users := b.Users()
 	err = s.write(ctx, fmt.Sprintf("write %d %s", len(rows), b.Table), func(*params) {}, func(ctx context.Context, _ *params) error {
-		err := s.pool.QueryRow(ctx, bulkRowsSQL+bulkSQL[b.Table]+bulkResultSQL,
+		args := []any{
 			columnOf(rows, func(r bulk.Row) int16 { return int16(r.Item.Type) }),
 			columnOf(rows, func(r bulk.Row) int64 { return int64(r.Item.ID) }),
 			columnOf(rows, func(r bulk.Row) int64 { return int64(r.User) }),
@@ -85,7 +86,11 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 			columnOf(users, func(u likes.UserID) int64 { return int64(u) }),
 			columnOf(users, func(u likes.UserID) [16]byte { return s.hash(u) }),
 			s.inTime(ctx),
-		).Scan(&changed, &erased)
+		}
+		if b.Table == bulk.Items {
+			args = append(args, s.divided.Load())
+		}
+		err := s.pool.QueryRow(ctx, bulkRowsSQL+bulkSQL[b.Table]+bulkResultSQL, args...).Scan(&changed, &erased)
 		if overdue(err) {
 			return s.late(ctx)
 		}

@@ -34,6 +34,7 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 		p.int2(int16(c.Level))
 		p.int2(int16(c.State))
 		p.int2(hide)
+		p.bool(s.divided.Load())
 	}, func(v [][]byte) {
 		changed = boolean(v[0])
 		now = visibility.Item{
@@ -146,6 +147,21 @@ func (s *Store) FactsEach(ctx context.Context, viewers []likes.UserID, items []l
 			Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // as they were stored
 			Follows: boolean(v[6]), Blocked: boolean(v[7]),
 		}
+	})
+}
+
+// TiesTo adds a viewer's follows and blocks to the facts of items, which may come from other databases.
+func (s *Store) TiesTo(ctx context.Context, viewer likes.UserID, items []likes.Item, facts []visibility.Facts) error {
+	if viewer == visibility.Anonymous {
+		return nil
+	}
+	return s.read(ctx, fmt.Sprintf("read blocks and follows for %d items", len(items)), tiesStatement, func(p *params) {
+		p.int8(int64(viewer))
+		encodeItems(p, items)
+		p.int8s(len(items), func(i int) int64 { return int64(facts[i].Owner) })
+	}, func(v [][]byte) {
+		f := &facts[bigint(v[0])-1]
+		f.Follows, f.Blocked = boolean(v[1]), boolean(v[2])
 	})
 }
 

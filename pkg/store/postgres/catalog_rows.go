@@ -14,6 +14,7 @@ const (
 	catalogRowsSQL = `
 select i.* from unnest($1::smallint[], $2::bigint[]) as k(t, id) cross join lateral (
 	select owner_id, item_type, item_id, level, state, hide_counts from items where item_type = k.t and item_id = k.id offset 0) i
+where (select likectl_holds($1::smallint[], $2::bigint[], $6::bool))
 union all
 select u, b.*, null, null, false from unnest($3::bigint[]) as u cross join lateral (
 	(select 0::smallint, blocked_id from blocks where blocker_id = u order by blocked_id)
@@ -32,6 +33,7 @@ func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items [
 		p.int8s(len(q.BlocksOf), func(i int) int64 { return int64(q.BlocksOf[i]) })
 		p.int8s(len(q.FollowsOf), func(i int) int64 { return int64(q.FollowsOf[i]) })
 		p.int8(int64(q.Limit))
+		p.bool(s.divided.Load())
 	}, func(v [][]byte) {
 		user, of, id := likes.UserID(bigint(v[0])), likes.ItemType(smallint(v[1])), bigint(v[2])
 		if v[3] == nil {

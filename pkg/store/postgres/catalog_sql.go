@@ -7,6 +7,7 @@ const (
 	putItemBlockStatement = "likectl_put_item_block"
 	putFollowStatement    = "likectl_put_follow"
 	factsStatement        = "likectl_facts"
+	tiesStatement         = "likectl_ties"
 	restrictsStatement    = "likectl_restricts"
 	blockedStatement      = "likectl_blocked"
 	totalsStatement       = "likectl_totals"
@@ -20,6 +21,7 @@ func catalogStatements() []statement {
 		{putItemBlockStatement, putItemBlockSQL},
 		{putFollowStatement, putFollowSQL},
 		{factsStatement, factsSQL},
+		{tiesStatement, tiesSQL},
 		{catalogRowsStatement, catalogRowsSQL},
 		{restrictsStatement, restrictsSQL},
 		{blockedStatement, blockedSQL},
@@ -39,7 +41,8 @@ const (
 	// nothing, and is retried.
 	putItemSQL = `
 with t as materialized (
-	select clock_timestamp() <= $8::timestamptz and not exists (select from erasures where user_hash = any($7::uuid[])) as ok),
+	select likectl_keeps(array[$1::smallint], array[$2::bigint], $7::bool)
+		and clock_timestamp() <= $9::timestamptz and not exists (select from erasures where user_hash = any($8::uuid[])) as ok),
 up as (
 	insert into items as i (item_type, item_id, owner_id, level, state, hide_counts)
 	select $1::smallint, $2::bigint, greatest($3::bigint, 0), greatest($4::smallint, 1), greatest($5::smallint, 1), $6::smallint = 1
@@ -100,16 +103,22 @@ const (
 	// private items. User 0 stands for no user.
 	factsSQL = `
 select n, i.owner_id is not null, coalesce(i.owner_id, 0), coalesce(i.level, 0::smallint), coalesce(i.state, 0::smallint),
-	coalesce(i.hide_counts, false),
+	coalesce(i.hide_counts, false),` + tieColumnsSQL + `
+from unnest($1::bigint[], $2::smallint[], $3::bigint[]) with ordinality as k(viewer, t, id, n)
+left join lateral (
+	select owner_id, level, state, hide_counts from items where item_type = k.t and item_id = k.id offset 0) i on true
+where (select likectl_holds($2::smallint[], $3::bigint[], false))`
+	tiesSQL = `
+select n,` + tieColumnsSQL + `
+from (select $1::bigint as viewer, * from unnest($2::smallint[], $3::bigint[], $4::bigint[]) with ordinality as u(t, id, owner_id, n)) k
+cross join lateral (select k.owner_id) i`
+	tieColumnsSQL = `
 	(select count(*) from follows where follower_id = k.viewer and followee_id = coalesce(i.owner_id, 0)) > 0,
 	(select count(*) from item_blocks where item_type = k.t and item_id = k.id and blocked_id = k.viewer)
 	+ (select count(*) from blocks where blocker_id = coalesce(i.owner_id, 0) and blocked_id = k.viewer)
-	+ (select count(*) from blocks where blocker_id = k.viewer and blocked_id = coalesce(i.owner_id, 0)) > 0
-from unnest($1::bigint[], $2::smallint[], $3::bigint[]) with ordinality as k(viewer, t, id, n)
-left join lateral (
-	select owner_id, level, state, hide_counts from items where item_type = k.t and item_id = k.id offset 0) i on true`
+	+ (select count(*) from blocks where blocker_id = k.viewer and blocked_id = coalesce(i.owner_id, 0)) > 0`
 
-	restrictsSQL = "select exists(select from items) or exists(select from item_blocks)"
+	restrictsSQL = "select exists(select from items) or exists(select from item_blocks) or exists(select from likectl_slots where id and catalog_home is not null)"
 
 	blockedSQL = `
 select n,

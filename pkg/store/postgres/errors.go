@@ -11,6 +11,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 // Retry limits for rolled-back transactions and unsent statements.
@@ -90,8 +91,11 @@ func persist(ctx context.Context, again func(error) bool, call func() error) err
 
 // attempt reduces a connection error to its last attempt. The driver lists
 // every address, with and without TLS, which buries the real cause, such as a
-// wrong password.
+// wrong password. It also translates the error of likectl_holds.
 func attempt(err error) error {
+	if pgErr, ok := rolledBack(err); ok && pgErr.Code == elsewhereCode {
+		return tables.ErrElsewhere
+	}
 	var failed *pgconn.ConnectError
 	var all interface {
 		error

@@ -11,9 +11,10 @@ import (
 var _ ids.Store = (*Store)(nil)
 
 const (
-	namesSQL    = `select key_number, digest, name from text_ids where key_number = any($1::bigint[])`
+	namesSQL    = `select key_number, digest, name from text_ids where key_number = any($1::bigint[]) and (select likectl_holds(null, $1::bigint[], $2::bool))`
 	addNamesSQL = `
 insert into text_ids (key_number, digest, name) select * from unnest($1::bigint[], $2::bigint[], $3::text[])
+where (select likectl_keeps(null, $1::bigint[], $4::bool))
 on conflict do nothing returning key_number`
 
 	// With integer users, the id of a user may equal the key of an item.
@@ -26,7 +27,7 @@ func (s *Store) Names(ctx context.Context, keys []int64) (entries []ids.Entry, e
 		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
 			entries, err = pgx.CollectRows(rows, pgx.RowToStructByPos[ids.Entry])
 			return err
-		}, namesSQL, keys)
+		}, namesSQL, keys, s.divided.Load())
 	})
 	return entries, err
 }
@@ -45,7 +46,7 @@ func (s *Store) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry,
 		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
 			inserted, err = pgx.CollectRows(rows, pgx.RowTo[int64])
 			return err
-		}, addNamesSQL, ids.KeysOf(entries), digests, texts)
+		}, addNamesSQL, ids.KeysOf(entries), digests, texts, s.divided.Load())
 	})
 	if err != nil {
 		return nil, s.writeErr("store text ids", err)

@@ -11,20 +11,38 @@ import (
 
 var _ visibility.Relations = (*Store)(nil)
 
-// Level 2 is for followers.
-const itemRelationsSQL = `
+const (
+	itemRelationsSQL = `
 select n - 1, r.id, r.blocked
 from unnest($1::smallint[], $2::bigint[]) with ordinality as k(t, id, n)
-left join lateral (select owner_id, level from items where item_type = k.t and item_id = k.id offset 0) i on true
+left join lateral (select owner_id, level from items where item_type = k.t and item_id = k.id offset 0) i on true` + relatedSQL + `
+where (select likectl_holds($1::smallint[], $2::bigint[], false))`
+	givenRelationsSQL = `
+select n - 1, r.id, r.blocked
+from unnest($1::smallint[], $2::bigint[], $4::bigint[], $5::smallint[]) with ordinality as k(t, id, owner_id, level, n)
+cross join lateral (select k.owner_id, k.level) i` + relatedSQL
+	// Level 2 is for followers.
+	relatedSQL = `
 cross join lateral (
 	select blocked_id, true from item_blocks where item_type = k.t and item_id = k.id
 	union all select blocked_id, true from blocks where blocker_id = i.owner_id
 	union all select blocker_id, true from blocks where blocked_id = i.owner_id
 	union all select follower_id, false from follows where followee_id = i.owner_id and i.level = 2
 	limit $3::bigint) r(id, blocked)`
+)
 
 // Relations implements [visibility.Relations] with one statement.
 func (s *Store) Relations(ctx context.Context, items []likes.Item, limit int) (all []visibility.Relation, err error) {
+	return s.relations(ctx, itemRelationsSQL, items, limit)
+}
+
+// RelationsOf is like Relations for items whose facts may come from other databases.
+func (s *Store) RelationsOf(ctx context.Context, items []likes.Item, facts []visibility.Facts, limit int) ([]visibility.Relation, error) {
+	return s.relations(ctx, givenRelationsSQL, items, limit,
+		columnOf(facts, func(f visibility.Facts) int64 { return int64(f.Owner) }), columnOf(facts, func(f visibility.Facts) int16 { return int16(f.Level) }))
+}
+
+func (s *Store) relations(ctx context.Context, query string, items []likes.Item, more ...any) (all []visibility.Relation, err error) {
 	types, keys := make([]int16, len(items)), make([]int64, len(items))
 	for i, item := range items {
 		types[i], keys[i] = int16(item.Type), int64(item.ID)
@@ -33,7 +51,7 @@ func (s *Store) Relations(ctx context.Context, items []likes.Item, limit int) (a
 		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
 			all, err = pgx.CollectRows(rows, pgx.RowToStructByPos[visibility.Relation])
 			return err
-		}, itemRelationsSQL, types, keys, limit)
+		}, query, append([]any{types, keys}, more...)...)
 	})
 	return all, err
 }

@@ -13,8 +13,8 @@ var _ visibility.Lister = (*Store)(nil)
 
 // Level 1 is public and state 1 live.
 const restrictedSQL = `
-with users as materialized (select blocker_id as id from blocks union select blocked_id from blocks)
-select 'item', item_type, item_id from items where level <> 1 or state <> 1 or hide_counts
+with users as materialized (select blocker_id as id from blocks union select blocked_id from blocks union select unnest($2::bigint[]))
+select 'item', item_type, item_id from items where (level <> 1 or state <> 1 or hide_counts) and (select $3::bool or likectl_holds(null, null, false))
 union all select distinct 'item', item_type, item_id from item_blocks
 union all select 'user', 0::smallint, id from users
 union all select 'owned', item_type, item_id from users join items on owner_id = id and owner_id > 0
@@ -22,6 +22,15 @@ limit $1::bigint`
 
 // Restricted implements [visibility.Lister] with one statement.
 func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Restricted, err error) {
+	return s.restricted(ctx, nil, false, limit)
+}
+
+// RestrictedPart is like Restricted for a database that has some of the items. users have blocks in another database.
+func (s *Store) RestrictedPart(ctx context.Context, users []likes.UserID, limit int) (*visibility.Restricted, error) {
+	return s.restricted(ctx, users, true, limit)
+}
+
+func (s *Store) restricted(ctx context.Context, users []likes.UserID, part bool, limit int) (list *visibility.Restricted, err error) {
 	err = s.ask(ctx, "list what is restricted", func(ctx context.Context) error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) error {
 			list = &visibility.Restricted{}
@@ -42,7 +51,7 @@ func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Res
 				list = nil
 			}
 			return err
-		}, restrictedSQL, limit+1)
+		}, restrictedSQL, limit+1, columnOf(users, func(u likes.UserID) int64 { return int64(u) }), part)
 	})
 	return list, err
 }

@@ -37,7 +37,7 @@ select o, e from likectl_place($1::smallint, $2::bigint, $3::bytea, $4::bytea, $
 	$8::smallint[], $9::bigint[], $10::bool[], $11::bigint)`
 
 	lockMoveSQL = `
-begin isolation level read committed; set local idle_in_transaction_session_timeout = 0;
+set local idle_in_transaction_session_timeout = 0;
 select pg_try_advisory_xact_lock(hashtextextended('likectl_move', 0))`
 	putMoveSQL = "insert into likectl_move (record) values ($1::jsonb) on conflict (id) do update set record = excluded.record"
 )
@@ -115,25 +115,34 @@ func (s *Store) PlaceSlots(ctx context.Context, p store.Placing) (placed store.P
 	}
 }
 
-// LockMove implements [store.SlotMover] by a transaction that stays open on a connection of
-// its own. It holds no snapshot, so it does not hold up vacuum.
-func (s *Store) LockMove(ctx context.Context) (release func(), err error) {
+// hold runs statements in a transaction that stays open on a connection of its own until end is called. It holds no
+// snapshot, so it does not hold up vacuum. end fails if the transaction had already ended.
+func (s *Store) hold(ctx context.Context, sql string) (row []string, end func() error, err error) {
 	conn, err := s.pool.driver.Acquire(ctx)
 	if err != nil {
-		return nil, s.readErr("lock the move of slots", &unsentError{err})
+		return nil, nil, &unsentError{err}
 	}
 	own := conn.Hijack()
-	release = func() {
+	end = func() error {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
 		defer cancel()
-		_, _ = own.Exec(ctx, "rollback") // on failure, closing the session releases the lock
+		_, err := own.Exec(ctx, "rollback") // on failure, closing the session releases its locks
 		_ = own.Close(ctx)
+		return err
 	}
-	locked, err := texts(ctx, own.PgConn(), lockMoveSQL)
+	if row, err = texts(ctx, own.PgConn(), "begin isolation level read committed; "+sql); err != nil {
+		_ = end()
+	}
+	return row, end, err
+}
+
+// LockMove implements [store.SlotMover].
+func (s *Store) LockMove(ctx context.Context) (release func(), err error) {
+	locked, end, err := s.hold(ctx, lockMoveSQL)
 	if err != nil {
-		release()
 		return nil, s.readErr("lock the move of slots", err)
 	}
+	release = func() { _ = end() }
 	if locked[0] != "t" {
 		release()
 		return nil, likes.Errorf(likes.ErrOverloaded, "slots are being moved by somebody else (a session of %s has the lock likectl_move); nothing was changed", s.place)

@@ -39,6 +39,7 @@ type Store struct {
 	params  sync.Pool     // of *params
 	log     *slog.Logger
 
+	divided   atomic.Bool  // see RequireLayout
 	probeRow  atomic.Bool  // see probeRowSQL
 	hintsFrom atomic.Int64 // see hinted
 

@@ -220,28 +220,32 @@ func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...
 				return err
 			}
 		}
-		var all pgx.Batch
-		all.Queue("select set_config('" + copierSetting + "', 'on', true)")
-		for _, b := range batches {
-			if len(b.Delete) > 0 {
-				query, args := deleteSQL(b.Table, b.Delete)
-				all.Queue(query, args...)
-			}
-			replace := "nothing"
-			if rest := b.Table.Columns[b.Table.Keys:]; len(rest) > 0 {
-				replace = fmt.Sprintf("update set (%s) = row(%s)", tables.Names("", rest), tables.Names("excluded.", rest))
-			}
-			if len(b.Put) > 0 {
-				query, args := upsertSQL(b.Table, b.Put, replace)
-				all.Queue(query, args...)
-			}
-			if b.Table == tables.Outbox {
-				all.Queue(skipCopiedIDsSQL)
-			}
-		}
-		return tx.SendBatch(ctx, &all).Close()
+		return writeBatches(ctx, tx, batches)
 	})
 	return written, err
+}
+
+func writeBatches(ctx context.Context, tx pgx.Tx, batches []tables.Batch) error {
+	var all pgx.Batch
+	all.Queue("select set_config('" + copierSetting + "', 'on', true)")
+	for _, b := range batches {
+		if len(b.Delete) > 0 {
+			query, args := deleteSQL(b.Table, b.Delete)
+			all.Queue(query, args...)
+		}
+		replace := "nothing"
+		if rest := b.Table.Columns[b.Table.Keys:]; len(rest) > 0 {
+			replace = fmt.Sprintf("update set (%s) = row(%s)", tables.Names("", rest), tables.Names("excluded.", rest))
+		}
+		if len(b.Put) > 0 {
+			query, args := upsertSQL(b.Table, b.Put, replace)
+			all.Queue(query, args...)
+		}
+		if b.Table == tables.Outbox {
+			all.Queue(skipCopiedIDsSQL)
+		}
+	}
+	return tx.SendBatch(ctx, &all).Close()
 }
 
 func upsertSQL(t *tables.Table, rows []tables.Row, onConflict string) (string, []any) {

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -15,12 +16,21 @@ type Databases struct {
 }
 
 // Put writes each row to the databases in which it belongs. It may be repeated.
-func (d Databases) Put(ctx context.Context, t *Table, rows []Row) error {
+func (d Databases) Put(ctx context.Context, t *Table, rows []Row) (err error) {
+	var layout Layout
+	spreadable := slices.Contains(Spreadable(), t)
+	if spreadable {
+		if layout, err = settledLayout(ctx, d.Stores); err != nil {
+			return err
+		}
+	}
 	parts := make([][]Row, len(d.Stores))
 	for _, r := range rows {
 		n := 0
 		if t.Home == BySlot {
 			n = d.Slots.Cluster(t.ItemOf(r))
+		} else if spreadable {
+			n = layout.Of(t, r)
 		}
 		parts[n] = append(parts[n], r)
 		for n := 1; t.Home == Everywhere && n < len(parts); n++ {
@@ -42,25 +52,59 @@ func (d Databases) Put(ctx context.Context, t *Table, rows []Row) error {
 type Snapshot struct {
 	Readers []Reader
 	slots   shard.Map
+	layout  Layout
 }
 
-// Snapshot calls f with a snapshot of each database. The first database's is taken last, so that it has the names and
-// the visibility of everything that the others refer to.
+// Snapshot calls f with a snapshot of each database. Together they have the name and the visibility of everything
+// that they refer to: the first database's is taken last, and the others store no items or text ids until then.
 func (d Databases) Snapshot(ctx context.Context, f func(Snapshot) error) error {
-	last := len(d.Stores) - 1
-	if last < 0 {
-		return f(Snapshot{slots: d.Slots})
+	layout, err := settledLayout(ctx, d.Stores)
+	if err != nil {
+		return err
 	}
-	return d.Stores[last].Snapshot(ctx, func(r Reader) error {
-		return Databases{d.Stores[:last], d.Slots}.Snapshot(ctx, func(s Snapshot) error {
-			return f(Snapshot{append(s.Readers, r), s.slots})
-		})
+	var paused []func() error
+	resume := func() (err error) {
+		for ; len(paused) > 0; paused = paused[1:] {
+			err = cmp.Or(err, paused[0]())
+		}
+		return err
+	}
+	defer func() { _ = resume() }() // only needed after another error
+	for n, db := range d.Stores {
+		if part, ok := db.(LayoutStore); ok && n > 0 && layout.Divided() {
+			end, err := part.PauseWrites(ctx)
+			if err != nil {
+				return err
+			}
+			paused = append(paused, end)
+		}
+	}
+	return snapshots(ctx, d.Stores, func(all []Reader) error {
+		if err := resume(); err != nil {
+			return err
+		}
+		if now, err := settledLayout(ctx, all); err != nil || now != layout {
+			return cmp.Or(err, errMoving)
+		}
+		return f(Snapshot{all, d.Slots, layout})
+	})
+}
+
+// snapshots opens a snapshot of each store, from the last to the first.
+func snapshots(ctx context.Context, stores []Store, f func([]Reader) error) error {
+	last := len(stores) - 1
+	if last < 0 {
+		return f(nil)
+	}
+	return stores[last].Snapshot(ctx, func(r Reader) error {
+		return snapshots(ctx, stores[:last], func(all []Reader) error { return f(append(all, r)) })
 	})
 }
 
 // Walk calls f with every page of a table, from whichever databases have it. It leaves out counts derived from edges,
 // and rows of slots that a database no longer owns.
 func (s Snapshot) Walk(ctx context.Context, t *Table, f func([]Row) error) error {
+	spread := s.layout.Divided() && slices.Contains(Spreadable(), t)
 	for n, db := range s.Readers {
 		err := Walk(ctx, db, t, func(rows []Row) error {
 			if t == Erasures {
@@ -69,10 +113,10 @@ func (s Snapshot) Walk(ctx context.Context, t *Table, f func([]Row) error) error
 				}
 			}
 			return f(slices.DeleteFunc(rows, func(r Row) bool {
-				return t.Home == BySlot && s.slots.Cluster(t.ItemOf(r)) != n || t == Counters && !CountOf(r).Counter.IsTally()
+				return spread && s.layout.Of(t, r) != n || t.Home == BySlot && s.slots.Cluster(t.ItemOf(r)) != n || t == Counters && !CountOf(r).Counter.IsTally()
 			}))
 		})
-		if err != nil || t.Home != BySlot {
+		if err != nil || t.Home != BySlot && !spread {
 			return err
 		}
 	}

@@ -46,7 +46,7 @@ type Home uint8
 
 // The possible locations of a table's rows.
 const (
-	First      Home = iota // the first database
+	First      Home = iota // the first database, but see [Spreadable]
 	Everywhere             // each database has every row
 	BySlot                 // the database of the item in the columns item_type and item_id
 )

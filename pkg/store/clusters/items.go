@@ -1,0 +1,226 @@
+package clusters
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/visibility"
+)
+
+// catalogPart is a database that can have a part of the items. Its reads take the values that a single
+// database would join.
+type catalogPart interface {
+	RequireLayout()
+	TiesTo(ctx context.Context, viewer likes.UserID, items []likes.Item, facts []visibility.Facts) error
+	RelationsOf(ctx context.Context, items []likes.Item, facts []visibility.Facts, limit int) ([]visibility.Relation, error)
+	RestrictedPart(ctx context.Context, users []likes.UserID, limit int) (*visibility.Restricted, error)
+}
+
+// as returns an interface of the SQL stores that [DB] does not require.
+func as[T any](db DB) T { return any(db).(T) } //nolint:forcetypeassert // see above
+
+// PutItem implements [store.Catalog] in the item's database.
+func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility.Item, changed bool, err error) {
+	err = s.byHome(ctx, 1, func(int) likes.Item { return c.Item }, false, func(ctx context.Context, p part) (err error) {
+		now, changed, err = s.dbs[p.cluster].PutItem(ctx, c)
+		return err
+	})
+	return now, changed, err
+}
+
+// WriteCatalog implements [bulk.Writer] with one transaction per database. Partial success is ErrUncertain.
+func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
+	if b.Table != bulk.Items {
+		return as[bulk.Writer](s.dbs[0]).WriteCatalog(ctx, b)
+	}
+	if _, err := b.Fold(); err != nil {
+		return bulk.Result{}, err
+	}
+	var mu sync.Mutex
+	sum, divided := bulk.Result{Erased: []int{}}, false
+	err := s.byHome(ctx, len(b.Rows), func(i int) likes.Item { return b.Rows[i].Item }, false, func(ctx context.Context, p part) error {
+		result, err := as[bulk.Writer](s.dbs[p.cluster]).WriteCatalog(ctx, bulk.Batch{Table: b.Table, Rows: pick(p, b.Rows)})
+		mu.Lock()
+		defer mu.Unlock()
+		sum.Changed, divided = sum.Changed+result.Changed, divided || len(p.at) < len(b.Rows)
+		for _, i := range result.Erased {
+			sum.Erased = append(sum.Erased, p.at[i])
+		}
+		return err
+	})
+	if err != nil && divided {
+		return bulk.Result{}, likes.Errorf(likes.ErrUncertain, "some of the items may have been stored; repeating is safe: %s", err.Error())
+	}
+	slices.Sort(sum.Erased)
+	return sum, err
+}
+
+// CatalogRows implements [visibility.RowSource] with at most one statement per database.
+func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items []visibility.Item, ties []visibility.Tie, err error) {
+	each, needsTies := make([][]visibility.Item, len(s.dbs)), len(q.BlocksOf)+len(q.FollowsOf) > 0
+	err = s.byHome(ctx, len(q.Items), func(i int) likes.Item { return q.Items[i] }, needsTies, func(ctx context.Context, p part) error {
+		own := visibility.RowQuery{Items: pick(p, q.Items), Limit: q.Limit}
+		if p.cluster == 0 {
+			own.BlocksOf, own.FollowsOf = q.BlocksOf, q.FollowsOf
+		}
+		some, found, err := as[visibility.RowSource](s.dbs[p.cluster]).CatalogRows(ctx, own)
+		if err != nil {
+			return err
+		}
+		if each[p.cluster] = append(each[p.cluster], some...); p.cluster == 0 {
+			ties = found
+		}
+		return nil
+	})
+	return slices.Concat(each...), ties, err
+}
+
+// joined runs whole while the first database has all items. Otherwise it reads the items' settings into facts, and
+// runs divided.
+func (s *Store) joined(ctx context.Context, items []likes.Item, facts []visibility.Facts, whole func(context.Context) error, divided func(first catalogPart) error) error {
+	var isDivided bool
+	err := s.routed(ctx, func(l *tables.Layout) error {
+		if isDivided = l.Divided(); isDivided {
+			return nil
+		}
+		return s.in(ctx, 0, whole)
+	})
+	if !isDivided {
+		return err
+	}
+	rows, _, err := s.CatalogRows(ctx, visibility.RowQuery{Items: items})
+	if err != nil {
+		return err
+	}
+	known := make(map[likes.Item]visibility.Facts, len(rows))
+	for _, r := range rows {
+		known[r.Item] = visibility.Facts{Known: true, Owner: r.Owner, Level: r.Level, State: r.State, HideCounts: r.HideCounts}
+	}
+	for i, item := range items {
+		facts[i] = known[item]
+	}
+	return divided(as[catalogPart](s.dbs[0]))
+}
+
+// Facts implements [store.Catalog]. If the items are divided, their blocks and follows are read after them.
+func (s *Store) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []visibility.Facts) error {
+	if err := store.CheckFacts(viewer, items); err != nil {
+		return err
+	}
+	return s.joined(ctx, items, out,
+		func(ctx context.Context) error { return s.dbs[0].Facts(ctx, viewer, items, out) },
+		func(first catalogPart) error { return first.TiesTo(ctx, viewer, items, out) })
+}
+
+// Relations implements [visibility.Relations] as Facts does.
+func (s *Store) Relations(ctx context.Context, items []likes.Item, limit int) (all []visibility.Relation, err error) {
+	facts := make([]visibility.Facts, len(items))
+	err = s.joined(ctx, items, facts, func(ctx context.Context) (err error) {
+		all, err = as[visibility.Relations](s.dbs[0]).Relations(ctx, items, limit)
+		return err
+	}, func(first catalogPart) (err error) {
+		all, err = first.RelationsOf(ctx, items, facts, limit)
+		return err
+	})
+	return all, err
+}
+
+// Restricts implements [store.Catalog]. If the items are divided, it assumes that there are some.
+func (s *Store) Restricts(ctx context.Context) (bool, error) {
+	if s.layout.Load().Divided() {
+		return true, nil
+	}
+	return s.dbs[0].Restricts(ctx)
+}
+
+// Restricted implements [visibility.Lister]. The copies that a move makes can only add to the list.
+func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Restricted, err error) {
+	first, ok := s.dbs[0].(visibility.Lister)
+	if !ok {
+		return nil, nil //nolint:nilnil // there is no list
+	}
+	err = s.routed(ctx, func(l *tables.Layout) error {
+		if !l.Divided() {
+			return s.in(ctx, 0, func(ctx context.Context) (err error) { list, err = first.Restricted(ctx, limit); return err })
+		}
+		list = new(visibility.Restricted)
+		return s.inEach(ctx, l, func(ctx context.Context, c int) error {
+			if list == nil {
+				return nil
+			}
+			more, err := as[catalogPart](s.dbs[c]).RestrictedPart(ctx, list.Users, limit-len(list.Items)-len(list.Owned))
+			if more != nil {
+				more.Items, more.Owned = append(list.Items, more.Items...), append(list.Owned, more.Owned...) //nolint:gocritic // more replaces list
+			}
+			list = more
+			return err
+		})
+	})
+	return list, err
+}
+
+// Owned implements [store.Owner].
+func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item, limit int) ([]visibility.Item, error) {
+	return scanHomes(ctx, s, limit,
+		func(l *tables.Layout, i visibility.Item) int { return l.Home.Cluster(i.Item) },
+		func(a, b visibility.Item) int { return store.Key{Item: a.Item}.Compare(store.Key{Item: b.Item}) },
+		func(ctx context.Context, c int, last *visibility.Item) ([]visibility.Item, error) {
+			return s.dbs[c].Owned(ctx, owner, cmp.Or(last, &visibility.Item{Item: after}).Item, limit)
+		})
+}
+
+// Names implements [ids.Store].
+func (s *Store) Names(ctx context.Context, keys []int64) ([]ids.Entry, error) {
+	return s.names(ctx, keys, func(ctx context.Context, db ids.Store, p part) ([]ids.Entry, error) {
+		return db.Names(ctx, pick(p, keys))
+	})
+}
+
+// AddNames implements [ids.Store]. A key has one database at a time, so it is given only once.
+func (s *Store) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry, error) {
+	return s.names(ctx, ids.KeysOf(entries), func(ctx context.Context, db ids.Store, p part) ([]ids.Entry, error) {
+		return db.AddNames(ctx, pick(p, entries))
+	})
+}
+
+func (s *Store) names(ctx context.Context, keys []int64, ask func(context.Context, ids.Store, part) ([]ids.Entry, error)) ([]ids.Entry, error) {
+	each := make([][]ids.Entry, len(s.dbs))
+	err := s.byHome(ctx, len(keys), func(i int) likes.Item { return tables.NameItem(keys[i]) }, false, func(ctx context.Context, p part) error {
+		found, err := ask(ctx, as[ids.Store](s.dbs[p.cluster]), p)
+		if err == nil {
+			each[p.cluster] = append(each[p.cluster], found...)
+		}
+		return err
+	})
+	return slices.Concat(each...), err
+}
+
+// SpreadRows returns a reader of the [tables.Spreadable] tables in all databases.
+func (s *Store) SpreadRows() tables.Reader { return spreadRows{s} }
+
+type spreadRows struct{ *Store }
+
+func (s spreadRows) tables(c int) tables.Store {
+	return as[interface{ Tables() tables.Store }](s.dbs[c]).Tables()
+}
+
+func (s spreadRows) Scan(ctx context.Context, t *tables.Table, after *tables.Row, limit int) ([]tables.Row, error) {
+	return scanHomes(ctx, s.Store, limit, func(l *tables.Layout, r tables.Row) int { return l.Of(t, r) }, t.Compare,
+		func(ctx context.Context, c int, last *tables.Row) ([]tables.Row, error) {
+			return s.tables(c).Scan(ctx, t, cmp.Or(last, after), limit)
+		})
+}
+
+func (s spreadRows) Get(ctx context.Context, t *tables.Table, keys []tables.Row) ([]tables.Row, error) {
+	return scanHomes(ctx, s.Store, len(keys)+1, func(l *tables.Layout, r tables.Row) int { return l.Of(t, r) }, t.Compare,
+		func(ctx context.Context, c int, _ *tables.Row) ([]tables.Row, error) {
+			return s.tables(c).Get(ctx, t, keys)
+		})
+}

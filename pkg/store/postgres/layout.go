@@ -1,0 +1,101 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
+)
+
+var _ tables.LayoutStore = tableStore{}
+
+// elsewhereCode is the SQLSTATE that likectl_holds raises.
+const elsewhereCode = "LK003"
+
+const (
+	layoutSQL = "select catalog_version, catalog_home, catalog_spread, catalog_move, catalog_source from likectl_slots where id"
+	// A change of homes outdates all cached rows, since their later changes are in another database's journal.
+	setLayoutSQL = `
+with outdated as (insert into likectl_journal (buckets) select '{-1}' from likectl_slots where catalog_home is distinct from $2::bytea)
+update likectl_slots set (catalog_version, catalog_home, catalog_spread, catalog_move, catalog_source) =
+	($1::bigint, $2::bytea, $3::bool, $4::bigint, $5::smallint)`
+
+	// Writers share this lock: see likectl_keeps. The timeout frees it if its holder hangs.
+	pauseWritesSQL = "set local idle_in_transaction_session_timeout = '3s'; select pg_advisory_xact_lock(hashtextextended('likectl_catalog', 0))"
+)
+
+// RequireLayout makes the store refuse items and text ids unless its layout gives them to it. Call it for every
+// database but the first, so that one which was replaced by an empty one does not report private items as unknown.
+func (s *Store) RequireLayout() { s.divided.Store(true) }
+
+func readLayout(ctx context.Context, tx pgx.Tx, lock string) (l tables.Layout, err error) {
+	var home []byte
+	_, err = noRow(tx.QueryRow(ctx, layoutSQL+lock).Scan(&l.Version, &home, &l.Spread, &l.Move, &l.Source))
+	copy(l.Home[:], home)
+	return l, err
+}
+
+func (r tableReader) Layout(ctx context.Context) (l tables.Layout, err error) {
+	err = r.read(ctx, "read the layout of items", func(tx pgx.Tx) (err error) { l, err = readLayout(ctx, tx, ""); return err })
+	return l, err
+}
+
+func (ts tableStore) otherLayout(has, want int64) error {
+	return &refusedError{likes.Errorf(likes.ErrFenced, "%s has version %d of the layout of items instead of %d; nothing is lost; repeat the command", ts.s.place, has, want)}
+}
+
+func (ts tableStore) SetLayout(ctx context.Context, was int64, l tables.Layout) error {
+	return ts.locking(ctx, fmt.Sprintf("store version %d of the layout of items", l.Version), func(tx pgx.Tx) error {
+		switch has, err := readLayout(ctx, tx, " for update"); {
+		case err != nil || has == l:
+			return err
+		case has.Version != was:
+			return ts.otherLayout(has.Version, was)
+		}
+		if _, err := tx.Exec(ctx, eraseLockSQL+"; "+pauseWritesSQL); err != nil {
+			return err
+		}
+		const erasingSQL = "select cluster = $1::smallint and exists (select from erasures where finished_at is null) from likectl_slots"
+		var erasing bool
+		if err := tx.QueryRow(ctx, erasingSQL, l.Source).Scan(&erasing); err != nil {
+			return err
+		}
+		if erasing && l.HandingOver() {
+			return &refusedError{likes.Errorf(likes.ErrNotYet, "an erasure or merge of a user is not finished; let it end, or run `likectl erase resume`")}
+		}
+		var home []byte
+		if l.Divided() {
+			home = l.Home[:]
+		}
+		_, err := tx.Exec(ctx, setLayoutSQL, l.Version, home, l.Spread, l.Move, l.Source)
+		return err
+	})
+}
+
+func (ts tableStore) WriteAt(ctx context.Context, version int64, batches ...tables.Batch) error {
+	return ts.s.transact(ctx, "write moved rows", func(tx pgx.Tx) error {
+		if has, err := readLayout(ctx, tx, " for share"); err != nil {
+			return err
+		} else if has.Version != version {
+			return ts.otherLayout(has.Version, version)
+		}
+		return writeBatches(ctx, tx, batches)
+	})
+}
+
+func (ts tableStore) PauseWrites(ctx context.Context) (resume func() error, err error) {
+	const what = "pause the writes of items and text ids"
+	_, end, err := ts.s.hold(ctx, pauseWritesSQL)
+	if err != nil {
+		return nil, ts.s.readErr(what, err)
+	}
+	return func() error {
+		if err := end(); err != nil {
+			return ts.s.readErr(what, err)
+		}
+		return nil
+	}, nil
+}
