@@ -42,7 +42,7 @@ type suspects map[likes.Edge][2]likes.Clock
 // that the serving end lacks, since the others have been compared by then.
 func (m *Relayed) comparing(j *Job, e End, repair bool) ranges.Work {
 	found := suspects{}
-	w := ranges.Edges(fmt.Sprint("edges ", e), m.Ends[e], min(scanPage, j.Record.MaxRate), func(ctx context.Context, rs []store.SlotEdge) error {
+	w := m.scanning(j, fmt.Sprint("edges ", e), e, func(ctx context.Context, rs []store.SlotEdge) error {
 		return m.lookup(ctx, e.Other(), rs, func(r store.SlotEdge, has likes.Register) {
 			if !equal(r.Register, has) && (e == j.Record.Serving() || has.Clock == 0) {
 				var clocks [2]likes.Clock

@@ -7,7 +7,8 @@
 // polls the record, has its [Host] open the tiers that the step asks for, and confirms the step.
 // One instance also drives: once all have confirmed, it does the step's work through a [Move] and
 // saves the next step by compare-and-set. All work is idempotent, so any process may die at any
-// time, and two drivers at once do no harm.
+// time, and two drivers at once do no harm. The other instances take a share of the copying,
+// comparing and relaying ([Shared]).
 //
 // # Steps
 //

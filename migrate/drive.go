@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"likectl/migrate/internal/ranges"
 	"likectl/pkg/killpoint"
 	"likectl/pkg/retry"
 )
@@ -26,17 +27,24 @@ type driver struct {
 	r    *Record
 }
 
-// drive does the work of the record's step and runs the feeds, until the context ends.
-func (n *Node) drive(ctx context.Context, r Record) {
-	d := &driver{Node: n, job: &Job{Record: r, reg: n.reg, latest: n.Record, name: n.name, log: n.log, reported: time.Now()}, r: &r}
+// drive does the work of the record's step, or helps with it, and runs the feeds until the context ends.
+func (n *Node) drive(ctx context.Context, r Record, helps bool) {
+	d := &driver{Node: n, job: &Job{Record: r, reg: n.reg, latest: n.Record, team: ranges.Alone, helps: helps, log: n.log, reported: time.Now()}, r: &r}
 	d.persist(ctx, func() (err error) { d.move, err = n.host.Move(r); return err })
-	if d.move == nil {
+	shared, ok := d.move.(Shared)
+	if ok {
+		d.job.team = func() ranges.Team { return *n.team.Load() }
+	} else if d.move == nil || helps {
 		return
 	}
 	var feeds sync.WaitGroup
 	defer feeds.Wait()
 	if r.BothOpen() {
 		feeds.Go(func() { d.persist(ctx, func() error { return d.move.Feed(ctx, d.job) }) })
+	}
+	if helps {
+		d.persist(ctx, func() error { return d.help(ctx, shared) })
+		return
 	}
 	d.persist(ctx, func() error { return d.step(ctx) })
 	n.Wake()
@@ -49,6 +57,9 @@ func (d *driver) persist(ctx context.Context, work func() error) {
 		err := work()
 		if err == nil || ctx.Err() != nil || errors.Is(err, errOvertaken) {
 			return
+		}
+		if d.job.helps {
+			err = fmt.Errorf("instance %s: %w", d.name, err)
 		}
 		if err.Error() != said {
 			said = err.Error()

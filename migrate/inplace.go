@@ -1,15 +1,11 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
-	"likectl/migrate/internal/ranges"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
 )
 
 // Log is a tier's log together with the databases that apply it.
@@ -33,6 +29,9 @@ type InPlace struct {
 
 // Prepare implements [Move].
 func (m InPlace) Prepare(ctx context.Context, _ *Job) error { return m.Allow(ctx) }
+
+// Help implements [Shared]. There is nothing to copy.
+func (InPlace) Help(context.Context, *Job) error { return nil }
 
 // Drain implements [Move].
 func (m InPlace) Drain(ctx context.Context, j *Job, from End) error {
@@ -60,38 +59,6 @@ func AwaitApplied(ctx context.Context, j *Job, log Log) error {
 		}
 		return fmt.Sprintf("records of the log still to apply: %d", left), err
 	})
-}
-
-// auditPage is how many counts are compared at a time.
-const auditPage = 500
-
-// VerifyCounts compares every count of a store with its edges, and with v.Repair corrects it.
-func VerifyCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification) error {
-	total, err := a.Estimate(ctx)
-	if err != nil {
-		return err
-	}
-	j.Begin(ctx, "comparing counts with their edges", 0, total)
-	v.audits++
-	return j.Compare(ctx, v, ranges.Keyed(fmt.Sprint("counts ", v.audits), 1, func(ctx context.Context, _ int, after *tables.Row, t *ranges.Totals) (next *tables.Row, err error) {
-		page, err := a.Audit(ctx, tables.CountOf(*cmp.Or(after, &tables.Row{})).Key, auditPage)
-		if err != nil {
-			return nil, err
-		}
-		for _, d := range page.Drifts {
-			if v.Repair {
-				if _, err := a.Repair(ctx, d.Key); err != nil {
-					return nil, err
-				}
-			}
-			t.Found(v.Repair, "%s: the count is %d, but there are %d edges (%s)", Describe(likes.Edge{Counter: d.Counter, Item: d.Item}),
-				d.Stored, d.Edges, reconcile.Found{Drift: d}.Cause())
-		}
-		if t.Rows += int64(page.Checked); page.Next != (store.Key{}) {
-			next = new(tables.CountRow(store.Counted{Key: page.Next}))
-		}
-		return next, nil
-	}))
 }
 
 // Describe names an edge's counter and item. The user is left out: the record outlives erasures.

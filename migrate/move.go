@@ -66,9 +66,9 @@ type Job struct {
 
 	reg    Registry
 	latest func() *Record
-	name   string // of this instance
+	team   func() ranges.Team
 	log    *slog.Logger
-	quiet  bool // another instance reports the progress
+	helps  bool // another instance drives, and reports the progress
 
 	mu        sync.Mutex
 	pacer     *pace.Pacer
@@ -83,27 +83,34 @@ type Job struct {
 
 // change updates the record, unless its step or the operator's orders have changed.
 func (j *Job) change(ctx context.Context, f func(*Record)) error {
-	err := update(ctx, j.reg, func(r *Record) error {
+	return j.tryChange(ctx, func(r *Record) error { f(r); return nil })
+}
+
+func (j *Job) tryChange(ctx context.Context, f func(*Record) error) error {
+	return update(ctx, j.reg, func(r *Record) error {
 		if r.Sequence != j.Record.Sequence || r.Orders != j.Record.Orders {
 			return errOvertaken
 		}
-		f(r)
-		return nil
+		return f(r)
 	})
-	return err
 }
 
 // Save stores a checkpoint, which lasts until the move ends.
 func (j *Job) Save(ctx context.Context, name string, value any) error {
-	text, err := json.Marshal(value)
-	if err != nil {
-		return err
-	}
-	return j.change(ctx, func(r *Record) {
+	return j.Update(ctx, name, func(json.RawMessage) (any, error) { return value, nil })
+}
+
+// Update atomically replaces a checkpoint that several instances write. It may call change more than once.
+func (j *Job) Update(ctx context.Context, name string, change func(json.RawMessage) (any, error)) error {
+	return j.tryChange(ctx, func(r *Record) error {
 		if r.Checkpoints == nil {
 			r.Checkpoints = make(map[string]json.RawMessage)
 		}
-		r.Checkpoints[name] = text
+		value, err := change(r.Checkpoints[name])
+		if err == nil {
+			r.Checkpoints[name], err = json.Marshal(value)
+		}
+		return err
 	})
 }
 
@@ -127,12 +134,14 @@ func (j *Job) Begin(ctx context.Context, work string, done, total int64) {
 
 // Pace counts n rows as done. It then waits as long as the rate limit demands or the migration
 // is paused.
-func (j *Job) Pace(ctx context.Context, n int) error {
+func (j *Job) Pace(ctx context.Context, n int) error { return j.pace(ctx, n, n) }
+
+func (j *Job) pace(ctx context.Context, done, charged int) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.progress.Done += int64(n)
+	j.progress.Done += int64(done)
 	began := time.Now()
-	if err := j.pacer.Wait(ctx, n); err != nil {
+	if err := j.pacer.Wait(ctx, charged); err != nil {
 		return err
 	}
 	j.throttled = j.throttled || time.Since(began) > time.Millisecond
@@ -191,7 +200,7 @@ func (j *Job) save(ctx context.Context, waiting string) {
 		p.Rate = float64(p.Done-j.from) / max(time.Since(j.since).Seconds(), 0.001)
 	}
 	j.reported, j.throttled = time.Now(), false
-	if !j.quiet && p != j.latest().Progress {
+	if !j.helps && p != j.latest().Progress {
 		_ = j.change(ctx, func(r *Record) { r.Progress = p }) // only for display
 	}
 }
@@ -199,7 +208,7 @@ func (j *Job) save(ctx context.Context, waiting string) {
 // Runner returns a runner that is paced by the job and keeps its checkpoints in the record. Call
 // [Job.Begin] first.
 func (j *Job) Runner(prefix string) ranges.Runner {
-	return ranges.Runner{Checkpoints: j, Prefix: prefix, Pace: j.Pace, Resumed: func(rows int64) {
+	return ranges.Runner{Checkpoints: j, Prefix: prefix, Team: j.team, Helps: j.helps, Log: j.log, Pace: j.pace, Resumed: func(rows int64) {
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		j.progress.Done, j.from = j.progress.Done+rows, j.from+rows
@@ -209,9 +218,11 @@ func (j *Job) Runner(prefix string) ranges.Runner {
 // verifyPrefix is the name prefix of checkpoints that are kept until a verification ends.
 const verifyPrefix = "verify "
 
+func verifying(repair bool) string { return fmt.Sprintf("%srepair=%t ", verifyPrefix, repair) }
+
 // Compare runs one part of a verification and adds its results to v.
 func (j *Job) Compare(ctx context.Context, v *Verification, w ranges.Work) error {
-	t, err := j.Runner(fmt.Sprintf("%srepair=%t ", verifyPrefix, v.Repair)).Run(ctx, w)
+	t, err := j.Runner(verifying(v.Repair)).Run(ctx, w)
 	v.add(t)
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/migrate/internal/ranges"
 	"likectl/pkg/killpoint"
 )
 
@@ -47,6 +48,7 @@ type Node struct {
 	log  *slog.Logger
 
 	latest atomic.Pointer[Record]
+	team   atomic.Pointer[ranges.Team]
 	wake   chan struct{}
 	held   atomic.Pointer[func()] // releases the requests that the driver has held
 
@@ -210,18 +212,17 @@ func (n *Node) heartbeat(ctx context.Context) error {
 }
 
 // elect starts or stops the driver. The first eligible instance in name order drives. The others help
-// with a backfill.
+// with a [Shared] move.
 func (n *Node) elect(ctx context.Context, r Record, all []Member) {
-	work, helping := n.drive, false
+	n.team.Store(new(teamOf(n.name, all)))
+	helping := false
 	for _, m := range all {
 		if m.Name == n.name {
 			break
 		}
-		if m.Silent < driverSilence && m.Problem == "" {
-			work, helping = n.help, true
-		}
+		helping = helping || m.works()
 	}
-	if helping && (r.Step != Copying || r.Checkpoints[boundsCheckpoint] == nil) {
+	if helping && !r.BothOpen() {
 		n.resign()
 		return
 	}
@@ -231,7 +232,7 @@ func (n *Node) elect(ctx context.Context, r Record, all []Member) {
 	n.resign()
 	n.driving, n.helping = &r, helping
 	ctx, n.stop = context.WithCancel(ctx)
-	n.driver.Go(func() { work(ctx, r) })
+	n.driver.Go(func() { n.drive(ctx, r, helping) })
 }
 
 // resign stops the driver, if it runs.

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -62,7 +63,7 @@ const (
 	checkpointEvery = time.Second
 	// scanPage is how many registers are read at a time.
 	scanPage = 1000
-	// maxBacklog is how far the backfill may get ahead of the target's aggregators.
+	// maxBacklog is how far each instance's backfill may get ahead of the target's aggregators.
 	maxBacklog = 20_000
 )
 
@@ -93,53 +94,68 @@ func (m *Relayed) Copy(ctx context.Context, j *Job) (err error) {
 			return err
 		}
 	}
-	if err := m.backfill(ctx, j); err != nil {
+	if err := m.Help(ctx, j); err != nil {
 		return err
 	}
 	return m.Drain(ctx, j, Source)
 }
 
-// backfill appends all registers of the source to the target's log.
-func (m *Relayed) backfill(ctx context.Context, j *Job) error {
+// Help implements [Shared]. It appends all registers of the source to the target's log.
+func (m *Relayed) Help(ctx context.Context, j *Job) error {
 	total, err := m.Ends[Source].Estimate(ctx)
 	if err != nil {
 		return err
 	}
 	j.Begin(ctx, "copying edges", 0, total)
-	bounds, err := m.divide(ctx, j)
-	if err != nil {
+	unchecked := 0
+	_, err = j.Runner("").Run(ctx, m.scanning(j, backfillCheckpoint, Source, func(ctx context.Context, rs []store.SlotEdge) error {
+		err := m.send(ctx, Target, tables.Map(rs, tables.Replay))
+		if unchecked += len(rs); err == nil && unchecked >= maxBacklog/4 {
+			err, unchecked = j.Await(ctx, func() (string, error) { return m.backlog(ctx, j) }), 0
+		}
 		return err
-	}
-	if bounds != nil {
-		return m.copyShare(ctx, j, bounds)
-	}
-	_, err = j.Runner("").Run(ctx, m.copying(j, backfillCheckpoint, m.Ends[Source]))
+	}))
 	return err
 }
 
-// copying returns the work that appends a scan's registers to the target's log.
-func (m *Relayed) copying(j *Job, name string, from tables.EdgeScanner) ranges.Work {
-	unchecked := 0
-	return ranges.Edges(name, from, min(scanPage, j.Record.MaxRate), func(ctx context.Context, rs []store.SlotEdge) error {
-		err := m.send(ctx, Target, tables.Map(rs, tables.Replay))
-		if unchecked += len(rs); err == nil && unchecked >= maxBacklog/4 {
-			err, unchecked = j.Await(ctx, func() (string, error) { return m.backlog(ctx, j.Record.Side(Target)) }), 0
+// Divisible is a [Logged] whose edges can be scanned in ranges.
+type Divisible interface {
+	// EdgeStores returns the registers, or nil and the databases that have the edges instead.
+	EdgeStores() (store.Registers, tables.Databases)
+}
+
+// scanning returns the work that passes every page of an end's edges to f.
+func (m *Relayed) scanning(j *Job, name string, e End, f func(context.Context, []store.SlotEdge) error) ranges.Work {
+	limit := min(scanPage, j.Record.MaxRate)
+	whole := ranges.Edges(name, m.Ends[e], limit, f)
+	end, ok := m.Ends[e].(Divisible)
+	if !ok {
+		return whole
+	}
+	registers, databases := end.EdgeStores()
+	if registers != nil {
+		return ranges.Edges(name, registers, limit, f)
+	}
+	divided := ranges.Rows(databases, tables.Edges, limit, func(ctx context.Context, rows []tables.Row) error { return f(ctx, tables.Map(rows, tables.EdgeOf)) })
+	return ranges.Work{Name: name, Divide: divided.Divide, Page: func(ctx context.Context, r ranges.Range, t *ranges.Totals) ([]byte, error) {
+		if r.Parts == 0 { // an earlier release began the scan
+			return whole.Page(ctx, r, t)
 		}
-		return err
-	})
+		return divided.Page(ctx, r, t)
+	}}
 }
 
 // backlog says why the backfill has to wait for the target; "" if it does not.
-func (m *Relayed) backlog(ctx context.Context, target Side) (string, error) {
+func (m *Relayed) backlog(ctx context.Context, j *Job) (string, error) {
 	ends, err := m.Ends[Target].Ends(ctx)
 	if err != nil {
 		return "", err
 	}
 	left, err := m.Ends[Target].Left(ctx, ends)
-	if left <= maxBacklog {
+	if left <= maxBacklog*int64(j.team().Size) {
 		return "", err
 	}
-	return fmt.Sprintf("slowed by the target, which has %d records to write to %s", left, target.edgeStore()), err
+	return fmt.Sprintf("slowed by the target, which has %d records to write to %s", left, j.Record.Side(Target).edgeStore()), err
 }
 
 func (m *Relayed) send(ctx context.Context, to End, ms []likes.Mutation) error {
@@ -147,26 +163,39 @@ func (m *Relayed) send(ctx context.Context, to End, ms []likes.Mutation) error {
 	return event.AppendTo(ctx, log, layout, ms, mirrored())
 }
 
-// Feed implements [Move].
+var errTeamChanged = errors.New("an instance has come or gone")
+
+// Feed implements [Move]. Each instance relays its share of the partitions. Relaying a record twice does no harm.
 func (m *Relayed) Feed(ctx context.Context, j *Job) error {
+	for {
+		if err := m.relay(ctx, j, j.team()); !errors.Is(err, errTeamChanged) {
+			return err
+		}
+	}
+}
+
+func (m *Relayed) relay(ctx context.Context, j *Job, team ranges.Team) error {
 	var from [2][]int64
 	for pause := time.Duration(0); from[Source] == nil; pause = activePoll { // until Copy has begun
 		if err := errors.Join(retry.Sleep(ctx, pause), j.Load(ctx, relayCheckpoint, &from)); err != nil {
 			return err
 		}
 	}
-	m.mu.Lock()
-	m.relayed = [2][]int64{slices.Clone(from[Source]), slices.Clone(from[Target])}
-	m.mu.Unlock()
+	m.merge(from)
 	g, ctx := errgroup.WithContext(ctx)
 	for _, e := range []End{Source, Target} {
 		batches := make(chan batch, len(from[e]))
 		for p, offset := range from[e] {
-			g.Go(func() error { return m.read(ctx, e, p, offset, batches) })
+			if team.Takes(p) {
+				g.Go(func() error { return m.read(ctx, e, p, offset, batches) })
+			}
 		}
-		g.Go(func() error { return m.forward(ctx, e, batches) })
+		g.Go(func() error { return m.forward(ctx, j, e, batches) })
 	}
-	g.Go(func() error { return m.checkpoint(ctx, j, from) })
+	g.Go(func() error { return m.checkpoint(ctx, j, team) })
+	if !j.helps {
+		g.Go(func() error { return m.showLag(ctx, j) })
+	}
 	return g.Wait()
 }
 
@@ -213,7 +242,13 @@ func (m *Relayed) read(ctx context.Context, e End, partition int, from int64, ou
 }
 
 // forward appends whatever the readers have gathered to the other log.
-func (m *Relayed) forward(ctx context.Context, from End, batches <-chan batch) error {
+func (m *Relayed) forward(ctx context.Context, j *Job, from End, batches <-chan batch) error {
+	sent := 0
+	defer func() {
+		if sent > 0 {
+			j.log.Info("this instance's share", "work", relayCheckpoint, "rows", sent)
+		}
+	}()
 	for {
 		var all []batch
 		select {
@@ -232,33 +267,61 @@ func (m *Relayed) forward(ctx context.Context, from End, batches <-chan batch) e
 		if err := m.send(ctx, from.Other(), ms); err != nil {
 			return err
 		}
+		sent += len(ms)
 		m.mu.Lock()
 		for _, b := range all {
-			m.relayed[from][b.partition] = b.next
+			m.relayed[from][b.partition] = max(m.relayed[from][b.partition], b.next)
 		}
 		m.mu.Unlock()
 	}
 }
 
-// checkpoint saves the relay's offsets and shows its lag.
-func (m *Relayed) checkpoint(ctx context.Context, j *Job, saved [2][]int64) error {
-	tick := time.NewTicker(checkpointEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
+// merge raises the known offsets to the saved ones. It returns the result, and whether that is ahead of them.
+func (m *Relayed) merge(saved [2][]int64) (now [2][]int64, ahead bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for e := range saved {
+		if m.relayed[e] == nil {
+			m.relayed[e] = slices.Clone(saved[e])
 		}
-		m.mu.Lock()
-		now := [2][]int64{slices.Clone(m.relayed[Source]), slices.Clone(m.relayed[Target])}
-		m.mu.Unlock()
-		if !slices.Equal(now[Source], saved[Source]) || !slices.Equal(now[Target], saved[Target]) {
-			if err := j.Save(ctx, relayCheckpoint, now); err != nil {
+		for p, offset := range saved[e] {
+			m.relayed[e][p] = max(m.relayed[e][p], offset)
+		}
+		now[e], ahead = slices.Clone(m.relayed[e]), ahead || !slices.Equal(m.relayed[e], saved[e])
+	}
+	return now, ahead
+}
+
+// checkpoint exchanges offsets with the other instances, through the record.
+func (m *Relayed) checkpoint(ctx context.Context, j *Job, team ranges.Team) error {
+	every, ahead := checkpointEvery, false
+	if team.Size > 1 { // their drains wait for it
+		every = time.Duration(team.Size) * checkEvery
+	}
+	merge := func(text json.RawMessage) (now any, err error) {
+		var saved [2][]int64
+		err = json.Unmarshal(text, &saved)
+		now, ahead = m.merge(saved)
+		return now, err
+	}
+	for retry.Sleep(ctx, every) == nil {
+		if r := j.latest(); r.Sequence == j.Record.Sequence {
+			_, _ = merge(r.Checkpoints[relayCheckpoint]) // this copy of the record may predate the checkpoint
+		}
+		if ahead {
+			if err := j.Update(ctx, relayCheckpoint, merge); err != nil {
 				return err
 			}
-			saved = now
 		}
+		if j.team() != team {
+			return errTeamChanged
+		}
+	}
+	return ctx.Err()
+}
+
+func (m *Relayed) showLag(ctx context.Context, j *Job) error {
+	for retry.Sleep(ctx, checkpointEvery) == nil {
 		serving := j.Record.Serving()
 		own, err1 := m.Ends[serving].Ends(ctx)
 		other, err2 := m.Ends[serving.Other()].Ends(ctx)
@@ -269,6 +332,7 @@ func (m *Relayed) checkpoint(ctx context.Context, j *Job, saved [2][]int64) erro
 			j.Lag(ctx, left+m.unrelayed(serving, own))
 		}
 	}
+	return ctx.Err()
 }
 
 // unrelayed returns how many records below the given offsets have not been passed on.

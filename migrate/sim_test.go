@@ -30,7 +30,9 @@ type world struct {
 	mu     sync.Mutex
 	rng    *rand.Rand
 	faulty bool
+	prompt bool // no call stalls
 	broken []string
+	move   func(instance string) Move // nil: the hosts are the moves
 
 	text   []byte
 	record Record
@@ -66,7 +68,7 @@ func (w *world) intn(n int) int {
 // call runs f under the lock after a delay. It may fail before or after.
 func (w *world) call(ctx context.Context, f func()) error {
 	delay := time.Duration(w.intn(20)) * time.Millisecond
-	if w.intn(200) == 0 {
+	if w.intn(200) == 0 && !w.prompt {
 		delay = time.Duration(w.intn(8000)) * time.Millisecond // long enough for a second driver
 	}
 	if err := retry.Sleep(ctx, delay); err != nil {
@@ -120,6 +122,7 @@ func (w *world) RemovePeer(ctx context.Context, name string) error {
 type simHost struct {
 	Nothing
 	w       *world
+	name    string
 	r       Record
 	serving Side
 	open    []Side
@@ -150,7 +153,12 @@ func (h *simHost) Hold(context.Context) (func(), error) {
 	return func() { set(false) }, nil
 }
 
-func (h *simHost) Move(r Record) (Move, error) { return &simHost{w: h.w, r: r}, nil }
+func (h *simHost) Move(r Record) (Move, error) {
+	if h.w.move != nil {
+		return h.w.move(h.name), nil
+	}
+	return &simHost{w: h.w, r: r}, nil
+}
 
 func (h *simHost) Verify(ctx context.Context, _ *Job, _ *Verification) error {
 	return h.w.call(ctx, func() {})
@@ -203,7 +211,7 @@ func (w *world) request(h *simHost) {
 // start runs an instance until it is crashed.
 func (w *world) start(ctx context.Context, all *sync.WaitGroup, name string, first Side) {
 	ctx, crash := context.WithCancel(ctx)
-	h := &simHost{w: w, serving: first, open: []Side{first}, crash: crash}
+	h := &simHost{w: w, name: name, serving: first, open: []Side{first}, crash: crash}
 	w.mu.Lock()
 	w.hosts[name] = h
 	w.mu.Unlock()
@@ -233,11 +241,15 @@ func (w *world) tick() {
 	}
 }
 
-func simulate(t *testing.T, seed uint64, from, to Side, instances int) {
-	w := &world{
+func newWorld(seed uint64) *world {
+	return &world{
 		rng: rand.New(rand.NewPCG(seed, 0)), faulty: true, peers: map[string]heard{}, hosts: map[string]*simHost{},
 		waiting: map[int]int{}, filled: map[Side]bool{}, stale: map[Side]bool{},
 	}
+}
+
+func simulate(t *testing.T, seed uint64, from, to Side, instances int) {
+	w := newWorld(seed)
 	ctx, stop := context.WithCancel(t.Context())
 	var all sync.WaitGroup
 	defer all.Wait()

@@ -20,7 +20,8 @@ const imported = 20_000
 // moves measures `likectl migrate` between neighbouring tiers under load.
 func (l *lab) moves() part {
 	p := part{name: "moves", optional: true, rounds: 1, timeout: 10 * time.Minute, about: `Migrations of one instance under *spread*, open loop, at a third of the rate that the slower tier sustains.
-*p99_at_rest_ms* is that tier at the same rate; *import_per_s* is the target's rate of import.`}
+*p99_at_rest_ms* is that tier at the same rate; *import_per_s* is the target's rate of import.
+*copy into tier 4* has no other traffic; compare its rate with *tier 4, batch*.`}
 	rests := map[int]runner.Sample{}
 	for _, move := range [][2]int{{1, 2}, {2, 3}, {3, 4}, {4, 3}, {3, 2}, {2, 1}} {
 		from, to := move[0], move[1]
@@ -43,7 +44,42 @@ func (l *lab) moves() part {
 			return got, err
 		})
 	}
+	p.add("moves, copy into tier 4", runner.Spread, nil, func(ctx context.Context, _ time.Duration) (runner.Sample, error) {
+		return l.system("copy", 3, nil).copyAtRest(ctx)
+	})
 	return p
+}
+
+// copyAtRest measures the copy into tier 4 without other traffic, from its start until the target has counted it.
+func (s *system) copyAtRest(ctx context.Context) (got runner.Sample, err error) {
+	defer func() { err = errors.Join(err, s.Leave(ctx)) }()
+	target, err := s.beforeMove(ctx, 4, 3*imported)
+	if err != nil {
+		return got, err
+	}
+	starting, waiting := errgroup.WithContext(ctx)
+	starting.Go(func() error { _, err := s.admin(ctx, "migrate", "start", "--target", target, "--execute"); return err })
+	reached := func(condition string) error {
+		return eventually(waiting, condition, 50*time.Millisecond, func() (done bool, err error) {
+			err = s.pools[0].QueryRow(ctx, "select exists(select from likectl_migration where "+condition+")").Scan(&done)
+			return done, err
+		})
+	}
+	err = reached("record->'checkpoints'->'relay' is not null")
+	began := time.Now()
+	err = errors.Join(err, reached("record->>'step' = 'prepared'"))
+	took := time.Since(began).Seconds()
+	if err := errors.Join(starting.Wait(), err); err != nil {
+		return got, err
+	}
+	var want int64
+	err = s.pools[0].QueryRow(ctx, "select (select sum(count) from edge_counts)::bigint, (select count(*) from edges)").Scan(&got.Done, &want)
+	if err == nil && got.Done != want {
+		err = fmt.Errorf("tier 4 has counted %d of %d edges", got.Done, want)
+	}
+	got.Rate = float64(got.Done) / took
+	got.Set(seconds, took)
+	return got, err
 }
 
 // atRest measures a tier at a third of its rate, and its import.
@@ -53,7 +89,7 @@ func (s *system) atRest(ctx context.Context, d time.Duration) (got runner.Sample
 		return got, err
 	}
 	began := time.Now()
-	if err := errors.Join(s.importLikes(ctx), s.drain(ctx)); err != nil {
+	if err := errors.Join(s.importLikes(ctx, imported), s.drain(ctx)); err != nil {
 		return got, err
 	}
 	imports := float64(s.edges) / time.Since(began).Seconds()
@@ -69,8 +105,8 @@ func (s *system) atRest(ctx context.Context, d time.Duration) (got runner.Sample
 	return got, err
 }
 
-func (s *system) importLikes(ctx context.Context) error {
-	s.edges = int64(s.scaled(imported))
+func (s *system) importLikes(ctx context.Context, n int) error {
+	s.edges = int64(s.scaled(n))
 	file, err := s.csv(randomLikes(int(s.edges), 1))
 	if err == nil {
 		_, err = s.admin(ctx, "import", file)
@@ -81,22 +117,28 @@ func (s *system) importLikes(ctx context.Context) error {
 	return err
 }
 
-// move migrates one process, which has all roles, while it takes likes.
-func (s *system) move(ctx context.Context, to int, rate float64) (got runner.Sample, err error) {
-	defer func() { err = errors.Join(err, s.Leave(ctx)) }()
+// beforeMove starts one process with all roles and n likes, and returns the target's configuration.
+func (s *system) beforeMove(ctx context.Context, to, n int) (string, error) {
 	if err := s.prepare(ctx, max(s.tier, to)); err != nil {
-		return got, err
+		return "", err
 	}
 	target, err := s.configure(ctx, to, s.name+"_target")
 	if err == nil {
 		err = s.startAPI(ctx, "api,aggregator,reconciler")
 	}
 	if err == nil {
-		err = s.importLikes(ctx)
+		err = s.importLikes(ctx, n)
 	}
 	if err == nil && s.tier >= 3 {
 		err = s.applied(ctx)
 	}
+	return target, err
+}
+
+// move migrates one process, which has all roles, while it takes likes.
+func (s *system) move(ctx context.Context, to int, rate float64) (got runner.Sample, err error) {
+	defer func() { err = errors.Join(err, s.Leave(ctx)) }()
+	target, err := s.beforeMove(ctx, to, imported)
 	if err != nil {
 		return got, err
 	}

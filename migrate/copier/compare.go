@@ -65,7 +65,7 @@ func (c *Copier) Verify(ctx context.Context, repair bool, done func(Page) error)
 	return c.pass(ctx, Position{}, done, c.verifier(repair))
 }
 
-// Copying is [Copier.Copy] as resumable work, with a range for each table.
+// Copying is [Copier.Copy] as resumable work.
 func (c *Copier) Copying() ranges.Work { return c.work(c.repair, func(Difference, *ranges.Totals) {}) }
 
 // Verifying is [Copier.Verify] as resumable work.
@@ -86,8 +86,9 @@ func (c *Copier) verifier(repair bool) handler {
 }
 
 func (c *Copier) work(handle handler, found func(Difference, *ranges.Totals)) ranges.Work {
-	return ranges.Keyed("table", len(c.Tables), func(ctx context.Context, n int, after *tables.Row, t *ranges.Totals) (*tables.Row, error) {
-		page, err := c.step(ctx, Position{n, after}, handle)
+	samples := tables.Map(c.Tables, func(t *tables.Table) ranges.Sample { return ranges.SampleOf(c.From, t) })
+	return ranges.Keyed("rows", samples, func(ctx context.Context, k ranges.Keys, t *ranges.Totals) (*tables.Row, error) {
+		page, err := c.step(ctx, Position{k.Source, k.After}, k.Last, handle)
 		t.Rows += int64(page.Rows)
 		for _, d := range page.Differences {
 			found(d, t)
@@ -98,7 +99,7 @@ func (c *Copier) work(handle handler, found func(Difference, *ranges.Totals)) ra
 
 func (c *Copier) pass(ctx context.Context, at Position, done func(Page) error, handle handler) error {
 	for at.Table < len(c.Tables) {
-		page, err := c.step(ctx, at, handle)
+		page, err := c.step(ctx, at, nil, handle)
 		if err != nil {
 			return err
 		}
@@ -110,19 +111,19 @@ func (c *Copier) pass(ctx context.Context, at Position, done func(Page) error, h
 	return nil
 }
 
-func (c *Copier) step(ctx context.Context, at Position, handle handler) (Page, error) {
+func (c *Copier) step(ctx context.Context, at Position, last *tables.Row, handle handler) (Page, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	page, err := c.compare(ctx, at)
+	page, err := c.compare(ctx, at, last)
 	if err == nil && len(page.Differences) > 0 {
 		err = handle(ctx, &page)
 	}
 	return page, err
 }
 
-func (c *Copier) compare(ctx context.Context, at Position) (page Page, err error) {
+func (c *Copier) compare(ctx context.Context, at Position, last *tables.Row) (page Page, err error) {
 	t := c.Tables[at.Table]
-	page.Rows, at.After, err = tables.Diff(ctx, t.Pages(c.From, nil, tables.Page), t.Pages(c.To, nil, tables.Page), t, at.After, func(source, target *tables.Row) {
+	page.Rows, at.After, err = tables.Diff(ctx, t.Pages(c.From, last, tables.Page), t.Pages(c.To, last, tables.Page), t, at.After, func(source, target *tables.Row) {
 		page.Differences = append(page.Differences, Difference{t, source, target})
 	})
 	if page.Next = at; at.After == nil {

@@ -85,6 +85,7 @@ type product struct {
 	polled, pushed *replica
 	cursor         string
 	rounds         int
+	imported       int // besides the rounds
 	killed         bool
 }
 
@@ -197,7 +198,7 @@ func (p *product) check(t *assert.CollectT) {
 	}
 	slices.Sort(edges)
 	require.NoError(t, p.poll(ctx, 0))
-	causes := map[string]int{"import": 2 * p.rounds, "erasure": p.rounds, "merge": 4 * p.rounds}
+	causes := map[string]int{"import": 2*p.rounds + p.imported, "erasure": p.rounds, "merge": 4 * p.rounds}
 	p.polled.require(t, edges, causes, false)
 	p.pushed.require(t, edges, causes, p.killed)
 	up, fan := likes.ConfiguredCounter(10, false), p.names.User("fan")
@@ -293,6 +294,26 @@ func TestChangesWhileSlotsMove(t *testing.T) {
 	run("schema", "up")()
 	p.launch("-c", file)
 	p.during(p.commands, run("slots", "move", "--slots", "140-255", "--to", "0"), p.kill, run("slots", "move", "--slots", "10-127", "--to", "1"), p.commands)
+}
+
+func TestChangesWhileTier4Grows(t *testing.T) {
+	longtest.Only(t, "migrate")
+	p := newProduct(t)
+	p.dsn, p.env = newDatabase(t), slices.DeleteFunc(p.env, setsPartitions)
+	one := fmt.Sprintf("dsn: %q", p.dsn)
+	two := fmt.Sprintf("clusters: [{%s, slots: 0-127}, {dsn: %q, slots: 128-255}]", one, containers.SharedPostgres(t).Database(t))
+	wider := filepath.Join(p.dir, "wider.yaml")
+	require.NoError(t, os.Rename(p.file(4, one, two, "kafka: {", "kafka: {partitions: 8, ", "likes4-", "wider-", "dead-", "dead8-"), wider))
+	file := p.file(4, one, two, "kafka: {", "kafka: {partitions: 4, ")
+	move := func(file, slots, to string) func() {
+		return func() { tiertest.Likectl(t, p.bin, p.env, "slots", "move", "--slots", slots, "--to", to, "-c", file) }
+	}
+	tiertest.Likectl(t, p.bin, p.env, "schema", "up", "-c", file)
+	for range 2 {
+		p.launch("-c", file)
+	}
+	p.during(p.commands, move(file, "140-255", "0"), p.step("start", "--target", wider), p.step("cutover"), p.kill, p.step("finish"))
+	p.during(move(wider, "10-255", "1"), p.commands)
 }
 
 func TestOneRegionSendsEachChange(t *testing.T) {

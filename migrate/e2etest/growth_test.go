@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -135,33 +133,6 @@ func TestTier4Grows(t *testing.T) {
 	t.Log(run(0, "slots", "spread", "--undo"))
 	require.Equal(t, []int{here + there, 0}, []int{f.number(rows), second.number(rows)})
 	l.finish()
-}
-
-func TestInstancesShareTheCopyIntoTier4(t *testing.T) {
-	longtest.Only(t, "migrate")
-	const edges = 2000
-	f := onServers(t, 3)
-	f.serve("-c", f.config(3))
-	f.serve("-c", f.config(3))
-	l := startLoad(f)
-	l.stop()
-	l.seed(edges, 10_000, func(i int) int { return items + 1 + i/10 })
-	f.do("run", f.to(4)...)
-	f.requireAt("finished", 4)
-	l.settle()
-	require.Equal(t, l.total()+edges, strings.Count(f.admin(0, "export"), ",post"))
-	for n, s := range f.servers {
-		copied := 0
-		log, err := s.Log()
-		require.NoError(t, err)
-		for _, found := range regexp.MustCompile(`part of the copy.*edges\W+(\d+)`).FindAllStringSubmatch(log, -1) {
-			some, _ := strconv.Atoi(found[1]) // digits
-			copied += some
-		}
-		t.Logf("instance %d copied %d of %d edges", n, copied, edges)
-		require.Positive(t, copied)
-		require.LessOrEqual(t, copied, edges*35/100)
-	}
 }
 
 func TestANewWideServiceHasAlignedSlots(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -73,20 +72,10 @@ func inDatabase(s *tier5.Stores, n int, t *tables.Table, rows []tables.Row) []ta
 	return slices.DeleteFunc(slices.Clone(rows), func(r tables.Row) bool { return t.Home == tables.BySlot && s.Slots.Cluster(t.ItemOf(r)) != n })
 }
 
-// scanning checks every row of a table, with a range for each database that has a part of it.
+// scanning checks every row of a table.
 func (p pair) scanning(t *tables.Table, s *suspects[tables.Row]) ranges.Work {
-	databases := 1
-	if s.pair, s.describe = p, t.Describe; t.Home == tables.BySlot {
-		databases = len(p.from.Databases)
-	}
-	return s.settling(ranges.Keyed(t.Name, databases, func(ctx context.Context, n int, after *tables.Row, sum *ranges.Totals) (next *tables.Row, err error) {
-		rows, next, err := t.Pages(p.from.Databases[n].Tables(), nil, scanPage)(ctx, after)
-		if err != nil {
-			return nil, fmt.Errorf("region %s: %w", p.from.Region, err)
-		}
-		sum.Rows += int64(len(rows))
-		return next, s.add(ctx, inDatabase(p.from, n, t, rows))
-	}))
+	s.pair, s.describe = p, t.Describe
+	return s.settling(ranges.Rows(databasesOf(p.from), t, scanPage, s.add))
 }
 
 func (p pair) erasures() ranges.Work {
@@ -132,9 +121,11 @@ func (p pair) catalog(t *tables.Table) ranges.Work {
 		}
 		return nil
 	}
-	return s.settling(ranges.Keyed(t.Name, 1, func(ctx context.Context, _ int, after *tables.Row, sum *ranges.Totals) (*tables.Row, error) {
+	return s.settling(ranges.Keyed(t.Name, []ranges.Sample{ranges.SampleOf(p.from.Tables(), t)}, func(ctx context.Context, k ranges.Keys, sum *ranges.Totals) (*tables.Row, error) {
 		var keys []tables.Row
-		n, next, err := tables.Diff(ctx, t.Pages(p.from.Tables(), nil, tables.Page), t.Pages(p.to.Tables(), nil, tables.Page), t, after, func(source, target *tables.Row) { keys = append(keys, *cmp.Or(source, target)) })
+		n, next, err := tables.Diff(ctx, t.Pages(p.from.Tables(), k.Last, tables.Page), t.Pages(p.to.Tables(), k.Last, tables.Page), t, k.After, func(source, target *tables.Row) {
+			keys = append(keys, *cmp.Or(source, target))
+		})
 		sum.Rows += int64(n)
 		return next, cmp.Or(err, s.add(ctx, keys))
 	}))

@@ -83,24 +83,33 @@ func fill(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Join
 	if err := errors.Join(catalog.Start(ctx), awaitApplied(ctx, home)); err != nil {
 		return j, err
 	}
-	for _, part := range []struct {
-		rows *int64
-		work ranges.Work
-	}{
-		{&j.Erasures, seeding("erasures", own, home, false)},
-		{&j.Catalog, catalog.Copying()},
-		{&j.Tallies, seeding("views and shares", own, home, true)},
-		{&j.Edges, ranges.Edges("edges", home.Registers, scanPage, func(ctx context.Context, rs []store.SlotEdge) error {
-			return replay(ctx, own, home.Region, rs)
-		})},
-	} {
-		t, err := r.Run(ctx, part.work)
-		if err != nil {
-			return j, fmt.Errorf("copy %s: %w", part.work.Name, err)
-		}
-		*part.rows = t.Rows
+	if j, err = copyRanges(ctx, own, home, r); err == nil {
+		_, err = catalog.Drain(ctx)
 	}
-	_, err = catalog.Drain(ctx)
+	return j, err
+}
+
+// copyRanges is the part of a join that instances share.
+func copyRanges(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Joined, err error) {
+	run := func(name string, w ranges.Work) int64 {
+		var t ranges.Totals
+		if w.Name = name; err == nil {
+			if t, err = r.Run(ctx, w); err != nil {
+				err = fmt.Errorf("copy %s: %w", name, err)
+			}
+		}
+		return t.Rows
+	}
+	j.Erasures = run("erasures", seeding(own, home))
+	for _, t := range followedTables() { // one at a time, so that a large table gets all the ranges
+		catalog := catalogCopier(own, home, tier5.Topology{})
+		catalog.Tables = []*tables.Table{t}
+		j.Catalog += run(t.Name, catalog.Copying())
+	}
+	j.Tallies = run("views and shares", seedingSlots(own, home))
+	j.Edges = run("edges", ranges.Edges("", home.Registers, scanPage, func(ctx context.Context, rs []store.SlotEdge) error {
+		return replay(ctx, own, home.Region, rs)
+	}))
 	return j, err
 }
 
@@ -195,34 +204,6 @@ func adoptKey(ctx context.Context, own, home *tier5.Stores) error {
 	return err
 }
 
-// seeding is a single range, because it needs one snapshot.
-func seeding(name string, own, home *tier5.Stores, bySlot bool) ranges.Work {
-	return ranges.Work{Name: name, Ranges: 1, Page: func(ctx context.Context, _ int, _ []byte, t *ranges.Totals) ([]byte, error) {
-		return nil, seed(ctx, own, home, bySlot, func(n int) { t.Rows += int64(n) })
-	}}
-}
-
 func databasesOf(s *tier5.Stores) tables.Databases {
 	return tables.Databases{Stores: tables.Map(s.Databases, tier5.Database.Tables), Slots: s.Slots}
-}
-
-// seed copies the [tables.Seeded] tables that are divided by slot if bySlot is set, and the remaining
-// ones otherwise. Tallies and the ids of their events come from one snapshot, so the mirror's copy of
-// an event counts only if the snapshot lacked it. An unfinished erasure stays unfinished, and the
-// region's servers carry it out.
-func seed(ctx context.Context, own, home *tier5.Stores, bySlot bool, copied func(int)) error {
-	return databasesOf(home).Snapshot(ctx, func(s tables.Snapshot) error {
-		for _, t := range tables.Where(func(t *tables.Table) bool { return t.Regions == tables.Seeded && (t.Home == tables.BySlot) == bySlot }) {
-			err := s.Walk(ctx, t, func(rows []tables.Row) error {
-				if t == tables.Counters || t == tables.Erasures {
-					copied(len(rows))
-				}
-				return databasesOf(own).Put(ctx, t, tables.Map(rows, t.Replica))
-			})
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
 }

@@ -101,7 +101,7 @@ func (m Move) Copy(ctx context.Context, j *migrate.Job) error {
 	for _, name := range joining {
 		j.Begin(ctx, "filling "+name, 0, rows)
 		err := m.with(ctx, []string{name}, func(s ...*tier5.Stores) error {
-			_, err := join(ctx, s[0], m.Home, j.Runner("join "+name+" "))
+			_, err := join(ctx, s[0], m.Home, j.Runner(joinPrefix(name)))
 			return err
 		})
 		if err != nil {
@@ -126,6 +126,21 @@ func (m Move) Copy(ctx context.Context, j *migrate.Job) error {
 			}
 			return "", nil
 		})
+	})
+}
+
+func joinPrefix(region string) string { return "join " + region + " " }
+
+// Help implements [migrate.Shared].
+func (m Move) Help(ctx context.Context, j *migrate.Job) error {
+	j.Begin(ctx, "", 0, 0)
+	// A region has ranges only once the driver has given it the hash key, which is read when it is opened.
+	due := slices.DeleteFunc(only(j, migrate.Target), func(name string) bool { return !j.HasRanges(joinPrefix(name)) })
+	return m.with(ctx, due, func(all ...*tier5.Stores) (err error) {
+		for i := 0; err == nil && i < len(all); i++ {
+			_, err = copyRanges(ctx, all[i], m.Home, j.Runner(joinPrefix(due[i])))
+		}
+		return err
 	})
 }
 

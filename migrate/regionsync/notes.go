@@ -47,7 +47,11 @@ func (c *checkpoints) Load(_ context.Context, name string, value any) error {
 	return json.Unmarshal(c.Ranges[name], value)
 }
 
-func (c *checkpoints) Save(ctx context.Context, name string, value any) (err error) {
+func (c *checkpoints) Update(ctx context.Context, name string, change func(json.RawMessage) (any, error)) error {
+	value, err := change(c.Ranges[name])
+	if err != nil {
+		return err
+	}
 	if c.Ranges[name], err = json.Marshal(value); err != nil {
 		return err
 	}
@@ -56,7 +60,7 @@ func (c *checkpoints) Save(ctx context.Context, name string, value any) (err err
 }
 
 // resumable runs a command's work with checkpoints in a note. After a backend's failure it retries
-// for as long as the checkpoints advance.
+// for as long as the work advances.
 func resumable(ctx context.Context, s *tier5.Stores, note string, progress func(rows int), work func(ranges.Runner) error) error {
 	c := &checkpoints{region: s, note: note}
 	if err := readNote(ctx, s, note, c); err != nil {
@@ -65,14 +69,24 @@ func resumable(ctx context.Context, s *tier5.Stores, note string, progress func(
 	if time.Since(c.Saved) > resumeWithin {
 		c.Ranges = map[string]json.RawMessage{}
 	}
-	runner := ranges.Runner{Checkpoints: c, Pace: func(ctx context.Context, n int) error { progress(n); return ctx.Err() }, Resumed: func(int64) {}}
-	for began := time.Now(); ; {
-		switch err := work(runner); {
+	// Every attempt claims a range and so saves a checkpoint. Only new rows are progress.
+	var rows, most int64
+	runner := ranges.Runner{Checkpoints: c, Team: ranges.Alone, Resumed: func(n int64) { rows += n }, Pace: func(ctx context.Context, n, _ int) error {
+		rows += int64(n)
+		progress(n)
+		return ctx.Err()
+	}}
+	for advanced := time.Now(); ; rows = 0 {
+		err := work(runner)
+		if rows > most {
+			most, advanced = rows, time.Now()
+		}
+		switch {
 		case err == nil:
 			return s.Tables().SetNote(ctx, note, "")
 		case !retry.Temporary(err):
 			return err
-		case min(time.Since(began), time.Since(c.Saved)) > stalledAfter || retry.Sleep(ctx, time.Second) != nil:
+		case time.Since(advanced) > stalledAfter || retry.Sleep(ctx, time.Second) != nil:
 			return fmt.Errorf("%w; run the command again to resume", err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
 )
 
 // logged implements [migrate.Logged] for a tier with a log.
@@ -109,4 +110,13 @@ func (t logged) Get(ctx context.Context, edges []likes.Edge, out []store.EdgeAt)
 		}
 	}
 	return nil
+}
+
+// EdgeStores implements [migrate.Divisible].
+func (t logged) EdgeStores() (store.Registers, tables.Databases) {
+	d := tables.Databases{Slots: *t.home()}
+	for i := range t.Stores.Databases {
+		d.Stores = append(d.Stores, t.database(i).Tables())
+	}
+	return t.Stores.Registers, d
 }

@@ -1,19 +1,22 @@
-// Package ranges runs long copies and comparisons so that they resume after a failure.
+// Package ranges divides long copies and comparisons among instances, and resumes them after a failure.
 //
-// Work is divided into ranges that do not depend on each other. Each range has its own checkpoint,
-// with its cursor and its totals, so a failure repeats only the pages since that checkpoint.
+// Work is divided into ranges that do not depend on each other. Its checkpoint holds each range's cursor
+// and totals, so a failure repeats only the pages since then. The i-th of n live instances takes every
+// n-th range. While instances come and go, two may take the same range: the later one's claim then
+// stops the other at its next checkpoint, so that no row is counted twice.
 package ranges
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
-	"time"
 )
 
 // Checkpoints stores values as JSON. Load leaves the value unchanged if there is none.
 type Checkpoints interface {
 	Load(ctx context.Context, name string, value any) error
-	Save(ctx context.Context, name string, value any) error
+	// Update atomically replaces a value, which may be nil. It may call change more than once.
+	Update(ctx context.Context, name string, change func(json.RawMessage) (any, error)) error
 }
 
 // Totals are the results of some ranges.
@@ -43,79 +46,50 @@ func (t *Totals) Add(o Totals) {
 	t.Examples = append(t.Examples, o.Examples[:min(len(o.Examples), MaxExamples-len(t.Examples))]...)
 }
 
-// Work is a scan whose pages may be repeated.
+// Range is a part of some work. The zero Range is all of it.
+type Range struct {
+	// Source numbers the table or database. The range is number Part of that source's Parts.
+	Source, Part, Parts int `json:",omitempty"`
+	// Cursor is where the next page begins. Last is the range's last key, unless it is open-ended.
+	Cursor, Last []byte `json:",omitempty"`
+}
+
+// Work is a scan whose pages may be repeated. Only Name and Page are required.
 type Work struct {
-	// Name is the prefix of the checkpoint names.
-	Name   string
-	Ranges int
-	// Page handles the page of range n at a cursor. The first cursor is nil, and so is the one after
-	// the last page.
-	Page func(ctx context.Context, n int, cursor []byte, t *Totals) (next []byte, err error)
-	// Settle finishes deferred work before each checkpoint. It may be nil.
+	// Name is that of the checkpoint.
+	Name string
+	// Divide returns about n ranges of similar size.
+	Divide func(ctx context.Context, n int) ([]Range, error)
+	// Fence is called before a range is claimed, for work that has to shut out the range's previous holder.
+	Fence func(ctx context.Context, r Range) error
+	// Page handles the page at a range's cursor. It returns nil after the last page.
+	Page func(ctx context.Context, r Range, t *Totals) (next []byte, err error)
+	// Settle finishes deferred work before each checkpoint.
 	Settle func(ctx context.Context, t *Totals) error
 }
 
-// Runner runs work.
-type Runner struct {
-	Checkpoints Checkpoints
-	// Prefix separates this runner's checkpoints from others in the same store.
-	Prefix string
-	// Pace is called after each page. Resumed is called with the number of rows that an earlier run finished.
-	Pace    func(ctx context.Context, rows int) error
-	Resumed func(rows int64)
+// Team is an instance's place among those that share the work.
+type Team struct{ Index, Size int }
+
+// MaxTeam limits the instances and the ranges, because all of them write to one checkpoint.
+const MaxTeam = 64
+
+// Alone returns the team of a process that shares nothing.
+func Alone() Team { return Team{Size: 1} }
+
+// Takes reports whether the n-th range or partition is this instance's.
+func (t Team) Takes(n int) bool { return n%t.Size == t.Index }
+
+// HasRangeIn reports whether a checkpoint has an unfinished range for this instance.
+func (t Team) HasRangeIn(text json.RawMessage) bool {
+	var c checkpoint
+	return json.Unmarshal(text, &c) == nil && c.next(t) >= 0
 }
 
-type checkpoint struct {
-	Totals
-	Cursor []byte `json:",omitempty"`
-	Done   bool
-}
-
-// A checkpoint is saved after saveEvery, or after maxUnsettled rows, which bounds the memory for deferred work.
-const saveEvery, maxUnsettled = time.Second, 100_000
-
-// Run finishes all ranges and returns their totals, including those of earlier runs.
-func (r Runner) Run(ctx context.Context, w Work) (sum Totals, err error) {
-	for n := range w.Ranges {
-		t, err := r.finish(ctx, w, n)
-		if err != nil {
-			return sum, err
-		}
-		sum.Add(t)
+// ranges returns how many ranges to make. With several each, a lost instance's share is spread over the others.
+func (t Team) ranges() int {
+	if t.Size == 1 {
+		return 1
 	}
-	return sum, nil
-}
-
-func (r Runner) finish(ctx context.Context, w Work, n int) (Totals, error) {
-	name := r.Prefix + w.Name
-	if w.Ranges > 1 {
-		name += fmt.Sprintf(" %d/%d", n+1, w.Ranges)
-	}
-	var at checkpoint
-	err := r.Checkpoints.Load(ctx, name, &at)
-	r.Resumed(at.Rows)
-	for due, saved := time.Now().Add(saveEvery), at.Rows; err == nil && !at.Done; {
-		before := at.Rows
-		if at.Cursor, err = w.Page(ctx, n, at.Cursor, &at.Totals); err != nil {
-			break
-		}
-		if at.Done = at.Cursor == nil; at.Done || time.Now().After(due) || at.Rows-saved >= maxUnsettled {
-			began := time.Now()
-			saved, err = at.Rows, r.save(ctx, w, name, &at)
-			due = time.Now().Add(max(saveEvery, 2*time.Since(began))) // settling may wait for a log
-		}
-		if err == nil {
-			err = r.Pace(ctx, int(at.Rows-before))
-		}
-	}
-	return at.Totals, err
-}
-
-func (r Runner) save(ctx context.Context, w Work, name string, at *checkpoint) error {
-	if w.Settle != nil {
-		if err := w.Settle(ctx, &at.Totals); err != nil {
-			return err
-		}
-	}
-	return r.Checkpoints.Save(ctx, name, at)
+	return t.Size * min(4, MaxTeam/t.Size)
 }

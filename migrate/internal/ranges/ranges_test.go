@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"sync"
 	"testing"
 	"time"
 
@@ -14,18 +15,66 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-type inMemory map[string][]byte
-
-func (m inMemory) Load(_ context.Context, name string, value any) error {
-	if m[name] == nil {
-		return nil
-	}
-	return json.Unmarshal(m[name], value)
+// inMemory is one checkpoint.
+type inMemory struct {
+	mu   sync.Mutex
+	text []byte
 }
 
-func (m inMemory) Save(_ context.Context, name string, value any) (err error) {
-	m[name], err = json.Marshal(value)
+func (m *inMemory) Load(_ context.Context, _ string, value any) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.text == nil {
+		return nil
+	}
+	return json.Unmarshal(m.text, value)
+}
+
+func (m *inMemory) Update(_ context.Context, _ string, change func(json.RawMessage) (any, error)) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	value, err := change(m.text)
+	if err == nil {
+		m.text, err = json.Marshal(value)
+	}
 	return err
+}
+
+func (m *inMemory) runner() Runner {
+	return Runner{Checkpoints: m, Team: Alone, Pace: func(context.Context, int, int) error { return nil }, Resumed: func(int64) {}}
+}
+
+func TestTheLaterClaimOfARangeWins(t *testing.T) {
+	r, attempts := new(inMemory).runner(), int64(0)
+	var w Work
+	w.Page = func(ctx context.Context, _ Range, sum *Totals) ([]byte, error) {
+		switch attempts++; attempts {
+		case 1:
+			_, err := r.Run(ctx, w)
+			require.ErrorIs(t, err, likes.ErrUnavailable)
+		case 2: // it dies halfway, and may have overwritten the first one's rows
+			return nil, likes.ErrUnavailable
+		}
+		sum.Rows = attempts
+		return nil, nil
+	}
+	sum, err := r.Run(t.Context(), w)
+	require.NoError(t, err)
+	require.EqualValues(t, 3, sum.Rows)
+}
+
+func TestAReleasedCheckpointResumesUndivided(t *testing.T) {
+	r := (&inMemory{text: []byte(`{"Cursor":"YQ==","Rows":7,"Done":false}`)}).runner()
+	sum, err := r.Run(t.Context(), Work{
+		Divide: func(context.Context, int) ([]Range, error) { return Equal(4), nil },
+		Page: func(_ context.Context, at Range, sum *Totals) ([]byte, error) {
+			require.Equal(t, Range{Cursor: []byte("a")}, at)
+			sum.Rows++
+			return nil, nil
+		},
+	})
+	require.NoError(t, err)
+	require.EqualValues(t, 8, sum.Rows)
 }
 
 func TestAFailureRepeatsOnlyThePagesSinceTheCheckpoint(t *testing.T) {
@@ -33,13 +82,13 @@ func TestAFailureRepeatsOnlyThePagesSinceTheCheckpoint(t *testing.T) {
 	for failAt := 1; failAt <= ranges*pages; failAt++ {
 		bubbletest.Run(t, func(t *testing.T) {
 			read := 0
-			r := Runner{Checkpoints: inMemory{}, Pace: func(context.Context, int) error { return nil }, Resumed: func(int64) {}}
+			r := new(inMemory).runner()
 			run := func() (Totals, error) {
 				deferred := 0
-				w := Keyed("rows", ranges, func(_ context.Context, _ int, after *tables.Row, sum *Totals) (next *tables.Row, err error) {
+				w := Keyed("rows", make([]Sample, ranges), func(_ context.Context, k Keys, sum *Totals) (next *tables.Row, err error) {
 					time.Sleep(300 * time.Millisecond)
 					read, sum.Rows, deferred = read+1, sum.Rows+1, deferred+1
-					next = cmp.Or(after, &tables.Row{Bytes: key})
+					next = cmp.Or(k.After, &tables.Row{Bytes: key})
 					require.Equal(t, key, next.Bytes)
 					if next.N[1]++; next.N[1] == pages {
 						next = nil

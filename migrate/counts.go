@@ -1,0 +1,94 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"likectl/migrate/internal/ranges"
+	"likectl/pkg/likes"
+	"likectl/pkg/reconcile"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+)
+
+// auditPage is how many counts are compared at a time. A range's last page reaches into the next
+// range, so the pages of a range start at firstAuditPage and grow with it.
+const auditPage, firstAuditPage = 500, 8
+
+// splitAuditor has its edges apart from its counts. Its Audit passes over the counts, and then goes on
+// with AuditUncounted from a position that is below every key.
+type splitAuditor interface {
+	EdgeRegisters() store.Registers
+	AuditUncounted(ctx context.Context, r store.Registers, after store.Key, limit int) (store.Audit, error)
+}
+
+// VerifyCounts compares every count of a store with its edges, and with v.Repair corrects it.
+func VerifyCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification) error {
+	total, err := a.Estimate(ctx)
+	if err != nil {
+		return err
+	}
+	j.Begin(ctx, "comparing counts with their edges", 0, total)
+	v.audits++
+	split, isSplit := a.(splitAuditor)
+	err = j.Compare(ctx, v, auditing(fmt.Sprint("counts ", v.audits), a, v.Repair, func(ctx context.Context, k ranges.Keys, done int64) (store.Audit, error) {
+		limit := auditPage
+		if k.Last != nil {
+			limit = min(limit, firstAuditPage+int(done/4))
+		}
+		page, err := a.Audit(ctx, keyOf(k.After), limit)
+		beyond := func(key store.Key) bool { return k.Last != nil && key.Compare(keyOf(k.Last)) > 0 }
+		if i := slices.IndexFunc(page.Keys, beyond); i >= 0 {
+			page.Checked, page.Drifts = i, slices.DeleteFunc(page.Drifts, func(d store.Drift) bool { return beyond(d.Key) })
+		}
+		if beyond(page.Next) || isSplit && page.Next.Counter < 0 {
+			page.Next = store.Key{}
+		}
+		return page, err
+	}))
+	if err != nil || !isSplit {
+		return err
+	}
+	w := auditing(fmt.Sprint("uncounted items ", v.audits), a, v.Repair, func(ctx context.Context, k ranges.Keys, _ int64) (store.Audit, error) {
+		return split.AuditUncounted(ctx, ranges.PartOf(split.EdgeRegisters(), k.Range), keyOf(k.After), auditPage)
+	})
+	w.Divide = ranges.ByToken(split.EdgeRegisters())
+	return j.Compare(ctx, v, w)
+}
+
+func keyOf(r *tables.Row) store.Key { return tables.CountOf(*cmp.Or(r, &tables.Row{})).Key }
+
+func rowOf(k store.Key) tables.Row { return tables.CountRow(store.Counted{Key: k}) }
+
+// auditing returns the work that reports the drifts in each page of an audit. done is the range's rows so far.
+func auditing(name string, a store.Auditor, repair bool, audit func(ctx context.Context, k ranges.Keys, done int64) (store.Audit, error)) ranges.Work {
+	sample := func(ctx context.Context, n int) (_ []tables.Row, err error) {
+		var keys []store.Key
+		if s, ok := a.(store.Sampler); ok {
+			keys, err = s.Sample(ctx, n)
+		}
+		slices.SortFunc(keys, store.Key.Compare)
+		return tables.Map(keys, rowOf), err
+	}
+	return ranges.Keyed(name, []ranges.Sample{sample}, func(ctx context.Context, k ranges.Keys, t *ranges.Totals) (next *tables.Row, err error) {
+		page, err := audit(ctx, k, t.Rows)
+		if err != nil {
+			return nil, err
+		}
+		for _, d := range page.Drifts {
+			if repair {
+				if _, err := a.Repair(ctx, d.Key); err != nil {
+					return nil, err
+				}
+			}
+			t.Found(repair, "%s: the count is %d, but there are %d edges (%s)", Describe(likes.Edge{Counter: d.Counter, Item: d.Item}),
+				d.Stored, d.Edges, reconcile.Found{Drift: d}.Cause())
+		}
+		if t.Rows += int64(page.Checked); page.Next != (store.Key{}) {
+			next = new(rowOf(page.Next))
+		}
+		return next, nil
+	})
+}

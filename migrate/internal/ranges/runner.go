@@ -1,0 +1,207 @@
+package ranges
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"time"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/store/tables"
+)
+
+const (
+	// A checkpoint is saved after saveEvery, or after maxUnsettled rows, which bounds the memory for deferred work.
+	saveEvery, maxUnsettled = time.Second, 100_000
+	// maxSavers is how many instances save within saveEvery. A larger team saves less often.
+	maxSavers = 8
+	pollEvery = 50 * time.Millisecond
+)
+
+// Runner runs work.
+type Runner struct {
+	Checkpoints Checkpoints
+	// Prefix separates this runner's checkpoints from others in the same store.
+	Prefix string
+	Team   func() Team
+	// Helps is set on all instances but one. Their Run neither divides work nor waits for the others.
+	Helps bool
+	// Pace receives the rows that the team has done since the last call, and the rows to charge to the
+	// team's rate limit. Resumed receives the rows that an earlier run finished.
+	Pace    func(ctx context.Context, done, charged int) error
+	Resumed func(rows int64)
+	// Log is needed only in a team.
+	Log *slog.Logger
+}
+
+type progress struct {
+	Range
+	Totals
+	Done  bool
+	Claim int64 `json:",omitempty"`
+}
+
+// checkpoint has the sum of the ranges, and the ranges themselves until all are done. Earlier
+// releases saved only one cursor.
+type checkpoint struct {
+	progress
+	Ranges []progress `json:",omitempty"`
+}
+
+func (c *checkpoint) next(t Team) int {
+	for n, r := range c.Ranges {
+		if !r.Done && t.Takes(n) {
+			return n
+		}
+	}
+	return -1
+}
+
+func (c *checkpoint) sum() {
+	c.progress = progress{Done: true}
+	for _, r := range c.Ranges {
+		c.Add(r.Totals)
+		c.Done = c.Done && r.Done
+	}
+	if c.Done {
+		c.Ranges = nil
+	}
+}
+
+var errTaken = errors.New("another instance has taken the range")
+
+// run is one call of [Runner.Run].
+type run struct {
+	Runner
+	Work
+	saved checkpoint
+	shown int64 // rows passed to Pace and Resumed
+}
+
+// Run does this instance's ranges, waits for the rest and returns the totals of all, including those of earlier runs.
+func (r Runner) Run(ctx context.Context, w Work) (Totals, error) {
+	w.Name = r.Prefix + w.Name
+	x := &run{Runner: r, Work: w}
+	err := x.load(ctx)
+	x.shown = x.saved.Rows
+	r.Resumed(x.shown)
+	for err == nil && !x.saved.Done {
+		switch n := x.saved.next(r.Team()); {
+		case n >= 0:
+			err = x.finish(ctx, n)
+		case r.Helps:
+			return x.saved.Totals, nil
+		case x.saved.Ranges == nil:
+			err = x.divide(ctx)
+		default:
+			err = errTaken
+		}
+		if errors.Is(err, errTaken) {
+			err = cmp.Or(retry.Sleep(ctx, pollEvery), x.load(ctx), x.pace(ctx, 0, 0))
+		}
+	}
+	return x.saved.Totals, err
+}
+
+func (x *run) load(ctx context.Context) error {
+	x.saved = checkpoint{}
+	return x.Checkpoints.Load(ctx, x.Name, &x.saved)
+}
+
+// update changes the checkpoint. It returns errTaken if change declines.
+func (x *run) update(ctx context.Context, change func(*checkpoint) bool) error {
+	return x.Checkpoints.Update(ctx, x.Name, func(text json.RawMessage) (any, error) {
+		if x.saved = (checkpoint{}); text != nil {
+			if err := json.Unmarshal(text, &x.saved); err != nil {
+				return nil, err
+			}
+		}
+		if x.saved.Done || !change(&x.saved) {
+			return nil, errTaken
+		}
+		x.saved.sum()
+		return x.saved, nil
+	})
+}
+
+func (x *run) divide(ctx context.Context) error {
+	all := []progress{x.saved.progress}
+	if x.Divide != nil && x.saved.Cursor == nil {
+		ranges, err := x.Divide(ctx, x.Team().ranges())
+		if err != nil {
+			return err
+		}
+		all = tables.Map(ranges, func(r Range) progress { return progress{Range: r} })
+	}
+	return x.update(ctx, func(c *checkpoint) bool {
+		if c.Ranges == nil {
+			c.Ranges = all
+		}
+		return true
+	})
+}
+
+func (x *run) claim(ctx context.Context, n int) (at progress, err error) {
+	if x.Fence != nil {
+		if err := x.Fence(ctx, x.saved.Ranges[n].Range); err != nil {
+			return at, err
+		}
+	}
+	err = x.update(ctx, func(c *checkpoint) bool {
+		if n >= len(c.Ranges) {
+			return false
+		}
+		c.Ranges[n].Claim = rand.Int64()
+		at = c.Ranges[n]
+		return !at.Done
+	})
+	return at, err
+}
+
+func (x *run) finish(ctx context.Context, n int) error {
+	at, err := x.claim(ctx, n)
+	workers, first := min(x.Team().Size, len(x.saved.Ranges)), at.Rows
+	every := saveEvery * time.Duration(1+workers/maxSavers)
+	for due, saved := time.Now().Add(every), first; err == nil && !at.Done; {
+		before := at.Rows
+		if at.Cursor, err = x.Page(ctx, at.Range, &at.Totals); err != nil {
+			break
+		}
+		if at.Done = at.Cursor == nil; at.Done || time.Now().After(due) || at.Rows-saved >= maxUnsettled {
+			began := time.Now()
+			saved, err = at.Rows, x.save(ctx, n, &at)
+			due = time.Now().Add(max(every, 2*time.Since(began))) // settling may wait for a log
+		}
+		if err == nil {
+			err = x.pace(ctx, at.Rows-saved, int(at.Rows-before)*workers)
+		}
+	}
+	if workers > 1 {
+		x.Log.Info("this instance's share", "work", x.Name, "rows", at.Rows-first, "range", n)
+	}
+	return err
+}
+
+func (x *run) save(ctx context.Context, n int, at *progress) error {
+	if x.Settle != nil {
+		if err := x.Settle(ctx, &at.Totals); err != nil {
+			return err
+		}
+	}
+	return x.update(ctx, func(c *checkpoint) bool {
+		held := n < len(c.Ranges) && c.Ranges[n].Claim == at.Claim
+		if held {
+			c.Ranges[n] = *at
+		}
+		return held
+	})
+}
+
+func (x *run) pace(ctx context.Context, unsaved int64, charged int) error {
+	done := max(0, x.saved.Rows+unsaved-x.shown)
+	x.shown += done
+	return x.Pace(ctx, int(done), charged)
+}
