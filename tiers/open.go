@@ -16,7 +16,6 @@ import (
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
-	"likectl/pkg/rules"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
 	"likectl/tiers/internal/logtier"
@@ -96,8 +95,6 @@ type Tier struct {
 	Store Store
 	// Changes collects, at tier 5, what this process's aggregator commits.
 	Changes tier5.Changes
-	// ErasedUsers is a copy for use while the first database is down. The caller must run its Follow method.
-	ErasedUsers rules.ErasedUsers
 	// Ledgers holds the databases in the form needed to compare them with the log.
 	Ledgers fromlog.Stores
 
@@ -116,6 +113,7 @@ type Tier struct {
 // Open starts the configured tier over its stores. Either all of it runs or nothing does.
 func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, error) {
 	t := &Tier{Store: s.All, Ledgers: s.Ledgers(cfg.Kafka.Topic), cfg: cfg, stores: s, log: o.Log, late: lateSteps{log: o.Log}}
+	t.role.checked = t.CheckSpooled
 	t.SetRole(o.Role)
 	err := t.WhenAnswered(ctx, func(ctx context.Context) error { return t.checkPlacement(ctx, o.Migrating) })
 	switch {

@@ -28,7 +28,11 @@ const (
 	Standby
 )
 
-type role struct{ atomic.Int32 }
+type role struct {
+	atomic.Int32
+	// checked wraps the replay of the spool, which is the serving tier's job.
+	checked func(spool.ApplyFunc) spool.ApplyFunc
+}
 
 func (r *role) is(o Role) bool { return Role(r.Load()) == o }
 
@@ -84,7 +88,7 @@ func (s roleSpool) Drain(ctx context.Context, limit int, apply spool.ApplyFunc) 
 	if s.role.is(Standby) {
 		return 0, nil
 	}
-	return s.Queue.Drain(ctx, limit, apply)
+	return s.Queue.Drain(ctx, limit, s.role.checked(apply))
 }
 
 // dirty returns no rows to a standby, which would remove them without updating the active cache.

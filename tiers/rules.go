@@ -6,6 +6,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"
+	"likectl/pkg/spool"
 )
 
 // Rules returns a writer that applies exclusive groups and refuses erased users.
@@ -14,22 +15,36 @@ func (t *Tier) Rules() *rules.Writer {
 	for _, c := range t.cfg.Counters {
 		groups[c.Stored()] = c.Group
 	}
-	return &rules.Writer{Next: t.Service.Apply, Groups: rules.NewGroups(groups), Erased: t.knownErased, Edges: t.Store}
+	shares := rules.Shares{Next: t.Service.Apply, Erased: t.erasedNow}
+	if t.stores.Spool != nil {
+		shares.Defer = t.stores.Spool.AppendWithUsers
+	}
+	return &rules.Writer{Next: shares.Apply, Groups: rules.NewGroups(groups), Edges: t.Store}
 }
 
-// knownErased uses the last known erasures while the first database is down, since writes go on.
-func (t *Tier) knownErased(ctx context.Context, user likes.UserID) (erased bool) {
-	ctx, cancel := context.WithTimeout(ctx, min(time.Second, t.cfg.HTTP.RequestTimeout/4))
-	defer cancel()
+// erasedNow checks the user of a request. With a spool it gives up early, to leave time for spooling.
+func (t *Tier) erasedNow(ctx context.Context, user likes.UserID) (erased bool, err error) {
 	read := func(ctx context.Context) (err error) {
 		_, erased, err = t.stores.Databases[0].Erasure(ctx, user)
 		return err
 	}
 	if t.Guarded == nil {
-		return read(ctx) == nil && erased
+		err = read(ctx)
+		return erased, err
 	}
-	if t.Guarded(ctx, read) != nil {
-		return t.ErasedUsers.Has(t.stores.All.HashUser(user))
-	}
-	return erased
+	ctx, cancel := context.WithTimeout(ctx, min(time.Second, t.cfg.HTTP.RequestTimeout/4))
+	defer cancel()
+	err = t.Guarded(ctx, read)
+	return erased, err
+}
+
+// CheckSpooled wraps a replay of the spool, so that it drops the shares of erased users. Shares stay in
+// the spool while the first database is down.
+func (t *Tier) CheckSpooled(apply spool.ApplyFunc) spool.ApplyFunc {
+	return rules.Shares{Next: apply, Erased: func(ctx context.Context, user likes.UserID) (bool, error) {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		e, _, err := t.stores.Databases[0].Erasure(ctx, user)
+		return !e.Begun.IsZero(), err // an announced merge waits for the user's spooled writes
+	}}.Apply
 }

@@ -15,6 +15,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
+	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 )
@@ -37,7 +38,16 @@ func TestLikesWaitForTheDictionary(t *testing.T) {
 			defer func() { require.NoError(t, command.Close(t.Context())) }()
 			require.Eventually(t, s.host.Serving().Visibility.Unrestricted, time.Minute, 20*time.Millisecond)
 
+			const sharer = "sharer"
+			c.as(sharer).write("POST", "/v1/like", post("old"))
+			c.as("bob").write("POST", "/v1/like", post("old"))
+			sharerKey, old := likes.UserID(c.key(ids.Users, sharer)), likes.ItemID(c.key(ids.Items, "old"))
+
 			proxy.Down(t)
+			eraseUser(t, command.Erasures, sharerKey) // the server cannot learn of it
+			for _, name := range []string{sharer, "bob"} {
+				c.as(name).until("202 ", "POST", "/v1/share", post("old", `"event_id":"`+likes.NewEventID(time.Now()).String()+`"`))
+			}
 			ann.until("202 ", "POST", "/v1/like", post("new"))
 			for _, vote := range []string{"up", "down"} {
 				ann.until("202 ", "POST", "/v1/like", `{"item_type":"post","item_id":"new","counter":"`+vote+`"}`)
@@ -49,6 +59,9 @@ func TestLikesWaitForTheDictionary(t *testing.T) {
 			proxy.Up(t)
 
 			require.NoError(t, s.tier().Barrier(t.Context()))
+			shares, err := command.Region().Counts(t.Context(), []store.Key{{Counter: likes.Shares, Item: likes.Item{Type: 1, ID: old}}})
+			require.NoError(t, err)
+			require.EqualValues(t, 1, shares[0].N, "only the share of the user who is not erased counts")
 			c.until(`{"likes":1,"up":0,"down":1}`, "GET", "/v1/count?item_type=post&item_id=new&counter_types=likes,up,down", "")
 			c.until(`"user_id":"ann"`, "GET", "/v1/likers?item_type=post&item_id=new", "")
 			require.Eventually(t, func() bool {

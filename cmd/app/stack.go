@@ -59,15 +59,12 @@ const spoolEvery = 200 * time.Millisecond
 func (s *stack) startWorkers(ctx context.Context) error {
 	s.Workers.Go(ctx, "erasures", func(ctx context.Context) { s.erasures.Run(ctx, s.cfg.Erase.MaxRate, s.log) })
 	s.Workers.Go(ctx, "item merges", s.Tier.ResumeItemMerges)
-	if s.API != nil && s.Tier.Side.Needs().Cache {
-		s.Workers.Go(ctx, "erased users", func(ctx context.Context) { s.Tier.ErasedUsers.Follow(ctx, s.Tier.Tables()[0]) })
-	}
 	if waiting := s.Tier.LocalSpool(); waiting != nil {
 		waiting.ResolveWith(s.Tier.Codec.Resolver)
 		s.Workers.Go(ctx, "spool's erasures", func(ctx context.Context) { waiting.ForgetErased(ctx, s.Tier.People, s.log) })
 		if !s.Tier.Side.Needs().Cache {
 			s.Workers.Go(ctx, "spool", func(ctx context.Context) {
-				spool.Replay(ctx, waiting, spoolEvery, func() bool { return true }, s.Tier.Service.Apply, s.metrics.Replayed)
+				spool.Replay(ctx, waiting, spoolEvery, func() bool { return true }, s.Tier.CheckSpooled(s.Tier.Service.Apply), s.metrics.Replayed)
 			})
 		}
 	}

@@ -105,15 +105,9 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 		const count = "/v1/count?item_type=post&item_id=ahead"
 		ann.until(`"likes":1`, "GET", count, "")
 
-		gone, _ := user("gone"), user("ann")
-		eraseUser(t, tier.Erasures, gone)
-		require.Eventually(t, func() bool { return tier.ErasedUsers.Has(tier.Stores.All.HashUser(gone)) }, time.Minute, 20*time.Millisecond)
 		pg.Kill(t)
-		ann.until("202 {", "POST", "/v1/share", post("a"))
-		share := ann.as("gone").call("POST", "/v1/share", post("a"))
 		ann.until("202 {", "DELETE", "/v1/like", post("ahead"))
 		pg.Start(t)
-		require.Contains(t, share, `"error":"erased"`)
 		require.Eventually(t, func() bool { return tier.Barrier(ctx) == nil }, time.Minute, 50*time.Millisecond)
 		left, err := tier.Store.Likers(ctx, likes.Likes, likes.Item{Type: 1, ID: likes.ItemID(ann.key(ids.Items, "ahead"))}, 0, 1)
 		require.NoError(t, err)

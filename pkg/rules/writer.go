@@ -1,7 +1,7 @@
 // Package rules holds the rules that apply to every writer at every tier:
 //
 //   - A user has at most one counter of an exclusive group on an item, the latest.
-//   - An erased user's shares do not count. The stores themselves refuse that user's edges.
+//   - An erased user's shares do not count ([Shares]). The stores themselves refuse that user's edges.
 //   - An imported row for a merged item goes to the item that took its place.
 //
 // The API and imports write through a [Writer]. Restores, migrations and the spool do not,
@@ -22,8 +22,6 @@ type Writer struct {
 	// Next is the tier's [likes.Service.Apply].
 	Next   func(context.Context, []likes.Mutation) []likes.Result
 	Groups Groups
-	// Erased reports whether a user is known to be erased.
-	Erased func(context.Context, likes.UserID) bool
 	// Merged returns a merge path for each given item that was merged. The path leads from that
 	// item to the item that now holds its likes. Setting Merged requires Edges.
 	Merged func(context.Context, []likes.Item) (map[likes.Item][]likes.Item, error)
@@ -36,7 +34,7 @@ type Edges interface {
 	LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error)
 }
 
-// Apply is [likes.Service.Apply] under the rules. It reads from a store only for shares and replays.
+// Apply is [likes.Service.Apply] under the rules. It reads from a store only for replays.
 func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	if !slices.ContainsFunc(ms, w.concerns) || likes.CheckApply(len(ms)) != nil {
 		return w.Next(ctx, ms)
@@ -50,8 +48,6 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	now := time.Now()
 	for i, m := range ms {
 		switch path := merged[m.Edge.Item]; {
-		case w.checksUser(m) && w.Erased(ctx, m.Edge.User):
-			results[i].Err = likes.ErasedError(m.Edge.User)
 		case path != nil && isReplay(m):
 			all, results[i].Err = w.appendRedirected(ctx, all, m, path)
 		case w.Edges != nil && isReplay(m) && m.LikedAt.After(now):
@@ -79,13 +75,7 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 }
 
 func (w *Writer) concerns(m likes.Mutation) bool {
-	return isReplay(m) || w.checksUser(m) || m.Op == likes.Set && len(w.Groups[m.Edge.Counter]) > 0
-}
-
-// checksUser reports whether an event's user must be checked for erasure. Views and custom tallies are exempt, since
-// they need no token.
-func (w *Writer) checksUser(m likes.Mutation) bool {
-	return w.Erased != nil && m.Edge.Counter == likes.Shares && m.Edge.User > 0
+	return isReplay(m) || m.Op == likes.Set && len(w.Groups[m.Edge.Counter]) > 0
 }
 
 func isReplay(m likes.Mutation) bool { return m.Fixed != 0 && m.Op != likes.Add }

@@ -105,7 +105,7 @@ func (d Deferrer) Defer(ctx context.Context, ms []likes.Mutation, known ids.Know
 		}
 		m.Fixed, m.After = last, 0
 	}
-	if err := d.Spool.append(ctx, ms, known); err != nil {
+	if err := d.Spool.append(ctx, ms, known, false); err != nil {
 		return err
 	}
 	if err := d.Clock.Outwait(ctx, now); err != nil {

@@ -186,10 +186,10 @@ func (s *Spool) drop() error {
 // spool is full) or ErrUnavailable, nothing was stored. After ErrUncertain, it
 // is safe to append them again.
 func (s *Spool) Append(ctx context.Context, ms []likes.Mutation) error {
-	return s.append(ctx, ms, ids.Known{})
+	return s.append(ctx, ms, ids.Known{}, false)
 }
 
-func (s *Spool) append(ctx context.Context, ms []likes.Mutation, known ids.Known) error {
+func (s *Spool) append(ctx context.Context, ms []likes.Mutation, known ids.Known, keepUsers bool) error {
 	if err := likes.CheckApply(len(ms)); err != nil {
 		return err
 	}
@@ -198,7 +198,7 @@ func (s *Spool) append(ctx context.Context, ms []likes.Mutation, known ids.Known
 		if err := check(r.ms[i]); err != nil {
 			return likes.Errorf(likes.ErrInvalid, "spool mutation %d: %w", i, err)
 		}
-		if r.ms[i].Op == likes.Add {
+		if r.ms[i].Op == likes.Add && !keepUsers {
 			r.ms[i].Edge.User = 0
 		}
 		e := r.ms[i].Edge
@@ -210,6 +210,11 @@ func (s *Spool) append(ctx context.Context, ms []likes.Mutation, known ids.Known
 	var out [1]batch.Answer[error]
 	s.group.Do(ctx, []request{r}, []int{0}, out[:])
 	return errors.Join(out[0].Err, out[0].Res) // at most one is set
+}
+
+// AppendWithUsers is like Append, but keeps the users of events, so that they can be checked on replay.
+func (s *Spool) AppendWithUsers(ctx context.Context, ms []likes.Mutation) error {
+	return s.append(ctx, ms, ids.Known{}, true)
 }
 
 // check returns ErrInvalid unless m is safe to apply late and more than once.

@@ -1,0 +1,52 @@
+package rules
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+)
+
+// Shares refuses the shares of erased users. A share is stored without its user, so it must not be applied
+// until that user has been checked. Views and custom tallies are exempt, since they need no token.
+type Shares struct {
+	Next   func(context.Context, []likes.Mutation) []likes.Result
+	Erased func(context.Context, likes.UserID) (bool, error)
+	// Defer keeps a share whose user cannot be checked now. If it is nil, that share gets ErrUnavailable.
+	Defer func(context.Context, []likes.Mutation) error
+}
+
+func isUsersShare(m likes.Mutation) bool { return m.Edge.Counter == likes.Shares && m.Edge.User > 0 }
+
+// Apply is [likes.Service.Apply] under this rule.
+func (s Shares) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	if !slices.ContainsFunc(ms, isUsersShare) {
+		return s.Next(ctx, ms)
+	}
+	results := make([]likes.Result, len(ms))
+	var passed []likes.Mutation
+	var places []int
+	var failed error // one failed check stands for the rest, so that timeouts do not add up
+	for i, m := range ms {
+		erased := false
+		if isUsersShare(m) && failed == nil {
+			erased, failed = s.Erased(ctx, m.Edge.User)
+		}
+		switch {
+		case !isUsersShare(m) || failed == nil && !erased:
+			passed, places = append(passed, m), append(places, i)
+		case failed == nil:
+			results[i].Err = likes.ErasedError(m.Edge.User)
+		case s.Defer != nil:
+			results[i] = likes.Result{Outcome: likes.Accepted, Err: s.Defer(ctx, ms[i:i+1])}
+		default:
+			results[i].Err = likes.Errorf(likes.ErrUnavailable, "cannot check whether the user is erased: %s", failed.Error())
+		}
+	}
+	if len(passed) > 0 {
+		for i, r := range s.Next(ctx, passed) {
+			results[places[i]] = r
+		}
+	}
+	return results
+}
