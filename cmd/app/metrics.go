@@ -14,7 +14,7 @@ import (
 	"likectl/tiers/tier3"
 )
 
-// openHooks connects the tier's measurements to the metrics, the hot items and the reconciler.
+// openHooks connects the tier's measurements to the metrics and the hot items.
 func (s *Server) openHooks(context.Context) (err error) {
 	m, hooks := s.metrics, &s.host.Hooks
 	if s.hot, err = hot.New(s.cfg.Write.Lanes); err != nil {
@@ -41,8 +41,7 @@ func (s *Server) openHooks(context.Context) (err error) {
 		OutOfLog:   func(_ int, what *store.OutOfLogError) { m.LogOutOf(what.From >= what.First) },
 	}
 	hooks.Looked, hooks.Resharded = m.EdgesLooked, m.Resharded
-	s.reconciling, err = reconcileOnSchedule(s.cfg, m, &hooks.Hooks.Hooks) //nolint:contextcheck // its passes are nobody's call; Close ends them
-	return err
+	return nil
 }
 
 // openTraces starts the trace exporter, if tracing is configured.

@@ -33,6 +33,7 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
+	"likectl/pkg/reconcile"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/telemetry"
 	"likectl/pkg/usage"
@@ -46,17 +47,17 @@ type Server struct {
 	host host.Host
 
 	// These fields outlive a migration.
-	metrics     *telemetry.Metrics
-	types       likes.ItemTypes
-	keys        []auth.Source
-	reconciling func(*stack) error     // nil: the instance does not have that role
-	outside     *visibility.Authorizer // may be nil
-	hot         *hot.Tracker
-	tokens      *auth.Authority
-	guard       *abuse.Guard // may be nil
-	tracer      trace.Tracer // nil: no traces
-	api         net.Listener
-	admin       net.Listener
+	metrics *telemetry.Metrics
+	types   likes.ItemTypes
+	keys    []auth.Source
+	recent  *reconcile.Recent      // nil without the reconciler role
+	outside *visibility.Authorizer // may be nil
+	hot     *hot.Tracker
+	tokens  *auth.Authority
+	guard   *abuse.Guard // may be nil
+	tracer  trace.Tracer // nil: no traces
+	api     net.Listener
+	admin   net.Listener
 
 	opened lifecycle.Stack
 	failed chan error // a listener ended by itself
@@ -76,7 +77,7 @@ func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt 
 	s.host = host.Host{Config: cfg, Log: log, RegionMetrics: sync.OnceValue(s.metrics.Regions), Server: s}
 	openTier := func(ctx context.Context) error { return s.openTier(ctx, adopt) }
 	// The stores come late, because exit code 2 promises that nothing changed.
-	for _, step := range []func(context.Context) error{s.readConfig, s.openAuthorizer, s.openGuard, s.openHooks, s.openTraces, openTier, s.openListeners} {
+	for _, step := range []func(context.Context) error{s.readConfig, s.openAuthorizer, s.openGuard, s.openHooks, s.trackRecent, s.openTraces, openTier, s.openListeners} {
 		if err := step(ctx); err != nil {
 			return nil, errors.Join(err, s.Close(context.WithoutCancel(ctx)))
 		}
@@ -266,10 +267,8 @@ func (s *Server) leave() error {
 	s.host.Stopping.Store(true)
 	s.host.Serving().Health.Stopping()
 	s.log.Info("stopping: /readyz returns 503, requests are still served", "for", s.cfg.StopDelay)
-	delay := time.NewTimer(s.cfg.StopDelay)
-	defer delay.Stop()
 	select {
-	case <-delay.C:
+	case <-time.After(s.cfg.StopDelay):
 		return nil
 	case err := <-s.failed:
 		return err

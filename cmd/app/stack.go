@@ -68,10 +68,10 @@ func (s *stack) startWorkers(ctx context.Context) error {
 			})
 		}
 	}
-	if s.reconciling == nil {
+	if s.recent == nil {
 		return nil
 	}
-	return s.reconciling(s)
+	return s.startReconciler() //nolint:contextcheck // its passes are nobody's call; Close ends them
 }
 
 func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {

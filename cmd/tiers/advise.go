@@ -17,7 +17,6 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/config"
 	"likectl/pkg/retry"
 	"likectl/pkg/scrape"
 	"likectl/tiers"
@@ -52,7 +51,7 @@ Run it at the peak of your load. During an outage it gives no advice, and exits 
 		if err != nil {
 			return err
 		}
-		o.Instances, o.Hottest = *instances, hottest(cmd.Context(), at.Config, at.Admin)
+		o.Instances, o.Hottest = *instances, hottest(cmd.Context(), at)
 		if set.Changed("database-cpu") {
 			o.DatabaseCPU = cpu
 		}
@@ -90,13 +89,8 @@ func observe(ctx context.Context, admin string, window time.Duration) (*capacity
 }
 
 // hottest returns the rate of the busiest item, or nil without the server's secret.
-func hottest(ctx context.Context, cfg config.Config, admin string) *float64 {
-	client, err := installation.AdminClient(cfg, admin)
-	if err != nil {
-		return nil
-	}
-	defer client.Close()
-	switch items, err := client.Hot(ctx, 1); {
+func hottest(ctx context.Context, at installation.Target) *float64 {
+	switch items, err := at.Hot(ctx, 1); {
 	case err != nil:
 		return nil
 	case len(items) == 0:

@@ -21,29 +21,10 @@ type view struct {
 	HotError string             `json:"hot_items_error,omitempty"`
 }
 
-// hotItems fetches the hot items, which need an admin token. Without the secret, the view shows only metrics.
-type hotItems struct {
-	client *adminapi.Client
-	err    error
-}
-
-func openHot(o Options) hotItems {
-	client, err := installation.AdminClient(o.Config, o.Admin)
-	return hotItems{client, err}
-}
-
-func (h hotItems) close() {
-	if h.client != nil {
-		h.client.Close()
-	}
-}
-
-func (h hotItems) add(ctx context.Context, v *view) {
-	err := h.err
-	if err == nil {
-		v.Hot, err = h.client.Hot(ctx, hotShown)
-	}
-	if err != nil {
+// addHot fetches the hot items, which need an admin token. Without the secret, the view shows only metrics.
+func (v *view) addHot(ctx context.Context, at installation.Target) {
+	var err error
+	if v.Hot, err = at.Hot(ctx, hotShown); err != nil {
 		v.HotError = err.Error()
 	}
 }

@@ -94,8 +94,6 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 	if err != nil {
 		return fmt.Errorf("nothing to show: %w; name the server's admin listener with --admin", err)
 	}
-	hot := openHot(o)
-	defer hot.close()
 	p := printer{w: w, o: o}
 	tick := time.NewTicker(o.Interval)
 	defer tick.Stop()
@@ -119,7 +117,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 		default:
 			v := view{View: scrape.Between(old, now)}
 			if p.hot() {
-				hot.add(ctx, &v)
+				v.addHot(ctx, o.Target)
 			}
 			err = p.view(v)
 			old = now

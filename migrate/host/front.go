@@ -40,9 +40,9 @@ type front struct {
 // Serving returns the stack that answers requests.
 func (f *front) Serving() *Stack { return f.serving.Load() }
 
-// enter returns the stack for a request and counts the request as in flight. It returns nil if the
-// request was held for too long.
-func (f *front) enter() *Stack {
+// enter returns the stack for a request and counts the request as in flight. If the request was
+// held for too long, it answers 503 and returns nil.
+func (f *front) enter(w http.ResponseWriter) *Stack {
 	for {
 		s := f.serving.Load()
 		s.calls.n.Add(1)
@@ -55,6 +55,11 @@ func (f *front) enter() *Stack {
 			select {
 			case <-*held:
 			case <-time.After(s.host.Config.HTTP.RequestTimeout):
+				w.Header().Set("Retry-After", "1")
+				w.Header().Set("Content-Type", "application/problem+json")
+				w.WriteHeader(http.StatusServiceUnavailable)
+				_, _ = w.Write([]byte(`{"title":"Service Unavailable","status":503,"error":"unavailable","retry_after":1,` +
+					`"detail":"a migration is switching the database; nothing was applied"}`)) // the client may be gone
 				return nil
 			}
 		}
@@ -73,23 +78,12 @@ func (f *front) Hold(ctx context.Context) (func(), error) {
 	return release, nil
 }
 
-func refuseHeld(w http.ResponseWriter) {
-	w.Header().Set("Retry-After", "1")
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.WriteHeader(http.StatusServiceUnavailable)
-	_, _ = w.Write([]byte(`{"title":"Service Unavailable","status":503,"error":"unavailable","retry_after":1,` +
-		`"detail":"a migration is switching the database; nothing was applied"}`)) // the client may be gone
-}
-
 // ServeHTTP answers a request to the API.
 func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	s := f.enter()
-	if s == nil {
-		refuseHeld(w)
-		return
+	if s := f.enter(w); s != nil {
+		defer s.calls.n.Add(-1)
+		s.API.ServeHTTP(w, r)
 	}
-	defer s.calls.n.Add(-1)
-	s.API.ServeHTTP(w, r)
 }
 
 // Refuse implements httpapi.Refuser.
@@ -99,16 +93,13 @@ func (f *front) Refuse(w http.ResponseWriter, r *http.Request, status int) {
 
 // ServeAdmin answers a request to the admin listener.
 func (f *front) ServeAdmin(w http.ResponseWriter, r *http.Request) {
-	s := f.enter()
-	if s == nil {
-		refuseHeld(w)
-		return
+	if s := f.enter(w); s != nil {
+		defer s.calls.n.Add(-1)
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		defer context.AfterFunc(s.calls.cut.Load().ctx, cancel)() //nolint:contextcheck // a second reason to end
+		s.Admin.ServeHTTP(w, r.WithContext(ctx))
 	}
-	defer s.calls.n.Add(-1)
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
-	defer context.AfterFunc(s.calls.cut.Load().ctx, cancel)() //nolint:contextcheck // a second reason to end
-	s.Admin.ServeHTTP(w, r.WithContext(ctx))
 }
 
 // swap routes requests to another stack, and waits for the previous stack's requests to finish.

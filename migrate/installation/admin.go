@@ -1,6 +1,7 @@
 package installation
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -44,4 +45,14 @@ func AuthConfig(cfg config.Config, secret []byte, cache int) auth.Config {
 		Secret: secret, Issuer: cfg.Auth.Issuer, Audience: cfg.Auth.Audience, Leeway: cfg.Auth.Leeway, CacheSize: cache,
 		TextUsers: cfg.IDs.Text().Users,
 	}
+}
+
+// Hot returns the server's n most written counters.
+func (at Target) Hot(ctx context.Context, n int) ([]adminapi.HotItem, error) {
+	client, err := AdminClient(at.Config, at.Admin)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	return client.Hot(ctx, n)
 }

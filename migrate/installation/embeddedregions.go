@@ -19,7 +19,6 @@ import (
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/mirror"
 	"likectl/pkg/usage"
-	"likectl/tiers/tier5"
 )
 
 // embeddedRegions runs a data folder's additional regions inside the first region's process. During a migration it
@@ -98,27 +97,22 @@ func (t *Tier) embeddedTier(name string) *Tier {
 
 // joinAndOpen joins and opens a region, unless a migration is still filling it.
 func (e *embeddedRegions) joinAndOpen(ctx context.Context, name string) error {
-	first, joined := e.first, false
-	with := func(stores sides.RegionStores, f func(*tier5.Stores) error) error {
-		s, release, err := first.openOther(ctx, e.config(name), stores)
-		if err != nil {
-			return err
-		}
-		defer release()
-		return f(s)
-	}
-	err := with(sides.Databases, func(s *tier5.Stores) (err error) { joined, err = regionsync.HasJoined(ctx, s); return err })
-	if err != nil || !joined && first.Record.Active() {
-		return err
-	}
-	if home := cmp.Or(e.first.embeddedTier(first.Stores.Regions.View().Home), first); !joined {
-		err = with(sides.WithLog, func(s *tier5.Stores) error {
-			_, err := regionsync.Join(ctx, s, home.Region(), func(int) {})
-			return err
-		})
-	}
+	s, release, err := e.first.openOther(ctx, e.config(name), sides.Databases)
 	if err != nil {
 		return err
+	}
+	joined, err := regionsync.HasJoined(ctx, s)
+	if release(); err != nil || !joined && e.first.Record.Active() {
+		return err
+	}
+	if home := cmp.Or(e.first.embeddedTier(e.first.Stores.Regions.View().Home), e.first); !joined {
+		if s, release, err = e.first.openOther(ctx, e.config(name), sides.WithLog); err != nil {
+			return err
+		}
+		_, err = regionsync.Join(ctx, s, home.Region(), func(int) {})
+		if release(); err != nil {
+			return err
+		}
 	}
 	return e.open(ctx, name)
 }

@@ -31,16 +31,17 @@ func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
 	if missing {
 		t.log.Warn("made a new secret; instances on the same database need a copy of it", "file", datadir.SecretIn(t.Config.Data))
 	}
-	return t.WhenAnswered(ctx, func(ctx context.Context) error { return t.claimSecret(ctx, adopt) })
+	return t.WhenAnswered(ctx, func(ctx context.Context) error {
+		return t.claimSecret(ctx, adopt, "each would refuse the other's tokens; nothing was changed; copy the file from a running instance; or, to "+
+			"replace the secret everywhere, start this one with --adopt-secret and give the others a copy")
+	})
 }
 
-func (t *Tier) claimSecret(ctx context.Context, adopt bool) error {
+func (t *Tier) claimSecret(ctx context.Context, adopt bool, advice string) error {
 	// A database is often slow while many instances start.
 	err := retry.Do(ctx, func() error { return t.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), adopt) })
 	if errors.Is(err, postgres.ErrOtherSecret) {
-		return usage.Errorf("%s: %w than %s, so each would refuse the other's tokens; nothing was changed; copy the file from a running instance; or, to "+
-			"replace the secret everywhere, start this one with --adopt-secret and give the others a copy",
-			t.Backend, err, datadir.SecretIn(t.Config.Data))
+		return usage.Errorf("%s: %w than %s, so %s", t.Backend, err, datadir.SecretIn(t.Config.Data), advice)
 	}
 	return err
 }
@@ -57,11 +58,6 @@ func (t *Tier) RequireSecret(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = t.shared.ClaimSecret(ctx, datadir.Fingerprint(secret), false)
-	if errors.Is(err, postgres.ErrOtherSecret) {
-		return usage.Errorf("%s: %w than %s, so receipts would fail verification; set --data to the data folder of an instance",
-			t.Backend, err, datadir.SecretIn(t.Config.Data))
-	}
 	t.Secret = secret
-	return err
+	return t.claimSecret(ctx, false, "receipts would fail verification; set --data to the data folder of an instance")
 }
