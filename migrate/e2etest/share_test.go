@@ -76,7 +76,7 @@ func fourInstances(t *testing.T, tier int) *product {
 	return p
 }
 
-func TestInstancesShareMovesBetweenTiers3And4(t *testing.T) {
+func TestInstancesShareTheMoveToTier4(t *testing.T) {
 	p := fourInstances(t, 3)
 	p.commands()
 	p.sharing(func() {
@@ -84,7 +84,11 @@ func TestInstancesShareMovesBetweenTiers3And4(t *testing.T) {
 		p.importLikes(400)
 		p.do("run")
 	}, "backfill", "relay", "edges 0", "edges 1", "counts 1", "counts 2")
-	p.again = "b"
+}
+
+func TestInstancesShareTheMoveToTier3(t *testing.T) {
+	p := fourInstances(t, 4)
+	p.commands()
 	p.sharing(p.step("start", "--target", p.file(3)), "backfill")
 
 	// An instance dies during a verification, and the others take over its ranges and partitions.
