@@ -77,14 +77,14 @@ heavy() {
   part logged tests logged -p 1 -skip "$simulations|$contending" $logged
   part race tests race -p 1 "${race[@]}" -run "$contending" $logged $stores
   part units tests units -p 1 "${race[@]}" -skip "$simulations" $units
+  part manual testcontainers/readme.sh
+  part schemathesis testcontainers/schemathesis.sh
+  part browser testcontainers/browser.sh test
   spare
 }
 light() {
   part stores tests stores -p 1 -skip "$simulations|$contending" $stores
   part commands tests commands -p 1 $commands
-  part manual testcontainers/readme.sh
-  part schemathesis testcontainers/schemathesis.sh
-  part browser testcontainers/browser.sh test
 }
 # These need only the processor, and get what the other lane leaves of it.
 spare() {

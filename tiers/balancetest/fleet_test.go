@@ -139,6 +139,7 @@ func TestRollingRestart(t *testing.T) {
 // the load balancer reports an uncertain outcome.
 func TestNoInstanceIsReady(t *testing.T) {
 	t.Parallel()
+	longtest.Only(t, "outages1")
 	server := containers.StartPostgres(t)
 	w := newWorld(t, server)
 	f := w.start(t, balancetest.Repeat)

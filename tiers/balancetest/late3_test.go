@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
@@ -29,6 +30,7 @@ const isBack = time.Minute
 // which mode it serves, serves what it can, and is in mode 1 by itself when they are back.
 func TestTier3StartsWithoutItsDatabases(t *testing.T) {
 	t.Parallel()
+	longtest.Only(t, "outages3")
 	kafka, cache := containers.SharedKafka(t), containers.StartRedis(t)
 	servers := [2]*containers.Postgres{containers.StartPostgres(t), containers.StartPostgres(t)}
 	dsns := [2]string{servers[0].Database(t), servers[1].Database(t)}

@@ -33,6 +33,7 @@ import (
 // staleness.
 func TestTier2OverHTTP(t *testing.T) {
 	t.Parallel()
+	longtest.Only(t, "outages2")
 	w := newWorld2(t, tiertest.Build(t), containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t),
 		"LIKECTL_VISIBILITY_CACHE=1ns", "LIKECTL_LIMITS_ENABLED=true")
 	tiertest.Case(t, 104)
@@ -146,6 +147,7 @@ func behindABalancer() tiertest.Harness {
 // A current replica serves listings without a version token. Pausing its replay shows which server responded.
 func TestTier2ListsFromItsReplica(t *testing.T) {
 	t.Parallel()
+	longtest.Only(t, "outages2")
 	pair := containers.StartPostgresPair(t)
 	conn, err := pgx.Connect(t.Context(), pair.Standby.DSN("postgres"))
 	require.NoError(t, err)
