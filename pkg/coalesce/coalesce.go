@@ -11,8 +11,10 @@ package coalesce
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/likes"
@@ -31,6 +33,8 @@ type Reader[K comparable, V any] struct {
 	read    ReadFunc[K, V]
 	maxKeys int
 	turns   chan struct{} // semaphore for concurrent reads
+	// busy is set if the last group had several callers. More are then likely to come, so no call reads alone.
+	busy atomic.Bool
 
 	mu   sync.Mutex
 	open *group[K, V] // the group that new calls join, or nil
@@ -59,11 +63,13 @@ func New[K comparable, V any](concurrency, maxKeys int, read ReadFunc[K, V]) *Re
 // Read stores the result for keys[i] in out[i]. It returns the read's error, or ErrUnavailable if the context ends
 // while waiting.
 func (r *Reader[K, V]) Read(ctx context.Context, keys []K, out []V) error {
-	select {
-	case r.turns <- struct{}{}:
-		defer func() { <-r.turns }()
-		return r.read(ctx, keys, out)
-	default:
+	if !r.busy.Load() {
+		select {
+		case r.turns <- struct{}{}:
+			defer func() { <-r.turns }()
+			return r.read(ctx, keys, out)
+		default:
+		}
 	}
 	g, positions := r.join(ctx, keys)
 	select {
@@ -137,8 +143,10 @@ func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V]) {
 	case <-ctx.Done():
 		return
 	}
+	runtime.Gosched() // lets runnable requests join, and costs nothing if there are none
 	r.mu.Lock()
 	r.seal(g)
+	r.busy.Store(g.waiting > 1)
 	r.mu.Unlock()
 	defer func() {
 		if p := recover(); p != nil { // fail the requests instead of crashing the process
