@@ -561,7 +561,7 @@ func (hanging) Counts(ctx context.Context, _ likes.Counter, items []likes.Item, 
 
 func TestAPI_ARequestEndsAtItsDeadline(t *testing.T) {
 	f := newFixture(t, func(c *Config) {
-		c.Service = hanging{c.Service}
+		c.Service, c.Guard = hanging{c.Service}, nil // on a busy machine, the visibility check could time out first
 		c.Limits.RequestTimeout, c.Limits.MinVersionWait = 10*time.Millisecond, time.Millisecond
 	})
 	a := f.do(f.request("GET", "/v1/count?item_id=1&item_type=post", "", ""))

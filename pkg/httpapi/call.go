@@ -23,8 +23,8 @@ import (
 )
 
 // call holds the state of one request. Calls are pooled to reuse their buffers.
-// Data passed to the service must be freshly allocated, because a batcher may
-// keep it after the call ends.
+// Arguments of the service must be freshly allocated, because a batcher may
+// keep them after the call ends.
 type call struct {
 	api    *API
 	w      http.ResponseWriter
@@ -38,6 +38,9 @@ type call struct {
 
 	in  []byte // the body
 	out []byte // the response body
+
+	counts  buffer[likes.Count]
+	members buffer[likes.Membership]
 
 	taken []limit.Decision // rate limit decisions, for the response headers
 
@@ -83,7 +86,7 @@ var (
 func (c *call) isShared() bool { return strings.HasPrefix(c.cache[0], "public") }
 
 func (c *call) begin(w http.ResponseWriter, r *http.Request, route string) {
-	*c = call{api: c.api, w: w, r: r, route: route, in: c.in[:0], out: c.out[:0], taken: c.taken[:0], status: http.StatusOK, cache: private}
+	c.w, c.r, c.route, c.status, c.cache = w, r, route, http.StatusOK, private
 	c.media, c.names.text = jsonType, c.api.cfg.IDs.Text
 	c.id = c.api.ids.of(r)
 }
@@ -95,7 +98,10 @@ func (c *call) release() {
 	if cap(c.out) > maxPooled {
 		c.out = nil
 	}
-	*c = call{api: c.api, in: c.in, out: c.out, taken: c.taken}
+	*c = call{
+		api: c.api, in: c.in[:0], out: c.out[:0], taken: c.taken[:0],
+		names: c.names.reset(), counts: c.counts.reset(), members: c.members.reset(),
+	}
 	c.api.calls.Put(c)
 }
 

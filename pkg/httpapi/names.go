@@ -18,6 +18,27 @@ type names struct {
 	known ids.Known
 	// failed is why some handles could not be looked up.
 	failed error
+	// page is the map that reads reuse for their item ids. Writes do not, since a batcher may keep their ids.
+	page map[int64]string
+}
+
+// reset returns empty names for the next request.
+func (n *names) reset() names {
+	if len(n.page) > maxBuffered {
+		return names{}
+	}
+	clear(n.page)
+	return names{page: n.page}
+}
+
+// beginPage prepares for the item ids of a read.
+func (n *names) beginPage() {
+	if n.page == nil {
+		n.page = map[int64]string{}
+	}
+	if n.known[ids.Items] == nil {
+		n.known[ids.Items] = n.page
+	}
 }
 
 func (n *names) isText(kind ids.Kind) bool { return n != nil && n.text.Of(kind) }

@@ -152,15 +152,13 @@ func (q *query) items(types *likes.ItemTypes) ([]likes.Item, error) {
 	text := q.ids.isText(ids.Items)
 	if text {
 		list = q.rawIDs
+		q.ids.beginPage()
 	}
 	n := strings.Count(list, ",") + 1
 	if list == "" || n > likes.MaxRead {
 		return nil, likes.Errorf(likes.ErrInvalid, "item_ids: want 1 to %d ids", likes.MaxRead)
 	}
 	items := make([]likes.Item, 0, n)
-	if text && q.ids.known[ids.Items] == nil {
-		q.ids.known[ids.Items] = make(map[int64]string, 2*n) // a handle and a key each
-	}
 	for s := range strings.SplitSeq(list, ",") {
 		if text {
 			s, _ = unescape(s) // parseQuery has checked the escapes

@@ -39,7 +39,9 @@ func (c *call) memberships(
 		w := c.waiter(seen)
 		defer w.stop()
 		members = reached(ctx, w, some, func(items []likes.Item) []likes.Membership {
-			return likes.Pages(c.api.cfg.Service).PageHas(ctx, counters, user, items, seen)
+			out := c.members.take(len(counters) * len(items))
+			likes.Pages(c.api.cfg.Service).PageHas(ctx, counters, user, items, seen, out)
+			return out
 		}, func(m likes.Membership) error { return m.Err })
 	}
 	for i := range members {

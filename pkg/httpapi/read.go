@@ -145,12 +145,13 @@ type totals struct {
 	counters   []likes.Counter
 	counts     grid[likes.Count]
 	look       visibility.Decisions
-	failed     map[int]error // per-item errors other than those in counts
+	failed     []error // by item; nil if no item has failed
+	items      int
 }
 
 func (t *totals) fail(item int, err error) {
 	if t.failed == nil {
-		t.failed = map[int]error{}
+		t.failed = make([]error, t.items)
 	}
 	t.failed[item] = err
 }
@@ -159,14 +160,16 @@ func (t *totals) fail(item int, err error) {
 func (c *call) totals(
 	ctx context.Context, counters []likes.Counter, items []likes.Item, look visibility.Decisions, seen []likes.Version,
 ) totals {
-	t := totals{configured: c.api.cfg.Counters, counters: counters, look: look}
+	t := totals{configured: c.api.cfg.Counters, counters: counters, look: look, items: len(items)}
 	shown, at := those(look, items, countsShown)
 	w := c.waiter(seen)
 	defer w.stop()
 	var counts []likes.Count
 	if len(shown) > 0 {
 		counts = reached(ctx, w, shown, func(items []likes.Item) []likes.Count {
-			return likes.Pages(c.api.cfg.Service).PageCounts(ctx, counters, items, seen)
+			out := c.counts.take(len(counters) * len(items))
+			likes.Pages(c.api.cfg.Service).PageCounts(ctx, counters, items, seen, out)
+			return out
 		}, func(n likes.Count) error { return n.Err })
 	}
 	for i := range counts {
@@ -179,7 +182,11 @@ func (c *call) totals(
 	}
 	t.counts = newGrid(len(items), at, counts, likes.Count{Err: likes.ErrNotFound})
 	for i, item := range items {
-		if err := c.names.missing(ids.Items, int64(item.ID)); err != nil {
+		err := c.names.missing(ids.Items, int64(item.ID))
+		for n := 0; n < len(counters) && err == nil && !t.hidden(i); n++ {
+			err = t.counts.at(n, i).Err
+		}
+		if err != nil {
 			t.fail(i, err)
 		}
 	}
@@ -194,15 +201,10 @@ func (t *totals) hidden(item int) bool {
 
 // err returns an item's first error. A failed item is reported without any counts.
 func (t *totals) err(item int) error {
-	if err := t.failed[item]; err != nil || t.hidden(item) {
-		return err
+	if t.failed == nil {
+		return nil
 	}
-	for i := range t.counters {
-		if err := t.counts.at(i, item).Err; err != nil {
-			return err
-		}
-	}
-	return nil
+	return t.failed[item]
 }
 
 // append appends the counts of an item.

@@ -111,12 +111,12 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 	if secret == [16]byte{} && len(names) > 0 {
 		return keys, likes.Errorf(likes.ErrUnavailable, "text ids need the first database, which has not answered yet")
 	}
-	// Hash all names first, so that the lookups' CPU cache misses overlap.
-	sums, text := make([]digest, len(names)), make([]byte, 0, 128)
-	for i, name := range names {
+	sums, text := make([]digest, 0, 64), make([]byte, 0, 128) // on the stack for a usual page
+	for _, name := range names {
 		text = append(text[:0], name.Text...)
-		sums[i] = digestOf(secret, name.Kind, text)
+		sums = append(sums, digestOf(secret, name.Kind, text))
 	}
+	d.cache.Prefetch(len(sums), func(i int) digest { return sums[i] })
 	var open []search
 	d.mu.RLock()
 	for i, sum := range sums {

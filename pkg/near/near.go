@@ -5,6 +5,7 @@ import (
 	"time"
 	"unsafe"
 
+	"likectl/pkg/internal/capped"
 	"likectl/pkg/likes"
 )
 
@@ -44,8 +45,10 @@ type Cache[K comparable, V any] struct {
 
 type shard[K comparable, V any] struct {
 	mu sync.Mutex
-	table[K, entry[V]]
+	// A slot's Tag is the number of background refreshes that its key has left.
+	capped.Table[K, entry[V]]
 	renewals []renewal[K]
+	most     int
 }
 
 type entry[V any] struct {
@@ -67,7 +70,7 @@ func New[K comparable, V any](cfg Config, older func(a, b V) bool) (*Cache[K, V]
 	}
 	for i := range c.shards {
 		c.shards[i].most = (cfg.Entries + shards - 1) / shards
-		c.shards[i].allocate(1)
+		c.shards[i].Reset(c.shards[i].most)
 	}
 	return c, nil
 }
@@ -92,11 +95,13 @@ func Pair[K1, K2 comparable, V1, V2 any](entries int, bytes int64, fresh time.Du
 
 // EntryBytes returns about how many bytes an entry takes.
 func EntryBytes[K comparable, V any]() int {
-	return int(unsafe.Sizeof(slot[K, entry[V]]{}))*3/2 + int(unsafe.Sizeof(renewal[K]{}))/2
+	return int(unsafe.Sizeof(capped.Slot[K, entry[V]]{}))*3/2 + int(unsafe.Sizeof(renewal[K]{}))/2
 }
 
-func (c *Cache[K, V]) shard(key K) (*shard[K, V], uint32) {
-	hash := c.hash(key)
+func (c *Cache[K, V]) shard(key K) (*shard[K, V], uint32) { return c.split(c.hash(key)) }
+
+// split returns the shard that a hash selects, and the hash to use within that shard.
+func (c *Cache[K, V]) split(hash uint64) (*shard[K, V], uint32) {
 	return &c.shards[hash%shards], uint32(hash>>32) | 1
 }
 
@@ -119,8 +124,8 @@ func (c *Cache[K, V]) Last(key K) (V, time.Time, bool) {
 func (c *Cache[K, V]) get(key K) (e entry[V], ok bool) {
 	s, hash := c.shard(key)
 	s.mu.Lock()
-	if known := s.get(hash, key); known != nil {
-		e, ok = known.value, true
+	if known := s.Get(hash, key); known != nil {
+		e, ok = known.Value, true
 	}
 	s.mu.Unlock()
 	return e, ok
@@ -157,12 +162,12 @@ func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
 	s, hash := c.shard(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	found := s.get(hash, key)
+	found := s.Get(hash, key)
 	if found == nil {
-		s.add(hash, key, e)
+		s.Add(hash, key, e)
 		return value
 	}
-	known := &found.value
+	known := &found.Value
 	switch {
 	case c.older(value, known.value):
 		if !truth || e.at < known.came {
@@ -179,7 +184,7 @@ func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
 func (c *Cache[K, V]) Drop(key K) {
 	s, hash := c.shard(key)
 	s.mu.Lock()
-	s.remove(s.find(hash, key))
+	s.Delete(hash, key)
 	s.mu.Unlock()
 }
 
@@ -189,7 +194,7 @@ func (c *Cache[K, V]) Len() int {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
-		n += s.len
+		n += s.Len()
 		s.mu.Unlock()
 	}
 	return n

@@ -1,34 +1,51 @@
 package near
 
-import "unsafe"
+import (
+	"time"
 
-// prefetchBatch is how many entries are loaded at a time. They stay in the first-level cache.
-const prefetchBatch = 64
+	"likectl/pkg/internal/capped"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
 
 // Prefetch loads the entries of n keys into the CPU cache before they are looked up. This overlaps the memory stalls,
 // which the lookups' locks would serialize.
 func (c *Cache[K, V]) Prefetch(n int, key func(int) K) {
-	var room [prefetchBatch]*slot[K, entry[V]]
-	for from := 0; n > 1 && from < n; from += len(room) {
-		homes := room[:min(len(room), n-from)]
-		for i := range homes {
-			s, hash := c.shard(key(from + i))
-			slots := *s.shared.Load()
-			homes[i] = &slots[scale(hash, len(slots))]
-		}
-		touch(homes)
-	}
+	capped.Prefetch(n, func(i int) *capped.Slot[K, entry[V]] {
+		s, hash := c.shard(key(i))
+		return s.Home(hash)
+	})
 }
 
-// touch reads the first and the last byte of each value, without its lock. Nobody uses the sum:
-// it only keeps the compiler from leaving out the reads.
-//
-//go:norace
-//go:noinline
-func touch[T any](values []*T) (sum byte) {
-	for _, v := range values {
-		b := unsafe.Slice((*byte)(unsafe.Pointer(v)), unsafe.Sizeof(*v)) //nolint:gosec // the value's own bytes
-		sum += b[0] + b[len(b)-1]
+// UsePage is [Cache.Use] for all counts of a page, numbered as by [likes.PageReader]. It passes each fresh value to
+// accept, which runs under a lock and must not use the cache. It returns the counts that were missing or rejected,
+// and their numbers.
+func UsePage[V any](
+	c *Cache[store.Key, V], counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *V) bool,
+) (missing []store.Key, at []int) {
+	hashes := make([]uint64, 0, 128) // on the stack for a usual page
+	for _, item := range items {
+		hash := c.hash(store.Key{Item: item})
+		for _, counter := range counters {
+			hashes = append(hashes, withCounter(hash, counter))
+		}
 	}
-	return sum
+	capped.Prefetch(len(hashes), func(i int) *capped.Slot[store.Key, entry[V]] {
+		s, hash := c.split(hashes[i])
+		return s.Home(hash)
+	})
+	expired := time.Since(c.origin) - c.fresh
+	for i := 0; len(hashes) > 0; i, hashes = i+1, hashes[len(counters):] {
+		s, _ := c.split(hashes[0])
+		s.mu.Lock()
+		for n, counter := range counters {
+			k := store.Key{Counter: counter, Item: items[i]}
+			_, hash := c.split(hashes[n])
+			if v, fresh := s.use(hash, k, expired); !fresh || !accept(n*len(items)+i, k, v) {
+				missing, at = append(missing, k), append(at, n*len(items)+i)
+			}
+		}
+		s.mu.Unlock()
+	}
+	return missing, at
 }

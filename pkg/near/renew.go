@@ -29,18 +29,28 @@ type renewal[K comparable] struct {
 func (c *Cache[K, V]) Use(key K, now time.Time) (value V, fresh bool) {
 	s, hash := c.shard(key)
 	s.mu.Lock()
-	if known := s.get(hash, key); known != nil {
-		value, fresh = known.value.value, c.freshAt(known.value.at, now)
-		switch {
-		case !fresh || known.credit == credit:
-		case known.credit > 0:
-			known.credit = credit
-		case len(s.renewals) < s.most:
-			known.credit, s.renewals = credit, append(s.renewals, renewal[K]{key, known.value.at})
-		}
+	defer s.mu.Unlock()
+	known, fresh := s.use(hash, key, now.Sub(c.origin)-c.fresh)
+	if known != nil {
+		value = *known
 	}
-	s.mu.Unlock()
 	return value, fresh
+}
+
+// use implements Use under the shard's lock. A value is fresh if it was current after the time expired.
+func (s *shard[K, V]) use(hash uint32, key K, expired time.Duration) (value *V, fresh bool) {
+	known := s.Get(hash, key)
+	if known == nil {
+		return nil, false
+	}
+	switch fresh = known.Value.at > expired; {
+	case !fresh || known.Tag == credit:
+	case known.Tag > 0:
+		known.Tag = credit
+	case len(s.renewals) < s.most:
+		known.Tag, s.renewals = credit, append(s.renewals, renewal[K]{key, known.Value.at})
+	}
+	return &known.Value.value, fresh
 }
 
 // Renew refreshes recently used keys just before they expire, until the context ends. The argument least is the
@@ -70,25 +80,33 @@ func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func([]K)) {
 func (c *Cache[K, V]) due(keys []K) []K {
 	now := time.Since(c.origin)
 	before := now - c.fresh*85/100
+	var old []renewal[K]
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
 		kept := s.renewals[:0]
+		old = old[:0]
 		for _, r := range s.renewals {
 			if r.at <= before {
-				_, hash := c.shard(r.key)
-				known := s.get(hash, r.key)
-				if known == nil || known.credit == 0 {
-					continue
-				}
-				if r.at = known.value.at; r.at <= before { // otherwise it was updated since it was queued
-					r.at, keys = now, append(keys, r.key)
-					if known.credit--; known.credit == 0 {
-						continue
-					}
-				}
+				old = append(old, r)
+			} else {
+				kept = append(kept, r)
 			}
-			kept = append(kept, r)
+		}
+		c.Prefetch(len(old), func(i int) K { return old[i].key })
+		for _, r := range old {
+			_, hash := c.shard(r.key)
+			known := s.Get(hash, r.key)
+			if known == nil || known.Tag == 0 {
+				continue
+			}
+			if r.at = known.Value.at; r.at <= before { // otherwise it was updated since it was queued
+				r.at, keys = now, append(keys, r.key)
+				known.Tag--
+			}
+			if known.Tag > 0 {
+				kept = append(kept, r)
+			}
 		}
 		s.renewals = kept
 		s.mu.Unlock()

@@ -15,32 +15,15 @@ type MixedReader interface {
 	MixedRegisters(ctx context.Context, edges []likes.Edge, out []likes.Register) error
 }
 
-// PageKeys checks the arguments of [likes.PageReader.PageCounts], and returns the keys in the order of its answers.
-func PageKeys(counters []likes.Counter, items []likes.Item) ([]Key, error) {
-	keys := make([]Key, 0, len(counters)*len(items))
-	for _, c := range counters {
-		if err := likes.CheckCounts(c, items); err != nil {
-			return nil, err
-		}
-		for _, item := range items {
-			keys = append(keys, Key{Counter: c, Item: item})
-		}
-	}
-	return keys, nil
-}
-
-// PageEdges is [PageKeys] for [likes.PageReader.PageHas].
-func PageEdges(counters []likes.Counter, user likes.UserID, items []likes.Item) ([]likes.Edge, error) {
+// PageEdges returns the edges of a page, in the order of a [likes.PageReader].
+func PageEdges(counters []likes.Counter, user likes.UserID, items []likes.Item) []likes.Edge {
 	edges := make([]likes.Edge, 0, len(counters)*len(items))
 	for _, c := range counters {
-		if err := likes.CheckHas(c, user, items); err != nil {
-			return nil, err
-		}
 		for _, item := range items {
 			edges = append(edges, likes.Edge{Counter: c, Item: item, User: user})
 		}
 	}
-	return edges, nil
+	return edges
 }
 
 // CountReader is the part of [Edges] that [ReadCounts] needs.
@@ -58,12 +41,9 @@ func ReadCounts(ctx context.Context, db CountReader, keys []Key, out []CountRow)
 	if mixed, ok := db.(MixedReader); ok && slices.ContainsFunc(keys, func(k Key) bool { return k.Counter != keys[0].Counter }) {
 		return mixed.MixedCounts(ctx, keys, out)
 	}
-	for _, r := range runsOf(len(keys), func(i int) Key { return keys[i] }) {
-		if err := db.Counts(ctx, r.counter, r.items, out[r.from:][:len(r.items)]); err != nil {
-			return err
-		}
-	}
-	return nil
+	return byCounter(out[:len(keys)], func(i int) Key { return keys[i] }, func(c likes.Counter, items []likes.Item, out []CountRow) error {
+		return db.Counts(ctx, c, items, out)
+	})
 }
 
 // ReadRegisters reads edges of one user, with one statement if db is a [MixedReader].
@@ -71,30 +51,33 @@ func ReadRegisters(ctx context.Context, db RegisterReader, edges []likes.Edge, o
 	if mixed, ok := db.(MixedReader); ok && slices.ContainsFunc(edges, func(e likes.Edge) bool { return e.Counter != edges[0].Counter }) {
 		return mixed.MixedRegisters(ctx, edges, out)
 	}
-	for _, r := range runsOf(len(edges), func(i int) Key { return KeyOf(edges[i]) }) {
-		if err := db.Registers(ctx, r.counter, edges[0].User, r.items, out[r.from:][:len(r.items)]); err != nil {
+	return byCounter(out[:len(edges)], func(i int) Key { return KeyOf(edges[i]) }, func(c likes.Counter, items []likes.Item, out []likes.Register) error {
+		return db.Registers(ctx, c, edges[0].User, items, out)
+	})
+}
+
+// byCounter fills out with one call of read for each counter.
+func byCounter[T any](out []T, key func(int) Key, read func(likes.Counter, []likes.Item, []T) error) error {
+	var counters []likes.Counter
+	for i := range out {
+		if c := key(i).Counter; !slices.Contains(counters, c) {
+			counters = append(counters, c)
+		}
+	}
+	for _, c := range counters {
+		items, at := make([]likes.Item, 0, len(out)), make([]int, 0, len(out))
+		for i := range out {
+			if k := key(i); k.Counter == c {
+				items, at = append(items, k.Item), append(at, i)
+			}
+		}
+		rows := make([]T, len(items))
+		if err := read(c, items, rows); err != nil {
 			return err
+		}
+		for n, i := range at {
+			out[i] = rows[n]
 		}
 	}
 	return nil
-}
-
-// counterRun is a run of consecutive keys of one counter.
-type counterRun struct {
-	counter likes.Counter
-	from    int
-	items   []likes.Item
-}
-
-func runsOf(n int, key func(int) Key) (runs []counterRun) {
-	items := make([]likes.Item, n)
-	for i := range n {
-		k := key(i)
-		if items[i] = k.Item; i == 0 || runs[len(runs)-1].counter != k.Counter {
-			runs = append(runs, counterRun{counter: k.Counter, from: i})
-		}
-		last := &runs[len(runs)-1]
-		last.items = items[last.from : i+1]
-	}
-	return runs
 }

@@ -96,6 +96,7 @@ func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
 // fromMemory decides the entries that are cached, and returns the indexes of the others.
 func (g *Guard) fromMemory(l *lookup, q *request, at []int) []int {
 	if g.facts != nil {
+		g.facts.items.Prefetch(len(at), func(n int) itemKey { return keyOf(q.items[at[n]]) })
 		g.facts.mu.RLock()
 		defer g.facts.mu.RUnlock()
 	}

@@ -13,52 +13,54 @@ import (
 
 // Counts implements [likes.Service].
 func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
-	return s.PageCounts(ctx, []likes.Counter{c}, items, seen)
+	out := make([]likes.Count, len(items))
+	s.PageCounts(ctx, []likes.Counter{c}, items, seen, out)
+	return out
 }
 
 // PageCounts implements [likes.PageReader].
-func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, _ []likes.Version) []likes.Count {
-	page, err := store.PageKeys(counters, items)
-	out, rows := make([]likes.Count, len(counters)*len(items)), make([]store.CountRow, len(page))
+func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, _ []likes.Version, out []likes.Count) {
+	if !likes.ValidCountsPage(counters, items, out) {
+		return
+	}
 	// Read the clock first, so that the snapshot is at least as new as asOf.
 	asOf := s.clock.Time()
-	if err == nil {
-		err = s.counts.Read(ctx, page, rows)
-	}
-	for i := range out {
-		if err != nil {
-			out[i] = likes.Count{Err: err}
-			continue
+	rows := make([][]store.CountRow, len(items))
+	err := s.counts.Read(ctx, itemKeys(counters, items), rows)
+	for n := range counters {
+		for i, row := range rows {
+			if count := &out[n*len(items)+i]; err != nil {
+				*count = likes.Count{Err: err}
+			} else {
+				*count = likes.Count{N: row[n].N, Version: row[n].Version, AsOf: asOf, Source: likes.FromStore}
+			}
 		}
-		out[i] = likes.Count{N: rows[i].N, Version: rows[i].Version, AsOf: asOf, Source: likes.FromStore}
 	}
-	return out
 }
 
 // Has implements [likes.Service].
 func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
-	return s.PageHas(ctx, []likes.Counter{c}, user, items, seen)
+	out := make([]likes.Membership, len(items))
+	s.PageHas(ctx, []likes.Counter{c}, user, items, seen, out)
+	return out
 }
 
 // PageHas implements [likes.PageReader].
-func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, _ []likes.Version) []likes.Membership {
-	page, err := store.PageEdges(counters, user, items)
-	out := make([]likes.Membership, len(counters)*len(items))
-	var rows []likes.Register
-	if err == nil {
-		rows, err = s.readRegisters(ctx, page)
+func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, _ []likes.Version, out []likes.Membership) {
+	if !likes.ValidHasPage(counters, user, items, out) {
+		return
 	}
+	rows, err := s.readRegisters(ctx, store.PageEdges(counters, user, items))
 	for i := range out {
 		switch {
 		case err != nil:
-			out[i].Err = err
+			out[i] = likes.Membership{Err: err}
 		case rows[i].Liked:
 			out[i] = likes.Membership{Liked: true, Clock: rows[i].Clock, LikedAt: rows[i].LikedAt}
 		default:
 			out[i] = likes.Membership{Clock: rows[i].Clock}
 		}
 	}
-	return out
 }
 
 // Likers implements [likes.Service].

@@ -3,6 +3,8 @@ package tier1
 import (
 	"context"
 	"runtime"
+	"strings"
+	"unicode/utf8"
 
 	"likectl/pkg/coalesce"
 	"likectl/pkg/likes"
@@ -12,8 +14,8 @@ import (
 // Concurrent requests share statements, since a statement costs as much as dozens of its rows.
 
 const (
-	maxSharedCounts = 4 * likes.MaxRead
-	maxSharedPages  = 64
+	maxSharedItems = 2 * likes.MaxRead
+	maxSharedPages = 64
 	// maxSharedEdges is the size of the largest page that shares a statement.
 	maxSharedEdges = 400
 )
@@ -21,9 +23,39 @@ const (
 // concurrentReads is how many statements of one kind may run before further requests are merged.
 func concurrentReads() int { return max(1, runtime.GOMAXPROCS(0)/2) }
 
-func sharedCounts(db Store) *coalesce.Reader[store.Key, store.CountRow] {
-	return coalesce.New(concurrentReads(), maxSharedCounts, func(ctx context.Context, keys []store.Key, out []store.CountRow) error {
-		return store.ReadCounts(ctx, db, keys, out)
+// itemKey names several counts of one item.
+type itemKey struct {
+	counters string // one rune per counter, since a slice cannot be part of a map key
+	item     likes.Item
+}
+
+func itemKeys(counters []likes.Counter, items []likes.Item) []itemKey {
+	var runes strings.Builder
+	for _, c := range counters {
+		runes.WriteRune(rune(c))
+	}
+	keys := make([]itemKey, len(items))
+	for i, item := range items {
+		keys[i] = itemKey{runes.String(), item}
+	}
+	return keys
+}
+
+func sharedCounts(db Store) *coalesce.Reader[itemKey, []store.CountRow] {
+	return coalesce.New(concurrentReads(), maxSharedItems, func(ctx context.Context, items []itemKey, out [][]store.CountRow) error {
+		keys := make([]store.Key, 0, len(items)*len(items[0].counters))
+		for _, k := range items {
+			for _, c := range k.counters {
+				keys = append(keys, store.Key{Counter: likes.Counter(c), Item: k.item}) //nolint:gosec // the rune was a counter
+			}
+		}
+		rows := make([]store.CountRow, len(keys))
+		err := store.ReadCounts(ctx, db, keys, rows)
+		for i, k := range items {
+			n := utf8.RuneCountInString(k.counters)
+			out[i], rows = rows[:n], rows[n:]
+		}
+		return err
 	})
 }
 

@@ -20,7 +20,7 @@ type Service struct {
 	store     Store
 	clock     *clock.Clock
 	contract  likes.Contract
-	counts    *coalesce.Reader[store.Key, store.CountRow]
+	counts    *coalesce.Reader[itemKey, []store.CountRow]
 	registers *coalesce.Reader[*[]likes.Edge, []likes.Register]
 }
 

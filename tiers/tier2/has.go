@@ -2,7 +2,6 @@ package tier2
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"likectl/pkg/likes"
@@ -15,14 +14,15 @@ import (
 // set, then recently written entries in Redis, then the primary. Newer
 // operations in this instance's spool override the result.
 func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
-	return s.PageHas(ctx, []likes.Counter{c}, user, items, seen)
+	out := make([]likes.Membership, len(items))
+	s.PageHas(ctx, []likes.Counter{c}, user, items, seen, out)
+	return out
 }
 
 // PageHas implements [likes.PageReader].
-func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
-	page, err := store.PageEdges(counters, user, items)
-	if err != nil {
-		return slices.Repeat([]likes.Membership{{Err: err}}, len(counters)*len(items))
+func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version, out []likes.Membership) {
+	if !likes.ValidHasPage(counters, user, items, out) {
+		return
 	}
 	var from Reads
 	var keys []likes.Edge
@@ -40,11 +40,12 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	}
 	now := time.Now()
 	if set != "" && len(seen) == 0 && !s.edges.HasRecent(user, now) && (s.spool == nil || s.spool.Len() == 0) && s.current(store.CellValue{Epoch: epoch}) {
-		*kind = len(page)
+		*kind = len(out)
 		s.hooks.read(Edges, from)
-		return set.Page(counters, items)
+		set.Page(counters, items, out)
+		return
 	}
-	out := make([]likes.Membership, len(page))
+	page := store.PageEdges(counters, user, items)
 	s.edges.Prefetch(len(page), func(i int) likes.Edge { return page[i] })
 	for i, e := range page {
 		after, lost := s.clockOfToken(seen, e)
@@ -69,7 +70,6 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		}
 	}
 	s.hooks.read(Edges, from)
-	return out
 }
 
 // inMemory returns an edge from its user's set or the in-process cache, whichever is newer. It reports

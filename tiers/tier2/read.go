@@ -14,47 +14,42 @@ import (
 // Counts implements [likes.Service]. It tries the in-process cache, then Redis, then the primary. With a version token
 // it uses the first that is new enough.
 func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
-	return s.PageCounts(ctx, []likes.Counter{c}, items, seen)
+	out := make([]likes.Count, len(items))
+	s.PageCounts(ctx, []likes.Counter{c}, items, seen, out)
+	return out
 }
 
 // PageCounts implements [likes.PageReader].
-func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
-	page, err := store.PageKeys(counters, items)
-	if err != nil {
-		return slices.Repeat([]likes.Count{{Err: err}}, len(counters)*len(items))
+func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {
+	if !likes.ValidCountsPage(counters, items, out) {
+		return
 	}
-	out := make([]likes.Count, len(page))
 	var from Reads
-	var keys []store.Key
-	var at []int
-	now := time.Now()
-	s.counts.Prefetch(len(page), func(i int) store.Key { return page[i] })
-	for i, k := range page {
-		f := floorOf(seen, k)
-		v, ok := s.counts.Use(k, now)
-		switch {
-		case ok && s.current(v.CellValue) && f.under(v.CellValue):
-			out[i] = v.answer(likes.FromCache)
-			from.Near++
-		case f.asked:
-			out[i] = s.countAbove(ctx, k, f, &from)
-		default:
-			if keys == nil { // allocate lazily: most of a page is in the in-process cache
-				keys, at = make([]store.Key, 0, 8), make([]int, 0, 8)
-			}
-			keys, at = append(keys, k), append(at, i)
+	missing, places := near.UsePage(s.counts, counters, items, func(i int, k store.Key, v *count) bool {
+		if !s.current(v.CellValue) || len(seen) > 0 && !floorOf(seen, k).under(v.CellValue) {
+			return false
+		}
+		out[i] = v.answer(likes.FromCache)
+		from.Near++
+		return true
+	})
+	keys, at := missing[:0], places[:0]
+	for n, k := range missing {
+		if f := floorOf(seen, k); f.asked {
+			out[places[n]] = s.countAbove(ctx, k, f, &from)
+		} else {
+			keys, at = append(keys, k), append(at, places[n])
 		}
 	}
 	if len(keys) > 0 {
 		answers := make([]near.Answer[count], len(keys))
 		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []near.Answer[count]) { s.fetchCounts(ctx, keys, out) })
-		now = time.Now()
+		now := time.Now()
 		for i, a := range answers {
 			out[at[i]] = s.countOf(keys[i], a, now, &from)
 		}
 	}
 	s.hooks.read(Counters, from)
-	return out
 }
 
 // countOf returns the fetched count, or a newer one that this process has

@@ -1,43 +1,67 @@
-// Package capped is a map of bounded size for caches that are read many times per request.
+// Package capped has hash tables of bounded size, for caches that are read many times per request.
 //
-// It evicts at random, so a lookup writes nothing and a whole page needs one read lock. An LRU
-// cache takes a lock and moves a list element for each key.
+// Such lookups spend most of their time waiting for memory. Unlike Go's maps, these tables can prefetch the
+// entries of a whole page.
 package capped
 
-// Map is not safe for concurrent writes.
+import "hash/maphash"
+
+// Map evicts at random, so a lookup writes nothing and a whole page needs only one read lock. It is not safe
+// for concurrent writes.
 type Map[K comparable, V any] struct {
-	entries map[K]V
-	weigh   func(V) int
-	room    int
+	table       Table[K, V]
+	seed        maphash.Seed
+	weigh       func(V) int
+	limit, room int
 }
 
-// New returns a map whose entries weigh at most limit together. If weigh is nil, each weighs 1.
+// New returns a map whose entries weigh at most limit together. Weights must be positive. If weigh is nil, each
+// entry weighs 1.
 func New[K comparable, V any](limit int, weigh func(V) int) *Map[K, V] {
 	if weigh == nil {
 		weigh = func(V) int { return 1 }
 	}
-	return &Map[K, V]{entries: map[K]V{}, weigh: weigh, room: limit}
+	m := &Map[K, V]{seed: maphash.MakeSeed(), weigh: weigh, limit: limit}
+	m.Clear()
+	return m
+}
+
+// Clear removes all entries.
+func (m *Map[K, V]) Clear() {
+	m.room = m.limit
+	m.table.Reset(m.limit + 1) // Put adds before it evicts
+}
+
+// Len returns the number of entries.
+func (m *Map[K, V]) Len() int { return m.table.len }
+
+func (m *Map[K, V]) hash(key K) uint32 { return uint32(maphash.Comparable(m.seed, key)>>32) | 1 }
+
+// Prefetch loads the entries of n keys into the CPU cache. It needs no lock.
+func (m *Map[K, V]) Prefetch(n int, key func(int) K) {
+	Prefetch(n, func(i int) *Slot[K, V] { return m.table.Home(m.hash(key(i))) })
 }
 
 // Get returns a key's value.
 func (m *Map[K, V]) Get(key K) (V, bool) {
-	v, ok := m.entries[key]
-	return v, ok
+	s := &m.table.slots[m.table.find(m.hash(key), key)]
+	return s.Value, s.hash != 0
 }
 
 // Put stores a value, and evicts entries until all fit.
 func (m *Map[K, V]) Put(key K, value V) {
-	if old, ok := m.entries[key]; ok {
-		m.room += m.weigh(old)
+	m.Delete(key)
+	m.table.Add(m.hash(key), key, value)
+	m.room -= m.weigh(value)
+	for m.room < 0 {
+		m.room += m.weigh(m.table.evict())
 	}
-	m.entries[key] = value
-	if m.room -= m.weigh(value); m.room >= 0 {
-		return
-	}
-	for k, v := range m.entries { // from a random position
-		delete(m.entries, k)
-		if m.room += m.weigh(v); m.room >= 0 {
-			return
-		}
+}
+
+// Delete removes a key, if it is there.
+func (m *Map[K, V]) Delete(key K) {
+	if i := m.table.find(m.hash(key), key); m.table.slots[i].hash != 0 {
+		m.room += m.weigh(m.table.slots[i].Value)
+		m.table.remove(i)
 	}
 }

@@ -37,8 +37,7 @@ func TestMixedRegisters_EqualsAReadForEachUser(t *testing.T) {
 			items[i] = likes.Item{Type: likes.ItemType(1 + i/120), ID: likes.ItemID(1 + pick.IntN(25))} // with repeats
 		}
 		for _, user := range sizes {
-			page, err := store.PageEdges(counters, likes.UserID(user), items)
-			require.NoError(t, err)
+			page := store.PageEdges(counters, likes.UserID(user), items)
 			edges = append(edges, page...)
 			for _, c := range counters {
 				rows := make([]likes.Register, size)

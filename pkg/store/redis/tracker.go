@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 	"github.com/redis/go-redis/v9/push"
 
+	"likectl/pkg/internal/capped"
 	"likectl/pkg/store"
 )
 
@@ -43,7 +44,7 @@ type tracker struct {
 	label  string // history label of the cached counts
 	seed   maphash.Seed
 	// counts is keyed by a hash of the Redis key. An entry without a key is still being read.
-	counts map[uint64]trackedCount
+	counts *capped.Map[uint64, trackedCount]
 	// shared lists the counters read from item hashes. Such a counter's key in counts is its number plus the
 	// hash of the Redis key.
 	shared []uint64
@@ -68,14 +69,15 @@ func (s *Store) getTracked(ctx context.Context, g *group[getCell], keys []store.
 	}
 	counter := func(i int) store.Key { return store.KeyOf(keys[i]) }
 	unknown := 0
+	t.counts.Prefetch(len(g.at), func(n int) uint64 { return t.nameOf(g.cells[n]) })
 	for n, i := range g.at {
 		if name := t.nameOf(g.cells[n]); keys[i].User == 0 {
-			if c := t.counts[name]; c.key == counter(i) {
+			if c, _ := t.counts.Get(name); c.key == counter(i) {
 				out[i] = store.Cell{CellValue: c.CellValue, Present: true}
 				continue
 			}
-			if len(t.counts) < maxTracked {
-				t.counts[name] = trackedCount{}
+			if t.counts.Len() < maxTracked {
+				t.counts.Put(name, trackedCount{})
 			}
 		}
 		g.at[unknown], g.cells[unknown], g.cells[n] = i, g.cells[n], g.cells[unknown]
@@ -89,8 +91,8 @@ func (s *Store) getTracked(ctx context.Context, g *group[getCell], keys []store.
 	for n, i := range g.at {
 		// An invalidation may have arrived after this reply.
 		name := t.nameOf(g.cells[n])
-		if _, unchanged := t.counts[name]; unchanged && out[i].Present {
-			t.counts[name] = trackedCount{counter(i), out[i].CellValue}
+		if _, unchanged := t.counts.Get(name); unchanged && out[i].Present {
+			t.counts.Put(name, trackedCount{counter(i), out[i].CellValue})
 		}
 	}
 }
@@ -102,7 +104,7 @@ func (s *Store) catchUp(ctx context.Context, t *tracker, g *group[getCell]) bool
 		if t.until = now.Add(trackedFor); t.client == nil {
 			t.open(g.client.Options(), s.cfg)
 		}
-		clear(t.counts)
+		t.counts.Clear()
 	}
 	if t.client == nil {
 		return false
@@ -124,7 +126,7 @@ func (s *Store) catchUp(ctx context.Context, t *tracker, g *group[getCell]) bool
 		return false
 	}
 	if h.label != t.label {
-		clear(t.counts)
+		t.counts.Clear()
 		t.label = h.label
 	}
 	return now.Sub(h.since) >= trackedFrom && (probe.Err() == nil || unlessMissing(probe.Err()) == nil)
@@ -132,7 +134,7 @@ func (s *Store) catchUp(ctx context.Context, t *tracker, g *group[getCell]) bool
 
 // open makes the client, which has a single connection.
 func (t *tracker) open(of *driver.Options, c Config) {
-	t.seed, t.counts = maphash.MakeSeed(), map[uint64]trackedCount{}
+	t.seed, t.counts = maphash.MakeSeed(), capped.New[uint64, trackedCount](maxTracked, nil)
 	t.idle = time.AfterFunc(maxIdle, func() { _ = t.end() }) // nobody could act on the error
 	reports := push.NewProcessor()
 	_ = reports.RegisterHandler("invalidate", t, true) // fails only for a duplicate handler
@@ -140,7 +142,7 @@ func (t *tracker) open(of *driver.Options, c Config) {
 		Addr: of.Addr, Username: c.Username, Password: c.Password, Dialer: of.Dialer,
 		Protocol: 3, PushNotificationProcessor: reports,
 		OnConnect: func(ctx context.Context, conn *driver.Conn) error {
-			clear(t.counts) // invalidations were lost with the previous connection
+			t.counts.Clear() // invalidations were lost with the previous connection
 			// The driver falls back to RESP 2, in which tracking is accepted and nothing is reported.
 			if err := conn.Hello(ctx, 3, "", "", "").Err(); err != nil {
 				return err
@@ -157,12 +159,12 @@ func (t *tracker) open(of *driver.Options, c Config) {
 func (t *tracker) HandlePushNotification(_ context.Context, _ push.NotificationHandlerContext, report []any) error {
 	keys, _ := report[len(report)-1].([]any)
 	if len(keys) == 0 {
-		clear(t.counts)
+		t.counts.Clear()
 	}
 	for _, key := range keys {
 		name, _ := key.(string)
 		for _, counter := range t.shared {
-			delete(t.counts, t.hash(name)+counter)
+			t.counts.Delete(t.hash(name) + counter)
 		}
 	}
 	return nil

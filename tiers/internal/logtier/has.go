@@ -2,7 +2,6 @@ package logtier
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -16,14 +15,15 @@ import (
 // among recents, database, version tokens and spool. Recents cover operations
 // that are in the log but not yet applied.
 func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
-	return s.PageHas(ctx, []likes.Counter{c}, user, items, seen)
+	out := make([]likes.Membership, len(items))
+	s.PageHas(ctx, []likes.Counter{c}, user, items, seen, out)
+	return out
 }
 
 // PageHas implements [likes.PageReader].
-func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
-	page, err := store.PageEdges(counters, user, items)
-	if err != nil {
-		return slices.Repeat([]likes.Membership{{Err: err}}, len(counters)*len(items))
+func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version, out []likes.Membership) {
+	if !likes.ValidHasPage(counters, user, items, out) {
+		return
 	}
 	var from Reads
 	var keys []likes.Edge
@@ -40,11 +40,12 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	}
 	now := time.Now()
 	if set != "" && len(seen) == 0 && !s.edges.HasRecent(user, now) && (s.own.Spool == nil || s.own.Spool.Len() == 0) {
-		*kind = len(page)
+		*kind = len(out)
 		s.hooks.read(Edges, from)
-		return set.Page(counters, items)
+		set.Page(counters, items, out)
+		return
 	}
-	out := make([]likes.Membership, len(page))
+	page := store.PageEdges(counters, user, items)
 	s.edges.Prefetch(len(page), func(i int) likes.Edge { return page[i] })
 	for i, e := range page {
 		if v, ok := s.inMemory(e, set, now); ok {
@@ -64,7 +65,6 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		}
 	}
 	s.hooks.read(Edges, from)
-	return out
 }
 
 // answerEdge returns the fetched state, or a newer one known locally.

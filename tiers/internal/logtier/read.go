@@ -2,7 +2,6 @@ package logtier
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"likectl/pkg/cells"
@@ -19,35 +18,31 @@ import (
 // A count that lags the log by more than the contract allows is flagged as
 // stale.
 func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
-	return s.PageCounts(ctx, []likes.Counter{c}, items, seen)
+	out := make([]likes.Count, len(items))
+	s.PageCounts(ctx, []likes.Counter{c}, items, seen, out)
+	return out
 }
 
 // PageCounts implements [likes.PageReader].
-func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
-	page, err := store.PageKeys(counters, items)
-	if err != nil {
-		return slices.Repeat([]likes.Count{{Err: err}}, len(counters)*len(items))
+func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {
+	if !likes.ValidCountsPage(counters, items, out) {
+		return
 	}
-	out := make([]likes.Count, len(page))
 	var from Reads
-	var keys []store.Key
-	var at []int
-	now, bound := time.Now(), s.bound()
-	s.counts.Prefetch(len(page), func(i int) store.Key { return page[i] })
-	for i, k := range page {
-		own := s.tokensOf(seen, k)
-		v, ok := s.counts.Use(k, now)
-		switch {
-		case ok && s.current(s.cluster(k.Item), v.CellValue) && s.past(own, v.CellValue):
-			out[i] = v.answer(likes.FromCache, bound)
-			from.count(&from.Near, out[i])
-		case len(own) > 0:
-			out[i] = s.countAbove(ctx, k, own, &from)
-		default:
-			if keys == nil { // allocate lazily: most of a page is in the in-process cache
-				keys, at = make([]store.Key, 0, 8), make([]int, 0, 8)
-			}
-			keys, at = append(keys, k), append(at, i)
+	bound := s.bound()
+	missing, places := near.UsePage(s.counts, counters, items, func(i int, k store.Key, v *count) bool {
+		if !s.current(s.cluster(k.Item), v.CellValue) || len(seen) > 0 && !s.past(s.tokensOf(seen, k), v.CellValue) {
+			return false
+		}
+		out[i] = from.count(&from.Near, v.answer(likes.FromCache, bound))
+		return true
+	})
+	keys, at := missing[:0], places[:0]
+	for n, k := range missing {
+		if own := s.tokensOf(seen, k); len(own) > 0 {
+			out[places[n]] = s.countAbove(ctx, k, own, &from)
+		} else {
+			keys, at = append(keys, k), append(at, places[n])
 		}
 	}
 	if len(keys) > 0 {
@@ -59,7 +54,6 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 		}
 	}
 	s.hooks.read(Counters, from)
-	return out
 }
 
 // tokensOf returns the tokens that name an item's counter.

@@ -68,8 +68,8 @@ func (s Set) Register(e likes.Edge) likes.Register {
 }
 
 // Page answers [likes.PageReader.PageHas] from the set alone.
-func (s Set) Page(counters []likes.Counter, items []likes.Item) []likes.Membership {
-	out := make([]likes.Membership, len(counters)*len(items))
+func (s Set) Page(counters []likes.Counter, items []likes.Item, out []likes.Membership) {
+	clear(out)
 	for i, item := range items {
 		if row := s.from(Set(appendKey(make([]byte, 0, keyLen), likes.Edge{Item: item}))); row == "" || row.word(0) != int64(item.ID) {
 			continue
@@ -81,5 +81,4 @@ func (s Set) Page(counters []likes.Counter, items []likes.Item) []likes.Membersh
 			}
 		}
 	}
-	return out
 }

@@ -16,6 +16,8 @@ func TestSet_Page(t *testing.T) {
 		{Edge: likes.Edge{Counter: likes.Saves, Item: post}, Register: likes.Register{Liked: true, Clock: 7, LikedAt: at}},
 		{Edge: likes.Edge{Counter: likes.Likes, Item: comment}, Register: likes.Register{Clock: 8, LikedAt: at}},
 	})
+	page := []likes.Membership{7: {Liked: true}} // left over from an earlier page
+	set.Page([]likes.Counter{likes.Likes, likes.Saves}, []likes.Item{{Type: 1, ID: 4}, post, comment, {Type: 1, ID: 6}}, page)
 	require.Equal(t, []likes.Membership{
 		{},
 		{},
@@ -25,5 +27,5 @@ func TestSet_Page(t *testing.T) {
 		{Liked: true, Clock: 7, LikedAt: at},
 		{},
 		{},
-	}, set.Page([]likes.Counter{likes.Likes, likes.Saves}, []likes.Item{{Type: 1, ID: 4}, post, comment, {Type: 1, ID: 6}}))
+	}, page)
 }

@@ -1,0 +1,160 @@
+package capped
+
+import (
+	"sync/atomic"
+	"unsafe"
+)
+
+// Table is a bounded hash table with linear probing. A lookup touches one place in memory, where
+// a map with a list of recently used keys touches six. It evicts a key that was not used since the
+// last sweep (CLOCK). The caller supplies the hashes, which must not be 0.
+type Table[K comparable, V any] struct {
+	most, len int
+	slots     []Slot[K, V]
+	hand      uint32
+	// shared publishes slots to [Table.Home], which takes no lock.
+	shared atomic.Pointer[[]Slot[K, V]]
+}
+
+// golden is 2^32 over the golden ratio. Its multiples are spread evenly.
+const golden = 0x9e3779b1
+
+// Slot is a place in a table.
+type Slot[K comparable, V any] struct {
+	hash uint32 // 0: empty
+	used bool
+	// Tag is for the caller's use. It takes no extra space.
+	Tag   uint8
+	key   K
+	Value V
+}
+
+// Reset empties the table, and limits it to most keys, at least 1. It must be called before first use.
+func (t *Table[K, V]) Reset(most int) {
+	t.most, t.len = most, 0
+	t.allocate(1)
+}
+
+// Len returns the number of keys.
+func (t *Table[K, V]) Len() int { return t.len }
+
+// Home returns the slot to [Prefetch] before a lookup. It needs no lock.
+func (t *Table[K, V]) Home(hash uint32) *Slot[K, V] {
+	slots := *t.shared.Load()
+	return &slots[scale(hash, len(slots))]
+}
+
+// home returns where the search for a hash begins.
+func (t *Table[K, V]) home(hash uint32) int { return scale(hash, len(t.slots)) }
+
+// scale maps a hash to 0 to n-1.
+func scale(hash uint32, n int) int { return int(uint64(hash) * uint64(n) >> 32) } //nolint:gosec // below n
+
+// allocate replaces the slots by n empty ones.
+func (t *Table[K, V]) allocate(n int) {
+	slots := make([]Slot[K, V], n)
+	t.slots = slots
+	t.shared.Store(&slots)
+}
+
+func (t *Table[K, V]) next(i int) int {
+	if i++; i == len(t.slots) {
+		return 0
+	}
+	return i
+}
+
+// find returns the position of a key, or of the empty slot where it belongs.
+func (t *Table[K, V]) find(hash uint32, key K) int {
+	i := t.home(hash)
+	for s := &t.slots[i]; s.hash != 0 && (s.hash != hash || s.key != key); s = &t.slots[i] {
+		i = t.next(i)
+	}
+	return i
+}
+
+// Get returns a key's slot, nil if there is none. The pointer is valid until the next change.
+func (t *Table[K, V]) Get(hash uint32, key K) *Slot[K, V] {
+	s := &t.slots[t.find(hash, key)]
+	if s.hash == 0 {
+		return nil
+	}
+	if !s.used { // avoid needless writes, which invalidate other cores' cache lines
+		s.used = true
+	}
+	return s
+}
+
+// Add adds a key that is not there.
+func (t *Table[K, V]) Add(hash uint32, key K, value V) {
+	if t.len == t.most {
+		t.evict()
+	}
+	if full := t.most + t.most/2 + 1; 2*(t.len+1) >= len(t.slots) && len(t.slots) < full {
+		old := t.slots
+		t.allocate(min(2*len(old)+2, full))
+		for _, s := range old {
+			if s.hash != 0 {
+				t.slots[t.find(s.hash, s.key)] = s
+			}
+		}
+	}
+	t.slots[t.find(hash, key)] = Slot[K, V]{hash: hash, key: key, Value: value}
+	t.len++
+}
+
+// evict removes one key and returns its value. The table must not be empty.
+func (t *Table[K, V]) evict() V {
+	for {
+		t.hand += golden // spreads evictions evenly, which keeps probe sequences short
+		i := t.home(t.hand)
+		if s := t.slots[i]; s.hash != 0 && !s.used {
+			t.remove(i)
+			return s.Value
+		}
+		t.slots[i].used = false
+	}
+}
+
+// Delete removes a key, if it is there.
+func (t *Table[K, V]) Delete(hash uint32, key K) { t.remove(t.find(hash, key)) }
+
+// remove empties a slot, and shifts later keys back to keep their probe sequences intact.
+func (t *Table[K, V]) remove(gap int) {
+	if t.slots[gap].hash == 0 {
+		return
+	}
+	n := len(t.slots)
+	for i := t.next(gap); t.slots[i].hash != 0; i = t.next(i) {
+		if (i-t.home(t.slots[i].hash)+n)%n >= (i-gap+n)%n {
+			t.slots[gap], gap = t.slots[i], i
+		}
+	}
+	t.slots[gap] = Slot[K, V]{}
+	t.len--
+}
+
+// Prefetch loads n slots into the CPU cache. The loads overlap, whereas lookups would wait for memory one by one.
+func Prefetch[K comparable, V any](n int, slot func(int) *Slot[K, V]) {
+	var batch [64]*Slot[K, V]
+	for from := 0; n > 1 && from < n; from += len(batch) {
+		slots := batch[:min(len(batch), n-from)]
+		for i := range slots {
+			slots[i] = slot(from + i)
+		}
+		touch(slots)
+	}
+}
+
+// touch reads the first and the last byte of each slot. It needs no lock, since the result only keeps the compiler
+// from removing the reads.
+//
+//go:norace
+//go:noinline
+func touch[K comparable, V any](slots []*Slot[K, V]) (sum byte) {
+	for _, s := range slots {
+		b := unsafe.Slice((*byte)(unsafe.Pointer(s)), unsafe.Sizeof(*s)) //nolint:gosec // the slot's own bytes
+		sum += b[0] + b[len(b)-1]
+	}
+	return sum
+}

@@ -1,0 +1,39 @@
+package near
+
+import (
+	"hash/maphash"
+	"math/bits"
+	"math/rand/v2"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// hasher returns a randomly seeded hash function. The two common key types get custom ones, because the runtime hashes
+// padded structs field by field.
+func hasher[K comparable]() func(K) uint64 {
+	a, b, c := rand.Uint64(), rand.Uint64(), rand.Uint64() //nolint:gosec // seeded by the system
+	mix := func(x, y uint64) uint64 {
+		hi, lo := bits.Mul64(x, y)
+		return hi ^ lo
+	}
+	ofKey := func(k store.Key) uint64 {
+		return withCounter(mix(mix(uint64(k.Item.ID)^a, uint64(k.Item.Type)^b), c), k.Counter) //nolint:gosec // only the bits matter
+	}
+	ofEdge := func(e likes.Edge) uint64 {
+		return mix(mix(ofKey(store.KeyOf(e))^a, uint64(e.User)^b), c) //nolint:gosec // bits
+	}
+	for _, f := range []any{ofKey, ofEdge} {
+		if f, ok := f.(func(K) uint64); ok {
+			return f
+		}
+	}
+	seed := maphash.MakeSeed()
+	return func(k K) uint64 { return maphash.Comparable(seed, k) }
+}
+
+// withCounter derives a count's hash from its item's hash. It keeps the low bits, which choose the shard, so an
+// item's counts are read under one lock and refreshed by one command.
+func withCounter(item uint64, c likes.Counter) uint64 {
+	return item + uint64(c)*0x9e3779b1<<32 //nolint:gosec // only the bits matter
+}
