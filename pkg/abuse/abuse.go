@@ -22,7 +22,7 @@ var ErrRefused = errors.New("refused")
 type LimitError struct {
 	// Limit is the name of the limit, one of [Reasons].
 	Limit string
-	// RetryAfter is the time until the attempt can pass.
+	// RetryAfter is the time until the limit would allow the attempt.
 	RetryAfter time.Duration
 }
 
@@ -46,36 +46,36 @@ func Reasons() []string {
 	return []string{reasonList, reasonUserOwner, reasonItem, reasonIP, reasonDevice, reasonScorer, reasonScorerError}
 }
 
-// Attempt is a requested like or save.
+// Attempt is a request to like or save an item.
 type Attempt struct {
 	Edge likes.Edge
-	// Addr is the client's address, and Network its rate-limit key. Both are zero
-	// for a backend that acts for its users.
+	// Addr is the client's IP address. Network is the key under which that address is
+	// rate limited. Both are zero if the client is a backend that acts for its users.
 	Addr    netip.Addr
 	Network string
 	// Device is zero if the client did not name one.
 	Device Device
 }
 
-// OwnerFunc returns each item's owner, or 0 if the item has none or is hidden from the caller. Its errors are those of
-// pkg/likes.
+// OwnerFunc returns the owner of each item. The owner is 0 if the item has none or
+// is hidden from the caller. Errors must be of the kinds defined in pkg/likes.
 type OwnerFunc func(ctx context.Context, items []likes.Item) ([]likes.UserID, error)
 
 // Config holds the abuse rules. Only Refresh and Log are required.
 type Config struct {
 	Velocity Velocity
-	// List is the path of the reputation list. Entries marked slow have their
-	// velocity limits divided by SlowFactor, down to one call per window.
+	// List is the path of the reputation list. For a client that the list marks as slow, the
+	// velocity limits are divided by SlowFactor, but still allow at least one call per window.
 	List       string
 	SlowFactor int
 	Scorer     Scorer
-	// Batch applies the rules, except the scorer, to batch entries too.
+	// Batch enables the checks for the entries of batch requests too. The scorer is never called for them.
 	Batch bool
-	// Refresh is how often the files are read again.
+	// Refresh is the reload interval of the reputation list and of the scorer's token file.
 	Refresh time.Duration
 	// Types provides the item type names that are sent to the scorer.
 	Types likes.ItemTypes
-	// TextUsers is true if the list names users by text ids.
+	// TextUsers is true if the user ids in the reputation list are text rather than integers.
 	TextUsers bool
 
 	Hooks Hooks
@@ -105,12 +105,12 @@ type Guard struct {
 	list   atomic.Pointer[list]
 	file   *reload.File // the reputation list; may be nil
 
-	mu      sync.Mutex // makes checking and charging an attempt's limits atomic
+	mu      sync.Mutex // held from checking an attempt's limits until they are charged
 	buckets buckets
 }
 
-// Open returns a guard that reloads its files until Close. An ErrInvalid names the bad value, or the bad file and
-// line.
+// Open returns a guard that reloads its files until Close is called. If a setting
+// or a line of a file is invalid, Open returns an ErrInvalid that identifies it.
 func Open(ctx context.Context, cfg Config) (*Guard, error) {
 	if cfg.Refresh <= 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "files are read every %v, want more than 0", cfg.Refresh)
@@ -141,7 +141,7 @@ func Open(ctx context.Context, cfg Config) (*Guard, error) {
 	return g, nil
 }
 
-// read returns the callback for one file's reloads.
+// read returns the function to call after each reload of the file, or nil if Hooks.Read is not set.
 func (c *Config) read(file string) func(error) {
 	if c.Hooks.Read == nil {
 		return nil
@@ -170,12 +170,12 @@ func (g *Guard) Close(context.Context) error {
 	return nil
 }
 
-// Batch says whether entries of batches are to be checked.
+// Batch reports whether the entries of batch requests should be checked.
 func (g *Guard) Batch() bool { return g.cfg.Batch }
 
-// Check returns nil if the attempt is allowed. Otherwise it returns ErrRefused,
-// a *LimitError, likes.ErrUnavailable if a required scorer is down, or an error
-// from owners. owners may be nil.
+// Check returns nil if the attempt is allowed, and ErrRefused or a *LimitError if it is
+// rejected. It returns likes.ErrUnavailable if the scorer is down and FailClosed is
+// set. The owners function may be nil. If that function fails, Check returns its error.
 func (g *Guard) Check(ctx context.Context, a Attempt, owners OwnerFunc) error {
 	known := g.list.Load()
 	standing := known.of(known.listed(ctx, a))
@@ -260,7 +260,8 @@ func (g *Guard) look(ctx context.Context, keys []key) error {
 	return nil
 }
 
-// take charges all keys, or none.
+// take charges one attempt to every key. If any limit is exhausted, it charges
+// nothing and returns a LimitError.
 func (g *Guard) take(ctx context.Context, keys []key) error {
 	if len(keys) == 0 {
 		return nil

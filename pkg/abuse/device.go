@@ -12,14 +12,14 @@ import (
 // size, and keeps raw ids out of lists and logs.
 type Device [sha256.Size]byte
 
-// MaxDevice is the longest name of a device in bytes.
+// MaxDevice is the maximum length of a device name, in bytes.
 const MaxDevice = 128
 
-// devicePrefix begins the written form of a Device.
+// devicePrefix is the prefix of the strings that [Device.String] returns.
 const devicePrefix = "sha256:"
 
-// ParseDevice hashes the name of a device: 1 to MaxDevice visible ASCII
-// characters, else ErrInvalid.
+// ParseDevice hashes a device name. It returns ErrInvalid unless the name consists
+// of 1 to MaxDevice visible ASCII characters.
 func ParseDevice(name string) (Device, error) {
 	if len(name) < 1 || len(name) > MaxDevice {
 		return Device{}, likes.Errorf(likes.ErrInvalid, "%d characters, want 1 to %d", len(name), MaxDevice)
@@ -41,7 +41,7 @@ func (d Device) String() string {
 	return devicePrefix + hex.EncodeToString(d[:])
 }
 
-// listedDevice parses a listed device, given by its hash or its name.
+// listedDevice parses a device in the reputation list. The text is either the device's hash or its name.
 func listedDevice(text string) (d Device, err error) {
 	digits, hashed := strings.CutPrefix(text, devicePrefix)
 	if !hashed {

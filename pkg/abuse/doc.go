@@ -1,7 +1,7 @@
 // Package abuse rejects fake likes before they reach the service.
 //
-// A valid like or save (an [Attempt]) that is within its user's rate limits
-// passes three checks, cheapest first:
+// An [Attempt] is a request to like or save an item. After validation and the
+// per-user rate limits, it goes through three checks, cheapest first:
 //
 //   - A reputation list of users, networks and devices, which denies them or
 //     lowers their velocity limits.

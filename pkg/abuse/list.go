@@ -13,10 +13,11 @@ import (
 	"likectl/pkg/likes"
 )
 
-// maxList limits a list file's size in bytes. It allows about 700,000 users, which take 60 MB of memory.
+// maxList is the maximum size of a reputation list file, in bytes. A file of that
+// size holds about 700,000 users, which take 60 MB of memory.
 const maxList = 16 << 20
 
-// standing is a reputation. Higher values are worse.
+// standing is the reputation of a user, a device or a network. Higher values are worse.
 type standing uint8
 
 const (
@@ -30,15 +31,15 @@ type list struct {
 	users   map[likes.UserID]standing
 	devices map[Device]standing
 	nets    bart.Table[standing]
-	// textUsers is true if the keys of users are the handles of text ids.
+	// textUsers is true if user ids are text. The users map is then keyed by the [ids.Handle] of each id.
 	textUsers bool
 }
 
 // size is the number of entries.
 func (l *list) size() int { return len(l.users) + len(l.devices) + l.nets.Size() }
 
-// of returns the worst standing of an attempt's user, address and device.
-// Addresses use the longest matching prefix.
+// of looks up the attempt's user, address and device, and returns the worst of their
+// reputations. If several listed networks contain the address, the longest prefix wins.
 func (l *list) of(a Attempt) standing {
 	s := max(l.users[a.Edge.User], l.devices[a.Device])
 	if a.Addr.IsValid() {
@@ -56,9 +57,8 @@ func (l *list) listed(ctx context.Context, a Attempt) Attempt {
 	return a
 }
 
-// parseList parses lines of kind, value and action, such as "user 42 deny". It
-// skips blank lines and # comments, and returns ErrInvalid for the first bad
-// line.
+// parseList parses a reputation list. Each line has a kind, a value and an action, such as
+// "user 42 deny". Blank lines and # comments are skipped. The first bad line causes ErrInvalid.
 func parseList(doc []byte, textUsers bool) (*list, error) {
 	l := &list{users: make(map[likes.UserID]standing), devices: make(map[Device]standing), textUsers: textUsers}
 	n := 0
@@ -131,7 +131,8 @@ func put[K comparable](m map[K]standing, key K, s standing) error {
 	return nil
 }
 
-// parseNet parses an address or network. It converts IPv4-mapped addresses to IPv4, as is done for client addresses.
+// parseNet parses an IP address or a network. It rejects IPv4-mapped IPv6 addresses.
+// They would never match, because such client addresses are converted to IPv4.
 func parseNet(text string) (netip.Prefix, error) {
 	net, err := netip.ParsePrefix(text)
 	if addr, bad := netip.ParseAddr(text); bad == nil && addr.Zone() == "" {

@@ -11,18 +11,20 @@ import (
 	"likectl/pkg/outside"
 )
 
-// Scorer is an HTTP service that scores every like that passed the other checks. It is sent a POST of
+// Scorer configures an HTTP service that allows or rejects each attempt that has
+// passed the other checks. The service receives a POST request with a body such as:
 //
 //	{"user_id":"1","item_id":"2","item_type":"post","ip":"192.0.2.1","device":"sha256:…","action":"like"}
 //
-// where ip and device are "" if unknown and action is like, save or a configured counter, and answers
-// 200 with {"decision":"allow"} or {"decision":"refuse"}; other members are not
-// read.
+// The ip and device fields are "" if unknown. The action is "like", "save" or the name of
+// a configured counter. The service must respond with status 200 and either
+// {"decision":"allow"} or {"decision":"refuse"}. Other fields in the response are ignored.
 type Scorer struct {
 	// An empty URL disables the scorer.
 	outside.Endpoint
 
-	// FailClosed rejects likes with likes.ErrUnavailable while the scorer is down. By default they are allowed.
+	// If FailClosed is set, attempts fail with likes.ErrUnavailable while the scorer
+	// is down. By default they are allowed.
 	FailClosed bool
 }
 
@@ -43,7 +45,7 @@ func Results() []string {
 }
 
 const (
-	// maxDecision limits a scorer response, in bytes.
+	// maxDecision is the maximum size of a response from the scorer, in bytes.
 	maxDecision = 4 << 10
 	// After tripAfter consecutive failures, the circuit breaker opens for openFor.
 	tripAfter = 10

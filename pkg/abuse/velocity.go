@@ -11,15 +11,15 @@ import (
 
 // Velocity holds rate limits on likes. An empty list means no limit.
 type Velocity struct {
-	// UserOwner limits one user's likes on one owner's items.
+	// UserOwner limits how often one user may like items that belong to the same owner.
 	UserOwner []limit.Limit
-	// Item limits all users' likes on one item.
+	// Item limits how often one item may be liked, by all users together.
 	Item []limit.Limit
 	// IP limits the likes from one client address, or one IPv6 /64.
 	IP []limit.Limit
 	// Device limits the likes from one device.
 	Device []limit.Limit
-	// MaxKeys is how many keys each limit remembers: see limit.New.
+	// MaxKeys is the maximum number of keys, such as addresses, that each limiter tracks; see [limit.New].
 	MaxKeys int
 }
 
@@ -27,14 +27,14 @@ func (v Velocity) empty() bool {
 	return len(v.UserOwner)+len(v.Item)+len(v.IP)+len(v.Device) == 0
 }
 
-// bucket is one velocity limit. A slowed client is charged to both limiters, so
-// that its likes also count towards the shared limit.
+// bucket enforces one velocity limit with two limiters. Every attempt is charged to the normal limiter.
+// If the reputation list marks the client as slow, the attempt is also charged to the stricter limiter.
 type bucket struct {
 	name      string
 	all, slow *limit.Limiter
 }
 
-// newBucket returns nil without limits.
+// newBucket returns a bucket that enforces the limits, or nil if there are none.
 func newBucket(name string, maxKeys, factor int, limits []limit.Limit) (*bucket, error) {
 	if len(limits) == 0 {
 		return nil, nil //nolint:nilnil // no limit is no error
@@ -51,7 +51,7 @@ func newBucket(name string, maxKeys, factor int, limits []limit.Limit) (*bucket,
 	return &bucket{name, all, slow}, err
 }
 
-// buckets are all velocity limits; nil ones limit nothing.
+// buckets holds one bucket for each velocity limit. A bucket is nil if its limit is not configured.
 type buckets struct{ userOwner, item, ip, device *bucket }
 
 func newBuckets(v Velocity, factor int) (b buckets, err error) {
@@ -72,7 +72,7 @@ func newBuckets(v Velocity, factor int) (b buckets, err error) {
 	return b, nil
 }
 
-// key is a key of one limiter.
+// key pairs a limiter with the key under which that limiter counts an attempt.
 type key struct {
 	name    string
 	limiter *limit.Limiter
@@ -109,7 +109,8 @@ func (b *buckets) keys(ctx context.Context, a Attempt, owner likes.UserID, slow 
 	return keys
 }
 
-// stableID identifies an id by its text, because a text id has no key before its first write.
+// stableID returns a number derived from the text of an id. The id's numeric key in the
+// database cannot be used instead, because a text id gets that key only at its first write.
 func stableID(ctx context.Context, kind ids.Kind, id int64) uint64 {
 	return uint64(ids.Handle(ids.Format(ctx, kind, id)))
 }

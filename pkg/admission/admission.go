@@ -1,16 +1,14 @@
 // Package admission limits the requests in progress. Excess requests queue for
 // a limited time and are then rejected.
 //
-// Rejecting them immediately would be worse. Reading and rejecting a request
-// costs up to two thirds of serving it, so clients that retry in a loop could
-// use all the CPU. A queued request costs nothing and occupies its connection,
-// so a wait of one second allows at most one rejection per connection per
-// second.
+// Rejecting them immediately would be worse. Reading and rejecting a request costs up
+// to two thirds as much as serving it, so clients that retry in a loop could use all
+// the CPU. A queued request uses no CPU and keeps its connection busy. With a wait of
+// one second, each connection therefore causes at most one rejection per second.
 //
-// The queue is FIFO until a request has waited for half the limit, and LIFO
-// after that (adaptive LIFO; Maurer, Fail at Scale, ACM Queue 13.8, 2015).
-// Under overload, FIFO would make every request slow. LIFO serves most of them
-// promptly, and the rest would have been late anyway.
+// The queue is normally FIFO. It becomes LIFO while its oldest request has waited for more than half of the
+// maximum wait (adaptive LIFO; Maurer, Fail at Scale, ACM Queue 13.8, 2015). Under overload, FIFO would
+// make every request slow. LIFO serves most of them promptly, and the rest would have been late anyway.
 package admission
 
 import (
@@ -29,7 +27,7 @@ type Gate struct {
 
 	mu   sync.Mutex
 	in   int
-	line list.List // of *waiter; the newest is last
+	line list.List // queue of *waiter values, oldest first
 }
 
 // waiter is a queued request.

@@ -20,20 +20,21 @@ const (
 	// least the output size of HMAC-SHA-256.
 	SecretSize = 32
 
-	// MaxToken is the longest token that is cached, in bytes; the signature of a longer
-	// one is checked at every request. Ours have about 250.
+	// MaxToken is the maximum length of a cached token, in bytes. A longer token has its
+	// signature checked on every request. likectl's own tokens have about 250 bytes.
 	MaxToken = 4096
-	// maxRead is the longest token that is accepted. Providers list a user's groups in it.
+	// maxRead is the maximum length of an accepted token, in bytes. It is large
+	// because some providers put all of a user's groups into the token.
 	maxRead = 64 << 10
 
-	// maxLeeway limits the tolerated clock skew. More would only keep expired tokens valid.
+	// maxLeeway is the upper limit of Config.Leeway. A larger leeway would only keep expired tokens valid.
 	maxLeeway = 5 * time.Minute
 
 	// MaxTTL is the maximum lifetime of a minted token.
 	MaxTTL = 10 * 365 * 24 * time.Hour
 )
 
-// Config says whose tokens are accepted.
+// Config configures an [Authority].
 type Config struct {
 	// Secret is the signing key, SecretSize bytes.
 	Secret []byte
@@ -43,7 +44,7 @@ type Config struct {
 	Leeway time.Duration
 	// CacheSize is the number of verified tokens remembered, at least 1.
 	CacheSize int
-	// TextUsers accepts any text id as a token's user; see [Identity].
+	// TextUsers is true if the user ids in tokens are text rather than integers; see [Identity].
 	TextUsers bool
 }
 
@@ -56,7 +57,8 @@ func Default(secret []byte) Config {
 type Identity struct {
 	User  likes.UserID
 	Scope Scope
-	// Name is the user's text id, if ids are text. User then holds a temporary [ids.Handle] instead of the stored key.
+	// Name is the user's text id, and is set only with Config.TextUsers. In that case
+	// User is a temporary number from [ids.Handle], not the user's key in the database.
 	Name string
 }
 
@@ -71,9 +73,9 @@ type Authority struct {
 	keys  *keeper // nil unless created by Open
 }
 
-// state pairs a key ring with the cache of tokens that it has verified.
-// Removing a key replaces both, so a Verify in progress can only write to the
-// discarded cache.
+// state pairs a key ring with a cache of the tokens that its keys have verified.
+// When a key is removed, both are replaced together. A Verify call that still uses
+// the removed key can then write only to the discarded cache.
 type state struct {
 	ring  ring
 	cache *cache
@@ -120,7 +122,7 @@ func (a *Authority) policy(s *Source) *policy {
 var (
 	// ErrExpired means that the token has expired and the client needs a new one.
 	ErrExpired = errors.New("token has expired")
-	// ErrToken: the token is malformed, forged or meant for somebody else.
+	// ErrToken means that the token is malformed, forged or meant for another service.
 	ErrToken = errors.New("token is not valid")
 )
 
@@ -166,7 +168,8 @@ func (a *Authority) verify(s *state, token string) (issuer string, id Identity, 
 	return c.iss, id, nil
 }
 
-// reason names the invalid claim. The library checks the signature first, so a forged token never gets this detail.
+// reason converts a verification error into an error for the client. Claims are validated only
+// after the signature, so the sender of a forged token does not learn which claim is invalid.
 func reason(err error) error {
 	switch {
 	case errors.Is(err, jwt.ErrTokenExpired):
@@ -229,7 +232,7 @@ func (a *Authority) MintText(user string, scope Scope, ttl time.Duration) (strin
 	return token, nil
 }
 
-// minted are the claims of our own tokens.
+// minted holds the claims of a token that likectl issues.
 type minted struct {
 	Scope string `json:"scope"`
 	jwt.RegisteredClaims

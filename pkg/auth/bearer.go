@@ -9,11 +9,10 @@ import (
 // ErrNoToken says that the request carries no bearer token.
 var ErrNoToken = errors.New("no bearer token: send the header Authorization: Bearer TOKEN")
 
-// Bearer returns the token in a request's Authorization headers (RFC 6750,
-// 2.1). The scheme is case-insensitive (RFC 9110, 11.1). Other schemes are
-// ignored, because proxies add their own credentials, repeat the header and
-// join its lines with commas. Two different tokens are rejected, since a proxy
-// and this server could each pick a different one.
+// Bearer returns the bearer token in a request's Authorization headers (RFC 6750, 2.1). The
+// scheme is case-insensitive (RFC 9110, 11.1). Other schemes are ignored, because a proxy may
+// add its own credentials, either in a second header or after a comma. A request with two
+// different tokens is rejected, since a proxy and this server could each pick a different one.
 func Bearer(headers []string) (string, error) {
 	found := ""
 	for _, line := range headers {

@@ -17,7 +17,7 @@ type verified struct {
 }
 
 func newCache(size int) *cache {
-	tokens, _ := lru.New[string, verified](size) // New has checked that size is positive
+	tokens, _ := lru.New[string, verified](size) // cannot fail: auth.New has checked that size is positive
 	return &cache{tokens}
 }
 
@@ -27,7 +27,7 @@ func (c *cache) get(token string, now int64) (Identity, bool) {
 	return v.id, ok && now < v.expires
 }
 
-// put caches a copy of the token, which may point into a larger request buffer.
+// put caches a verified token. It copies the string, which could otherwise keep a larger request buffer alive.
 func (c *cache) put(token string, id Identity, expires int64) {
 	c.tokens.Add(strings.Clone(token), verified{id: id, expires: expires})
 }

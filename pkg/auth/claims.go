@@ -10,15 +10,14 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// claims holds a token's raw claims. They are untrusted until the signature has
-// been verified with key.
+// claims holds a token's raw claims. They are untrusted until the token's signature has been verified.
 type claims struct {
 	members       map[string]json.RawMessage
 	iss           string
 	aud           []string
 	exp, nbf, iat *jwt.NumericDate
 
-	// key is the one that [ring.find] chose.
+	// key is the verification key that [ring.find] chose for the token.
 	key *key
 }
 
@@ -43,11 +42,10 @@ func (c *claims) UnmarshalJSON(b []byte) (err error) {
 	return nil
 }
 
-// maxDate is the end of the year 9999 in Unix seconds. Beyond it, times wrap
-// around in one language or another.
+// maxDate is the end of the year 9999 in Unix seconds. Later times overflow in some programming languages.
 const maxDate = 253402300799
 
-// date returns a claim that is a number of seconds, nil if there is none.
+// date parses the named claim as a time in Unix seconds. It returns nil if the claim is missing.
 func date(members map[string]json.RawMessage, name string) (*jwt.NumericDate, error) {
 	raw, ok := members[name]
 	if !ok {

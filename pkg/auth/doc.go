@@ -1,11 +1,10 @@
 // Package auth mints and verifies the bearer tokens that identify callers.
 //
-// A token is a JWT (RFC 7519). likectl signs its own with the secret
-// (HMAC-SHA-256). Other issuers use EdDSA, ES256 or RS256, with public keys
-// from a file or a JWKS URL ([Source]). The claims are:
+// A token is a JWT (RFC 7519). likectl signs its own tokens with its secret (HMAC-SHA-256). Other issuers use
+// EdDSA, ES256 or RS256, and their public keys come from a file or a JWKS URL ([Source]). The claims are:
 //
-//   - iss and aud must match the key's source, or the configuration for the
-//     secret.
+//   - iss and aud must match the values in the key's [Source]. In likectl's own
+//     tokens they must match the values in [Config].
 //   - sub is the user: a canonical integer or a text id. A source may use
 //     another claim.
 //   - scope is exactly one of user, service and admin, and the key must be

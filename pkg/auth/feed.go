@@ -12,20 +12,20 @@ import (
 )
 
 const (
-	// maxDocument bounds a key document, in bytes. A key has about 500.
+	// maxDocument is the maximum size of a key file or a JWKS response, in bytes. One key takes about 500 bytes.
 	maxDocument = 256 << 10
 	// fetchTimeout limits one JWKS request.
 	fetchTimeout = 5 * time.Second
 )
 
-// feed is a source with its last good keys.
+// feed holds the reload state of one source, and the keys that were last read from it successfully.
 type feed struct {
 	source *Source
 	policy *policy
 	pause  time.Duration
 	wake   chan struct{} // requests a reload; capacity 1
-	// failed and complaint record whether the last reload failed, and the logged
-	// message.
+	// failed is true if the last reload failed. complaint describes the problems of
+	// that reload, and is kept so that they are not logged again.
 	failed    bool
 	complaint string
 	// keys are the active keys. loaded is set after the first successful read.
@@ -63,9 +63,9 @@ func (f *feed) read(ctx context.Context) (keys []*key, bad []error, err error) {
 	return f.parse(doc, err)
 }
 
-// parse parses a loaded document and names it in errors. Every key in a file
-// must be valid, since the operator can fix it. A bad key at a URL is skipped,
-// so that it does not block the provider's other changes.
+// parse parses a key document, and adds its path or URL to any error. In a file,
+// every key must be valid, since the operator can fix the file. At a URL, a bad key
+// is skipped, so that changes to the provider's other keys still take effect.
 func (f *feed) parse(doc []byte, err error) (keys []*key, bad []error, _ error) {
 	if err == nil {
 		keys, bad, err = parseKeys(doc, f.source, f.policy)
@@ -110,9 +110,9 @@ func fetch(ctx context.Context, url string) ([]byte, error) {
 	return bounded.ReadAll(resp.Body, maxDocument)
 }
 
-// ask requests a reload, or joins the current one, and returns a channel that
-// closes when it ends. It returns nil if the last reload was too recent, so
-// that tokens with made-up kids cannot flood the provider.
+// ask requests a reload, unless one is already running. It returns a channel that
+// is closed when the reload ends. It returns nil if the last reload was too recent,
+// so that tokens with invented key ids cannot flood the provider with requests.
 func (f *feed) ask(now time.Time) <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()

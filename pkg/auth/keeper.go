@@ -16,8 +16,8 @@ import (
 // secret.
 type Keys struct {
 	Sources []Source
-	// FileEvery and URLEvery are the reload intervals. If the source is readable, a removed key and its cached tokens
-	// stop working within one interval.
+	// FileEvery and URLEvery are the reload intervals for key files and key URLs. When a key is removed
+	// from a source, its tokens stop working at the next successful reload, even if they are cached.
 	FileEvery, URLEvery time.Duration
 	// Log receives key changes and failures.
 	Log *slog.Logger
@@ -29,7 +29,7 @@ const (
 	// urlPause is the minimum interval between fetches of a URL, and the retry
 	// delay after a failure.
 	urlPause = 10 * time.Second
-	// awaitMax is how long a token waits for its issuer's keys to be read.
+	// awaitMax is the longest that Verify waits for a reload when a token's key is unknown.
 	awaitMax = 2 * time.Second
 )
 
@@ -45,9 +45,9 @@ type keeper struct {
 	mu sync.Mutex // guards changes to the ring and to the feeds' keys
 }
 
-// Open returns an authority for the secret and the public keys. A bad key file
-// is ErrInvalid. An unreachable URL is not an error, so that a provider's
-// outage does not prevent startup; its tokens are rejected until it responds.
+// Open returns an authority that verifies tokens with the secret and the public keys. It returns
+// ErrInvalid for a bad key file. An unreachable URL is not an error, so that a provider's outage
+// does not prevent startup. That provider's tokens are rejected until the URL responds.
 func Open(ctx context.Context, cfg Config, keys Keys) (*Authority, error) {
 	return open(ctx, cfg, keys, urlPause)
 }
@@ -80,8 +80,8 @@ func open(ctx context.Context, cfg Config, keys Keys, pause time.Duration) (*Aut
 	return a, nil
 }
 
-// CheckFiles reads only the sources' key files, and returns the error that Open
-// would return for them. It can be called before anything is opened.
+// CheckFiles reads the key files of the sources, and returns the error that Open would return for
+// them. It fetches no URLs and does not need the secret, so it can be called early in startup.
 func CheckFiles(issuer string, sources []Source) error {
 	cfg := Default(make([]byte, SecretSize))
 	cfg.Issuer = issuer
@@ -113,7 +113,8 @@ func (k *keeper) load(pause time.Duration) error {
 	return errors.Join(bad...)
 }
 
-// publish activates the feeds' keys. Earlier sources take precedence. The caller must hold mu, except during startup.
+// publish makes the authority use the current keys of all feeds. If two keys have the same id, the earlier
+// source wins, and clash is called with the other key. The caller must hold mu, except during startup.
 func (k *keeper) publish(clash func(*feed, *key)) {
 	sets := make([][]*key, 0, 1+len(k.feeds))
 	sets = append(sets, []*key{k.a.secret})
@@ -220,8 +221,8 @@ func kids(keys []*key) []string {
 	return all
 }
 
-// await reloads an issuer's URLs and waits for the result. It returns false if
-// the issuer has no URL or was reloaded too recently.
+// await requests a reload of the issuer's key URLs and waits for it, for at most awaitMax.
+// It returns false if the issuer has no URL, or if its URLs were fetched too recently.
 func (k *keeper) await(issuer string) bool {
 	var reading []<-chan struct{}
 	for _, f := range k.feeds {

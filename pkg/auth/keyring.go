@@ -20,7 +20,7 @@ type key struct {
 	policy *policy
 }
 
-// same says whether two keys accept the same tokens.
+// same reports whether two keys accept the same tokens.
 func (k *key) same(o *key) bool {
 	if k == o || o == nil {
 		return k == o
@@ -29,9 +29,9 @@ func (k *key) same(o *key) bool {
 	return ok && k.kid == o.kid && k.method == o.method && k.policy == o.policy && public.Equal(o.verify)
 }
 
-// keyID identifies a token's key. Both parts are untrusted input and are used
-// only as a map key. Including the issuer stops a provider from shadowing
-// another's key by publishing the same kid.
+// keyID identifies the key that verifies a token. Both fields come from untrusted
+// input and are used only for a map lookup. The issuer is included so that one
+// provider cannot replace another provider's key by publishing the same kid.
 type keyID struct{ issuer, kid string }
 
 // ring is an immutable set of keys. A change of keys replaces the whole ring.
@@ -52,7 +52,7 @@ func newRing(clash func(*key), sets ...[]*key) ring {
 	return r
 }
 
-// keeps says whether every key of an earlier ring is in this one too.
+// keeps reports whether r still contains every key of the earlier ring.
 func (r ring) keeps(earlier ring) bool {
 	for id, k := range earlier {
 		if !k.same(r[id]) {
@@ -115,8 +115,8 @@ func header(token string) (kid string, err error) {
 	return text(h, "kid")
 }
 
-// typed rejects other kinds of token, such as the issuer's logout tokens (RFC
-// 8725, 3.11). "at+jwt" is defined by RFC 9068.
+// typed checks the typ field of a token's header. It rejects tokens that are not access
+// tokens, such as logout tokens (RFC 8725, 3.11). The type "at+jwt" is defined by RFC 9068.
 func typed(h map[string]json.RawMessage) error {
 	typ, err := text(h, "typ")
 	if err != nil {

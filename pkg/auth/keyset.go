@@ -25,8 +25,9 @@ const (
 	maxRSA = 8192
 )
 
-// parseKeys parses PEM, a JWK, a JWKS, or PEM by key id. It skips keys for other purposes, and lists malformed keys in
-// bad. An error means that the whole document is unreadable.
+// parseKeys parses a key document: a PEM key, a JWK, a JWKS, or a JSON object that maps key
+// ids to PEM keys. It skips keys that are meant for other purposes. The second result has one
+// error for each malformed key. A non-nil err means that the whole document is unreadable.
 func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err error) {
 	doc = bytes.TrimSpace(bytes.TrimPrefix(doc, []byte("\ufeff")))
 	if !bytes.HasPrefix(doc, []byte("{")) {
@@ -65,7 +66,7 @@ func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err 
 	return keys, bad, nil
 }
 
-// parseCertificates reads an object of PEM texts by key id.
+// parseCertificates parses a JSON object that maps key ids to PEM certificates or keys.
 func parseCertificates(members map[string]json.RawMessage, s *Source, p *policy) (keys []*key, bad []error, err error) {
 	errShape := errors.New("it is neither a JWK nor a JWKS: it has neither kty nor keys, nor certificates by key id")
 	if len(members) == 0 {
@@ -146,8 +147,8 @@ func newKey(kid, alg string, public any, p *policy) (*key, error) {
 	return k, nil
 }
 
-// parseJWK reads a key of a set (RFC 7517, RFC 8037). It returns nil for one that
-// is not for this source.
+// parseJWK parses one JSON Web Key (RFC 7517, RFC 8037). It returns nil and no
+// error if the key's algorithm, purpose or id does not match the source.
 func parseJWK(raw json.RawMessage, s *Source, p *policy) (*key, error) {
 	members, err := object(raw)
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 	"io"
 )
 
-// object parses a JSON object whose names are case-sensitive and unique (RFC
-// 7519, 4; RFC 7515, 4). encoding/json accepts duplicates and reads "Sub" as
-// "sub", so two parsers could see different users in one token.
+// object parses a JSON object. Member names are case-sensitive and must be unique (RFC
+// 7519, 4; RFC 7515, 4). In contrast, json.Unmarshal accepts duplicates and reads "Sub" as
+// "sub". With it, likectl and another parser could see different users in the same token.
 func object(b []byte) (map[string]json.RawMessage, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	if open, err := d.Token(); err != nil || open != json.Delim('{') {
@@ -41,8 +41,9 @@ func object(b []byte) (map[string]json.RawMessage, error) {
 	return members, nil
 }
 
-// holder returns the object that holds a claim, and the claim's name there. A path is divided
-// at dots, but names may have dots too: https://hasura.io/jwt/claims.x-hasura-user-id.
+// holder follows a dotted path through nested objects. It returns the object that
+// contains the claim, and the claim's name within that object. A name may itself
+// contain dots, as in the path https://hasura.io/jwt/claims.x-hasura-user-id.
 func holder(members map[string]json.RawMessage, path string) (map[string]json.RawMessage, string) {
 	if _, ok := members[path]; ok {
 		return members, path
@@ -56,7 +57,7 @@ func holder(members map[string]json.RawMessage, path string) (map[string]json.Ra
 	return nil, path
 }
 
-// text returns a member that is a string, "" if there is none.
+// text returns the value of the named member, which must be a string. It returns "" if the member is missing.
 func text(members map[string]json.RawMessage, name string) (string, error) {
 	raw, ok := members[name]
 	if !ok {
@@ -69,7 +70,7 @@ func text(members map[string]json.RawMessage, name string) (string, error) {
 	return *s, nil
 }
 
-// texts returns a member that is a string or a list of strings.
+// texts returns the values of the named member, which must be a string or a list of strings.
 func texts(members map[string]json.RawMessage, name string) ([]string, error) {
 	raw, ok := members[name]
 	if !ok {

@@ -13,15 +13,16 @@ import (
 	"likectl/pkg/likes"
 )
 
-// policy restricts the claims of a key's tokens. It is immutable, so keys can
-// share it.
+// policy holds the rules for the claims in tokens signed with a given key. It is
+// immutable, so several keys can share it.
 type policy struct {
 	issuer string
 	times  *jwt.Validator // validates exp, nbf, iat, iss and aud
 	now    func() time.Time
-	// user is the claim with the user id.
+	// user is the name of the claim that holds the user id.
 	user string
-	// audienceClaim must contain audience. If it is empty, times checks the aud claim instead.
+	// audienceClaim is the name of the claim that must contain the audience. If the
+	// name is empty, the jwt.Validator checks the aud claim instead.
 	audience, audienceClaim string
 	// scope names the claim that holds the scopes. If it is empty, every token gets grants[0].
 	scope string
@@ -29,9 +30,9 @@ type policy struct {
 	names map[string]Scope
 	// grants are the scopes that the key may give.
 	grants []Scope
-	// exact requires the claim to be exactly one known scope name.
+	// exact is true if the scope claim must consist of one scope name and nothing else.
 	exact bool
-	// textUsers takes the user as a text id.
+	// textUsers is true if user ids are text rather than integers.
 	textUsers bool
 }
 
@@ -79,14 +80,15 @@ func (p *policy) identity(c *claims) (Identity, error) {
 	members, member := holder(c.members, p.user)
 	name, err := text(members, member)
 	if err != nil && !p.exact && members[member][0] >= '0' && members[member][0] <= '9' {
-		name, err = string(members[member]), nil // the digits as written: a float would round them
+		name, err = string(members[member]), nil // keep the digits as text, because a float64 would round a large id
 	}
 	if err != nil {
 		return Identity{}, fmt.Errorf("%w: %w", ErrToken, err)
 	}
 	id, err := p.userOf(name)
 	if err != nil {
-		return Identity{}, fmt.Errorf("%w: %s: %s", ErrToken, p.user, err.Error()) // do not wrap ErrInvalid, which would blame the request instead of the token
+		// Do not wrap err. It is an ErrInvalid, which would blame the request instead of the token.
+		return Identity{}, fmt.Errorf("%w: %s: %s", ErrToken, p.user, err.Error())
 	}
 	if id.Scope, err = p.scopeOf(c); err != nil {
 		return Identity{}, fmt.Errorf("%w: %s", ErrToken, err.Error())

@@ -11,11 +11,11 @@ type Scope uint8
 
 // The scopes.
 const (
-	// User acts for the token's own user.
+	// User allows a caller to act only for the user in the token.
 	User Scope = iota + 1
-	// Service acts for any user, who is named in each call.
+	// Service allows a caller to act for any user. Each request specifies the user.
 	Service
-	// Admin is Service plus the administration.
+	// Admin allows everything that Service does, and the administrative endpoints too.
 	Admin
 )
 

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/outside"
 )
 
-// The public-key algorithms (RFC 7518, 3.1; RFC 8037, 3.1). HS256 is only for
-// likectl's own secret, because a party that can verify it can also sign.
+// The supported public-key algorithms (RFC 7518, 3.1; RFC 8037, 3.1). HS256 is used only
+// with likectl's own secret, because anyone who can verify an HS256 token can also sign one.
 const (
 	EdDSA = "EdDSA"
 	ES256 = "ES256"
@@ -22,26 +22,24 @@ const (
 type Source struct {
 	// Name identifies the source in errors and logs, such as "auth.keys[0]".
 	Name string
-	// Exactly one of File and URL is set. Both accept a JWKS, or a JSON object of certificates by key id as Firebase
-	// publishes. A file may also hold one JWK, or one PEM key or certificate.
+	// Exactly one of File and URL is set. The document there is a JWKS, or a JSON object that maps key ids
+	// to certificates (Firebase's format). A file may instead hold a single JWK, PEM key or PEM certificate.
 	File, URL string
 	// Alg is the signature algorithm. Keys for other algorithms or uses are skipped.
 	Alg string
-	// KID is the default id for a key without one. In a key set, it selects that
-	// key only.
+	// KID is the id given to a key that has no id of its own. If KID is set, keys with any other id are skipped.
 	KID string
 	// Issuer and Audience are the required iss and aud claims.
 	Issuer, Audience string
-	// AudienceClaim is the claim that must contain Audience, for providers that name the
-	// application in client_id or azp. The default is aud.
+	// AudienceClaim is the claim that must contain Audience. The default is aud, but
+	// some providers use client_id or azp instead.
 	AudienceClaim string
 	// Scopes lists the scopes that the keys may grant. It must not be empty.
 	Scopes []Scope
-	// ScopeClaim names the claim that holds the scope, as a space-separated string or a list. If it is empty, every
-	// token gets the only scope in Scopes.
+	// ScopeClaim is the name of the claim that holds the scope, as a space-separated string or a list.
+	// If ScopeClaim is empty, Scopes must contain a single scope, and every token gets that scope.
 	ScopeClaim string
-	// ScopeValues overrides the claim value for a scope, which defaults to the
-	// scope's name.
+	// ScopeValues maps each scope to the value that represents it in the claim. The default is the scope's name.
 	ScopeValues map[Scope]string
 	// UserClaim names the claim that holds the user id, as a number or as a string
 	// that likes.ParseID accepts. The default is sub. Like the other claim names, it
@@ -49,7 +47,7 @@ type Source struct {
 	UserClaim string
 }
 
-// Check returns ErrInvalid that names the field out of range. It does no IO.
+// Check returns an ErrInvalid that names the first invalid field, if there is one. It does no I/O.
 func (s *Source) Check() error {
 	switch {
 	case (s.File == "") == (s.URL == ""):

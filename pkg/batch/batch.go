@@ -32,25 +32,25 @@ import (
 type Config struct {
 	// Lanes is the number of flushes that may be in flight at once.
 	Lanes int
-	// MaxBatch is the largest number of operations in one flush. Operations
-	// have a fixed size, so it bounds the bytes of a flush too.
+	// MaxBatch is the maximum number of operations in one flush. Operations have a
+	// fixed size, so MaxBatch also limits the size of a flush in bytes.
 	MaxBatch int
 	// MaxQueue limits the operations queued in a lane. Further ones are rejected
 	// immediately, so no operation waits for more than MaxQueue/MaxBatch flushes.
 	MaxQueue int
 	// FlushTimeout limits the duration of one flush.
 	FlushTimeout time.Duration
-	// Lead lets the caller of a single operation run the flush itself if the lane
-	// is idle. That saves two goroutine wake-ups, about 5% of a fast commit. The
-	// caller cannot leave during the flush, so the flush function must honor its
-	// context.
+	// Lead lets Do run the flush in the caller's goroutine, if the call has a single operation
+	// and the lane is idle. That saves two goroutine wake-ups, about 5% of the time of a fast
+	// commit. Do cannot return during such a flush, so the flush function must honor its context.
 	Lead bool
-	// Linger, if set, returns the minimum interval between flushes of a lane that
-	// has just served many calls and has no full batch waiting. It lets batches
-	// grow when a flush is much faster than the callers' other work.
+	// Linger, if set, returns the minimum interval between two flushes of a busy lane. It is
+	// called after a flush that served many calls, unless a full batch is already waiting.
+	// The pause lets batches grow when a flush is much faster than the callers' other work.
 	Linger func(calls int) time.Duration
-	// Observe, if set, is called by Do once for each flush that completed some of its operations. It receives Do's
-	// context, the time of queueing and the flush. Flushes that end after Do has returned are not reported.
+	// Observe, if set, is called by Do once for each flush that included operations of that
+	// call. It receives Do's context, the time at which the operations were queued, and a
+	// description of the flush. Flushes that end after Do has returned are not reported.
 	Observe func(ctx context.Context, queued time.Time, f Flight)
 }
 
@@ -62,7 +62,7 @@ type Flight struct {
 	Err          error
 }
 
-// Validate returns ErrInvalid that names the first limit below 1.
+// Validate returns an ErrInvalid that names the first limit that is not positive, if there is one.
 func (c Config) Validate() error {
 	switch {
 	case c.Lanes < 1:
@@ -83,15 +83,14 @@ func (c Config) Validate() error {
 // operation is durable. Any other error fails all of them.
 type FlushFunc[Op, Res any] func(ctx context.Context, lane int, ops []Op, out []Res) error
 
-// Batcher batches operations of type Op that are answered by a Res. It is safe
-// for concurrent use.
+// Batcher batches operations of type Op, each of which has a result of type Res. It is safe for concurrent use.
 type Batcher[Op, Res any] struct {
 	cfg   Config
 	flush FlushFunc[Op, Res]
 	lanes []*lane[Op, Res]
-	calls sync.Pool // of *call, all entries done
+	calls sync.Pool // holds *call values that no lane uses any more
 
-	stop    chan struct{} // closed by the first Close: accept nothing more
+	stop    chan struct{} // closed by the first Close; the lanes then empty their queues and stop
 	stopped sync.Once
 	ctx     context.Context //nolint:containedctx // of all flushes: they outlive the callers that caused them
 	abort   context.CancelFunc
@@ -127,11 +126,10 @@ type Answer[Res any] struct {
 	Err error
 }
 
-// Do submits ops[i] to lane lanes[i] and waits for all results, which it stores
-// in out. A call's operations for one lane are queued together and in order, or
-// all rejected with likes.ErrOverloaded. If the context ends first, unfinished
-// operations get likes.ErrUncertain. A caller that runs its own flush
-// ([Config.Lead]) always waits for it.
+// Do submits each ops[i] to the lane numbered lanes[i], waits for the results, and stores them in out.
+// Operations for the same lane are queued together and in order. If they do not all fit, they all get
+// likes.ErrOverloaded. If the context ends early, unfinished operations get likes.ErrUncertain. When
+// Do runs the flush itself ([Config.Lead]), it always waits for that flush to end.
 func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []Answer[Res]) {
 	c := b.calls.Get().(*call[Op, Res]) //nolint:forcetypeassert // the pool holds nothing else
 	c.reset(ops)
@@ -159,14 +157,14 @@ func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []
 	b.calls.Put(c)
 }
 
-// lead tries to flush a single operation in the caller's goroutine, and reports whether it did. That flush ends at the
-// caller's deadline, so a caller with little time left uses the queue instead.
+// lead tries to flush a single operation in the caller's goroutine, and reports whether it did. Such
+// a flush is cancelled at the caller's deadline, so lead does not try if the deadline is close.
 func (b *Batcher[Op, Res]) lead(ctx context.Context, lane int, c *call[Op, Res]) bool {
 	end, ends := ctx.Deadline()
 	return b.cfg.Lead && ends && time.Until(end) > b.cfg.FlushTimeout/2 && b.lanes[lane].lead(c, end)
 }
 
-// observe calls Observe for the flushes of the call's finished entries.
+// observe calls Config.Observe once for each flush that has completed entries of c.
 func (b *Batcher[Op, Res]) observe(ctx context.Context, queued time.Time, c *call[Op, Res]) {
 	if b.cfg.Observe == nil {
 		return

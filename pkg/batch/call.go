@@ -9,22 +9,22 @@ import (
 	"likectl/pkg/retry"
 )
 
-// call is the state of one Do. It owns its entries, because a lane may still write to them after the caller has
-// returned.
+// call is the state of one call to Do. It does not share memory with the caller's
+// slices, because a lane may still write results after Do has returned.
 type call[Op, Res any] struct {
 	entries []entry[Op, Res]
 	pending atomic.Int32
-	done    chan struct{} // buffered: one signal when pending reaches 0
+	done    chan struct{} // buffered; receives one value when pending reaches 0
 }
 
 type entry[Op, Res any] struct {
 	call   *call[Op, Res]
 	op     Op
 	answer Answer[Res]
-	due    time.Time   // the result is held until this time, if set
-	flight *Flight     // the flush that completed it; nil unless Observe is set
-	queued bool        // only the submitting goroutine looks at it
-	done   atomic.Bool // answer, due and flight may be read
+	due    time.Time   // if not zero, the earliest time at which Do may return the result
+	flight *Flight     // the flush that completed this entry; nil unless Observe is set
+	queued bool        // accessed only by the goroutine that called Do
+	done   atomic.Bool // set once the answer, due and flight fields are safe to read
 }
 
 func (c *call[Op, Res]) reset(ops []Op) {
@@ -40,9 +40,8 @@ func (c *call[Op, Res]) reset(ops []Op) {
 	c.pending.Store(int32(len(ops)))
 }
 
-// finish publishes an entry's result. The order matters: the done flag
-// publishes it to a caller that has timed out, and the counter publishes all
-// results to a caller that is still waiting.
+// finish makes the entry's result visible to Do. If Do has timed out, it checks e.done. Otherwise it
+// waits for the pending counter to reach 0, and may then reuse the entry. So e.done must be set first.
 func (e *entry[Op, Res]) finish() {
 	e.done.Store(true)
 	if e.call.pending.Add(-1) == 0 {
@@ -50,7 +49,7 @@ func (e *entry[Op, Res]) finish() {
 	}
 }
 
-// wait reports whether all entries are done before the context ends.
+// wait blocks until all entries are done. It returns false if the context ends first.
 func (c *call[Op, Res]) wait(ctx context.Context) bool {
 	if len(c.entries) == 0 {
 		return true
@@ -68,8 +67,8 @@ func (c *call[Op, Res]) wait(ctx context.Context) bool {
 	}
 }
 
-// outwait waits until a finished call's held results are due. It returns false
-// if the context ends first.
+// outwait sleeps until every delay that [Batcher.Hold] put on the call's results
+// has passed. All entries must be done. It returns false if the context ends first.
 func (c *call[Op, Res]) outwait(ctx context.Context) bool {
 	for i := range c.entries {
 		if due := c.entries[i].due; !due.IsZero() && retry.Sleep(ctx, time.Until(due)) != nil {

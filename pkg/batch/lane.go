@@ -12,13 +12,13 @@ import (
 type lane[Op, Res any] struct {
 	batcher *Batcher[Op, Res]
 	id      int
-	wake    chan struct{} // buffered: at least one entry was queued
+	wake    chan struct{} // buffered; signals that the queue is no longer empty
 
 	turn  chan struct{} // a lock, held while a batch is flushed
 	taken []*entry[Op, Res]
 	ops   []Op
 	out   []Res
-	due   time.Time // the current flush's results are held until this time
+	due   time.Time // set by Hold: the earliest time at which the current results may be returned
 
 	mu     sync.Mutex
 	queue  []*entry[Op, Res]
@@ -104,7 +104,7 @@ func (l *lane[Op, Res]) run() {
 		select {
 		case <-l.wake:
 		case <-l.batcher.stop:
-			// closed was set before stop, so nothing more can be queued.
+			// Close sets l.closed before it closes the stop channel, so nothing more can be queued.
 			if l.next() == 0 {
 				return
 			}
@@ -112,10 +112,11 @@ func (l *lane[Op, Res]) run() {
 	}
 }
 
-// minBusy is the minimum number of calls that a flush must serve for its lane to linger afterwards.
+// minBusy is the number of calls in one flush at which a lane counts as busy. Only
+// a busy lane pauses between flushes; see [Config.Linger].
 const minBusy = 16
 
-// linger lets the next batch grow after a flush; see [Config.Linger].
+// linger pauses after a flush, so that the next batch can grow; see [Config.Linger].
 func (l *lane[Op, Res]) linger(began time.Time, calls int) {
 	cfg := &l.batcher.cfg
 	if cfg.Linger == nil || calls < minBusy || l.queued() >= cfg.MaxBatch {
@@ -153,7 +154,7 @@ func (l *lane[Op, Res]) next() (calls int) {
 // deadline returns the deadline for a flush that starts now.
 func (l *lane[Op, Res]) deadline() time.Time { return time.Now().Add(l.batcher.cfg.FlushTimeout) }
 
-// take moves up to MaxBatch entries from the head of the queue to taken.
+// take moves up to MaxBatch entries from the head of l.queue to l.taken.
 func (l *lane[Op, Res]) take() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

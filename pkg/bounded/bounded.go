@@ -21,8 +21,8 @@ func ReadAll(r io.Reader, most int64) ([]byte, error) {
 
 // ReadFile reads a regular file, and fails if it exceeds the limit.
 func ReadFile(name string, most int64) ([]byte, error) {
-	// O_NONBLOCK avoids blocking on a named pipe. The file type is checked after
-	// opening, because the path could be replaced in between.
+	// O_NONBLOCK avoids blocking on a named pipe. The file type is checked on the open
+	// file, because with an earlier check the file could be replaced before it is opened.
 	file, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err

@@ -1,15 +1,15 @@
-// Package cells is an instance's client for the shared cache. It adds a circuit
-// breaker and manages leases (marks).
+// Package cells is an instance's client for the shared cache. It adds a circuit breaker
+// and manages leases on cache entries. The code calls an entry a cell, and a lease a mark.
 //
-// Filling an empty entry requires a lease taken before the database access; see
-// [store.Cells] and tiers/tier2. The sequence is:
+// To fill an empty entry, the caller must take a lease on it before accessing the
+// database; see [store.Cells] and tiers/tier2. The sequence is:
 //
 //	m := cache.Mark(ctx, &b) // lease b.Keys
 //	…                        // read or write the database into b.Values
 //	cache.Put(ctx, m, &b)    // fill, using only the confirmed leases
 //
-// An unconfirmed lease is never used. Its request could arrive after the
-// database access, and would then admit a stale value.
+// A lease is used only if the cache has confirmed it. An unconfirmed lease request could
+// reach the cache after the database access, and the cache would then accept a stale value.
 package cells
 
 import (
@@ -25,8 +25,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Told is called after each round of leases or puts, with the numbers of
-// entries and failures.
+// Told is a callback for metrics. It is called after each request that takes leases or writes
+// entries. It receives the number of entries in the request and the number that failed.
 type Told func(kind string, n, failed int, took time.Duration)
 
 // The kinds of cache request reported to [Told].
@@ -45,8 +45,7 @@ type Cache struct {
 	marked atomic.Uint64 // number of leases taken
 }
 
-// New returns a client of c. The circuit breaker guard and the callback told
-// may be nil.
+// New returns a client of c. Both guard (the circuit breaker) and told (the metrics callback) may be nil.
 func New(c store.Cells, guard ladder.Guard, told Told) *Cache {
 	cache := &Cache{cells: c, guard: ladder.OrTrusted(guard), told: told}
 	cache.gets = Shared(func(ctx context.Context, keys []store.CellKey, out []store.Cell) error {
@@ -57,11 +56,12 @@ func New(c store.Cells, guard ladder.Guard, told Told) *Cache {
 	return cache
 }
 
-// Shared merges concurrent cache reads or fills into one round trip, which costs as much as about 50 entries.
+// Shared returns a reader that merges concurrent cache requests into one round trip. This
+// saves time, because the overhead of a round trip equals the cost of about 50 entries.
 func Shared[K comparable, V any](read coalesce.ReadFunc[K, V]) *coalesce.Reader[K, V] {
 	const (
 		concurrency = 2   // Redis serves one request while the other is in transit
-		maxCells    = 256 // some 3 ms of puts, far below the cache's timeout
+		maxCells    = 256 // writing this many entries takes about 3 ms, far below the cache's timeout
 	)
 	return coalesce.New(concurrency, maxCells, read)
 }
@@ -69,11 +69,12 @@ func Shared[K comparable, V any](read coalesce.ReadFunc[K, V]) *coalesce.Reader[
 // Up reports whether the circuit breaker is closed.
 func (c *Cache) Up() bool { return c.guard.Up() }
 
-// Get reads entries. The round trip may be shared with other calls, but always
-// starts after this one. If the cache is down, every entry has an error.
+// Get reads cache entries. It may share a round trip with concurrent calls, but never joins
+// a round trip that has already started. If the cache is down, every entry has an error.
 func (c *Cache) Get(ctx context.Context, keys []store.CellKey) []store.Cell {
 	out := make([]store.Cell, len(keys))
-	if store.IsRepeated(ctx) { // in a shared round trip, the hint would be lost or apply to others
+	// A shared round trip has a single context, so this hint would be lost or would affect other callers.
+	if store.IsRepeated(ctx) {
 		Read(ctx, c.guard, out, func(ctx context.Context) { c.cells.Get(ctx, keys, out) })
 	} else if err := c.gets.Read(ctx, keys, out); err != nil {
 		for i := range out {
@@ -100,18 +101,18 @@ func (b *Batch) Add(k store.CellKey, v store.CellValue) {
 	b.Keys, b.Values = append(b.Keys, k), append(b.Values, v)
 }
 
-// errs resizes b.Errs for a new round.
+// errs resets b.Errs to one nil error per key, and returns it.
 func (b *Batch) errs() []error {
 	b.Errs = slices.Grow(b.Errs[:0], len(b.Keys))[:len(b.Keys)]
 	clear(b.Errs)
 	return b.Errs
 }
 
-// Marked is a lease and the entries on which it was confirmed. The zero value
-// is no lease, which can only update existing entries.
+// Marked holds a lease, and records the entries for which the cache confirmed it. The
+// zero value means no lease. Without a lease, Put can only update existing entries.
 type Marked struct {
 	id store.MarkID
-	// not holds the entries whose lease is unconfirmed. It is nil if all are confirmed.
+	// The keys for which the cache did not confirm the lease, or nil if there are none.
 	not map[store.CellKey]struct{}
 }
 
@@ -146,8 +147,8 @@ func (c *Cache) nextMark() (id store.MarkID) {
 	return id
 }
 
-// Put writes a batch to the cache, using the lease where it was confirmed. It reports whether all entries are now free
-// of older values.
+// Put writes a batch to the cache. It uses the lease only for the keys for which the lease was confirmed.
+// It returns false if any write failed, in which case the cache may still hold an older value.
 func (c *Cache) Put(ctx context.Context, m Marked, b *Batch) bool {
 	if m.not == nil {
 		return c.put(ctx, m.id, b)
@@ -193,9 +194,10 @@ func (c *Cache) tell(kind string, n, failed int, began time.Time) {
 	}
 }
 
-// Ask runs call through the circuit breaker, and returns whether it ran and how
-// many of errs are set. It counts as a failure only if all are, because a
-// single cluster node may be down. An open breaker fails every entry.
+// Ask runs a cache request through the circuit breaker. The request must store each entry's
+// error in errs. Ask returns whether the request ran, and how many entries failed. The
+// breaker counts a failure only if every entry failed, because a partial failure may mean
+// that just one cluster node is down. If the breaker is open, every entry gets an error.
 func Ask(ctx context.Context, guard ladder.Guard, errs []error, call func(context.Context)) (asked bool, failed int) {
 	err := guard.Do(ctx, func(ctx context.Context) error {
 		asked = true

@@ -10,7 +10,8 @@ func counterOf(k store.CellKey) store.CellKey {
 	return store.CellKey{Counter: k.Counter, Item: k.Item}
 }
 
-// Named returns the distinct cache keys of the edges and counters in rows of a [store.DirtyLog].
+// Named returns the cache keys of the counters and edges that the rows refer to,
+// without duplicates. The rows come from a [store.DirtyLog].
 func Named(rows []store.Dirty) (counters, edges []store.CellKey) {
 	known := make(map[likes.Edge]struct{})
 	add := func(to []store.CellKey, k store.CellKey) []store.CellKey {
@@ -31,7 +32,7 @@ func Named(rows []store.Dirty) (counters, edges []store.CellKey) {
 	return counters, edges
 }
 
-// Cleaned returns the ids of the rows that have no failed entry.
+// Cleaned returns the ids of the dirty rows whose cache entries were all updated successfully.
 func Cleaned(rows []store.Dirty, failed map[store.CellKey]bool) (ids []int64) {
 	for _, row := range rows {
 		ok := true

@@ -13,28 +13,29 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Changes returns up to limit changes after a cursor, which is "" for the oldest change or "now". If
-// there are none it waits for up to wait. It needs a service token. An [Error] with the code
-// cursor_expired means that the consumer has to start over.
+// Changes returns a page of the changes that follow the cursor. The cursor "" starts at
+// the oldest change, and "now" starts at the present. If there are no changes yet, the
+// server waits for one, for at most the given duration. Changes needs a service token.
+// An [Error] with the code cursor_expired means that the consumer has to start over.
 func (c *Client) Changes(ctx context.Context, cursor string, limit int, wait time.Duration) (page changes.Page, err error) {
 	seconds := min(wait, c.cfg.Timeout/2, time.Minute) / time.Second
 	err = c.get(ctx, "/v1/changes", url.Values{"cursor": {cursor}, "limit": {strconv.Itoa(limit)}, "wait": {strconv.Itoa(int(seconds))}}, &page)
 	return page, err
 }
 
-// TopQuery selects a top list. Only Type is required.
+// TopQuery selects the ranking that [Client.Top] returns. Only Type is required.
 type TopQuery struct {
 	Type    likes.ItemType
 	Counter likes.Counter
-	// Window is all, 1h, 24h or 7d.
+	// Window is the period that the ranking covers: "all" (the default), "1h", "24h" or "7d".
 	Window   string
 	Trending bool
 	Limit    int
-	// Viewer is the user whose view a service token asks for.
+	// Viewer lets a client with a service token request the ranking as this user would see it.
 	Viewer likes.UserID
 }
 
-// Ranked is an item of a top list, with its count in the window.
+// Ranked is an item in a ranking, with its count for the requested period.
 type Ranked struct {
 	Item  likes.Item
 	Count int64
@@ -73,8 +74,9 @@ func (c *Client) Top(ctx context.Context, q TopQuery) ([]Ranked, error) {
 	return list, nil
 }
 
-// FollowedLikers returns, for each of up to 50 items, up to three likers whom the user follows.
-// partial is true if the user follows more people than were checked.
+// FollowedLikers returns, for each item, up to three people who like the item and
+// whom the user follows. It accepts at most 50 items. The partial result is true if
+// the server checked only some of the people whom the user follows.
 func (c *Client) FollowedLikers(
 	ctx context.Context, counter likes.Counter, user likes.UserID, t likes.ItemType, items []likes.ItemID,
 ) (likers [][]likes.UserID, partial bool, err error) {

@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// entry is an operation, a save, an event or an item on the wire.
+// entry is the JSON form of a mutation or an item in a request.
 type entry struct {
 	UserID   string `json:"user_id,omitempty"`
 	ItemID   string `json:"item_id"`
@@ -34,10 +34,9 @@ type batchAnswer struct {
 	Results []applied `json:"results"`
 }
 
-// Apply implements [likes.Service]. With a user token it sends one request per
-// mutation; with a service token it batches them. Mutations of the same edge or
-// tally are sent in order. If one is uncertain, the rest are not sent, because
-// they could overtake it.
+// Apply implements [likes.Service]. With a user token it sends one request per mutation. With a service token
+// it batches all mutations except events. Mutations of the same edge or tally are sent in order. If one of
+// them fails with ErrUncertain, the later ones are not sent, because the server could apply them out of order.
 func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	out := make([]likes.Result, len(ms))
 	whole := likes.CheckApply(len(ms))
@@ -104,14 +103,14 @@ func (c *Client) checkType(t likes.ItemType) error {
 	return likes.Errorf(likes.ErrInvalid, "item_type %d: the server has no type with that number", t)
 }
 
-// inRows groups the indexes of mutations that must be sent in order.
+// inRows groups the given indexes of ms by edge or tally. The mutations within a group must be sent in order.
 func inRows(ms []likes.Mutation, at []int) [][]int {
 	var rows [][]int
 	by := make(map[likes.Edge]int, len(at))
 	for _, i := range at {
 		key := ms[i].Edge
 		if ms[i].Op == likes.Add {
-			key.User = 0 // events of one tally are sent sequentially
+			key.User = 0 // group events by item and counter, regardless of the user
 		}
 		n, ok := by[key]
 		if !ok {

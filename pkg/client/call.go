@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// maxAnswer limits the bytes read from a response. The largest valid response,
-// a batch of likes.MaxApply failed entries, is a tenth of this.
+// maxAnswer is the maximum size of a response, in bytes. It is ten times the size
+// of the largest valid response, which is a batch of likes.MaxApply failed entries.
 const maxAnswer = 4 << 20
 
 // request is one request to the API.
@@ -24,7 +24,7 @@ type request struct {
 	method, path string
 	// body is encoded as JSON, unless it is nil.
 	body any
-	// header names the header that the tokens go into.
+	// header is the name of the HTTP header that carries the version tokens.
 	header string
 	tokens []string
 	// write is set if the request can change data.
@@ -52,9 +52,9 @@ func (q *request) unclear(format string, args ...any) error {
 	return likes.Errorf(likes.ErrUncertain, "%v: it may have been applied, retrying is safe: %w", q, fmt.Errorf(format, args...))
 }
 
-// attempt tracks whether a request may have been sent, which requires a
-// connection. A custom RoundTripper may report nothing, and is then assumed to
-// have sent it.
+// attempt tracks whether a request may have been sent. The request was certainly
+// not sent if the transport asked for a connection and never got one. A custom
+// RoundTripper may report neither event, and the request then counts as sent.
 type attempt struct{ asked, got atomic.Bool }
 
 func (a *attempt) trace() *httptrace.ClientTrace {
@@ -140,8 +140,8 @@ func (c *Client) newRequest(ctx context.Context, q *request) (*http.Request, err
 // fanOut is the maximum number of concurrent requests per call.
 const fanOut = 8
 
-// each calls do for 0 to n-1, fanOut of them at once, and returns when all are
-// done.
+// each calls do(i) for every i from 0 to n-1, and waits for the calls to finish. At
+// most fanOut calls run concurrently.
 func each(n int, do func(i int)) {
 	var next atomic.Int64
 	var all sync.WaitGroup

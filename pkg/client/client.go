@@ -15,8 +15,8 @@ import (
 type Config struct {
 	// URL is the API's base URL, such as http://127.0.0.1:8080. It may include a gateway's path prefix.
 	URL string
-	// Token is called before each request, so tokens may be short-lived. If it is
-	// nil, the client can only read counts and record views.
+	// Token returns the bearer token. It is called before each request, so tokens may be
+	// short-lived. If Token is nil, the client can only fetch counts and send view events.
 	Token func(context.Context) (string, error)
 	// User is the token's user; calls for other users return ErrInvalid. Use 0 with a service token, which may act for
 	// any user.
@@ -36,7 +36,7 @@ func Default(baseURL string, token func(context.Context) (string, error)) Config
 	return Config{URL: baseURL, Token: token, MaxConns: 64, Timeout: 10 * time.Second}
 }
 
-// Static returns the Token function of a token that does not change.
+// Static returns a function for Config.Token that always returns the given token.
 func Static(token string) func(context.Context) (string, error) {
 	return func(context.Context) (string, error) { return token, nil }
 }
@@ -53,7 +53,7 @@ type Client struct {
 	counters map[string]likes.Counter
 	names    Names // nil with integer ids
 	latest   bool
-	// after holds the version tokens that writes must be ordered after.
+	// after holds the version tokens from [Client.After]. They are sent with writes to order them.
 	after []string
 }
 
@@ -125,20 +125,19 @@ func newHTTP(cfg Config) *http.Client {
 	return &client
 }
 
-// Close closes the idle connections. Calls after it open new ones.
+// Close closes the idle connections. The client remains usable, and opens new connections when needed.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // Contract implements [likes.Service]. It returns the contract fetched by
 // [Open].
 func (c *Client) Contract() likes.Contract { return c.contract }
 
-// ItemTypes returns the item types that the server had at [Open].
+// ItemTypes returns the server's item types, as fetched by [Open].
 func (c *Client) ItemTypes() likes.ItemTypes { return c.types }
 
-// After returns a client that shares c's connections and orders its writes
-// after the given versions. Use it to continue a session from elsewhere, such
-// as another region. It accepts at most 16 distinct versions, all from this
-// service.
+// After returns a client whose writes are ordered after the given versions. It shares
+// c's connections. Use it to continue a session that began elsewhere, such as in another
+// region. After accepts at most 16 versions, which must all come from this service.
 func (c *Client) After(seen ...likes.Version) (*Client, error) {
 	later := *c
 	later.after = nil
@@ -157,8 +156,8 @@ func (c *Client) After(seen ...likes.Version) (*Client, error) {
 	return &later, nil
 }
 
-// As returns a client that shares c's connections but acts for another user, or for a service if the user is 0. A
-// gateway creates one per request.
+// As returns a client that acts for another user, or for a service if the user is
+// 0. It shares c's connections, so a gateway can call As for every request.
 func (c *Client) As(user likes.UserID, token func(context.Context) (string, error)) (*Client, error) {
 	if user < 0 {
 		return nil, errCaller(user)

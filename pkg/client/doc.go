@@ -22,10 +22,10 @@
 //     [likes.Version].Mark; pass the version to Counts, Has or [Client.After].
 //     Events and batched operations have no token, and their versions are
 //     ignored.
-//   - A membership has no LikedAt (listings do), and a write's count has no
-//     AsOf. All counts of one read have the AsOf of the oldest.
-//   - A mutation with Fixed, LikedAt or After is ErrInvalid. Use `likectl
-//     import` for replays, and [Client.After] for ordering.
+//   - Has does not set LikedAt, although Likers and LikedBy do. A count returned by
+//     Apply has no AsOf. All counts in one response share the AsOf of the oldest count.
+//   - A mutation that sets the Fixed, LikedAt or After field fails with ErrInvalid.
+//     Use `likectl import` for replays, and [Client.After] for ordering.
 //
 // For a server with text ids, see [Client.WithNames].
 package client

@@ -18,7 +18,7 @@ var ErrHidden = errors.New("hidden")
 // Error is an error response from the API. It wraps an error kind from
 // pkg/likes, which tells whether anything was applied.
 type Error struct {
-	// Status is the HTTP status, or 0 for a batch entry.
+	// Status is the HTTP status. It is 0 if the error belongs to one entry of a batch.
 	Status int
 	// Code is the stable error name, such as rate_limited. It is empty if the
 	// response did not come from likectl.
@@ -51,7 +51,7 @@ func (e *Error) Error() string {
 	return b
 }
 
-// Unwrap returns the kind.
+// Unwrap returns the kind of error, such as [likes.ErrInvalid].
 func (e *Error) Unwrap() error { return e.kind }
 
 // problem is the JSON form of an error: an RFC 9457 document, or the shorter
@@ -67,10 +67,9 @@ type problem struct {
 // ours is the prefix of likectl's problem types.
 const ours = "urn:likectl:error:"
 
-// refused converts an unsuccessful response into an error. A response from a
-// proxy leaves a write uncertain, because its 502 or 404 may come after it
-// forwarded the request. The exception is 429, which means that the request was
-// not admitted (RFC 6585).
+// refused converts an unsuccessful response into an error. If a proxy responded to a write, the
+// error is ErrUncertain, because the proxy may have forwarded the request before it sent a 502
+// or 404. The exception is status 429, which means that the request was not admitted (RFC 6585).
 func refused(q *request, r *http.Response, body []byte) error {
 	var p problem
 	if err := json.Unmarshal(body, &p); err == nil && strings.HasPrefix(p.Type, ours) {
@@ -99,7 +98,8 @@ func (p *problem) err(q *request, status int) error {
 	}
 }
 
-// kindOf maps an error code to its kind. Unknown codes are classified by status: after a 4xx, nothing was applied.
+// kindOf maps an error code of the API to an error from pkg/likes. For an unknown
+// code it uses the HTTP status, where a 4xx means that nothing was applied.
 func kindOf(code string, status int, write bool) error {
 	switch code {
 	case "invalid", "refused": // listed explicitly, because batch entries have no status

@@ -8,15 +8,15 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Names maps the numbers of [likes.Service] to a server's text ids and back. The numbers are the
-// caller's own and never reach the server. It must be safe for concurrent use.
+// Names converts between the integer ids that [likes.Service] uses and the text ids of a server. The integers
+// are local to the caller and never reach the server. Implementations must be safe for concurrent use.
 type Names interface {
 	Text(kind ids.Kind, id int64) string
 	ID(kind ids.Kind, text string) int64
 }
 
-// Table implements [Names] by numbering each text on first use. It never forgets one, so a long-running program makes
-// one for each task. The zero Table is ready for use.
+// Table implements [Names] by numbering each text id on first use. Entries are never removed, so a
+// long-running program should create a new Table for each task. The zero Table is ready for use.
 type Table struct {
 	mu      sync.Mutex
 	numbers map[string]int64
@@ -37,17 +37,17 @@ func (t *Table) ID(_ ids.Kind, text string) int64 {
 	return t.numbers[text]
 }
 
-// Text implements [Names]. A number that the table has not given out has the text "".
+// Text implements [Names]. It returns "" for a number that the table has not assigned.
 func (t *Table) Text(_ ids.Kind, id int64) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.texts[id]
 }
 
-// User returns the number of a user.
+// User returns the integer that stands for a user's text id.
 func (t *Table) User(text string) likes.UserID { return likes.UserID(t.ID(ids.Users, text)) }
 
-// Item returns the number of an item.
+// Item returns the integer that stands for an item's text id.
 func (t *Table) Item(text string) likes.ItemID { return likes.ItemID(t.ID(ids.Items, text)) }
 
 // WithNames returns a client for a server with text ids. It shares c's connections.
@@ -64,7 +64,8 @@ func (c *Client) Latest() *Client {
 	return &other
 }
 
-// Counter returns a built-in counter or one that the server had configured at [Open].
+// Counter returns the counter with the given name. It knows the built-in counters,
+// and the configured counters that [Open] fetched from the server.
 func (c *Client) Counter(name string) (likes.Counter, error) {
 	if counter, ok := c.counters[name]; ok {
 		return counter, nil

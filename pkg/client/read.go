@@ -18,7 +18,7 @@ type countsQuery struct {
 	Counters []string `json:"counter_types"`
 }
 
-// counted is one item's entry in a counts response.
+// counted holds the counts of one item in a response from /v1/counts.
 type counted map[string]json.RawMessage
 
 func (c counted) of(counter string) (n *int64) {
@@ -68,7 +68,7 @@ func (c *Client) parts(err error, items []likes.Item, seen []likes.Version, byTy
 	return split(items, tokens, byType), nil
 }
 
-// keyOf returns an item's key in a counts response.
+// keyOf returns the key under which an item appears in a response from /v1/counts.
 func (c *Client) keyOf(item likes.Item) string {
 	return c.types.Name(item.Type) + ":" + c.itemID(item)
 }
@@ -164,7 +164,7 @@ func (c *Client) hasPart(ctx context.Context, counter likes.Counter, user likes.
 	}
 }
 
-// page is the response to a listing. Exactly one of its lists is present.
+// page is one page of a listing, as the API returns it. It has either Likers or Likes, never both.
 type page struct {
 	Likers []listed     `json:"likers"`
 	Likes  []listed     `json:"likes"`

@@ -27,8 +27,8 @@ func errVersion(v likes.Version) error {
 	return likes.Errorf(likes.ErrInvalid, "version of %v: it comes from another service; send only versions that this client returned", v.Edge)
 }
 
-// tokensOf returns the tokens of the items. Versions of other items are not sent:
-// the service would ignore them.
+// tokensOf returns the version tokens for each of the items. It skips versions that
+// belong to other items, because the service would ignore them.
 func tokensOf(items []likes.Item, seen []likes.Version) (map[likes.Item][]string, error) {
 	if len(seen) == 0 {
 		return nil, nil
@@ -57,7 +57,8 @@ func tokensOf(items []likes.Item, seen []likes.Version) (map[likes.Item][]string
 	return tokens, nil
 }
 
-// part is one request's share of a call: item indexes and their version tokens.
+// part describes one of the requests into which a read is split. It holds the
+// indexes of the request's items, and their version tokens.
 type part struct {
 	at     []int
 	tokens []string

@@ -17,9 +17,9 @@ import (
 	"likectl/pkg/retry"
 )
 
-// driftPPM bounds the drift of the local clock from the reference, in parts per
-// million. RFC 5905 assumes 15 ppm for a disciplined clock. Virtual machines
-// without one drift by up to about 100 ppm.
+// driftPPM is the assumed maximum drift of the local clock from the reference, in
+// parts per million. RFC 5905 assumes 15 ppm for a clock that NTP corrects. Virtual
+// machines without such correction drift by up to about 100 ppm.
 const driftPPM = 200
 
 // Reference reads the cluster's reference clock once.
@@ -27,7 +27,7 @@ type Reference func(ctx context.Context) (time.Time, error)
 
 // Clock issues one instance's timestamps. It is safe for concurrent use.
 type Clock struct {
-	started time.Time // has the monotonic reading
+	started time.Time // creation time, including a monotonic clock reading
 	tenure  atomic.Pointer[tenure]
 	last    atomic.Int64
 	sample  atomic.Pointer[sample]
@@ -36,14 +36,14 @@ type Clock struct {
 // tenure is a leased instance id and its expiry.
 type tenure struct {
 	instance uint16
-	until    time.Duration // since started
+	until    time.Duration // expiry, relative to Clock.started
 }
 
-// sample is one measurement of the reference.
+// sample is one measurement of the reference clock.
 type sample struct {
-	at     time.Duration // since started
-	offset time.Duration // reference minus started+at
-	err    time.Duration // half of the round trip
+	at     time.Duration // time of the measurement, relative to Clock.started
+	offset time.Duration // reference time minus local time
+	err    time.Duration // maximum error of the offset: half of the round trip
 }
 
 // New returns a clock with a permanent instance id (0 to [likes.MaxInstance]). It uses the local time until it has
@@ -61,32 +61,33 @@ func NewUnheld() *Clock {
 	return c
 }
 
-// Hold assigns a leased instance id. The expiry must derive from time.Now, so that it has a monotonic reading.
+// Hold gives the clock an instance id that is leased until the given time. That time
+// must be derived from time.Now, so that it includes a monotonic clock reading.
 func (c *Clock) Hold(instance uint16, until time.Time) {
 	c.tenure.Store(&tenure{instance & likes.MaxInstance, until.Sub(c.started)})
 }
 
-// Held returns the time left on the instance id's lease. At 0 the clock must not stamp operations, because another
-// instance could issue the same timestamps.
+// Held returns the time until the lease on the instance id expires. Once it returns 0, the clock
+// must not be used for new operations, because another instance could issue the same timestamps.
 func (c *Clock) Held() time.Duration {
 	return max(c.tenure.Load().until-time.Since(c.started), 0)
 }
 
-// Instance returns the id that the clocks carry.
+// Instance returns the instance id that is embedded in each timestamp.
 func (c *Clock) Instance() uint16 { return c.tenure.Load().instance }
 
 // Now returns the estimated reference time as a strictly increasing timestamp.
 func (c *Clock) Now() likes.Clock { return c.Ahead(0) }
 
-// Ahead is like Now, but adds the duration by. If by is the error bound, the
-// result is an upper bound on the true time. After [Clock.Outwait] on that result,
-// every instance issues greater clocks.
+// Ahead is like Now, but adds the given duration. If that duration is the error bound from
+// [Clock.Bound], the timestamp is not earlier than the true time. Once [Clock.Outwait] has
+// returned for that timestamp, every instance issues greater timestamps.
 func (c *Clock) Ahead(by time.Duration) likes.Clock {
 	instance := c.Instance()
 	now := likes.ClockAt(c.Time().Add(by), instance)
 	for {
 		last := likes.Clock(c.last.Load())
-		if now <= last { // last may carry a previous instance id
+		if now <= last { // the last timestamp may contain an earlier instance id, so use only its time
 			now = likes.ClockAt(last.Next().Time(), instance)
 		}
 		if c.last.CompareAndSwap(int64(last), int64(now)) {
@@ -95,11 +96,10 @@ func (c *Clock) Ahead(by time.Duration) likes.Clock {
 	}
 }
 
-// Outwait waits until the reference time has certainly passed at, or the
-// context ends. It returns ErrUnavailable immediately if the error bound is
-// unknown.
+// Outwait waits until the reference time is certainly later than the given timestamp, or until
+// the context ends. It returns ErrUnavailable immediately if the error bound is unknown.
 func (c *Clock) Outwait(ctx context.Context, at likes.Clock) error {
-	for { // the estimate may be corrected meanwhile
+	for { // check again after sleeping, because a new measurement may have changed the estimate
 		wait, ok := c.Until(at)
 		if !ok {
 			return likes.Errorf(likes.ErrUnavailable, "the error of this instance's clock is not known")
@@ -113,9 +113,8 @@ func (c *Clock) Outwait(ctx context.Context, at likes.Clock) error {
 	}
 }
 
-// Until returns the wait until the reference time has certainly passed at; it
-// is not positive if it already has. It returns false if the error bound is
-// unknown.
+// Until returns how long to wait until the reference time is certainly later than the given timestamp. The
+// duration is zero or negative if no wait is needed. Until returns false if the error bound is unknown.
 func (c *Clock) Until(at likes.Clock) (time.Duration, bool) {
 	s := c.sample.Load() // load once, so that the offset and its error match
 	if s == nil {
@@ -123,7 +122,7 @@ func (c *Clock) Until(at likes.Clock) (time.Duration, bool) {
 	}
 	now := time.Since(c.started)
 	wait := at.Time().Sub(c.started.Add(now+s.offset-s.bound(now))) + time.Microsecond
-	return wait + wait/(1e6/driftPPM-1), true // the error grows meanwhile
+	return wait + wait/(1e6/driftPPM-1), true // add the drift that can occur during the wait
 }
 
 // Time returns the estimate of the reference time.
@@ -135,9 +134,9 @@ func (c *Clock) Time() time.Time {
 	return t
 }
 
-// Bound returns the greatest error of the estimate now: half of the measuring
-// round trip, plus what the oscillator may have drifted since. It reports false
-// before the first measurement, when the error is unknown.
+// Bound returns the current maximum error of the estimated time. This is half of the
+// measurement's round trip, plus the possible drift of the local clock since the
+// measurement. Bound returns false before the first measurement, when the error is unknown.
 func (c *Clock) Bound() (time.Duration, bool) {
 	s := c.sample.Load()
 	if s == nil {
@@ -158,10 +157,9 @@ func (c *Clock) Offset() time.Duration {
 	return 0
 }
 
-// Measure reads the reference a few times and keeps the measurement with the
-// smallest error bound, which may be the existing one. The true time lies within
-// half a round trip of the round trip's midpoint (Cristian, "Probabilistic clock
-// synchronization", 1989).
+// Measure reads the reference clock a few times. Among these measurements and the previous one, it keeps the
+// one with the smallest error bound. Each reading is assumed to be taken in the middle of its round trip, so
+// its error is at most half of the round trip (Cristian, "Probabilistic clock synchronization", 1989).
 func (c *Clock) Measure(ctx context.Context, read Reference) error {
 	const readings = 4
 	best := c.sample.Load()
@@ -182,8 +180,8 @@ func (c *Clock) Measure(ctx context.Context, read Reference) error {
 	return nil
 }
 
-// Follow measures now and then periodically, until the context ends. Failures are passed to report. The last good
-// measurement then stays in use, with a growing error bound.
+// Follow calls Measure immediately and at every interval, until the context ends. It passes errors to the
+// report function. After an error the last good measurement stays in use, and its error bound keeps growing.
 func (c *Clock) Follow(ctx context.Context, read Reference, every time.Duration, report func(error)) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()

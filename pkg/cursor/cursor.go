@@ -19,8 +19,8 @@ const (
 	latest  = 3
 )
 
-// Sizes of the fixed formats: kind, counter, type and id or user, then the
-// position.
+// Sizes in bytes, before base64 encoding. A cursor consists of its kind, the listing that
+// it belongs to (a counter with an item or a user), and the position in that listing.
 const (
 	likersLen  = 1 + 2 + 2 + 8 + 8
 	likedByLen = 1 + 2 + 8 + 2 + 8
@@ -28,14 +28,14 @@ const (
 	latestLen  = 1 + edgeLen + edgeLen + 8
 )
 
-// Likers returns the cursor of an item's likers after the given user.
+// Likers returns a cursor that continues the list of an item's likers after the given user.
 func Likers(c likes.Counter, item likes.Item, after likes.UserID) likes.Cursor {
 	b := listingOfItem(c, item)
 	return encode(binary.BigEndian.AppendUint64(b, uint64(after)))
 }
 
-// ParseLikers returns the user that a cursor of this item's likers stopped at, 0
-// for the empty cursor, or ErrInvalid.
+// ParseLikers decodes a cursor from [Likers] and returns the last user of the previous page. It returns
+// 0 for an empty cursor, and ErrInvalid if the cursor is malformed or belongs to another listing.
 func ParseLikers(cur likes.Cursor, c likes.Counter, item likes.Item) (likes.UserID, error) {
 	if cur == "" {
 		return 0, nil
@@ -51,15 +51,15 @@ func ParseLikers(cur likes.Cursor, c likes.Counter, item likes.Item) (likes.User
 	return after, nil
 }
 
-// LikedBy returns the cursor of a user's items after the given one.
+// LikedBy returns a cursor that continues the list of a user's liked items after the given item.
 func LikedBy(c likes.Counter, user likes.UserID, after likes.Item) likes.Cursor {
 	b := listingOfUser(c, user)
 	b = binary.BigEndian.AppendUint16(b, uint16(after.Type))
 	return encode(binary.BigEndian.AppendUint64(b, uint64(after.ID)))
 }
 
-// ParseLikedBy returns the item that a cursor of this user's items stopped at,
-// the zero Item for the empty cursor, or ErrInvalid.
+// ParseLikedBy decodes a cursor from [LikedBy] and returns the last item of the previous page. It returns the
+// zero Item for an empty cursor, and ErrInvalid if the cursor is malformed or belongs to another listing.
 func ParseLikedBy(cur likes.Cursor, c likes.Counter, user likes.UserID) (likes.Item, error) {
 	if cur == "" {
 		return likes.Item{}, nil
@@ -75,14 +75,15 @@ func ParseLikedBy(cur likes.Cursor, c likes.Counter, user likes.UserID) (likes.I
 	return after, nil
 }
 
-// Latest returns the cursor after a member of a time-ordered listing. The listing is identified by an edge whose user
-// or item is zero.
+// Latest returns a cursor that continues a time-ordered listing after the given member. An edge identifies the
+// listing. Its User is zero for a list of an item's likers, and its Item is zero for a list of a user's likes.
 func Latest(listing likes.Edge, after likes.Member) likes.Cursor {
 	b := appendEdge(appendEdge([]byte{latest}, listing), after.Edge)
 	return encode(binary.BigEndian.AppendUint64(b, uint64(after.LikedAt.UnixMicro())))
 }
 
-// ParseLatest returns the member that a cursor of this listing stopped at, or ErrInvalid.
+// ParseLatest decodes a cursor from [Latest] and returns the last member of the previous
+// page. It returns ErrInvalid if the cursor is malformed or belongs to another listing.
 func ParseLatest(cur likes.Cursor, listing likes.Edge) (likes.Member, error) {
 	b, err := decode(cur, appendEdge([]byte{latest}, listing), latestLen)
 	if err != nil {
@@ -123,7 +124,8 @@ func encode(b []byte) likes.Cursor {
 	return likes.Cursor(base64.RawURLEncoding.EncodeToString(b))
 }
 
-// decode checks a cursor's length and listing, and returns its position bytes.
+// decode checks that a cursor has the given length and belongs to the listing. It
+// returns the bytes that encode the position.
 func decode(cur likes.Cursor, listing []byte, length int) ([]byte, error) {
 	if len(cur) != base64.RawURLEncoding.EncodedLen(length) {
 		return nil, errCursor()
