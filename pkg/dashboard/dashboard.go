@@ -1,8 +1,8 @@
 // Package dashboard serves a page with one instance's health and its metrics of the last 15 minutes.
 //
-// The server keeps the history, so that a page opened after an alert shows how the trouble began.
-// Like /metrics, nothing here names an item or a user, and so it needs no token. The page gets the
-// hot items from the admin API, which needs one.
+// The server keeps the history, so that a page opened after an alert shows how the trouble
+// began. Like /metrics, these routes expose no item or user ids, so they need no token.
+// The page fetches the list of hot items from the admin API, which does need a token.
 package dashboard
 
 import (
@@ -26,7 +26,8 @@ var web embed.FS
 const (
 	interval = 2 * time.Second
 	history  = 15 * time.Minute
-	// judged is the period over which findings are computed. A single interval would make them flicker.
+	// judged is the period of recent metrics from which findings are computed. It
+	// spans several samples, so that findings do not keep appearing and disappearing.
 	judged = 30 * time.Second
 )
 
@@ -37,14 +38,14 @@ type Instance struct {
 	Architecture string   `json:"architecture"`
 	Tier         int      `json:"tier"`
 	Roles        []string `json:"roles"`
-	// Region is this instance's region. Regions lists all regions, home first.
+	// Region is this instance's region. Regions has the names of all regions, starting with the home region.
 	Region  string   `json:"region"`
 	Regions []string `json:"-"`
-	// Migration is nil unless one is running.
+	// Migration is nil unless a migration is in progress.
 	Migration *Migration    `json:"migration"`
 	Status    ladder.Status `json:"-"`
-	// Admin is the URL of the admin listener. Data is the data folder, and Store the flags that
-	// name the backends. They complete the commands that the page suggests, quoted for a shell.
+	// Admin is the URL of the admin listener, Data is the data folder, and Store holds the command-line flags that
+	// select the backends. The page inserts them into suggested commands, so they must be quoted for a shell.
 	Admin string `json:"-"`
 	Data  string `json:"data"`
 	Store string `json:"-"`
@@ -60,17 +61,17 @@ type Migration struct {
 	Work  string `json:"work"`
 	Done  int64  `json:"done"`
 	Total int64  `json:"total"`
-	// Stalled is true if it is paused, or retries after an error.
+	// Stalled is true if the migration is paused or is retrying after an error.
 	Stalled bool `json:"stalled"`
 }
 
-// Dashboard is safe for concurrent use.
+// Dashboard samples an instance's metrics and serves the page. It is safe for concurrent use.
 type Dashboard struct {
 	metrics  prometheus.Gatherer
 	instance func() Instance
 
 	mu       sync.Mutex
-	readings []*scrape.Reading // covers the period used for findings
+	readings []*scrape.Reading // recent raw metrics, from which findings are computed
 	samples  []scrape.Signals  // the history, one sample per interval
 }
 
@@ -94,8 +95,8 @@ func (d *Dashboard) sample() {
 	d.readings = keep(d.readings, now, int(judged/interval)+1)
 }
 
-// keep appends a value and drops the oldest beyond a limit. It changes no element, so a slice
-// that a request holds stays valid.
+// keep appends a value, and drops the oldest values if the slice would exceed the limit. It
+// never modifies existing elements, so a concurrent request can keep reading the old slice.
 func keep[T any](all []T, value T, limit int) []T {
 	return append(all[max(0, len(all)+1-limit):], value)
 }
@@ -116,7 +117,7 @@ func (d *Dashboard) Register(mux *http.ServeMux) {
 	})
 }
 
-// state is everything that the page shows. web/state.ts declares the same.
+// state is everything that the page shows. It must match the type in web/state.ts.
 type state struct {
 	Instance
 	Mode     ladder.Mode `json:"mode"`
@@ -127,7 +128,7 @@ type state struct {
 	// findings cover. Both are in seconds.
 	Interval float64 `json:"interval_s"`
 	Judged   float64 `json:"judged_s"`
-	// Times are the ends of the intervals, in Unix seconds.
+	// Times holds the end time of each sample, in Unix seconds.
 	Times  []float64 `json:"times"`
 	Panels []plot    `json:"panels"`
 }
@@ -138,7 +139,7 @@ type backend struct {
 	Since time.Time `json:"since"`
 }
 
-// peer is a region. Its figures are nil where this instance does not measure them.
+// peer is the replication status of a region. Lag and Diverged are nil if this instance does not measure them.
 type peer struct {
 	Name     string   `json:"name"`
 	Lag      *float64 `json:"lag"`

@@ -16,14 +16,14 @@ type finding struct {
 	What   string `json:"what"`
 	Means  string `json:"means"`
 	Run    string `json:"run"`
-	// Panel is the title of the panel that shows it, if any.
+	// Panel is the title of the panel that shows the problem, or "" if there is none.
 	Panel string `json:"panel"`
 }
 
 // enough is the minimum number of events for a meaningful ratio or quantile.
 const enough = 100
 
-// judge returns the findings, the urgent ones first.
+// judge checks the instance's status and recent metrics for problems. It returns the urgent findings first.
 func judge(in *Instance, s *scrape.Signals) []finding {
 	online := fmt.Sprintf("--admin %s --data %s", in.Admin, in.Data)
 	doctor, top := "likectl doctor "+in.Store, "likectl top "+online
@@ -59,7 +59,7 @@ func judge(in *Instance, s *scrape.Signals) []finding {
 	}
 	requests := s.Writes + s.Reads
 	var failed float64
-	if p := errorPercent(s); p != nil { // no minimum rate, so that a quiet server's failures show too
+	if p := errorPercent(s); p != nil { // no minimum number of requests, so that failures on a quiet server show too
 		failed = *p
 	}
 	symptom(failed > maxErrorPercent, finding{
@@ -131,7 +131,7 @@ func outages(status *ladder.Status, doctor string) []finding {
 		case b.Up:
 		case b.Name != "writes":
 			found = append(found, finding{status.Mode != ladder.Full, b.Name + " is down", b.Means, doctor, ""})
-		case !databaseDown: // "writes" is a probe of the database, so it fails with it
+		case !databaseDown: // the "writes" probe always fails while the database is down; do not report both
 			found = append(found, finding{true, "The database refuses writes", b.Means, doctor, ""})
 		}
 	}
@@ -145,8 +145,8 @@ func (f *finding) rank() int {
 	return 1
 }
 
-// lag is how far counts are behind the log, in seconds. An API-only instance learns it from the heartbeats, which it
-// cannot read while Redis is down.
+// lag returns how far the counts are behind the log, in seconds. An instance that serves only the API learns
+// the lag from the aggregators' heartbeats in Redis. That value, s.Told, is ignored while Redis is down.
 func lag(s *scrape.Signals) float64 {
 	if redisDown(s) {
 		return s.LagSeconds

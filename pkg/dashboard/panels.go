@@ -32,12 +32,12 @@ type panel struct {
 	Unit  string `json:"unit"`
 	// Limit is the alert threshold, or 0 if there is none.
 	Limit float64 `json:"limit"`
-	// FromTier is the lowest tier that has the figure.
+	// FromTier is the lowest tier at which the panel's metric exists.
 	FromTier int `json:"from_tier"`
 	lines    []line
 }
 
-// line is a series of a panel. Its value is nil if there was nothing to measure.
+// line is one time series in a panel. The value function returns nil if there was nothing to measure.
 type line struct {
 	label string
 	value func(*scrape.Signals) *float64
@@ -52,7 +52,8 @@ func quantiles(of func(*scrape.Signals) scrape.Latency) []line {
 	}
 }
 
-// panels are in the order of the page. configs/grafana/likectl.json has the same ones.
+// panels defines the page's panels, in display order. The Grafana dashboard in
+// configs/grafana/likectl.json has the same panels.
 var panels = []panel{
 	{"Likes", perSecond, 0, 1, one(func(s *scrape.Signals) *float64 { return &s.Likes })},
 	{"Reads", perSecond, 0, 1, one(func(s *scrape.Signals) *float64 { return &s.Reads })},
@@ -90,7 +91,7 @@ func percent(part, whole float64) *float64 {
 type plot struct {
 	panel
 	Series []series `json:"series"`
-	// Total is the number of events in the history, for a rate.
+	// Total is the number of events over the whole history. It is set only for panels that show a rate per second.
 	Total *float64 `json:"total"`
 }
 

@@ -1,6 +1,5 @@
-// Package datadir is the folder in which the embedded store lives: one SQLite
-// database, the secret that signs tokens, and a lock that keeps a second
-// process away.
+// Package datadir manages the data folder. The folder holds the embedded SQLite database, the secret
+// that signs tokens, and a lock file that prevents two processes from using the folder at once.
 //
 //	likectl-data/       0700
 //	  lock              held with flock(2) while a process uses the store; names its pid
@@ -37,9 +36,8 @@ type Dir struct {
 	lock   *os.File
 }
 
-// Open creates the folder if it is missing, locks it for this process and loads
-// its secret, which it creates the first time. The error is a [*LockedError]
-// while another process has the folder open.
+// Open locks the folder for this process and loads its secret. It creates the folder and the
+// secret if they are missing. It returns a [*LockedError] if another process has the folder open.
 func Open(path string) (*Dir, error) {
 	path, err := create(path)
 	if err != nil {
@@ -68,10 +66,10 @@ func DatabaseIn(path string) string { return filepath.Join(path, databaseName) }
 // SecretIn returns the path of the secret of a data folder.
 func SecretIn(path string) string { return filepath.Join(path, secretName) }
 
-// Secret returns a copy of the folder's [SecretSize] secret bytes.
+// Secret returns a copy of the folder's secret, which is [SecretSize] bytes long.
 func (d *Dir) Secret() []byte { return append([]byte(nil), d.secret...) }
 
-// Close releases the lock. The store in the folder must be closed before.
+// Close releases the lock. The caller must close the folder's database first.
 func (d *Dir) Close() error {
 	if err := d.lock.Close(); err != nil {
 		return fmt.Errorf("unlock data folder %s: %w", d.path, err)
@@ -104,5 +102,5 @@ func syncDir(path string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// exists says whether err is about a file that is already there.
+// exists reports whether err means that a file already exists.
 func exists(err error) bool { return errors.Is(err, fs.ErrExist) }

@@ -17,15 +17,16 @@ type Info struct {
 	// its file system is known.
 	Exists bool
 	Mode   fs.FileMode
-	// Writable is true if this user can create the folder, or files in it.
+	// Writable is true if the current user can create files in the folder, or can
+	// create the folder if it is missing.
 	Writable bool
 	// Secret is the error from loading the secret, such as fs.ErrNotExist, or
 	// nil.
 	Secret error
-	// Database is the path of the SQLite file. File is nil if it does not exist.
+	// Database is the path of the SQLite file. File describes that file, and is nil if the file does not exist.
 	Database string
 	File     fs.FileInfo
-	// Free is the space available to this user and Size the total, in bytes.
+	// Free is the number of bytes that the current user can still write. Size is the file system's capacity.
 	Free, Size uint64
 }
 
@@ -80,8 +81,8 @@ func Free(path string) (uint64, error) {
 	return free, err
 }
 
-// Holder returns the process that has the folder open, 0 if none has. Unlike [Lock] it writes
-// nothing.
+// Holder returns the id of the process that has locked the folder, or 0 if the
+// folder is not locked. Unlike [Lock], it writes nothing.
 func Holder(path string) int {
 	f, err := os.Open(filepath.Join(path, lockName))
 	if err != nil {
@@ -94,7 +95,8 @@ func Holder(path string) int {
 	return 0
 }
 
-// space returns the free and total bytes of the file system that holds path, or its nearest existing ancestor.
+// space returns the free and total bytes of the file system that contains path. If
+// path does not exist, its nearest existing ancestor is used.
 func space(path string) (free, size uint64, err error) {
 	for {
 		var s syscall.Statfs_t

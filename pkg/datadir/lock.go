@@ -15,7 +15,7 @@ import (
 // LockedError says that another process has the data folder open.
 type LockedError struct {
 	Path string
-	// PID is the lock holder's process id, or 0 if it has not been written yet.
+	// PID is the id of the process that holds the lock, or 0 if that process has not written its id yet.
 	PID int
 }
 
@@ -78,7 +78,7 @@ func writePID(f *os.File) error {
 	return err
 }
 
-// holder reads the pid that the lock's holder wrote, 0 if there is none.
+// holder returns the process id in the lock file, or 0 if the file contains none.
 func holder(f *os.File) int {
 	const enough = 32
 	text, err := io.ReadAll(io.NewSectionReader(f, 0, enough))

@@ -16,12 +16,12 @@ import (
 	"likectl/pkg/internal/secretfile"
 )
 
-// SecretSize is the length of the secret in bytes: the key size of the
-// HMAC-SHA-256 that it signs tokens with.
+// SecretSize is the length of the secret in bytes. The secret is the HMAC-SHA-256 key that signs tokens.
 const SecretSize = 32
 
-// Secret loads a data folder's secret, creating both if needed. It takes no lock, so tokens can be minted while a
-// server runs. Concurrent first calls get the same secret.
+// Secret loads a data folder's secret. It creates the folder and the secret if they
+// are missing. It takes no lock, so tokens can be minted while a server runs. If
+// several calls race to create the secret, they all return the same one.
 func Secret(path string) ([]byte, error) {
 	path, err := create(path)
 	if err != nil {
@@ -70,8 +70,8 @@ func loadOrCreate(dir string) ([]byte, error) {
 	return loadSecret(path)
 }
 
-// loadSecret rejects an exposed or truncated secret, since either would allow
-// forging tokens.
+// loadSecret reads the secret file. It rejects a file that other users can read or
+// that has the wrong length, since either could let an attacker forge tokens.
 func loadSecret(path string) ([]byte, error) {
 	// O_NONBLOCK avoids blocking on a FIFO. The file type is checked below.
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
@@ -108,9 +108,9 @@ func readSecret(f *os.File) ([]byte, error) {
 	return secret, nil
 }
 
-// createSecret writes a new secret to a temporary file and hard-links it to path.
-// A rename could replace a secret that another process has just created, and
-// writing with O_EXCL could expose a partial file.
+// createSecret writes a new secret to a temporary file and hard-links that file to
+// path. A rename could replace a secret that another process has just created. Writing
+// to path directly with O_EXCL could let another process read an incomplete secret.
 func createSecret(path string) (err error) {
 	dir := filepath.Dir(path)
 	tmp, err := os.CreateTemp(dir, secretName+".new-*") // with mode 0600

@@ -7,21 +7,21 @@ import (
 	"likectl/pkg/store"
 )
 
-// batch collects records for one append to several partitions.
+// batch collects records for several partitions, so that they can be appended in one call.
 type batch struct {
 	parts []store.Part
-	at    map[int]int // index of each partition's records
+	at    map[int]int // maps a partition number to its index in parts
 	bytes int
 }
 
-// maxBatchBytes stays below a broker's default limit of 1 MB per partition,
-// since all records may go to one.
+// maxBatchBytes is the maximum size of a batch. All records may go to the same
+// partition, so it is below Kafka's default limit of 1 MB per partition.
 const maxBatchBytes = 256 << 10
 
 // full reports whether the record does not fit in this batch.
 func (b *batch) full(r *store.Record) bool { return b.bytes > 0 && b.bytes+size(r) > maxBatchBytes }
 
-// size is about how many bytes a record takes in a log.
+// size estimates how many bytes a record occupies in the log.
 func size(r *store.Record) int {
 	n := 64 + len(r.Key) + len(r.Value)
 	for k, v := range r.Headers {
@@ -44,8 +44,8 @@ func (b *batch) add(partition int, r store.Record) {
 	b.bytes += size(&r)
 }
 
-// append sends the batch and allocates a new one. Records must not be reused
-// after an uncertain append.
+// append writes the batch to the log and empties the batch. It does not reuse the memory,
+// because the log may still be using the records after an append with an uncertain outcome.
 func (b *batch) append(ctx context.Context, log store.Log) error {
 	parts := b.parts
 	*b = batch{}

@@ -6,13 +6,13 @@
 // topic, partition, offset and time, and the reason. Its own timestamp is when
 // it was dead-lettered, so that an old record does not expire on arrival.
 //
-// The log is append-only, so replaying a letter appends a marker with the
-// letter's fingerprint. A crash before the offset commit can duplicate a
-// letter; duplicates are listed once. Both use the fingerprint, because a
-// truncated log reuses offsets.
+// The log is append-only, so a replayed letter cannot be deleted. Instead, [Replay]
+// appends a marker with the letter's fingerprint. The fingerprint also detects duplicate
+// letters, which arise if an aggregator crashes before it commits its offset. The original
+// offset alone would not identify a letter, because a truncated log reuses offsets.
 //
-// A tally event that was already counted will count again if it is replayed
-// after its id has expired.
+// Views, shares and other tally events are deduplicated by id. If such an event was
+// already counted and is replayed after its id has expired, it is counted again.
 package deadletter
 
 import (
@@ -38,16 +38,16 @@ type Letter struct {
 	Topic     string
 	Partition int
 	Offset    int64
-	// Reason is why it was not applied.
+	// Reason explains why the record could not be applied.
 	Reason string
-	// Time is the original record's timestamp, in milliseconds.
+	// Time is the original record's timestamp, with millisecond precision.
 	Time time.Time
-	// Key and Value are the originals, truncated if oversized; see Cut.
+	// Key and Value are copied from the original record. They are truncated if they are too long; see Cut.
 	Key, Value []byte
 
 	// Cut is the number of bytes truncated from key and value. The original log has the full record until it expires.
 	Cut int
-	// SetAside is when the record was dead-lettered. [Append] defaults it to now.
+	// SetAside is the time when the record was dead-lettered. If it is zero, [Append] sets it to the current time.
 	SetAside time.Time
 	// Place is the position in the dead-letter log. [Append] ignores it.
 	Place Place
@@ -67,12 +67,12 @@ func (l *Letter) String() string {
 	return fmt.Sprintf("%s %d:%d", l.Topic, l.Partition, l.Offset)
 }
 
-// Of returns the letter of a record that cannot be applied.
+// Of returns a dead letter for a record that cannot be applied.
 func Of(topic string, partition int, r store.Record, reason error) Letter {
 	return Letter{Topic: topic, Partition: partition, Offset: r.Offset, Reason: reason.Error(), Time: r.Time, Key: r.Key, Value: r.Value}
 }
 
-// The headers.
+// Names of the record headers in the dead-letter log.
 const (
 	hTopic     = "topic"
 	hPartition = "partition"
@@ -83,18 +83,17 @@ const (
 	hReplayed  = "replayed" // only on replay markers
 )
 
-// Size limits for a dead letter. A valid event has about 300 bytes. Without
-// truncation, a record of the maximum size plus headers would be rejected by
-// the dead-letter topic, and block its partition forever.
+// Size limits for the parts of a dead letter, in bytes. A valid event has about 300
+// bytes. Without these limits, adding headers to a very large record could make it too
+// large for the dead-letter topic. The record would then block its partition forever.
 const (
 	maxKey    = 1 << 10
 	maxValue  = 64 << 10
 	maxReason = 1 << 10
 )
 
-// Append writes each letter to the dead-letter partition that corresponds to
-// its source partition. After any error some may have been written. Retrying is
-// safe, because duplicates are listed once.
+// Append writes each letter to the dead-letter partition that corresponds to its source partition. If Append
+// fails, some letters may have been written. Retrying is safe, because [List] and [Replay] skip duplicates.
 func Append(ctx context.Context, log store.Log, letters []Letter) error {
 	var b batch
 	for i := range letters {
@@ -130,7 +129,8 @@ func (l *Letter) record() store.Record {
 
 const timeFormat = "2006-01-02T15:04:05.000Z07:00"
 
-// clip truncates a reason, which may quote the record, at a character boundary.
+// clip shortens a reason to about maxReason bytes without splitting a character. A
+// reason can be long because it may quote the record.
 func clip(s string) string {
 	if len(s) <= maxReason {
 		return s

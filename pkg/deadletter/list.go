@@ -14,15 +14,17 @@ import (
 	"likectl/pkg/store"
 )
 
-// Filter chooses letters. The zero value chooses all.
+// Filter selects dead letters. The zero value selects all of them.
 type Filter struct {
-	// Topic, Partitions and Offsets match the original position. Empty values match all.
+	// Topic, Partitions and Offsets are compared with the position of the original
+	// record. An empty field matches every letter.
 	Topic      string
 	Partitions []int
 	Offsets    []int64
-	// Reason matches letters whose reason contains it.
+	// Reason selects the letters whose reason contains this text.
 	Reason string
-	// Since (inclusive) and Until (exclusive) match the time of dead-lettering. Zero means no bound.
+	// Since (inclusive) and Until (exclusive) select letters by when they were
+	// dead-lettered. A zero time means no bound.
 	Since, Until time.Time
 }
 
@@ -34,14 +36,14 @@ func (f *Filter) chooses(l *Letter) bool {
 		!l.SetAside.Before(f.Since) && (f.Until.IsZero() || l.SetAside.Before(f.Until))
 }
 
-// Cursor is a position in a listing, which is ordered by time of dead-lettering and then by place. The zero value is
-// the start.
+// Cursor is a position in the results of [List]. Letters are ordered by when they were dead-lettered, and
+// then by their partition and offset in the dead-letter log. The zero Cursor is the start of the list.
 type Cursor struct {
 	millis int64
 	Place
 }
 
-// Cursor returns where the letters after this one begin.
+// Cursor returns a cursor that continues the list after this letter.
 func (l *Letter) Cursor() Cursor { return Cursor{l.SetAside.UnixMilli(), l.Place} }
 
 func (c Cursor) compare(d Cursor) int {
@@ -51,7 +53,7 @@ func (c Cursor) compare(d Cursor) int {
 // String formats the cursor for ParseCursor: Unix milliseconds, partition and offset.
 func (c Cursor) String() string { return fmt.Sprintf("%d-%d-%d", c.millis, c.Partition, c.Offset) }
 
-// ParseCursor reads a cursor. The error is ErrInvalid.
+// ParseCursor parses the output of [Cursor.String]. It returns ErrInvalid for malformed input.
 func ParseCursor(s string) (c Cursor, err error) {
 	var n [3]int64
 	parts := strings.Split(s, "-")
@@ -66,8 +68,8 @@ func ParseCursor(s string) (c Cursor, err error) {
 	return Cursor{n[0], Place{int(n[1]), n[2]}}, nil
 }
 
-// List returns up to limit distinct, unreplayed letters after the cursor,
-// oldest first, and whether there are more.
+// List returns a page of the dead letters that match the filter and have not been replayed, oldest first
+// and without duplicates. The page starts after the cursor. List also reports whether more letters follow.
 //
 // It reads the whole log. Besides the result, it buffers up to 16 MB of the
 // current partition and about 50 bytes per letter.
@@ -75,7 +77,7 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 	if limit < 1 {
 		return nil, false, likes.Errorf(likes.ErrInvalid, "a list of %d dead letters, want at least 1", limit)
 	}
-	var last *Cursor // if set, later letters cannot be on this page
+	var last *Cursor // last letter of the page once it is full; later letters can be skipped
 	shrink := func() {
 		slices.SortFunc(letters, func(a, b Letter) int { return a.Cursor().compare(b.Cursor()) })
 		if len(letters) > limit {
@@ -92,7 +94,7 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 		switch {
 		case !f.chooses(l) || at.compare(after) <= 0:
 			return nil
-		case last != nil && at.compare(*last) > 0: // more is already true
+		case last != nil && at.compare(*last) > 0: // shrink has already set more = true
 			return nil
 		}
 		if letters = append(letters, l.clone()); len(letters) >= 2*limit {
@@ -107,14 +109,15 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 	return letters, more, nil
 }
 
-// maxHeld limits the bytes buffered per partition while its replay markers are read. It fits about 30,000 letters.
+// maxHeld is the maximum number of bytes of letters that are buffered while a
+// partition is searched for replay markers. It is enough for about 30,000 letters.
 const maxHeld = 16 << 20
 
-// waiting calls fn once for each unreplayed letter, in partition order, up to
-// the log's current end. fn must not keep the letter.
+// waiting calls fn once for each letter that has not been replayed. It reads one
+// partition after another, up to the log's current end. fn must not retain the letter.
 //
-// Replay markers follow their letters, so letters are buffered until the
-// partition's end. Letters beyond maxHeld are read in a second pass.
+// A replay marker comes later in the partition than its letter, so letters are buffered until the whole
+// partition has been read. Letters that do not fit in maxHeld bytes are read again in a second pass.
 func waiting(ctx context.Context, log store.Log, fn func(*Letter, fingerprint) error) error {
 	bounds, err := log.Bounds(ctx)
 	if err != nil {
@@ -170,7 +173,8 @@ func waiting(ctx context.Context, log store.Log, fn func(*Letter, fingerprint) e
 	return nil
 }
 
-// isLetter reports whether a record is a dead letter rather than a replay marker, valid or not.
+// isLetter reports whether a record is a dead letter. It returns false for any
+// replay marker, even a malformed one.
 func isLetter(r *store.Record) bool {
 	_, mark := r.Headers[hReplayed]
 	return !mark
@@ -222,5 +226,5 @@ func walkFrom(ctx context.Context, log store.Log, partition int, next *int64, en
 	return nil
 }
 
-// maxEmpty is the number of empty reads after which an unfinished partition is abandoned.
+// maxEmpty is how many reads in a row may return no records before the scan of a partition fails.
 const maxEmpty = 5

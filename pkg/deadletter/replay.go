@@ -17,28 +17,28 @@ import (
 // Options configures a replay.
 type Options struct {
 	Filter
-	// DryRun appends nothing.
+	// If DryRun is set, Replay reports its results but writes nothing.
 	DryRun bool
-	// Each, if not nil, is called for every selected letter, with the reason if
-	// it still cannot be replayed. It must not keep the letter.
+	// Each, if not nil, is called for every selected letter. If the letter still
+	// cannot be replayed, err is the reason. The function must not retain the letter.
 	Each func(l *Letter, err error)
-	// Stripes is the main log's stripe count; see [shard.Layout].
+	// Stripes is the number of stripes in the main log; see [shard.Layout].
 	Stripes int
 }
 
 // Report summarizes a replay.
 type Report struct {
-	// Replayed counts the letters appended to the log, also in a dry run. Refused counts those that still cannot be
-	// replayed.
+	// Replayed is the number of letters that were appended to the main log, or would have
+	// been in a dry run. Refused is the number of letters that still cannot be replayed.
 	Replayed, Refused int64
 }
 
-// Replay appends the letters that are now readable to the main log, and marks
-// them as replayed. They keep their clocks, so replaying twice is harmless. A
-// record that the database rejects again is dead-lettered again.
+// Replay sends dead letters back to the main log if they can now be parsed, and marks
+// them as replayed. The operations keep their original timestamps, so replaying them
+// twice is harmless. A record that the database rejects again is dead-lettered again.
 //
-// After an error, the report counts the letters marked so far. The next call
-// retries the rest.
+// After an error, the report includes only the letters that were marked as replayed
+// or refused so far. Call Replay again to retry the rest.
 func Replay(ctx context.Context, dead, log store.Log, o Options) (Report, error) {
 	r := replay{dead: dead, log: log, o: o, refused: map[int]error{}}
 	err := waiting(ctx, dead, func(l *Letter, f fingerprint) error {
@@ -65,11 +65,12 @@ func Replay(ctx context.Context, dead, log store.Log, o Options) (Report, error)
 	return r.done, nil
 }
 
-// Readable returns a replayable letter's item, or the reason why it cannot be
-// replayed.
+// Readable checks that a letter can be replayed, and returns the item that the
+// letter refers to. Otherwise it returns the reason as an error.
 //
-// The item comes from the event. An unreadable key or a wrong partition is
-// corrected. A key that names a different item is ambiguous, and is an error.
+// The item is taken from the event in the letter's value. A malformed key or a
+// wrong partition is not an error, because Replay corrects both. A valid key for a
+// different item is an error, because it is unclear which item was meant.
 func Readable(l *Letter) (likes.Item, error) {
 	if l.Cut > 0 {
 		return likes.Item{}, likes.Errorf(likes.ErrInvalid, "it is longer than any event, and its last %d bytes are not here", l.Cut)
@@ -84,23 +85,23 @@ func Readable(l *Letter) (likes.Item, error) {
 	return e.Edge.Item, nil
 }
 
-// replay appends letters in batches.
+// replay is the state of one call to Replay, which appends letters in batches.
 type replay struct {
 	dead, log store.Log
 	o         Options
 	done      Report
 	held      []heldLetter
 	bytes     int
-	// refused holds the errors of failed partitions. Their letters wait for the
-	// next replay.
+	// refused holds the error for each partition of the main log where an append
+	// failed. Letters for these partitions are left for the next call to Replay.
 	refused map[int]error
 }
 
-// heldLetter waits for its batch.
+// heldLetter is a letter that is buffered until the next flush.
 type heldLetter struct {
 	Letter
 	fingerprint fingerprint
-	partition   int // in the main log
+	partition   int // destination partition in the main log
 	record      store.Record
 }
 
@@ -136,9 +137,9 @@ func (r *replay) take(ctx context.Context, l *Letter, f fingerprint, item likes.
 	return nil
 }
 
-// flush appends the buffered letters and marks the ones that succeeded. A
-// failed partition does not block the others. Only a failure to write markers
-// is returned.
+// flush appends the buffered letters to the main log, and writes a replay marker for each one
+// that succeeded. If a partition fails, its error is saved in r.refused and the other partitions
+// proceed. flush itself fails only if the context ends or the markers cannot be written.
 func (r *replay) flush(ctx context.Context) error {
 	var events, marks batch
 	for i := range r.held {

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/store/cassandra"
 )
 
-// cassandra runs the server's startup checks on the keyspace.
+// cassandra checks the keyspace in the same way as a likectl server does at startup.
 func (r *Report) cassandra(ctx context.Context, cfg config.Config) {
 	const check = "cassandra"
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)

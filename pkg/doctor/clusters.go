@@ -30,8 +30,9 @@ func (r *Report) clusters(ctx context.Context, cfg config.Config, instances int)
 	}
 }
 
-// erasures compares a database's erasures with those of the first database. The first database finishes each
-// erasure last, so it must be read first.
+// erasures compares the erased users of database i with those of database 0. An
+// erasure finishes in database 0 last. The caller must therefore inspect database 0
+// before the others, or a concurrent erasure could appear to be missing from them.
 func (r *Report) erasures(i int, first, found *postgres.Inspection) {
 	check := fmt.Sprintf("database %d: erasures", i)
 	switch {

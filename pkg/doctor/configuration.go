@@ -12,16 +12,16 @@ import (
 
 const noStart = "the service does not start"
 
-// configuration checks the files that the configuration names, and reads every source of keys.
+// configuration checks the files that the configuration refers to, and loads the token keys from every source.
 func (r *Report) configuration(ctx context.Context, cfg config.Config) {
 	for _, p := range cfg.Preflight(ctx) {
 		r.bad(Fail, "configuration "+p.Key, p.Text, noStart, "correct it; likectl config validate checks it again")
 	}
-	sources, _ := cfg.Auth.Sources() // the configuration is valid
+	sources, _ := cfg.Auth.Sources() // cannot fail: the configuration has been validated
 	for _, s := range sources {
 		const refused = "its tokens are refused with 401"
 		switch ids, rejected, err := s.Inspect(ctx); {
-		case s.File != "" && (err != nil || len(ids) == 0): // reported above
+		case s.File != "" && (err != nil || len(ids) == 0): // already reported by Preflight
 		case err != nil:
 			r.bad(Fail, s.Name, err.Error(), refused+" until it can be read", "check jwks_url and the network")
 		case len(ids) == 0:

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/config"
 )
 
-// State is how bad a finding is.
+// State is the severity of a finding.
 type State string
 
 // The states.
@@ -29,7 +29,8 @@ type Finding struct {
 	State State  `json:"state"`
 	// Found is the observed state.
 	Found string `json:"found"`
-	// Means is the effect on data or service. Do is the remedy, if one is needed.
+	// The Means field describes the effect on the data or the service. The Do field is
+	// the remedy, if one is needed.
 	Means string `json:"means"`
 	Do    string `json:"do,omitempty"`
 }

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// minRetention keeps unapplied records for a week, so that they survive an
-	// unattended weekend.
+	// minRetention is the topic retention below which doctor warns. A week lets
+	// unapplied records survive an outage that goes unnoticed over a weekend.
 	minRetention = 7 * 24 * time.Hour
 	// spooling describes the effect of an unwritable log.
 	spooling = "servers spool likes on their own disks and answer 202; counts do not advance"
@@ -49,7 +49,7 @@ func (r *Report) kafka(ctx context.Context, cfg config.Config) {
 			r.brokers(k, found)
 		}
 		r.topic(k, "kafka topic "+topic, found)
-		// All operations of a batch may be on one item.
+		// A whole batch must fit in one partition's message, because all its operations may be for the same item.
 		if need := cfg.Write.MaxBatch * eventBytes; found.MaxMessage > 0 && found.MaxMessage < need {
 			r.bad(Warn, "kafka topic "+topic+" max.message.bytes", size(int64(found.MaxMessage)), "a batch of operations on one item may be larger, and is refused",
 				fmt.Sprintf("set it to %d or more, or lower write.max_batch", need))

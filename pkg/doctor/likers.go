@@ -7,8 +7,9 @@ import (
 	"likectl/pkg/config"
 )
 
-// CheckLikers warns if the users behind saves or votes can be listed only because that is the
-// default. It is separate from [Run], because Run also decides whether a migration can start.
+// CheckLikers warns if the configuration does not say who may see which users saved
+// or voted on an item. By default, every signed-in user may. This check is not part
+// of [Run], because Run also decides whether a migration can start.
 func (r *Report) CheckLikers(cfg config.Config) {
 	open, decided := []string{"saves"}, slices.Concat(cfg.Likers.Everyone, cfg.Likers.Owner, cfg.Likers.Service)
 	for name, c := range cfg.Counters {

@@ -14,23 +14,22 @@ import (
 
 const (
 	readAndWrite = 0o6 // R_OK|W_OK
-	// others masks the permission bits of other users.
+	// others is a mask of the permission bits for everyone except the file's owner.
 	others fs.FileMode = 0o077
 
-	// A full disk makes SQLite reject likes. Below lowSpace there is still time to act. noSpace is critical, since the
-	// WAL alone takes 64 MiB.
+	// Thresholds for free disk space, in bytes. SQLite rejects writes when the disk is full. Below lowSpace the
+	// check warns, while there is still time to act. Below noSpace it fails, since the WAL alone takes 64 MiB.
 	lowSpace = 2 << 30
 	noSpace  = 256 << 20
-	// A folder that holds only the secret needs next to nothing.
+	// secretSpace is the free space required if the data folder holds only the secret.
 	secretSpace = 1 << 20
 
-	// otherFiles is the allowance for descriptors other than API connections: 64
-	// for the admin listener, plus the database and the runtime.
+	// otherFiles is the number of file descriptors reserved for uses other than API connections.
+	// The admin listener gets 64, and the rest are for the database and the Go runtime.
 	otherFiles = 128
 )
 
-// folder checks the data folder and the secret. It returns nil if they cannot be
-// looked at.
+// folder checks the data folder and the secret. It returns nil if the folder cannot be inspected.
 func (r *Report) folder(cfg config.Config) *datadir.Info {
 	const check = "data folder"
 	info, err := datadir.Inspect(cfg.Data)
@@ -90,8 +89,8 @@ func (r *Report) space(cfg config.Config, info datadir.Info) {
 	}
 }
 
-// openFiles checks whether every allowed connection gets a file descriptor. The
-// Go runtime raises the soft limit to the hard one by itself.
+// openFiles checks that the file descriptor limit is high enough for all allowed connections.
+// Only the hard limit matters, because the Go runtime raises the soft limit to match it.
 func (r *Report) openFiles(cfg config.Config) {
 	const check = "open files"
 	var limit syscall.Rlimit
@@ -109,7 +108,7 @@ func (r *Report) openFiles(cfg config.Config) {
 	r.ok(check, found, "enough for all connections")
 }
 
-// sqlite checks the embedded database, page by page.
+// sqlite checks the embedded database, including the integrity of every page.
 func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.Info) {
 	const check = "sqlite"
 	if info.File == nil {
@@ -134,7 +133,7 @@ func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.In
 		summary = fmt.Sprintf("open in process %d, %s", pid, summary)
 	}
 	switch types, err := sqlite.Verify(ctx, info.Database); {
-	case found.Schema == 0: // it has no tables yet
+	case found.Schema == 0: // the database has no tables yet
 	case err != nil:
 		r.bad(Fail, check, err.Error(), "requests that touch the damaged pages fail, and likes there may be lost", "restore a backup, or recover the file as the message says")
 		return

@@ -18,21 +18,21 @@ import (
 )
 
 const (
-	// maxOffset exceeds the skew of any two synchronized clocks.
+	// maxOffset is the clock difference above which doctor warns. Synchronized clocks never differ by this much.
 	maxOffset = time.Second
-	// maxTransaction is longer than any transaction that likectl runs. A long transaction keeps vacuum from removing
-	// dead rows.
+	// maxTransaction is the age of an open transaction above which doctor warns. A long transaction
+	// keeps vacuum from removing dead rows. likectl's own transactions are all shorter.
 	maxTransaction = 15 * time.Minute
-	// maxAge is about half the transaction id age, 2^31, at which Postgres stops
-	// accepting writes. Autovacuum normally freezes at 200 million.
+	// maxAge is the transaction id age above which doctor warns. Postgres stops accepting writes at an
+	// age of 2^31, about twice this value. Autovacuum normally freezes rows at an age of 200 million.
 	maxAge = 1_000_000_000
-	// Autovacuum starts at 20% dead rows, so twice that means it is falling behind. Fewer than minDead rows are
-	// ignored.
+	// Doctor warns if a table's dead rows exceed both of these limits. Autovacuum
+	// starts at 20% dead rows, so 40% means that it is falling behind.
 	maxDeadShare = 0.4
 	minDead      = 100_000
 	// maxReplicaLag is the replica lag that triggers a warning.
 	maxReplicaLag = 10 * time.Second
-	// lookTimeout limits all checks of one server together.
+	// lookTimeout is the total time allowed for the checks of one backend.
 	lookTimeout = 30 * time.Second
 )
 
@@ -82,10 +82,10 @@ func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int)
 	return found
 }
 
-// session opens the database as a server does, but writes nothing.
+// session checks that the database can be opened the way a likectl server opens it. It writes nothing.
 func (r *Report) session(ctx context.Context, cfg config.Config) {
 	c := cfg.Postgres.Store(cfg.Postgres.DSN)
-	c.Cached, c.Passive, c.AllowUnsafe = cfg.Needs().Cache, true, true // durability has its own findings
+	c.Cached, c.Passive, c.AllowUnsafe = cfg.Needs().Cache, true, true // unsafe settings are reported by r.durability
 	db, err := postgres.Open(ctx, c)
 	var types map[string]likes.ItemType
 	if err == nil {
@@ -99,7 +99,8 @@ func (r *Report) session(ctx context.Context, cfg config.Config) {
 	r.itemTypes(cfg, types)
 }
 
-// access reports privileges that this role lacks, and privileges that other roles have.
+// access reports privileges that likectl's database role lacks. It also warns if
+// other roles can access likectl's tables.
 func (r *Report) access(cfg config.Config, found *postgres.Inspection) {
 	if len(found.Denied) > 0 {
 		state := Warn
@@ -124,7 +125,8 @@ func (r *Report) access(cfg config.Config, found *postgres.Inspection) {
 // essential matches the privileges that a server needs to start and accept likes.
 var essential = regexp.MustCompile(`^select|^(insert|update) on (edges|counters)$|^update on likectl_meta$|^insert on item_types$`)
 
-// sharedSecret checks that the data folder has the secret of the instances on the database.
+// sharedSecret checks that the secret in the data folder matches the one registered
+// in the database. All instances that share a database must use the same secret.
 func (r *Report) sharedSecret(cfg config.Config, found *postgres.Inspection) {
 	const check, do = "postgres secret", "copy the file `secret` from the data folder of a running instance, or name that folder with --data"
 	switch secret, err := datadir.LoadSecret(cfg.Data); {
@@ -148,7 +150,7 @@ func noDatabase(tier int) string {
 	}
 }
 
-// replica checks the standby that reads go to.
+// replica checks the read replica, if one is configured.
 func (r *Report) replica(ctx context.Context, cfg config.Config) {
 	const check = "postgres replica"
 	if cfg.Postgres.ReplicaDSN == "" {
@@ -180,7 +182,8 @@ func (r *Report) replica(ctx context.Context, cfg config.Config) {
 	}
 }
 
-// partitions compares the partitioning with the configuration. Tables that hold likes are never repartitioned.
+// partitions compares the number of partitions of the edges table with the configured number.
+// The two can differ, because a table that already contains likes is never repartitioned.
 func (r *Report) partitions(cfg config.Config, found *postgres.Inspection) {
 	if n := cfg.Postgres.Partitions; found.Partitions > 0 && (n > 1 || found.Partitions > 1) {
 		text := fmt.Sprintf("the edges are in %d partitions, postgres.partitions is %d", found.Partitions, n)
@@ -235,7 +238,7 @@ func (r *Report) copies(found *postgres.Inspection) {
 	}
 }
 
-// offset compares this machine's clock with the server's.
+// offset compares this machine's clock with the clock of the Postgres server.
 func (r *Report) offset(ctx context.Context, cfg config.Config, i *postgres.Inspector) {
 	const check = "clock"
 	c := clock.New(0)

@@ -20,8 +20,8 @@ func noRedis(tier int) string {
 	return "reads go to the database, which is exact but slower; nothing is lost"
 }
 
-// redis checks the cache. It holds no unique data, so only problems that
-// prevent startup are failures.
+// redis checks the cache. All cached data can be rebuilt, so a problem is only a
+// warning unless it prevents startup.
 func (r *Report) redis(ctx context.Context, cfg config.Config) {
 	const check = "redis"
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)

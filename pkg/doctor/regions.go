@@ -13,7 +13,7 @@ import (
 // probeTimeout is how long a probe may take to reach another region.
 const probeTimeout = 20 * time.Second
 
-// regions sends a probe through every flow of the mirror.
+// regions checks log mirroring by sending a test record from each region to every other region.
 func (r *Report) regions(ctx context.Context, cfg config.Config) {
 	for _, f := range cfg.Mesh().Probe(ctx, probeTimeout) {
 		check := fmt.Sprintf("mirror %s -> %s", f.From, f.To)

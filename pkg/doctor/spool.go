@@ -8,9 +8,8 @@ import (
 	"likectl/pkg/spool"
 )
 
-// spool warns about entries in a data folder's spool. It runs at every tier,
-// because a higher tier may have left them, and is safe while a server is
-// running.
+// spool warns if the data folder's spool is not empty. The check runs even at tier 1, because
+// entries may remain from an earlier run at a higher tier. It is safe while a server is running.
 func (r *Report) spool(ctx context.Context, data string) {
 	const check = "spool"
 	st, err := spool.StatusIn(ctx, data)

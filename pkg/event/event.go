@@ -1,15 +1,16 @@
-// Package event defines the log record format: a JSON object that other tools can
-// read, written and read here without reflection.
+// Package event defines the format of log records. A record is a JSON object, so
+// other tools can read it. This package encodes and decodes it without reflection.
 //
 //	{"v":1,"event_id":"0193…","user_id":"123","item_id":"456","item_type":"post","type":1,
 //	 "action":"like","counter":"likes","timestamp":"2026-11-30T12:00:00.000001Z","clock":"892…","region":0}
 //
-// Ids and clocks are strings, since many readers of JSON have no 64-bit integers.
-// type is the item type's stored number, and is authoritative; item_type is its name, for
-// people, and may be missing. "first":true says that the writer knew of no earlier operation on the
-// edge. It only makes applying cheaper, and may be wrong or missing. "cause" marks imports and merges.
+// Ids and clocks are strings, since many JSON parsers have no 64-bit integers. The number in "type" determines
+// the item type. The name in "item_type" is only for human readers, and may be missing. "first":true means
+// that the writer knew of no earlier operation on the edge. This hint only makes the event cheaper to apply,
+// and may be wrong or missing. "cause" marks events that come from an import, a merge or an erasure.
 //
-// v is the format version. A newer event is dead-lettered (pkg/deadletter), and can be replayed after an upgrade.
+// "v" is the format version. An event with a newer version is dead-lettered
+// (pkg/deadletter), and can be replayed after an upgrade.
 package event
 
 import (
@@ -21,7 +22,7 @@ import (
 	"likectl/pkg/shard"
 )
 
-// Version is the version of the events that are written.
+// Version is the format version that [Append] writes.
 const Version = 1
 
 // ErrVersion means that the event has a newer format version.
@@ -33,26 +34,26 @@ var ErrPoison = errors.New("no event")
 // Event is an operation in the log.
 type Event struct {
 	likes.Mutation
-	// ID identifies the event. Tallies are deduplicated by it; for edges it is
-	// only informational.
+	// ID identifies the event. It is used to deduplicate views, shares and other tally
+	// events. For likes and unlikes it is only informational.
 	ID likes.EventID
 	// TypeName is the item type's name, if it is known.
 	TypeName string
-	// Region is where it was issued.
+	// Region is the number of the region that first accepted the operation.
 	Region uint8
 	// First is a hint that this is the edge's first operation.
 	First bool
 }
 
-// The actions.
+// Values of the "action" member.
 const (
 	like   = "like"
 	unlike = "unlike"
 	add    = "add"
 )
 
-// Of converts a mutation with a fixed clock, or an Add, to an event. id becomes the event's ID, except that an Add
-// keeps its own.
+// Of converts a mutation to an event with the given id. The mutation must have its Fixed clock set,
+// unless it is an Add. An Add already has an event id, which is used instead of the given one.
 func Of(m likes.Mutation, id likes.EventID, typeName string, region uint8) Event {
 	if m.Op == likes.Add {
 		id = m.Event
@@ -60,7 +61,7 @@ func Of(m likes.Mutation, id likes.EventID, typeName string, region uint8) Event
 	return Event{Mutation: m, ID: id, TypeName: typeName, Region: region}
 }
 
-// Append appends the event as JSON. It allocates nothing if b has room for some 300 bytes.
+// Append appends the event to b as JSON. It does not allocate if b has room for about 300 more bytes.
 func Append(b []byte, e Event) []byte {
 	b = append(b, `{"v":1,"event_id":"`...)
 	b = appendUUID(b, e.ID)
@@ -72,7 +73,7 @@ func Append(b []byte, e Event) []byte {
 	b = strconv.AppendInt(b, int64(e.Edge.Item.ID), 10)
 	if e.TypeName != "" {
 		b = append(b, `","item_type":"`...)
-		b = append(b, e.TypeName...) // a-z, 0-9, _ and -: likes.ItemTypes
+		b = append(b, e.TypeName...) // needs no escaping: likes.ItemTypes allows only a-z, 0-9, _ and -
 	}
 	b = append(b, `","type":`...)
 	b = strconv.AppendInt(b, int64(e.Edge.Item.Type), 10)
@@ -86,7 +87,7 @@ func Append(b []byte, e Event) []byte {
 		b = append(b, add...)
 	}
 	b = append(b, `","counter":"`...)
-	if e.Edge.Counter.IsConfigured() { // by number, which every reader knows
+	if e.Edge.Counter.IsConfigured() { // write the number, because a reader may not know the configured name
 		b = strconv.AppendInt(b, int64(e.Edge.Counter), 10)
 	} else {
 		b = append(b, e.Edge.Counter.String()...)
@@ -127,7 +128,7 @@ func appendUUID(b []byte, id likes.EventID) []byte {
 	return b
 }
 
-// AppendKey appends the key of an item's records: TYPE:ID in decimal.
+// AppendKey appends the log record key for an item to b. The key is TYPE:ID, with both numbers in decimal.
 func AppendKey(b []byte, item likes.Item) []byte {
 	b = strconv.AppendInt(b, int64(item.Type), 10)
 	return strconv.AppendInt(append(b, ':'), int64(item.ID), 10)
@@ -152,21 +153,20 @@ func ParseKey(key []byte) (likes.Item, error) {
 	return likes.Item{}, poison("the key %.40q is not TYPE:ID", key)
 }
 
-// ParseRecord decodes a log record into a mutation. item comes from the
-// record's key, partition is where it was read, and partitions is the log's
-// partition count. Errors are permanent: ErrVersion, ErrPoison or
-// likes.ErrInvalid.
+// ParseRecord decodes the value of a log record into a mutation. It checks that the mutation is for the given
+// item, which comes from the record's key. It also checks that the record was read from the right partition,
+// given the number of partitions. All errors are permanent: ErrVersion, ErrPoison or likes.ErrInvalid.
 func ParseRecord(item likes.Item, value []byte, partition, partitions int) (likes.Mutation, error) {
 	return ParseIn(shard.Layout{Partitions: partitions}, item, value, partition)
 }
 
-// ParseIn is [ParseRecord] for a log that may have stripes.
+// ParseIn is like [ParseRecord], but takes a layout, which may spread an item over several partitions.
 func ParseIn(l shard.Layout, item likes.Item, value []byte, partition int) (likes.Mutation, error) {
 	e, err := EventIn(l, item, value, partition)
 	return e.Mutation, err
 }
 
-// EventIn is [ParseIn], and returns the whole event.
+// EventIn is like [ParseIn], but returns the whole event.
 func EventIn(l shard.Layout, item likes.Item, value []byte, partition int) (Event, error) {
 	e, err := Parse(value)
 	switch {
@@ -202,7 +202,7 @@ func (e *Event) check(at time.Time) error {
 		case e.Op == likes.Clear:
 			e.LikedAt = time.Time{}
 		case at.IsZero():
-			e.LikedAt = e.Fixed.Time() // the same default that writers use
+			e.LikedAt = e.Fixed.Time() // the same default as in Append
 		}
 	}
 	if err := e.Validate(); err != nil {

@@ -10,15 +10,14 @@ import (
 	"likectl/pkg/store"
 )
 
-// AppendTo appends replays to their partitions, for commands that bypass the
-// service. After an error some may have been appended; repeating the call is
-// safe.
+// AppendTo writes mutations that already have timestamps directly to the log. It is for commands that bypass
+// the service. If it fails, some mutations may have been appended, and it is safe to repeat the call.
 func AppendTo(ctx context.Context, log store.Log, l shard.Layout, ms []likes.Mutation, headers map[string]string) error {
 	now := time.Now()
 	// Aggregators assume that a record's time is in the past. Backdate it,
 	// because this process's clock may be ahead.
 	passed := now.Add(-time.Minute)
-	for ms := range slices.Chunk(ms, likes.MaxApply) { // far below a broker's limit for a batch
+	for ms := range slices.Chunk(ms, likes.MaxApply) { // each chunk is far below Kafka's limit on the size of a batch
 		byPartition := map[int][]store.Record{}
 		for _, m := range ms {
 			id := m.Event

@@ -29,15 +29,15 @@ const (
 	hasName
 )
 
-// Parse decodes an event. Members may be in any order. Unknown members are
-// ignored, and known ones must be unique. Ids and the clock may be strings or
-// exact integers. An invalid item_type is ignored.
+// Parse decodes an event from a JSON object, whose members may be in any order. Unknown
+// members are ignored, and a known member must not appear twice. Ids and the clock may be
+// strings, or numbers without a fraction or exponent. An invalid item_type is ignored.
 //
 // The error is ErrVersion or ErrPoison.
 func Parse(value []byte) (Event, error) {
 	e, err := parse(value)
 	if err != nil && !errors.Is(err, ErrVersion) {
-		// In a newer format, parsing may fail before v is reached.
+		// An event in a newer format may fail to parse before its "v" member is reached, so look for the version.
 		if n := versionIn(value); later(n) {
 			err = errVersion(n)
 		}
@@ -85,7 +85,8 @@ func parse(value []byte) (Event, error) {
 	return e, nil
 }
 
-// versionIn returns the value of the member v, at any position, or nil.
+// versionIn returns the digits of an event's "v" member, wherever it is in the
+// object. It returns nil if there is no such member.
 func versionIn(value []byte) []byte {
 	s := scanner{b: value}
 	if !s.take('{') {
@@ -106,7 +107,7 @@ func versionIn(value []byte) []byte {
 	}
 }
 
-// later says whether n is a number above Version.
+// later reports whether the digits in n form a number greater than Version.
 func later(n []byte) bool {
 	return len(n) > 0 && n[0] != '0' && string(n) != "1"
 }
@@ -115,7 +116,8 @@ func errVersion(n []byte) error {
 	return fmt.Errorf("%w: v is %.20s, and %d is the newest that is known", ErrVersion, n, Version)
 }
 
-// member reads the value of a member and returns its bit, 0 for an unknown one.
+// member parses the value of the named JSON member. It returns the bit that marks
+// the member as seen, such as hasUser, or 0 for a member that is not tracked.
 func (e *Event) member(s *scanner, name []byte, at *time.Time) (bit int, err error) {
 	switch string(name) {
 	case "v":
@@ -161,7 +163,7 @@ func (e *Event) member(s *scanner, name []byte, at *time.Time) (bit int, err err
 			e.TypeName = nameOf(text)
 			return hasName, nil
 		}
-		if !s.skip(0) { // not a string, such as the type's number
+		if !s.skip(0) { // ignore a value that is not a string, such as the type's number
 			return 0, s.bad()
 		}
 		return hasName, nil
@@ -170,10 +172,10 @@ func (e *Event) member(s *scanner, name []byte, at *time.Time) (bit int, err err
 		if !s.skip(0) {
 			return 0, s.bad()
 		}
-		if string(name) == "first" { // only a hint, so no value is wrong
+		if string(name) == "first" { // only a hint, so an invalid value is not an error
 			e.First = string(s.b[from:s.i]) == "true"
 		}
-		for c := likes.ByImport; c <= likes.ByErasure && string(name) == "cause"; c++ { // only a label
+		for c := likes.ByImport; c <= likes.ByErasure && string(name) == "cause"; c++ { // an unknown cause is ignored
 			if string(s.b[from:s.i]) == `"`+c.String()+`"` {
 				e.Cause = c
 			}
@@ -228,7 +230,7 @@ func (e *Event) textMember(name, text []byte, at *time.Time) (bit int, err error
 
 const nilUUID = "00000000-0000-0000-0000-000000000000"
 
-// counterOf and nameOf avoid allocating for common values.
+// counterOf parses a counter's name or number. It does not allocate for the most common values.
 func counterOf(text []byte) (likes.Counter, error) {
 	if string(text) == "likes" {
 		return likes.Likes, nil
@@ -239,8 +241,8 @@ func counterOf(text []byte) (likes.Counter, error) {
 	return likes.ParseCounter(string(text))
 }
 
-// nameOf returns the item type's name, or "" if it is invalid, so that
-// re-encoding never needs escapes.
+// nameOf returns text as the name of an item type, or "" if it is not a valid name.
+// [Append] can therefore write the name without escaping it. Common names do not allocate.
 func nameOf(text []byte) string {
 	for _, known := range [...]string{"post", "reel", "comment"} {
 		if string(text) == known {
@@ -259,8 +261,8 @@ func nameOf(text []byte) string {
 	return string(text)
 }
 
-// parseTime parses RFC 3339. It has a fast path for the format of Append,
-// because time.Parse takes half a microsecond.
+// parseTime parses an RFC 3339 time. It has a fast path for the format that Append
+// writes, because time.Parse takes half a microsecond.
 func parseTime(text []byte) (time.Time, error) {
 	if len(text) == len("2006-01-02T15:04:05.000000Z") && text[len(text)-1] == 'Z' && text[19] == '.' {
 		n := [...]int{digits(text[0:4]), digits(text[5:7]), digits(text[8:10]), digits(text[11:13]), digits(text[14:16]), digits(text[17:19]), digits(text[20:26])}
@@ -314,7 +316,7 @@ func (s *scanner) take(c byte) bool {
 	return false
 }
 
-// text reads a string. One with escapes goes through encoding/json.
+// text reads a JSON string. It uses encoding/json only if the string contains escapes.
 func (s *scanner) text() ([]byte, bool) {
 	if !s.take('"') {
 		return nil, false
@@ -370,7 +372,7 @@ func (s *scanner) number() ([]byte, bool) {
 // maxDepth bounds how deep unknown members may be nested.
 const maxDepth = 32
 
-// skip passes over any value.
+// skip consumes one JSON value of any type, and reports whether it was well formed.
 func (s *scanner) skip(depth int) bool {
 	s.space()
 	if s.i >= len(s.b) || depth > maxDepth {

@@ -12,24 +12,23 @@ import (
 	"likectl/pkg/pseudonym"
 )
 
-// row is one liked edge as it is written.
+// row is one exported edge, such as a like or a save.
 type row struct {
 	edge    likes.Edge
 	likedAt time.Time // zero if unknown
-	// These names need no quotes in any format.
+	// These names never contain characters that need escaping in CSV or JSON.
 	itemType, counter string
-	// name is the user's pseudonym, if the export has pseudonyms: then the edge
-	// has no user.
+	// name is the user's pseudonym. It is set only if the export uses pseudonyms, in which case edge.User is 0.
 	name pseudonym.Name
-	// user and item are set for text ids.
+	// user and item hold the text ids. They are empty if the ids are integers.
 	user, item string
 }
 
 // sink writes rows in one format.
 type sink interface {
 	add(rows []row) error
-	// close writes the format's trailer, if any. Output without it must not look
-	// complete.
+	// close flushes the output and writes the format's trailer, if it has one. Only
+	// close may write the trailer, so that a failed export does not look complete.
 	close() error
 }
 
@@ -61,7 +60,7 @@ const bufferSize = 256 << 10
 // lines is the sink for line-based formats.
 type lines struct {
 	out    *bufio.Writer
-	header string // "" once it is written
+	header string // cleared once it has been written
 	line   func(b []byte, r *row) []byte
 	buf    []byte
 }
@@ -92,7 +91,7 @@ func (l *lines) close() error {
 	return l.out.Flush()
 }
 
-// timeLayout is RFC 3339 with all the microseconds that a store keeps.
+// timeLayout is RFC 3339 with microseconds, which is the precision of the stores.
 const timeLayout = "2006-01-02T15:04:05.999999Z07:00"
 
 func appendTime(b []byte, t time.Time) []byte { return t.UTC().AppendFormat(b, timeLayout) }
@@ -104,7 +103,8 @@ const (
 	csvColumns     = ",item_type,item_id,liked_at,counter\n"
 )
 
-// csvID quotes a text id, and keeps spreadsheets from running it.
+// csvID appends an id as a CSV field. A text id is quoted. If it looks like a formula,
+// it also gets a leading apostrophe, so that spreadsheets do not evaluate it.
 func csvID(b []byte, id int64, text string) []byte {
 	if text == "" {
 		return strconv.AppendInt(b, id, 10)
@@ -115,7 +115,8 @@ func csvID(b []byte, id int64, text string) []byte {
 	return append(append(b, strings.ReplaceAll(text, `"`, `""`)...), '"')
 }
 
-// jsonID appends an id within quotes. A text id has no control characters to escape.
+// jsonID appends an id as the contents of a JSON string, without the surrounding quotes.
+// Text ids contain no control characters, so only backslashes and quotes need escaping.
 func jsonID(b []byte, id int64, text string) []byte {
 	if text == "" {
 		return strconv.AppendInt(b, id, 10)
@@ -143,7 +144,7 @@ func csvRest(b []byte, r *row) []byte {
 	return append(b, '\n')
 }
 
-// jsonLine writes ids as strings: 64-bit numbers do not survive JavaScript.
+// jsonLine appends a row as a line of JSON. Ids are strings, because JavaScript rounds large 64-bit integers.
 func jsonLine(b []byte, r *row) []byte {
 	b = append(b, `{"user_id":"`...)
 	return jsonRest(jsonID(b, int64(r.edge.User), r.user), r)

@@ -2,9 +2,9 @@
 // package ingest reads. An export that is imported into an empty store gives the same
 // counts, edges and times, to the microsecond.
 //
-// It is safe while likes come in, but only each page is a snapshot: see
-// [store.Walker]. An unlike made after the export does not reach a store that imports
-// it, so stop writes before the final export.
+// An export can run during writes. Each page of edges is then a consistent snapshot,
+// but the whole export is not; see [store.Walker]. An unlike made after the export does
+// not reach a store that imports the file, so stop writes before the final export.
 package export
 
 import (
@@ -19,29 +19,29 @@ import (
 	"likectl/pkg/store"
 )
 
-// Config says what is exported, and how.
+// Config selects the edges to export and the output format.
 type Config struct {
 	// Counter restricts the export to one counter. 0 means all.
 	Counter likes.Counter
 	// User restricts the export to one user. 0 means all.
 	User   likes.UserID
 	Format Format
-	// Types provides the item type names. A type without a name fails the export,
-	// since the file could not be imported.
+	// Types provides the names of the item types. The export fails if it finds a type
+	// without a name, since the file could not be imported.
 	Types likes.ItemTypes
-	// Pseudonyms, if not nil, replaces user ids.
+	// If Pseudonyms is not nil, user ids are replaced with pseudonyms.
 	Pseudonyms *Pseudonyms
 	IDs        ids.Codec
 }
 
 // Summary counts the exported edges.
 type Summary struct {
-	// Edges is the number of lines, and ByCounter the same by counter.
+	// Edges is the total number of rows written. ByCounter is the number for each counter.
 	Edges     int64
 	ByCounter map[likes.Counter]int64
 }
 
-// Export is one run. It runs once.
+// Export writes a store's edges to one output. Call Run only once.
 type Export struct {
 	walker   store.Walker
 	config   Config
@@ -73,8 +73,8 @@ func New(w store.Walker, out io.Writer, c Config) (*Export, error) {
 	}, nil
 }
 
-// Progress returns how many edges have been written and about how many there
-// are, 0 if unknown. It may be called while the export runs.
+// Progress returns the number of edges written so far, and an estimate of the total.
+// The estimate is 0 if it is unknown. Progress may be called while the export runs.
 func (e *Export) Progress() (done, estimate int64) { return e.done.Load(), e.estimate.Load() }
 
 // Run writes all edges and returns their number. After an error the output is incomplete.
@@ -130,7 +130,7 @@ func (e *Export) walk(ctx context.Context) error {
 	}
 }
 
-// user writes one user's edges, counter by counter.
+// user exports the edges of the user in Config.User, one counter at a time.
 func (e *Export) user(ctx context.Context) error {
 	counters := e.config.Types.Counters.Sets()
 	if e.config.Counter != 0 {
@@ -157,7 +157,7 @@ func (e *Export) user(ctx context.Context) error {
 	return nil
 }
 
-// texts returns the text ids of a page by key.
+// texts looks up the text ids of the users and items on a page. It returns a map from numeric key to text id.
 func (e *Export) texts(ctx context.Context, page []likes.Member) (texts map[int64]string, err error) {
 	var keys []int64
 	for _, m := range page {
@@ -201,7 +201,7 @@ func (e *Export) write(ctx context.Context, page []likes.Member) error {
 		}
 		if e.config.IDs.Users {
 			if r.user = texts[int64(m.Edge.User)]; r.user == "" {
-				continue // erased since the page was read
+				continue // the user was erased after the page was read
 			}
 		}
 		if m.Dated() {

@@ -11,19 +11,20 @@ import (
 	"strings"
 )
 
-// File is an atomically written output: a temporary file is renamed into place once it is complete and synced. It is
-// readable by its owner only, since it says who likes what. A name that ends in .gz is gzipped.
+// File is an output file that is written atomically. Data goes to a temporary file, which
+// is renamed once it is complete and synced. Only the owner can read the file, since it
+// contains personal data. If the file name ends in .gz, the data is compressed with gzip.
 type File struct {
-	path string // with links followed
+	path string // final path, with symbolic links resolved
 	file *os.File
-	zip  *gzip.Writer // nil if plain
-	// direct is true if the output is a pipe or device, which cannot be replaced.
+	zip  *gzip.Writer // nil if the output is not compressed
+	// direct is true if the output is a pipe or a device. These cannot be replaced, so no temporary file is used.
 	direct bool
 }
 
 var _ io.Writer = (*File)(nil)
 
-// Create begins a file. End it with Commit or Discard.
+// Create opens a File for writing. The caller must call Commit or Discard when done.
 func Create(path string) (*File, error) {
 	target, err := filepath.EvalSymlinks(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -65,8 +66,8 @@ func (f *File) Write(p []byte) (int, error) {
 	return f.file.Write(p)
 }
 
-// Commit completes the file and renames it into place, replacing any existing
-// file. On error, no new file appears.
+// Commit completes the file and renames it into place, replacing any existing file.
+// An incomplete file never appears at the path, even after an error.
 func (f *File) Commit() error {
 	var err error
 	if f.zip != nil {
@@ -87,7 +88,7 @@ func (f *File) Commit() error {
 	return syncDir(filepath.Dir(f.path))
 }
 
-// Discard removes what was written.
+// Discard closes the output and removes the temporary file.
 func (f *File) Discard() error {
 	err := f.file.Close()
 	if f.direct {

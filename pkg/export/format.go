@@ -6,17 +6,17 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Format is the form of an export.
+// Format is the file format of an export.
 type Format string
 
-// The formats. CSV and JSONL are those of package ingest.
+// The supported formats. Package ingest can import CSV and JSONL.
 const (
 	CSV     Format = "csv"
 	JSONL   Format = "jsonl"
 	Parquet Format = "parquet"
 )
 
-// Formats are the names of all formats.
+// Formats returns the names of all formats.
 func Formats() []string { return []string{string(CSV), string(JSONL), string(Parquet)} }
 
 // ParseFormat returns the format of that name, or ErrInvalid.

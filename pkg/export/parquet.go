@@ -8,18 +8,18 @@ import (
 	"likectl/pkg/ids"
 )
 
-// rowsPerGroup is the size of a Parquet row group. DuckDB recommends 100,000 to a million rows. The low end saves
-// memory, since a whole compressed group (about 3 MB) is buffered.
+// rowsPerGroup is the number of rows in a Parquet row group. DuckDB recommends 100,000 to a million. A
+// value at the low end saves memory, since the writer buffers a whole compressed group (about 3 MB).
 const rowsPerGroup = 1 << 17
 
-// likeRow is the file's schema. Adjacent rows have similar ids and times, which
-// suits delta encoding.
+// likeRow is the Parquet schema of an export with integer ids. Adjacent rows have
+// similar ids and times, so those columns use delta encoding.
 type likeRow struct {
 	UserID   int64  `parquet:"user_id,delta,zstd"`
 	ItemID   int64  `parquet:"item_id,delta,zstd"`
 	ItemType string `parquet:"item_type,dict,zstd"`
 	Counter  string `parquet:"counter,dict,zstd"`
-	LikedAt  int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"` // since 1970, in UTC
+	LikedAt  int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"` // Unix microseconds
 }
 
 func newLikeRow(r *row) likeRow {
@@ -29,7 +29,8 @@ func newLikeRow(r *row) likeRow {
 	}
 }
 
-// micros returns the time of the like; 0, which is written as null, if it is unknown.
+// micros returns the time of the like in Unix microseconds. If the time is unknown
+// it returns 0, which is written as null.
 func (r *row) micros() int64 {
 	if r.likedAt.IsZero() {
 		return 0
@@ -66,7 +67,7 @@ func newTextRow[User, Item string | int64](user User, item Item, r *row) textRow
 	return textRow[User, Item]{user, item, r.itemType, r.counter, r.micros()}
 }
 
-// namedTextRow is namedRow with text ids of items.
+// namedTextRow is the schema of an export that has pseudonyms for users and text ids for items.
 type namedTextRow struct {
 	Pseudonym string `parquet:"pseudonym,zstd"`
 	ItemID    string `parquet:"item_id,zstd"`
@@ -75,7 +76,8 @@ type namedTextRow struct {
 	LikedAt   int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"`
 }
 
-// parquetOf returns the sink whose schema fits the ids.
+// parquetOf returns a Parquet sink. The schema depends on whether users are
+// replaced by pseudonyms, and on which ids are text.
 func parquetOf(out io.Writer, named bool, text ids.Text) sink {
 	switch {
 	case named && text.Items:

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Pseudonyms says how users are named in an export.
+// Pseudonyms configures an export that replaces user ids with pseudonyms.
 type Pseudonyms struct {
 	Salt pseudonym.Salt
 	// ExactTime keeps liked_at to the microsecond. By default it is truncated to the UTC day, because an exact time
@@ -17,19 +17,20 @@ type Pseudonyms struct {
 	ExactTime bool
 }
 
-// shuffled is the number of an item's rows that are sorted by pseudonym at a time (about 14 MB).
+// shuffled is the maximum number of rows that are buffered and sorted by pseudonym together (about 14 MB).
 const shuffled = 1 << 17
 
 // pseudonyms is a sink wrapper that replaces user ids with pseudonyms.
 //
-// An item's rows arrive in order of user id. That order would reveal the oldest users, and let exports with different
-// salts be joined line by line. The rows are therefore sorted by pseudonym, one window at a time.
+// An item's rows arrive in order of user id. That order would reveal which users are the
+// oldest. It would also allow two exports with different salts to be matched line by
+// line. Each item's rows are therefore sorted by pseudonym, in chunks of limited size.
 type pseudonyms struct {
 	out    sink
 	namer  *pseudonym.Namer
 	exact  bool
 	window int
-	held   []row // of one item
+	held   []row // rows waiting to be sorted, all for the same item
 }
 
 func newPseudonyms(out sink, p Pseudonyms, window int) *pseudonyms {

@@ -1,9 +1,9 @@
 // Package fold reduces a batch of mutations to one write per edge, and maps the
 // store's results back to the mutations.
 //
-// Folding is required, because one SQL statement cannot modify a row twice. It
-// is invisible to callers: outcomes, counts and final registers are the same as
-// if the mutations had run one by one, in order.
+// Folding is required, because one SQL statement cannot modify a row twice. It is
+// invisible to callers: the outcomes, the counts and the final state of each edge
+// are the same as if the mutations had run one by one, in order.
 package fold
 
 import (
@@ -14,10 +14,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// Folder folds one batch at a time and reuses its memory from batch to batch. It
-// is not safe for concurrent use: each lane has its own.
+// Folder merges a batch of mutations into one write per edge. It reuses its memory from
+// batch to batch. It is not safe for concurrent use, so each write lane has its own Folder.
 type Folder struct {
-	order  []int32 // positions of the mutations, by edge, then position
+	order  []int32 // indexes of the mutations, sorted by edge and then by index
 	edgeOf []int32 // for each mutation, its index in writes
 	itemOf []int32 // for each write, the index of its item
 
@@ -28,8 +28,9 @@ type Folder struct {
 	version []likes.CountVersion
 }
 
-// Issue folds new (not replayed) mutations. It calls clock once per edge. Each write's clock exceeds the After of all
-// its mutations.
+// Issue merges new mutations, as opposed to replays, into one write per edge. It
+// calls the clock function once per edge to get a timestamp. If necessary, it
+// raises that timestamp above the After field of every mutation of the edge.
 func (f *Folder) Issue(ms []likes.Mutation, clock func() likes.Clock) []store.Write {
 	f.group(ms)
 	for w := range f.writes {
@@ -48,8 +49,8 @@ func (f *Folder) Issue(ms []likes.Mutation, clock func() likes.Clock) []store.Wr
 	return f.writes
 }
 
-// Replay folds replays, keeping the newest per edge. On equal clocks the unlike
-// wins; see [likes.Register.Replay].
+// Replay merges mutations that already have timestamps into one write per edge. The newest mutation
+// wins. If a like and an unlike have the same timestamp, the unlike wins; see [likes.Register.Replay].
 func (f *Folder) Replay(ms []likes.Mutation) []store.Write {
 	f.group(ms)
 	for i := range ms {
@@ -62,7 +63,8 @@ func (f *Folder) Replay(ms []likes.Mutation) []store.Write {
 	return f.writes
 }
 
-// began returns the time of a like, truncated to the precision that stores keep.
+// began returns the time to store for a like. It is the given time, truncated to the stores'
+// precision of one microsecond. If the given time is zero, the clock's time is used.
 func began(at time.Time, clock likes.Clock) time.Time {
 	if at.IsZero() {
 		return clock.Time()
@@ -74,14 +76,15 @@ func newer(m *likes.Mutation, w *store.Write) bool {
 	return m.Fixed > w.Clock || m.Fixed == w.Clock && w.Liked && m.Op == likes.Clear
 }
 
-// Written returns a buffer for the store's results of the last fold.
+// Written returns a buffer for the store's results. It has one element for each
+// write that the last call to Issue or Replay returned.
 func (f *Folder) Written() []store.Written {
 	f.written = slices.Grow(f.written[:0], len(f.writes))[:len(f.writes)]
 	clear(f.written)
 	return f.written
 }
 
-// group finds the edges of the batch and lists them in key order.
+// group fills f.writes with one write for each distinct edge in the batch, sorted by edge.
 func (f *Folder) group(ms []likes.Mutation) {
 	f.order = slices.Grow(f.order[:0], len(ms))[:len(ms)]
 	for i := range f.order {
@@ -113,13 +116,12 @@ func (f *Folder) group(ms []likes.Mutation) {
 
 func sameCounter(a, b likes.Edge) bool { return a.Counter == b.Counter && a.Item == b.Item }
 
-// Issued derives the results of issued mutations from the store's results.
+// Issued computes the result of each mutation that was passed to [Folder.Issue], from the store's results.
 //
-// The store returns each count after the whole batch. Issued subtracts the
-// batch's changes and reapplies them in order, so each mutation gets the count
-// just after itself. Its version is that of the first stored count to include
-// it. An erased user's mutation gets ErrErased and is not counted. An Accepted
-// one has no count.
+// The store returns each item's count after the whole batch. Issued subtracts the batch's changes and
+// reapplies them in order, so that each result has the count just after its mutation. These intermediate
+// counts were never stored, so they carry the version of the count after the batch. A mutation by an
+// erased user gets ErrErased and is not counted. A result with the outcome Accepted has no count.
 func (f *Folder) Issued(ms []likes.Mutation, written []store.Written, asOf time.Time, out []likes.Result) {
 	f.state = slices.Grow(f.state[:0], len(f.writes))[:len(f.writes)]
 	for w := range f.writes {
@@ -175,7 +177,7 @@ func accepted(edge likes.Edge, clock likes.Clock) likes.Result {
 	return likes.Result{Outcome: likes.Accepted, Version: likes.Version{Edge: edge, Clock: clock}}
 }
 
-// step returns the change in count when an edge goes from was to liked.
+// step returns how the count changes (-1, 0 or 1), given an edge's new and previous state.
 func step(liked, was bool) int64 {
 	switch {
 	case liked == was:
@@ -187,8 +189,9 @@ func step(liked, was bool) int64 {
 	}
 }
 
-// Replayed derives the results of replays. Only the newest per edge can have
-// been applied. The others, and all replays of an erased user, are Superseded.
+// Replayed computes the result of each mutation that was passed to [Folder.Replay].
+// Only the newest mutation of each edge can have been applied. Older mutations get
+// the outcome Superseded, as do all mutations by an erased user.
 func (f *Folder) Replayed(ms []likes.Mutation, written []store.Written, out []likes.Result) {
 	for i := range ms {
 		w := f.edgeOf[i]

@@ -8,20 +8,20 @@ import (
 	"likectl/pkg/store"
 )
 
-// Tally is like Folder, but for Adds: it reduces a batch to one add per event.
-// It is not safe for concurrent use.
+// Tally is like [Folder], but for [likes.Add] mutations such as views. It merges
+// the mutations that repeat the same event. It is not safe for concurrent use.
 type Tally struct {
-	order  []int32 // positions of the mutations, by tally, item and event, then position
+	order  []int32 // indexes of the mutations, sorted by counter, item, event id and index
 	addOf  []int32 // for each mutation, its index in adds
 	itemOf []int32 // for each add, the index of its item
 
 	adds    []store.Add
 	added   []store.Added
-	taken   []bool  // for each add, whether a mutation was already reported as counted
+	taken   []bool  // for each event, whether one of its mutations was already reported as counted
 	running []int64 // for each item, its count so far
 }
 
-// Fold deduplicates a batch of Adds, which will be stored at the given time.
+// Fold returns one [store.Add] for each distinct event in the batch, stamped with the given time.
 func (f *Tally) Fold(ms []likes.Mutation, at time.Time) []store.Add {
 	at = at.Truncate(time.Microsecond).UTC()
 	f.order = slices.Grow(f.order[:0], len(ms))[:len(ms)]
@@ -57,7 +57,8 @@ func addOf(m *likes.Mutation, at time.Time) store.Add {
 	return store.Add{Key: store.KeyOf(m.Edge), Event: m.Event, At: at}
 }
 
-// Added returns a buffer for the store's results of the last fold.
+// Added returns a buffer for the store's results. It has one element for each event
+// that the last call to Fold returned.
 func (f *Tally) Added() []store.Added {
 	f.added = slices.Grow(f.added[:0], len(f.adds))[:len(f.adds)]
 	clear(f.added)
@@ -71,7 +72,7 @@ func (f *Tally) Results(ms []likes.Mutation, added []store.Added, asOf time.Time
 	f.taken = slices.Grow(f.taken[:0], len(f.adds))[:len(f.adds)]
 	clear(f.taken)
 	for a := range f.adds {
-		if added[a].Err == nil { // if the batch was split, the last part has the final count
+		if added[a].Err == nil { // if the batch was stored in several parts, the last part has the final count
 			f.running[f.itemOf[a]] = added[a].Count
 		}
 	}

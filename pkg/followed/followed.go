@@ -1,4 +1,4 @@
-// Package followed finds the likers of items among the users whom a viewer follows.
+// Package followed finds out which of the users that a viewer follows have liked an item.
 package followed
 
 import (
@@ -17,23 +17,23 @@ const (
 	// PerItem is how many likers are returned for an item.
 	PerItem = 3
 
-	// step is how many followed users are looked up at once.
+	// step is the number of followed users whose likes are looked up in one batch.
 	step = 100
 )
 
-// Finder reads the stores.
+// Finder looks up likes by the users that a viewer follows.
 type Finder struct {
-	// Databases returns the SQL databases with their present slots.
+	// Databases returns the SQL databases and the current assignment of slots to them.
 	Databases func() tables.Databases
-	// Registers has the edges from tier 4 on.
+	// Registers stores the edges at tier 4 and above. If it is nil, the edges are in the SQL databases.
 	Registers store.Registers
 	Edges     store.Edges
 	Catalog   store.Catalog
 }
 
-// Find returns each item's first likers by user id, without users who block the viewer or whom the
-// viewer blocks. partial is true if the viewer follows more than MaxFollows users. Items are
-// distinct.
+// Find returns, for each item, up to PerItem likes by users that the viewer follows. It prefers the lowest
+// user ids, and omits users who block the viewer or whom the viewer blocks. The items must be distinct. The
+// partial result is true if the viewer follows more than MaxFollows users, so that some were not checked.
 func (f Finder) Find(ctx context.Context, c likes.Counter, viewer likes.UserID, items []likes.Item) (found []likes.Member, partial bool, err error) {
 	users, partial, err := f.follows(ctx, viewer)
 	if err != nil || len(users) == 0 || len(items) == 0 {
@@ -56,7 +56,7 @@ func (f Finder) Find(ctx context.Context, c likes.Counter, viewer likes.UserID, 
 		case n == 0:
 		case n >= int64(len(users)) || len(users) <= step:
 			popular = append(popular, item)
-		default: // the item has fewer likers than the viewer has follows, so read the likers
+		default: // there are fewer likers than followed users, so reading the likers is cheaper
 			likers, err := f.Edges.Likers(ctx, c, item, users[0]-1, len(users))
 			if err != nil {
 				return nil, false, err
@@ -86,10 +86,12 @@ func (f Finder) Find(ctx context.Context, c likes.Counter, viewer likes.UserID, 
 	return found, partial, nil
 }
 
-// follows returns the users whom the viewer follows and may see, ascending.
+// follows returns up to MaxFollows users that the viewer follows, sorted by id. It
+// omits a user if there is a block in either direction.
 func (f Finder) follows(ctx context.Context, viewer likes.UserID) (users []likes.UserID, partial bool, err error) {
 	var rows []tables.Row
-	for _, limit := range []int{step, MaxFollows + 1} { // start small, since a scan runs on into other users' rows
+	// Try a small limit first, because Scan does not stop at the end of the viewer's rows.
+	for _, limit := range []int{step, MaxFollows + 1} {
 		if rows, err = f.Databases().Stores[0].Scan(ctx, tables.Follows, &tables.Row{N: [9]int64{int64(viewer)}}, limit); err != nil {
 			return nil, false, err
 		}
@@ -110,7 +112,7 @@ func (f Finder) follows(ctx context.Context, viewer likes.UserID) (users []likes
 	return users, len(rows) > MaxFollows, err
 }
 
-// get returns the stored edges. Those of one item are in the order of their users.
+// get reads the stored state of the given edges. Within each item, the results are ordered by user id.
 func (f Finder) get(ctx context.Context, edges []likes.Edge) (stored []store.SlotEdge, err error) {
 	if f.Registers != nil && len(edges) > 0 {
 		registers := make([]likes.Register, len(edges))

@@ -13,23 +13,23 @@ import (
 	"likectl/pkg/store"
 )
 
-// pass compares one partition.
+// pass holds the state for comparing one log partition with the databases.
 type pass struct {
 	*Walk
 	*span
-	ops    [][]op // the current step's records, by database
+	ops    [][]op // records of the current offset range, indexed by database
 	listed map[likes.Edge]struct{}
 
 	sets, tallies []likes.Mutation
 	folder        fold.Folder
 	tally         fold.Tally
 	edges         []likes.Edge
-	partitions    []int // the partition number, repeated
+	partitions    []int // copies of the partition number, because queries take one per edge or event
 	at            []store.EdgeAt
 	events        []store.EventAt
 }
 
-// step compares the records in a half-open offset range.
+// step compares the log records at offsets [from, to) with the databases.
 func (p *pass) step(ctx context.Context, from, to int64) error {
 	if p.ops == nil {
 		p.ops = make([][]op, len(p.Databases))
@@ -50,8 +50,8 @@ func (p *pass) step(ctx context.Context, from, to int64) error {
 	return nil
 }
 
-// database compares the records of a database, and repairs what is missing: edges and
-// events, and then the counters of the edges.
+// database compares log records with database c. It restores missing edges and
+// events, and then checks the counters that the edges belong to.
 func (p *pass) database(ctx context.Context, c int, ops []op) error {
 	p.sets, p.tallies = p.sets[:0], p.tallies[:0]
 	for i := range ops {
@@ -86,14 +86,14 @@ func (p *pass) database(ctx context.Context, c int, ops []op) error {
 	return p.counters(ctx, c, writes)
 }
 
-// lostEdge is an edge whose stored state is older than the log's.
+// lostEdge is an edge whose state in the database is missing or older than its state in the log.
 type lostEdge struct {
 	store.Write
 	offset int64
 	stored likes.Register
 }
 
-// lostEdges returns the edges whose newest record would change what is stored.
+// lostEdges returns the edges whose newest log record is not reflected in database c.
 func (p *pass) lostEdges(ctx context.Context, c int, ops []op, writes []store.Write) (lost []lostEdge, err error) {
 	var places map[likes.Edge]int64
 	offsetOf := func(w store.Write) int64 {
@@ -123,7 +123,7 @@ func (p *pass) lostEdges(ctx context.Context, c int, ops []op, writes []store.Wr
 			if _, missing := w.Over(e.Register, true); !missing {
 				continue
 			}
-			// Skip offsets that were rewound meanwhile; the aggregators reapply them.
+			// Skip the record if the database was rewound past it during the scan. An aggregator will apply it again.
 			if offset := offsetOf(w); offset < e.Count.Offset() && p.list(w.Edge) {
 				lost = append(lost, lostEdge{w, offset, e.Register})
 			}
@@ -133,7 +133,7 @@ func (p *pass) lostEdges(ctx context.Context, c int, ops []op, writes []store.Wr
 	return lost, nil
 }
 
-// edgePlaces finds the log offset of each write.
+// edgePlaces maps the edge of each write to the offset of the log record that the write came from.
 func edgePlaces(ops []op, writes []store.Write) map[likes.Edge]int64 {
 	places := make(map[likes.Edge]int64, len(writes))
 	for i := range ops {
@@ -149,7 +149,7 @@ func edgePlaces(ops []op, writes []store.Write) map[likes.Edge]int64 {
 	return places
 }
 
-// list marks an edge as reported, and returns false if it already was.
+// list marks an edge as reported. It returns false if the edge was reported before.
 func (p *pass) list(e likes.Edge) bool {
 	if _, known := p.listed[e]; known {
 		return false
@@ -208,7 +208,8 @@ func (p *pass) lostEvents(ctx context.Context, c int, ops []op, adds []store.Add
 	return lost, nil
 }
 
-// counters audits the edges' counters, skipping any that were already audited.
+// counters checks each counter that the writes affect against the number of its edges, and
+// repairs it unless this is a dry run. It skips counters that the scan has already checked.
 func (p *pass) counters(ctx context.Context, c int, writes []store.Write) error {
 	var keys []store.Key
 	p.mu.Lock()
@@ -243,7 +244,7 @@ func (p *pass) counters(ctx context.Context, c int, writes []store.Write) error 
 
 var errDriftsAgain = errors.New("it differs again after three repairs: another program is changing counters or edges")
 
-// counter returns the difference of a counter.
+// counter converts a wrong count that package reconcile found into a Difference.
 func (p *pass) counter(c int, f reconcile.Found) Difference {
 	d := Difference{
 		Kind: Counter, Database: c, Partition: p.partition, Offset: -1,

@@ -10,11 +10,11 @@ type Kind uint8
 
 // The kinds.
 const (
-	// Edge is a register that is older than the log's.
+	// Edge means that an edge's state in the database is missing or older than its state in the log.
 	Edge Kind = iota + 1
-	// Event is a view or share that was not counted.
+	// Event means that a view or share is in the log but was not counted.
 	Event
-	// Counter is a counter that does not equal its edges.
+	// Counter means that a counter's value differs from the number of its liked edges.
 	Counter
 )
 
@@ -39,7 +39,7 @@ const (
 	Found State = iota
 	// Repaired means that the repair succeeded.
 	Repaired
-	// Overtaken: a newer write made the repair unnecessary.
+	// Overtaken means that a newer write made the repair unnecessary.
 	Overtaken
 	// Refused means that the database rejected the repair; see Err.
 	Refused
@@ -63,19 +63,19 @@ func (s State) String() string {
 type Difference struct {
 	Kind  Kind
 	State State
-	// Err is why it was refused.
+	// Err is the reason why the repair failed, if State is Refused.
 	Err error
 	// Database is the number of the database that differs.
 	Database int
-	// Edge identifies the edge. Its user is zero for an event or a counter.
+	// Edge identifies the counter, item and user. The user is zero if Kind is Event or Counter.
 	Edge likes.Edge
-	// Partition and Offset locate the record in the log. They are -1 for a counter.
+	// Partition and Offset locate the record in the log. Offset is -1 if Kind is Counter.
 	Partition int
 	Offset    int64
 	// Log and Stored are the edge's state in the log and in the database.
 	Log, Stored likes.Register
-	// Event names an event.
+	// Event is the id of the missing event, if Kind is Event.
 	Event likes.EventID
-	// Drift is set if a counter differs.
+	// Drift describes the wrong count, if Kind is Counter.
 	Drift store.Drift
 }

@@ -3,30 +3,29 @@
 //
 // # Comparison
 //
-// An edge is read in the same snapshot as its partition's applied offset, so
-// the comparison is exact under concurrent writes. For each record below that
-// offset, the register must be at least as new, or the event must be stored.
-// Set counters must equal their edges.
+// Each database stores the offset up to which it has applied each partition. That offset and the
+// edges are read in one snapshot, so the comparison is exact even during concurrent writes. For
+// each record below the offset, the database must contain the event, or an edge that is at least
+// as new as the record. A counter such as likes must also equal the number of its liked edges.
 //
 // The comparison skips unapplied records, erased users, dead letters, and
 // events whose ids have expired.
 //
 // # Repair
 //
-// A missing record is applied as a replay, so it never overwrites a newer write
-// or revives an erased user. The affected counters are then reconciled
-// ([reconcile]), since a lost edge may still be counted. Repairs are
-// idempotent.
+// A missing record is applied as a replay, with its original timestamp. It never overwrites a
+// newer write or restores data of an erased user. The affected counters are then reconciled
+// ([reconcile]), since a counter may still have included the lost edge. Repairs are idempotent.
 //
 // Alternatively, [Walk.Rewind] makes the aggregators apply the records again.
 // That restores edges without a comparison, but repairs no counters.
 //
 // # Order and memory
 //
-// Partitions are read backwards in steps. This finds each edge's newest record
-// first, and recent losses, which are the most likely, early. Memory holds one
-// step, up to [maxListed] reported edges and up to [maxCompared] audited
-// counters. Beyond those limits, an edge or counter may be handled twice.
+// Each partition is read in chunks, from newest to oldest. The scan therefore sees each edge's
+// newest record first. It also finds recent losses early, and those are the most likely. It
+// keeps in memory the current chunk, up to [maxListed] reported edges and up to [maxCompared]
+// checked counters. Beyond those limits, an edge or counter may be handled twice.
 package fromlog
 
 import (
@@ -46,34 +45,33 @@ import (
 
 // Limits on a scan.
 const (
-	// MaxPerSecond exceeds any log's speed, so it disables throttling.
+	// MaxPerSecond is the highest value of Config.PerSecond. No log can be read this
+	// fast, so it disables throttling.
 	MaxPerSecond = reconcile.MaxPerSecond
 
-	// step is how many offsets are looked at at a time: some 2 MB of operations.
+	// step is the number of offsets that are read and compared as one chunk, which takes about 2 MB.
 	step = 16_384
-	// asked is the number of edges per query, and written the number per repair
-	// transaction.
+	// Batch sizes: the number of edges or events per query (asked) and per repair transaction (written).
 	asked, written = 1000, 500
-	// workers is how many partitions are read at once: while one waits for the log,
-	// others wait for their databases.
+	// workers is the number of partitions that are compared concurrently, so that log
+	// reads overlap with database queries.
 	workers = 4
-	// maxListed (per worker) and maxCompared (per scan) limit the deduplication
-	// sets, at about 50 bytes an entry.
+	// To avoid duplicates, each worker remembers up to maxListed reported edges, and the
+	// whole scan remembers up to maxCompared checked counters. An entry takes about 50 bytes.
 	maxListed, maxCompared = 100_000, 500_000
-	// slack allows for clock skew: an event this close to expiry may already have
-	// been deleted.
+	// slack is a margin for clock skew. An event id that expires within this time may already have been deleted.
 	slack = time.Minute
 )
 
 // Log is a log that can be searched by time.
 type Log interface {
 	store.Log
-	// Since returns each partition's first offset at or after t, or its end
-	// offset if there is no such record.
+	// Since returns, for each partition, the offset of the first record with a time at
+	// or after t. If there is no such record, it returns the partition's end offset.
 	Since(ctx context.Context, t time.Time) ([]int64, error)
 }
 
-// Database is one of the databases that the slots are divided among.
+// Database is the interface that a scan needs from each database.
 type Database interface {
 	store.Ledger
 	store.EventLedger
@@ -88,16 +86,16 @@ type Stores struct {
 	Log Log
 	// Topic is the name under which the databases store the log's offsets.
 	Topic string
-	// Databases are indexed by the numbers in Slots.
+	// Databases holds all databases. Slots maps each item to an index in this slice.
 	Databases []Database
 	Slots     shard.Map
 	// Moved, if not nil, returns an error once Slots is out of date.
 	Moved func() error
-	// Stripes is the log's stripe count; see [shard.Layout].
+	// Stripes is the number of stripes in the log; see [shard.Layout].
 	Stripes int
 }
 
-// moved returns the error of Moved.
+// moved returns an error if s.Slots is known to be out of date.
 func (s *Stores) moved() error {
 	if s.Moved == nil {
 		return nil
@@ -107,20 +105,20 @@ func (s *Stores) moved() error {
 
 // Config selects the records to compare and the action to take.
 type Config struct {
-	// Since and Until select records by time. They default to the oldest record, and to the log's end when the scan
-	// starts.
+	// Since and Until select records by time. If Since is zero, the range starts at the oldest
+	// record. If Until is zero, the range ends where the log ended when the scan was created.
 	Since, Until time.Time
-	// Partitions limits the scan. Empty means all.
+	// Partitions restricts the scan to these partitions. If it is empty, all partitions are scanned.
 	Partitions []int
 	// DryRun lists differences without repairing them.
 	DryRun bool
-	// PerSecond bounds how many records are read in a second, 1 to MaxPerSecond.
+	// PerSecond is the maximum number of records to read per second, from 1 to MaxPerSecond.
 	PerSecond int
-	// Remembered is the retention period of event ids.
+	// Remembered is how long the databases keep event ids for deduplication.
 	Remembered time.Duration
 }
 
-// Check validates the configuration for a log with the given partition count. It returns ErrInvalid.
+// Check returns ErrInvalid if the configuration is not valid for a log with the given number of partitions.
 func (c Config) Check(partitions int) error {
 	named := make(map[int]bool, len(c.Partitions))
 	for _, p := range c.Partitions {
@@ -145,19 +143,21 @@ func (c Config) Check(partitions int) error {
 
 // Summary holds a scan's totals.
 type Summary struct {
-	// Records counts the records read, and Unreadable the invalid ones.
+	// Records is the number of log records read. Unreadable is the number of those that were invalid.
 	Records, Unreadable int64
-	// Edges, Events and Counters count comparisons. An edge counts once per step.
+	// Edges, Events and Counters are how many of each were compared. An edge that
+	// appears in several chunks of the log is counted once per chunk.
 	Edges, Events, Counters int64
-	// Differences counts the mismatches found, and Repaired the ones fixed.
+	// Differences is the number of mismatches found. Repaired is the number of those that are now fixed.
 	Differences, Repaired int64
-	// Ahead counts the offsets that some database had not applied when the scan
-	// began. Lost counts applied offsets beyond the log's current end.
+	// Ahead is the number of offsets that at least one database had not yet applied when the scan began.
+	// Lost is the number of offsets that a database has applied but that lie beyond the log's current end.
 	Ahead, Lost int64
-	// Erased counts skipped edges of erased users, and Forgotten skipped events
-	// whose ids have expired.
+	// Erased is the number of edges that were skipped because their user is erased.
+	// Forgotten is the number of events that were skipped because their ids have expired.
 	Erased, Forgotten int64
-	// Expired counts records that expired before the scan reached them. Gaps counts offsets without a record.
+	// Expired is the number of records that expired before the scan reached them. Gaps
+	// is the number of offsets that have no record.
 	Expired, Gaps int64
 }
 
@@ -165,11 +165,12 @@ type Summary struct {
 type span struct {
 	partition int
 	from, to  int64
-	// next is each database's applied offset at the start of the scan, or 0 if it owns none of the partition's slots.
+	// next holds, for each database, the first offset that it had not applied when the
+	// scan began. The value is 0 for a database that stores no items of this partition.
 	next []int64
 }
 
-// Walk is one pass over the log. It runs once.
+// Walk is a scan that compares the log with the databases. Call Run only once.
 type Walk struct {
 	Stores
 	config Config
@@ -177,22 +178,22 @@ type Walk struct {
 
 	spans []span
 	skew  time.Duration // reference clock minus local clock
-	total int64         // offsets to look at
+	total int64         // number of offsets to scan
 	done  atomic.Int64
 
-	mu       sync.Mutex // guards sum, found and compared
+	mu       sync.Mutex // guards the sum and compared fields, and serializes calls to found
 	sum      Summary
 	compared map[store.Key]struct{}
 
 	paying sync.Mutex // serializes waits for the rate limit
 	pacer  *pace.Pacer
 
-	patience time.Duration // equals abandoned, except in tests
+	patience time.Duration // how long Await waits for an aggregator; only tests change it
 }
 
-// New plans a scan, or returns ErrInvalid for a bad configuration. found is
-// called for each difference after its repair, never concurrently. An error
-// from it stops the scan.
+// New prepares a scan, or returns ErrInvalid for a bad configuration. The scan
+// passes each difference to the callback, after any attempt to repair it. The
+// callback is never called concurrently. If it returns an error, the scan stops.
 func New(ctx context.Context, s Stores, c Config, found func(Difference) error) (*Walk, error) {
 	if err := c.Check(s.Log.Partitions()); err != nil {
 		return nil, err
@@ -204,8 +205,8 @@ func New(ctx context.Context, s Stores, c Config, found func(Difference) error) 
 	return w, nil
 }
 
-// plan computes the spans. It reads the applied offsets before the log's ends, so
-// that no applied offset appears to be past the end.
+// plan computes the offset range to scan in each partition. It reads the databases' applied offsets
+// before the log's end offsets. In the other order, a database could appear to be ahead of the log.
 func (w *Walk) plan(ctx context.Context) error {
 	next, err := w.progress(ctx, w.Log.Partitions())
 	if err != nil {
@@ -311,11 +312,11 @@ func (w *Walk) times(ctx context.Context) (since, until []int64, err error) {
 	return since, until, nil
 }
 
-// now is the time by the databases' clock.
+// now returns the current time according to the first database's clock.
 func (w *Walk) now() time.Time { return time.Now().Add(w.skew).Truncate(time.Microsecond).UTC() }
 
-// Progress returns how many offsets have been looked at, and how many there are to look
-// at. It may be called while the walk runs.
+// Progress returns the number of offsets scanned so far, and the total number to
+// scan. It may be called while the scan runs.
 func (w *Walk) Progress() (done, total int64) { return w.done.Load(), w.total }
 
 // Run scans until it finishes, fails or the context ends. It always returns a summary. Completed repairs are not
@@ -347,7 +348,7 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 	return w.sum, context.Cause(ctx)
 }
 
-// span compares one partition's range, newest first.
+// span compares an offset range of one partition with the databases, starting with the newest chunk.
 func (w *Walk) span(ctx context.Context, s *span) error {
 	p := &pass{Walk: w, span: s, listed: map[likes.Edge]struct{}{}}
 	for to := s.to; to > s.from; {
@@ -361,7 +362,7 @@ func (w *Walk) span(ctx context.Context, s *span) error {
 	return ctx.Err()
 }
 
-// add adds to the summary.
+// add updates the summary while holding the lock.
 func (w *Walk) add(add func(sum *Summary)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -11,15 +11,15 @@ import (
 	"likectl/pkg/store"
 )
 
-// op is a record that was read.
+// op is a decoded log record.
 type op struct {
 	likes.Mutation
 	offset int64
 	at     time.Time
 }
 
-// read reads the offsets [from, to) and groups the records by database. It
-// keeps only records that were applied when the scan began.
+// read reads the offsets [from, to) and groups the records by database. It keeps
+// only the records that their database had already applied when the scan began.
 func (p *pass) read(ctx context.Context, from, to int64) error {
 	for c := range p.ops {
 		p.ops[c] = p.ops[c][:0]
@@ -38,13 +38,13 @@ func (p *pass) read(ctx context.Context, from, to int64) error {
 	return nil
 }
 
-// empty is the number of empty reads after which an offset counts as a gap.
-// Mirrored topics have gaps at transaction markers.
+// empty is how many reads in a row may return no records before the remaining offsets are treated
+// as a gap. Mirrored topics have such gaps, because Kafka's transaction markers occupy offsets.
 const empty = 4
 
-// towards reads the next records, and returns ErrUnavailable if the partition ends
-// before the offset to. A new leader's high watermark may lag, which must not be
-// mistaken for a gap.
+// towards reads the next records. It returns ErrUnavailable if there are none and the
+// partition seems to end before the given offset. This happens when a new leader reports
+// an outdated high watermark, and the missing offsets must not be mistaken for a gap.
 func towards(ctx context.Context, r store.LogReader, to int64) ([]store.Record, error) {
 	rs, end, err := r.Next(ctx)
 	if err == nil && len(rs) == 0 && end < to {
@@ -53,7 +53,8 @@ func towards(ctx context.Context, r store.LogReader, to int64) ([]store.Record, 
 	return rs, err
 }
 
-// follow consumes one reader. If the next records have expired, it returns the offset reached.
+// follow opens a log reader and collects the records at offsets [at, to). It
+// returns the offset that it reached, even after an error.
 func (p *pass) follow(ctx context.Context, at, to int64) (int64, error) {
 	r, err := p.open(ctx, at)
 	if err != nil {
@@ -92,7 +93,8 @@ func (p *pass) open(ctx context.Context, at int64) (r store.LogReader, err error
 	return r, err
 }
 
-// take decodes a record, and keeps it if its database had applied it.
+// take decodes a record. It adds the record to p.ops if the item's database had
+// applied it before the scan began.
 func (p *pass) take(r *store.Record) {
 	item, err := event.ParseKey(r.Key)
 	var m likes.Mutation

@@ -10,7 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// repairEdges replays edges, unless it is a dry run, and reports each.
+// repairEdges writes the lost edges to database c, and reports each one as a
+// difference. In a dry run it only reports them.
 func (p *pass) repairEdges(ctx context.Context, c int, lost []lostEdge) error {
 	for some := range slices.Chunk(lost, written) {
 		states, errs := make([]State, len(some)), make([]error, len(some))
@@ -20,7 +21,7 @@ func (p *pass) repairEdges(ctx context.Context, c int, lost []lostEdge) error {
 			}
 		}
 		for i, l := range some {
-			if states[i] == gone { // erased by now
+			if states[i] == gone { // the user was erased after the comparison
 				p.add(func(sum *Summary) { sum.Erased++ })
 				continue
 			}
@@ -39,8 +40,8 @@ func (p *pass) repairEdges(ctx context.Context, c int, lost []lostEdge) error {
 // gone marks an edge whose user was erased during the scan. It is not reported.
 const gone State = 255
 
-// replay applies sorted edges. It bisects a rejected batch, so that one bad
-// edge does not block the others.
+// replay writes the lost edges, which must be sorted, to database c. If the database rejects the
+// batch, replay retries each half separately, so that one bad edge does not block the others.
 func (p *pass) replay(ctx context.Context, c int, lost []lostEdge, states []State, errs []error) error {
 	writes, out := make([]store.Write, len(lost)), make([]store.Written, len(lost))
 	for i := range lost {
@@ -72,7 +73,8 @@ func (p *pass) replay(ctx context.Context, c int, lost []lostEdge, states []Stat
 	return nil
 }
 
-// repairEvents counts events, unless it is a dry run, and reports each.
+// repairEvents adds the lost events to database c, and reports each one as a
+// difference. In a dry run it only reports them.
 func (p *pass) repairEvents(ctx context.Context, c int, lost []lostEvent) error {
 	for some := range slices.Chunk(lost, written) {
 		states, errs := make([]State, len(some)), make([]error, len(some))
@@ -94,7 +96,8 @@ func (p *pass) repairEvents(ctx context.Context, c int, lost []lostEvent) error 
 	return nil
 }
 
-// count applies sorted events.
+// count adds the lost events, which must be sorted, to database c. If the database
+// rejects the batch, count retries each half separately.
 func (p *pass) count(ctx context.Context, c int, lost []lostEvent, states []State, errs []error) error {
 	adds, out := make([]store.Add, len(lost)), make([]store.Added, len(lost))
 	for i := range lost {

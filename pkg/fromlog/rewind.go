@@ -11,7 +11,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Rewound is a partition that a database applies again.
+// Rewound describes how far one database is moved back in one log partition, so
+// that the records are applied again.
 type Rewound struct {
 	Database, Partition int
 	// From is the applied offset before the rewind, and To the offset after it.
@@ -21,17 +22,16 @@ type Rewound struct {
 const (
 	// pollEvery is the interval for polling the databases' offsets.
 	pollEvery = 500 * time.Millisecond
-	// abandoned is how long to wait for an aggregator to take the rewound
-	// partitions. Leases last at most a minute.
+	// abandoned is how long Await waits for an aggregator to lease a rewound
+	// partition. It is longer than any lease, which lasts at most a minute.
 	abandoned = 90 * time.Second
 )
 
-// Rewinding returns the partitions that a rewind would move back to the start
-// of the scan.
+// Rewinding plans a rewind to the start of the selected range, for use with [Walk.Rewind]. It changes nothing.
 //
-// An event whose id has expired would count twice, so a rewind covers at most
-// nine tenths of the retention, leaving time to apply it. The default start is
-// clamped to that. An earlier explicit start is ErrInvalid.
+// An event whose id has expired would be counted twice. A rewind therefore goes back by at most 90% of
+// Config.Remembered, which leaves time to apply the records before their ids expire. If Config.Since is
+// zero, the rewind stops at that limit. If Since selects older records, Rewinding returns ErrInvalid.
 func (w *Walk) Rewinding(ctx context.Context) ([]Rewound, error) {
 	oldest := w.now().Add(-w.config.Remembered / 10 * 9)
 	least, err := w.Log.Since(ctx, oldest)
@@ -58,9 +58,9 @@ func (w *Walk) Rewinding(ctx context.Context) ([]Rewound, error) {
 	return all, nil
 }
 
-// Rewind moves the offsets back, and calls each after every partition. It is
-// idempotent, and safe while aggregators run: offset and lease change in one
-// transaction, which fences windows in progress.
+// Rewind moves the databases' applied offsets back, and invokes the callback after every partition.
+// It is idempotent, and safe while aggregators run. The offset and the partition's lease change in
+// one transaction, so the database rejects any batch that an aggregator began before the rewind.
 func (w *Walk) Rewind(ctx context.Context, all []Rewound, each func(Rewound) error) error {
 	for _, r := range all {
 		err := retry.Do(ctx, func() error { return w.Databases[r.Database].Rewind(ctx, w.Topic, r.Partition, r.To) })
@@ -74,9 +74,9 @@ func (w *Walk) Rewind(ctx context.Context, all []Rewound, each func(Rewound) err
 	return nil
 }
 
-// Await waits until the rewound records are applied again, and stores the
-// progress in done. It returns ErrUnavailable if no aggregator is running; the
-// next one to start will apply them.
+// Await waits until the rewound records have been applied again. Meanwhile it stores
+// the number of applied records in *done. It returns ErrUnavailable if no aggregator
+// is running. In that case, the next aggregator to start will apply the records.
 func (w *Walk) Await(ctx context.Context, all []Rewound, done *atomic.Int64) error {
 	idle := time.Now()
 	for {
@@ -99,8 +99,8 @@ func (w *Walk) Await(ctx context.Context, all []Rewound, done *atomic.Int64) err
 	}
 }
 
-// applied returns the number of reapplied records, the number of unfinished
-// partitions, and whether any of those is leased.
+// applied returns the number of records that have been applied again, and the number of unfinished
+// partitions. It also reports whether an aggregator holds the lease of any unfinished partition.
 func (w *Walk) applied(ctx context.Context, all []Rewound) (sum int64, left int, held bool, err error) {
 	for c, db := range w.Databases {
 		var rows []store.Progress
@@ -127,7 +127,7 @@ func (w *Walk) applied(ctx context.Context, all []Rewound) (sum int64, left int,
 	return sum, left, held, nil
 }
 
-// Records is how many records are applied again.
+// Records returns the total number of records that the given rewinds cause to be applied again.
 func Records(all []Rewound) (n int64) {
 	for _, r := range all {
 		n += r.From - r.To

@@ -1,5 +1,5 @@
-// Package global describes the global counter store of tier 5: one place that has every region's
-// count of every item, for other systems to read. The service itself never reads it.
+// Package global defines the global counter store of tier 5. Every region publishes its counts there,
+// so that other systems can read them in one place. The service itself never reads from this store.
 package global
 
 import (
@@ -14,21 +14,22 @@ type Count struct {
 	store.Key
 	Region     string
 	N, Version int64
-	// At is a time just before the count was read. For each counter and region, the latest value wins.
+	// At is a time just before the count was read. For each counter and region, the
+	// store keeps the Count with the latest such time.
 	At time.Time
 }
 
-// Store keeps counts and, as an audit trail, their earlier versions. Every write may be repeated.
+// Store holds the current counts, and their earlier versions as an audit trail. All writes are safe to repeat.
 type Store interface {
 	// SchemaUp creates any missing tables.
 	SchemaUp(ctx context.Context) error
-	// Put stores counts. Their keys must be distinct.
+	// Put saves the given counts, which must have distinct keys.
 	Put(ctx context.Context, counts []Count) error
-	// Get returns every region's count, by the region's name.
+	// Get returns the counter's value in every region, sorted by region name.
 	Get(ctx context.Context, k store.Key) ([]Count, error)
 	// Record adds counts to the audit trail, and keeps them for at least the given duration.
 	Record(ctx context.Context, counts []Count, keep time.Duration) error
-	// Versions returns up to limit versions of a region's counter, the newest first.
+	// Versions returns the most recent versions of a region's counter from the audit trail, newest first.
 	Versions(ctx context.Context, k store.Key, region string, limit int) ([]Count, error)
 	Close() error
 }

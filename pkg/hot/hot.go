@@ -1,18 +1,17 @@
-// Package hot finds the most written counters and their write rates, in fixed
-// memory.
+// Package hot finds the counters that receive the most writes, and estimates their
+// write rates. It uses a fixed amount of memory.
 //
-// It uses Space-Saving (Metwally, Agrawal, El Abbadi: Efficient Computation of
-// Frequent and Top-k Elements in Data Streams, 2005), with one sketch per time
-// slice. A sketch of m entries over N writes contains every key with more than
-// N/m writes. It overestimates by at most N/m, and records each key's maximum
-// error. A window sums the counts and errors of its slices.
+// The algorithm is Space-Saving (Metwally, Agrawal, El Abbadi: Efficient Computation of Frequent and
+// Top-k Elements in Data Streams, 2005), with one sketch per time slice. After N writes, a sketch with m
+// entries contains every key that had more than N/m writes. It overestimates a count by at most N/m, and
+// stores each key's maximum error. The result for a time window is the sum over the window's slices.
 //
 // Count-Min would need a separate key list and has only a probabilistic bound.
 // Sampling would miss a spike that has just begun.
 //
-// Each write lane updates its own sketches once per batch, and contends only
-// with readers. A write costs about 50 ns, or 100 ns if all items differ.
-// Writes to one item in a batch cost the same as one. Memory is about 2 MB.
+// Each write lane updates its own sketches once per batch, so it competes for a lock only
+// with readers. Tracking a write costs about 50 ns, or 100 ns if all items differ. All writes
+// to the same item in a batch need only one update. The sketches take about 2 MB of memory.
 package hot
 
 import (
@@ -26,17 +25,18 @@ import (
 )
 
 const (
-	// Minute is the longest window.
+	// Minute is the longest window over which rates can be measured.
 	Minute = time.Minute
-	// Sudden is the window for detecting spikes. An item must stay hot for this
-	// long to be treated as hot.
+	// Sudden is the window for detecting spikes. An item must have a high write rate
+	// over this period to be treated as hot.
 	Sudden = 10 * time.Second
 
-	// slice is the step in which windows move.
+	// slice is the period that one sketch covers. Windows advance in steps of this length.
 	slice = 5 * time.Second
 	// kept is the number of slices in the longest window, plus the current one.
 	kept = int(Minute/slice) + 1
-	// capacity is the number of keys per slice, over all lanes. It bounds the error at 0.1% of all writes.
+	// capacity is the number of keys that all lanes together track in one time slice.
+	// It limits the error to 0.1% of all writes.
 	capacity = 1024
 	// leastCapacity is the minimum size of a lane's sketch.
 	leastCapacity = 64
@@ -45,17 +45,17 @@ const (
 // Rate is how often a counter is written.
 type Rate struct {
 	store.Key
-	// PerSecond is an upper bound on the rate. It overestimates by at most Error.
+	// PerSecond is an upper bound on the rate. It exceeds the true rate by at most the value of Error.
 	PerSecond, Error float64
 }
 
 // AtLeast returns a lower bound on the rate.
 func (r Rate) AtLeast() float64 { return r.PerSecond - r.Error }
 
-// Rates reports the most written counters.
+// Rates reports which counters receive the most writes.
 type Rates interface {
-	// Top returns the n most written counters of a recent window, ordered by [Rate.AtLeast]. The window is a multiple
-	// of 5 s up to a Minute, and may include up to 5 s more.
+	// Top returns the n counters with the most writes in a recent window, highest [Rate.AtLeast] first. The window
+	// should be a multiple of 5 s, and at most one minute. The period actually measured may be up to 5 s longer.
 	Top(n int, window time.Duration) []Rate
 }
 
@@ -67,8 +67,8 @@ type Tracker struct {
 
 var _ Rates = (*Tracker)(nil)
 
-// New returns a tracker for writers in a number of lanes, or ErrInvalid. All
-// writes of a counter must come through one lane.
+// New returns a tracker for the given number of write lanes, or ErrInvalid if that number is below 1.
+// The upper bound on a counter's rate is guaranteed only if all its writes come through the same lane.
 func New(lanes int) (*Tracker, error) {
 	if lanes < 1 {
 		return nil, likes.Errorf(likes.ErrInvalid, "%d lanes, want at least 1", lanes)
@@ -82,18 +82,19 @@ func New(lanes int) (*Tracker, error) {
 	return t, nil
 }
 
-// lane has the slices of one writer.
+// lane holds the sketches of one write lane, one for each time slice.
 type lane struct {
 	mu     sync.Mutex
 	slices [kept]timeSlice // a ring, indexed by slice number modulo kept
 }
 
 type timeSlice struct {
-	number int64 // since the tracker began; -1: never used
+	number int64 // sequence number of the slice since the tracker began, or -1 if unused
 	sketch sketch
 }
 
-// Wrote counts a batch's applied writes. Writes to the same counter must be adjacent.
+// Wrote adds a batch of writes to the tracker, skipping those that were not
+// applied. Writes to the same counter must be adjacent.
 func (t *Tracker) Wrote(lane int, writes []store.Write, written []store.Written) {
 	l := &t.lanes[lane]
 	number := int64(time.Since(t.began) / slice)
@@ -143,9 +144,9 @@ func (t *Tracker) Top(n int, window time.Duration) []Rate {
 	return slices.Clip(all[:min(n, len(all))])
 }
 
-// Above returns how many counters certainly exceed threshold writes per second
-// in the window. It can only miss counters within the error of the threshold,
-// which is a thousandth of all writes.
+// Above returns the number of counters whose rate in the window certainly exceeds the
+// threshold, in writes per second. It may miss a counter that exceeds the threshold
+// by less than the estimation error. That error is 0.1% of the total write rate.
 func (t *Tracker) Above(threshold float64, window time.Duration) (n int) {
 	for _, r := range t.Top(capacity, window) {
 		if r.AtLeast() <= threshold {
@@ -156,11 +157,11 @@ func (t *Tracker) Above(threshold float64, window time.Duration) (n int) {
 	return n
 }
 
-// bounds are the lower and upper bounds on a key's writes.
+// bounds holds a lower and an upper bound on the number of writes to a key.
 type bounds struct{ least, most int64 }
 
-// bounds sums each key's writes over the slices from first to last. A slice that lacks a key may have missed as many
-// writes as its smallest count.
+// bounds sums each key's writes over the time slices numbered first to last. A key that is missing from
+// a full sketch may have been evicted, so the sketch's smallest count is added to the key's upper bound.
 func (l *lane) bounds(first, last int64) map[store.Key]bounds {
 	all := make(map[store.Key]bounds)
 	var missed int64
@@ -183,7 +184,8 @@ func (l *lane) bounds(first, last int64) map[store.Key]bounds {
 	return all
 }
 
-// copySlice copies a slice's counters, so that the writer is blocked only briefly.
+// copySlice returns a copy of the entries of time slice s, if that slice is within
+// [first, last]. Working on a copy means that the lane's writer is blocked only briefly.
 func (l *lane) copySlice(s int, first, last int64, to []slot) (slots []slot, least int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 type Shards interface {
 	// Sharded lists the counters that have shards.
 	Sharded(ctx context.Context) ([]store.Shape, error)
-	// Reshard splits a counter into shards or merges them, and reports whether anything changed.
+	// Reshard splits a counter into shards or, if sharded is false, merges its shards.
+	// It reports whether anything changed.
 	Reshard(ctx context.Context, k store.Key, sharded bool) (changed bool, err error)
 }

@@ -2,18 +2,18 @@ package hot
 
 import "likectl/pkg/store"
 
-// packed is a store.Key without padding, which a map hashes in half the time.
+// packed is a store.Key without struct padding. A map hashes it twice as fast as a store.Key.
 type packed struct{ item, kind uint64 }
 
 func pack(k store.Key) packed {
 	return packed{uint64(k.Item.ID), uint64(k.Counter)<<32 | uint64(uint16(k.Item.Type))}
 }
 
-// slot is one counter of a sketch. The field over bounds its overestimate.
+// slot is one entry of a sketch. The key's true number of writes is between count-over and count.
 type slot struct {
 	key         store.Key
 	count, over int64
-	at          int // where its node is in the heap
+	at          int // index of this slot's node in the heap
 }
 
 // node is a heap entry. It holds the count, to keep comparisons cheap.
@@ -22,9 +22,9 @@ type node struct {
 	slot  int
 }
 
-// sketch is Space-Saving over weighted keys.
+// sketch implements the Space-Saving algorithm, in the variant where one update can add more than 1 to a count.
 type sketch struct {
-	slots []slot // up to its capacity
+	slots []slot // never grows beyond its initial capacity
 	index map[packed]int
 	heap  []node // min-heap by count
 }
@@ -41,7 +41,7 @@ func (s *sketch) reset() {
 	clear(s.index)
 }
 
-// least returns an upper bound on the writes of an untracked key.
+// least returns the highest number of writes that a key can have had without being in the sketch.
 func (s *sketch) least() int64 {
 	if len(s.slots) < cap(s.slots) {
 		return 0
@@ -49,7 +49,8 @@ func (s *sketch) least() int64 {
 	return s.heap[0].count
 }
 
-// add counts n writes of a key. An untracked key replaces the smallest counter and inherits its count.
+// add adds n writes to a key's count. If the key is new and the sketch is full, the
+// key replaces the entry with the smallest count and inherits that count.
 func (s *sketch) add(key store.Key, n int64) {
 	p := pack(key)
 	i, ok := s.index[p]
@@ -59,7 +60,7 @@ func (s *sketch) add(key store.Key, n int64) {
 	case len(s.slots) < cap(s.slots):
 		i = len(s.slots)
 		s.slots = append(s.slots, slot{key: key, count: n, at: i})
-		s.heap = append(s.heap, node{slot: i}) // sifted up, then down
+		s.heap = append(s.heap, node{slot: i}) // rises with count 0, then sinks once its count is set below
 		s.index[p] = i
 		s.up(i)
 	default:
