@@ -16,8 +16,9 @@ const (
 	maxPause = 2 * time.Second
 )
 
-// applyAll applies a batch and retries failed or uncertain replays, which are idempotent. Cancellation stops the
-// retries but lets the current call finish, so that its outcome is known.
+// applyAll applies a batch. It retries mutations that failed or have an unknown outcome, which is safe because
+// replays are idempotent. Cancellation stops the retries but lets the current call finish, so that its outcome is
+// known.
 func (i *Import) applyAll(ctx context.Context, b *batch) error {
 	if err := i.resolve(ctx, b); err != nil {
 		return err
@@ -92,7 +93,7 @@ func (i *Import) applyOnce(ctx context.Context, replays []likes.Mutation) ([]lik
 	return rest, err
 }
 
-// name formats an edge with the ids that the input uses.
+// name describes an edge for an error message.
 func (i *Import) name(e likes.Edge) string {
 	return fmt.Sprintf("%v of %s:%d by user %d", e.Counter, i.reader.types.Name(e.Item.Type), e.Item.ID, e.User)
 }

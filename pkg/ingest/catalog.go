@@ -14,7 +14,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// catalogRow is an item, a block or a follow. Until it is written, its text ids are handles.
+// catalogRow is an item, a block or a follow. Until the row is written, Row holds temporary numbers (handles) in
+// place of text ids.
 type catalogRow struct {
 	bulk.Row
 	item, user, target string // the text ids
@@ -53,7 +54,8 @@ func (r *Reader) lacks(f field) bool {
 	return len(r.fields[f]) == 0 || !f.isText(r.config.Text) && isNull(r.fields[f])
 }
 
-// optionalID returns an integer id, or a text id and its handle, or 0 if the record has none.
+// optionalID parses the id in field f, and returns 0 if there is none. For a text id, it returns a temporary
+// number (the handle) and the text.
 func optionalID[T ~int64](r *Reader, f field) (T, string, error) {
 	if r.lacks(f) {
 		return 0, "", nil
@@ -82,7 +84,7 @@ func (r *Reader) removes() (bool, error) {
 	return n == 2, err
 }
 
-// choice returns the position, from 1, of a field's value among the words; 0 if it has no value.
+// choice returns the 1-based index of the field's value in words. It returns 0 if the field has no value.
 func (r *Reader) choice(f field, words ...string) (uint8, error) {
 	value := r.fields[f]
 	for i, word := range words {
@@ -97,12 +99,12 @@ func (r *Reader) choice(f field, words ...string) (uint8, error) {
 		f, clip(value), strings.Join(words, " or "), words[len(words)-1])
 }
 
-// catalogBatch is the batch that is being filled. Its rows have no clocks, so the reading
-// goroutine writes the batches in the order of the input.
+// catalogBatch collects items, blocks or follows for the next write. These rows have no clocks, so they must be
+// written in input order. The goroutine that reads the input therefore writes the batches itself.
 type catalogBatch struct {
 	writer bulk.Writer
 	rows   []catalogRow
-	line   int64 // of the first row
+	line   int64 // line number of the first row
 }
 
 // SetCatalogWith sets the writer for rows of [ReaderConfig.Table]. Call it before Run.
@@ -134,7 +136,7 @@ func (i *Import) flushCatalog(ctx context.Context) error {
 	i.done.Add(int64(len(rows)))
 	i.sum.Changed += int64(result.Changed)
 	i.sum.Erased += int64(len(result.Erased))
-	if i.reader.config.Table != bulk.Items { // an item is stored without its erased owner
+	if i.reader.config.Table != bulk.Items { // an item is still stored if its owner is erased, only without the owner
 		i.sum.Superseded = i.sum.Erased
 	}
 	i.sum.Unchanged = i.Done() - i.sum.Changed - i.sum.Superseded

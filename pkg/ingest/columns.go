@@ -18,15 +18,15 @@ import (
 	"likectl/pkg/store/bulk"
 )
 
-// Columns says which column of a table holds which field. The zero value finds
-// every field under its own name.
+// Columns says which column of a table holds which field. With the zero value, each field is read from the column
+// of the same name.
 type Columns struct {
 	source [numFields]string
 	given  [numFields]bool
 }
 
-// ParseColumns reads pairs such as "user_id=UserId,item_id=3". A column is named
-// or given by its position from 1; "action=" says that no column holds the field.
+// ParseColumns parses pairs such as "user_id=UserId,item_id=3". A column is given by its name or its 1-based
+// position. An empty column, as in "action=", means that no column holds the field.
 func ParseColumns(text string) (Columns, error) {
 	var c Columns
 	if text == "" {
@@ -51,7 +51,7 @@ func ParseColumns(text string) (Columns, error) {
 	return c, nil
 }
 
-// fold makes "User ID", "userId" and "user_id" the same name.
+// fold normalizes a column name, so that "User ID", "userId" and "user_id" compare equal.
 func fold(name string) string {
 	return strings.Map(func(r rune) rune {
 		if r == '_' || r == '-' || unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) {
@@ -69,13 +69,13 @@ func columnName(cell []byte) string {
 	return strings.TrimSpace(string(cell))
 }
 
-// maxNamed bounds how many column names a message lists.
+// maxNamed is the maximum number of column names in a message.
 const maxNamed = 30
 
 // schema matches the columns of one table with the fields that a reader wants.
 type schema struct {
 	Columns
-	// usersOnly is set for a list of users. Otherwise table gives the kind of rows.
+	// usersOnly is set if the input is a list of users. Otherwise the table field says which kind of rows it has.
 	usersOnly bool
 	table     bulk.Table
 	rules     Rules
@@ -87,8 +87,8 @@ type schema struct {
 	mangled Mangled
 }
 
-// fieldOf returns the field of the column with that name and position (0 if
-// columns have no order).
+// fieldOf returns the field that a column maps to, or noField. The position is 1-based, or 0 if the columns have
+// no order, as in JSON.
 func (s *schema) fieldOf(name string, position int) field {
 	name = fold(name)
 	isColumn := func(source string) bool {
@@ -111,7 +111,7 @@ func (s *schema) fieldOf(name string, position int) field {
 	return found
 }
 
-// checkOptions refuses options that name a field of another kind of input.
+// checkOptions returns an error if --columns or --map names a field that this kind of input does not have.
 func (s *schema) checkOptions() error {
 	all := tableFields[s.table].all
 	for f := range firstFilter {
@@ -152,7 +152,7 @@ func (s *schema) match(names []string) ([]field, error) {
 	return fields, err
 }
 
-// use is like match, but also adopts the columns for reading.
+// use is like match, but also records the names of the ignored columns.
 func (s *schema) use(names []string) ([]field, error) {
 	fields, err := s.match(names)
 	for i, f := range fields {
@@ -180,7 +180,7 @@ func (s *schema) checkGiven(have [numFields]bool, names []string) error {
 	return nil
 }
 
-// required returns the id fields that a table with these columns needs.
+// required returns the id fields that the table must have. They depend on which other fields are present.
 func (s *schema) required(have [numFields]bool) []field {
 	switch {
 	case s.usersOnly:

@@ -11,35 +11,35 @@ import (
 	"likectl/pkg/ids"
 )
 
-// delimited reads CSV and its relatives. It does not use encoding/csv, which has no
-// bound on a record's size, knows neither CR as a line end nor separators of
-// several characters, and loses the lines that follow a stray quote.
+// delimited reads CSV and similar formats. It does not use encoding/csv, because that package does not limit the
+// size of a record, and loses the lines after a stray quote. It also supports neither CR as a line ending nor
+// separators of several characters.
 type delimited struct {
 	lines     *lines
 	separator string
 	fields    []field
 	// header is the header line, nil if there is none.
 	header []byte
-	// names are the folded names of the header.
+	// names are the column names in the header, normalized by fold.
 	names []string
-	// least is the number of columns, not counting trailing unnamed ones.
+	// least is the minimum number of cells in a row. Unnamed columns at the end may be omitted.
 	least int
 	// above is the number of lines above the header that were skipped.
 	above int
-	// list is set for a list of users to erase, which is checked more strictly.
+	// list is set if the input is a list of users to erase. Such an input is checked more strictly.
 	list bool
-	// loose is true if rows may have any number of columns; see doubts.
+	// loose is true if rows may have any number of columns; see [doubts].
 	loose bool
 	text  ids.Text
-	cells [][]byte // of the last row
-	row   []byte   // the first line of the last row
-	line  int64    // where the last row began
+	cells [][]byte // cells of the current row
+	row   []byte   // text of the current row, or nil if it spans several lines
+	line  int64    // number of the line on which the current row begins
 }
 
 var errOpenQuote = errors.New(`a quoted value is not closed: extraneous or missing " in quoted-field`)
 
-// decoration matches the rules, footers and code fences around a table that was
-// copied from psql, mysql or Markdown.
+// decoration matches the horizontal lines, footers and code fences around a table that was copied from psql, mysql
+// or Markdown.
 var decoration = regexp.MustCompile("^\\s*(```\\w*|[-+|=: ]*[-=]{3}[-+|=: ]*|\\(\\d+ rows?\\))\\s*$")
 
 func isDecoration(line []byte) bool {
@@ -59,7 +59,7 @@ func (d *delimited) next(r *record) error {
 			return d.at(err)
 		case err != nil:
 			return err
-		case bytes.Equal(line, d.header), isDecoration(line): // joined files repeat the header
+		case bytes.Equal(line, d.header), isDecoration(line): // concatenated files repeat the header
 			continue
 		case isComment(line):
 			// A row may begin with # too: a hashtag, or a spreadsheet's #N/A.
@@ -68,7 +68,7 @@ func (d *delimited) next(r *record) error {
 			}
 		}
 		if d.row = line; d.split(line) == unclosed {
-			d.row = nil // further reads overwrite its buffer
+			d.row = nil // readOn overwrites the buffer that holds the line
 			if err := d.readOn(line); err != nil {
 				return err
 			}
@@ -104,8 +104,8 @@ func (d *delimited) errWidth() error {
 	return fmt.Errorf("it has %d columns, %s has %d", len(d.cells), other, len(d.fields))
 }
 
-// readOn completes a row that has a line end inside quotes. If the quote does not
-// close properly, only the first line is bad and the others are read again.
+// readOn reads the remaining lines of a row that has a line break inside quotes. If the quote is not closed
+// properly, it reports only the first line as bad, and puts the other lines back to be read again.
 func (d *delimited) readOn(first []byte) error {
 	row := slices.Clone(first)
 	var ahead [][]byte

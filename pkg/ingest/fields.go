@@ -28,7 +28,7 @@ const (
 	blockedID
 	followerID
 	followeeID
-	// Fields from firstFilter on hold columns that only --where reads.
+	// firstFilter and the fields after it hold the columns that are used only in --where conditions.
 	firstFilter
 
 	numFields       = firstFilter + maxConditions
@@ -47,7 +47,7 @@ func (f field) String() string {
 	return fieldNames[f]
 }
 
-// tableFields has the fields of each kind of input; "" is likes.
+// tableFields lists the fields of each kind of input. The key "" stands for a table of likes.
 var tableFields = map[bulk.Table]struct{ all, required []field }{
 	"":           {[]field{userID, itemType, itemID, action, likedAt, counter, count}, []field{userID, itemID}},
 	bulk.Items:   {[]field{itemType, itemID, ownerID, itemVisibility, itemState, itemCounts}, []field{itemID}},
@@ -66,7 +66,7 @@ func ParseTable(name string) (bulk.Table, error) {
 	return bulk.Table(name), nil
 }
 
-// fieldNamed returns the field with a name, or noField.
+// fieldNamed returns the field with the given name, or noField.
 func fieldNamed(name string) field {
 	name = fold(name)
 	return field(slices.IndexFunc(fieldNames[:], func(known string) bool { return fold(known) == name }))
@@ -82,7 +82,7 @@ func listFields(fields []field) string {
 
 func (f field) isID() bool { return f == userID || f == itemID || f >= ownerID && f <= followeeID }
 
-// kind returns the kind of an id field.
+// kind returns whether an id field identifies items or users.
 func (f field) kind() ids.Kind {
 	if f == itemID {
 		return ids.Items

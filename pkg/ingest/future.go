@@ -6,13 +6,16 @@ import (
 	"likectl/pkg/likes"
 )
 
-// futureSpan is the period just before the import's start into which future-dated rows are mapped.
+// futureSpan is the length of the period just before the import's start. Rows that are dated in the future get
+// clocks in this period.
 const futureSpan = time.Second
 
-// clockBefore returns a row's clock, which never exceeds the import's start. A future clock would override live writes
-// that are accepted without a read, as in an outage or in another region.
+// clockBefore converts a row's time to a clock that is not later than the import's start. A clock in the future
+// would override those live writes that are accepted without reading the stored clock, as happens during an outage
+// or in another region.
 //
-// Future-dated rows keep their order: to the second for the first days, and to the day after that.
+// Rows that are dated in the future keep their order. The resolution is one second for the first ten days, and one
+// day after that.
 func clockBefore(start, at time.Time) likes.Clock {
 	if !at.After(start) {
 		return clockOf(at)

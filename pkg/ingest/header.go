@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// maxAbove is the number of title lines that may stand above the header.
+// maxAbove is the maximum number of title lines above the header.
 const maxAbove = 30
 
 var errNoHeader = errors.New("it is no header: the first line has to name the columns, as in user_id,item_type,item_id,liked_at; " +
@@ -25,8 +25,8 @@ func (l Layout) separators() []string {
 	return []string{",", "\t", ";", "|", "::", " "}
 }
 
-// openDelimited finds the separator and the header: the first line that names the
-// required columns, if no row of data comes before it.
+// openDelimited detects the separator and the header of CSV-like text. The header is the first line that names the
+// required columns. It must come before any row of data.
 func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 	d := &delimited{lines: in, list: s.usersOnly, text: s.text}
 	var best *LineError // why the best candidate for a header was rejected
@@ -78,7 +78,7 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 				best, bestScore = d.at(err), score
 			}
 		}
-		if s.usersOnly && s.text.Users { // any line may be an id, so none is a title
+		if s.usersOnly && s.text.Users { // any line could be a text id, so do not skip it as a title
 			if best != nil && (s.given[userID] || headerLine.Match(line)) {
 				return nil, best
 			}
@@ -99,7 +99,7 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 	}
 }
 
-// useColumn prepares for a list of text ids without a header. A row with several columns is bad.
+// useColumn sets d up to read a list of text ids that has no header. Every row must then have exactly one column.
 func (d *delimited) useColumn(first []byte, l Layout) {
 	d.lines.unread(slices.Clone(first))
 	d.separator, d.fields, d.least = l.separators()[0], []field{userID}, 1
@@ -114,8 +114,8 @@ func countOf(fields []field, f field) (n int) {
 	return n
 }
 
-// isData reports whether a line must be data rather than a title or header. That holds if it has two ids or, in a list
-// of users, if it starts with a number or has only numbers.
+// isData reports whether a line must be data rather than a title or header. A line is data if two of its cells are
+// numbers. In a list of users, a number in the first cell is enough.
 func isData(line []byte, l Layout, s *schema) bool {
 	if isComment(line) {
 		return false
@@ -159,7 +159,7 @@ func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema
 	for _, name := range names {
 		d.names = append(d.names, fold(name))
 	}
-	if i := slices.IndexFunc(d.fields, field.isID); i >= 0 && isNumber([]byte(names[i])) { // it was chosen by position
+	if i := slices.IndexFunc(d.fields, field.isID); i >= 0 && isNumber([]byte(names[i])) { // a data row that matched by position
 		return d.at(errNoHeader)
 	}
 	for d.least = len(names); names[d.least-1] == "" && d.fields[d.least-1] == noField; {
@@ -170,8 +170,8 @@ func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema
 	return err
 }
 
-// isHeader reports whether the last row is another header, as in concatenated files, and whether it equals the first
-// header.
+// isHeader reports whether the row just read is another header, as in concatenated files. It also reports whether
+// that header equals the first one.
 func (d *delimited) isHeader() (header, same bool) {
 	for i, name := range d.names {
 		if d.fields[i].isID() && !d.hasCell(name) {
@@ -188,8 +188,8 @@ func (d *delimited) isHeader() (header, same bool) {
 	return header, header && slices.EqualFunc(d.cells, d.names, func(cell []byte, name string) bool { return fold(columnName(cell)) == name })
 }
 
-// hasCell reports whether the last row contains the given column name. It runs for every row, so it checks the last
-// letter before normalizing a cell.
+// hasCell reports whether the row just read contains the given column name. It runs for every row, so it compares
+// the last letters first, which is cheaper than normalizing the cell.
 func (d *delimited) hasCell(name string) bool {
 	const lowerCase = 0x20
 	return name != "" && slices.ContainsFunc(d.cells, func(cell []byte) bool {
@@ -198,7 +198,7 @@ func (d *delimited) hasCell(name string) bool {
 	})
 }
 
-// usePositions prepares for a table without a header, of which line is the first row.
+// usePositions sets d up to read a table without a header. The given line is the table's first row.
 func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 	d.lines.unread(slices.Clone(line))
 	assumed := s.Columns == Columns{}

@@ -21,7 +21,8 @@ type ApplyFunc func(context.Context, []likes.Mutation) []likes.Result
 type Config struct {
 	// Batch is the number of replays in a call, 1 to likes.MaxApply.
 	Batch int
-	// Lanes is the number of calls in flight, 1 to 64. Without sorting, all lines of an item take the same lane.
+	// Lanes is the number of concurrent calls, 1 to 64. Each lane is a queue of batches. Unless sorting is on, all
+	// lines of an item go to the same lane.
 	Lanes int
 	// Run is the number of lines to sort before applying them, up to MaxRun. 0 disables sorting. Lines with text ids
 	// are never sorted, because their keys are not known yet.
@@ -34,7 +35,8 @@ type Config struct {
 	RetryFor time.Duration
 }
 
-// DefaultConfig uses full batches with four in flight, so that the server always has the next one ready.
+// DefaultConfig returns a configuration with the largest batch size and four concurrent calls, so that the server
+// never waits for the next batch.
 func DefaultConfig() Config {
 	return Config{Batch: likes.MaxApply, Lanes: 4, CallTimeout: time.Minute, RetryFor: 2 * time.Minute}
 }
@@ -64,11 +66,11 @@ type Summary struct {
 	Changed, Unchanged, Superseded, Accepted int64
 	// Erased is the number of items, blocks or follows that name an erased user.
 	Erased int64
-	// Skipped is the number of bad lines, and Bad the first MaxBad of them.
+	// Skipped is the number of bad lines. Bad holds the errors of the first MaxBad of them.
 	Skipped int64
 	Bad     []*LineError
-	// Through is the line up to which everything has been applied. It trails the last line read only after a failure
-	// or an interrupt.
+	// Through is the line up to which everything has been applied. It is the last line read, unless the import
+	// failed or was interrupted.
 	Through int64
 	// Uncertain is set if some failed lines may have been applied.
 	Uncertain bool
@@ -77,10 +79,10 @@ type Summary struct {
 // Applied is the number of lines that were applied.
 func (s Summary) Applied() int64 { return s.Changed + s.Unchanged + s.Superseded + s.Accepted }
 
-// MaxBad is the number of skipped lines that a Summary keeps.
+// MaxBad is the maximum number of errors in [Summary.Bad].
 const MaxBad = 20
 
-// Import applies the rows of a Reader. It runs once.
+// Import applies the rows of a Reader. It cannot be reused after Run.
 type Import struct {
 	reader            *Reader
 	apply             ApplyFunc
@@ -98,12 +100,12 @@ type Import struct {
 	mu     sync.Mutex // guards the fields below
 	sum    Summary
 	failed error
-	lost   int64 // first line of any unapplied batch, or 0
+	lost   int64 // lowest line number of the batches that failed, or 0
 }
 
 // lane is a queue of batches that are applied one after the other.
 type lane struct {
-	next  *batch // being filled
+	next  *batch // the batch that is being filled
 	queue chan *batch
 	free  chan *batch
 }
@@ -111,11 +113,11 @@ type lane struct {
 type batch struct {
 	replays []likes.Mutation
 	names   []ids.Name
-	line    int64 // of the first replay, or of its run
+	line    int64 // line number of the first replay; after sorting, the first line of the whole run
 }
 
-// NewImport returns an import that is ready to run, or ErrInvalid. Without an
-// apply function it only reads: a dry run.
+// NewImport returns an import that is ready to run, or ErrInvalid for a bad configuration. If apply is nil, the
+// import is a dry run that only reads the input.
 func NewImport(r *Reader, apply ApplyFunc, c Config) (*Import, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
@@ -130,7 +132,7 @@ func (i *Import) Lines() int64 { return i.lines.Load() }
 // called while the import runs.
 func (i *Import) Done() int64 { return i.done.Load() }
 
-// UndatedSuperseded returns how many of the superseded lines have no time.
+// UndatedSuperseded returns the number of lines that had no time and lost to a newer stored write.
 func (i *Import) UndatedSuperseded() int64 { return i.undatedSuperseded.Load() }
 
 // Stalled returns the reason why the import is retrying, or "". It may be called during Run.
@@ -153,7 +155,7 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 	var workers sync.WaitGroup
 	for n := range i.lanes {
 		l := &i.lanes[n]
-		// Room for one waiting batch keeps a lane busy while the next fills.
+		// The queue holds one batch, so that the worker stays busy while the next batch is being filled.
 		l.queue, l.free = make(chan *batch, 1), make(chan *batch, 3)
 		workers.Go(func() { i.work(stop, cancel, l) })
 	}
@@ -191,7 +193,7 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 	}
 }
 
-// read fills the lanes until the end, an error, or the context's end.
+// read distributes the rows to the lanes until the input ends, an error occurs or ctx is done.
 func (i *Import) read(ctx context.Context) error {
 	for ctx.Err() == nil {
 		m, err := i.reader.Next()

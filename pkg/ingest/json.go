@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// jsonTable reads JSON Lines, where a broken line can be skipped, or a stream of
-// values that may span lines: an array, or indented objects.
+// jsonTable reads rows from JSON. JSON Lines are read line by line, so a broken line can be skipped. Arrays and
+// indented objects are read as a stream, because their values may span lines.
 type jsonTable struct {
 	objects
 	lines *lines
@@ -61,7 +61,7 @@ func (t *jsonTable) next(r *record) error {
 	if t.list != "" {
 		return t.at(t.errList())
 	}
-	// A row that --where leaves out may be of another shape.
+	// A row that --where filters out does not need the required fields.
 	if err := t.schema.checkRequired(t.seen, t.names); err != nil && t.schema.rules.keep(r) {
 		return t.at(t.explainMissing(err))
 	}
@@ -94,7 +94,8 @@ func (t *jsonTable) nextText() ([]byte, error) {
 	}
 }
 
-// nextValue decodes the next row. Arrays may follow each other, as pages of an API do.
+// nextValue decodes the next row. The input may have several arrays, such as the concatenated pages of an API
+// response.
 func (t *jsonTable) nextValue() error {
 	for t.array && (!t.opened || !t.stream.More()) {
 		token, err := t.stream.Token()

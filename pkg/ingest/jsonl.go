@@ -9,7 +9,7 @@ import (
 	"strconv"
 )
 
-// maxKeys limits the cache of member names, since a file may have any number of them.
+// maxKeys is the maximum size of the cache of JSON member names. A file may have any number of different names.
 const maxKeys = 1000
 
 // objects turns JSON objects into records. A member of an inner object is the
@@ -17,9 +17,9 @@ const maxKeys = 1000
 type objects struct {
 	schema *schema
 	keys   map[string]field
-	names  []string // the first maxNamed+1 keys, for messages
-	// list is a field whose value in the last object was an array. ignoredList names an unused member that held an
-	// array.
+	names  []string // the first maxNamed+1 member names, for error messages
+	// list and ignoredList are the names of members that held an array in the last object. The member in list maps
+	// to a field, and the one in ignoredList does not.
 	list, ignoredList string
 }
 
@@ -226,7 +226,8 @@ func (o *objects) member(d *json.Decoder, name string, t json.Token, r *record) 
 	return nil
 }
 
-// scalar returns a value as text. It never returns nil, so a null differs from a missing member.
+// scalar returns a JSON scalar as text, or false for an array or object. A null becomes an empty, non-nil slice,
+// so that it differs from a missing member.
 func scalar(t json.Token) ([]byte, bool) {
 	switch v := t.(type) {
 	case nil:

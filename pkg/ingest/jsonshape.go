@@ -15,8 +15,8 @@ const (
 	arrayOfObjects
 )
 
-// detectJSON peeks at the first two bytes that are neither spaces nor comments. It reads no further, to avoid
-// blocking on a pipe.
+// detectJSON returns the shape of the input, judged by its first two bytes outside spaces and comments. It peeks
+// no further, to avoid blocking on a pipe.
 func detectJSON(buf *bufio.Reader) jsonShape {
 	var comments commentFilter
 	var marks [2]byte
@@ -27,7 +27,7 @@ func detectJSON(buf *bufio.Reader) jsonShape {
 			break
 		}
 		switch c := head[n-1]; {
-		case n == 2 && head[0] == '/' && c != '/' && c != '*': // a path, in a table without a header
+		case n == 2 && head[0] == '/' && c != '/' && c != '*': // not a comment, but a path in a table without a header
 			return notJSON
 		case comments.hides(c):
 			commented = true
@@ -40,8 +40,8 @@ func detectJSON(buf *bufio.Reader) jsonShape {
 	}
 	switch start := string(marks[:]); {
 	case commented && start != `[{` && (start != `{"` || !indented):
-		return notJSON // the comment may be a CSV header; openDelimited also finds JSON Lines
-	case marks[0] == '[' && strings.IndexByte(`{[]"123456789`, marks[1]) >= 0: // not a title in brackets
+		return notJSON // the comment may be a CSV header; if JSON Lines follow, openDelimited detects them
+	case marks[0] == '[' && strings.IndexByte(`{[]"123456789`, marks[1]) >= 0: // excludes a title such as "[Likes]"
 		return arrayOfObjects
 	case marks[0] == '{' && indented:
 		return indentedObjects
@@ -58,7 +58,7 @@ type commentFilter struct {
 	first byte // the current line's first non-space byte, or 0
 }
 
-// hides takes the next byte of the input, and reports whether it belongs to such a line.
+// hides takes the next byte of the input, and reports whether it is part of a comment or code fence.
 func (f *commentFilter) hides(c byte) bool {
 	if c == '\n' || c == '\r' {
 		f.first = 0

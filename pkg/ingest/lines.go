@@ -33,7 +33,8 @@ func startsWith(buf *bufio.Reader, magic string) bool {
 	return string(head) == magic
 }
 
-// decompress recognises compression by the first bytes, since a pipe has no name.
+// decompress wraps buf in a decompressor if the input is compressed. It checks the first bytes, because a pipe has
+// no file extension.
 func decompress(buf *bufio.Reader) (*bufio.Reader, error) {
 	var plain io.Reader
 	var err error
@@ -74,8 +75,8 @@ func checkNotArchive(buf *bufio.Reader) error {
 	}
 }
 
-// decode converts UTF-16 and UTF-32 to UTF-8. Other encodings pass unchanged:
-// they all share ASCII, and a text id that is not UTF-8 is refused.
+// decode converts UTF-16 and UTF-32 to UTF-8. Other encodings pass unchanged. That is safe because they agree with
+// UTF-8 on ASCII, and a text id that is not valid UTF-8 is rejected later.
 func decode(buf *bufio.Reader) *bufio.Reader {
 	var enc encoding.Encoding
 	switch head, _ := buf.Peek(4); {
@@ -91,7 +92,7 @@ func decode(buf *bufio.Reader) *bufio.Reader {
 		return bufio.NewReaderSize(enc.NewDecoder().Reader(buf), MaxLine)
 	}
 	if startsWith(buf, utf8BOM) {
-		_, _ = buf.Discard(len(utf8BOM)) // they are buffered
+		_, _ = buf.Discard(len(utf8BOM)) // discarding buffered bytes cannot fail
 	}
 	return buf
 }
@@ -101,9 +102,9 @@ func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\
 // lines splits text into numbered lines that end in LF, CRLF or CR.
 type lines struct {
 	buf     *bufio.Reader
-	n       int64 // number of the line that was returned last, from 1
+	n       int64 // 1-based number of the line that was returned last
 	afterCR bool
-	inLong  bool     // the rest of a line that is too long has not been read yet
+	inLong  bool     // true while the rest of an oversized line is still unread
 	back    [][]byte // lines that were read ahead
 }
 
@@ -128,8 +129,8 @@ func (l *lines) unread(ahead ...[]byte) {
 	l.back = append(ahead, l.back...)
 }
 
-// raw returns the next line without its end; it is valid until the next call.
-// After ErrLineTooLong the next call skips the rest of that line.
+// raw returns the next line without its line ending. The slice is valid until the next call. After ErrLineTooLong,
+// the next call skips the rest of the oversized line.
 func (l *lines) raw() (line []byte, err error) {
 	if len(l.back) > 0 {
 		line, l.back = l.back[0], l.back[1:]
@@ -180,7 +181,8 @@ func (l *lines) scan() ([]byte, error) {
 	}
 }
 
-// sticky repeats a stream's first error, so that looking ahead cannot swallow it.
+// sticky is a reader that keeps returning its first error. Otherwise a Peek could consume the error, and the next
+// read would miss it.
 type sticky struct {
 	r   io.Reader
 	err error

@@ -52,7 +52,7 @@ func unwrap(d *json.Decoder, f field, path string) ([]byte, error) {
 
 var jqName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 
-// jqPath spells a column such as "data.liked-by" for jq.
+// jqPath converts a column name such as "data.liked-by" to a path in jq's syntax.
 func jqPath(column string) string {
 	names := strings.Split(column, ".")
 	for i, name := range names {
@@ -72,12 +72,13 @@ func (t *jsonTable) errList() error {
 	return fmt.Errorf("%s %s; make one row of each entry with jq -c '%s'", t.list, problem, filter)
 }
 
-// explainMissing improves the error of an object that lacks required fields, if the rows seem to be inside it.
+// explainMissing adds advice to an error about missing fields, if the rows seem to be nested inside the current
+// object.
 func (t *jsonTable) explainMissing(err error) error {
 	if t.seen[userID] || t.seen[itemID] {
 		return err
 	}
-	first := map[field]string{} // the first inner object that has each id
+	first := map[field]string{} // for each id field, the key of the first inner object that has it
 	for _, name := range t.names {
 		path := strings.Split(name, ".")
 		if f := t.schema.fieldOf(path[len(path)-1], 0); len(path) > 1 && f.isID() {

@@ -32,8 +32,8 @@ type parquetRows struct {
 	cells   [][]byte
 }
 
-// openParquet opens src if it has random access, and otherwise a temporary copy
-// of the stream: the index of a Parquet file is at its end.
+// openParquet opens a Parquet file. That needs random access, because the index is at the end of the file. If src
+// has no random access, openParquet first copies the stream to a temporary file.
 func openParquet(src, stream io.Reader) (rows Rows, err error) {
 	defer recoverParquet(&err)
 	at, ok := src.(sizedReaderAt)
@@ -62,7 +62,7 @@ func spill(stream io.Reader) (sizedReaderAt, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = os.Remove(f.Name()) // where an open file cannot be removed, it stays in the temporary folder
+	_ = os.Remove(f.Name()) // some systems cannot remove an open file; it then stays in the temporary folder
 	size, err := io.Copy(f, stream)
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -70,7 +70,7 @@ func spill(stream io.Reader) (sizedReaderAt, error) {
 	return io.NewSectionReader(f, 0, size), nil
 }
 
-// recoverParquet turns the library's panics over damaged files into errors.
+// recoverParquet turns a panic into an error. The Parquet library panics on damaged files.
 func recoverParquet(err *error) {
 	if cause := recover(); cause != nil {
 		*err = fmt.Errorf("the Parquet file is damaged: %v", cause)
@@ -137,7 +137,8 @@ func appendValue(b []byte, v parquet.Value, logical *format.LogicalType) []byte 
 	}
 }
 
-// appendFloat formats a float. One that may have lost precision gets an exponent, so that parsing rejects it.
+// appendFloat formats a float. If f >= exact, it may have lost digits. It is then written with an exponent, so
+// that parseID rejects it.
 func appendFloat(b []byte, f, exact float64) []byte {
 	if f >= exact {
 		return strconv.AppendFloat(b, f, 'e', -1, 64)

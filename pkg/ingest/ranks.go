@@ -9,8 +9,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// The Bloom filter has 2^29 bits (64 MiB, paged in as it fills). For files over 2.5 GB it grows, up to 1 GiB for about
-// a billion lines. Smaller files and pipes use the same size, so that they get the same ranks.
+// Sizes of the Bloom filter in [ranks]. The minimum is 64 MiB, which is paged in as it fills. Files over 2.5 GB
+// get a larger filter, up to 1 GiB for about a billion lines. Pipes and all smaller files use the minimum, so that
+// the same input gets the same ranks from a pipe as from a file.
 const (
 	minFilterBits = 1 << 29
 	maxFilterBits = 1 << 33
@@ -34,9 +35,10 @@ var errTooManyTies = errors.New("the edge has over 4,095 likes that follow unlik
 // ranks breaks ties between lines with the same edge and clock, by storing a rank in the clock's low bits. The last
 // line then wins, in whatever order the lines are applied.
 //
-// The first line gets rank 0. A later line gets the highest rank r so far, or r+1 if it is a like and an unlike has
-// rank r, since unlikes win ties. Assigned ranks are kept in a Bloom filter, so memory is fixed. A false positive only
-// raises a rank, which preserves the order. The result is deterministic.
+// The first line gets rank 0. A later line gets r, the highest rank so far. The exception is a like when an unlike
+// already has rank r: the like gets r+1, because unlikes win ties. Assigned ranks are kept in a Bloom filter, so
+// memory use is fixed. A false positive only raises a rank, which preserves the order. The result is
+// deterministic.
 type ranks struct {
 	filter *bloom.BloomFilter
 	key    [29]byte
@@ -52,7 +54,7 @@ const (
 	unliked = 1 // an unlike has this rank
 )
 
-// rank gives the mutation's clock its rank.
+// rank assigns a rank to m, and stores it in the low bits of m.Fixed.
 func (k *ranks) rank(m *likes.Mutation) error {
 	k.setEdge(m)
 	rank := m.Fixed
@@ -75,8 +77,9 @@ func (k *ranks) rank(m *likes.Mutation) error {
 	return nil
 }
 
-// undated assigns a clock to a row without a time. All likes share one clock and all unlikes a greater one, so that
-// line numbers do not affect other files. Line numbers are used only for an edge that is liked again after an unlike.
+// undated assigns a clock to a row without a time. All such likes share one clock, and all such unlikes share a
+// greater one. A row's position in its file thus does not decide conflicts with other files. The line number
+// becomes part of the clock only if the file likes an edge again after an unlike.
 func (k *ranks) undated(m *likes.Mutation, line int64) {
 	k.setEdge(m)
 	byLine := undatedUnlike + likes.Clock(line)

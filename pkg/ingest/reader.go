@@ -19,7 +19,8 @@ type ReaderConfig struct {
 	Format Format
 	// Types are the item types that rows may name.
 	Types likes.ItemTypes
-	// Size is the file's size in bytes, or 0 if unknown. It determines the size of the tie-breaking filter.
+	// Size is the file's size in bytes, or 0 if unknown. It sizes the Bloom filter that orders rows with equal
+	// times.
 	Size   int64
 	Layout Layout
 	// ItemType, Counter and DefaultTime are defaults for rows without those values.
@@ -29,31 +30,33 @@ type ReaderConfig struct {
 	// Zone applies to times without a UTC offset. The default is UTC.
 	Zone       *time.Location
 	TimeFormat TimeFormat
-	// Totals accepts starting totals of views and shares; see [Reader.Total].
+	// Totals allows rows that give an item's initial number of views or shares; see [Reader.Total].
 	Totals bool
 	// Text says which ids are text; see [Import.SetKeysWith].
 	Text ids.Text
 	// Table is set if the rows are items, blocks or follows. Only an [Import] can use such rows.
 	Table bulk.Table
-	// Rules may be nil.
+	// Rules filters the rows and translates their values. It may be nil.
 	Rules *Rules
 }
 
-// Findings holds notes for the user about the rows read.
+// Findings holds observations about the input that are worth reporting to the user.
 type Findings struct {
-	// Ignored are the columns that hold no field.
+	// Ignored lists the columns that do not map to any field.
 	Ignored []string
 	// AboveHeader is the number of lines above the header that were skipped.
 	AboveHeader int
-	// Undated, Zoneless and Future count the rows with no time, no UTC offset, and a future time.
+	// Undated is the number of rows without a time. Zoneless is the number whose time has no UTC offset, and
+	// Future is the number whose time is in the future.
 	Undated, Zoneless, Future int64
 	// Latest is the greatest time that is not in the future.
 	Latest time.Time
-	// Filtered is the number of rows that the conditions of the [Rules] left out.
+	// Filtered is the number of rows that did not meet the conditions in [Rules].
 	Filtered int64
 }
 
-// Reader reads a stream of replays. It is not safe for concurrent use.
+// Reader turns the rows of an input into replays: mutations that keep their original time. It is not safe for
+// concurrent use.
 type Reader struct {
 	table     table
 	schema    *schema
@@ -62,7 +65,7 @@ type Reader struct {
 	typeNames []string
 	times     *times
 	start     time.Time
-	ranks     *ranks // nil while surveying
+	ranks     *ranks // nil during Survey, and if config.Table is set
 	fields    record
 	texts     [2]string  // the last row's text ids, by kind
 	row       catalogRow // the last row, if config.Table is set
@@ -81,7 +84,7 @@ func openReader(src io.Reader, c ReaderConfig, filterBits uint) (*Reader, error)
 	return newReader(c, filterBits, func(s *schema) (table, error) { return openTable(src, c.Format, c.Layout, s) })
 }
 
-// OpenRows is [OpenReader] for rows that come from elsewhere than a file.
+// OpenRows is like [OpenReader] for a source other than a file, such as a query result.
 func OpenRows(rows Rows, c ReaderConfig) (*Reader, error) {
 	return newReader(c, filterBits(c.Size), func(s *schema) (table, error) { return openRows(rows, s) })
 }
@@ -112,8 +115,9 @@ func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error
 	return r, nil
 }
 
-// Survey makes a first pass over a rereadable input. It returns the configuration for the second pass, or an error if
-// the input is ambiguous. It ignores bad rows.
+// Survey makes a first pass over an input that can be read twice, to detect the order of day and month. It returns
+// the configuration for the second pass, or an error if the input is ambiguous. Ordinary bad rows are left for the
+// second pass to report.
 func Survey(src io.Reader, c ReaderConfig, skip bool) (ReaderConfig, error) {
 	r, err := openReader(src, c, 0)
 	if err != nil {
@@ -127,7 +131,7 @@ func Survey(src io.Reader, c ReaderConfig, skip bool) (ReaderConfig, error) {
 		}
 		var bad *LineError
 		switch {
-		case errors.Is(err, errDateOrder): // a later date may settle it
+		case errors.Is(err, errDateOrder): // a later date may show the order of day and month
 			if undecided == nil {
 				undecided = r.final(err)
 			}
@@ -147,8 +151,8 @@ func Survey(src io.Reader, c ReaderConfig, skip bool) (ReaderConfig, error) {
 	}
 }
 
-// Line returns the number of the line that was read last, counted from 1 with
-// header and blank lines, as editors do. Where the input has no lines it counts records.
+// Line returns the number of the line that was read last. As in an editor, numbering starts at 1 and includes the
+// header and blank lines. For a format without lines, it returns the record number.
 func (r *Reader) Line() int64 { return r.table.at(nil).Line }
 
 // Place formats a [Reader.Line] number for messages: "line 7" or "record 7".
@@ -158,7 +162,8 @@ func (r *Reader) Place(line int64) string {
 	return at.Place()
 }
 
-// Total returns the value of the last starting total. Next returns a starting total as an Add without an event.
+// Total returns the count in the most recent row that gave a starting total. [Reader.Next] returns such a row as
+// an Add mutation without an event id.
 func (r *Reader) Total() int64 { return r.total }
 
 // Findings returns the notes collected so far.
@@ -171,8 +176,8 @@ func (r *Reader) Findings() Findings {
 	return f
 }
 
-// Next returns the next replay, or io.EOF. A [*LineError] is a bad line. Every
-// other error is final, and [ErrRefused] if the input's content is the cause.
+// Next returns the next replay, or io.EOF. A [*LineError] reports a bad line, and reading can continue after it.
+// Every other error is fatal. A fatal error wraps [ErrRefused] if the content of the input caused it.
 func (r *Reader) Next() (likes.Mutation, error) {
 	m, err := r.read()
 	if err != nil {
@@ -190,7 +195,8 @@ func (r *Reader) Next() (likes.Mutation, error) {
 	return m, nil
 }
 
-// final makes an error unskippable if it casts doubt on other rows too.
+// final turns a row's error into ErrRefused, which cannot be skipped, if the error suggests that other rows may be
+// misread too.
 func (r *Reader) final(err error) error {
 	var bad *LineError
 	switch {
@@ -206,7 +212,7 @@ func (r *Reader) final(err error) error {
 	}
 }
 
-// nextRecord reads the next row that the rules keep into r.fields.
+// nextRecord fills r.fields from the next row that meets the --where conditions.
 func (r *Reader) nextRecord() error {
 	for ; ; r.found.Filtered++ {
 		r.fields = record{}
@@ -226,7 +232,7 @@ func (r *Reader) nextRecord() error {
 	return nil
 }
 
-// read returns the next row with its clock, not ranked yet.
+// read returns the next row as a mutation. Its clock does not have a tie-breaking rank yet.
 func (r *Reader) read() (m likes.Mutation, err error) {
 	if err := r.nextRecord(); err != nil {
 		return m, err
@@ -242,7 +248,7 @@ func (r *Reader) read() (m likes.Mutation, err error) {
 	return m, nil
 }
 
-// date sets the mutation's clock and the time of its like.
+// date sets m.Fixed and m.LikedAt from the row's liked_at field.
 func (r *Reader) date(m *likes.Mutation) error {
 	at, err := r.times.parse(r.fields[likedAt])
 	if err != nil {
@@ -262,7 +268,7 @@ func (r *Reader) date(m *likes.Mutation) error {
 	case at.After(r.found.Latest):
 		r.found.Latest = at
 	}
-	if m.Op == likes.Set || at.After(r.start) { // pkg/rules recognizes a future row by this
+	if m.Op == likes.Set || at.After(r.start) { // pkg/rules needs LikedAt to recognize a row dated in the future
 		m.LikedAt = at
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// isNull recognises how databases, pandas and R write a missing value.
+// isNull reports whether text is a missing value, as databases, pandas or R write it.
 func isNull(text []byte) bool {
 	switch string(text) {
 	case "", `\N`, "NULL", "null", "Null", "(null)", "None", "NaN", "nan", "NaT", "NA", "N/A", "n/a", "<NA>":
@@ -52,8 +52,8 @@ func parseID(text []byte) (int64, error) {
 	}
 }
 
-// mutation converts the current record to a mutation without a clock. A starting total is an Add without an event; its
-// value is left in r.total.
+// mutation converts the current record to a mutation without a clock. For a row that gives a starting total, it
+// returns an Add without an event id, and stores the count in r.total.
 func (r *Reader) mutation() (m likes.Mutation, err error) {
 	f := &r.fields
 	if m.Edge.Counter, err = r.counter(f[counter]); err != nil {
@@ -100,7 +100,8 @@ func (r *Reader) itemType(name []byte) (likes.ItemType, error) {
 	return findType(r.types, r.typeNames, string(name))
 }
 
-// findType matches a name exactly, or else the one type that differs only in case.
+// findType returns the item type with the given name. If there is no exact match, it ignores case, provided that
+// only one type then matches.
 func findType(types likes.ItemTypes, names []string, name string) (kind likes.ItemType, err error) {
 	if kind, ok := types.Type(name); ok {
 		return kind, nil
@@ -136,7 +137,8 @@ func (r *Reader) counter(name []byte) (likes.Counter, error) {
 	return 0, fmt.Errorf("%w; configure it, or translate it as in --map 'counter:%s=likes'", err, clip(name))
 }
 
-// errVotes means that the action column holds votes. It is fatal, because the other rows would be misread as likes.
+// errVotes means that the action column holds votes. Survey returns it before anything is imported, because the
+// upvotes would be misread as likes.
 var errVotes = errors.New("the column seems to hold votes")
 
 func parseAction(text []byte) (likes.Op, error) {
@@ -180,5 +182,5 @@ func (r *Reader) readTotal(e likes.Edge) error {
 	return nil
 }
 
-// undecidedError is found in one row, but makes the whole input ambiguous.
+// undecidedError is a problem in one row that makes the whole input ambiguous.
 type undecidedError struct{ error }

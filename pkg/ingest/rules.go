@@ -12,14 +12,14 @@ import (
 
 const maxConditions = 4
 
-// Rules choose the rows of an input and translate their values. Values are compared without regard
-// to letter case or surrounding spaces, and an empty value stands for every spelling of null.
+// Rules filter the rows of an input and translate their values. Comparisons ignore letter case and surrounding
+// spaces. An empty value matches every spelling of null.
 type Rules struct {
 	conditions []condition
 	mappings   map[field]map[string][]byte
 }
 
-// condition keeps the rows in which a column has one of some values.
+// condition is a --where filter. It compares one column with a list of values.
 type condition struct {
 	column  string
 	values  []string
@@ -28,7 +28,7 @@ type condition struct {
 	field field
 }
 
-// anyValue maps the values that have no mapping of their own, except null.
+// anyValue is the wildcard of --map. It matches every non-null value that has no mapping of its own.
 const anyValue = "*"
 
 // Where adds a condition such as "kind=2,3", "status!=spam" or "deleted_at=".
@@ -79,7 +79,8 @@ func (r *Rules) Map(text string) error {
 	return nil
 }
 
-// foldValue also reads 2.0 as 2, which is how pandas writes an integer column that has nulls.
+// foldValue normalizes a value for comparison. It turns 2.0 into 2, because pandas writes integers as floats if
+// their column has nulls.
 func foldValue(value []byte) string {
 	if value = bytes.TrimSpace(norm.NFKC.Bytes(value)); isNull(value) {
 		return ""

@@ -10,25 +10,25 @@ import (
 	"likectl/pkg/likes"
 )
 
-// MaxRun is the greatest [Config.Run]. Such a run takes 56 MiB.
+// MaxRun is the maximum of [Config.Run]. Sorting that many rows takes 56 MiB.
 const MaxRun = 1 << 20
 
-// run is a stretch of the input that is sorted before it is applied.
+// run holds consecutive rows of the input, which are sorted before they are applied.
 type run struct {
 	rows []row
-	line int64 // of the row that was read first
+	line int64 // line number of the first row read
 }
 
-// row is a replay without pointers, so that the garbage collector does not scan a run.
+// row is a compact form of a mutation. It has no pointers, so the garbage collector need not scan the sort buffer.
 type row struct {
 	edge    likes.Edge
 	clock   likes.Clock
 	likedAt int64 // Unix microseconds
-	place   int32 // in the run as it was read; keeps the rows of an edge in order
+	place   int32 // index before sorting; keeps the rows of one edge in input order
 	op      likes.Op
 }
 
-// collect adds the replay that was read last to the run, and flushes the run if it is full.
+// collect adds m to the sort buffer, and flushes the buffer if it is full.
 func (i *Import) collect(ctx context.Context, m *likes.Mutation) {
 	r := &i.run
 	if r.rows == nil {
@@ -43,15 +43,14 @@ func (i *Import) collect(ctx context.Context, m *likes.Mutation) {
 	}
 }
 
-// flushRun sorts the run and gives its batches to the lanes in turn. If the context
-// ends, it drops the rest and the whole run counts as not applied.
+// flushRun sorts the buffered rows and distributes them to the lanes in batches, round-robin. If the context ends,
+// it drops the remaining rows, and the whole run counts as not applied.
 //
-// Stores index edges by item and by user, and a transaction writes every page that it
-// touches. Sorting by either key alone leaves a page per row in the other index. So the
-// run is cut into stripes of users, and each stripe is sorted by item: the batches in
-// flight then cover a narrow range of both keys. For a run of n times as many rows as
-// are in flight, √n stripes would make both ranges equally narrow. Half as many are used,
-// because every stripe writes the items' counters again.
+// Stores index edges by item and by user, and a transaction writes every page that it touches. If the rows were
+// sorted by one key alone, each row would touch a different page of the other index. So the rows are split into
+// ranges of users (stripes), and each stripe is sorted by item. The batches in flight then cover a narrow range of
+// both keys. Let n be the number of rows in the run divided by the number in flight. Then √n stripes would make
+// both ranges equally narrow. Half as many are used, because every stripe writes the items' counters again.
 func (i *Import) flushRun(ctx context.Context) {
 	rows, size := i.run.rows, i.config.Batch
 	if len(rows) == 0 {

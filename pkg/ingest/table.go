@@ -16,10 +16,10 @@ type Format string
 // The formats. Auto tells them apart by the first bytes.
 const (
 	Auto Format = ""
-	// CSV is delimited text with any separator, TSV with tabs.
+	// CSV is delimited text with any separator. TSV is delimited by tabs.
 	CSV Format = "csv"
 	TSV Format = "tsv"
-	// JSONL and JSON both read objects, one after the other or in an array.
+	// JSONL and JSON are equivalent. Both accept a sequence of objects or an array of objects.
 	JSONL   Format = "jsonl"
 	JSON    Format = "json"
 	Parquet Format = "parquet"
@@ -40,13 +40,14 @@ type Layout struct {
 	Columns Columns
 	// NoHeader is true if the first row of delimited text is data.
 	NoHeader bool
-	// Separator is the column separator. " " matches any run of spaces, and "" detects it.
+	// Separator is the column separator. A single space matches any run of spaces. If empty, the separator is
+	// detected.
 	Separator string
 }
 
 // LineError describes a bad row. Reading can continue after it.
 type LineError struct {
-	// Line counts lines of text, or records where the input has no lines.
+	// Line is the line number, or the record number in a format without lines.
 	Line int64
 	Err  error
 
@@ -68,7 +69,7 @@ func (e *LineError) Place() string {
 // skipped.
 var ErrRefused = likes.Errorf(likes.ErrInvalid, "the input is refused")
 
-// refuse returns the ErrRefused of a row that casts doubt on the others.
+// refuse turns the error of one row into an ErrRefused, which rejects the whole input.
 func refuse(bad *LineError) error {
 	return refusalError{likes.Errorf(ErrRefused, "%s", bad.Error()), bad.Line}
 }
@@ -85,8 +86,8 @@ var errEmpty = errors.New("the input is empty: it has not even a header")
 
 // table is an input in any format.
 type table interface {
-	// next fills a zero record with the next row, whose values are valid until the next call. Its error is io.EOF, a
-	// *LineError, or fatal.
+	// next reads the next row into r, which must be zero. The values are valid until the next call. Any error
+	// other than io.EOF or a *LineError is fatal.
 	next(r *record) error
 	// at adds the last row's position to an error.
 	at(err error) *LineError
@@ -131,7 +132,7 @@ type Rows interface {
 	Next() ([][]byte, error)
 }
 
-// rowTable is the table of [Rows].
+// rowTable adapts [Rows] to the table interface.
 type rowTable struct {
 	rows   Rows
 	fields []field

@@ -11,11 +11,11 @@ import (
 	"likectl/pkg/retry"
 )
 
-// The reader gives a text id its handle, which does not depend on the store. The import replaces
-// handles by keys, a batch at a time.
+// The Reader represents each text id by a handle: a temporary number that does not depend on the store. The Import
+// replaces the handles with stored keys, one batch at a time.
 
 var (
-	// objectID is how mongoexport writes an id in CSV.
+	// objectID matches an id as mongoexport writes it in CSV.
 	objectID = regexp.MustCompile(`^ObjectI[dD]\(["']?([0-9a-f]{24})["']?\)$`)
 	// mangled matches text ids that are valid, but were probably damaged by a spreadsheet or a script.
 	mangled = regexp.MustCompile(`^(\d+\.0|\d([.,]\d+)?[eE]\+\d+|(ObjectI[dD]|UUID)\(.*\)|b'.*'|=".*"|#N/A|#NAME\?|#REF!|\[object Object\])$`)
@@ -36,10 +36,10 @@ func (m *Mangled) observe(id []byte) {
 	}
 }
 
-// Mangled returns the damaged ids among those that have been read.
+// Mangled reports how many of the text ids read so far look damaged.
 func (r *Reader) Mangled() Mangled { return r.schema.mangled }
 
-// parseText returns the handle of a text id.
+// parseText validates a text id and returns its handle, a temporary number that stands for it.
 func parseText(text string) (int64, error) {
 	if text == "" {
 		return 0, errors.New("is missing")
@@ -47,7 +47,7 @@ func parseText(text string) (int64, error) {
 	return ids.Handle(text), ids.Check(text)
 }
 
-// id reads the current record's user or item.
+// id parses the user or item id in field f of the current record.
 func (r *Reader) id(f field) (int64, error) {
 	kind := f.kind()
 	if !r.config.Text.Of(kind) {
@@ -83,7 +83,7 @@ func (d *delimited) split(row []byte) (state quoting) {
 // SetKeysWith sets the resolver for text ids. Call it before Run.
 func (i *Import) SetKeysWith(r ids.Resolver) { i.resolver = r }
 
-// names appends the text ids of the row that was read last: its user's, then its item's.
+// names appends the text ids of the row just read: first the user id, then the item id.
 func (r *Reader) names(names []ids.Name, m *likes.Mutation) []ids.Name {
 	if r.config.Text.Users && m.Op != likes.Add {
 		names = append(names, ids.Name{Kind: ids.Users, Text: r.texts[ids.Users]})

@@ -38,8 +38,8 @@ func ParseTimeFormat(name string) (TimeFormat, error) {
 	}
 }
 
-// ParseZone returns the time zone of a name such as Europe/Berlin, or of an offset
-// such as +05:30, or ErrInvalid.
+// ParseZone parses a time zone name such as Europe/Berlin, or an offset such as +05:30. It returns ErrInvalid for
+// anything else.
 func ParseZone(name string) (*time.Location, error) {
 	for _, layout := range []string{"Z07:00", "Z0700", "Z07"} {
 		if at, err := time.Parse(layout, strings.TrimPrefix(name, "UTC")); err == nil {
@@ -69,7 +69,7 @@ func ParseTime(text string, zone *time.Location) (time.Time, error) {
 	return at, nil
 }
 
-// The errors complete a sentence that begins with the value.
+// These messages have no subject, because callers put the rejected value in front of them.
 var (
 	errNoTime = errors.New("is neither a date with an optional time and UTC offset (2026-01-31 12:00:00+01), " +
 		"nor seconds, milliseconds, microseconds or nanoseconds since 1970")
@@ -77,15 +77,16 @@ var (
 	errMixedDate = errors.New("has day and month in another order than an earlier row; correct the file, or add --time-format dmy or mdy")
 )
 
-// times reads the times of one input.
+// times parses the timestamps of one input.
 type times struct {
 	zone   *time.Location
 	format TimeFormat
 	// order is DayFirst or MonthFirst once it is configured or inferred from an unambiguous date.
 	order TimeFormat
-	// shapes caches the candidate layouts, keyed by the text with every digit replaced by 1.
+	// shapes caches the layouts that may match a timestamp. The key is the timestamp with every digit replaced by
+	// 1.
 	shapes map[string]map[TimeFormat][]layout
-	// zoneless counts the times without a UTC offset.
+	// zoneless is the number of timestamps that had no UTC offset.
 	zoneless int64
 }
 
@@ -100,7 +101,7 @@ func newTimes(zone *time.Location, format TimeFormat) *times {
 	return t
 }
 
-// parse parses a time. Databases' placeholders for an unknown time yield the zero time.
+// parse parses a timestamp. It returns the zero time for placeholders such as NULL or 0000-00-00.
 func (t *times) parse(text []byte) (at time.Time, err error) {
 	switch {
 	case isNull(text), bytes.HasPrefix(text, []byte("0000-00-00")), string(text) == "0" && t.format != UnixSeconds:
@@ -136,10 +137,10 @@ func isDigits(text []byte) bool {
 	return len(text) > 0
 }
 
-// parseNumber finds a number's unit from its size. Between 1990 and 2091 the ranges
-// of the units and of compact dates do not overlap.
+// parseNumber parses a Unix time, in seconds or a smaller unit, or a compact date such as 20240131. The magnitude
+// of the number tells these forms apart: for the years 1990 to 2091, their ranges do not overlap.
 func (t *times) parseNumber(text string) (time.Time, error) {
-	const first, last = 631152000, 3850000000 // 1990 and 2092
+	const first, last = 631152000, 3850000000 // the years 1990 and 2092, in Unix seconds
 	whole, fraction, _ := strings.Cut(text, ".")
 	n, err := strconv.ParseInt(whole, 10, 64)
 	if err != nil {
@@ -179,7 +180,8 @@ type layout struct {
 	offset, name bool // whether it has a UTC offset, or only a zone name
 }
 
-// layouts holds the supported time layouts in upper case, grouped by their order of day and month.
+// layouts returns the supported time layouts, grouped by their order of day and month. The text to parse must be
+// in upper case.
 var layouts = sync.OnceValue(func() map[TimeFormat][]layout {
 	all := map[TimeFormat][]layout{AnyTime: {
 		{text: "Mon Jan 2 15:04:05 2006"},
@@ -231,7 +233,7 @@ func (t *times) parseText(text string) (time.Time, error) {
 			return at, err
 		}
 	}
-	if l.name && at.Location() != t.zone { // Go takes an unknown abbreviation for UTC
+	if l.name && at.Location() != t.zone { // package time treats an unknown abbreviation as UTC
 		return at, errors.New("names its zone by an abbreviation; add --timezone with the zone's full name, such as America/Chicago")
 	}
 	if !l.offset && !l.name {
@@ -240,7 +242,8 @@ func (t *times) parseText(text string) (time.Time, error) {
 	return at, nil
 }
 
-// fitting returns the few layouts that may match the text, to avoid trying a thousand for each row.
+// fitting returns the few layouts that may match the text. There are over a thousand layouts, too many to try for
+// each row.
 func (t *times) fitting(text string) map[TimeFormat][]layout {
 	const maxShapes = 2000
 	shape := strings.Map(func(r rune) rune {
@@ -286,7 +289,7 @@ func (t *times) parseOrdered(text string, fitting map[TimeFormat][]layout) (time
 	case !isDMY:
 		t.order = MonthFirst
 		return mdy, monthFirst, nil
-	case !isMDY, dotted.MatchString(text): // where dates have dots, the day comes first
+	case !isMDY, dotted.MatchString(text): // countries that write dates with dots put the day first
 		t.order = DayFirst
 		return dmy, dayFirst, nil
 	case dmy.Equal(mdy):

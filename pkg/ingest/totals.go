@@ -12,8 +12,8 @@ import (
 // TotalsFunc sets starting totals, as [store.Transfer] does.
 type TotalsFunc func(context.Context, []store.StartingTotal) (changed []bool, err error)
 
-// totals is the batch of starting totals that is being filled. There is one per item
-// at most, so the reading goroutine applies them itself.
+// totals collects starting totals for the next write. An input has at most one total per item and counter. That is
+// few enough for the goroutine that reads the input to write them itself.
 type totals struct {
 	set   TotalsFunc
 	batch []store.StartingTotal

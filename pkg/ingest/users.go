@@ -13,15 +13,16 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Users is a list of users that was read.
+// Users is the result of reading a list of users.
 type Users struct {
 	// IDs are the users, each once, in the order of the list.
 	IDs []likes.UserID
-	// Texts are the ids of [ReadTextUsers]; IDs then has their handles.
+	// Texts are the text ids that [ReadTextUsers] read. In that case, IDs holds a temporary number for each; see
+	// [ids.Handle].
 	Texts []string
 	// Repeated counts the duplicate lines.
 	Repeated int64
-	// Skipped is the number of bad lines, and Bad the first MaxBad of them.
+	// Skipped is the number of bad lines. Bad holds the errors of the first MaxBad of them.
 	Skipped int64
 	Bad     []*LineError
 }
@@ -31,9 +32,9 @@ func ReadUsers(r io.Reader, limit int, skip bool) (Users, error) {
 	return ReadUsersWith(r, Layout{}, limit, skip)
 }
 
-// ReadUsersWith reads up to limit users, as one id per line or as a table with a user_id column. A bad line is a
-// [*LineError] unless skip is set. An ambiguous list, or one with content but no user, is always an error. No users
-// are returned with an error.
+// ReadUsersWith reads a list of at most limit users. The list has one id per line, or is a table with a user_id
+// column. A bad line causes a [*LineError] unless skip is set. A list is always rejected if it is ambiguous, or if
+// it is not empty but names no user. On error, no users are returned.
 func ReadUsersWith(src io.Reader, l Layout, limit int, skip bool) (Users, error) {
 	return readUsers(src, l, limit, skip, false)
 }
@@ -94,7 +95,7 @@ func nextUser(t table, doubt *doubts, text bool) (likes.UserID, string, error) {
 	}
 	if d, ok := t.(*delimited); ok && d.loose && err == nil {
 		err = doubt.check(d)
-	} else if ok && text && len(d.fields) == 1 { // a row that is too wide may be a header too
+	} else if ok && text && len(d.fields) == 1 { // check even a row with too many columns: it may be a header
 		err = cmp.Or(doubt.checkText(d), err)
 	}
 	if err != nil {
@@ -110,8 +111,9 @@ func nextUser(t table, doubt *doubts, text bool) (likes.UserID, string, error) {
 	return likes.UserID(id), string(r[userID]), nil
 }
 
-// doubts detects ambiguous lists. In "1,234" and "7,9,12", the later numbers could be more digits or more users. They
-// count as separate columns only if a header or an option says so, and all rows have the same width.
+// doubts detects ambiguous lists of users. In "1,234" or "7,9,12", the numbers after a comma could be more digits
+// of one id, or more users. They are accepted as separate columns only if a header or an option says so, and all
+// rows have the same number of columns.
 type doubts struct {
 	declared bool
 	layout   Layout
@@ -119,11 +121,12 @@ type doubts struct {
 	first    *LineError // the first row with a second number
 }
 
-// headerLine matches a line in which a column has a usual name of a user's id. It does not match
-// ids such as "email|5f7c" or "user 7".
+// headerLine matches a line that contains a common name for a user id column. It does not match ids such as
+// "email|5f7c" or "user 7".
 var headerLine = regexp.MustCompile(`(?i)(^|[,;\t|])\s*((user|account|member)?[ _-]?id|u?uid)\s*($|[,;\t|])|^\s*(e-?mail|user ?name)\s*($|[,;\t])`)
 
-// checkText rejects a line that looks like a table row instead of one text id. Read as an id, it would erase nobody.
+// checkText rejects a line that looks like a table row instead of one text id. If the whole row were taken as an
+// id, it would match no user, and the intended user would not be erased.
 func (s *doubts) checkText(d *delimited) error {
 	row := bytes.TrimSpace(d.row)
 	if len(row) > 1 && row[0] == '"' && closingQuote(row) == len(row)-1 {

@@ -1,6 +1,6 @@
-// Package killpoint marks the places where crash tests kill the process.
-// Without the killpoints build tag, the marks compile to nothing.
+// Package killpoint marks the points where crash tests kill the process. Without the killpoints build tag, calls
+// to [Here] compile to nothing.
 //
-// With the tag, LIKECTL_TEST_KILL=NAME:N kills the process, like kill -9, the
-// Nth time it reaches that mark.
+// With the tag, LIKECTL_TEST_KILL=NAME:N makes the process send itself SIGKILL when it reaches the point NAME for
+// the Nth time.
 package killpoint

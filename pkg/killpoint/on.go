@@ -29,6 +29,6 @@ func parse(text string) (name string, after int64) {
 func Here(place string) {
 	if place == name && passed.Add(1) == after {
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-		select {} // until the signal arrives
+		select {} // block until the signal arrives
 	}
 }

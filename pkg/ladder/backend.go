@@ -20,13 +20,13 @@ type BackendConfig struct {
 	// Means tells operators how an outage affects likes and counts. It starts in
 	// lower case and has no final period.
 	Means string
-	// Instead, if not nil, is called during an outage. A non-empty result
-	// replaces Means in Status and the log.
+	// Instead, if not nil, is called during an outage to describe its current effect. A non-empty result replaces
+	// the text of Means in Status and in the log.
 	Instead func() string
 	// Vital marks a required backend. While it is down, the process cannot serve and fails its readiness check.
 	Vital bool
-	// Part marks one of several backends that divide a role's data. While any of
-	// them is up, an outage of the others degrades the mode only to ReadOnly.
+	// Part is set if the data of the role is partitioned over several backends. As long as one of them is up, an
+	// outage of the others degrades the mode only to ReadOnly.
 	Part   bool
 	Policy Policy
 	// Probe is a cheap health check that fails whenever real requests would. Any
@@ -34,23 +34,23 @@ type BackendConfig struct {
 	Probe func(context.Context) error
 }
 
-// Backend is the circuit breaker for one backend. A [Ladder]'s probes close it after an outage. It is safe for
-// concurrent use.
+// Backend is the circuit breaker for one backend. After an outage, a successful probe by the [Ladder] closes the
+// breaker again. A Backend is safe for concurrent use.
 type Backend struct {
 	cfg     BackendConfig
 	breaker *gobreaker.CircuitBreaker[struct{}]
 
 	state   atomic.Pointer[state]
-	proven  atomic.Bool           // it has responded at least once
-	last    atomic.Pointer[error] // the last failure, or nil after a panic
+	proven  atomic.Bool           // the backend has responded at least once
+	last    atomic.Pointer[error] // the last failure; panics are not recorded
 	changed atomic.Bool           // a state change is not yet reported to the ladder
-	opened  atomic.Uint64         // how often it went down
+	opened  atomic.Uint64         // number of times that the breaker has opened
 	ladder  atomic.Pointer[Ladder]
 
 	probing chan error // result of the running probe, or nil; used only by the prober
 }
 
-// state is up if err is nil.
+// state is the health of a backend. The backend is up if err is nil.
 type state struct {
 	since time.Time
 	err   error
@@ -100,7 +100,7 @@ func (b *Backend) Since() time.Time { return b.state.Load().since }
 // effect.
 func (b *Backend) Err() error { return b.state.Load().err }
 
-// refusal is the error of a step that was not run.
+// refusal is the error for a call that the open circuit breaker rejected.
 type refusal struct{ error }
 
 func (r *refusal) Unwrap() error { return r.error }
@@ -142,7 +142,7 @@ func (b *Backend) execute(parent context.Context, timeout time.Duration, step fu
 		return struct{}{}, b.outcome(parent, ctx, &err)
 	})
 	if errors.Is(refused, gobreaker.ErrOpenState) || errors.Is(refused, gobreaker.ErrTooManyRequests) {
-		if err = b.Err(); err == nil { // it has just recovered
+		if err = b.Err(); err == nil { // the backend has just recovered
 			err = &refusal{likes.Errorf(likes.ErrUnavailable, "%s: the call was not attempted", b.cfg.Name)}
 		}
 	}
@@ -173,7 +173,7 @@ func failed(err error) bool {
 	return errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)
 }
 
-// moved mirrors the breaker's state. Half-open counts as down until a probe
+// moved updates b.state when the breaker changes its state. A half-open breaker counts as down until a probe
 // succeeds.
 func (b *Backend) moved(_ string, from, to gobreaker.State) {
 	switch {
@@ -185,7 +185,7 @@ func (b *Backend) moved(_ string, from, to gobreaker.State) {
 		if last := b.last.Load(); last != nil {
 			cause = *last
 		}
-		if errors.Is(cause, likes.ErrUncertain) { // that call was uncertain, but calls rejected from now on are not
+		if errors.Is(cause, likes.ErrUncertain) { // drop ErrUncertain: a rejected call certainly has no effect
 			cause = likes.Errorf(likes.ErrUnavailable, "%s", cause.Error())
 		}
 		b.state.Store(&state{since: now, cause: cause, err: &refusal{likes.Errorf(likes.ErrUnavailable, "%s is down since %s: %s: %w",
@@ -221,8 +221,8 @@ func (b *Backend) probe(ctx context.Context) {
 	})
 }
 
-// ask runs the probe, or waits for an earlier one that is still hanging, so
-// that a hung backend ties up only one goroutine.
+// ask runs the probe. If an earlier probe is still running, it waits for that probe instead, so that a hung
+// backend blocks only one goroutine.
 func (b *Backend) ask(ctx context.Context) error {
 	if b.probing != nil {
 		select {

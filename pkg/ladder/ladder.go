@@ -1,10 +1,9 @@
 // Package ladder provides circuit breakers, and derives the degradation mode
 // from them.
 //
-// Every call to a backend goes through its [Backend], a circuit breaker with
-// the timeout and retries of a [Policy]. After several consecutive failures the
-// backend counts as down, and calls fail immediately. Only probes test for
-// recovery, so user requests never wait for it.
+// Every call to a backend goes through its [Backend], a circuit breaker with the timeout and retries of a
+// [Policy]. After several consecutive failures the backend counts as down, and calls fail immediately. Only probes
+// test for recovery, so user requests never wait for a backend that is down.
 //
 // A [Ladder] runs the probes and selects one of five modes. It degrades
 // immediately but recovers only after a stable period, so a flapping backend
@@ -27,14 +26,14 @@ import (
 // Settle is the default for [Config.Settle].
 const Settle = time.Second
 
-// Spool reports on the operations accepted during an outage. Metrics and health
-// checks call its methods, so they must not do I/O.
+// Spool describes the on-disk queue of operations that were accepted during an outage. Its methods must not do
+// I/O, because metrics and health checks call them.
 type Spool interface {
-	// Len returns how many operations wait.
+	// Len returns the number of queued operations.
 	Len() int
 	// Oldest returns the age of the oldest operation, or 0 if there is none.
 	Oldest() time.Duration
-	// Full says whether there is no room for another one.
+	// Full reports whether the spool has no room for another operation.
 	Full() bool
 }
 
@@ -69,10 +68,10 @@ type Ladder struct {
 
 	mu      sync.Mutex
 	since   time.Time
-	spent   [modes + 1]time.Duration // in each mode, before the present one began
+	spent   [modes + 1]time.Duration // time spent in each mode, up to the last mode change
 	known   []*state                 // each backend's last logged state
 	due     Mode                     // the mode to recover to after Settle, or 0
-	waiting *time.Timer              // for Settle
+	waiting *time.Timer              // fires when Settle has passed; nil if no recovery is pending
 	closed  bool
 }
 
@@ -116,7 +115,7 @@ func (b *Backend) watch(ctx context.Context) {
 	}
 }
 
-// Close ends the probes. The backends stay as they are.
+// Close stops the probes. It does not change the state of the circuit breakers.
 func (l *Ladder) Close(context.Context) error {
 	l.stop()
 	l.mu.Lock()
@@ -159,8 +158,9 @@ func (l *Ladder) notice() {
 	}
 }
 
-// wanted computes the mode from the backends' states. A role is up if all its backends are, with two exceptions: one
-// replica is enough, and one working part keeps the mode at ReadOnly.
+// wanted computes the mode from the states of the backends. A role is up if all its backends are up, with two
+// exceptions. For the Replica role, one backend is enough. If only some backends of a partitioned role are down,
+// the mode degrades only to ReadOnly.
 func (l *Ladder) wanted() Mode {
 	var away, up, partAway, partUp Role
 	for i, b := range l.backends {
@@ -219,7 +219,6 @@ func (l *Ladder) calm() {
 	l.waiting, l.due = nil, 0
 }
 
-// set changes the mode.
 func (l *Ladder) set(to Mode) {
 	now := time.Now()
 	c := Change{From: l.Mode(), To: to, Lasted: now.Sub(l.since)}

@@ -26,10 +26,10 @@ const (
 // modes is the number of modes.
 const modes = int(Static)
 
-// String returns the number, as metrics and headers have it.
+// String returns the mode's number, as it appears in metrics and headers.
 func (m Mode) String() string { return strconv.Itoa(int(m)) }
 
-// Role is a backend's function.
+// Role is the purpose that a backend serves. Roles can be combined as a bit set.
 type Role uint8
 
 // The roles of backends.
@@ -46,7 +46,7 @@ const (
 	Edges
 )
 
-// String returns the role's name, or the names of several.
+// String returns the role's name. The names of several roles are joined with "+".
 func (r Role) String() string {
 	text := ""
 	for i, name := range []string{"cache", "primary", "replica", "log", "edges"} {

@@ -23,13 +23,13 @@ type Policy struct {
 	ProbeTimeout time.Duration
 }
 
-// probeAway is the probe interval during an outage. It is short because it adds
-// to the outage, and the backend has no other traffic then.
+// probeAway returns the probe interval during an outage. It is short because waiting for the next probe prolongs
+// the outage, and because the backend has no other traffic then.
 func (p Policy) probeAway() time.Duration { return p.ProbeEvery / hurry }
 
 const hurry = 5
 
-// Check returns ErrInvalid that names the field out of range.
+// Check returns ErrInvalid if a field is out of range. The message names the field.
 func (p Policy) Check() error {
 	switch {
 	case p.Timeout <= 0:
@@ -44,13 +44,12 @@ func (p Policy) Check() error {
 	return p.Retry.Check()
 }
 
-// Faster backends get more retries per request. A healthy backend is probed
-// twice a second, so that an idle process notices an outage. A healthy backend
-// sometimes misses a short timeout, so fast backends trip after five
-// consecutive failures. Slow ones trip after three: with probes alone, after
-// 1.5 s of refused connections or 3 s of hanging.
+// A healthy backend is probed twice a second, so that an idle process notices an outage. Even a healthy backend
+// sometimes misses a short timeout, so the breaker of a fast backend opens only after five consecutive failures.
+// The breaker of a slow backend opens after three. With probes alone, that takes 1.5 s if connections are refused,
+// or 3 s if they hang. Faster backends have shorter backoffs, so more retries fit into one request.
 
-// RedisPolicy is for Redis.
+// RedisPolicy returns the policy for Redis.
 func RedisPolicy() Policy {
 	const timeout = 50 * time.Millisecond
 	return Policy{
@@ -59,17 +58,17 @@ func RedisPolicy() Policy {
 	}
 }
 
-// CounterDBPolicy is for the database of the counters, Postgres.
+// CounterDBPolicy returns the policy for Postgres, which stores the counters.
 func CounterDBPolicy() Policy {
 	return slow(5*time.Second, retry.Policy{Retries: 3, Base: 50 * time.Millisecond, Max: 500 * time.Millisecond})
 }
 
-// CassandraPolicy is for Cassandra.
+// CassandraPolicy returns the policy for Cassandra.
 func CassandraPolicy() Policy {
 	return slow(5*time.Second, retry.Policy{Retries: 3, Base: 100 * time.Millisecond, Max: 100 * time.Millisecond})
 }
 
-// KafkaPolicy is for Kafka.
+// KafkaPolicy returns the policy for Kafka.
 func KafkaPolicy() Policy {
 	return slow(30*time.Second, retry.Policy{Retries: 5, Base: 100 * time.Millisecond, Max: 5 * time.Second})
 }

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Status is a snapshot of a ladder.
+// Status is a snapshot of the degradation mode, the backends and the spool.
 type Status struct {
 	Mode  Mode
 	Since time.Time // when the mode began
-	// Spent is the time in each mode so far, by its number.
+	// Spent is the total time spent in each mode, indexed by Mode.
 	Spent    [modes + 1]time.Duration
 	Backends []BackendStatus
-	// Spooled is the number of spooled operations, and Oldest the age of the oldest.
+	// Spooled is the number of operations in the spool. Oldest is the age of the oldest operation.
 	Spooled int
 	Oldest  time.Duration
 	// Full means that the spool has no room. Writes are then rejected in every degraded mode.
@@ -68,9 +68,9 @@ func (b *Backend) means() string {
 // SpoolName identifies the spool in the arguments of [Status.Ready].
 const SpoolName = "spool"
 
-// Ready reports whether all vital backends, except the named ones, are up, and
-// whether the spool has room if it is needed. A full spool fails readiness so
-// that the load balancer picks an instance with room.
+// Ready reports whether the instance should receive traffic. All vital backends must be up. In a degraded mode the
+// spool must also have room, so that the load balancer moves writes to an instance that can accept them. The
+// arguments name backends, or [SpoolName], to leave out of the check.
 func (s Status) Ready(except ...string) bool {
 	if s.Full && s.Mode != Full && !slices.Contains(except, SpoolName) {
 		return false

@@ -25,9 +25,8 @@ func (s *Stack) Push(name string, closeFunc func(context.Context) error) {
 	s.steps = append(s.steps, step{name, closeFunc})
 }
 
-// Go runs work in a goroutine. When Close reaches it, its context is cancelled
-// and Close waits for it. That context inherits the values of ctx, but not its
-// cancellation.
+// Go runs work in a goroutine, and pushes a step that cancels the goroutine's context and waits for it to return.
+// That context inherits the values of ctx, but not its cancellation.
 func (s *Stack) Go(ctx context.Context, name string, work func(context.Context)) {
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
@@ -39,9 +38,8 @@ func (s *Stack) Go(ctx context.Context, name string, work func(context.Context))
 	})
 }
 
-// Close closes everything, last opened first, and logs each step. An error does
-// not keep the others from being closed; all are returned. The stack is empty
-// afterwards.
+// Close closes all resources in reverse order, and logs each step. It continues after an error, and returns all
+// errors joined. The stack is empty afterwards.
 func (s *Stack) Close(ctx context.Context, log *slog.Logger) error {
 	var all []error
 	for len(s.steps) > 0 {

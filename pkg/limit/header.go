@@ -9,12 +9,12 @@ import (
 // early.
 func Seconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
 
-// policyName names a limit in headers. For example, "like-60" limits likes per 60 s.
+// policyName returns the name of a limit in HTTP headers. For example, "like-60" is the limit on likes per 60 s.
 func policyName(bucket string, l Limit) string {
 	return bucket + "-" + strconv.Itoa(Seconds(l.Window))
 }
 
-// policyOf returns the items of RateLimit-Policy: "like-60";q=100;w=60.
+// policyOf formats the value of the RateLimit-Policy header, such as "like-60";q=100;w=60.
 func policyOf(windows []*window) string {
 	var b []byte
 	for i, w := range windows {
@@ -28,8 +28,8 @@ func policyOf(windows []*window) string {
 	return string(b)
 }
 
-// Policy returns the items of the header RateLimit-Policy
-// (draft-ietf-httpapi-ratelimit-headers): a quota q in a window of w seconds.
+// Policy returns the value of the RateLimit-Policy header (draft-ietf-httpapi-ratelimit-headers). Each entry gives
+// a quota q for a window of w seconds.
 func (d *Decision) Policy() string { return d.policy }
 
 // AppendStatus appends the items of the RateLimit header. r is the remaining quota. t is the seconds until it is full

@@ -1,4 +1,4 @@
-// Command ten passes a mark ten times.
+// Command ten passes a crash point ten times.
 package main
 
 import "likectl/pkg/killpoint"
