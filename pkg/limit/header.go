@@ -32,8 +32,9 @@ func policyOf(windows []*window) string {
 // a quota q for a window of w seconds.
 func (d *Decision) Policy() string { return d.policy }
 
-// AppendStatus appends the items of the RateLimit header. r is the remaining quota. t is the seconds until it is full
-// or, after a rejection, until the next call is allowed.
+// AppendStatus appends the value of the RateLimit header to b. In each entry, r is the remaining quota, and t is
+// the number of seconds until the quota is full again. For a limit that rejected the call, t is the wait until the
+// next call is allowed.
 func (d *Decision) AppendStatus(b []byte) []byte {
 	for i, w := range d.windows[:d.n] {
 		if i > 0 {

@@ -1,8 +1,9 @@
 // Package limit rate-limits keys, such as users or addresses. It uses the generic cell rate algorithm (GCRA) of
 // github.com/throttled/throttled.
 //
-// A key may make a burst of calls, by default its whole limit. Its quota then refills evenly: at 100 per minute, by
-// one call every 0.6 s. The limit is the sustained rate, so the first window can admit up to limit + burst - 1 calls.
+// A key may make a burst of calls, by default as many as its limit. Its quota then refills evenly. With a limit of
+// 100 per minute, for example, it regains one call every 0.6 s. The limit is the sustained rate, so the first
+// window can admit up to limit + burst - 1 calls.
 //
 // Usage is kept in memory, unless instances share a [Store]; see [Shared]. A limiter starts no goroutine, and its
 // memory is bounded; see [New].
@@ -20,7 +21,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Limit is Max calls in a Window.
+// Limit allows Max calls per Window.
 type Limit struct {
 	Max    int
 	Window time.Duration
@@ -31,8 +32,8 @@ type Limit struct {
 // AtOnce returns how many calls a key that has been idle may make at once.
 func (l Limit) AtOnce() int { return cmp.Or(l.Burst, l.Max) }
 
-// Valid ranges. Windows are whole seconds, as in the headers. At most 1e9 calls keeps the refill interval at a
-// nanosecond or more.
+// Upper bounds for limits. Windows must also be whole seconds, as in the HTTP headers. MaxCalls ensures that
+// refilling one call takes at least a nanosecond.
 const (
 	MaxWindow = 366 * 24 * time.Hour
 	MaxCalls  = 1_000_000_000
@@ -40,8 +41,8 @@ const (
 	MaxWindows = 4
 )
 
-// Check returns ErrInvalid unless there are 1 to MaxWindows limits, all in range
-// and no two with the same window. A limit of 0 is never "unlimited".
+// Check validates the limits of one limiter. It returns ErrInvalid unless there are 1 to MaxWindows limits, each
+// in range and with a different window. A Max of 0 is invalid; it does not mean "unlimited".
 func Check(limits []Limit) error {
 	if len(limits) < 1 || len(limits) > MaxWindows {
 		return likes.Errorf(likes.ErrInvalid, "%d limits, want 1 to %d", len(limits), MaxWindows)
@@ -84,13 +85,13 @@ type Limiter struct {
 // window is one limit with its state.
 type window struct {
 	Limit
-	name  string // in headers
+	name  string // the limit's name in HTTP headers
 	store *store
 	gcra  *throttled.GCRARateLimiterCtx
 }
 
-// New returns a limiter for the named bucket, or ErrInvalid. Each limit tracks up to maxKeys keys of about 150 bytes,
-// and evicts the least recently used. An evicted key gets its full quota back.
+// New returns a limiter for the named bucket, or ErrInvalid. Each limit tracks up to maxKeys keys, using about 150
+// bytes per key. Beyond that, it evicts the least recently used key, which gets its full quota back.
 func New(name string, maxKeys int, limits ...Limit) (*Limiter, error) {
 	if maxKeys < 1 {
 		return nil, likes.Errorf(likes.ErrInvalid, "%s: max keys %d, want at least 1", name, maxKeys)
@@ -105,10 +106,9 @@ func New(name string, maxKeys int, limits ...Limit) (*Limiter, error) {
 // Name returns the name of the bucket.
 func (l *Limiter) Name() string { return l.name }
 
-// SetLimits replaces the limits immediately, or returns ErrInvalid. Usage
-// carries over as a number of calls: a key that used 5 of 10 has exhausted a
-// new limit of 3. A new window inherits the usage of the next longer one, or
-// else of the longest.
+// SetLimits replaces the limits immediately, or returns ErrInvalid. Usage carries over as a number of calls. For
+// example, a key that has used 5 of 10 calls has none left under a new limit of 3. A window of a new length takes
+// its usage from the next longer old window, or from the longest if none is longer.
 func (l *Limiter) SetLimits(limits ...Limit) error {
 	if err := Check(limits); err != nil {
 		return likes.Errorf(likes.ErrInvalid, "%s: %w", l.name, err)
@@ -134,8 +134,8 @@ func (l *Limiter) SetLimits(limits ...Limit) error {
 	return nil
 }
 
-// nearest returns the present window of that length, else the next longer one,
-// else the longest, and nil if there is none yet.
+// nearest returns the shortest current window that has at least the given length. If all are shorter, it returns
+// the longest. It returns nil if there are no windows yet.
 func (l *Limiter) nearest(length time.Duration) *window {
 	var longer, longest *window
 	for _, w := range l.windows {
@@ -155,7 +155,7 @@ func (l *Limiter) nearest(length time.Duration) *window {
 // Decision says whether a call is allowed, and holds the key's remaining quota.
 type Decision struct {
 	Allowed bool
-	// RetryAfter is the time until the next call is allowed, if this one is not.
+	// RetryAfter is the time until the next call is allowed. It is set only if Allowed is false.
 	RetryAfter time.Duration
 
 	policy  string
@@ -167,18 +167,17 @@ type Decision struct {
 type standing struct {
 	name      string
 	remaining int
-	reset     time.Duration // until the quota is full; after a rejection, until the next call
+	reset     time.Duration // time until the quota is full; after a rejection, until the next call is allowed
 }
 
-// Take charges one call to all of the key's limits, or to none if any is
-// exhausted. Calls rejected by a per-minute limit thus do not use up a daily
-// one.
+// Take charges one call to each of the key's limits. If any limit is exhausted, it charges none of them. A call
+// that a per-minute limit rejects thus does not count against a daily limit.
 func (l *Limiter) Take(ctx context.Context, key string) (Decision, error) {
 	if l.shared != nil {
 		if d, ok := l.ask(ctx, key, false); ok {
 			if d.Allowed {
-				// Also charge the local limiter, ignoring its verdict, so that it is
-				// current if the store goes down.
+				// Charge the local limiter too, so that its usage is up to date if the store goes down. Its
+				// decision is ignored.
 				_, err := l.take(ctx, key)
 				return d, err
 			}
@@ -209,7 +208,7 @@ func (l *Limiter) ask(ctx context.Context, key string, look bool) (Decision, boo
 	return d, true
 }
 
-// take decides from the local counts.
+// take is like Take, but uses only this instance's usage.
 func (l *Limiter) take(ctx context.Context, key string) (Decision, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -234,7 +233,8 @@ func (l *Limiter) Look(ctx context.Context, key string) (Decision, error) {
 	return l.decide(ctx, key, 0)
 }
 
-// decide charges quantity, which is 1, or 0 to check only. The caller holds mu.
+// decide charges a number of calls to each limit. The quantity is 1, or 0 to check without charging. The caller
+// holds mu.
 func (l *Limiter) decide(ctx context.Context, key string, quantity int) (Decision, error) {
 	d := Decision{Allowed: true, policy: l.policy, n: len(l.windows)}
 	for i, w := range l.windows {

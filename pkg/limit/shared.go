@@ -21,26 +21,26 @@ type Store interface {
 
 // Request is the argument of [Store.Take].
 type Request struct {
-	// Bucket and Key say whose limits these are.
+	// Bucket is the name of the limiter. Key identifies the client, such as a user or an address.
 	Bucket, Key string
 	// Limits have passed Check, and are never modified.
 	Limits []Limit
-	// Look checks the limits without charging.
+	// Look is set to check the limits without charging a call.
 	Look bool
 }
 
 // Usage is a key's remaining quota after a Request.
 type Usage struct {
 	Allowed bool
-	// Windows is parallel to the request's limits.
+	// Windows[i] is the remaining quota under Request.Limits[i].
 	Windows [MaxWindows]Standing
 }
 
 // Standing is a key's remaining quota under one limit.
 type Standing struct {
 	Remaining int
-	Reset     time.Duration // until the quota is full
-	Wait      time.Duration // until the next call is allowed
+	Reset     time.Duration // time until the quota is full
+	Wait      time.Duration // time until the next call is allowed
 }
 
 // SharedConfig configures access to a Store. Decided, Failed and Log are optional.
@@ -49,7 +49,7 @@ type SharedConfig struct {
 	Timeout time.Duration
 	// OpenFor is how long the circuit breaker stays open before it tries the store again.
 	OpenFor time.Duration
-	// Decided is called for every decision. shared is false for a local fallback.
+	// Decided is called for every decision. Its argument is false if the limiter fell back to local counts.
 	Decided func(shared bool)
 	// Failed is called for every failed call to the store.
 	Failed func(error)
@@ -61,8 +61,8 @@ func DefaultShared() SharedConfig {
 	return SharedConfig{Timeout: 50 * time.Millisecond, OpenFor: 500 * time.Millisecond}
 }
 
-// The breaker opens after tripAfter failures within tripWithin, if at least one
-// call in tripShare fails. It thus also opens when only one shard is down.
+// The circuit breaker opens when tripAfter calls fail within tripWithin, and they make up at least 1/tripShare of
+// all calls. The failures need not be consecutive, so it also opens when only one shard of the store is down.
 const (
 	tripAfter  = 3
 	tripShare  = 10
@@ -74,10 +74,9 @@ const (
 // errGone marks a call that its caller cancelled. The breaker ignores it.
 var errGone = errors.New("the request has ended")
 
-// Shared creates limiters that count in a Store, so that limits hold across
-// instances. While the store is down or slow, each instance falls back to its
-// local counts. No request fails, but N instances may allow up to N times the
-// limit.
+// Shared creates limiters that keep their usage in a Store, so that limits apply across instances. While the store
+// is down or slow, each instance falls back to its local counts. No request fails, but N instances may allow up to
+// N times the limit.
 type Shared struct {
 	store   Store
 	cfg     SharedConfig
@@ -106,13 +105,12 @@ func NewShared(store Store, cfg SharedConfig) (*Shared, error) {
 	return s, nil
 }
 
-// New is like [New], for a limiter that counts in the store. On a nil Shared it
-// returns a local limiter.
+// New is like the function [New], but the limiter keeps its usage in the shared store. If s is nil, it returns a
+// local limiter.
 //
-// After SetLimits lowers a limit, usage carries over as a number of calls.
-// After a raise it carries over as a fraction: 10 of 10 becomes 100 of 100, and
-// refills ten times as fast. Instances that disagree during a rollout therefore
-// enforce the lower limit.
+// When SetLimits lowers a limit, usage carries over as a number of calls. When it raises a limit, usage carries
+// over as a fraction: 10 of 10 becomes 100 of 100, and the quota refills ten times as fast. If instances have
+// different limits during a rollout, the lower limit therefore applies.
 func (s *Shared) New(name string, maxKeys int, limits ...Limit) (*Limiter, error) {
 	l, err := New(name, maxKeys, limits...)
 	if err == nil {

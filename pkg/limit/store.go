@@ -8,9 +8,9 @@ import (
 	"github.com/throttled/throttled/v2"
 )
 
-// store holds each key's GCRA theoretical arrival time, which is when its quota
-// is full again. The library's store cannot be migrated to a new limit, and
-// boxes its keys.
+// store holds, for each key, the time at which its quota is full again. GCRA calls this the theoretical arrival
+// time. The throttled library has its own store, but that one cannot carry usage over to a new limit, and
+// allocates to wrap each key in an interface.
 //
 // Callers hold the limiter's mutex.
 type store struct {
@@ -32,7 +32,7 @@ func newStore(maxKeys int) *store {
 // back does not lock users out.
 func (s *store) now() time.Time { return s.start.Add(time.Since(s.start)) }
 
-// GetWithTime returns the key's value, -1 without one, and the time.
+// GetWithTime returns the key's value and the current time. The value is -1 if the key is unknown.
 func (s *store) GetWithTime(_ context.Context, key string) (int64, time.Time, error) {
 	at, ok := s.keys.Get(key)
 	if !ok {

@@ -11,7 +11,7 @@ import (
 
 // ByTime is a store with an index of each item's likers by time.
 type ByTime interface {
-	// LatestLikers returns up to limit likers that follow a member in the order of [Newest].
+	// LatestLikers returns up to limit likers that come after the given member in the order of [Newest].
 	LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) ([]likes.Member, error)
 }
 

@@ -14,16 +14,18 @@ type Store interface {
 	LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error)
 }
 
-// exactKey is the context key for [Exact]. The listing methods of [likes.Service] have no parameter for versions.
+// exactKey is the context key for [Exact]. The versions are passed in the context because the listing methods of
+// [likes.Service] have no parameter for them.
 type exactKey struct{}
 
-// Exact returns a context in which listings must not lag. They include every acknowledged write or, at tiers with a
-// log, the versions that the caller has seen. A page that cannot do so yet fails with ErrNotYet.
+// Exact returns a context that requests up-to-date listings. Such a listing includes every acknowledged write. At
+// tiers with a log, it only has to include the given versions. If it cannot include them yet, it fails with
+// ErrNotYet.
 func Exact(ctx context.Context, seen ...likes.Version) context.Context {
 	return context.WithValue(ctx, exactKey{}, seen)
 }
 
-// IsExact says whether the context is from [Exact].
+// IsExact reports whether ctx was derived from a call to [Exact].
 func IsExact(ctx context.Context) bool { return ctx.Value(exactKey{}) != nil }
 
 // Seen returns the versions passed to [Exact].
@@ -35,8 +37,8 @@ func Seen(ctx context.Context) []likes.Version {
 // lateKey is the context key for [Noting].
 type lateKey struct{}
 
-// Noting returns a context in which a listing sets late if it is staler than the tier's contract allows. Pages have no
-// field for that.
+// Noting returns a context through which a listing can report a stale result, since a page has no field for that.
+// The listing sets *late to true if its page is staler than the tier's contract allows.
 func Noting(ctx context.Context, late *bool) context.Context {
 	return context.WithValue(ctx, lateKey{}, late)
 }
@@ -48,7 +50,7 @@ func Late(ctx context.Context) {
 	}
 }
 
-// Likers returns a page as [likes.Service] does.
+// Likers returns a page of the users who like an item, as described in [likes.Service].
 func Likers(ctx context.Context, s Store, c likes.Counter, item likes.Item, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
 	if err := likes.CheckPage(c, limit); err != nil {
 		return nil, "", err
@@ -67,7 +69,7 @@ func Likers(ctx context.Context, s Store, c likes.Counter, item likes.Item, cur 
 	return page[:limit], cursor.Likers(c, item, page[limit-1].Edge.User), nil
 }
 
-// LikedBy returns a page as [likes.Service] does.
+// LikedBy returns a page of the items that a user likes, as described in [likes.Service].
 func LikedBy(ctx context.Context, s Store, c likes.Counter, user likes.UserID, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
 	if err := likes.CheckPage(c, limit); err != nil {
 		return nil, "", err

@@ -19,12 +19,14 @@ func newestThenUndated(a, b likes.Member) int {
 	}
 }
 
-// UndatedLast reads a page from an index in the order of [Newest], but moves undated members to
-// the end. The index stores them under the first second of 2020, among the dated members.
+// UndatedLast returns a page in the order of [Newest], except that members without a date come last. It reads an
+// index in which those members have a placeholder time in the first second of 2020, and so lie between dated
+// members.
 func UndatedLast(after likes.Member, limit int, read func(after likes.Member, limit int) ([]likes.Member, error)) (page []likes.Member, err error) {
 	endOfUndated := likes.Member{LikedAt: likes.Undated()}
 	startOfUndated := likes.Member{LikedAt: likes.Undated().Truncate(time.Second).Add(time.Second)}
-	// take appends one run of dated or undated members, and reports whether the other kind follows.
+	// take appends consecutive members to the page: either dated or undated ones, as requested. It reports whether
+	// it stopped at a member of the other kind.
 	take := func(after likes.Member, dated bool) bool {
 		var run []likes.Member
 		if err == nil && len(page) < limit {

@@ -68,7 +68,7 @@ func (s *Service) PutFollow(_ context.Context, f store.Follow, on bool) (bool, e
 	return put(s.catalog.follows, f, on), nil
 }
 
-// put adds or removes a member of a set and says whether it changed.
+// put adds k to the set or removes it, and reports whether the set changed.
 func put[K comparable](set map[K]struct{}, k K, on bool) bool {
 	_, was := set[k]
 	if on {
@@ -99,7 +99,7 @@ func (s *Service) Facts(_ context.Context, viewer likes.UserID, items []likes.It
 	return nil
 }
 
-// between says whether one of two users blocks the other. No block names user 0.
+// between reports whether either user blocks the other. It is always false for user 0.
 func (c *catalog) between(a, b likes.UserID) bool {
 	_, ab := c.blocks[store.Block{Blocker: a, Blocked: b}]
 	_, ba := c.blocks[store.Block{Blocker: b, Blocked: a}]
@@ -156,8 +156,9 @@ func (s *Service) Totals(_ context.Context, user likes.UserID) (store.Totals, er
 	return t, nil
 }
 
-// give moves a user's relations to another user, or deletes them if that is 0, and returns their number. It drops
-// self-relations.
+// give transfers a user's items, blocks and follows to another user, and returns how many there were. If the new
+// user is 0, the items lose their owner, and the blocks and follows are deleted. A block or follow is also deleted
+// if it would have the same user on both sides.
 func (c *catalog) give(user, to likes.UserID) (n int64) {
 	for item, row := range c.items {
 		if row.Owner == user {

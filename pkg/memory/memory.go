@@ -16,12 +16,12 @@ import (
 // epoch is constant, because a Service never fails over.
 const epoch likes.Epoch = 1
 
-// Service holds registers and the counts derived from them.
+// Service holds the state of every edge, and the counts derived from the edges.
 type Service struct {
 	mu     sync.Mutex
 	edges  map[likes.Edge]likes.Register
 	events map[event]struct{}
-	counts map[likes.Edge]likes.Count // by counter and item; the user is 0
+	counts map[likes.Edge]likes.Count // keyed by counter and item; the key's User is always 0
 
 	catalog catalog
 	erased  map[likes.UserID]*erasure
@@ -68,7 +68,7 @@ func (s *Service) Apply(_ context.Context, ms []likes.Mutation) []likes.Result {
 	return out
 }
 
-// add does one valid Add under the lock. No event is ever forgotten.
+// add applies a valid Add mutation. Its event id is kept forever for deduplication. The caller holds s.mu.
 func (s *Service) add(m likes.Mutation) likes.Result {
 	r := likes.Result{Outcome: likes.Unchanged, Version: likes.Version{Edge: m.Edge, Epoch: epoch}}
 	key, of := likes.Edge{Counter: m.Edge.Counter, Item: m.Edge.Item}, event{m.Edge.Counter, m.Edge.Item, m.Event}
@@ -83,7 +83,7 @@ func (s *Service) add(m likes.Mutation) likes.Result {
 	return r
 }
 
-// step adjusts a count.
+// step adds a delta to a count and increments the count's version.
 func (s *Service) step(key likes.Edge, by int64) {
 	c := s.counts[key]
 	c.N += by
@@ -91,7 +91,7 @@ func (s *Service) step(key likes.Edge, by int64) {
 	s.counts[key] = c
 }
 
-// apply does one valid mutation of an edge under the lock.
+// apply applies a valid Set or Clear mutation. The caller holds s.mu.
 func (s *Service) apply(m likes.Mutation) likes.Result {
 	switch _, erased := s.erased[m.Edge.User]; {
 	case erased && m.Fixed == 0:
@@ -214,7 +214,8 @@ func (s *Service) LikedBy(_ context.Context, c likes.Counter, user likes.UserID,
 	return page, cursor.LikedBy(c, user, page[limit-1].Edge.Item), nil
 }
 
-// page returns the first liked edges of a listing and whether more follow.
+// page returns the first liked edges that match the filter, in the given order. It also reports whether there are
+// more.
 func (s *Service) page(limit int, in func(likes.Edge) bool, order func(a, b likes.Edge) int) ([]likes.Member, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -237,7 +238,7 @@ func (s *Service) Contract() likes.Contract {
 	}
 }
 
-// begun is when the mutation's like began.
+// begun returns the time of the like: m.LikedAt if it is set, and otherwise the time of the clock.
 func begun(m likes.Mutation, clock likes.Clock) time.Time {
 	if m.LikedAt.IsZero() {
 		return clock.Time()

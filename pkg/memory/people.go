@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/userhash"
 )
 
-// erasure is an erasure record plus the user's id, which real stores drop once it finishes.
+// erasure is a store.Erasure plus the user's id. Real stores delete the id when the erasure finishes.
 type erasure struct {
 	store.Erasure
 	user likes.UserID
@@ -50,7 +50,7 @@ func (s *Service) BeginErase(_ context.Context, users []likes.UserID, into likes
 	return nil
 }
 
-// receives says whether somebody is being merged into the user.
+// receives reports whether the user is the target of an unfinished merge.
 func (s *Service) receives(user likes.UserID) bool {
 	for _, e := range s.erased {
 		if e.Into == user {
@@ -60,7 +60,7 @@ func (s *Service) receives(user likes.UserID) bool {
 	return false
 }
 
-// anyErased returns the ErrErased of the first user who is erased.
+// anyErased returns ErrErased for the first of the users who has been erased, or nil.
 func (s *Service) anyErased(users []likes.UserID) error {
 	for _, user := range users {
 		if _, gone := s.erased[user]; gone {
@@ -70,7 +70,7 @@ func (s *Service) anyErased(users []likes.UserID) error {
 	return nil
 }
 
-// StepErase implements [store.People]. All relations go in the last step.
+// StepErase implements [store.People]. It handles all of the user's items, blocks and follows in the last step.
 func (s *Service) StepErase(_ context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err

@@ -12,40 +12,42 @@ import (
 )
 
 const (
-	// One call of [Delivery.Left] searches a partition backwards by firstSpan records, and each
-	// further call by twice as many, up to maxSpan.
+	// The first call of [Delivery.Left] searches firstSpan records of each partition, going backwards. Each
+	// further call searches twice as many, up to maxSpan.
 	firstSpan, maxSpan = 256, 64 << 10
-	// maxDisorder exceeds the skew of the regions' clocks, and the longest append.
+	// maxDisorder bounds how far the timestamps in a partition can be out of order. It exceeds both the clock skew
+	// between regions and the duration of the slowest append.
 	maxDisorder = 10 * time.Minute
 )
 
-// Delivery tells when one region's log has every record that another region had accepted.
+// Delivery checks whether all records that the Origin region accepted have been mirrored to another region's log.
 //
-// Offsets differ between regions, and heartbeats overtake a backlog. But a flow keeps the order
-// within a partition, so it is enough to find the copy of the last record that the origin
-// itself accepted in each partition.
+// Comparing offsets does not work, because they differ between regions. Heartbeats do not help either, because
+// they can overtake a backlog. But mirroring keeps the order within a partition. So for each partition, Delivery
+// finds the last record that the origin itself accepted, and looks for its copy in the target log.
 type Delivery struct {
 	Origin   string
 	From, To store.Log
-	// Retention is the minimum time for which To keeps records.
+	// Retention is the minimum time for which the target log keeps records.
 	Retention time.Duration
 
 	searches []search
 }
 
-// search is the progress in one partition.
+// search is the state of a Delivery's search in one partition.
 type search struct {
 	done bool
 	span int64
-	// While last is nil, no record at or after the offset top was accepted by the origin itself.
+	// last is the last record that the origin itself accepted. Until it is found, top is the lowest offset of the
+	// source log that has been searched.
 	top  int64
 	last *store.Record
-	// The copy is not within [low, high) of the target.
+	// The offsets [low, high) of the target log are known not to hold the copy.
 	low, high int64
 }
 
-// Left continues the search for the records accepted before its first call. It returns 0 once all
-// have arrived, and otherwise a number that shrinks with the search.
+// Left searches the next part of the logs. It returns 0 once all records that were accepted before the first call
+// have arrived. Until then, it returns a positive number that shrinks as the search advances.
 func (d *Delivery) Left(ctx context.Context) (left int64, err error) {
 	from, err := d.From.Bounds(ctx)
 	if err != nil {
@@ -112,7 +114,8 @@ func (d *Delivery) advance(ctx context.Context, p int, from, to store.LogBounds)
 	return nil
 }
 
-// Scan calls f with a partition's records from one offset up to another, which must not be beyond its end.
+// Scan calls f for each record of a partition with an offset in [from, to). The range must not extend past the end
+// of the partition.
 func Scan(ctx context.Context, log store.Log, partition int, from, to int64, f func(store.Record) error) error {
 	if from >= to {
 		return nil
@@ -121,10 +124,10 @@ func Scan(ctx context.Context, log store.Log, partition int, from, to int64, f f
 	if err != nil {
 		return err
 	}
-	defer func() { _ = reader.Close() }() // it has only read
+	defer func() { _ = reader.Close() }() // closing a reader loses nothing
 	for from < to {
 		records, _, err := reader.Next(ctx)
-		if err != nil || len(records) == 0 { // only transaction markers are left
+		if err != nil || len(records) == 0 { // an empty read means that only transaction markers are left
 			return err
 		}
 		for _, r := range records {

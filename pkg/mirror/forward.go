@@ -20,15 +20,15 @@ type Forwarder struct {
 	next []int64
 }
 
-// NewForwarder returns a forwarder for a region's log. It resumes from the result of [Forwarder.Offsets], or starts at
-// the beginning.
+// NewForwarder returns a forwarder for a region's log. To resume, pass an earlier result of [Forwarder.Offsets].
+// With nil offsets, it starts at the beginning.
 func NewForwarder(origin string, from store.Log, offsets []int64, to ...store.Log) *Forwarder {
 	f := &Forwarder{origin: origin, from: from, to: to, next: make([]int64, from.Partitions())}
 	copy(f.next, offsets)
 	return f
 }
 
-// Offsets returns, for each partition, the offset below which all is copied.
+// Offsets returns, for each partition, the offset of the next record to copy.
 func (f *Forwarder) Offsets() []int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -62,7 +62,7 @@ func (f *Forwarder) Left(ends []store.LogBounds) (left int64) {
 	return left
 }
 
-// maxAppend records are far below a broker's limit for a batch.
+// maxAppend is the maximum number of records per append. It keeps a batch far below a broker's size limit.
 const maxAppend = 1000
 
 // Copies returns the records as MirrorMaker would forward them.

@@ -12,18 +12,19 @@ import (
 	"likectl/pkg/store/kafka"
 )
 
-// ProbePartitions is the probe topic's partition count. MirrorMaker assigns partitions round-robin, so probes cover up
-// to this many tasks.
+// ProbePartitions is the number of partitions in the probe topic. MirrorMaker assigns partitions to its tasks
+// round-robin, so a probe tests every task as long as there are no more tasks than this.
 const ProbePartitions = 8
 
-// Probes returns the topic of heartbeats and probes that goes with a topic of likes.
+// Probes derives the configuration of the probe topic from that of the likes topic. The probe topic also carries
+// the heartbeats.
 func Probes(c kafka.Config) kafka.Config {
-	c.Topic += "-probes" // a name that ends in "heartbeats" would be special to MirrorMaker
+	c.Topic += "-probes" // MirrorMaker treats a topic specially if its name ends in "heartbeats"
 	c.Partitions, c.Retention = ProbePartitions, time.Hour
 	return c
 }
 
-// Beat appends a region's heartbeat to its topic of probes.
+// Beat appends a heartbeat to a region's probe topic.
 func Beat(ctx context.Context, region string, log store.Log) error {
 	return send(ctx, region, log, "heartbeat")
 }
@@ -43,15 +44,15 @@ func send(ctx context.Context, region string, log store.Log, value string) error
 	return nil
 }
 
-// Monitor follows the heartbeats that arrive in a region.
+// Monitor tracks the heartbeats that arrive from other regions.
 type Monitor struct {
 	log store.Log
 
 	mu     sync.Mutex
-	newest map[string][]time.Time // by origin and partition
+	newest map[string][]time.Time // time of the latest heartbeat, by sending region and partition
 }
 
-// NewMonitor returns a monitor of these origins in a topic of probes.
+// NewMonitor returns a monitor that watches a probe topic for heartbeats from the given regions.
 func NewMonitor(log store.Log, origins []string) *Monitor {
 	m := &Monitor{log: log, newest: map[string][]time.Time{}}
 	for _, o := range origins {
@@ -79,23 +80,25 @@ func (m *Monitor) Run(ctx context.Context) {
 	})
 }
 
-// Lag returns the age of an origin's newest heartbeat, in the slowest partition. It is at most the monitor's own age,
-// and includes the difference between the machines' clocks.
+// Lag returns the age of the newest heartbeat from a region, in the partition that is furthest behind. Until a
+// heartbeat arrives, it returns the time since the monitor was created. The result includes any clock skew between
+// the machines.
 func (m *Monitor) Lag(origin string) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return max(0, time.Since(slices.MinFunc(m.newest[origin], time.Time.Compare)))
 }
 
-// lateAfter is ten missed heartbeats.
+// lateAfter is the lag at which a region's heartbeats count as overdue. It equals ten heartbeat intervals.
 const lateAfter = 5 * time.Second
 
-// Late returns the sorted origins whose heartbeats are overdue.
+// Late returns the regions whose heartbeats are overdue, sorted by name.
 func (m *Monitor) Late() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.newest)), func(origin string) bool { return m.Lag(origin) < lateAfter })
 }
 
-// Following returns a new monitor that continues from the heartbeats of m, which has stopped or is nil.
+// Following returns a new monitor that starts with the heartbeat times that m has recorded. The old monitor must
+// have stopped, or be nil.
 func (m *Monitor) Following(log store.Log, origins []string) *Monitor {
 	next := NewMonitor(log, origins)
 	for i := 0; m != nil && i < len(origins); i++ {

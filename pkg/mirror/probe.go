@@ -14,27 +14,30 @@ import (
 	"likectl/pkg/store/kafka"
 )
 
-// Topic is a region's topic of probes.
+// Topic is a region's probe topic.
 type Topic struct {
 	Region string
 	Log    store.Log
-	// Err says why there is no Log.
+	// Err is set if the topic could not be opened or used.
 	Err error
 }
 
 // Flow is the result of a probe from one region to another.
 type Flow struct {
 	From, To string
-	// Lag is how long the probe took to arrive, by the prober's clock.
+	// Lag is how long the probe took to arrive, measured with this process's clock.
 	Lag time.Duration
-	// Err is nil if the probe arrived in every partition, with the header, and did not come back.
+	// Err is nil if the probe arrived in every partition with the [store.Mirrored] header, and no copy was
+	// mirrored a second time.
 	Err error
 }
 
-// ErrMisconfigured is the error of a flow that works, but not as [Mesh] describes.
+// ErrMisconfigured means that records are mirrored, but without the loop prevention that [Mesh.Properties]
+// configures.
 var ErrMisconfigured = errors.New("the flow is misconfigured")
 
-// Probe opens every region's topic of probes and probes the flows. It creates no topic.
+// Probe opens every region's probe topic, and tests the mirroring between each pair of regions. It does not create
+// missing topics.
 func (m Mesh) Probe(ctx context.Context, timeout time.Duration) []Flow {
 	topics := make([]Topic, len(m.Clusters))
 	var opening sync.WaitGroup
@@ -61,7 +64,8 @@ func (m Mesh) Probe(ctx context.Context, timeout time.Duration) []Flow {
 // echoWait is how long to watch for a probe that loops back to its origin.
 const echoWait = 500 * time.Millisecond
 
-// Probe sends a record through every flow and waits until all have arrived, at most for a timeout.
+// Probe appends a test record to every region's topic. It waits until the records have reached all other regions,
+// or until the timeout expires.
 func Probe(ctx context.Context, topics []Topic, timeout time.Duration) []Flow {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -112,15 +116,15 @@ type probe struct {
 	sent time.Time
 
 	mu   sync.Mutex
-	seen map[[2]string]*arrival // by origin and region
+	seen map[[2]string]*arrival // keyed by sending and receiving region
 }
 
-// arrival records the copies of one origin's probe that reached a region.
+// arrival describes how one region's probe arrived in a given region.
 type arrival struct {
 	partitions map[int]bool
 	last       time.Time
-	// unmarked is true if a copy lacked the mirror header. via names a region, other than the
-	// origin, that sent a copy.
+	// unmarked is true if a copy lacked the mirror header. If a region other than the origin forwarded a copy, via
+	// is the name of that region.
 	unmarked bool
 	via      string
 }

@@ -16,19 +16,21 @@ type Cluster struct {
 	Addrs  []string
 }
 
-// Mesh describes the flows of a MirrorMaker 2.
+// Mesh describes the clusters between which MirrorMaker 2 copies records.
 type Mesh struct {
 	Clusters []Cluster
-	// Kafka has the topic, its replication and the login. Its addresses are not used.
+	// Kafka gives the topic, its replication factor and the credentials. Its addresses are not used.
 	Kafka kafka.Config
-	// From and To, unless empty, select the flows out of and into one region. A MirrorMaker cannot
-	// start while any cluster of its flows is down, so each flow should have its own.
+	// From and To, if not empty, restrict mirroring to one source region and one target region. MirrorMaker cannot
+	// start while any of its clusters is down, so each pair of source and target should have its own MirrorMaker
+	// process.
 	From, To string
 	// Tasks is how many tasks share the partitions of each flow.
 	Tasks int
 }
 
-// flowProperties get the prefix "A->B.". With the default header converter InsertHeader kills every task.
+// flowProperties are the settings for mirroring from region A to region B. Each line gets the prefix "A->B.". They
+// set header.converter because InsertHeader crashes every task with the default converter.
 const flowProperties = `enabled=true
 topics=%[1]s
 predicates=mirrored
@@ -44,8 +46,9 @@ header.converter=org.apache.kafka.connect.storage.SimpleHeaderConverter
 producer.override.compression.type=lz4
 `
 
-// workerProperties need a cluster's name as their prefix, or MirrorMaker ignores them. With the defaults, a restart
-// after a crash waits five minutes and then copies the last minute again.
+// workerProperties speed up recovery from a crash. By default, a restarted MirrorMaker waits five minutes and then
+// copies the last minute of records again. Each line needs a cluster's name as its prefix, or MirrorMaker ignores
+// it.
 const workerProperties = `offset.flush.interval.ms=1000
 scheduled.rebalance.max.delay.ms=0
 plugin.discovery=service_load
@@ -111,7 +114,7 @@ func prefix(b *strings.Builder, with, lines string) {
 	}
 }
 
-// security returns the properties of a client that connects as likectl does.
+// security returns the TLS and SASL properties that match likectl's own Kafka settings.
 func (m Mesh) security() (lines string) {
 	k, protocol := m.Kafka, "PLAINTEXT"
 	if k.TLS {

@@ -13,7 +13,7 @@ import (
 // againAfter is the pause after a failed read or append.
 const againAfter = 200 * time.Millisecond
 
-// ends returns where each partition ends.
+// ends returns the end offset of each partition.
 func ends(ctx context.Context, log store.Log) ([]int64, error) {
 	bounds, err := log.Bounds(ctx)
 	offsets := make([]int64, len(bounds))
@@ -23,8 +23,8 @@ func ends(ctx context.Context, log store.Log) ([]int64, error) {
 	return offsets, err
 }
 
-// tail calls got with each partition's records, starting at the given offsets, until the context
-// ends. It uses one goroutine per partition, and retries during outages.
+// tail passes each partition's records to the callback, starting at the given offsets, until the context ends. It
+// uses one goroutine per partition, and retries during outages.
 func tail(ctx context.Context, log store.Log, from []int64, got func(partition int, rs []store.Record)) {
 	var readers sync.WaitGroup
 	for p, next := range from {

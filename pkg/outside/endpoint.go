@@ -1,9 +1,8 @@
 // Package outside calls external HTTP services, which may be slow or broken.
 //
-// Each call is one JSON POST, with limits on time, concurrency and response
-// size. A circuit breaker avoids waiting for timeouts during an outage, and
-// flooding the service as it recovers. Redirects are not followed, since they
-// could leak the token and the request.
+// Each call is one JSON POST, with limits on time, concurrency and response size. During an outage, a circuit
+// breaker makes calls fail immediately. It also keeps them from flooding the service as it recovers. Redirects are
+// not followed, since they could leak the token and the request.
 package outside
 
 import (
@@ -19,7 +18,7 @@ import (
 // Endpoint configures an external service. All fields except TokenFile are
 // required.
 type Endpoint struct {
-	// URL is https, or http on this machine.
+	// URL must use https. Plain http is allowed only for a loopback address.
 	URL string
 	// TokenFile optionally holds a bearer token to send with each request.
 	TokenFile string
@@ -29,7 +28,7 @@ type Endpoint struct {
 	MaxInFlight int
 }
 
-// Check returns ErrInvalid that names the field out of range. It does no IO.
+// Check returns ErrInvalid if a field is invalid. The message names the field. Check does no I/O.
 func (e Endpoint) Check() error {
 	switch err := CheckURL(e.URL); {
 	case err != nil:
@@ -62,7 +61,7 @@ func loopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// maxToken bounds a file with a token, in bytes.
+// maxToken is the maximum size of a token file, in bytes.
 const maxToken = 8 << 10
 
 // parseToken parses a bearer token, which must be a single word.

@@ -126,10 +126,9 @@ func (s *Service) Close() {
 	}
 }
 
-// Ask posts question as JSON, decodes the response into answer and validates it
-// with check. A failed check counts as a failure of the service. The error is
-// such a failure, ErrBusy, ErrOpen or ErrGone. After an error, answer is
-// undefined.
+// Ask posts the question as JSON, decodes the response into answer, and calls check to validate it. Any error
+// other than ErrBusy, ErrOpen and ErrGone counts as a failure of the service, including an error from check. After
+// an error, the contents of answer are undefined.
 func (s *Service) Ask(parent context.Context, question, answer any, check func() error) error {
 	ctx, cancel := context.WithTimeout(parent, s.cfg.Timeout)
 	defer cancel()

@@ -19,8 +19,8 @@ type Pacer struct {
 // New returns a pacer for a positive rate. The first unit of work needs no wait.
 func New(perSecond int) *Pacer { return &Pacer{rate: perSecond, next: time.Now()} }
 
-// Wait accounts for n completed units and sleeps as the rate requires. It returns the context's error if that ends
-// first.
+// Wait records that n units of work are done, and sleeps long enough to keep to the rate. If ctx ends first, it
+// returns the context's error.
 func (p *Pacer) Wait(ctx context.Context, n int) error {
 	now := time.Now()
 	p.next = p.next.Add(time.Duration(n) * time.Second / time.Duration(p.rate))

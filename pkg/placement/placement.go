@@ -10,19 +10,20 @@ import (
 	"likectl/pkg/store"
 )
 
-// Database is the first database of a service.
+// Database is database 0 of a service, which records where the edges are stored.
 type Database interface {
 	Placements(ctx context.Context) ([]store.Placement, error)
 	Progress(ctx context.Context, topic string) ([]store.Progress, error)
 }
 
-// Of returns where a configuration of tier 4 or above keeps the edges.
+// Of returns the Kafka topic and Cassandra keyspace in which cfg keeps the edges. It applies from tier 4 on.
 func Of(cfg config.Config) store.Placement {
 	return store.Placement{Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Keyspace: cfg.Cassandra.Keyspace}
 }
 
-// Check returns ErrInvalid if the configured tier would miss or double-count the stored likes. edges must cover all
-// databases. Check only reads; unplaced means that [Of] has not been recorded yet.
+// Check returns ErrInvalid if the configured tier would miss or double-count the stored likes. The edges argument
+// must cover all databases. Check writes nothing. If unplaced is true, the result of [Of] has yet to be recorded
+// in the database.
 func Check(ctx context.Context, cfg config.Config, db Database, edges store.Walker, migrating bool) (unplaced bool, err error) {
 	all, err := db.Placements(ctx)
 	if err != nil {
@@ -49,7 +50,7 @@ func Check(ctx context.Context, cfg config.Config, db Database, edges store.Walk
 	return true, checkUnused(ctx, cfg, db, edges)
 }
 
-// checkUnused refuses databases and a topic that a lower tier has used.
+// checkUnused returns ErrInvalid if a lower tier has used the databases or the topic.
 func checkUnused(ctx context.Context, cfg config.Config, db Database, edges store.Walker) error {
 	page, err := edges.WalkEdges(ctx, likes.Edge{}, 1)
 	if err != nil {
@@ -60,7 +61,7 @@ func checkUnused(ctx context.Context, cfg config.Config, db Database, edges stor
 			"start with that tier's configuration, and move them with `likectl migrate run --to %[1]d`", cfg.Tier)
 	}
 	used, err := db.Progress(ctx, cfg.Kafka.Topic)
-	// Another process of this tier may have started meanwhile.
+	// Read the placements again. The progress may come from another process of this tier that has just started.
 	if all, e := db.Placements(ctx); err == nil && e == nil && len(used) > 0 && len(all) == 0 {
 		return likes.Errorf(likes.ErrInvalid, "tier 3 has used this database with topic %q, and the two tiers divide a topic differently; nothing was changed; "+
 			"start with tier 3's configuration, and move up with `likectl migrate run --to %d`", cfg.Kafka.Topic, cfg.Tier)

@@ -12,10 +12,9 @@ import (
 )
 
 const (
-	// quiet suspends probing after a failed transaction, if the last probe gave a
-	// false success. On a nearly full disk, a small write may succeed while
-	// batches fail. The first probe is trusted, or every outage would last at
-	// least this long.
+	// quiet is how long probing pauses if a transaction fails again after a successful probe. This happens on a
+	// nearly full disk, where a small write may succeed while batches fail. There is no pause after the first
+	// failure, because every outage would then last at least this long.
 	quiet = 2 * time.Second
 	// trusted is how long a successful transaction counts as proof of health. An idle process probes at this interval.
 	trusted = 10 * time.Second
@@ -31,11 +30,11 @@ type Writes struct {
 	good   time.Time // time of the last success
 	failed time.Time // time of the last failure; zero after a success
 	err    error     // the last failure
-	// excused means that a probe has succeeded since the last failure, but no real transaction has.
+	// excused is true if a probe has cleared a failure, and no real transaction has succeeded since.
 	excused bool
 }
 
-// NewWrites returns a tracker. probe must make a small durable write.
+// NewWrites returns a tracker. The probe function must make a small durable write.
 func NewWrites(probe func(context.Context) error) *Writes { return &Writes{write: probe} }
 
 // Done records the outcome of a transaction. It ignores errors caused by a
@@ -51,14 +50,15 @@ func (w *Writes) Done(err error) {
 	}
 }
 
-// Within reports whether the last transaction succeeded, and within the given duration.
+// Within reports whether the last write succeeded and happened less than d ago.
 func (w *Writes) Within(d time.Duration) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.err == nil && !w.good.IsZero() && time.Since(w.good) < d
 }
 
-// Check returns nil if the store takes writes, else why the last one failed.
+// Check returns nil if the store accepts writes, and otherwise the error of the last write. It sends a probe only
+// if there is no recent success.
 func (w *Writes) Check(ctx context.Context) error {
 	if w.Within(trusted) {
 		return nil
@@ -79,7 +79,7 @@ func (w *Writes) Ask(ctx context.Context) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.failed.Equal(failed) { // none failed meanwhile
+	if w.failed.Equal(failed) { // no transaction failed during the probe
 		w.excused = w.excused || w.err != nil
 		w.good, w.failed, w.err = time.Now(), time.Time{}, nil
 	}

@@ -15,7 +15,8 @@ import (
 const (
 	// patience is the delay before progress is first shown.
 	patience = 2 * time.Second
-	// barEvery is fast enough to look alive, lineEvery slow enough for a log.
+	// barEvery is the interval between redraws of the bar on a terminal. Other outputs get a line every lineEvery,
+	// which is rare enough for a log.
 	barEvery  = 200 * time.Millisecond
 	lineEvery = 5 * time.Second
 )
@@ -42,8 +43,8 @@ type Reporter struct {
 	done     chan struct{}
 }
 
-// Start polls sample and writes the progress to out. unit is a plural noun, such as "lines". sample is called from
-// another goroutine.
+// Start calls sample periodically from another goroutine, and prints the progress. The unit is a plural noun, such
+// as "lines".
 func Start(out io.Writer, unit string, sample func() Sample) *Reporter {
 	return start(out, unit, sample, IsTerminal(out))
 }
@@ -57,8 +58,7 @@ func start(out io.Writer, unit string, sample func() Sample, terminal bool) *Rep
 	return r
 }
 
-// Stop ends the reports and takes a bar off the terminal. Nothing is written
-// after it returned.
+// Stop ends the reports and erases the progress bar, if any. Nothing is written after Stop returns.
 func (r *Reporter) Stop() {
 	close(r.stop)
 	<-r.done
@@ -95,7 +95,7 @@ func (r *Reporter) run() {
 	}
 }
 
-// clearLine goes to the line's start and erases to its end (ECMA-48, CR and EL).
+// clearLine moves the cursor to the start of the line and erases the line (ECMA-48, CR and EL).
 const clearLine = "\r\x1b[K"
 
 // text formats the progress. It estimates the time left from the average rate.

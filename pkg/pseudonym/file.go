@@ -14,13 +14,14 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Limits on a salt's lifetime. A shorter one could expire during a retry, and a longer one defeats rotation.
+// Limits on a salt's lifetime. With a shorter lifetime, the salt could expire while an export is retried. A longer
+// lifetime would make rotation pointless.
 const (
 	MinRotation = time.Hour
 	MaxRotation = 10 * 365 * 24 * time.Hour
 )
 
-// CheckRotation returns ErrInvalid unless a salt may live that long.
+// CheckRotation returns ErrInvalid unless a salt's lifetime is between MinRotation and MaxRotation.
 func CheckRotation(after time.Duration) error {
 	if after < MinRotation || after > MaxRotation {
 		return likes.Errorf(likes.ErrInvalid, "a salt is replaced after %v, want 1h to 3650d", after)
@@ -37,8 +38,9 @@ type saltFile struct {
 // maxFile limits a salt file's size.
 const maxFile = 1 << 10
 
-// Open returns the salt in a file. It creates a missing file with mode 0600 and replaces an expired salt; made reports
-// either. Concurrent callers are serialized by flock, and get the same salt.
+// Open returns the salt stored in a file, and reports whether the salt is new. If the file is missing, Open
+// creates it with mode 0600. If the salt has reached the given age, Open replaces it. Concurrent callers are
+// serialized by flock, and get the same salt.
 //
 // A new salt overwrites the old one in place, to destroy it. File systems and snapshots may still keep copies.
 func Open(path string, after time.Duration, now time.Time) (salt Salt, made bool, err error) {
@@ -48,7 +50,7 @@ func Open(path string, after time.Duration, now time.Time) (salt Salt, made bool
 	// O_NONBLOCK avoids blocking on a FIFO. The file type is checked below.
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NONBLOCK, 0o600)
 	if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS) {
-		// A read-only file, such as a mounted secret, serves until its salt expires.
+		// A read-only file, such as a mounted secret, can be used until its salt expires.
 		if readOnly, readErr := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0); readErr == nil {
 			f, err = readOnly, nil
 		}
@@ -138,7 +140,7 @@ func write(f *os.File, s Salt) error {
 	return f.Sync()
 }
 
-// flock waits for the exclusive lock, which ends with the file's last close.
+// flock waits for an exclusive lock on f. Closing the file releases the lock.
 func flock(f *os.File) error {
 	for {
 		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX)

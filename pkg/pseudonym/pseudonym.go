@@ -1,13 +1,13 @@
 // Package pseudonym replaces user ids in exports for analysis.
 //
-// A pseudonym is a keyed hash of the id under a salt that only the exporter has (HMAC-SHA-256, RFC 2104, cut to 128
-// bits: among a billion users two share one with a probability of 10^-21). An unkeyed hash would hide nothing: ids are
-// numbers, and all of them are hashed in minutes. Salts rotate: exports under different salts have no pseudonyms in
-// common.
+// A pseudonym is the HMAC-SHA-256 (RFC 2104) of the id, keyed with a salt that only the exporter has. It is
+// truncated to 128 bits, so the chance of any collision among a billion users is about 10^-21. An unkeyed hash
+// would hide nothing, because ids are numbers and an attacker can hash all of them in minutes. Salts are rotated,
+// and exports with different salts have no pseudonyms in common.
 //
-// Data with pseudonyms is still personal data (GDPR, article 4(5) and recital 26). Whoever has the salt can find
-// everybody; whoever knows a few of the items that somebody liked can recognise the pseudonym that liked them, in
-// every export, whatever the salt.
+// Data with pseudonyms is still personal data (GDPR, article 4(5) and recital 26). Anyone who has the salt can
+// identify every user. Even without the salt, knowing a few items that a user liked is enough to recognise that
+// user's pseudonym in any export.
 package pseudonym
 
 import (
@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// SaltSize is the length of a salt in bytes, the key size of its hash.
+	// SaltSize is the length of a salt in bytes. The salt is the HMAC key.
 	SaltSize = sha256.Size
 	// Size is the length of a pseudonym: 128 bits in lower-case hex digits.
 	Size = 32
@@ -57,7 +57,7 @@ type Namer struct {
 	sum [sha256.Size]byte
 }
 
-// Namer returns a namer of the salt.
+// Namer returns a Namer that uses this salt.
 func (s Salt) Namer() *Namer { return &Namer{mac: hmac.New(sha256.New, s.key[:])} }
 
 // Name returns a user's pseudonym.

@@ -5,11 +5,9 @@ package reconcile
 const (
 	// Missing: the counter's row is gone.
 	Missing = "missing"
-	// Excess: the counter is above its edges; it was raised, or edges were
-	// removed.
+	// Excess: the counter is greater than the number of its edges. It was raised, or edges were removed.
 	Excess = "excess"
-	// Deficit: the counter is below its edges; it was lowered, or edges were
-	// added.
+	// Deficit: the counter is less than the number of its edges. It was lowered, or edges were added.
 	Deficit = "deficit"
 )
 

@@ -10,16 +10,17 @@ import (
 
 // Cache is a counter cache that reconciliation can check.
 type Cache interface {
-	// Compare checks cached counts and, unless it is a dry run, removes the wrong ones. A value that only lags is not
-	// wrong. The result is valid even with an error.
+	// Compare checks the cached counts against the database, and removes wrong ones unless dryRun is set. A count
+	// that is merely out of date is not treated as wrong. The result is valid even with an error.
 	Compare(ctx context.Context, keys []store.Key, dryRun bool) (Cached, error)
 }
 
 // Cached is the result of checking a cache.
 type Cached struct {
-	// Present counts the counters found in the cache, and Skipped the ones not compared.
+	// Present is the number of counters found in the cache. Skipped is the number that were not compared.
 	Present, Skipped int
-	// Behind counts cached values that lag the store, because an update is in flight or a writer bypassed this cache.
+	// Behind is the number of cached values that are older than the stored ones. This happens when an update is in
+	// flight or a writer bypassed this cache.
 	Behind int
 	Wrong  []Wrong
 }
@@ -53,12 +54,12 @@ type Cells struct {
 
 // Compare implements [Cache].
 //
-// It reads the cache before the database. An older cached value may therefore just be lagging, and is offered the new
-// one. A value from a newer epoch cannot be compared.
+// It reads the cache before the database, so a cached value with an older version may just be out of date. Compare
+// tries to update such a value. A value from a newer epoch cannot be compared.
 //
-// A value with a newer version, or the same version and another count, is wrong. A repair can cause that where
-// versions are log offsets. No update would replace such a value, so it is deleted. ErrUnavailable means that some
-// deletions failed.
+// A cached value is wrong if it has a newer version than the database, or the same version but a different count.
+// A repair can cause this at tiers that use log offsets as versions. No update would replace such a value, so
+// Compare deletes it. ErrUnavailable means that some deletions failed.
 func (c Cells) Compare(ctx context.Context, keys []store.Key, dryRun bool) (sum Cached, err error) {
 	ask := make([]store.CellKey, len(keys))
 	for i, k := range keys {

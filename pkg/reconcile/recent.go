@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// maxBig limits the large items that each lane remembers between two passes.
+// maxBig is the maximum number of large counters that are remembered per write lane between two passes.
 const maxBig = 1000
 
 // Recent tracks the counters that an instance wrote recently. They are checked first, because idle counters rarely go
@@ -19,14 +19,14 @@ type Recent struct {
 }
 
 type recentLane struct {
-	mu   sync.Mutex // taken once a batch, and once a pass
+	mu   sync.Mutex // locked once per write batch and once per reconciliation pass
 	ring []store.Key
 	next int
 	big  map[store.Key]struct{}
 }
 
-// NewRecent tracks the last size counters written. Counters with at least bigFrom likes are also tracked separately.
-// All arguments must be positive.
+// NewRecent returns a tracker for the most recently written counters, up to the given size. Counters with at least
+// bigFrom likes are also tracked separately. All arguments must be positive.
 func NewRecent(lanes, size, bigFrom int) (*Recent, error) {
 	if lanes < 1 || size < lanes || bigFrom < 1 {
 		return nil, likes.Errorf(likes.ErrInvalid, "%d counters of %d lanes, big ones from %d likes: want 1 or more of each, and a counter a lane", size, lanes, bigFrom)
@@ -38,7 +38,8 @@ func NewRecent(lanes, size, bigFrom int) (*Recent, error) {
 	return r, nil
 }
 
-// Wrote records a lane's batch, given its writes in key order and their results.
+// Wrote remembers the counters that a batch has written. The writes must be in key order, and written[i] is the
+// result of writes[i].
 func (r *Recent) Wrote(lane int, writes []store.Write, written []store.Written) {
 	l := &r.lanes[lane]
 	l.mu.Lock()

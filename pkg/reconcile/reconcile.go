@@ -1,11 +1,12 @@
 // Package reconcile compares counters with their edges, and repairs those that differ.
 //
-// It is safe under concurrent writes ([store.Auditor]). Both sides are read in one snapshot, and a repair adds the
-// difference instead of setting a value, so concurrent changes are kept. The scan takes no locks, and is throttled.
+// It is safe under concurrent writes; see [store.Auditor]. A counter and its edges are read in one snapshot. A
+// repair adds the difference instead of setting a value, so concurrent changes are kept. The scan takes no locks,
+// and is throttled.
 //
-// Counters are scanned once, in key order. No durable list of recently written counters is kept: it would cost every
-// like a write, and drift has external causes that affect idle counters too. Callers that have such a list pass it as
-// Config.Keys.
+// Counters are scanned once, in key order. There is no durable list of recently written counters, because it would
+// add a write to every like. Also, drift has external causes, which affect idle counters too. Callers that have
+// such a list pass it as Config.Keys.
 package reconcile
 
 import (
@@ -29,16 +30,18 @@ const (
 	DefaultPerSecond = 20_000
 	// MaxPerSecond exceeds any store's speed, so it disables throttling.
 	MaxPerSecond = 10_000_000
-	// MaxKeys is the number of counters that can be named one by one.
+	// MaxKeys is the maximum length of [Config.Keys].
 	MaxKeys = 1000
 
 	// chunk is the number of counters per snapshot. Long snapshots make the store keep old row versions.
 	chunk = 500
-	// repairs limits the repair attempts per counter. A second is needed only if something breaks the counter again.
+	// repairs is the maximum number of attempts to repair one counter. One attempt is enough unless something
+	// corrupts the counter again.
 	repairs = 3
 )
 
-// Votes finds and clears conflicting votes in an exclusive group, like rules.Conflicts.
+// Votes finds and clears a user's conflicting votes on an item, such as both an upvote and a downvote. See
+// rules.Conflicts.
 type Votes interface {
 	Resolve(ctx context.Context, items []likes.Item, dryRun bool, pace func(context.Context, int) error) (int64, error)
 }
@@ -47,10 +50,12 @@ type Votes interface {
 type Config struct {
 	// Keys lists the counters to check. Empty means all.
 	Keys []store.Key
-	// Cache, if not nil, is checked for Keys after their repairs. A full scan skips it to avoid false alarms: where
-	// versions are log offsets, an entry looks wrong for a moment after an erasure.
+	// Cache, if not nil, is checked for the counters in Keys after they have been repaired. A full scan skips the
+	// cache to avoid false alarms. At tiers that use log offsets as versions, a cache entry looks wrong for a
+	// moment after a user is erased.
 	Cache Cache
-	// Votes, if not nil, is checked after the counters, for the items of Keys.
+	// Votes, if not nil, checks the items in Keys for conflicting votes. It runs after the counters have been
+	// compared.
 	Votes Votes
 	// DryRun lists differences without repairing them.
 	DryRun bool
@@ -61,7 +66,7 @@ type Config struct {
 	RightAt time.Time
 }
 
-// Validate returns ErrInvalid that names what is out of range.
+// Validate returns ErrInvalid if a setting is out of range. The message names the setting.
 func (c Config) Validate() error {
 	if c.PerSecond < 1 || c.PerSecond > MaxPerSecond {
 		return likes.Errorf(likes.ErrInvalid, "%d counters per second, want 1 to %d", c.PerSecond, MaxPerSecond)
@@ -78,13 +83,14 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Found is a counter that differed from its edges.
+// Found describes a counter whose value differed from the number of its edges.
 type Found struct {
 	// Drift is the mismatch.
 	store.Drift
 	// Repaired is true if the counter matched its edges after the repair.
 	Repaired bool
-	// RightAt is copied from Config. The drift arose after this time.
+	// RightAt is when all counters were last known to be correct; see [Config.RightAt]. The drift arose after this
+	// time.
 	RightAt time.Time
 }
 
@@ -93,11 +99,13 @@ func (f Found) Difference() int64 { return f.Edges - f.Stored }
 
 // Summary holds a scan's totals.
 type Summary struct {
-	// Checked counts the counters compared, Drifted the wrong ones, and Repaired the fixed ones.
+	// Checked is the number of counters that were compared. Drifted is how many of them were wrong, and Repaired
+	// is how many were fixed.
 	Checked, Drifted, Repaired int64
 	// Busy is the number of counters that changed too fast to be compared ([store.Audit]).
 	Busy int64 `json:",omitempty"`
-	// ExtraVotes counts votes that conflict with a later vote in their group. They are cleared except in a dry run.
+	// ExtraVotes is the number of votes that conflict with a later vote in the same exclusive group. They are
+	// cleared unless this is a dry run.
 	ExtraVotes int64 `json:",omitempty"`
 	// Magnitude is the sum of the absolute differences.
 	Magnitude int64
@@ -105,7 +113,7 @@ type Summary struct {
 	Cache Cached
 }
 
-// Walk is one pass. It runs once.
+// Walk is a scan that compares counters with their edges. It cannot be reused after Run.
 type Walk struct {
 	auditor  store.Auditor
 	config   Config
@@ -115,8 +123,8 @@ type Walk struct {
 	estimate atomic.Int64
 }
 
-// New returns a walk that is ready to run, or ErrInvalid. found is called for
-// every difference, after its repair. An error from found stops the scan.
+// New returns a scan that is ready to run, or ErrInvalid. The scan invokes the callback for each wrong counter,
+// after any repair. It stops if the callback returns an error.
 func New(a store.Auditor, c Config, found func(Found) error) (*Walk, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -124,8 +132,8 @@ func New(a store.Auditor, c Config, found func(Found) error) (*Walk, error) {
 	return &Walk{auditor: a, config: c, found: found}, nil
 }
 
-// Progress returns how many counters have been compared and about how many there
-// are, 0 if unknown. It may be called while the walk runs.
+// Progress returns the number of counters compared so far, and an estimate of the total. The estimate is 0 if
+// unknown. Progress may be called during Run.
 func (w *Walk) Progress() (checked, estimate int64) { return w.checked.Load(), w.estimate.Load() }
 
 // Run scans until it finishes, fails or the context ends. It always returns a summary. Completed repairs are not
@@ -189,7 +197,7 @@ func (w *Walk) compareCache(ctx context.Context) (err error) {
 	return nil
 }
 
-// steps returns the function that compares the next counters.
+// steps returns a function that compares the next chunk of counters on each call.
 func (w *Walk) steps(ctx context.Context) func() (store.Audit, error) {
 	if keys := w.config.Keys; len(keys) > 0 {
 		w.estimate.Store(int64(len(keys)))
@@ -208,7 +216,7 @@ func (w *Walk) steps(ctx context.Context) func() (store.Audit, error) {
 	return func() (audit store.Audit, err error) {
 		err = retry.Do(ctx, func() error {
 			if audit, err = w.auditor.Audit(ctx, at, size); err != nil {
-				// The items may have too many edges to count within the timeout.
+				// Retry with fewer counters. The items may have too many edges to count within the timeout.
 				size = max(1, size/4)
 			}
 			return err
@@ -219,12 +227,12 @@ func (w *Walk) steps(ctx context.Context) func() (store.Audit, error) {
 	}
 }
 
-// handle repairs a drift, unless it is a dry run, and reports it.
+// handle repairs a wrong counter and reports it. In a dry run, it only reports it.
 func (w *Walk) handle(ctx context.Context, d store.Drift) error {
 	f := Found{Drift: d, RightAt: w.config.RightAt}
 	for n := 0; n < repairs && !w.config.DryRun && !f.Repaired; n++ {
 		var after store.Audit
-		// Repeating is safe for repairs too: each measures the difference again.
+		// A repair is safe to retry, because each attempt measures the difference again.
 		err := retry.Do(ctx, func() error {
 			if _, err := w.auditor.Repair(ctx, d.Key); err != nil {
 				return err

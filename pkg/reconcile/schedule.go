@@ -12,17 +12,17 @@ import (
 	"likectl/pkg/store"
 )
 
-// ScheduleConfig configures automatic reconciliation. Every difference is repaired. One above the tolerance is also
-// logged as an error.
+// ScheduleConfig configures automatic reconciliation. Every wrong counter is repaired and logged. The tolerance
+// only sets the log level: a relative difference above it is logged as an error.
 type ScheduleConfig struct {
 	// Sample is the number of counters per pass. Every is the interval between passes, across all instances.
 	Sample    int
 	Every     time.Duration
 	Tolerance float64
-	// BigEvery and BigTolerance apply to the large counters that [Recent] tracks.
+	// BigEvery and BigTolerance replace Every and Tolerance for the large counters that [Recent] tracks.
 	BigEvery     time.Duration
 	BigTolerance float64
-	// PerSecond bounds the counters compared in a second.
+	// PerSecond is the maximum number of counters to compare per second.
 	PerSecond int
 }
 
@@ -65,7 +65,7 @@ func StartSchedule(c ScheduleConfig, d Deps) (*Schedule, error) {
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // nobody's call; Close ends it
 	s := &Schedule{config: c, deps: d, stop: stop}
 	s.running.Go(func() { s.every(ctx, c.Every, turnSample, c.Tolerance, s.sampled) })
-	// Only this instance knows which large items it wrote, so this pass takes no job lock.
+	// Each instance checks the large counters that it wrote itself, so this pass needs no job lock.
 	s.running.Go(func() {
 		s.every(ctx, c.BigEvery, "", c.BigTolerance, func(context.Context) ([]store.Key, error) { return d.Recent.takeBig(), nil })
 	})
@@ -79,7 +79,8 @@ func (s *Schedule) Close(context.Context) error {
 	return nil
 }
 
-// every runs a pass in each interval, if this instance gets the job lock.
+// every runs one pass per interval. If turn is not empty, it names a job lock, and only the instance that gets the
+// lock runs the pass.
 func (s *Schedule) every(ctx context.Context, interval time.Duration, turn string, tolerance float64, pick func(context.Context) ([]store.Key, error)) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
@@ -132,7 +133,7 @@ func (s *Schedule) sampled(ctx context.Context) ([]store.Key, error) {
 	return distinct(append(keys, more...)), err
 }
 
-// compare compares one chunk.
+// compare reconciles one chunk of counters and reports the results.
 func (s *Schedule) compare(ctx context.Context, keys []store.Key, tolerance float64) error {
 	config := Config{Keys: keys, Cache: s.deps.Cache, PerSecond: s.config.PerSecond}
 	walk, err := New(s.deps.Auditor, config, func(f Found) error { s.found(ctx, f, tolerance); return nil })
@@ -156,8 +157,8 @@ func (s *Schedule) compare(ctx context.Context, keys []store.Key, tolerance floa
 	return nil
 }
 
-// found reports a drift. The relative error is the difference divided by the number of edges, so
-// it is infinite if there are none.
+// found reports a wrong counter. The tolerance applies to the difference divided by the number of edges, or by 1
+// if there are no edges.
 func (s *Schedule) found(ctx context.Context, f Found, tolerance float64) {
 	if s.deps.Drifted != nil {
 		s.deps.Drifted(f)

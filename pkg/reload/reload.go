@@ -22,20 +22,20 @@ type Config struct {
 	MaxBytes int64
 	// Every is how often the file is read again.
 	Every time.Duration
-	// Use validates and applies the file's contents. It is called at first and
-	// after each change, never concurrently.
+	// Use validates and applies the file's contents. It is called by Open and after each change, never
+	// concurrently.
 	Use func(doc []byte) error
-	// Read is called after each reload. Open reports the result of the first
-	// read.
+	// Read is called with the result of each reload. It is not called for the first read, whose error Open
+	// returns.
 	Read func(err error)
 	Log  *slog.Logger
 }
 
-// File is a file that is read again until Close.
+// File is a file that is reloaded periodically until Close.
 type File struct {
 	cfg       Config
 	sum       [sha256.Size]byte // hash of the current version; zero before the first read
-	complaint string            // the last one logged
+	complaint string            // the error that was logged last, or "" after a successful read
 	stop      context.CancelFunc
 	ended     sync.WaitGroup
 }
@@ -75,7 +75,7 @@ func (f *File) follow(ctx context.Context) {
 	}
 }
 
-// refresh reloads the file. It logs changes, and each distinct failure once.
+// refresh reloads the file, and logs a change or a failure. It does not log the same failure twice in a row.
 func (f *File) refresh() {
 	changed, err := f.read()
 	if f.cfg.Read != nil {

@@ -17,12 +17,12 @@ import (
 type Policy struct {
 	// Retries is the maximum number of attempts after the first.
 	Retries int
-	// Base is the first delay, which doubles up to Max. Each delay is jittered to
-	// between half and all of its value, so that clients do not retry in step.
+	// Base is the first delay. Each further delay is twice as long, up to Max. Jitter shortens each delay by up to
+	// half, so that clients do not all retry at the same time.
 	Base, Max time.Duration
 }
 
-// Check returns ErrInvalid that names the field out of range.
+// Check returns ErrInvalid if a field is out of range. The message names the field.
 func (p Policy) Check() error {
 	switch {
 	case p.Retries < 1:
@@ -33,10 +33,9 @@ func (p Policy) Check() error {
 	return nil
 }
 
-// Do runs an idempotent step until it succeeds, again returns false, the
-// retries run out, or the next delay would pass the context's deadline. It
-// returns the step's last error, or the context's error if that ends during a
-// delay.
+// Do runs an idempotent step, and retries it as long as again(err) is true. It gives up when the retries run out
+// or the next delay would pass the context's deadline, and returns the step's last error. If the context ends
+// during a delay, it returns the context's error.
 func (p Policy) Do(ctx context.Context, again func(error) bool, step func(context.Context) error) error {
 	pauses := retry.WithMaxRetries(uint64(p.Retries), retry.WithCappedDuration(p.Max, retry.NewExponential(p.Base))) //nolint:gosec // checked
 	return retry.Do(ctx, within(ctx, pauses), func(ctx context.Context) error {
@@ -48,8 +47,7 @@ func (p Policy) Do(ctx context.Context, again func(error) bool, step func(contex
 	})
 }
 
-// within adds jitter to the delays, and stops if one would pass the context's
-// deadline.
+// within adds jitter to the delays. It stops the retries if a delay would end after the context's deadline.
 func within(ctx context.Context, pauses retry.Backoff) retry.Backoff {
 	return retry.BackoffFunc(func() (time.Duration, bool) {
 		pause, stop := pauses.Next()
@@ -75,7 +73,7 @@ func Temporary(err error) bool {
 	return errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrOverloaded) || errors.Is(err, likes.ErrUncertain)
 }
 
-// Sleep returns after d or, with the context's error, when the context ends.
+// Sleep pauses for d. If ctx ends first, it returns the context's error.
 func Sleep(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
 		return ctx.Err()

@@ -19,8 +19,8 @@ func labelsOf(m *dto.Metric) labels {
 	return l
 }
 
-// histogram is the sum of several series: how many observations are at or below
-// each bound.
+// histogram is the sum of several Prometheus histogram series. Its buckets map each upper bound to the number of
+// observations at or below it.
 type histogram struct {
 	count, sum float64
 	buckets    map[float64]float64
@@ -52,8 +52,8 @@ func (r *Reading) total(name string, choose func(labels) bool) (sum float64) {
 	return sum
 }
 
-// increase returns the growth of the selected counters since an older reading. After a restart, that is their whole
-// value.
+// increase returns how much the selected counters have grown since an older reading. If they have shrunk, the
+// server has restarted, and it returns their current value.
 func (r *Reading) increase(old *Reading, name string, choose func(labels) bool) float64 {
 	now, before := r.total(name, choose), old.total(name, choose)
 	if now < before {
@@ -62,7 +62,7 @@ func (r *Reading) increase(old *Reading, name string, choose func(labels) bool) 
 	return now - before
 }
 
-// byLabel returns a family's gauges by the value of a label.
+// byLabel returns the gauges of a metric, keyed by the value of the given label.
 func (r *Reading) byLabel(name, label string) map[string]float64 {
 	values := make(map[string]float64)
 	for _, m := range r.families[name].GetMetric() {
@@ -71,7 +71,8 @@ func (r *Reading) byLabel(name, label string) map[string]float64 {
 	return values
 }
 
-// without returns, in order, the values of a label whose gauge is 0; never nil.
+// without finds the series of a gauge that are 0, and returns their values for the given label. The result is
+// sorted and never nil.
 func (r *Reading) without(name, label string) []string {
 	names := []string{}
 	for _, m := range r.families[name].GetMetric() {

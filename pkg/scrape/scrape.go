@@ -1,5 +1,5 @@
-// Package scrape reads the metrics of a running server, those of package
-// telemetry, and turns two readings into rates and latencies between them.
+// Package scrape reads the metrics that a running server exports through package telemetry. It computes rates and
+// latencies from the difference between two readings.
 package scrape
 
 import (
@@ -46,8 +46,8 @@ type Client struct {
 	http *http.Client
 }
 
-// NewClient returns a client of the admin listener with this base URL, without a
-// slash at its end. Close it when done.
+// NewClient returns a client for a server's admin listener. The base URL must not end with a slash. Close the
+// client when done.
 func NewClient(base string) *Client {
 	return &Client{url: base + "/metrics", http: &http.Client{Transport: &http.Transport{Proxy: nil}, Timeout: timeout}}
 }

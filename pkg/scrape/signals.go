@@ -7,21 +7,24 @@ type Signals struct {
 	Tier int
 	// Embedded is true if the database is SQLite.
 	Embedded bool
-	// CacheReads is the rate of count reads from tier 2 on. CacheHits is the part served from a cache.
+	// CacheReads is the number of counts read per second, at tier 2 and above. CacheHits is how many of them a
+	// cache served.
 	CacheReads, CacheHits float64
-	// LikesOnly is the rate of likes, without unlikes and saves. Repeats is the part that changed nothing.
+	// LikesOnly is the rate of likes, excluding unlikes and saves. Repeats is the rate of likes that changed
+	// nothing.
 	LikesOnly, Repeats float64
-	// RateLimited are responses with 429 per second.
+	// RateLimited is the number of 429 responses per second.
 	RateLimited float64
 	// HotItems is the number of items above hot.threshold.
 	HotItems float64
 	// Drift is the share of wrong counters in the last full reconciliation.
 	Drift float64
-	// Waiting is the number of requests queued behind http.max_in_flight.
+	// Waiting is the number of requests that are queued because http.max_in_flight has been reached.
 	Waiting float64
 	// ReplicaLag, ChangesLag and WebhookLag are in seconds.
 	ReplicaLag, ChangesLag, WebhookLag float64
-	// MirrorLag (seconds) and Diverged (counters) are by region. Only aggregators of tier 5 have them.
+	// MirrorLag is the replication lag in seconds, and Diverged is the number of counters that differ. Both are
+	// keyed by the other region's name. Only aggregators at tier 5 report them.
 	MirrorLag, Diverged map[string]float64
 }
 

@@ -24,8 +24,7 @@ const (
 	told       = "likectl_cache_told_age_seconds"
 )
 
-// appends is the kind label of log appends, which are not counted as
-// transactions.
+// appends is the value of the "kind" label for appends to the log. These are not counted as transactions.
 const appends = "append"
 
 // Latency holds quantiles in milliseconds. They are nil if there were no requests.
@@ -38,26 +37,26 @@ type Latency struct {
 type View struct {
 	At      time.Time `json:"at"`
 	Seconds float64   `json:"seconds"`
-	// Likes counts edge operations that were committed or logged. Replays counts
-	// imported ones.
+	// Likes is the rate of edge operations that were committed or appended to the log. Replays is the rate of
+	// imported operations.
 	Likes   float64 `json:"likes_per_s"`
 	Replays float64 `json:"replays_per_s"`
-	// Writes and Reads count API requests, including failed ones.
+	// Writes and Reads are the rates of API requests, including failed ones.
 	Writes       float64 `json:"writes_per_s"`
 	Reads        float64 `json:"reads_per_s"`
 	WriteLatency Latency `json:"write"`
 	ReadLatency  Latency `json:"read"`
-	// Errors counts 5xx responses, and Refused 4xx responses.
+	// Errors is the rate of 5xx responses, and Refused is the rate of 4xx responses.
 	Errors  float64 `json:"errors_per_s"`
 	Refused float64 `json:"refused_per_s"`
-	// Commits counts durable transactions, including aggregator windows. Batch is
-	// their mean size, or nil if there were none.
+	// Commits is the rate of durable transactions, including those of the aggregator. Batch is the mean number of
+	// operations per transaction, or nil if there were no transactions.
 	Commits       float64  `json:"commits_per_s"`
 	Batch         *float64 `json:"operations_per_commit"`
 	CommitLatency Latency  `json:"commit"`
-	// FailedCommits counts transactions that failed or whose outcome is unknown.
+	// FailedCommits is the rate of transactions that failed or whose outcome is unknown.
 	FailedCommits float64 `json:"failed_commits_per_s"`
-	// Queued is how many operations wait now.
+	// Queued is the number of operations that are waiting in the write queues.
 	Queued float64 `json:"queued"`
 	// Mode is the degradation mode, 1 to 5, or 0 if the server does not report it.
 	Mode int `json:"mode"`
@@ -65,9 +64,8 @@ type View struct {
 	Away []string `json:"away"`
 	// Spooled is how many accepted operations are not applied yet.
 	Spooled float64 `json:"spooled"`
-	// Lag is this aggregator's backlog in records, LagSeconds the age of its
-	// oldest record, and Told the age of the oldest heartbeat. All are 0 below
-	// tier 3.
+	// Lag is the number of log records that this aggregator has not applied yet, and LagSeconds is the age of the
+	// oldest of them. Told is the age of the oldest aggregator heartbeat. All are 0 below tier 3.
 	Lag        float64 `json:"log_lag_records"`
 	LagSeconds float64 `json:"log_lag_s"`
 	Told       float64 `json:"cache_told_age_s"`
@@ -97,7 +95,8 @@ func Between(old, now *Reading) View {
 	}
 	flushes := delta(commits, transaction).plus(delta(windows, all))
 	v.Commits, v.CommitLatency = rate(flushes.count), latency(flushes)
-	// A fenced window is not a failure: another server now owns and commits it.
+	// Do not count transactions that were rejected because the partition's lease moved. The new holder commits
+	// their records.
 	unfenced := func(l labels) bool { return l["reason"] != "fenced" }
 	v.FailedCommits = rate(now.increase(old, failures, transaction) + now.increase(old, unwindowed, unfenced))
 	v.Queued = now.total(queued, all)
@@ -120,5 +119,5 @@ func number(f float64) *float64 {
 	return &f
 }
 
-// round keeps three decimals, which exceeds the buckets' precision.
+// round rounds to three decimal places, which is finer than the histogram buckets.
 func round(f float64) float64 { return math.Round(f*1000) / 1000 }

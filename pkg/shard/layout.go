@@ -7,22 +7,23 @@ import (
 	"likectl/pkg/likes"
 )
 
-// MaxStripes limits a layout's stripe count.
+// MaxStripes is the maximum of [Layout.Stripes].
 const MaxStripes = 64
 
 // MaxPartitions is the maximum number of partitions in a layout with stripes.
 const MaxPartitions = 4096
 
-// Layout says which partition of a log has an edge. The item's slot picks a group of partitions
-// and the user id picks a stripe within the group, so one item's likes are spread over Stripes
-// partitions while each edge stays in one. It is fixed for a topic: stored data depends on it.
+// Layout maps edges to log partitions. The item's slot selects a group of partitions. The user id selects one
+// partition in that group, called a stripe. An item's likes are thus spread over several partitions, but each edge
+// always uses the same partition. A topic's layout must never change, because stored data depends on it.
 type Layout struct {
 	Partitions int
 	// Stripes is 0 at tier 3, where each item uses a single partition.
 	Stripes int
 }
 
-// Check returns ErrInvalid unless both numbers are powers of two that fit each other.
+// Check returns ErrInvalid unless Partitions and Stripes are powers of two within their limits, and form 1 to
+// Slots groups. Stripes may also be 0.
 func (l Layout) Check() error {
 	if l.Stripes == 0 {
 		return CheckPartitions(l.Partitions)
@@ -47,11 +48,12 @@ func CheckTopic(partitions int) error {
 	return nil
 }
 
-// Groups returns how many groups of partitions there are. Group g has the partitions g,
-// g + Groups, g + 2 Groups and so on.
+// Groups returns the number of partition groups. With n groups, group g consists of the partitions g, g+n, g+2n
+// and so on.
 func (l Layout) Groups() int { return l.Partitions / max(1, l.Stripes) }
 
-// Group returns the group of an item, which is also the partition of its stripe 0.
+// Group returns the number of an item's partition group. It is also the number of the first partition in that
+// group.
 func (l Layout) Group(item likes.Item) int { return Partition(item, l.Groups()) }
 
 // GroupOf returns the group of a partition.
@@ -60,10 +62,11 @@ func (l Layout) GroupOf(partition int) int { return partition % l.Groups() }
 // StripeOf returns the stripe of a partition.
 func (l Layout) StripeOf(partition int) int { return partition / l.Groups() }
 
-// At returns the partition that has a stripe of an item.
+// At returns the partition that holds the given stripe of an item.
 func (l Layout) At(item likes.Item, stripe int) int { return l.Group(item) + stripe*l.Groups() }
 
-// Partition returns the partition of an edge. For views and shares it is that of stripe 0.
+// Partition returns the partition of an edge. For views and shares, it returns the partition of the item's stripe
+// 0.
 func (l Layout) Partition(e likes.Edge) int {
 	if !e.Counter.IsSet() {
 		return l.Group(e.Item)
@@ -71,20 +74,21 @@ func (l Layout) Partition(e likes.Edge) int {
 	return l.At(e.Item, Stripe(e.User, l.Stripes))
 }
 
-// EventPartition spreads an item's views and shares over its stripes.
+// EventPartition returns the partition for a view or share. It hashes the event id, to spread an item's events
+// over all of its stripes.
 func (l Layout) EventPartition(item likes.Item, id likes.EventID) int {
 	h := binary.BigEndian.Uint64(id[:])*golden ^ binary.BigEndian.Uint64(id[8:])
 	return l.At(item, Spread(h^h>>32, l.Stripes))
 }
 
-// Accepts reports whether a partition may have a record of an edge. Views and shares need no order,
-// so they may be in any stripe of their item.
+// Accepts reports whether a record for the edge belongs in the given partition. Views and shares need no order, so
+// they may be in any stripe of their item.
 func (l Layout) Accepts(partition int, e likes.Edge) bool {
 	return l.Partition(e) == partition || l.Stripes > 0 && !e.Counter.IsSet() && l.GroupOf(partition) == l.Group(e.Item)
 }
 
-// Aligned is like [Even], but keeps the slots of each group of partitions together, whatever the
-// number of groups. A database then reads only its share of the log.
+// Aligned is like [Even], but tries to put all slots of a partition group in the same database, for any number of
+// groups. Each database then needs only a part of the log's partitions.
 func Aligned(n int) (m Map, err error) {
 	even, err := Even(n)
 	for s := range m {
@@ -98,7 +102,8 @@ func (l Layout) Holds(m *Map, cluster, partition int) bool {
 	return m.Holds(cluster, l.GroupOf(partition), l.Groups())
 }
 
-// Stripe returns a user's stripe among n; user 0 has stripe 0. It never changes.
+// Stripe maps a user to one of n stripes. User 0 maps to stripe 0. Stored data depends on this function, so it
+// must never change.
 func Stripe(user likes.UserID, n int) int {
 	h := uint64(user) * golden //nolint:gosec // the bits are the number
 	return Spread(h^h>>32, n)

@@ -11,7 +11,8 @@ import (
 // Set is a set of slots.
 type Set [Slots]bool
 
-// ParseSet returns the slots of a text such as "0-63", "0-9,20", or "1-255/2" for every second one.
+// ParseSet parses a list of slots such as "0-63" or "0-9,20". A range may have a step: "1-255/2" means every
+// second slot.
 func ParseSet(text string) (set Set, err error) {
 	for part := range strings.SplitSeq(text, ",") {
 		low, high, step, ok := parseRange(strings.TrimSpace(part))
@@ -25,7 +26,7 @@ func ParseSet(text string) (set Set, err error) {
 	return set, nil
 }
 
-// String returns the ranges, as [ParseSet] reads them; "" if there is none.
+// String formats the set in the syntax of [ParseSet]. It returns "" for an empty set.
 func (s *Set) String() string {
 	var b []byte
 	for low := 0; low < Slots; low++ {
@@ -48,7 +49,7 @@ func (s *Set) String() string {
 	return string(b)
 }
 
-// Short is like String, but uses steps where that is shorter.
+// Short is like String, but uses ranges with a step, such as "1-255/2", if the result is shorter.
 func (s *Set) Short() string {
 	var parts []string
 	left := *s

@@ -1,9 +1,8 @@
 // Package shard hashes each item to one of 256 fixed slots, and maps slots to
 // log partitions and databases.
 //
-// Deriving both from the slot keeps an edge, its counter and its log offset in
-// one database, where they share a transaction. Adding a database moves whole
-// slots and needs no rehashing.
+// Because both follow from the slot, an edge, its counter and its log offset are in the same database and can be
+// written in one transaction. Adding a database moves whole slots and needs no rehashing.
 package shard
 
 import (
@@ -31,7 +30,7 @@ func Slot(item likes.Item) int {
 	return int(h >> 56)
 }
 
-// Lane assigns an item to a write lane. No stored data depends on it.
+// Lane returns the index of the write queue for an item. No stored data depends on this mapping.
 func Lane(item likes.Item, lanes int) int { return Spread(number(item), lanes) }
 
 // Spread hashes its argument to a number below n.
@@ -49,7 +48,7 @@ func CheckPartitions(n int) error {
 // Partition returns an item's partition. The partition count must pass CheckPartitions.
 func Partition(item likes.Item, partitions int) int { return Slot(item) & (partitions - 1) }
 
-// Map says which database has each slot, by number.
+// Map maps each slot to the number of the database that owns it.
 type Map [Slots]uint8
 
 // MaxClusters is the maximum number of databases.
@@ -66,8 +65,8 @@ func Even(n int) (m Map, err error) {
 	return m, nil
 }
 
-// ParseMap returns the map of the given ranges: the i-th text lists the slots of
-// database i, as in "0-127" or "0-9,20", or nothing. Each slot is listed exactly once.
+// ParseMap parses an assignment of slots to databases. The string ranges[i] lists the slots of database i, as in
+// "0-127" or "0-9,20", and may be empty. Each slot must be listed exactly once.
 func ParseMap(ranges []string) (m Map, err error) {
 	if len(ranges) < 1 || len(ranges) > MaxClusters {
 		return m, likes.Errorf(likes.ErrInvalid, "%d databases, want 1 to %d", len(ranges), MaxClusters)

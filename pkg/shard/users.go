@@ -7,11 +7,11 @@ import (
 	"likectl/pkg/likes"
 )
 
-// userRanges is how many ranges users are divided into: a user's range is the last three digits of
-// the id, which a load balancer can route by.
+// userRanges is the number of groups into which users are divided. The last three digits of a user's id select the
+// group, so that a load balancer can route by them.
 const userRanges = 1000
 
-// UserRanges are the users whose range is from First to Last.
+// UserRanges selects the users whose id modulo 1000 is between First and Last, inclusive.
 type UserRanges struct{ First, Last int }
 
 // ParseUserRanges reads a text such as "0-999" or "250-499".

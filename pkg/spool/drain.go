@@ -52,11 +52,10 @@ func (s *Spool) load(ctx context.Context) error {
 // error must be durable.
 type ApplyFunc func(ctx context.Context, ms []likes.Mutation) []likes.Result
 
-// Drain passes up to max (1 to likes.MaxApply) of the oldest entries to apply,
-// in order. After a failure it continues with the entries behind the failed
-// ones. It deletes entries that succeed or belong to erased users, and rejects
-// entries that can never succeed (ErrInvalid, ErrNotFound, corruption). Other
-// failed entries stay queued, and their first error is returned.
+// Drain calls apply with the oldest entries, in order. It takes at most max entries, where max is 1 to
+// likes.MaxApply. Entries that succeed or belong to erased users are deleted. Entries that can never succeed
+// (ErrInvalid, ErrNotFound, corruption) move to the rejected list. Other failed entries stay queued, and Drain
+// returns the first of their errors. The next call then continues with the entries after them, if there are any.
 //
 // Drain returns how many entries left the queue. Drains are serialized but do
 // not block Append. After a crash or file error, entries may be applied again.
@@ -106,7 +105,7 @@ func (s *Spool) Drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 		return 0, errors.Join(failed, err)
 	}
 	if slices.ContainsFunc(whole, func(e Entry) bool { return e.texts != texts{} }) {
-		failed = cmp.Or(failed, s.emptyWAL(ctx)) // erasures on other instances would miss text ids left in the WAL
+		failed = cmp.Or(failed, s.emptyWAL(ctx)) // remove the text ids: an erasure on another instance cannot reach this WAL
 	}
 	return len(v.all), failed
 }
@@ -114,7 +113,7 @@ func (s *Spool) Drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 // verdict holds the outcomes of the entries that leave the queue.
 type verdict struct {
 	all []judged
-	// erased counts the removed entries of erased users.
+	// erased is the number of entries that were removed because their user is erased.
 	erased int
 }
 

@@ -55,11 +55,12 @@ func (v *View) Close() error { return v.db.Close() }
 
 // Status summarizes a spool's contents.
 type Status struct {
-	// Entries counts queued entries and Rejected counts rejected ones. Bytes covers both, like Spool.Bytes.
+	// Entries is the number of queued entries, and Rejected is the number of rejected entries. Bytes is the size
+	// of both together, as in [Spool.Bytes].
 	Entries, Rejected int
 	Bytes             int64
-	// Oldest and Newest are when the first and the last waiting entry were
-	// spooled; zero if none waits.
+	// Oldest and Newest are the times at which the first and the last queued entry were added. They are zero if
+	// the queue is empty.
 	Oldest, Newest time.Time
 }
 
@@ -94,8 +95,8 @@ func StatusIn(ctx context.Context, dataDir string) (Status, error) {
 	return st, errors.Join(err, v.Close())
 }
 
-// Entries returns up to limit waiting entries after an id (0: from the first on),
-// in their order.
+// Entries returns up to limit queued entries that follow the given id, oldest first. Pass 0 to start at the
+// beginning.
 func (v *View) Entries(ctx context.Context, after int64, limit int) ([]Entry, error) {
 	all, err := entries(ctx, v.db, after, limit)
 	return all, v.failed(err)
