@@ -26,8 +26,8 @@ import (
 // Settle is the default for [Config.Settle].
 const Settle = time.Second
 
-// Spool describes the on-disk queue of operations that were accepted during an outage. Its methods must not do
-// I/O, because metrics and health checks call them.
+// Spool describes the on-disk queue of operations that were accepted during an outage. Its methods must return
+// quickly, because metrics and health checks call them.
 type Spool interface {
 	// Len returns the number of queued operations.
 	Len() int

@@ -32,7 +32,7 @@ type Request struct {
 // Usage is a key's remaining quota after a Request.
 type Usage struct {
 	Allowed bool
-	// Windows[i] is the remaining quota under Request.Limits[i].
+	// Windows holds the remaining quota under each of the request's limits, in the same order.
 	Windows [MaxWindows]Standing
 }
 

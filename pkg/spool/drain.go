@@ -130,8 +130,8 @@ func (v *verdict) reject(e Entry, err error) {
 	v.all = append(v.all, judged{e, strings.ToValidUTF8(reason[:min(len(reason), longest)], "")})
 }
 
-// judge sorts entries by their results and returns the first error that keeps
-// its entry in the queue.
+// judge decides from each entry's result whether it is deleted, rejected or kept in the queue. It returns the
+// error of the first entry that is kept.
 func (v *verdict) judge(es []Entry, results []likes.Result) error {
 	if len(results) != len(es) {
 		return likes.Errorf(likes.ErrUncertain, "drain the spool: %d results for %d entries, which stay", len(results), len(es))
@@ -153,10 +153,10 @@ func (v *verdict) judge(es []Entry, results []likes.Result) error {
 	return failed
 }
 
-// settle removes finished entries in one transaction. It never restores entries that a concurrent erasure has deleted.
-// The caller holds s.writing.
+// settle removes applied and rejected entries from the queue in one transaction. If a concurrent erasure has
+// deleted an entry, settle does not copy it to the rejected list. The caller holds s.writing.
 func (s *Spool) settle(ctx context.Context, v verdict) error {
-	ctx = context.WithoutCancel(ctx) // they have been applied
+	ctx = context.WithoutCancel(ctx) // the entries are already applied, so remove them even after cancellation
 	var gone []judged
 	var oldest time.Time
 	err := s.write(ctx, "remove entries from the spool", func(tx *sql.Tx) (err error) {

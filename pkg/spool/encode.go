@@ -20,9 +20,8 @@ import (
 //	16 bytes event id (Add)
 //	4 bytes  CRC-32C of all before, little endian
 //
-// A like is some 25 bytes. The checksum is there because these bytes may be the
-// only copy of an acknowledged write: a flipped bit must not become a like
-// of something else.
+// A like takes about 25 bytes. The checksum is needed because the entry may be the only copy of an acknowledged
+// write. A flipped bit must not turn it into a like of something else.
 const (
 	version1   = 1
 	opBits     = 0b011
@@ -30,7 +29,7 @@ const (
 	causeShift = 4
 
 	checksumSize = crc32.Size
-	// shortest is the minimum entry size: version, operation and five one-byte numbers.
+	// shortest is the minimum entry size: version, operation, five one-byte numbers and the checksum.
 	shortest = 7 + checksumSize
 )
 
@@ -48,7 +47,7 @@ func encode(m likes.Mutation) []byte {
 	}
 	b := append(make([]byte, 0, enough), version1, head)
 	for _, n := range [...]int64{int64(m.Edge.Counter), int64(m.Edge.Item.Type), int64(m.Edge.Item.ID), int64(m.Edge.User), int64(m.Fixed)} {
-		b = binary.AppendUvarint(b, uint64(n)) // none is negative
+		b = binary.AppendUvarint(b, uint64(n)) // check has rejected negative values
 	}
 	if !m.LikedAt.IsZero() {
 		b = binary.AppendVarint(b, m.LikedAt.Unix())
@@ -104,7 +103,7 @@ func decodeBody(head byte, f *fields) (likes.Mutation, error) {
 	return m, f.err
 }
 
-// fields reads an entry's fields; after the first error all are 0.
+// fields decodes the fields of an entry in order. After the first error, its methods return zero values.
 type fields struct {
 	rest []byte
 	err  error

@@ -11,13 +11,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// An erased user's queued entries are dropped on replay. Rejected entries are
-// never replayed, so they must be deleted explicitly: immediately on the
-// instance that handles the erasure, and within forgetEvery on the others.
+// When a user is erased, replay drops that user's queued entries. Rejected entries are never replayed, so they
+// must be deleted explicitly. The instance that handles the erasure deletes them immediately. Other instances
+// check for them once per forgetEvery.
 
 const (
 	forgetEvery = time.Minute
-	// forgetStep is how many users are looked up between two deletions.
+	// forgetStep is the number of users that forgetErased checks per batch.
 	forgetStep = 1000
 )
 
@@ -27,9 +27,9 @@ type Erasures struct {
 	Spool *Spool
 }
 
-// BeginErase implements [erase.Store]. It also deletes the users' spooled
-// entries, which can no longer be applied. An announced merge keeps them,
-// because it waits for them to be applied.
+// BeginErase implements [erase.Store]. It also deletes the users' spooled entries, which can no longer be applied.
+// The exception is a merge that is announced but has not begun: it waits for these entries to be applied, so they
+// are kept.
 func (e Erasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if err := e.Registry.BeginErase(ctx, users, into); err != nil {
 		return err
@@ -65,8 +65,7 @@ func (s *Spool) ForgetErased(ctx context.Context, people store.People, log *slog
 	}
 }
 
-// forgetErased checks every user with rejected entries against the store's
-// erasures.
+// forgetErased looks up every user who has rejected entries, and deletes the entries if the user has been erased.
 func (s *Spool) forgetErased(ctx context.Context, people store.People) (removed int, err error) {
 	for after := likes.UserID(0); ; {
 		users, err := s.RejectedUsers(ctx, after, forgetStep)

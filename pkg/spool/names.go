@@ -13,14 +13,15 @@ import (
 	"likectl/pkg/likes"
 )
 
-// While the dictionary of text ids is unavailable, a like is spooled with its text ids. Its
-// mutation holds their likely keys, so that an erasure can find it like any other entry. Drain
-// looks up the real keys.
+// The dictionary maps text ids to numeric keys. While it is unavailable, a like is spooled together with its text
+// ids. The mutation then holds the keys that the dictionary will most likely assign, so that an erasure can find
+// the entry by its user. Drain looks up the real keys.
 
-// texts are an entry's text ids, by [ids.Kind].
+// texts holds an entry's text ids, indexed by [ids.Kind].
 type texts [2]string
 
-// withTexts marks an entry with this layout: two zero-terminated texts, an ordinary entry, a checksum.
+// withTexts is the first byte of an entry with text ids. It is followed by the two zero-terminated ids, an
+// ordinary entry and a checksum.
 const withTexts = 0x81
 
 func (t texts) wrap(entry []byte) []byte {
@@ -30,7 +31,8 @@ func (t texts) wrap(entry []byte) []byte {
 	return seal(append(fmt.Appendf([]byte{withTexts}, "%s\x00%s\x00", t[ids.Users], t[ids.Items]), entry...))
 }
 
-// unwrap returns damaged bytes unchanged, for decode to refuse.
+// unwrap splits data into its text ids and the ordinary entry. If data has no text ids, it is returned unchanged.
+// So is corrupt data, which decode then rejects.
 func unwrap(data []byte) (texts, []byte) {
 	if len(data) < shortest || data[0] != withTexts {
 		return texts{}, data
@@ -43,11 +45,11 @@ func unwrap(data []byte) (texts, []byte) {
 	return texts{string(parts[0]), string(parts[1])}, parts[2]
 }
 
-// ResolveWith sets the dictionary in which Drain creates the keys of waiting text ids.
+// ResolveWith sets the dictionary that Drain uses to look up or create the keys of spooled text ids.
 func (s *Spool) ResolveWith(dictionary ids.Resolver) { s.dictionary.Store(&dictionary) }
 
-// resolve returns the entries whose keys are known, with their mutations. The error is the reason
-// why others have to stay.
+// resolve looks up the keys of the entries' text ids. It returns the entries that can be applied now, and their
+// mutations. The error says why the other entries must stay queued.
 func (s *Spool) resolve(ctx context.Context, all []Entry) (ready []Entry, ms []likes.Mutation, err error) {
 	var names []ids.Name
 	for _, e := range all {
@@ -85,11 +87,12 @@ type Deferrer struct {
 	Dictionary *ids.Dictionary
 }
 
-// LikelyKey is [ids.Dictionary.LikelyKey].
+// LikelyKey calls [ids.Dictionary.LikelyKey].
 func (d Deferrer) LikelyKey(name ids.Name) int64 { return d.Dictionary.LikelyKey(name) }
 
-// Defer spools mutations with the texts of their keys. It returns when their clocks have passed, so
-// that a later operation on any instance wins.
+// Defer spools mutations together with their text ids. It gives them timestamps slightly in the future, to allow
+// for clock skew, and waits until that time has passed. A later operation on any instance therefore wins over
+// them.
 func (d Deferrer) Defer(ctx context.Context, ms []likes.Mutation, known ids.Known) error {
 	bound, ok := d.Clock.Bound()
 	if !ok || bound > time.Second {

@@ -10,10 +10,10 @@ import (
 	"likectl/pkg/store/sqlite"
 )
 
-// DeleteUsers deletes the users' queued and rejected entries, and returns how
-// many. It overwrites their bytes in the file and the write-ahead log,
-// including entries applied earlier. Record the erasure first, so that the
-// store rejects any entry that is being replayed concurrently.
+// DeleteUsers deletes the users' queued and rejected entries, and returns how many it deleted. Afterwards, neither
+// the file nor its write-ahead log holds any bytes of their entries, even of entries that were applied earlier.
+// The caller must record the erasure in the store first, so that the store rejects any entry that is being
+// replayed concurrently.
 func (s *Spool) DeleteUsers(ctx context.Context, users []likes.UserID) (int, error) {
 	erased := make(map[likes.UserID]bool, len(users))
 	for _, u := range users {
@@ -40,9 +40,8 @@ func (s *Spool) DeleteUsers(ctx context.Context, users []likes.UserID) (int, err
 	return now.entries + now.aside, s.emptyWAL(ctx)
 }
 
-// RejectedUsers returns up to limit users with rejected entries, in ascending
-// order and greater than after. It serves to detect erasures made through other
-// instances.
+// RejectedUsers returns up to limit users who have rejected entries, in ascending order and starting after the
+// given user. Callers use it to find users that another instance has erased.
 func (s *Spool) RejectedUsers(ctx context.Context, after likes.UserID, limit int) ([]likes.UserID, error) {
 	if s.Aside() == 0 {
 		return nil, nil
@@ -54,9 +53,8 @@ func (s *Spool) RejectedUsers(ctx context.Context, after likes.UserID, limit int
 	return users, nil
 }
 
-// Discard deletes the rejected entries with the given ids, or all of them if
-// ids is empty, and returns how many. It never deletes queued entries, because
-// they were acknowledged.
+// Discard deletes the rejected entries with the given ids, and returns how many it deleted. Without ids, it
+// deletes all rejected entries. It never deletes queued entries, because they were acknowledged to clients.
 func (s *Spool) Discard(ctx context.Context, ids ...int64) (int, error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -99,8 +97,8 @@ func (s *Spool) emptyWAL(ctx context.Context) error {
 	}
 }
 
-// deletion summarizes deleted entries, and has the time of the oldest remaining
-// one.
+// deletion is the result of deleting entries: their number and size, and the time of the oldest entry that is
+// still queued.
 type deletion struct {
 	entries, aside int
 	bytes          int64
@@ -128,7 +126,7 @@ func (d *deletion) perform(ctx context.Context, tx *sql.Tx, erased map[likes.Use
 	return err
 }
 
-// from deletes rows of a table and adds them to n.
+// from deletes the matching rows of a table. It adds their number to *n, and their size to d.bytes.
 func (d *deletion) from(ctx context.Context, tx *sql.Tx, table string, n *int, where string, args ...any) error {
 	var rows int
 	var bytes int64

@@ -12,21 +12,20 @@ import (
 type Queue interface {
 	// Append stores mutations atomically and durably. They must have fixed clocks or event ids.
 	Append(ctx context.Context, ms []likes.Mutation) error
-	// Drain passes up to max of the oldest mutations to apply. It removes the
-	// ones that succeeded or never can, and returns how many.
+	// Drain calls apply with the oldest mutations, at most max of them. It removes those that succeeded or can
+	// never succeed, and returns how many it removed.
 	Drain(ctx context.Context, max int, apply ApplyFunc) (int, error)
-	// Latest returns the newest mutation of an edge that is in the queue.
+	// Latest returns the newest queued mutation of an edge.
 	Latest(e likes.Edge) (likes.Mutation, bool)
-	// Len returns how many mutations there are.
+	// Len returns the number of queued mutations.
 	Len() int
 }
 
 var _ Queue = (*Spool)(nil)
 
-// Replay drains q through apply, oldest first, whenever up returns true. It
-// pauses when the queue is empty or a step fails, and runs until the context
-// ends. told, if not nil, is called after each step with the number of entries
-// removed.
+// Replay applies the entries of q, oldest first, until the context ends. It pauses when the queue is empty, a
+// batch fails or up() is false. After each batch, it passes the number of removed entries and any error to the
+// told callback, which may be nil.
 func Replay(ctx context.Context, q Queue, pause time.Duration, up func() bool, apply ApplyFunc, told func(n int, err error)) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

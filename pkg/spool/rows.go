@@ -12,10 +12,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// schema is the version of the tables, in the file's user_version.
+// schema is the current schema version. It is stored in SQLite's user_version.
 const schema = 1
 
-// user_id is a separate column, so that an erasure also finds corrupt entries.
+// The user id has its own column, so that erasing a user also finds entries whose data is corrupt.
 const (
 	tables = `CREATE TABLE entries (id INTEGER PRIMARY KEY, spooled_at INTEGER NOT NULL, user_id INTEGER NOT NULL, data BLOB NOT NULL) STRICT;
 		CREATE TABLE rejected (id INTEGER PRIMARY KEY, spooled_at INTEGER NOT NULL, user_id INTEGER NOT NULL, data BLOB NOT NULL,
@@ -32,9 +32,9 @@ const (
 
 // Entry is one operation in the spool.
 type Entry struct {
-	// ID grows with the order in which operations were spooled.
+	// ID increases in the order in which operations were spooled.
 	ID int64
-	// At is when it was spooled, by this machine's clock, to the microsecond.
+	// At is when the operation was spooled, by this machine's clock and with microsecond precision.
 	At       time.Time
 	Mutation likes.Mutation
 	// Err is set if the entry is corrupt, in which case it has no mutation.
@@ -51,7 +51,7 @@ type Rejected struct {
 	Reason     string
 }
 
-// createTables makes the tables of a new file, and refuses one of a newer version.
+// createTables creates the tables if the file is new. It returns an error if the file has a newer schema version.
 func createTables(ctx context.Context, tx *sql.Tx, path string) error {
 	version := 0
 	if err := tx.QueryRowContext(ctx, "PRAGMA user_version").Scan(&version); err != nil {
@@ -68,7 +68,7 @@ func createTables(ctx context.Context, tx *sql.Tx, path string) error {
 	return err
 }
 
-// insertAll writes entries with ids from first on.
+// insertAll inserts the entries of all requests. It numbers them consecutively, starting with the given id.
 func insertAll(ctx context.Context, tx *sql.Tx, first int64, rs []request) (err error) {
 	insert, err := tx.PrepareContext(ctx, insertEntry)
 	if err != nil {
@@ -137,7 +137,7 @@ func newEntry(id, at int64, data []byte) Entry {
 	return e
 }
 
-// first returns when the first entry was spooled; the zero time if there is none.
+// first returns when the oldest queued entry was spooled, or the zero time if the queue is empty.
 func first(ctx context.Context, q querier) (time.Time, error) {
 	var at int64
 	err := q.QueryRowContext(ctx, selectFirst).Scan(&at)
@@ -160,7 +160,7 @@ func makeFolder(dir string) (changed []string, err error) {
 	return changed, os.MkdirAll(dir, 0o700)
 }
 
-// syncFolder makes the entries of a folder survive a power failure.
+// syncFolder fsyncs a directory, so that files created in it survive a power failure.
 func syncFolder(path string) error {
 	d, err := os.Open(path)
 	if err != nil {

@@ -1,19 +1,17 @@
 // Package spool is a local, durable queue for operations accepted during an
 // outage. They are replayed when the backend recovers.
 //
-// The spool may hold the only copy of an acknowledged write. [Spool.Append]
-// therefore returns only after fsync, with group commit, and an entry is
-// deleted only once it is durable elsewhere. A crash in between replays it
-// twice. That is safe because the spool accepts only idempotent entries:
-// operations with a fixed clock, and events with an id.
+// The spool may hold the only copy of an acknowledged write. [Spool.Append] therefore returns only after fsync,
+// using group commit, and an entry is deleted only once it is durable elsewhere. If the process crashes between
+// applying an entry and deleting it, the entry is applied twice. That is safe because the spool accepts only
+// idempotent entries: operations with a fixed clock, and events with an id.
 //
 //	DIR/spool/lock       held by the process that uses the spool; contains its pid
 //	DIR/spool/spool.db   SQLite: queued and rejected entries (plus -wal, -shm)
 //
-// No entry is dropped silently. One that can never be applied is moved aside
-// with the reason, so that it does not block the queue. It is counted, logged,
-// and listed by `likectl spool rejected`. Rejected entries count towards the
-// limits. A full spool refuses new entries and keeps the old ones.
+// No entry is dropped silently. An entry that can never be applied moves to the rejected list, together with the
+// reason, so that it does not block the queue. It is counted, logged, and shown by `likectl spool rejected`.
+// Rejected entries count towards the limits. A full spool refuses new entries and keeps the old ones.
 package spool
 
 import (
@@ -37,12 +35,12 @@ import (
 	"likectl/pkg/store/sqlite"
 )
 
-// PathIn returns the path of the spool of a data folder.
+// PathIn returns the path of the spool file in a data folder.
 func PathIn(dataDir string) string { return filepath.Join(dataDir, "spool", "spool.db") }
 
 const (
-	// Limits on the Append calls per transaction and in the queue. A call usually
-	// has a few operations, and at most likes.MaxApply.
+	// maxBatch is the maximum number of Append calls per transaction, and maxQueue is the maximum number of
+	// waiting calls. A call usually has a few operations, and at most likes.MaxApply.
 	maxBatch, maxQueue = 128, 1024
 	flushTimeout       = 30 * time.Second
 
@@ -50,8 +48,8 @@ const (
 	// TestBytesAreThoseOfTheFile checks it.
 	rowBytes = 24
 
-	// sayFullEvery rate-limits the log message about a full spool. A slowly
-	// draining spool can fill up many times a second.
+	// sayFullEvery is the minimum interval between log messages about a full spool. A slowly draining spool can
+	// fill up many times a second.
 	sayFullEvery = time.Minute
 )
 
@@ -63,12 +61,11 @@ type Config struct {
 	// MaxBytes limits [Spool.Bytes]. The file never shrinks, and its write-ahead
 	// log can take another 64 MiB.
 	MaxBytes int64
-	// Log reports entries left by an earlier run, rejected entries, and a full
-	// spool.
+	// Log receives messages about entries left by an earlier run, rejected entries, and a full spool.
 	Log *slog.Logger
 }
 
-// Validate returns ErrInvalid that names the first limit below 1.
+// Validate returns ErrInvalid if a limit is below 1 or Log is nil.
 func (c Config) Validate() error {
 	switch {
 	case c.MaxEntries < 1:
@@ -91,12 +88,14 @@ type Spool struct {
 	group *batch.Batcher[request, error]
 	// draining is a semaphore that serializes Drain.
 	draining chan struct{}
-	// after is the id after which the next Drain starts. Guarded by draining.
+	// after is a position in the queue: the next Drain reads the entries with greater ids. The draining semaphore
+	// guards it.
 	after int64
-	// writing covers a transaction and its in-memory update, so that both happen in the same order.
+	// writing is held during a transaction and the update of state that follows it. The file and the in-memory
+	// state thus change in the same order.
 	writing sync.Mutex
 	state   state
-	// saidFull is when a full spool was last logged. Guarded by writing.
+	// saidFull is when a full spool was last logged. The writing mutex guards it.
 	saidFull time.Time
 	// failed is the time of the last append if it failed, and otherwise nil.
 	failed     atomic.Pointer[time.Time]
@@ -110,10 +109,9 @@ type request struct {
 	data [][]byte
 }
 
-// Open opens the spool at a path, and creates file and folder if they are
-// missing. It takes the folder's lock: the error is a [*datadir.LockedError]
-// while another process has it. Damaged entries are moved aside; a damaged file,
-// and one that a newer version has written, are refused and left as they are.
+// Open opens the spool at path, and creates the file and its folder if needed. It locks the folder, and returns a
+// [*datadir.LockedError] if another process holds the lock. Corrupt entries move to the rejected list. If the file
+// itself is corrupt or was written by a newer version, Open fails and leaves it unchanged.
 func Open(ctx context.Context, path string, cfg Config) (*Spool, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -161,8 +159,8 @@ func (s *Spool) open(ctx context.Context, made []string) (err error) {
 	return err
 }
 
-// Close waits for the Appends in flight, and closes the file and its lock. Later
-// calls get ErrUnavailable.
+// Close waits for running Append calls, closes the file and releases the lock. Later operations fail with
+// ErrUnavailable.
 func (s *Spool) Close(ctx context.Context) error {
 	return errors.Join(s.group.Close(ctx), s.drop())
 }
@@ -181,10 +179,9 @@ func (s *Spool) drop() error {
 	return nil
 }
 
-// Append atomically and durably queues 1 to likes.MaxApply replays or events
-// with ids. An event's user is not stored. After ErrInvalid, ErrOverloaded (the
-// spool is full) or ErrUnavailable, nothing was stored. After ErrUncertain, it
-// is safe to append them again.
+// Append queues 1 to likes.MaxApply mutations, atomically and durably. Each must have a fixed clock or be an event
+// with an id. An event's user is not stored. After ErrInvalid, ErrOverloaded (the spool is full) or
+// ErrUnavailable, nothing was stored. After ErrUncertain, it is safe to append the mutations again.
 func (s *Spool) Append(ctx context.Context, ms []likes.Mutation) error {
 	return s.append(ctx, ms, ids.Known{}, false)
 }
@@ -232,7 +229,8 @@ func check(m likes.Mutation) error {
 	}
 }
 
-// flush writes requests in one transaction, and rejects any that do not fit.
+// flush stores a batch of Append calls in one transaction. A call that would exceed the spool's limits gets
+// ErrOverloaded.
 func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()

@@ -19,13 +19,12 @@ type state struct {
 	// last is the highest id assigned by this process. Ids are not reused,
 	// because callers may still refer to them.
 	last int64
-	// oldest is when the first entry was spooled.
+	// oldest is when the oldest queued entry was spooled.
 	oldest time.Time
 	latest map[likes.Edge]pending
 }
 
-// pending is an edge's state after its entries are applied, and the id of the
-// deciding entry.
+// pending holds the state that an edge's queued entries will give it, and the id of the entry whose clock wins.
 type pending struct {
 	id       int64
 	register likes.Register
@@ -74,7 +73,7 @@ func (s *state) nextID() int64 {
 	return s.last + 1
 }
 
-// append records committed entries, whose ids start at first.
+// append adds newly committed entries to the summary. Their ids are consecutive, starting with the given id.
 func (s *state) append(first int64, rs []request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,7 +85,7 @@ func (s *state) append(first int64, rs []request) {
 	}
 }
 
-// put adds one entry. The lock is held.
+// put adds one entry to the summary. The caller must have exclusive access to s.
 func (s *state) put(id int64, at time.Time, bytes int64, m likes.Mutation) {
 	if s.entries == 0 {
 		s.oldest = at
@@ -103,9 +102,8 @@ func (s *state) put(id int64, at time.Time, bytes int64, m likes.Mutation) {
 	}
 }
 
-// left records that an entry was applied or rejected. Once an edge's newest
-// entry has left, the edge is no longer pending, because its remaining entries
-// are older.
+// left updates the summary after an entry was applied or rejected. If it was the newest entry of its edge, the
+// edge is removed from s.latest, because any remaining entries of that edge are older.
 func (s *state) left(e Entry, aside bool) {
 	s.entries--
 	if aside {
@@ -123,7 +121,8 @@ func (s *state) deleted(d deletion) {
 	s.entries, s.aside, s.bytes, s.oldest = s.entries-d.entries, s.aside-d.aside, s.bytes-d.bytes, d.oldest
 }
 
-// Full says whether there is no room for one more operation, by the limits or on the disk.
+// Full reports whether the spool cannot take another operation, because it has reached a limit or the disk is full
+// or failing.
 func (s *Spool) Full() bool {
 	r := s.state.room(s.cfg)
 	return r.entries < 1 || r.bytes < fewBytes+rowBytes || s.diskFails()
@@ -132,8 +131,8 @@ func (s *Spool) Full() bool {
 const (
 	// minFree is the free disk space below which the spool counts as full.
 	minFree = 64 << 10
-	// retryDisk is how long a failed write marks the spool as full. It must expire, because an unready instance gets
-	// no writes that would show recovery.
+	// retryDisk is how long the spool counts as full after a failed write. This state must expire by itself. An
+	// instance that is not ready gets no writes, so it would never notice that the disk has recovered.
 	retryDisk = 10 * time.Second
 )
 
@@ -145,7 +144,7 @@ func (s *Spool) diskFails() bool {
 	return err == nil && free < minFree
 }
 
-// Len returns how many entries wait.
+// Len returns the number of queued entries.
 func (s *Spool) Len() int {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()

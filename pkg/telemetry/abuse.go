@@ -7,8 +7,8 @@ type abuseMetrics struct {
 	refused, scored, reads *prometheus.CounterVec
 }
 
-// Abuse registers the abuse metrics. Every label starts at 0, so that the first event shows as an increase. Call it
-// once, before recording any.
+// Abuse registers the abuse metrics. The series for the given reasons and results start at 0, so that the first
+// event shows as an increase. Call it once, before recording any abuse metric.
 func (m *Metrics) Abuse(reasons, results []string) {
 	m.abuse = abuseMetrics{
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{

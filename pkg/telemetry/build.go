@@ -10,7 +10,8 @@ import (
 type Build struct {
 	// Version is the module's version, or "devel".
 	Version string
-	// Revision is the commit, followed by + if the tree was modified, or "unknown" outside a repository.
+	// Revision is the commit hash, followed by "+" if the working tree was modified. It is "unknown" for a build
+	// outside a repository.
 	Revision string
 	// Go is the version of the compiler.
 	Go string

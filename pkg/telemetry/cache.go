@@ -68,7 +68,7 @@ func result(err error) string {
 	return "ok"
 }
 
-// CacheRead records n count or membership reads with the given result.
+// CacheRead records n cache lookups with the given result. The kind is "counters" or "edges".
 func (m *Metrics) CacheRead(kind, result string, n int) {
 	if n > 0 {
 		m.cache.reads.WithLabelValues(kind, result).Add(float64(n))
@@ -82,14 +82,14 @@ func (m *Metrics) CacheTold(what string, n, failed int, took time.Duration) {
 	m.cache.took.WithLabelValues(what).Observe(took.Seconds())
 }
 
-// CacheDrained records a scan of the dirty rows, and how many it found.
+// CacheDrained records a cache repair pass, and the number of rows that it found in cache_dirty.
 func (m *Metrics) CacheDrained(rows int, _ time.Duration, err error) {
 	m.cache.passes.WithLabelValues(result(err)).Inc()
 	m.cache.drained.Add(float64(rows))
 	m.cache.dirty.Set(float64(rows))
 }
 
-// CacheCompared records a scheduled comparison.
+// CacheCompared records how many cached counts a scheduled reconciliation checked, and how many were wrong.
 func (m *Metrics) CacheCompared(present, wrong int) {
 	m.cache.compared.Add(float64(present))
 	m.cache.wrong.Add(float64(wrong))

@@ -49,7 +49,7 @@ func newDrift(r prometheus.Registerer) *drift {
 	return d
 }
 
-// impossible is the cause label for an out-of-range count that a read has found.
+// impossible is the value of the "cause" label when a read finds a count that is out of range.
 const impossible = "impossible"
 
 // ImpossibleCount records a read of a counter that is negative or absurdly large.
@@ -64,7 +64,7 @@ func (m *Metrics) Drifted(f reconcile.Found) {
 	}
 }
 
-// Reconciled records a finished scan.
+// Reconciled records the end of a reconciliation. Only a successful scan of all counters updates the gauges.
 func (m *Metrics) Reconciled(c reconcile.Config, sum reconcile.Summary, err error) {
 	m.drift.checked.Add(float64(sum.Checked))
 	if err != nil || len(c.Keys) > 0 {

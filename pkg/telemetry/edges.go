@@ -27,7 +27,7 @@ func newEdgeStore(r prometheus.Registerer) edgeStore {
 	return e
 }
 
-// EdgesLooked records where the edges of a request were looked up.
+// EdgesLooked records how many edge lookups the Bloom filter answered, and how many needed a read from Cassandra.
 func (m *Metrics) EdgesLooked(kind string, filtered, read int) {
 	m.edges.lookups.WithLabelValues(kind, "filter").Add(float64(filtered))
 	m.edges.lookups.WithLabelValues(kind, "cassandra").Add(float64(read))

@@ -6,7 +6,8 @@ import (
 	"likectl/pkg/ladder"
 )
 
-// ladderMetrics exports a ladder's status at scrape time.
+// ladderMetrics exports the degradation mode and the state of the backends and the spool. It reads them at scrape
+// time.
 type ladderMetrics struct {
 	status                                             func() ladder.Status
 	mode, seconds, up, transitions, operations, oldest *prometheus.Desc

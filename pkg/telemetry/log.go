@@ -62,7 +62,7 @@ func newLogs(r prometheus.Registerer) *logs {
 	return l
 }
 
-// LogWindow records an attempt to apply a window to a database.
+// LogWindow records an attempt to apply a batch of log records (a window) to a database.
 func (m *Metrics) LogWindow(cluster, events, applied int, took time.Duration, err error) {
 	of := strconv.Itoa(cluster)
 	if err != nil {
@@ -83,12 +83,12 @@ func (m *Metrics) LogWindow(cluster, events, applied int, took time.Duration, er
 	m.logs.applied.WithLabelValues(of).Add(float64(applied))
 }
 
-// LogPublished records that n counters were written to the cache.
+// LogPublished records an attempt to write n counters to the cache, and how many of them failed.
 func (m *Metrics) LogPublished(_, n, failed int, _ time.Duration) {
 	results(m.logs.published, n, failed)
 }
 
-// LogNoted records that n recent operations were written to the cache.
+// LogNoted records an attempt to write n recent operations to the cache, and how many of them failed.
 func (m *Metrics) LogNoted(n, failed int, _ time.Duration) { results(m.logs.noted, n, failed) }
 
 func results(v *prometheus.CounterVec, n, failed int) {
@@ -96,7 +96,8 @@ func results(v *prometheus.CounterVec, n, failed int) {
 	v.WithLabelValues("failed").Add(float64(failed))
 }
 
-// LogDeadLetter notes a record that cannot be applied.
+// LogDeadLetter counts a log record that cannot be applied. The error is the result of copying it to the
+// dead-letter topic.
 func (m *Metrics) LogDeadLetter(err error) {
 	if err != nil {
 		results(m.logs.letters, 1, 1)
@@ -105,8 +106,8 @@ func (m *Metrics) LogDeadLetter(err error) {
 	results(m.logs.letters, 1, 0)
 }
 
-// LogOutOf records that unapplied records are missing from the log, by
-// truncation (lost) or expiry.
+// LogOutOf counts a gap in the log, where records disappeared before they were applied. If lost is true, the log
+// was truncated. Otherwise the records expired.
 func (m *Metrics) LogOutOf(lost bool) {
 	if lost {
 		m.logs.out.WithLabelValues("lost").Inc()

@@ -14,9 +14,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// latencyBuckets, in seconds, contain the goals and alert thresholds of the
-// service (writes 50 and 100 ms, reads 20 and 50 ms, batches 15 ms), so that
-// the share of requests within a goal is exact and not interpolated.
+// latencyBuckets are the histogram bounds, in seconds. They include the service's latency goals and alert
+// thresholds: 50 and 100 ms for writes, 20 and 50 ms for reads, and 15 ms for batches. The share of requests that
+// meet a goal is therefore exact, not interpolated.
 var latencyBuckets = []float64{.0005, .001, .002, .003, .005, .01, .015, .02, .03, .05, .1, .2, .5, 1, 2.5, 5}
 
 // Metrics holds the instruments of one process. It is safe for concurrent use.
@@ -39,7 +39,7 @@ type Metrics struct {
 	edges      edgeStore
 }
 
-// New returns the instruments on a registry of their own.
+// New creates the metrics and registers them with a new registry.
 func New() *Metrics {
 	m := &Metrics{
 		registry: prometheus.NewRegistry(),
@@ -79,13 +79,13 @@ func New() *Metrics {
 	return m
 }
 
-// Request records an answered request; route is a pattern of the API, not a path.
+// Request records a completed HTTP request. The route must be a route pattern, not the actual path.
 func (m *Metrics) Request(route string, status int, took time.Duration) {
 	m.requests.WithLabelValues(route, strconv.Itoa(status)).Observe(took.Seconds())
 }
 
-// Flushed records a transaction of n mutations: issued operations, replays, or
-// adds to tallies. A failed transaction counts only as a failure.
+// Flushed records a transaction of n mutations. The kind is a label such as "write", "replay" or "add". For a
+// failed transaction, only the failure is recorded, not the duration or size.
 func (m *Metrics) Flushed(kind string, n int, took time.Duration, err error) {
 	if err != nil {
 		m.fail(kind, err)
@@ -122,10 +122,11 @@ func (m *Metrics) KeysRead(source string, err error) {
 	m.keys.WithLabelValues(source, result).Inc()
 }
 
-// Bucket initializes a rate limit's series to 0, so that the first rejection shows as an increase.
+// Bucket creates the rejection counter of a rate limiter with the value 0, so that the first rejection shows as an
+// increase.
 func (m *Metrics) Bucket(name string) { m.limited.WithLabelValues(name) }
 
-// RateLimited records a call that a bucket of limits refused.
+// RateLimited records a call that the named rate limiter rejected.
 func (m *Metrics) RateLimited(bucket string) { m.limited.WithLabelValues(bucket).Inc() }
 
 // Gauge registers a value that is read when it is scraped.
@@ -133,7 +134,7 @@ func (m *Metrics) Gauge(name, help string, read func() float64) {
 	m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, read))
 }
 
-// Gatherer gives this process the metrics that Handler serves.
+// Gatherer returns the registry that Handler serves, for reading the metrics in-process.
 func (m *Metrics) Gatherer() prometheus.Gatherer { return m.registry }
 
 // Handler serves the metrics in the Prometheus formats.

@@ -14,8 +14,7 @@ const (
 	outcomes
 )
 
-// operations counts mutations by kind and outcome. The array avoids a label
-// lookup per operation.
+// operations holds the number of mutations by kind and outcome. The array avoids a label lookup per operation.
 type operations struct {
 	byKind [likes.Saves + 1][likes.Add + 1][outcomes]prometheus.Counter
 }
@@ -58,7 +57,7 @@ func (m *Metrics) Answered(ms []likes.Mutation, results []likes.Result) {
 			outcome = unchanged
 		}
 		counter := ms[i].Edge.Counter
-		if counter.IsConfigured() { // counted with the built-in one of its kind
+		if counter.IsConfigured() { // report custom counters as likes or views
 			if counter = likes.Likes; ms[i].Op == likes.Add {
 				counter = likes.Views
 			}

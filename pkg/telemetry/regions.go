@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Regions are the metrics of tier 5. Only aggregators have values.
+// Regions holds the multi-region metrics of tier 5. Only aggregators set them.
 type Regions struct{ mirror, catalog, diverged *prometheus.GaugeVec }
 
 // Regions registers the metrics of tier 5. Call it once.
@@ -23,15 +23,15 @@ func (m *Metrics) Regions() *Regions {
 	}
 }
 
-// MirrorLag sets the lag of the flow from a region.
+// MirrorLag sets the lag with which another region's log is mirrored to this region.
 func (r *Regions) MirrorLag(from string, lag time.Duration) {
 	r.mirror.WithLabelValues(from).Set(lag.Seconds())
 }
 
-// CatalogLag sets the age of the copy of the catalog.
+// CatalogLag sets the age of this region's copy of the items, blocks, follows and erasures.
 func (r *Regions) CatalogLag(lag time.Duration) { r.catalog.WithLabelValues().Set(lag.Seconds()) }
 
-// Diverged sets the result of a comparison with a region.
+// Diverged sets the number of sampled counters that differ from those of another region.
 func (r *Regions) Diverged(peer string, counters int) {
 	r.diverged.WithLabelValues(peer).Set(float64(counters))
 }
@@ -42,5 +42,5 @@ func (r *Regions) ForgetLeader() {
 	r.diverged.Reset()
 }
 
-// ForgetMirror removes the lags, when the regions change.
+// ForgetMirror removes the mirror lag of every region. Call it when the set of regions changes.
 func (r *Regions) ForgetMirror() { r.mirror.Reset() }

@@ -16,7 +16,8 @@ type bucket struct {
 	minute int64
 }
 
-// Bucket changes are appended as rows. Each row covers one span of minutes, which is the upper half of its id.
+// Changes to buckets are appended to a table, in rows of up to about rowBytes. All buckets in a row belong to the
+// same span, a period of spanMinutes. The upper 32 bits of the row's id hold the number of that span.
 const spanMinutes, rowBytes = 10, 16 << 10
 
 // spans returns the range of rows that covers the given minutes.
@@ -34,17 +35,18 @@ func eachBucket(data []byte, visit func(bucket, int64)) {
 	}
 }
 
-// startingTotals is the timestamp that marks imported totals. A tally event at or
-// after it is not a real event.
+// startingTotals is the special timestamp of imported totals. An event with this or a later timestamp is such a
+// total, not a real view or share.
 var startingTotals = outbox.LikedAt(store.StartingTotal{}.At())
 
-// bucketOf returns the bucket of an edge's state, unless no window will ever have it.
+// bucketOf returns the bucket in which a like is counted. It returns false if the state is not a like, is an
+// imported total, or is over a week old.
 func (w *worker) bucketOf(e likes.Edge, s outbox.State) (bucket, bool) {
 	b := bucket{store.KeyOf(e), s.Time().Unix() / 60}
 	return b, s.Liked() && s < startingTotals && b.minute >= w.windows.now-minutes[Week]
 }
 
-// bucketRows packs changes of buckets into new rows.
+// bucketRows encodes the given changes as new rows of the bucket table.
 func (w *worker) bucketRows(deltas map[bucket]int64) (rows []outbox.Row) {
 	open := map[int64]int{}
 	for b, n := range deltas {

@@ -15,22 +15,25 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// ErrFilling means that there are no lists yet.
+// ErrFilling means that the lists are still being built for the first time.
 var ErrFilling = errors.New("the top lists are being filled from the stored likes; the server's log shows the progress")
 
-// Stores says where the data is, besides the feed's databases.
+// Stores describes where the edges and counts are stored. It complements the databases of the change feed.
 type Stores struct {
 	Slots shard.Map
-	// From tier 4 on, Registers has all edges that are committed so far, and Ledgers has their counts.
+	// Registers and Ledgers are set from tier 4 on. Registers holds all edges committed so far, and Ledgers holds
+	// their counts.
 	Registers store.Registers
 	Ledgers   []store.CountLedger
 }
 
-// staged is the range of rows where a fill stores the likes it finds, each with its edge's hash.
+// staged is the range of rows in which worker.fill temporarily stores the likes that it finds. Each like is stored
+// with the hash of its edge.
 var staged = outbox.Range{Table: tables.TopBuckets, From: math.MinInt64, To: -1}
 
-// fill builds the buckets as they were at one position of the feed. Cassandra has no snapshots, so it
-// scans under traffic. For each edge written meanwhile, it uses the earlier state from the feed.
+// fill builds the buckets and lists from scratch, as of one position in the change feed. Cassandra has no
+// snapshots, so the scan may see later writes. For each edge that is written during the scan, fill therefore takes
+// the earlier state from the feed instead.
 func (w *worker) fill(ctx context.Context) error {
 	w.windows.now = w.minute()
 	if err := w.job.Save(ctx, outbox.Edit{Delete: []outbox.Range{outbox.All(tables.TopBuckets)}}); err != nil {
@@ -56,7 +59,7 @@ func (w *worker) fill(ctx context.Context) error {
 	return w.publish(ctx, start, nil)
 }
 
-// stage stores the likes and events of the last week.
+// stage scans all likes and events, and copies those of the last week to temporary rows; see [staged].
 func (w *worker) stage(ctx context.Context) error {
 	hash, id, rows, logged := w.Feed.Hasher(), int64(0), 0, time.Now()
 	return w.scan(ctx, func(entries []outbox.Entry) error {
@@ -77,7 +80,8 @@ func (w *worker) stage(ctx context.Context) error {
 	})
 }
 
-// unstage turns the staged likes into buckets.
+// unstage adds up the temporary rows into buckets, and deletes the rows. If an edge has changed since the start
+// cursor, its state at that cursor is counted instead.
 func (w *worker) unstage(ctx context.Context, start changes.Cursor) error {
 	hash, written, deltas := w.Feed.Hasher(), map[uint64]bool{}, map[bucket]int64{}
 	end, err := w.Feed.Sync(ctx)
@@ -139,7 +143,7 @@ func (w *worker) scan(ctx context.Context, visit func([]outbox.Entry) error) err
 	})
 }
 
-// walk visits the rows of a table in the databases that own them.
+// walk visits the rows of a table in all databases. It skips rows whose slot belongs to another database.
 func (w *worker) walk(ctx context.Context, s Stores, t *tables.Table, visit func([]tables.Row) error) error {
 	for n, db := range w.Feed.Databases {
 		err := tables.Walk(ctx, db.Tables(), t, func(rows []tables.Row) error {

@@ -3,10 +3,10 @@
 // One instance follows the change feed and stores each list as a single row, so reading a list costs
 // the same for any number of items. An index on the counts would instead slow every like down.
 //
-// A window counts the likes that began in it and have not been undone. The worker keeps these sums
-// in memory. It also stores them per minute, so that it can expire old likes and recover after a
-// restart. The all-time list keeps candidates, and reads the stored count of each item that
-// changes.
+// A list for a time window counts the likes that were made in that window and have not been undone. The worker
+// keeps these sums in memory. It also stores them per minute, so that it can expire old likes and recover after a
+// restart. For the all-time list, the worker keeps the highest-ranked items as candidates, and reads the stored
+// count of each item that changes.
 package top
 
 import (
@@ -23,7 +23,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Depth is the length of a stored list.
+// Depth is the maximum number of items in a [List].
 const Depth = 1000
 
 // Window is the period that a list covers.
@@ -37,7 +37,7 @@ const (
 	AllTime
 )
 
-// minutes has the length of each window.
+// minutes holds the length of each window in minutes.
 var minutes = [AllTime]int64{60, 24 * 60, 7 * 24 * 60}
 
 // ParseWindow reads a window's name.
@@ -52,11 +52,12 @@ type Board struct {
 	Type    likes.ItemType
 }
 
-// Query names a list.
+// Query identifies a top list.
 type Query struct {
 	Board
 	Window Window
-	// Trending halves a like's weight for each quarter of the window. AllTime has no such list.
+	// Trending ranks recent likes higher: a like's weight halves each time it ages by a quarter of the window.
+	// There is no trending list for AllTime.
 	Trending bool
 }
 
@@ -83,37 +84,38 @@ func (a Item) Compare(b Item) int {
 	return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(b.ID, a.ID))
 }
 
-// List holds up to [Depth] ranked items, before visibility is checked.
+// List holds up to [Depth] ranked items. They have not been filtered by visibility.
 type List struct {
 	Items []Item
 	// Since is the start of the window; zero for AllTime.
 	Since time.Time
 }
 
-// Lists is one process's access to the top lists.
+// Lists reads and maintains the top lists.
 type Lists struct {
 	Feed *changes.Feed
-	// Stores returns the data to fill the lists from.
+	// Stores returns the stores to scan when the lists are built from scratch.
 	Stores func(context.Context) (Stores, error)
 	Now    func() time.Time
 }
 
-// New returns the lists of a feed.
+// New returns top lists that are updated from a change feed.
 func New(feed *changes.Feed, stores func(context.Context) (Stores, error)) *Lists {
 	return &Lists{feed, stores, time.Now}
 }
 
 // progress is the worker's saved state.
 type progress struct {
-	// Cursor is zero until the buckets are filled.
+	// Cursor is the worker's position in the change feed. It is zero until the initial scan has finished.
 	Cursor changes.Cursor
-	// Minute is the time of the stored lists, 0 before the first.
+	// Minute is when the stored lists were computed, in minutes since 1970. It is 0 if there are no lists yet.
 	Minute int64
-	// Rows is the sequence number for bucket rows.
+	// Rows is the last sequence number that was used in the id of a bucket row.
 	Rows uint32
 }
 
-// Read returns a list. It waits a moment for the first fill, which is quick on a new store.
+// Read returns a list. If the lists have not been built yet, it waits up to two seconds, which is enough for a new
+// store. After that it returns [ErrFilling].
 func (l *Lists) Read(ctx context.Context, q Query) (List, error) {
 	j, err := changes.LoadJob[progress](ctx, l.Feed, changes.TopJob)
 	for tries := 0; err == nil && j.State.Minute == 0; tries++ {
@@ -137,7 +139,8 @@ func (l *Lists) Read(ctx context.Context, q Query) (List, error) {
 // ranking is a stored list.
 type ranking struct {
 	items []Item
-	// floor, in an all-time list, ranks at least as high as every item that is not listed.
+	// floor is an upper bound for the items that are not in the list: none of them ranks higher. It is stored only
+	// for all-time lists.
 	floor Item
 }
 

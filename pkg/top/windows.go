@@ -7,9 +7,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// windows has the sums of every item that was liked in the last week.
+// windows holds the number of likes in each time window, for every item that was liked in the last week.
 type windows struct {
-	// now is the present minute since 1970.
+	// now is the current time, in minutes since 1970.
 	now    int64
 	boards map[Board]map[likes.ItemID]*sums
 	dirty  map[Board]bool
@@ -23,7 +23,7 @@ type sums [AllTime]struct {
 // ahead is how many minutes a window extends into the future, to allow for clock skew.
 const ahead = 1
 
-// covers returns 1 if the window ending at now includes the minute, and otherwise 0.
+// covers returns 1 if window w includes the given minute at the time now. Otherwise it returns 0.
 func covers(w int, now, minute int64) int64 {
 	if minute >= now-minutes[w] && minute <= now+ahead {
 		return 1
@@ -33,11 +33,13 @@ func covers(w int, now, minute int64) int64 {
 
 func decay(w int, age int64) float64 { return math.Exp2(-4 * float64(age) / float64(minutes[w])) }
 
-// never is a time at which no window had any bucket.
+// never is a minute so far in the past that no window included any bucket. Pass it to windows.count for likes that
+// have not been counted before.
 const never = math.MinInt64 / 2
 
-// count adds a bucket's n likes to the windows that the bucket has entered since the minute
-// earlier, and subtracts them from the windows that it has left.
+// count updates the sums for a bucket with n likes. It compares the windows at ws.now with the windows at the
+// given earlier minute. The likes are added to each window that the bucket has entered since then, and subtracted
+// from each window that it has left.
 func (ws *windows) count(b bucket, n, earlier int64) {
 	board := Board{b.Counter, b.Item.Type}
 	s := ws.boards[board][b.Item.ID]
@@ -58,7 +60,8 @@ func (ws *windows) count(b bucket, n, earlier int64) {
 	ws.dirty[board] = true
 }
 
-// age advances the time. The caller then counts the buckets at the windows' edges.
+// age advances the time and decays the trending weights. The caller must then call count for the buckets that have
+// entered or left a window.
 func (ws *windows) age(now int64) {
 	var factors [AllTime]float64
 	for w := range factors {
@@ -77,7 +80,7 @@ func (ws *windows) age(now int64) {
 	}
 }
 
-// rank returns the lists of a board's windows.
+// rank computes a board's most-liked list and trending list for each time window.
 func (ws *windows) rank(b Board) map[Query]ranking {
 	items := ws.boards[b]
 	var byCount, byWeight [AllTime]ranking
@@ -85,7 +88,7 @@ func (ws *windows) rank(b Board) map[Query]ranking {
 		for w, sum := range s {
 			if sum.count > 0 {
 				byCount[w].offer(Item{id, sum.count}, Depth)
-				byWeight[w].offer(Item{id, int64(math.Round(sum.weight * 1e6))}, Depth) // rounding errors must not break ties
+				byWeight[w].offer(Item{id, int64(math.Round(sum.weight * 1e6))}, Depth) // rounding keeps equal weights equal
 			}
 		}
 	}
@@ -101,7 +104,7 @@ func (ws *windows) rank(b Board) map[Query]ranking {
 	return lists
 }
 
-// offer adds an item if it may be among the first n. Call cut after the last one.
+// offer adds an item if it could rank among the first n. Call cut after offering the last item.
 func (r *ranking) offer(item Item, n int) {
 	if item.Count > 0 && item.Count >= r.floor.Count && item.Compare(r.floor) < 0 {
 		if r.items = append(r.items, item); len(r.items) > 2*n {
@@ -110,7 +113,7 @@ func (r *ranking) offer(item Item, n int) {
 	}
 }
 
-// cut sorts the items and keeps the first n.
+// cut sorts the items and keeps the first n. The best of the dropped items becomes r.floor.
 func (r *ranking) cut(n int) {
 	if slices.SortFunc(r.items, Item.Compare); len(r.items) > n {
 		r.items, r.floor = r.items[:n], r.items[n]

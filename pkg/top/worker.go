@@ -17,22 +17,23 @@ import (
 )
 
 const (
-	// candidates is the length of an all-time list. The entries beyond Depth replace items whose counts drop.
+	// candidates is the number of items stored for an all-time list. The items beyond Depth are a reserve, which
+	// moves up when the counts of listed items drop.
 	candidates = 2 * Depth
 	// maxStep is how many entries of the feed are counted in one transaction.
 	maxStep = 100_000
 )
 
-// worker is the instance that keeps the lists.
+// worker updates the lists. It runs on only one instance at a time.
 type worker struct {
 	*Lists
 	job     *changes.Job[progress]
 	db      changes.Database
 	windows windows
 	allTime map[Board]*ranking
-	// stored has the rows of the lists.
+	// stored holds the encoded lists as they are in the database, keyed by row id.
 	stored map[int64][]byte
-	// ranking is how long the last ranking took.
+	// ranking is how long it took to compute the lists last time.
 	ranking time.Duration
 }
 
@@ -48,7 +49,7 @@ func (l *Lists) Run(ctx context.Context) {
 				err = retry.Sleep(ctx, min(max(time.Second, 50*w.ranking), 15*time.Second))
 			}
 		}
-		if errors.Is(err, changes.ErrExpired) { // the next start fills the lists again
+		if errors.Is(err, changes.ErrExpired) { // clear the cursor, so that the next run rebuilds the lists
 			j.State.Cursor = changes.Cursor{}
 			return j.Save(ctx, outbox.Edit{})
 		}
@@ -73,7 +74,7 @@ func (w *worker) load(ctx context.Context) error {
 	return w.loadWindows(ctx, w.minute())
 }
 
-// step counts the next entries of the feed.
+// step applies the next entries of the change feed to the lists, and reports whether the feed has more.
 func (w *worker) step(ctx context.Context) (more bool, err error) {
 	if now := w.minute(); now > w.windows.now {
 		if err := w.advance(ctx, now); err != nil {
@@ -111,7 +112,7 @@ func (w *worker) step(ctx context.Context) (more bool, err error) {
 // in the list.
 func (r *ranking) exhausted() bool { return len(r.items) < Depth && r.floor.Count > 0 }
 
-// recount puts items into the all-time lists by their stored counts.
+// recount reads the stored counts of the given keys, and updates the all-time lists with them.
 func (w *worker) recount(ctx context.Context, keys []store.Key) error {
 	for set, tally := range w.Feed.StartingTotals {
 		for i := range keys {
@@ -148,8 +149,8 @@ func (w *worker) recount(ctx context.Context, keys []store.Key) error {
 	return nil
 }
 
-// publish stores the lists that have changed, with the buckets and the cursor from which they were
-// computed.
+// publish saves the lists that have changed. In the same write, it saves the new bucket rows and the feed position
+// that the lists reflect.
 func (w *worker) publish(ctx context.Context, cursor changes.Cursor, rows []outbox.Row) error {
 	began := time.Now()
 	for b := range w.windows.dirty {

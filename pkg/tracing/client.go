@@ -16,9 +16,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// client posts spans to a collector. OpenTelemetry's otlptracehttp would add 9
-// MB of gRPC code to the binary. Failed requests are not retried, since losing
-// spans is harmless.
+// client posts spans to a collector. It replaces OpenTelemetry's otlptracehttp, which would add 9 MB of gRPC code
+// to the binary. Failed requests are not retried, since losing spans is harmless.
 type client struct {
 	url  string
 	http *http.Client
@@ -34,7 +33,7 @@ var _ otlptrace.Client = (*client)(nil)
 const (
 	// uploadTimeout bounds one request to the collector.
 	uploadTimeout = 10 * time.Second
-	// complainEvery is how often the log says that spans are lost.
+	// complainEvery is the minimum interval between log messages about lost spans.
 	complainEvery = time.Minute
 )
 
@@ -55,8 +54,8 @@ func (c *client) Stop(context.Context) error {
 	return nil
 }
 
-// UploadTraces implements [otlptrace.Client]. It logs failures itself, because
-// the SDK would print them.
+// UploadTraces implements [otlptrace.Client]. It logs a failure and returns nil, because the SDK would print a
+// returned error without using our logger.
 func (c *client) UploadTraces(ctx context.Context, spans []*tracepb.ResourceSpans) error {
 	// TracesData has the same wire format as ExportTraceServiceRequest; see
 	// opentelemetry/proto/trace/v1/trace.proto.

@@ -27,8 +27,7 @@ import (
 
 // Config configures the trace exporter. All fields are required.
 type Config struct {
-	// Endpoint is the collector's URL, such as http://127.0.0.1:4318. Without a
-	// path it is /v1/traces.
+	// Endpoint is the collector's URL, such as http://127.0.0.1:4318. The path defaults to /v1/traces.
 	Endpoint string
 	// Ratio is the share of requests that are traced, above 0 and at most 1. A request with a parent trace follows the
 	// parent's decision.
@@ -38,12 +37,12 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// Check returns ErrInvalid that says what is wrong with the configuration.
+// Check returns ErrInvalid if the endpoint or the ratio is invalid.
 func (c Config) Check() error {
 	u, err := url.Parse(c.Endpoint)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		return likes.Errorf(likes.ErrInvalid, "endpoint: want a URL such as http://127.0.0.1:4318") // the text may hold a password
+		return likes.Errorf(likes.ErrInvalid, "endpoint: want a URL such as http://127.0.0.1:4318") // the URL may hold a password
 	case !(c.Ratio > 0 && c.Ratio <= 1): // also rejects NaN
 		return likes.Errorf(likes.ErrInvalid, "ratio %v, want above 0 and at most 1", c.Ratio)
 	default:
@@ -82,7 +81,7 @@ func Open(ctx context.Context, c Config) (*Tracing, error) {
 	return &Tracing{provider: provider, tracer: provider.Tracer("likectl")}, nil
 }
 
-// Tracer makes the spans of requests.
+// Tracer returns the tracer that creates the spans of requests.
 func (t *Tracing) Tracer() trace.Tracer { return t.tracer }
 
 // Close flushes queued spans, or drops them if the context ends first.
@@ -93,8 +92,8 @@ func (t *Tracing) Close(ctx context.Context) error {
 	return nil
 }
 
-// Waited adds spans for a call's time in the queue and in its shared
-// transaction.
+// Waited adds two spans to a request's trace: one for its wait in the write queue, and one for the transaction of
+// its batch.
 func (t *Tracing) Waited(ctx context.Context, kind string, queued time.Time, f batch.Flight) {
 	if !trace.SpanFromContext(ctx).IsRecording() {
 		return

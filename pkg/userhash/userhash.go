@@ -11,12 +11,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// Key is a store's key. It never changes, since the hashes outlive the ids.
+// Key is a store's secret hash key. It must never change: the ids of erased users are deleted, so their hashes
+// cannot be recomputed.
 type Key [16]byte
 
-// Hash returns SipHash-2-4 with 128 bits (Aumasson and Bernstein,
-// https://www.aumasson.jp/siphash/siphash.pdf) of the id's eight bytes. The key,
-// the id and the result are little-endian, as in the paper. It does not allocate.
+// Hash returns the 128-bit SipHash-2-4 of a user id. The key, the 8-byte id and the result are little-endian, as
+// in the paper by Aumasson and Bernstein (https://www.aumasson.jp/siphash/siphash.pdf). Hash does not allocate.
 func (k Key) Hash(user likes.UserID) store.UserHash {
 	var id [8]byte
 	binary.LittleEndian.PutUint64(id[:], uint64(user)) //nolint:gosec // the bits are the id

@@ -13,13 +13,12 @@
 //	0 to 128  mark: the operation's log position, encrypted
 //	16 bytes  tag: truncated HMAC-SHA-256 of the above (RFC 2104, section 5)
 //
-// Without the tag, a client could forge a clock far in the future, freezing its
-// edge and making reads wait in vain.
+// Without the tag, a client could forge a clock far in the future. That would block later changes to the edge, and
+// make reads wait for a version that never arrives.
 //
-// The edge is the client's own and needs no secrecy. The mark does: it may be a
-// count's version, which reveals how often a hidden count has changed. It is
-// encrypted with AES-CTR, using the tag of the plaintext as the nonce, as in
-// SIV (RFC 5297). This reveals only whether two versions are equal.
+// The edge is not encrypted, because the client already knows it. The mark must stay secret: it may be a count's
+// version, which reveals how often a hidden count has changed. The mark is encrypted with AES-CTR, using the tag
+// of the plaintext as the nonce, as in SIV (RFC 5297). This reveals only whether two versions are equal.
 package version
 
 import (
@@ -39,7 +38,7 @@ import (
 )
 
 const (
-	// MaxMark is the longest mark of a version, in bytes.
+	// MaxMark is the maximum length of a version's mark (its log position), in bytes.
 	MaxMark = 128
 	// MaxToken is the longest token, in characters.
 	MaxToken = (maxRaw*8 + 5) / 6
@@ -51,7 +50,7 @@ const (
 
 	// secretSize is the length of the secret that the key is derived from.
 	secretSize = 32
-	// label separates this key from others derived from the same secret.
+	// label is the HKDF label of the signing key. It separates that key from others derived from the same secret.
 	label = "likectl version token 1"
 	// veilLabel is the HKDF label of the key that encrypts marks.
 	veilLabel = "likectl version mark 1"
@@ -75,9 +74,8 @@ type scratch struct {
 	in, pad [aes.BlockSize]byte
 }
 
-// New returns a codec whose key is derived (HKDF, RFC 5869) from the 32-byte
-// secret, so that the tokens of one data folder are good in every process that
-// uses it. Another length is ErrInvalid.
+// New returns a codec whose keys are derived from a secret with HKDF (RFC 5869). A token is therefore valid in
+// every process that has the same secret. New returns ErrInvalid unless the secret has 32 bytes.
 func New(secret []byte) (*Codec, error) {
 	if len(secret) != secretSize {
 		return nil, likes.Errorf(likes.ErrInvalid, "secret has %d bytes, want %d", len(secret), secretSize)
@@ -118,8 +116,7 @@ func (s *scratch) veil(mark, tag []byte) {
 	}
 }
 
-// Append appends the token of a version. If Decode would reject the version,
-// Append returns b unchanged and ErrInvalid.
+// Append encodes v as a token and appends it to b. If v is invalid, Append returns b unchanged and ErrInvalid.
 func (c *Codec) Append(b []byte, v likes.Version) ([]byte, error) {
 	if err := check(v); err != nil {
 		return b, err
@@ -157,7 +154,7 @@ func (c *Codec) Decode(token string) (likes.Version, error) {
 	body, tag := r[:n-tagLen], r[n-tagLen:]
 	s.veil(body[bodyLen:], tag)
 	if !hmac.Equal(tag, s.tag(body)) {
-		s.veil(body[bodyLen:], tag) // earlier releases did not encrypt the mark
+		s.veil(body[bodyLen:], tag) // undo the decryption: earlier releases did not encrypt the mark
 		if !hmac.Equal(tag, s.tag(body)) {
 			return likes.Version{}, errToken()
 		}

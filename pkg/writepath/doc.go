@@ -3,11 +3,10 @@
 //
 //	Apply → validate → lane by item → batch → fold → Store → results
 //
-// Mutations are batched (pkg/batch) and folded to one write per edge or event
-// (pkg/fold). Issued operations, replays and tally events have separate
-// batchers, because their rules differ (see likes.Register) and a bulk import
-// must not delay users. All operations on an edge share a lane. So do all
-// operations on a counter, unless its item saturates the lane.
+// Mutations are batched (pkg/batch) and reduced to one write per edge or event (pkg/fold). There are separate
+// batchers for new operations from clients, for replays, and for events such as views. This is because their rules
+// differ (see likes.Register), and because a bulk import must not delay users. All operations on an edge share a
+// write queue, called a lane. So do all operations on a counter, unless its item saturates the lane.
 //
 // Batches go to a [Store], which is the database or a tier's wrapper around it.
 package writepath

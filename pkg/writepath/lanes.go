@@ -7,18 +7,18 @@ import (
 	"likectl/pkg/shard"
 )
 
-// lanes assigns mutations to lanes by item, so that one process's transactions
-// do not contend for row locks and each counter is written once per batch.
+// lanes assigns mutations to write queues (lanes) by item. Transactions of the same process thus do not contend
+// for row locks, and each counter is written once per batch.
 //
-// If one item saturates its lane and the store runs transactions concurrently,
-// the item is spread over all lanes by user. Each edge still has one lane. The
-// transactions write their edges in parallel and serialize only on the counter
-// row, for at most the last third of their time.
+// If one item saturates its lane and the store runs transactions concurrently, the item's mutations are spread
+// over all lanes by user id. Each edge still maps to one lane. The transactions write their edges in parallel.
+// They wait for each other only at the counter row, which they lock for at most the last third of their duration.
 type lanes struct {
-	// wide holds, for each lane, the item that is spread over all lanes.
+	// wide holds, for each lane, its hot item that is now spread over all lanes, or nil.
 	wide []atomic.Pointer[likes.Item]
-	// many is the batch size at which an item starts being spread, and few is the size
-	// below which spreading stops. Spreading is off if many is 0.
+	// many and few are the thresholds for spreading an item. Spreading starts when the item makes up over half of
+	// a batch of size >= many. It stops when the item has n < few mutations in a batch. If many is 0, spreading is
+	// off.
 	many, few int
 }
 
@@ -30,8 +30,8 @@ func newLanes(n, largest int, spread bool) *lanes {
 	return l
 }
 
-// look appends a snapshot of the items that are spread. A call uses one
-// snapshot for all its mutations, so that mutations of one edge stay in order.
+// look appends a snapshot of l.wide to the slice. An Apply call uses one snapshot for all its mutations, so that
+// mutations of the same edge go to the same lane and stay in order.
 func (l *lanes) look(to []*likes.Item) []*likes.Item {
 	for i := range l.wide {
 		to = append(to, l.wide[i].Load())
@@ -48,14 +48,15 @@ func (l *lanes) of(e *likes.Edge, wide []*likes.Item) int {
 	return lane
 }
 
-// wrote notes the size of a lane's batch.
+// wrote examines a lane's batch, and starts or stops spreading a hot item over all lanes.
 func (l *lanes) wrote(lane int, ms []likes.Mutation) {
 	if l.many == 0 {
 		return
 	}
 	switch w := l.wide[lane].Load(); {
 	case w == nil && len(ms) >= l.many:
-		// If one item dominates the batch, the middle mutation is probably on it. Counting verifies the guess.
+		// If one item dominates the batch, the middle mutation probably belongs to it. Count that item's mutations
+		// to be sure.
 		if item := ms[len(ms)/2].Edge.Item; 2*share(ms, item) > len(ms) && shard.Lane(item, len(l.wide)) == lane {
 			l.wide[lane].Store(&item)
 		}
@@ -64,7 +65,7 @@ func (l *lanes) wrote(lane int, ms []likes.Mutation) {
 	}
 }
 
-// share is how many of the mutations are on an item.
+// share returns the number of mutations that belong to the item.
 func share(ms []likes.Mutation, item likes.Item) (n int) {
 	for i := range ms {
 		if ms[i].Edge.Item == item {

@@ -9,7 +9,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// add flushes a lane's Adds. New and replayed events are deduplicated alike, so they share a batch.
+// add commits a batch of Add mutations. New and replayed events are deduplicated in the same way, so they can
+// share a batch.
 func (p *Path) add(ctx context.Context, lane int, ms []likes.Mutation, out []likes.Result) error {
 	f := &p.tallyFolders[lane]
 	adds := f.Fold(ms, p.clock.Time())
@@ -25,8 +26,8 @@ func (p *Path) add(ctx context.Context, lane int, ms []likes.Mutation, out []lik
 	return nil
 }
 
-// AddApart adds events in one transaction. If that is rejected, it retries them
-// with [Apart].
+// AddApart adds events in one transaction. If an invalid event makes the transaction fail, it retries the events
+// in smaller groups; see [Apart].
 func AddApart(adds []store.Add, out []store.Added, add func([]store.Add, []store.Added) error) error {
 	err := add(adds, out)
 	if !Refused(err, len(adds)) {
@@ -37,9 +38,10 @@ func AddApart(adds []store.Add, out []store.Added, add func([]store.Add, []store
 }
 
 const (
-	// forgetStep is the number of expired events deleted per transaction, which takes a few milliseconds.
+	// forgetStep is the maximum number of expired event ids to delete per transaction. Such a transaction takes a
+	// few milliseconds.
 	forgetStep = 2000
-	// forgetEvery is the longest pause while no events have expired.
+	// forgetEvery is the maximum interval between checks for expired event ids.
 	forgetEvery = time.Minute
 	// forgetParts is the minimum number of checks per retention period.
 	forgetParts = 10
@@ -50,13 +52,11 @@ type Forgetter interface {
 	Forget(ctx context.Context, before time.Time, limit int) (int, error)
 }
 
-// Forget deletes event ids older than retention, until the context ends. With a
-// backlog, it pauses after each step for as long as the step took, leaving
-// writers at least half of the store's time. It may run on several instances at
-// once.
+// Forget periodically deletes event ids that are older than the retention, until the context ends. If there is a
+// backlog, it pauses after each step for as long as the step took. This leaves at least half of the store's time
+// to writers. Forget may run on several instances at once.
 //
-// A failed step leaves its events for the next one. forgot, if not nil, is
-// called after each step.
+// If a step fails, the next step retries its ids. The callback, if not nil, is called after each step.
 func Forget(ctx context.Context, db Forgetter, clk *clock.Clock, retention time.Duration, forgot func(n int, took time.Duration, err error)) {
 	pause := max(min(forgetEvery, retention/forgetParts), time.Millisecond)
 	timer := time.NewTimer(pause)

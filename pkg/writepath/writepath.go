@@ -22,8 +22,8 @@ type Config struct {
 	// Retention is how long event ids are kept for deduplication. It must be
 	// positive, and exceed the delay of any retry, spool or mirror.
 	Retention time.Duration
-	// Spread distributes an item that saturates its lane over all lanes. It helps if the store runs transactions
-	// concurrently.
+	// Spread lets a hot item use all write queues (lanes) when it saturates its own. This helps if the store runs
+	// transactions concurrently.
 	Spread bool
 }
 
@@ -36,16 +36,15 @@ const (
 
 // Hooks are optional callbacks for metrics.
 type Hooks struct {
-	// Flushed is called after every transaction of n mutations of a kind.
+	// Flushed is called after every transaction, with its kind and its number of mutations.
 	Flushed func(kind string, n int, took time.Duration, err error)
-	// Waited is called once for each transaction that served an Apply call, with that call's context and queueing
-	// time.
+	// Waited is called for each transaction in which an Apply call took part. It receives the call's context and
+	// the time at which the call was queued.
 	Waited func(ctx context.Context, kind string, queued time.Time, f batch.Flight)
 	// Forgot is called after n expired event ids were deleted.
 	Forgot func(n int, took time.Duration, err error)
-	// Wrote is called after each committed transaction of issued mutations, with
-	// the folded writes in key order and their results. Calls for one lane are
-	// sequential. The slices are reused after it returns.
+	// Wrote is called after each committed transaction of the kind Write. It receives the writes, one per edge and
+	// in key order, and their results. Calls for one lane are sequential. The slices are reused after it returns.
 	Wrote func(lane int, writes []store.Write, written []store.Written)
 	// Answered is called with the mutations and results of each committed transaction, except replays. The slices are
 	// reused after it returns.
@@ -117,13 +116,13 @@ func (p *Path) Close(ctx context.Context) error {
 	return err
 }
 
-// Queued returns how many mutations wait for a transaction.
+// Queued returns the number of mutations that are waiting for a transaction.
 func (p *Path) Queued() int { return p.issues.Queued() + p.replays.Queued() + p.adds.Queued() }
 
 // scratch holds the reusable buffers of one Apply.
 type scratch struct {
 	ops     []likes.Mutation
-	at      []int // the position of each op among the mutations
+	at      []int // for each element of ops, its index in the argument of Apply
 	lanes   []int
 	wide    []*likes.Item // items that are spread over all lanes
 	answers []batch.Answer[likes.Result]
@@ -147,8 +146,8 @@ func (p *Path) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	return out
 }
 
-// applyRun applies a run of valid mutations of the same kind, and returns the
-// index where the next run starts. This keeps a mixed call in order.
+// applyRun applies ms[from] and the mutations of the same kind that directly follow it. It returns the index of
+// the next mutation. Applying one such run at a time preserves the order in a call that mixes kinds.
 func (p *Path) applyRun(ctx context.Context, sc *scratch, ms []likes.Mutation, from int, out []likes.Result) int {
 	kind := kindOf(&ms[from])
 	batcher, lanes := p.issues, 0
