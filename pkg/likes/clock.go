@@ -18,24 +18,22 @@ const (
 	// MaxInstance is the greatest instance id a clock can carry.
 	MaxInstance = 1<<instanceBits - 1
 
-	// MaxClock is the greatest clock a replay may carry (the year 2091). It
-	// leaves 2^40 microseconds above it, so that an issued operation can always
-	// be later than a stored one without overflowing 63 bits.
+	// MaxClock is the greatest clock that a replayed operation may carry (the year 2091). Another 2^40 microseconds fit
+	// in 63 bits, so a new operation can always get a later clock than a stored one without overflow.
 	MaxClock Clock = (1<<51 - 1<<40) << instanceBits
 
-	// maxAfter is the greatest clock that a version token may carry. It exceeds MaxClock, because a new operation may
-	// follow a replay with that clock.
+	// maxAfter is the greatest clock that a version token may carry. It exceeds MaxClock, because a new operation gets
+	// a greater clock than the stored one, which may already be MaxClock.
 	maxAfter = MaxClock + 1<<39<<instanceBits
 )
 
-// clockEpoch is the microsecond that clocks count from.
 var clockEpoch = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // ClockEpoch returns the instant that clocks count from: 2020-01-01 UTC.
 func ClockEpoch() time.Time { return clockEpoch }
 
-// ClockAt returns the clock of an instant, truncated to microseconds, on an
-// instance. Instants before 2020 have no clock and give 0.
+// ClockAt returns the clock for time t and the given instance id. It truncates t to microseconds, and returns 0 if t is
+// before 2020.
 func ClockAt(t time.Time, instance uint16) Clock {
 	us := t.UnixMicro() - clockEpoch.UnixMicro()
 	if us < 0 {
@@ -58,7 +56,7 @@ func (c Clock) Time() time.Time {
 	return time.UnixMicro(clockEpoch.UnixMicro() + c.Micros()).UTC()
 }
 
-// String returns the clock as instant and instance.
+// String formats the clock as TIME@INSTANCE.
 func (c Clock) String() string {
 	return c.Time().Format("2006-01-02T15:04:05.000000Z") + "@" + strconv.Itoa(int(c.Instance()))
 }

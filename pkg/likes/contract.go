@@ -12,13 +12,13 @@ type Ack uint8
 const (
 	// AckCommitted: edge and count are committed and flushed to disk.
 	AckCommitted Ack = iota + 1
-	// AckLogged: the operation is in a replicated log; edge and count follow.
+	// AckLogged: the operation is in a replicated log. The edge and the count are updated later.
 	AckLogged
 	// AckMemory: held in memory only; a crash loses it.
 	AckMemory
 )
 
-// String returns the acknowledgement's meaning in a word.
+// String returns "committed", "logged" or "memory".
 func (a Ack) String() string {
 	switch a {
 	case AckCommitted:
@@ -55,16 +55,15 @@ type Contract struct {
 	Tier int `json:"tier"`
 	// Name is the architecture in a few words.
 	Name string `json:"name"`
-	// Ack is the meaning of an acknowledgement.
+	// Ack says how durable a write is when the service acknowledges it.
 	Ack Ack `json:"ack"`
-	// CountStaleness bounds the age of a count, measured by its AsOf, unless the
-	// count is flagged as stale. Zero means that the count was exact at some
-	// instant during the read.
+	// CountStaleness is the maximum age of a count that is not flagged as stale. The age is measured from [Count.AsOf].
+	// Zero means that the count was exact at some instant during the read.
 	CountStaleness time.Duration `json:"count_staleness_ns"`
-	// EdgeStaleness is the same bound for Has, Likers and LikedBy.
+	// EdgeStaleness is the maximum age of the results of Has, Likers and LikedBy, unless they are flagged as stale.
 	EdgeStaleness time.Duration `json:"edge_staleness_ns"`
-	// ReadYourWrites is true if a version token makes later reads include its
-	// operation on every instance. Where CountStaleness is 0 that needs no token.
+	// ReadYourWrites is true if a read that carries the version token of a write sees that write, on any instance. If
+	// CountStaleness is 0, the read needs no token.
 	ReadYourWrites bool `json:"read_your_writes"`
 	// ExactChanged is true if exactly one of several concurrent identical operations is reported as Changed.
 	ExactChanged bool `json:"exact_changed"`

@@ -23,8 +23,8 @@ const (
 	Shares Counter = 3
 )
 
-// A configured counter has an id from MinCounterID to MaxCounterID. Its stored number also
-// tells its kind, so a process that lacks the configuration still applies its records correctly.
+// A configured counter has an id from MinCounterID to MaxCounterID. Its stored number combines the id with the kind
+// (set or tally). A process can therefore apply the counter's log records even if it lacks the configuration.
 const (
 	MinCounterID = 5
 	MaxCounterID = 63
@@ -59,8 +59,8 @@ func (c Counter) IsTally() bool {
 	return c == Views || c == Shares || c.IsConfigured() && c >= configuredTallies
 }
 
-// PossibleSetCounters returns every number that a set counter can have, in order. Stores iterate over them, so they
-// need no configuration.
+// PossibleSetCounters returns every number that a set counter can have, in order. By iterating over these numbers, a
+// store finds all edges without knowing which counters are configured.
 func PossibleSetCounters() []Counter {
 	all := append(make([]Counter, 0, MaxCounterID), Likes, Saves)
 	for id := MinCounterID; id <= MaxCounterID; id++ {
@@ -69,8 +69,8 @@ func PossibleSetCounters() []Counter {
 	return all
 }
 
-// CounterNames has the names of one service's configured counters. Its methods also cover the
-// built-in counters. A nil map stands for the counters given to [DeclareCounter].
+// CounterNames maps the configured counters of a service to their names. Its methods also know the built-in counters.
+// If the map is nil, they use the default names registered with [DeclareCounter].
 type CounterNames map[Counter]string
 
 // All returns all counters, in order.
@@ -150,9 +150,9 @@ func (n CounterNames) orDeclared() CounterNames {
 	return n
 }
 
-// DeclareCounter gives a configured counter its default name in this process, for messages and for
-// callers without [CounterNames]. It replaces an earlier counter with that number or name, and
-// ignores a built-in one.
+// DeclareCounter registers the default name of a configured counter in this process. Default names are used in
+// messages, and by callers that have no [CounterNames]. The call replaces any earlier declaration with the same number
+// or name. It does nothing for a built-in counter.
 func DeclareCounter(c Counter, name string) {
 	if c >= Likes && c <= Saves {
 		return

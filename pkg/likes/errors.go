@@ -9,7 +9,7 @@ import (
 var (
 	// ErrInvalid: the request is malformed; nothing was applied.
 	ErrInvalid = errors.New("invalid")
-	// ErrNotFound: the item does not exist or must look as if it did not.
+	// ErrNotFound: the item does not exist, or is hidden from the caller.
 	ErrNotFound = errors.New("not found")
 	// ErrErased: the user has been erased, and all their writes are rejected.
 	ErrErased = errors.New("erased")
@@ -19,9 +19,9 @@ var (
 	ErrUnavailable = errors.New("unavailable")
 	// ErrUncertain: the operation may have been applied; repeating it is safe.
 	ErrUncertain = errors.New("uncertain")
-	// ErrFenced: the instance's lease or epoch has passed; nothing was applied.
+	// ErrFenced: the instance has lost its lease, or its epoch is outdated; nothing was applied.
 	ErrFenced = errors.New("fenced")
-	// ErrNotYet: the state that a version token names is not readable here yet.
+	// ErrNotYet: the write identified by a version token is not visible on this instance yet.
 	ErrNotYet = errors.New("not yet")
 )
 
@@ -30,7 +30,7 @@ func ErasedError(user UserID) error {
 	return Errorf(ErrErased, "user %d has been erased: nothing was applied, and all later writes for this user are refused", user)
 }
 
-// kindError is a message with the kind that programs test for.
+// kindError attaches a kind, such as ErrInvalid, to an error without changing its message.
 type kindError struct {
 	kind error
 	err  error
@@ -39,8 +39,7 @@ type kindError struct {
 func (e *kindError) Error() string   { return e.err.Error() }
 func (e *kindError) Unwrap() []error { return []error{e.kind, e.err} }
 
-// Errorf returns an error that matches kind, without adding the kind to its message. %w wraps a cause, as in
-// fmt.Errorf.
+// Errorf is like fmt.Errorf, but the result also matches kind under errors.Is. The kind does not appear in the message.
 func Errorf(kind error, format string, args ...any) error {
 	return &kindError{kind: kind, err: fmt.Errorf(format, args...)}
 }

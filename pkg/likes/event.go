@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// EventID identifies an event of a tally, so that retries count only once. It
-// is a UUID (RFC 9562) of any version. The zero value means no id.
+// EventID identifies one event, such as a view, so that a retried event is counted only once. It is a UUID (RFC 9562)
+// of any version. The zero value means no id.
 type EventID [16]byte
 
 // NewEventID returns a version 7 UUID for an event that came without an id.
@@ -28,9 +28,8 @@ func NewEventID(now time.Time) EventID {
 // The length of a UUID's text form, and the positions of its dashes.
 const uuidLen, dash1, dash2, dash3, dash4 = 36, 8, 13, 18, 23
 
-// ParseEventID parses a UUID in the 8-4-4-4-12 hexadecimal form, in either
-// case. It returns ErrInvalid for any other form (braces, "urn:uuid:", no
-// dashes) and for the nil UUID.
+// ParseEventID parses a UUID in the 8-4-4-4-12 hexadecimal form, in upper or lower case. It returns ErrInvalid for any
+// other form (braces, "urn:uuid:", no dashes) and for the nil UUID.
 func ParseEventID[T ~string | ~[]byte](s T) (EventID, error) {
 	var e EventID
 	if len(s) != uuidLen || s[dash1] != '-' || s[dash2] != '-' || s[dash3] != '-' || s[dash4] != '-' {

@@ -33,8 +33,8 @@ type Edge struct {
 	User    UserID
 }
 
-// String formats the edge for reports. Do not use it in request errors: they
-// are logged next to the user's hash, which must not be linkable to the id.
+// String formats the edge for reports. Do not use it in request errors, because it contains the user id. Such errors
+// are logged next to a hash of that id, so the log would reveal which user the hash stands for.
 func (e Edge) String() string {
 	return fmt.Sprintf("%s user %d %v", e.Counter, e.User, e.Item)
 }
@@ -63,7 +63,7 @@ func order(less bool) int {
 	return 1
 }
 
-// Validate returns ErrInvalid that names the first part out of range.
+// Validate returns ErrInvalid if a field is out of range. The message names the first such field.
 func (e Edge) Validate() error {
 	if err := CheckSet(e.Counter); err != nil {
 		return err
@@ -74,7 +74,7 @@ func (e Edge) Validate() error {
 	return e.Item.Validate()
 }
 
-// Validate returns ErrInvalid that names the first part out of range.
+// Validate returns ErrInvalid if a field is out of range. The message names the first such field.
 func (i Item) Validate() error {
 	switch {
 	case i.Type <= 0:
@@ -131,12 +131,11 @@ type ItemTypes struct {
 	Counters CounterNames
 
 	byName map[string]ItemType
-	names  []string // by number, "" where a number has none
+	names  []string // indexed by type number; "" for an unused number
 }
 
-// NewItemTypes returns the mapping, or ErrInvalid for an empty name, a number
-// below 1, or a number with two names. A name with capitals is found in lower case
-// too, so two names may not differ in case alone.
+// NewItemTypes builds the mapping. It returns ErrInvalid for a malformed name, a number below 1, or a number with two
+// names. Each name can also be looked up in lower case, so names that differ only in case are invalid too.
 func NewItemTypes(byName map[string]ItemType) (ItemTypes, error) {
 	m := ItemTypes{byName: make(map[string]ItemType, len(byName))}
 	for name, t := range byName {
@@ -197,7 +196,7 @@ func (m ItemTypes) Names() []string {
 	return slices.DeleteFunc(slices.Clone(m.names), func(name string) bool { return name == "" })
 }
 
-// TypeBytes is Type for a name still in a read buffer; it does not allocate.
+// TypeBytes is like Type, but takes the name as bytes. It does not allocate.
 func (m ItemTypes) TypeBytes(name []byte) (ItemType, bool) {
 	t, ok := m.byName[string(name)]
 	return t, ok

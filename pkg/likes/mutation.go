@@ -10,11 +10,11 @@ type Op uint8
 
 // The operations.
 const (
-	// Set makes the user like the item. Set counters only.
+	// Set adds the user's like to the item. It is valid only for set counters.
 	Set Op = iota + 1
-	// Clear removes the like. Set counters only.
+	// Clear removes the like. It is valid only for set counters.
 	Clear
-	// Add counts one event of a tally. Tallies only.
+	// Add counts one event, such as a view. It is valid only for tallies.
 	Add
 )
 
@@ -35,25 +35,25 @@ func (o Op) String() string {
 // Mutation is one operation on one edge, or one event of a tally.
 type Mutation struct {
 	Op Op
-	// Cause labels a replay in the change feed.
+	// Cause says why a replayed operation is written, for example by an import. It appears in the change feed.
 	Cause Cause
-	// Edge is the target. For Add it identifies the tally and the item; its user
-	// is the event's author, or 0 if unknown, and is not stored.
+	// Edge is the edge to change. For Add, it identifies the tally and the item. Edge.User is then the event's author,
+	// or 0 if unknown, and is not stored.
 	Edge Edge
 
-	// Fixed is the original clock of a replay. It is 0 for an issued operation,
-	// that is, a new one from a client, which the service timestamps.
+	// Fixed is the original clock of a replayed operation. It is 0 for a new ("issued") operation from a client, which
+	// gets its clock from the service.
 	Fixed Clock
 
-	// After is a lower bound for an issued operation's clock. It comes from the
-	// client's version token, and is 0 without one.
+	// After is a lower bound for the clock of a new operation. It comes from the client's version token, and is 0 if
+	// the client sent no token.
 	After Clock
 
-	// LikedAt is when the like began, for Set. It defaults to the clock's time.
+	// LikedAt is the time of the like, and is used only by Set. It defaults to the time of the operation's clock.
 	LikedAt time.Time
 
-	// Event deduplicates an Add: within one tally of one item, Adds with the same
-	// Event count once. Other operations leave it zero.
+	// Event is the id by which an Add is deduplicated. Each id is counted once per tally and item. Other operations
+	// leave it zero.
 	Event EventID
 }
 
@@ -147,8 +147,8 @@ type Version struct {
 type Result struct {
 	Outcome Outcome
 	Version Version
-	// Count is the item's count just after an issued operation. It includes that
-	// operation and is a value the count really had. Replays carry no count.
+	// Count is the item's count just after the operation. It includes the operation, and is a value that the count
+	// really had. It is not set for a replayed operation.
 	Count Count
 	Err   error
 }

@@ -15,9 +15,9 @@ type Register struct {
 // client, so it must take effect even if this instance's clock is behind. A
 // replay has already happened elsewhere, so it must not undo later operations.
 
-// Issue returns the register after a client's operation, and whether the edge
-// changed. The operation always wins. The clock advances even if the state
-// stays the same, so that a replay older than this operation loses to it.
+// Issue applies a new operation from a client. It returns the new register and reports whether Liked changed. The
+// operation always takes effect. The clock advances even if Liked stays the same, so that an older operation cannot
+// override this one when it is replayed.
 func (r Register) Issue(liked bool, clock Clock, likedAt time.Time) (Register, bool) {
 	if clock < r.Clock.Next() && r.Clock != 0 {
 		clock = r.Clock.Next()
@@ -28,10 +28,9 @@ func (r Register) Issue(liked bool, clock Clock, likedAt time.Time) (Register, b
 	return Register{Liked: liked, Clock: clock, LikedAt: likedAt}, r.Liked != liked
 }
 
-// Replay returns the register after an operation with a fixed clock, and
-// whether the operation was newer than the register. On equal clocks the unlike
-// wins. That rule is independent of arrival order, and every store can
-// implement it, including Cassandra.
+// Replay applies an operation that keeps its original clock. It returns the resulting register and reports whether the
+// operation won. The greater clock wins, and on equal clocks an unlike wins. This rule does not depend on arrival
+// order, and every store can implement it, including Cassandra.
 func (r Register) Replay(liked bool, clock Clock, likedAt time.Time) (Register, bool) {
 	if clock < r.Clock || clock == r.Clock && (liked || !r.Liked) {
 		return r, false
@@ -39,10 +38,9 @@ func (r Register) Replay(liked bool, clock Clock, likedAt time.Time) (Register, 
 	return Register{Liked: liked, Clock: clock, LikedAt: likedAt}, true
 }
 
-// Union combines two registers in a merge. The result is liked if either is,
-// and keeps the earlier LikedAt. It takes the clock of the newer register (the
-// unlike, on a tie). If the result differs from that register, the clock
-// advances by a microsecond, so that one clock never stands for two states.
+// Union combines two registers in a merge. The result is liked if either register is liked, and keeps the earlier
+// LikedAt. It takes the clock of the newer register; on equal clocks, an unlike is the newer one. If the result differs
+// from the newer register, the clock advances by a microsecond, so that one clock never stands for two states.
 func (r Register) Union(o Register) Register {
 	newer, older := r, o
 	if o.Clock > r.Clock || o.Clock == r.Clock && !o.Liked {

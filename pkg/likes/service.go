@@ -21,7 +21,7 @@ type Source uint8
 const (
 	// FromStore: read from the durable store.
 	FromStore Source = iota + 1
-	// FromCache: read from a cache, within the contract's staleness.
+	// FromCache: read from a cache, and no older than [Contract.CountStaleness].
 	FromCache
 	// FromStale: older than the contract allows, because the store is down or the
 	// log has a backlog ([AckLogged]). AsOf gives the age, which is unbounded.
@@ -47,10 +47,9 @@ func (s Source) String() string {
 type Count struct {
 	N       int64
 	Version CountVersion
-	// AsOf is a time, by the service's clock, up to which the count includes
-	// every acknowledged operation, except Accepted ones still in a spool. It is
-	// the Unix epoch if unknown. With a single store that counts synchronously,
-	// the count had exactly this value at AsOf.
+	// AsOf is the time, by the service's clock, up to which the count is complete. The count includes every operation
+	// acknowledged before then, except Accepted operations that are still in a spool. AsOf is the Unix epoch if the
+	// time is unknown. If a single store updates counts synchronously, the count had exactly this value at AsOf.
 	AsOf   time.Time
 	Source Source
 	Err    error
@@ -62,15 +61,15 @@ type Membership struct {
 	Liked bool
 	// Clock is the register's clock, 0 if no operation ever touched the edge.
 	Clock Clock
-	// LikedAt is when the like began; zero while not liked, and where the state
-	// comes from a cache that does not know it.
+	// LikedAt is when the user liked the item. It is zero if Liked is false, or if the result comes from a cache that
+	// does not store the time.
 	LikedAt time.Time
 	// Stale means that the store is down and this is the last known state.
 	Stale bool
 	Err   error
 }
 
-// Member is one liked edge in a page.
+// Member is one like in a page returned by Likers or LikedBy.
 type Member struct {
 	Edge    Edge
 	LikedAt time.Time
@@ -90,33 +89,29 @@ const (
 	MaxPage = 1000
 )
 
-// Service stores edges and counts. All methods are safe for concurrent use, and
-// result i belongs to argument i. Malformed or oversized arguments fail with
-// ErrInvalid, for the entry or the whole call, before they reach a store. If
-// the context ends after a mutation may have been sent, the mutation fails with
-// ErrUncertain and is not rolled back.
+// Service stores edges and their counts. All methods are safe for concurrent use, and return results in the order of
+// their arguments. A malformed or oversized argument never reaches a store: either its entry or the whole call fails
+// with ErrInvalid. If the context ends after a mutation may have been sent, the mutation fails with ErrUncertain and is
+// not rolled back.
 type Service interface {
-	// Apply performs the mutations. Each is atomic, and durable if its result has
-	// no error, but together they are not a transaction. Mutations of the same
-	// edge take effect in order. Issued operations always take effect and are
-	// idempotent. Replays take effect only if they are newer. Under
-	// [Contract.ExactChanged], exactly one of several concurrent identical
-	// operations is reported as Changed.
+	// Apply performs the mutations. Each mutation is atomic, and is durable if its result has no error. The call as a
+	// whole is not a transaction. Mutations of the same edge take effect in order. New operations from clients always
+	// take effect and are idempotent. A replayed operation takes effect only if it is newer than the stored state. If
+	// [Contract.ExactChanged] is set, exactly one of several concurrent identical operations is reported as Changed.
 	//
-	// An event counts once per tally and item, no matter how often it is added,
-	// by which user, or whether as a replay. Exactly one of its Adds is Changed,
-	// even if they are concurrent. Event ids expire after a configured time.
-	// Expiry never changes a count, but an event repeated after it counts again.
+	// An event is counted once per tally and item, even if it is repeated, replayed, or sent by different users.
+	// Exactly one Add of the event is reported as Changed, even among concurrent calls. Event ids expire after a
+	// configured time. Expiry never changes a count, but an event is counted again if it is repeated after its id has
+	// expired.
 	Apply(ctx context.Context, ms []Mutation) []Result
 
-	// Counts returns the count of each item, 0 if it was never liked. Items may
-	// repeat. A count includes every version in seen that belongs to its item, or
-	// else carries ErrNotYet. Counts accepts tallies. The methods below read
-	// edges, so they return ErrInvalid for a tally.
+	// Counts returns the count of each item, or 0 if the item was never liked. Items may repeat. The seen argument
+	// lists writes that the caller expects to see. If a count does not include such a write to its item yet, its Err is
+	// ErrNotYet. Counts accepts tallies, whereas Has, Likers and LikedBy need edges and return ErrInvalid for a tally.
 	Counts(ctx context.Context, c Counter, items []Item, seen []Version) []Count
 
-	// Has returns whether the user likes each item, with the same rules as
-	// Counts. It has no false negatives within the contract's edge staleness.
+	// Has reports whether the user likes each item. It treats its arguments as Counts does. It never misses a like that
+	// is older than [Contract.EdgeStaleness].
 	Has(ctx context.Context, c Counter, user UserID, items []Item, seen []Version) []Membership
 
 	// Likers pages through the users who like the item, by ascending user id.

@@ -19,15 +19,15 @@ import (
 // request is a reusable produce request for one broker.
 type request struct {
 	leader int
-	at     []int // indexes of its parts
+	at     []int // indexes of the parts that go to this broker
 	lost   bool  // no response arrived
 	msg    produce.Request
 	topics [1]produce.RequestTopic
 	reads  []records
 }
 
-// records iterates over a part's records for the driver. Each record is valid
-// until the next is read.
+// records is the iterator through which the driver reads the records for one partition. Each record is valid until the
+// next is read.
 type records struct {
 	rs         []store.Record
 	next       int
@@ -35,13 +35,13 @@ type records struct {
 	key, value text
 }
 
-// text is a key or a value.
+// text adapts a record's key or value to [protocol.Bytes].
 type text struct{ bytes.Reader }
 
 // Close implements [protocol.Bytes].
 func (*text) Close() error { return nil }
 
-// of adapts b for the driver, keeping nil distinct from empty.
+// of resets t to read b, and returns t. It returns nil if b is nil, because Kafka distinguishes null from empty.
 func (t *text) of(b []byte) protocol.Bytes {
 	if b == nil {
 		return nil
@@ -64,7 +64,7 @@ func (r *records) ReadRecord() (*protocol.Record, error) {
 	return &r.now, nil
 }
 
-// acksAll waits for all in-sync replicas.
+// acksAll makes the leader wait for all in-sync replicas before it responds.
 const acksAll = -1
 
 // Append implements [store.Log].
@@ -102,7 +102,7 @@ func (l *Log) Append(ctx context.Context, parts []store.Part) {
 	}
 }
 
-// request returns the produce request for the given leader, adding one to all if needed.
+// request finds the produce request for the given leader in the list. If there is none, it appends a new request.
 func (l *Log) request(all *[]*request, leader int) *request {
 	for _, r := range *all {
 		if r.leader == leader {
@@ -163,7 +163,7 @@ func (l *Log) send(ctx context.Context, r *request, parts []store.Part) {
 	}
 }
 
-// all fails every part of a request.
+// all reports err for every part of the request, and refreshes the partition leaders if they may have changed.
 func (l *Log) all(ctx context.Context, r *request, parts []store.Part, err error) {
 	for _, i := range r.at {
 		parts[i].Err = l.appendErr(parts[i].Partition, len(parts[i].Records), err)

@@ -25,7 +25,7 @@ type Config struct {
 	// Topic is the topic's name. Partitions is a power of two up to 4096; see [shard.CheckTopic].
 	Topic      string
 	Partitions int
-	// Create creates a missing topic, with the replication, MinISR and Retention given here.
+	// Create makes Open create the topic if it is missing, using Replication, MinISR and Retention.
 	Create      bool
 	Replication int
 	MinISR      int
@@ -35,13 +35,13 @@ type Config struct {
 	// SASL.
 	Username, Password string
 	Mechanism          Mechanism
-	// TLS enables TLS. The other fields name PEM files: a CA bundle that replaces the system's, and a client
-	// certificate with its key.
+	// TLS enables TLS. CAFile is a CA bundle to use instead of the system's. CertFile and KeyFile are a client
+	// certificate and its key. All three are paths of PEM files.
 	TLS                       bool
 	CAFile, CertFile, KeyFile string
-	// Compression applies to appends. Reads accept any codec.
+	// Compression is the codec for appended records. Records in any codec can be read.
 	Compression Compression
-	// Timeout limits an append. MaxFetch limits the bytes of one read.
+	// Timeout is the time limit of one append. MaxFetch is the size limit of one fetch, in bytes.
 	Timeout  time.Duration
 	MaxFetch int
 	Logger   *slog.Logger

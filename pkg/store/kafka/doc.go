@@ -3,12 +3,10 @@
 //
 // # Appending
 //
-// Append sends one produce request per leader broker, with acks=all. It does
-// not wait for a batch to fill, because callers have already batched. It uses
-// the driver's protocol package directly: the driver's Writer lingers, and
-// Client.Produce takes only one partition. With 64 partitions, one request per
-// broker is three to seven times as fast as one per partition
-// (BenchmarkAppend).
+// Append sends one produce request per leader broker, with acks=all. It does not wait for a batch to fill, because
+// callers have already batched. It uses the driver's protocol package directly, because the driver's Writer waits for
+// more records, and Client.Produce takes only one partition. With 64 partitions, one request per broker is three to
+// seven times as fast as one per partition (BenchmarkAppend).
 //
 // Compression is off by default. LZ4 adds no CPU time for batches of 64
 // records, and doubles it for single records.
@@ -18,9 +16,8 @@
 // because operations have fixed clocks and events have ids. A request that was
 // rejected or never sent is ErrUnavailable.
 //
-// Leaders move when a broker restarts. The driver refreshes its metadata about
-// four times a second and cannot be forced to. Until then, appends to moved
-// partitions fail.
+// Leaders move when a broker restarts. Appends to the affected partitions fail until the driver refreshes its metadata.
+// It does so about four times a second, and offers no way to force a refresh.
 //
 // # Reading
 //
@@ -29,9 +26,7 @@
 // rewind the group. Transaction markers from other tools may leave gaps in the
 // offsets.
 //
-// Readers that have caught up share one fetch per broker, which waits 50 ms for
-// them to join. Likes therefore arrive in batches, and an idle aggregator polls
-// twice a second. A lagging reader fetches alone, without waiting. Batches are
-// decoded one at a time, which limits a reader's memory to a few times
-// MaxFetch.
+// Readers that have caught up share one fetch per broker. The fetch is delayed by 50 ms so that they can join it. As a
+// result, likes arrive in batches, and an idle aggregator polls twice a second. A lagging reader fetches alone, without
+// the delay. Batches are decoded one at a time, which limits a reader's memory to a few times MaxFetch.
 package kafka

@@ -14,9 +14,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// refusals are the error codes which guarantee that nothing was appended. "Not
-// leader" is not among them: a broker also returns it if it loses leadership
-// after appending, while it waits for replicas.
+// refusals are the error codes which guarantee that nothing was appended. NotLeaderForPartition is not among them. A
+// broker also returns that code if it has appended the records and then loses leadership while waiting for replicas.
 var refusals = map[driver.Error]bool{
 	driver.LeaderNotAvailable: true,
 	driver.NotEnoughReplicas:  true, driver.TopicAuthorizationFailed: true, driver.ClusterAuthorizationFailed: true,
@@ -24,8 +23,7 @@ var refusals = map[driver.Error]bool{
 	driver.MessageSizeTooLarge: true, driver.RecordListTooLarge: true, driver.InvalidRequiredAcks: true, driver.UnsupportedForMessageFormat: true,
 }
 
-// kindOf returns ErrInvalid for errors that an operator must fix. Other errors
-// are outages.
+// kindOf returns ErrInvalid for an error that an operator must fix, and ErrUnavailable for any other error.
 func kindOf(err error) error {
 	for _, code := range []driver.Error{
 		driver.TopicAuthorizationFailed, driver.ClusterAuthorizationFailed, driver.SASLAuthenticationFailed, driver.UnsupportedSASLMechanism,

@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// idle is the broker's maximum wait for a record. Together with linger, it is
-	// the half second that [store.LogReader] allows.
+	// idle is how long a broker may hold a fetch while it waits for records. The sum of idle and linger is the half
+	// second for which a [store.LogReader] may block.
 	idle = 500*time.Millisecond - linger
-	// maxBatch is how far a response may exceed the requested size, since the
-	// first batch is always sent whole. It matches socket.request.max.bytes.
+	// maxBatch is the number of bytes by which a response may exceed the requested size. A broker always sends the
+	// first batch whole, however large it is. The value is Kafka's default for socket.request.max.bytes.
 	maxBatch = 100 << 20
 )
 
@@ -36,8 +36,8 @@ type fetched struct {
 	err     error
 }
 
-// fetch reads several partitions from one broker. They share MaxFetch, so a
-// partition may get no records even though it has some.
+// fetch reads several partitions from one broker. MaxFetch limits the whole response, so the result for a partition may
+// be empty even though it has unread records.
 func (l *Log) fetch(ctx context.Context, from []position) []fetched {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout+idle)
 	defer cancel()
@@ -62,9 +62,9 @@ func (l *Log) fetch(ctx context.Context, from []position) []fetched {
 	return out
 }
 
-// fetchRequest is a fetch that leaves record batches undecoded. The driver
-// would allocate 64 KiB per batch up front. With one like per batch, a 1 MB
-// fetch would take 200 MB for each lagging partition.
+// fetchRequest is a fetch that leaves record batches undecoded. The driver's own fetch decodes all batches at once, and
+// allocates 64 KiB for each. If every batch held a single record, a 1 MB response would take 200 MB of memory for each
+// lagging partition.
 type fetchRequest struct {
 	fetch.Request
 	version int16

@@ -14,21 +14,21 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Inspection describes a topic's health and settings. Settings that the user
-// may not read are zero, and listed in Hidden.
+// Inspection describes a topic's health and settings. If the Kafka user may not read the settings, they are zero and
+// Hidden holds the error.
 type Inspection struct {
 	// Brokers is the number of live brokers. Old means that they predate Kafka 4.
 	Brokers int
 	Old     bool
-	// AutoCreate means that a mistyped name silently creates a topic with default
+	// AutoCreate is auto.create.topics.enable. If it is set, a mistyped name silently creates a topic with default
 	// settings.
 	AutoCreate bool
 
 	// Missing means that the topic does not exist, so the fields below are zero.
 	Missing    bool
 	Partitions int
-	// Replicas and InSync are the minimums over all partitions. Leaderless counts
-	// the offline partitions.
+	// Replicas and InSync are the lowest numbers of replicas and of in-sync replicas in any partition. Leaderless is
+	// the number of offline partitions.
 	Replicas, InSync, Leaderless int
 	// MinISR is min.insync.replicas: how many replicas have a record before it is
 	// acknowledged.
@@ -36,12 +36,12 @@ type Inspection struct {
 	// Unclean is unclean.leader.election.enable. If it is set, a lagging replica may become the leader, and the
 	// records that it lacks are lost.
 	Unclean bool
-	// Retention is retention.ms, and RetentionBytes is retention.bytes per partition. Records beyond either are
-	// deleted even if unread. Negative means no limit.
+	// Retention is retention.ms, and RetentionBytes is retention.bytes per partition. Kafka deletes records that exceed
+	// either limit, even if they are unread. A negative value means no limit.
 	Retention      time.Duration
 	RetentionBytes int64
-	// Compacted means that cleanup.policy keeps the last record of each key only. A key here is an item, so all
-	// but one of its operations would be lost.
+	// Compacted means that cleanup.policy keeps only the last record of each key. Records are keyed by item, so only
+	// the last operation on each item would survive.
 	Compacted bool
 	// AppendTime means that message.timestamp.type makes the broker overwrite record timestamps.
 	AppendTime bool
@@ -92,7 +92,7 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 		}
 	}
 	i.Missing = i.Partitions == 0
-	for _, b := range m.Brokers { // best effort: few users may describe the cluster
+	for _, b := range m.Brokers { // errors are ignored, because most users may not read broker settings
 		_ = i.settings(ctx, l, driver.ResourceTypeBroker, strconv.Itoa(b.ID), "auto.create.topics.enable")
 	}
 	if i.Missing {
@@ -120,10 +120,10 @@ func (i *Inspection) replicas(t driver.Topic) {
 	}
 }
 
-// rights checks the user's read and write permissions. It sends an empty append, which a broker authorizes before it
-// rejects it.
+// rights checks whether the user may read and write the topic. To test writing without adding a record, it sends an
+// empty produce request. A broker checks permissions before it rejects such a request as invalid.
 func (i *Inspection) rights(ctx context.Context, l *Log) {
-	const none = "\x00\x00\x00\x00" // the length of the records
+	const none = "\x00\x00\x00\x00" // a record set of length 0
 	if r, err := l.client.RawProduce(ctx, &driver.RawProduceRequest{
 		Topic: l.cfg.Topic, RequiredAcks: driver.RequireOne, RawRecords: protocol.RawRecordSet{Reader: bytes.NewReader([]byte(none))},
 	}); err == nil {

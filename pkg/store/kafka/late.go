@@ -18,7 +18,7 @@ const (
 	// lookTimeout is how long startup waits for Kafka before continuing without
 	// it. openTimeout limits each later attempt, including topic creation.
 	lookTimeout, openTimeout = 5 * time.Second, 15 * time.Second
-	// seekEvery is the time between two tries.
+	// seekEvery is the pause between background attempts to open the topic.
 	seekEvery = time.Second
 )
 
@@ -44,8 +44,8 @@ type look struct {
 
 var _ store.Log = (*Late)(nil)
 
-// OpenLate returns the topic even if the brokers are down. It returns ErrInvalid if the topic contradicts the
-// configuration.
+// OpenLate is like Open, but succeeds even if the brokers are down. It returns ErrInvalid if the topic does not match
+// the configuration.
 func OpenLate(ctx context.Context, cfg Config, log *slog.Logger) (*Late, error) {
 	l := &Late{cfg: cfg}
 	look, cancel := context.WithTimeout(ctx, lookTimeout)
@@ -88,7 +88,7 @@ func (l *Late) seek(ctx context.Context, log *slog.Logger) {
 	})
 }
 
-// get returns the topic once it is found.
+// get returns the open topic. If the topic is not open yet, get waits for one attempt to open it.
 func (l *Late) get(ctx context.Context) (*Log, error) {
 	if found := l.found.Load(); found != nil {
 		return found, nil
@@ -105,7 +105,7 @@ func (l *Late) get(ctx context.Context) (*Log, error) {
 	}
 }
 
-// try joins the current attempt or starts one. The attempt outlives its caller.
+// try returns the running attempt to open the topic, or starts a new one. Cancelling ctx does not stop the attempt.
 func (l *Late) try(ctx context.Context) *look {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,8 +162,8 @@ func (l *Late) Close(ctx context.Context) error {
 	return nil
 }
 
-// Partitions implements [store.Log]. It returns the configured count, since a topic with another count is never
-// opened.
+// Partitions implements [store.Log]. It returns the configured number of partitions without asking Kafka. A topic with
+// a different number would fail to open.
 func (l *Late) Partitions() int { return l.cfg.Partitions }
 
 // Append implements [store.Log].
@@ -171,7 +171,8 @@ func (l *Late) Append(ctx context.Context, parts []store.Part) {
 	log, err := l.get(ctx)
 	if err != nil {
 		for i := range parts {
-			parts[i].Err = likes.Errorf(likes.ErrUnavailable, "nothing was appended: %s", err.Error()) // always unavailable, since the records themselves are valid
+			// Report ErrUnavailable even if err is ErrInvalid, because the records themselves are valid.
+			parts[i].Err = likes.Errorf(likes.ErrUnavailable, "nothing was appended: %s", err.Error())
 		}
 		return
 	}

@@ -22,21 +22,20 @@ import (
 
 const (
 	clientID = "likectl"
-	// refreshEvery is the driver's maximum interval between metadata refreshes;
-	// the mean is half of it. It bounds how long appends fail after a leader
-	// moves. A refresh costs a broker 5 KB and 0.1 ms.
+	// refreshEvery is the longest interval between the driver's metadata refreshes. The average interval is half as
+	// long. After a leader moves, appends fail until the next refresh. A refresh costs a broker 5 KB and 0.1 ms.
 	refreshEvery = 500 * time.Millisecond
 	dialTimeout  = 2 * time.Second
 	// createWait is how long brokers may take to learn of a new topic.
 	createWait = 10 * time.Second
 )
 
-// Log is a topic.
+// Log implements [store.Log] on one Kafka topic.
 type Log struct {
 	cfg       Config
 	client    *driver.Client
 	transport *driver.Transport
-	// leaders has the broker of each partition.
+	// leaders holds the broker id of each partition's leader, or -1 if the partition has no leader.
 	leaders    atomic.Pointer[[]int]
 	refreshing sync.Mutex
 	warned     bool      // the current outage was logged; guarded by refreshing
@@ -47,9 +46,9 @@ type Log struct {
 
 var _ store.Log = (*Log)(nil)
 
-// Open opens the topic, creating it if configured to. A different partition
-// count is ErrInvalid, because items would map to the wrong partitions. It
-// returns ErrUnavailable if Kafka is down.
+// Open opens the topic. It creates a missing topic if c.Create is set. It returns ErrInvalid if the number of
+// partitions differs from c.Partitions, because items would map to the wrong partitions. It returns ErrUnavailable if
+// Kafka is down.
 func Open(ctx context.Context, c Config) (*Log, error) {
 	l, err := newLog(ctx, c)
 	if err != nil {
@@ -114,8 +113,8 @@ func (l *Log) open(ctx context.Context) error {
 	return l.refresh(ctx)
 }
 
-// bootstrap waits for the first metadata, until the context ends. The driver times out each attempt after
-// refreshEvery, and returns its last error until one succeeds.
+// bootstrap waits until the driver has loaded the cluster metadata, or the context ends. It retries on timeouts,
+// because the driver gives up each attempt after refreshEvery and reports that error until a later attempt succeeds.
 func (l *Log) bootstrap(ctx context.Context) (*driver.MetadataResponse, error) {
 	for {
 		m, err := l.client.Metadata(ctx, &driver.MetadataRequest{Topics: []string{l.cfg.Topic}})

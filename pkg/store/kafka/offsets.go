@@ -38,8 +38,8 @@ func (l *Log) Bounds(ctx context.Context) ([]store.LogBounds, error) {
 	return bounds, nil
 }
 
-// Since returns each partition's first offset at or after t, or its end offset
-// if there is no such record.
+// Since returns, for each partition, the offset of the first record with a timestamp at or after t. For a partition
+// without such a record, it returns the end offset.
 func (l *Log) Since(ctx context.Context, t time.Time) ([]int64, error) {
 	end, err := l.offsets(ctx, driver.LastOffset) // read the ends first, so that concurrent appends are not skipped
 	if err != nil {
@@ -57,8 +57,8 @@ func (l *Log) Since(ctx context.Context, t time.Time) ([]int64, error) {
 	return since, nil
 }
 
-// offsets returns each partition's offset at the given Unix time in milliseconds, or -1 for a partition with no
-// record that recent. at may also be the driver's FirstOffset or LastOffset.
+// offsets returns, for each partition, the offset of the first record at or after the given time, or -1 if there is
+// none. The time is in Unix milliseconds, or is one of the special values driver.FirstOffset and driver.LastOffset.
 func (l *Log) offsets(ctx context.Context, at int64) ([]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
 	defer cancel()
@@ -83,9 +83,8 @@ func (l *Log) offsets(ctx context.Context, at int64) ([]int64, error) {
 	return all, nil
 }
 
-// offsetsRequest lists offsets with one request per broker. The driver's
-// version uses a request and a connection per partition, which is 640 a second
-// for an idle process.
+// offsetsRequest is a ListOffsets request that is split by broker. The driver's own type uses a request and a
+// connection for each partition, so even an idle process would send 640 requests a second.
 type offsetsRequest struct {
 	topic      string
 	partitions int

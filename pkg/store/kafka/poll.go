@@ -9,18 +9,18 @@ import (
 	"likectl/pkg/retry"
 )
 
-// linger is how long a poll waits for readers to join. Without it, every like
-// would get its own fetch and transaction. It uses a fifth of the 250 ms budget
-// for counting a like, and does not delay responses. On an idle system a poll
-// is usually already waiting at the broker, so a like is read immediately.
+// linger is how long a shared fetch waits for more readers to join. Without this delay, every like would get its own
+// fetch and transaction. The delay takes a fifth of the 250 ms within which a like should be counted, and does not
+// affect API responses. On an idle system a fetch is usually waiting at the broker already, so a like is read
+// immediately.
 const linger = 50 * time.Millisecond
 
-// poll is one fetch shared by a broker's caught-up readers. A reader that
-// misses it starts another, so a slow reader never delays the rest.
+// poll is one fetch from one broker, shared by readers that have reached the end of their partitions. A reader that
+// arrives too late to join starts a new poll, so a slow reader never delays the others.
 type poll struct {
 	leader  int
 	from    []position
-	answers []fetched // by position, once done is closed
+	answers []fetched // answers[i] is the result for from[i]; valid once done is closed
 	done    chan struct{}
 }
 
@@ -32,7 +32,7 @@ type polls struct {
 	running sync.WaitGroup
 
 	mu   sync.Mutex
-	open []*poll // can still be joined
+	open []*poll // polls that readers can still join
 }
 
 func newPolls(ctx context.Context, fetch func(context.Context, []position) []fetched) *polls {
@@ -41,7 +41,7 @@ func newPolls(ctx context.Context, fetch func(context.Context, []position) []fet
 	return ps
 }
 
-// poll fetches together with other readers.
+// poll joins a fetch that is shared with other readers, and waits for the result for the given position.
 func (l *Log) poll(ctx context.Context, from position) fetched {
 	p, seat := l.polls.join((*l.leaders.Load())[from.partition], from)
 	select {
@@ -52,9 +52,8 @@ func (l *Log) poll(ctx context.Context, from position) fetched {
 	}
 }
 
-// join adds a position to a poll for its leader and returns its index there. A
-// fetch can name a partition only once, so two readers of one partition join
-// different polls.
+// join adds a position to an open poll of the given leader, or starts a new poll. It returns the poll and the
+// position's index in it. A fetch can name a partition only once, so two readers of one partition join different polls.
 func (ps *polls) join(leader int, from position) (p *poll, seat int) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -77,14 +76,14 @@ func (ps *polls) run(p *poll) {
 	ps.mu.Lock()
 	ps.open = slices.DeleteFunc(ps.open, func(open *poll) bool { return open == p })
 	ps.mu.Unlock()
-	if err != nil { // a request would make the driver connect again
+	if err != nil { // the log is closing, and a fetch would make the driver reconnect
 		p.answers = slices.Repeat([]fetched{{err: err}}, len(p.from))
 		return
 	}
 	p.answers = ps.fetch(ps.ctx, p.from)
 }
 
-// close ends the polls that readers have left behind.
+// close cancels any polls that are still running, and waits for them to end.
 func (ps *polls) close() {
 	ps.stop()
 	ps.running.Wait()

@@ -22,7 +22,7 @@ type reader struct {
 	next      int64
 	high      int64        // the high watermark of the last fetch
 	batch     bytes.Buffer // the batch being decoded
-	text      []byte       // keys and values of the last records
+	text      []byte       // keys and values of the records in rs, concatenated
 	ends      []int        // end offset of each key and value in text
 	rs        []store.Record
 }
@@ -63,9 +63,9 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 	if r.next >= r.high {
 		err = r.take(r.log.poll(ctx, position{r.partition, r.next}))
 	}
-	// A lagging reader fetches alone. It may lag because other partitions filled
-	// the shared response. Callers treat an empty result as caught up, so keep
-	// fetching past transaction markers.
+	// A reader that is behind the high watermark sends its own fetch. This also happens when other partitions filled
+	// the shared response. Repeat while the response holds only transaction markers, because callers take an empty
+	// result to mean that the reader has caught up.
 	for from := int64(-1); err == nil && len(r.rs) == 0 && from < r.next && r.next < r.high; {
 		from = r.next
 		f := r.log.fetch(ctx, []position{{r.partition, from}})[0]
@@ -85,7 +85,7 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 		}
 		return nil, 0, r.log.readErr("read", err)
 	}
-	return r.rs, max(r.high, r.next), nil // the reported watermark can predate the records
+	return r.rs, max(r.high, r.next), nil // the broker may report a watermark below the records that it sent
 }
 
 // Field offsets in a record batch (Kafka documentation, "Message Format"). A
@@ -93,8 +93,8 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 // batchHead bytes.
 const lengthAt, batchHead, magicAt, lastDeltaAt = 8, 12, 16, 23
 
-// take decodes fetched batches. A truncated last batch is fetched again. A
-// corrupt batch is reported after the earlier ones have been delivered.
+// take decodes the fetched batches into r.rs. It leaves a truncated last batch for the next fetch. It stops at a
+// corrupt batch, but returns the error only if there are no earlier records to deliver.
 func (r *reader) take(f fetched) error {
 	if f.err != nil {
 		return f.err
@@ -113,15 +113,15 @@ func (r *reader) take(f fetched) error {
 		}
 		rest = rest[size:]
 	}
-	for i := range r.rs { // text is complete, so slices of it stay valid
+	for i := range r.rs { // r.text no longer grows, so slices of it stay valid
 		r.rs[i].Key = r.text[r.end(2*i):r.end(2*i+1):r.end(2*i+1)]
 		r.rs[i].Value = r.text[r.end(2*i+1):r.end(2*i+2):r.end(2*i+2)]
 	}
 	return nil
 }
 
-// decode has the driver decode one batch, and copies its records out of the driver's buffers,
-// which are then free for the next one.
+// decode decodes one batch and appends its records to r.rs. It copies the keys and values, so that the driver can reuse
+// its buffers for the next batch.
 func (r *reader) decode(batch []byte) error {
 	r.batch.Reset()
 	r.batch.Write(binary.BigEndian.AppendUint32(r.batch.AvailableBuffer(), uint32(len(batch)))) //nolint:gosec // a part of an answer, whose length has 32 bits
@@ -142,7 +142,7 @@ func (r *reader) decode(batch []byte) error {
 		if err := errors.Join(r.copy(rec.Key), r.copy(rec.Value)); err != nil {
 			return err
 		}
-		if rec.Offset < r.next { // batches are sent whole
+		if rec.Offset < r.next { // a batch is sent whole, so it may begin before the requested offset
 			r.text, r.ends = r.text[:r.end(len(r.ends)-2)], r.ends[:len(r.ends)-2]
 			continue
 		}
@@ -160,7 +160,7 @@ func (r *reader) pass(batch []byte) {
 	}
 }
 
-// end returns the end offset of the n-th key or value, counting from 1.
+// end returns the index in r.text at which the n-th key or value ends, counting from 1.
 func (r *reader) end(n int) int {
 	if n == 0 {
 		return 0

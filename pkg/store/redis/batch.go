@@ -9,11 +9,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// batch holds one call's commands, grouped by node. T holds the commands for one entry. Batches are pooled, so a call
-// allocates only its results, one string for all keys, and the driver's pipeline.
+// batch holds the Redis commands for one call of a Store method, grouped by node. T holds the commands for one cache
+// entry. Batches are pooled, so a call allocates only its results, one string for all keys, and the driver's pipeline.
 type batch[T any] struct {
 	fresh func() *T
-	// text holds all keys concatenated, and ends their end offsets.
+	// text holds all keys, concatenated. Key i ends at offset ends[i].
 	text   []byte
 	ends   []int
 	groups []*group[T]
@@ -24,21 +24,22 @@ type batch[T any] struct {
 type group[T any] struct {
 	client *driver.Client
 	node   *node
-	// at holds each entry's index in the call.
+	// at[n] is the index of the group's n-th entry in the caller's list of keys.
 	at    []int
 	cells []*T
 	cmds  []driver.Cmder
-	// text holds all values concatenated, and ends their end offsets.
+	// text holds all values, concatenated. Value n ends at offset ends[n].
 	text []byte
 	ends []int
 }
 
-// split groups entries by node. It calls fail for a key whose node is unknown, and set for every other key.
+// split groups the keys by the node that owns them. For each key, it calls the set callback to prepare the commands, or
+// the fail callback if the node is unknown.
 func (b *batch[T]) split(ctx context.Context, s *Store, prefix string, keys []store.CellKey, set func(c *T, i int, key string), fail func(i int, err error)) {
 	b.splitNamed(ctx, s, len(keys), s.names(prefix, keys), set, fail)
 }
 
-// namer appends the name of the i-th key of a call.
+// namer appends the Redis key of the i-th entry to b.
 type namer func(b []byte, i int) []byte
 
 func (s *Store) names(prefix string, keys []store.CellKey) namer {
@@ -50,7 +51,7 @@ func (s *Store) names(prefix string, keys []store.CellKey) namer {
 	}
 }
 
-// splitNamed is split for any keys.
+// splitNamed is like split, but takes the number of keys and a function that builds each key.
 func (b *batch[T]) splitNamed(ctx context.Context, s *Store, keys int, name namer, set func(c *T, i int, key string), fail func(i int, err error)) {
 	b.text, b.ends, b.used = b.text[:0], b.ends[:0], 0
 	for i := range keys {
@@ -84,7 +85,7 @@ func (b *batch[T]) splitNamed(ctx context.Context, s *Store, keys int, name name
 	}
 }
 
-// group returns the group of a node. There are few nodes.
+// group returns the group for a node, adding it if needed. A linear search is enough, because there are few nodes.
 func (b *batch[T]) group(s *Store, client *driver.Client) *group[T] {
 	for _, g := range b.groups[:b.used] {
 		if g.client == client {
@@ -126,7 +127,8 @@ func (g *group[T]) exec(ctx context.Context) {
 	_, _ = p.Exec(ctx)
 }
 
-// shared caches the translation of an error that many entries of a group share.
+// shared remembers the last driver error and its translation. When many entries fail with the same error, it is
+// translated only once.
 type shared struct{ from, to error }
 
 func (s *shared) of(err error, translate func(error) error) error {

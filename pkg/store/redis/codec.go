@@ -15,9 +15,9 @@ import (
 //	version  16   the count's version, or the edge's clock
 //	number   1-16 the count, or 0 and 1 for an edge; two's complement
 //
-// A value is at most 64 bytes, so that Redis keeps an entry with few leases as one list instead of a hash table
-// (hash-max-listpack-value). With counts below 2^32 the list takes 64 bytes, and a longer label would exceed
-// that.
+// A value is at most 64 bytes (hash-max-listpack-value), so Redis stores an entry with few leases as a compact listpack
+// instead of a hash table. If the count is below 2^32, the whole listpack fits in 64 bytes. With a longer label it
+// would not.
 const (
 	labelLen   = 12
 	wordLen    = 16
@@ -30,8 +30,8 @@ const (
 
 const hexDigits = "0123456789abcdef"
 
-// appendKey appends an entry's key: c:COUNTER:TYPE:ID for a count, or e:COUNTER:TYPE:ID:USER for an edge. A shard's
-// key starts with a hash tag.
+// appendKey appends an entry's key: c:COUNTER:TYPE:ID for a count, or e:COUNTER:TYPE:ID:USER for an edge. For a shard
+// of a hot counter, a Redis Cluster hash tag is inserted after the prefix.
 func appendKey(b []byte, prefix string, k store.CellKey) []byte {
 	b = append(b, prefix...)
 	if _, stripe := (store.Key{Counter: k.Counter}).Whole(); stripe >= 0 {
@@ -51,7 +51,7 @@ func appendKey(b []byte, prefix string, k store.CellKey) []byte {
 	return b
 }
 
-// appendValue encodes a value with a history label.
+// appendValue appends the encoding of v to b. The label is the start of the node's replication id.
 func appendValue(b []byte, label string, v store.CellValue) []byte {
 	b = append(b, label...)
 	b = appendWord(b, uint64(v.Epoch))            //nolint:gosec // checked: not negative
@@ -95,7 +95,7 @@ func parseWord(s string) (n uint64, ok bool) {
 	return n, true
 }
 
-// markField returns a lease's hash field: "m" and the 16-byte id.
+// markField returns the name of the hash field that stores a lease: "m" followed by the 16-byte lease id.
 func markField(id store.MarkID) string {
 	var b [1 + len(id)]byte
 	b[0] = markPrefix

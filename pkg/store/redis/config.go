@@ -18,26 +18,28 @@ import (
 type Config struct {
 	// Addrs is the HOST:PORT of one Redis, or of some nodes of a Redis Cluster, which is detected automatically.
 	Addrs []string
-	// Username and Password are those of an ACL user; "" for none.
+	// Username and Password are the credentials of an ACL user. They may be empty.
 	Username, Password string
-	// TLS enables TLS. The other fields name PEM files: a CA bundle that replaces the system's, and a client
-	// certificate with its key.
+	// TLS enables TLS. CAFile is a CA bundle to use instead of the system's. CertFile and KeyFile are a client
+	// certificate and its key. All three are paths of PEM files.
 	TLS                       bool
 	CAFile, CertFile, KeyFile string
-	// SentinelMaster, if set, is the master's name, and Addrs then lists sentinels. They have separate credentials.
+	// SentinelMaster is the name of a master monitored by Redis Sentinel. If it is set, Addrs holds the addresses of
+	// the sentinels, and SentinelUsername and SentinelPassword are used to log in to them.
 	SentinelMaster, SentinelUsername, SentinelPassword string
-	// Passive keeps Open from loading the script, for checks.
+	// Passive stops Open from loading the Lua script, so that a diagnostic check leaves the server unchanged.
 	Passive bool
 	// Prefix starts every key, so that installations can share a Redis. It must not contain braces, which would put
 	// all keys in one slot.
 	Prefix string
 	// MaxConns limits the connections to each node, and is at least 1. Key tracking may use one extra connection.
 	MaxConns int
-	// Timeout limits a whole call, including waits. It is at least 1 ms.
+	// Timeout limits a whole call, including the wait for a connection. It must be at least 1 ms.
 	Timeout time.Duration
-	// CounterTTL and RecentTTL are the TTLs of counts and edges, with 10% jitter. They are at least [youngTTL].
+	// CounterTTL is the TTL of cached counts, and RecentTTL is the TTL of cached edges. Both get 10% jitter, and must
+	// be at least [youngTTL].
 	CounterTTL, RecentTTL time.Duration
-	// KeyPerItem keeps all counts of an item in one key. All users of a prefix must agree on it.
+	// KeyPerItem stores all counts of an item under one key. All processes that share a Prefix must use the same value.
 	KeyPerItem bool
 	// Logger gets warnings; nil discards them.
 	Logger *slog.Logger
@@ -110,15 +112,15 @@ func (c Config) options(d *dialer) *driver.ClusterOptions {
 		DisableIdentity:          true,
 		DialTimeout:              dialFactor * c.Timeout, DialerRetries: 1,
 		ReadTimeout: c.Timeout, WriteTimeout: c.Timeout, PoolTimeout: c.Timeout, ContextTimeoutEnabled: true,
-		// Callers decide on retries. Redirects stay enabled for the rate limiter, which shares this client.
+		// Retries are left to callers. Cluster redirects stay enabled, because the rate limiter shares this client.
 		MaxRetries: -1, MaxRedirects: 3,
 		PoolSize: c.MaxConns, MaxActiveConns: c.MaxConns, PipelinePoolSize: -1,
 		ClusterStateReloadInterval: reloadInterval,
 	}
 }
 
-// setName names a connection. The driver's ClientName option would make the connection fail on a service that
-// has disabled CLIENT.
+// setName sets the connection's name, and ignores a rejection by the server. Some managed services disable the CLIENT
+// command, and the driver's ClientName option would fail to connect to them.
 func setName(ctx context.Context, conn *driver.Conn) error {
 	if err := conn.ClientSetName(ctx, "likectl").Err(); !refused(err) {
 		return err

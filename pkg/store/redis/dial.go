@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// dialer opens the connections and can close all of those to one address. A service that fails
-// over by moving an address leaves open connections on the old primary, which is then a replica;
-// only new ones reach its successor.
+// dialer opens connections and tracks them, so that it can close all connections to an address. Some managed services
+// fail over by pointing the address at the new primary. Existing connections then stay on the old primary, which is now
+// a replica, so they must be reopened.
 type dialer struct {
 	tls     *tls.Config // may be nil
 	timeout time.Duration
@@ -21,7 +21,7 @@ type dialer struct {
 	dropped map[string]time.Time // time of the last drop, by address
 }
 
-// socket is an open connection that the dialer knows of.
+// socket is an open connection that is tracked by a dialer.
 type socket struct {
 	*net.TCPConn
 	addr string
@@ -72,7 +72,7 @@ func (d *dialer) drop(addr string) {
 	d.dropped[addr] = time.Now()
 	for s := range d.open {
 		if s.addr == addr {
-			_ = s.TCPConn.Close() // the driver finds out, and closes the socket
+			_ = s.TCPConn.Close() // the driver gets an error and calls s.Close, which removes s from d.open
 		}
 	}
 }

@@ -14,15 +14,13 @@
 //
 // # One round trip per node
 //
-// Keys are grouped by node and sent as one pipeline each. The driver's cluster
-// pipelines would keep retrying, whereas callers prefer to fall back to the
-// database. Only the idempotent script is retried, if a node lacks it or
-// rejects multiple keys. MOVED or a timeout fails the call and reloads the
-// cluster state for the next one.
+// Keys are grouped by node, and each node gets one pipeline. The driver's cluster pipelines are not used, because they
+// keep retrying when callers would rather fall back to the database. Only the idempotent put.lua is retried: when a
+// node has not loaded the script, or rejects a call with several keys. After MOVED or a timeout, the call fails and the
+// cluster state is reloaded for the next call.
 //
 // # Misses
 //
-// A value from another replication id is a miss; see history.go. So are
-// malformed values and keys of the wrong type, which are deleted so that they
-// can be refilled.
+// A value written under another replication id is treated as a miss; see history.go. Malformed values and keys of the
+// wrong type are misses too. Their keys are deleted so that they can be refilled.
 package redis

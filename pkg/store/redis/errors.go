@@ -41,8 +41,7 @@ func unsent(err error) bool {
 	return errors.As(err, &op) && op.Op == "dial" || errors.Is(err, driver.ErrPoolTimeout) || errors.Is(err, errReplica)
 }
 
-// answered reports whether err concerns only the key, meaning that the node is
-// healthy and owns it.
+// answered reports whether err affects only one key. Such an error shows that the node is up and owns the key.
 func answered(err error) bool {
 	return wrongType(err) || errors.Is(err, driver.Nil) || strings.HasPrefix(err.Error(), "OOM ")
 }
@@ -78,7 +77,8 @@ func writeErr(what, name string, err error) error {
 	return likes.Errorf(likes.ErrUncertain, "%s cache entries in redis %s: the response was lost, it may be done: %w", what, name, err)
 }
 
-// failed handles a node's failure. Another node may own its slots by now.
+// failed handles an error from node n, which may be nil. It reloads the cluster topology, because another node may have
+// taken over the slots.
 func (s *Store) failed(ctx context.Context, n *node, err error) {
 	if n != nil && !refused(err) {
 		n.doubt.Store(true)

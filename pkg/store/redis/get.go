@@ -12,17 +12,17 @@ import (
 	"likectl/pkg/store"
 )
 
-// getCell reads one cell, by one of three commands.
+// getCell holds the commands that can read one cache entry. Its cmd method picks one of the three.
 type getCell struct {
 	key  string
 	edge bool
-	// shared is the counter's number if it lives in its item's hash. The command in first reads that hash for all
-	// counters.
+	// shared is the counter to read if all counts of the item share one hash (Config.KeyPerItem), and 0 otherwise. The
+	// hash is read only once per call. The field first points to the getCell that reads it.
 	shared  likes.Counter
 	first   *getCell
 	counter *driver.StringCmd
 	fields  *driver.StringSliceCmd
-	item    *driver.MapStringStringCmd // unlike fields, it can also parse the tracker's RESP 3 replies
+	item    *driver.MapStringStringCmd // a map, so that it also parses RESP 3 replies on the key tracking connection
 }
 
 func (s *Store) newGet() *getCell {
@@ -68,8 +68,8 @@ func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKe
 	})
 }
 
-// readInHistory sends a group's commands. It returns the node's replication history, or nil if the node is not a
-// master.
+// readInHistory sends INFO replication and the group's read commands in one pipeline. It returns the node's replication
+// id, or nil if the node is not a master.
 func readInHistory[T any](ctx context.Context, s *Store, g *group[T], command func(n int) driver.Cmder) (h *history, err error) {
 	info := driver.NewStringCmd(ctx, "info", "replication")
 	g.cmds = append(g.cmds, info)
@@ -94,7 +94,7 @@ func (s *Store) readFailed(ctx context.Context, n *node, err error, errs *shared
 	})
 }
 
-// get reads the cells of one node.
+// get reads the cache entries that are on one node.
 func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
 	items := map[string]*getCell{}
 	h, infoErr := readInHistory(ctx, s, g, func(n int) driver.Cmder {
@@ -124,8 +124,8 @@ func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
 	s.remove(ctx, g.client, spoilt)
 }
 
-// read returns the entry's value if it belongs to the given history, which may be nil. ok is false if the key is
-// malformed and must be deleted.
+// read parses the reply for one cache entry. The entry is a miss if h is nil, or if the value was written under a
+// different replication id than h. ok is false if the key is malformed and must be deleted.
 func (c *getCell) read(h *history) (cell store.Cell, ok bool, err error) {
 	if c.shared != 0 {
 		fields, err := c.first.item.Result()
@@ -165,7 +165,7 @@ func (c *getCell) read(h *history) (cell store.Cell, ok bool, err error) {
 	return cell, ok, nil
 }
 
-// unlessMissing returns nil for errors that only mean a missing value.
+// unlessMissing returns nil if err only indicates a cache miss. Otherwise it returns err.
 func unlessMissing(err error) error {
 	if err == nil || errors.Is(err, driver.Nil) || wrongType(err) {
 		return nil

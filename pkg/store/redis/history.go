@@ -6,20 +6,22 @@ import (
 	"time"
 )
 
-// Every value is labelled with its master's replication id, called its history here.
+// Every cached value is labelled with the replication id of the master that it was written to. This package calls that
+// id the history.
 //
 // Replication is asynchronous, so a promoted replica or a restored dump may hold outdated values and leases. The
 // replication id changes at every promotion and restart, and a value with another id counts as a miss.
 //
-// Each read pipeline starts with INFO replication. A connection runs commands in order on one process, so that id
-// applies to the values that follow. A replica reports its master's id, so only values from a master are used.
+// Each read pipeline starts with INFO replication. The commands of a connection run in order on one server process, so
+// the reported id is valid for the reads that follow. Values read from a replica are ignored, because a replica reports
+// the same id as its master.
 //
 // Writes use the node's last known id, and refresh it only if it is unknown or a connection has failed. A wrong label
 // is safe, because it only causes misses.
 //
-// Clients do not all switch to a promoted replica at once, and a late one could store an outdated count. For youngFor
-// after a history is first seen, values therefore expire after youngTTL. Clients switch sooner than that, since they
-// reload the topology twice a second and after every rejection.
+// Clients do not all switch to a promoted replica at once, and a client that switches late could store an outdated
+// count. Values therefore get a short TTL (youngTTL) during the first seconds (youngFor) after a new id is seen. All
+// clients switch within that time, because they reload the topology twice a second and after every rejected command.
 const (
 	youngFor = 3 * time.Second
 	youngTTL = 2 * time.Second
@@ -32,7 +34,7 @@ type history struct {
 	since time.Time
 }
 
-// young says whether clients may still be changing over to this history.
+// young reports whether the replication id is so new that other clients may still be using the previous master.
 func (h *history) young(now time.Time) bool { return now.Sub(h.since) < youngFor }
 
 // node holds the known state of the server at one address.
@@ -46,7 +48,7 @@ type node struct {
 	tracker     tracker
 }
 
-// known returns the history with which to label writes, or nil if the node must be queried first.
+// known returns the node's cached replication id, or nil if the id must be read from the node first.
 func (n *node) known() *history {
 	if n.doubt.Load() {
 		return nil
@@ -54,7 +56,8 @@ func (n *node) known() *history {
 	return n.seen.Load()
 }
 
-// observe processes an INFO replication reply. It returns nil if the node is not a master.
+// observe stores and returns the replication id from an INFO replication reply. It returns nil if the node is not a
+// master.
 func (n *node) observe(info string, now time.Time) *history {
 	label, ok := parseReplication(info)
 	if !ok {
@@ -70,7 +73,8 @@ func (n *node) observe(info string, now time.Time) *history {
 	return h
 }
 
-// parseReplication returns a master's label: the beginning of its replication id.
+// parseReplication extracts the start of the replication id from an INFO reply. ok is false unless the server is a
+// master and reports a valid id.
 func parseReplication(info string) (label string, ok bool) {
 	if !strings.Contains(info, "role:master\r\n") {
 		return "", false

@@ -18,7 +18,7 @@ import (
 type Inspection struct {
 	// Cluster is true for a Redis Cluster. Covered means that every slot is served by a master.
 	Cluster, Covered bool
-	// Nodes are the masters, by address.
+	// Nodes are the masters, sorted by address.
 	Nodes []NodeHealth
 }
 
@@ -31,20 +31,19 @@ type NodeHealth struct {
 	Replicas int
 	// Memory is the bytes in use, and MaxMemory the limit, or 0 if there is none.
 	Memory, MaxMemory int64
-	// Policy is maxmemory-policy. Any evicting policy is safe. Under noeviction,
-	// a full server deletes outdated entries and accepts no new ones, so reads
-	// fall back to the database.
+	// Policy is maxmemory-policy. Any policy that evicts keys is safe. Under noeviction, a full server rejects new
+	// values. Outdated entries are then deleted instead of updated, so reads fall back to the database.
 	Policy string
 	// Evicted is the number of keys evicted since the server started.
 	Evicted int64
-	// StaleReads is cluster-allow-reads-when-down. It lets a partitioned master
-	// keep serving reads after its replacement, which breaks the staleness bound.
+	// StaleReads is cluster-allow-reads-when-down. If it is set, a master that is cut off from the cluster keeps
+	// serving reads after it has been replaced. Those reads can be staler than the contract allows.
 	StaleReads bool
-	// Offset is the server's clock less this process's, give or take OffsetError.
+	// Offset is how far the server's clock is ahead of the local clock. It is accurate to within OffsetError.
 	Offset, OffsetError time.Duration
 }
 
-// Inspect looks at every master. It changes nothing.
+// Inspect reads the health and settings of every master. It changes nothing.
 func (s *Store) Inspect(ctx context.Context) (*Inspection, error) {
 	found := &Inspection{Covered: true}
 	var mu sync.Mutex
@@ -107,8 +106,7 @@ func serverVersion(info string) string {
 	return infoField(info, "redis_version")
 }
 
-// infoField returns a line's value from the answer to INFO or CLUSTER INFO, "" if
-// it is not there.
+// infoField returns the value of a field in an INFO or CLUSTER INFO reply, or "" if the field is missing.
 func infoField(info, field string) string {
 	for line := range strings.Lines(info) {
 		if v, ok := strings.CutPrefix(line, field+":"); ok {

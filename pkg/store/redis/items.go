@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// With Config.KeyPerItem, the counts of an item share the hash i:TYPE:ID, since most of an entry's
-// memory is its key and expiry. Its fields, with values in hexadecimal:
+// With Config.KeyPerItem, all counts of an item share the hash i:TYPE:ID. This saves memory, because a key and its
+// expiry take more space than a count. The hash has these fields (left) and hexadecimal values (right):
 //
 //	h                 the label and the epoch of all its counts
 //	COUNTER           VERSION:COUNT
@@ -19,7 +19,8 @@ import (
 
 const headerField = "h"
 
-// sharedCounter returns the counter of a cell that is in its item's hash, and otherwise 0.
+// sharedCounter returns k.Counter if the entry is stored in the hash that all counts of its item share. It returns 0 if
+// the entry has its own key.
 func (s *Store) sharedCounter(k store.CellKey) likes.Counter {
 	if _, stripe := store.KeyOf(k).Whole(); !s.cfg.KeyPerItem || k.User != 0 || stripe >= 0 {
 		return 0
@@ -27,7 +28,7 @@ func (s *Store) sharedCounter(k store.CellKey) likes.Counter {
 	return k.Counter
 }
 
-// counterField returns the field of a shared counter, "" for 0.
+// counterField returns the name of the counter's field in an item's hash, or "" if c is 0.
 func counterField(c likes.Counter) string {
 	if c == 0 {
 		return ""

@@ -12,15 +12,15 @@ import (
 	"likectl/pkg/store"
 )
 
-// keysPerScript is how many entries one call of put.lua writes, where the server allows several.
-// Starting a script costs Redis nearly as much as writing an entry does.
+// keysPerScript is the maximum number of entries that one call of put.lua writes. Batching them pays, because starting
+// a script costs Redis nearly as much as writing an entry.
 const keysPerScript = 64
 
-// putCell offers one value.
+// putCell holds the arguments of put.lua for one cache entry, and the resulting error.
 type putCell struct {
 	key, text string
 	ttl       int64  // milliseconds
-	kind      string // "u" for an unlike, the field of a shared counter, or empty
+	kind      string // "u" for an unlike, the field name for a count in an item's hash, or else empty
 	long      time.Duration
 	err       error
 }
@@ -28,7 +28,7 @@ type putCell struct {
 // putMode holds the arguments shared by all entries of a script call.
 type putMode struct {
 	field, label string
-	how          string // "note", or empty for an offer
+	how          string // "note" fills empty entries without a lease and renews the TTL; "" is a normal Put
 }
 
 // Put implements [store.Cells].
@@ -66,7 +66,7 @@ func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []
 	b.run(func(g *group[putCell]) { s.put(ctx, g, field, how, values, out) })
 }
 
-// put writes the cells of one node.
+// put writes the cache entries that are on one node.
 func (s *Store) put(ctx context.Context, g *group[putCell], field, how string, values []store.CellValue, out []error) {
 	h, err := s.history(ctx, g.client, g.node)
 	if err != nil {
@@ -92,9 +92,9 @@ func (s *Store) put(ctx context.Context, g *group[putCell], field, how string, v
 	}
 }
 
-// runPuts runs the script for a group's entries. A cluster gets one key at a time. A server that has rejected a
-// multi-key call, such as a cluster proxy, also gets single keys. That lasts only a minute, because the cause
-// may have been temporary.
+// runPuts runs put.lua for a group's entries. It passes several keys per call to a standalone server, and one key per
+// call to a cluster. If a server rejects a multi-key call, as a cluster proxy does, runPuts falls back to single keys.
+// The fallback lasts only a minute, because the cause may have been temporary.
 func (s *Store) runPuts(ctx context.Context, g *group[putCell], mode *putMode) {
 	if len(g.at) == 1 || !s.standalone.Load() || time.Now().Unix() < g.node.oneKeyUntil.Load() {
 		s.runScripts(ctx, g, mode, 1)
@@ -104,7 +104,8 @@ func (s *Store) runPuts(ctx context.Context, g *group[putCell], mode *putMode) {
 	}
 }
 
-// runScripts sets each entry's err, and says whether the node refused any. It sends the script to a node that lacks it.
+// runScripts runs put.lua with the given number of keys per call, and stores any error in the affected entries. It
+// reports whether the node rejected any call. If the node lacks the script, runScripts loads it and retries.
 func (s *Store) runScripts(ctx context.Context, g *group[putCell], mode *putMode, keys int) (anyRefused bool) {
 	cells := g.cells[:len(g.at)]
 	g.cmds = g.cmds[:0]
@@ -124,7 +125,8 @@ func (s *Store) runScripts(ctx context.Context, g *group[putCell], mode *putMode
 	return anyRefused
 }
 
-// putCommand passes pointers, which become arguments without an allocation.
+// putCommand builds one call of put.lua. It passes the arguments as pointers, because converting a pointer to an
+// interface does not allocate.
 func (s *Store) putCommand(ctx context.Context, mode *putMode, cells []*putCell) driver.Cmder {
 	args := append(make([]any, 0, 6+4*len(cells)), "evalsha", &s.sha, len(cells))
 	for _, c := range cells {
@@ -137,7 +139,8 @@ func (s *Store) putCommand(ctx context.Context, mode *putMode, cells []*putCell)
 	return driver.NewIntCmd(ctx, args...)
 }
 
-// ttl returns a TTL with 10% jitter, so that entries filled together do not expire together.
+// ttl returns the given TTL with 10% jitter, so that entries filled together do not expire together. It returns
+// youngTTL instead if the node's replication id is new.
 func ttl(long time.Duration, young bool) time.Duration {
 	if young {
 		return youngTTL

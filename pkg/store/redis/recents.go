@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// recentPrefix separates recents from edge entries, which may only be filled
-// under a lease.
+// recentPrefix starts the keys of recently written edges. These are written without a lease, so they must be kept apart
+// from ordinary cached edges, which require one.
 const recentPrefix = "r:"
 
 // recents implements [store.Recents]. Its entries are written without a lease.
@@ -39,17 +39,16 @@ func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
 	r.unlink(ctx, len(keys), r.names(r.prefix, keys), out)
 }
 
-// appliedSuffix names the companion field of a heartbeat, with the value MICROS:APPLIED. It is separate so that
-// older versions can still read the heartbeat. MICROS must match the heartbeat's, in case an older version has
-// since replaced the heartbeat.
+// appliedSuffix is appended to a heartbeat's field name to name the field that stores [store.Beat.Applied]. A separate
+// field lets older versions of likectl still parse the heartbeat. The value is MICROS:APPLIED. It is ignored unless
+// MICROS equals the heartbeat's time, because an older version may have replaced only the heartbeat.
 const appliedSuffix = ":applied"
 
-// setsSuffix names a heartbeat's second companion field, with the value MICROS:RUN; see [store.Beat.SetRun].
+// setsSuffix is appended to a heartbeat's field name to name the field that stores [store.Beat.SetRun], as MICROS:RUN.
 const setsSuffix = ":sets"
 
-// beatScript keeps the newer heartbeat in each field. ARGV has groups of four:
-// the field, MICROS:EPOCH, and the two companion values. Unix microseconds are
-// below 2^53, so Lua numbers are exact.
+// beatScript stores each heartbeat if it is newer than the stored one. ARGV has four values per heartbeat: the field
+// name, MICROS:EPOCH, MICROS:APPLIED and MICROS:RUN. Unix microseconds are below 2^53, so Lua compares them exactly.
 var beatScript = driver.NewScript(`
 for i = 1, #ARGV, 4 do
   local old = redis.call('HGET', KEYS[1], ARGV[i])
@@ -132,7 +131,7 @@ func parseBeats(fields map[string]string) []store.Beat {
 
 func (s *Store) beatsKey() string { return s.cfg.Prefix + "beats" }
 
-// pair reads two numbers that are not negative, with a colon between them.
+// pair parses two non-negative integers separated by a colon.
 func pair(text string) (a, b int64, ok bool) {
 	first, second, ok := strings.Cut(text, ":")
 	a, err1 := strconv.ParseInt(first, 10, 64)

@@ -12,8 +12,8 @@ import (
 	driver "github.com/redis/go-redis/v9"
 )
 
-// sentinels presents a Sentinel master to the cluster client as a one-node cluster. The client reloads it twice a
-// second and after every failure.
+// sentinels asks Redis Sentinel for the current master, and presents that master to the cluster client as a one-node
+// cluster. The client asks again twice a second and after every failure.
 type sentinels struct {
 	master  string
 	timeout time.Duration
@@ -34,8 +34,8 @@ func newSentinels(c Config, o *driver.ClusterOptions) sentinels {
 	return s
 }
 
-// slots queries all sentinels and trusts the one with the highest epoch, because a partitioned sentinel keeps
-// reporting the old master.
+// slots assigns all slots to the current master. It queries every sentinel and trusts the highest config-epoch, because
+// a sentinel that is cut off from the others keeps reporting the old master.
 func (s *sentinels) slots(ctx context.Context) ([]driver.ClusterSlot, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

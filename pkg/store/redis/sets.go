@@ -13,11 +13,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// A user's entry is a string. It has the history label, followed by either "v" and the data or "m" and a lease.
+// The cached reactions of a user are one Redis string. It starts with the replication id label (see history.go). The
+// rest is either "v" followed by the data, or "m" followed by a lease id.
 
 var _ store.SetCache = (*Store)(nil)
 
-// putSetScript takes the lease, the entry, and its lifetime in milliseconds.
+// putSetScript stores the entry ARGV[2] if the key still holds the lease ARGV[1]. ARGV[3] is the TTL in milliseconds.
 var putSetScript = driver.NewScript(`
 if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3]) end
 return 1`)
@@ -26,7 +27,7 @@ func appendUserKey(b []byte, prefix string, user likes.UserID) []byte {
 	return strconv.AppendInt(append(append(b, prefix...), "u:"...), int64(user), 10)
 }
 
-// byNode calls run with the keys of each node's users.
+// byNode groups the users' keys by Redis node, and calls run for each group concurrently.
 func (s *Store) byNode(ctx context.Context, users []likes.UserID, fail func(i int, err error), run func(context.Context, *group[string])) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()

@@ -9,13 +9,13 @@ import (
 	"likectl/pkg/shard"
 )
 
-// The shards of a hot counter have hash tags that put them at even distances around the slots of a cluster.
-// Masters own ranges of slots, so each gets its fair share. Without the tags, about one counter in three would
-// have half of its 16 shards on one of three masters.
+// The shards of a hot counter have hash tags that spread them evenly over the slots of a Redis Cluster. Masters own
+// ranges of slots, so each master gets a similar number of shards. Without the tags, on a cluster of three masters,
+// about a third of the counters would have half of their 16 shards on a single master.
 
 const clusterSlots = 1 << 14
 
-// shardTags has a tag for each of 256 evenly spaced ranges of slots.
+// shardTags divides the cluster's slots into 256 equal ranges, and returns a hash tag that maps into each range.
 var shardTags = sync.OnceValue(func() (tags [shard.Slots]string) {
 	for n, left := 0, len(tags); left > 0; n++ {
 		tag := strconv.Itoa(n)
@@ -27,8 +27,8 @@ var shardTags = sync.OnceValue(func() (tags [shard.Slots]string) {
 	return tags
 })
 
-// shardTag returns the tag of an item's stripe. Reversing the stripe's bits spaces the stripes evenly whenever
-// their number is a power of two.
+// shardTag returns the hash tag for one shard (stripe) of an item's counter. It reverses the bits of the stripe's
+// index, which spaces the tags evenly whenever the number of stripes is a power of two.
 func shardTag(item likes.Item, stripe int) string {
 	return shardTags()[(shard.Slot(item)+int(bits.Reverse8(uint8(stripe))))%shard.Slots] //nolint:gosec // at most shard.MaxStripes
 }

@@ -11,13 +11,13 @@ import (
 	driver "github.com/redis/go-redis/v9"
 )
 
-// singleHook lets the cluster client talk to a standalone Redis, by answering CLUSTER SLOTS
-// as if that server had all slots. One code path then serves both, and a server that is down
-// at startup is classified when it comes back.
+// singleHook lets the cluster client talk to a standalone Redis. It answers CLUSTER SLOTS as if that server owned all
+// slots, so one code path serves both kinds of deployment. If the server is down at startup, its kind is detected when
+// it comes back.
 type singleHook struct {
 	client *driver.Client
-	// alone is set if only one address is configured. Standalone Redis requires that, because two servers would
-	// split the instances between two caches.
+	// alone is true if exactly one address is configured. Otherwise a standalone server is rejected, because different
+	// likectl instances could pick different servers and would not share a cache.
 	alone bool
 	// standalone is set once the server is known not to be a cluster.
 	standalone *atomic.Bool
@@ -57,10 +57,10 @@ func (h singleHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 	}
 }
 
-// detect reports whether the server is standalone. If it is a cluster, cmd has its slots.
+// detect reports whether the server is standalone. If the server is part of a cluster, detect stores the slots in cmd.
 func (h singleHook) detect(ctx context.Context, next driver.ProcessHook, cmd *driver.ClusterSlotsCmd) (bool, error) {
-	// The driver reloads the slots regularly. Recheck a known standalone server with INFO,
-	// because each CLUSTER SLOTS would count as an error in its statistics.
+	// The driver reloads the slots regularly. If the server was standalone before, confirm that with INFO. CLUSTER
+	// SLOTS would fail each time and inflate the server's error statistics.
 	if h.standalone.Load() {
 		if single, err := h.saysStandalone(ctx); single || err != nil && !refused(err) {
 			return single, err
@@ -73,7 +73,7 @@ func (h singleHook) detect(ctx context.Context, next driver.ProcessHook, cmd *dr
 	if strings.Contains(err.Error(), "cluster support disabled") {
 		return true, nil
 	}
-	single, _ := h.saysStandalone(ctx) // managed services disable the command in other ways
+	single, _ := h.saysStandalone(ctx) // managed services reject CLUSTER SLOTS with other messages
 	return single, err
 }
 

@@ -10,8 +10,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// BeatsByDatabase returns heartbeats with a key for each database, so that no key grows with the
-// service. Until split reports true, all are written to the first key, where older versions read them.
+// BeatsByDatabase returns a heartbeat store that uses one Redis key per database, so that adding databases does not
+// make any key larger. While split returns false, all heartbeats are written to the first key, because older versions
+// of likectl read only that key.
 func (s *Store) BeatsByDatabase(databases int, split func() bool) store.Beats {
 	b := splitBeats{s: s, split: split, keys: []string{s.beatsKey()}}
 	for n := 1; n < databases; n++ {
@@ -26,7 +27,7 @@ type splitBeats struct {
 	keys  []string
 }
 
-// Beat takes the heartbeats of one database.
+// Beat stores heartbeats, which must all belong to the same database.
 func (b splitBeats) Beat(ctx context.Context, beats []store.Beat) error {
 	if len(beats) == 0 || !b.split() {
 		return b.s.Beat(ctx, beats)
@@ -34,7 +35,8 @@ func (b splitBeats) Beat(ctx context.Context, beats []store.Beat) error {
 	return b.s.beatIn(ctx, b.keys[beats[0].Cluster], beats)
 }
 
-// Beats fails only if no key can be read. A database without heartbeats just bypasses the cache.
+// Beats returns the heartbeats from all readable keys, and fails only if no key can be read. A partial result is safe,
+// because readers bypass the cache for a database that has no heartbeats.
 func (b splitBeats) Beats(ctx context.Context) (all []store.Beat, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, b.s.cfg.Timeout)
 	defer cancel()

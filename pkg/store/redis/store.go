@@ -106,8 +106,7 @@ func (s *Store) start(ctx context.Context) error {
 	})
 }
 
-// each runs f on all masters concurrently, with the timeout, and joins the
-// errors. Having no masters is an error.
+// each runs f on all masters concurrently, under a timeout, and joins the errors. It fails if there are no masters.
 func (s *Store) each(ctx context.Context, f func(context.Context, *driver.Client) error) error {
 	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout) // connections may have to be opened first
 	defer cancel()
@@ -138,8 +137,8 @@ func (s *Store) Close() error {
 // String names the server, without user and password.
 func (s *Store) String() string { return "redis " + strings.Join(s.cfg.Addrs, ",") }
 
-// Client returns the underlying client for other shared data. Such keys must
-// not start with the prefix followed by c: or e:.
+// Client returns the underlying Redis client, so that other packages can store their own data. Their keys must not
+// start with Config.Prefix followed by "c:" or "e:", which the cache uses.
 func (s *Store) Client() driver.UniversalClient { return s.client }
 
 // Ping checks that every master responds and is still a master. The error names the ones that fail.
@@ -162,8 +161,8 @@ func (s *Store) Ping(ctx context.Context) error {
 	return nil
 }
 
-// Now reads one server's clock. In a cluster it uses the master of a fixed
-// slot, so the clock changes on failover.
+// Now returns the time on the Redis server. In a cluster it always asks the master of the same slot, so after a
+// failover the time comes from a different machine.
 func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()

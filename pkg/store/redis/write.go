@@ -13,7 +13,7 @@ import (
 // markTTL is the minimum lifetime of a lease on an empty entry. It exceeds the duration of any operation.
 const markTTL = 20 * time.Second
 
-// markCell holds the commands that lease one entry.
+// markCell holds the commands that take a lease on one cache entry.
 type markCell struct {
 	key, field, label string
 	set               *driver.IntCmd
@@ -47,7 +47,7 @@ func (s *Store) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey,
 	b.run(func(g *group[markCell]) { s.mark(ctx, g, out) })
 }
 
-// mark leases the entries on one node.
+// mark takes a lease on each of the group's cache entries, which are all on one node.
 func (s *Store) mark(ctx context.Context, g *group[markCell], out []error) {
 	h, err := s.history(ctx, g.client, g.node)
 	if err != nil {
@@ -75,7 +75,7 @@ func (s *Store) mark(ctx context.Context, g *group[markCell], out []error) {
 	s.remove(ctx, g.client, spoilt)
 }
 
-// history returns the label for writes to a node.
+// history returns the replication id with which to label values written to a node. It queries the node if needed.
 func (s *Store) history(ctx context.Context, client *driver.Client, n *node) (*history, error) {
 	if h := n.known(); h != nil {
 		return h, nil

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
-// Broker is the substitute. It listens on a local port.
+// Broker is an in-process substitute for Kafka. It listens on a local port.
 type Broker struct {
 	kafka *kfake.Cluster
 	stop  context.CancelFunc
@@ -20,8 +20,8 @@ type Broker struct {
 }
 
 const (
-	// keepBytes is the retention per partition; older records are deleted even if unread. It holds about 100,000
-	// operations. 64 full partitions take 2 GiB of disk and 0.7 GiB of memory.
+	// keepBytes is the retention limit of each partition, enough for about 100,000 operations. Older records are
+	// deleted even if they are unread. When full, 64 partitions take 2 GiB of disk and 0.7 GiB of memory.
 	keepBytes = 32 << 20
 	// segmentBytes is the unit in which disk space is freed.
 	segmentBytes = 4 << 20
@@ -29,8 +29,8 @@ const (
 	sweepEvery = 10 * time.Second
 )
 
-// Start runs a broker until Close, regardless of the context. It stores records in the folder, or in memory if that is
-// "". Acknowledged records survive a process crash, but a power failure can lose the last few seconds.
+// Start starts a broker that runs until Close, even if ctx ends. The broker stores records in dir, or in memory if dir
+// is empty. On disk, acknowledged records survive a process crash, but a power failure can lose the last few seconds.
 func Start(ctx context.Context, dir string) (*Broker, error) {
 	options := []kfake.Opt{kfake.NumBrokers(1), kfake.BrokerConfigs(map[string]string{
 		"log.retention.bytes": strconv.Itoa(keepBytes), "log.segment.bytes": strconv.Itoa(segmentBytes),
@@ -59,7 +59,7 @@ func Start(ctx context.Context, dir string) (*Broker, error) {
 	return b, nil
 }
 
-// Addr returns its address.
+// Addr returns the address on which the broker listens.
 func (b *Broker) Addr() string { return b.kafka.ListenAddrs()[0] }
 
 // Close flushes acknowledged records to disk and stops the broker.

@@ -11,14 +11,15 @@ import (
 	"likectl/pkg/limit"
 )
 
-// group holds a batch's identical requests. One script call decides them all in order, so a busy address costs Redis
-// no more than a single user.
+// group holds identical rate-limit requests from one batch. A single script call decides them all, in order. Many
+// requests from one address therefore cost Redis no more than one request.
 type group struct {
 	ops []int // indices into the batch
 	cmd *redis.Cmd
 }
 
-// question identifies identical requests. Limits are compared by pointer, since changed limits are a new slice.
+// question is the map key by which identical requests are grouped. Limits can be compared by pointer, because changing
+// the limits always creates a new slice.
 type question struct {
 	key    string
 	limits *limit.Limit
@@ -40,8 +41,8 @@ func grouped(ops []op) []*group {
 	return groups
 }
 
-// flush decides a batch with one pipeline, sent to the nodes in parallel. A node that is down fails only its own
-// requests.
+// flush checks a batch of requests against their rate limits. It uses one pipeline, which is sent to the nodes in
+// parallel. If a node is down, only the requests for that node fail.
 func (s *Store) flush(ctx context.Context, _ int, ops []op, out []answer) error {
 	groups := grouped(ops)
 	s.run(ctx, ops, groups, s.script.EvalSha)
@@ -82,7 +83,7 @@ func (s *Store) run(ctx context.Context, ops []op, groups []*group, eval evalFun
 	_, _ = pipe.Exec(ctx)
 }
 
-// answer assigns the granted calls in order of arrival.
+// answer stores the result of each request in the group. If Redis granted only some requests, the earliest are allowed.
 func (g *group) answer(ops []op, out []answer) {
 	n := len(ops[g.ops[0]].Limits)
 	granted, usage, err := parse(g.cmd, n)
@@ -92,7 +93,7 @@ func (g *group) answer(ops []op, out []answer) {
 	}
 }
 
-// parse reads the script's reply about n limits.
+// parse decodes the script's reply: the number of granted calls, followed by the state of each of the n limits.
 func parse(cmd *redis.Cmd, n int) (granted int64, u limit.Usage, err error) {
 	reply, err := cmd.Int64Slice()
 	if err != nil {

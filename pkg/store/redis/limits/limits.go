@@ -1,8 +1,9 @@
 // Package limits stores rate-limit usage in Redis or Redis Cluster, so that limits hold across instances.
 //
-// One key holds all windows of one user or address in one bucket. A script checks them atomically and sets value and
-// expiry together, so a crash cannot leave a key without expiry. Existing libraries check one window at a time, which
-// charges the per-minute limit for calls that the daily limit rejects. They also mishandle lowered limits.
+// There is one key for each rate-limit bucket and user or address. It holds the usage in all time windows, and a script
+// checks them atomically. The script sets value and expiry together, so a crash cannot leave a key without expiry.
+// Existing libraries check one window at a time, so a call rejected by the daily limit still uses up the per-minute
+// limit. They also mishandle a limit that has been lowered.
 //
 // Only Redis's clock is used. A failover may forget the latest calls. A call whose reply is lost may have been
 // counted.
@@ -29,19 +30,20 @@ import (
 //go:embed take.lua
 var takeScript string
 
-// Config holds the limits of a Store.
+// Config holds the settings of a Store.
 type Config struct {
-	// Lanes is the number of concurrent pipelines, MaxBatch the decisions per pipeline, and MaxQueue the queue length
-	// per lane. Excess requests get likes.ErrOverloaded.
+	// Lanes is the number of queues, each of which runs one pipeline at a time. MaxBatch limits the requests in a
+	// pipeline, and MaxQueue limits the requests in a queue. Excess requests get likes.ErrOverloaded.
 	Lanes, MaxBatch, MaxQueue int
 	// Timeout limits one pipeline.
 	Timeout time.Duration
-	// Secret keys the hash of users and addresses. It has at least 16 bytes, and is the same on all instances.
+	// Secret is the key with which users and addresses are hashed. It must have at least 16 bytes, and be the same on
+	// all instances.
 	Secret []byte
 }
 
-// Default returns the default limits. Few lanes make decisions share pipelines, and more than one lets round trips
-// overlap.
+// Default returns the default configuration. It has few enough lanes that requests share pipelines, but more than one
+// so that round trips overlap.
 func Default(secret []byte) Config {
 	return Config{Lanes: 4, MaxBatch: 256, MaxQueue: 4096, Timeout: limit.DefaultShared().Timeout, Secret: secret}
 }
@@ -109,8 +111,9 @@ func (s *Store) Take(ctx context.Context, r limit.Request) (limit.Usage, error) 
 	return out[0].Res.usage, out[0].Res.err
 }
 
-// name returns the name of a key in Redis, l:{hash}:bucket, and its lane. The hash is keyed, so a Redis dump does not
-// reveal users. All buckets of a user or address are in one slot.
+// name returns the Redis key for a user or address, l:{hash}:bucket, and the lane that queues its requests. The hash
+// depends on the secret, so a Redis dump does not reveal users. All buckets of a user or address are in one cluster
+// slot.
 func (s *Store) name(bucket, key string) (string, int) {
 	low, high := siphash.Hash128(s.key[0], s.key[1], []byte(key))
 	var sum [16]byte

@@ -1,6 +1,6 @@
-// Package sketches estimates how many users have liked a hot item, with one of Redis's
-// HyperLogLogs for each region that likes came from. The standard error is 0.81 %. A sketch cannot
-// forget a user, so an estimate is shown beside the exact count and never in its place.
+// Package sketches estimates how many users have liked a hot item. It keeps one Redis HyperLogLog, called a sketch, for
+// each region in which the item was liked. The standard error is 0.81%. An unlike cannot remove a user from a sketch,
+// so an estimate is only shown beside the exact count and never replaces it.
 package sketches
 
 import (
@@ -29,18 +29,20 @@ func New(client driver.UniversalClient, regions []string) *Sketches {
 	return &Sketches{client, regions}
 }
 
-// name puts all keys of a counter into one slot of a cluster, so that they can be merged.
+// name returns the Redis key of a sketch. Its hash tag puts all sketches of a counter in one cluster slot, so that
+// Redis can merge them.
 func name(k store.Key, part string) string {
 	return fmt.Sprintf("hll:{%d:%d:%d}:%s", k.Counter, k.Item.Type, k.Item.ID, part)
 }
 
-// seeded is the key suffix that marks a counter's sketches as including its earlier likers. It is not a valid region
-// name.
+// seeded is the suffix of a marker key. The marker says that the sketches include the users who liked the item before
+// it became hot. The suffix is not a valid region name, so it cannot collide with the key of a sketch.
 const seeded = "_seeded"
 
 // Add adds likers to a region's sketch. It is idempotent.
 func (s *Sketches) Add(ctx context.Context, k store.Key, region int, users []likes.UserID) error {
-	key, members := name(k, s.regions[min(region, len(s.regions)-1)]), make([]any, len(users)) // a region may have left
+	// The index can be out of range if a region has been removed.
+	key, members := name(k, s.regions[min(region, len(s.regions)-1)]), make([]any, len(users))
 	for i, u := range users {
 		members[i] = int64(u)
 	}
@@ -52,7 +54,8 @@ func (s *Sketches) Add(ctx context.Context, k store.Key, region int, users []lik
 	return err
 }
 
-// Seeded reports whether a counter's sketches include the likers from before the given generation.
+// Seeded reports whether a counter's sketches include the users who liked the item before it became hot. It returns
+// true only if SetSeeded was called with the same generation.
 func (s *Sketches) Seeded(ctx context.Context, k store.Key, generation int64) (bool, error) {
 	has, err := s.client.Get(ctx, name(k, seeded)).Int64()
 	if errors.Is(err, driver.Nil) {
@@ -61,7 +64,8 @@ func (s *Sketches) Seeded(ctx context.Context, k store.Key, generation int64) (b
 	return has == generation && err == nil, err
 }
 
-// SetSeeded marks a counter's sketches as seeded, and renews their expiry.
+// SetSeeded records that a counter's sketches include the users who liked the item before it became hot. It also renews
+// the TTL of the sketches.
 func (s *Sketches) SetSeeded(ctx context.Context, k store.Key, generation int64) error {
 	_, err := s.client.Pipelined(ctx, func(p driver.Pipeliner) error {
 		p.Set(ctx, name(k, seeded), generation, keep)

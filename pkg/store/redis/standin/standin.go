@@ -12,15 +12,15 @@ import (
 	"github.com/alicebob/miniredis/v2/server"
 )
 
-// Server is the substitute. It listens on a local port.
+// Server is an in-process substitute for Redis. It listens on a local port.
 type Server struct {
 	redis *miniredis.Miniredis
 	stop  context.CancelFunc
 	done  chan struct{}
 }
 
-// Start runs a server until Close, regardless of the context. It advances the server's clock in the background, so
-// that keys expire.
+// Start starts a server that runs until Close, even if ctx ends. A goroutine advances the server's clock, so that keys
+// expire.
 func Start(ctx context.Context) (*Server, error) {
 	s := &Server{redis: miniredis.NewMiniRedis(), done: make(chan struct{})}
 	var history [20]byte
@@ -61,10 +61,10 @@ const (
 	version = "7.0.0"
 )
 
-// Addr returns its address.
+// Addr returns the address on which the server listens.
 func (s *Server) Addr() string { return s.redis.Addr() }
 
-// Close stops it.
+// Close stops the server.
 func (s *Server) Close() {
 	s.stop()
 	<-s.done
