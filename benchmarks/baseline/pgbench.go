@@ -27,7 +27,7 @@ func (d *Postgres) RunScript(ctx context.Context, name, script string, clients i
 	if err := d.Copy(ctx, "/tmp/script.sql", []byte(script)); err != nil {
 		return runner.Sample{}, err
 	}
-	// pgbench counts connection time towards its duration, but excludes it from the rate.
+	// Add time for connecting. pgbench includes that time in the duration (-T), but excludes it from the reported rate.
 	seconds := int(math.Ceil(length.Seconds())) + clients/connectsPerSecond
 	_, port, _ := strings.Cut(d.Addr(), ":")
 	command := fmt.Sprintf("pgbench -U postgres -h /var/run/postgresql -p %s -n -M prepared -f /tmp/script.sql -c %d -j %d -T %d %s && times",
@@ -50,8 +50,8 @@ func (d *Postgres) RunScript(ctx context.Context, name, script string, clients i
 // connectsPerSecond is a lower bound on the sessions that Postgres opens per second on a busy machine.
 const connectsPerSecond = 40
 
-// pick returns the start of a script, which draws the item and the user. pgbench's Zipf distribution is that of
-// [rand.Zipf] with the same exponent.
+// pick returns the first lines of a pgbench script, which choose a random item and user. pgbench's Zipf distribution
+// matches [rand.Zipf] with the same exponent.
 func pick(t runner.Traffic) string {
 	item := fmt.Sprintf("random(1, %d)", runner.Items)
 	switch t {
@@ -71,13 +71,13 @@ var (
 	pgbenchDone    = regexp.MustCompile(`(?m)^number of transactions actually processed: ([0-9]+)`)
 	pgbenchFailed  = regexp.MustCompile(`(?m)^number of failed transactions: ([0-9]+)`)
 	pgbenchLatency = regexp.MustCompile(`(?m)^latency average = ([0-9.]+) ms`)
-	// shellTimes matches the user and system time of child processes in the output of times.
+	// shellTimes matches the user and system CPU time of child processes, as printed by the shell's "times" builtin.
 	shellTimes = regexp.MustCompile(`(?m)^([0-9]+)m([0-9.]+)s ([0-9]+)m([0-9.]+)s\n?\z`)
 )
 
 var errNoTime = errors.New("pgbench had no time for a single transaction: its sessions took it all to open")
 
-// parsePgbench parses the output of pgbench and of the shell's times builtin.
+// parsePgbench parses the output of pgbench, followed by the output of the shell's "times" builtin.
 func parsePgbench(text string) (s runner.Sample, err error) {
 	number := func(re *regexp.Regexp, group int) float64 {
 		found := re.FindStringSubmatch(text)

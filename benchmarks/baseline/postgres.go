@@ -1,5 +1,5 @@
-// Package baseline has the Postgres and Redis servers of the benchmarks, and the usual ways to
-// count likes on them without likectl.
+// Package baseline starts the Postgres and Redis servers for the benchmarks. It also implements common ways to count
+// likes without likectl, for comparison.
 package baseline
 
 import (
@@ -16,8 +16,8 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// postgresSettings apply to every system on Postgres: full durability, and memory settings for this size of machine.
-// They are read back for the report.
+// postgresSettings tune memory and WAL for the benchmark machine, and leave full durability on. Every system that is
+// measured on Postgres uses them. Durability reads the effective settings for the report.
 var postgresSettings = []string{"shared_buffers=1GB", "max_wal_size=8GB", "checkpoint_timeout=15min", "wal_compression=lz4"}
 
 // Setting is a setting as reported by a server.
@@ -60,7 +60,8 @@ func (d *Postgres) Do(ctx context.Context, name string, statements ...string) er
 	})
 }
 
-// Durability returns the durability settings. It fails unless commits are as durable as in the other systems.
+// Durability returns the server's durability settings. It fails unless fsync, synchronous_commit and full_page_writes
+// are on, because the comparison with other systems would be unfair.
 func (d *Postgres) Durability(ctx context.Context) (all []Setting, err error) {
 	err = d.On(ctx, "postgres", func(conn *pgx.Conn) error {
 		rows, _ := conn.Query(ctx, `select name, current_setting(name) from pg_settings where name in
@@ -77,7 +78,8 @@ func (d *Postgres) Durability(ctx context.Context) (all []Setting, err error) {
 	return all, demand(all, "fsync", "on", "synchronous_commit", "on", "full_page_writes", "on")
 }
 
-// Fresh creates an empty database for a scheme, and flushes the dirty pages of earlier rounds.
+// Fresh creates a database with the scheme's empty tables. It then runs a checkpoint to flush pages changed by earlier
+// rounds.
 func (d *Postgres) Fresh(ctx context.Context, s Scheme) (name string, err error) {
 	d.made++
 	name = fmt.Sprintf("peers_%d", d.made)
@@ -114,8 +116,8 @@ func (d *Postgres) On(ctx context.Context, name string, do func(*pgx.Conn) error
 // Log holds the server's WAL statistics.
 type Log struct{ Bytes, Syncs int64 }
 
-// ReadLog reads the WAL statistics once a database has no sessions, because sessions publish their fsync counts when
-// they end.
+// ReadLog waits until the named database has no sessions, and then returns the WAL statistics. It waits because a
+// session publishes its number of fsyncs when it ends.
 func (d *Postgres) ReadLog(ctx context.Context, name string) (l Log, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
@@ -149,8 +151,8 @@ func (d *Postgres) Audit(ctx context.Context, name string, s Scheme) (a runner.A
 	return a, err
 }
 
-// Round measures a system on a new database. run sends the likes, and must close its sessions before returning. unsure
-// counts the likes with an unknown outcome.
+// Round measures a system on a new database. The run callback sends the likes, and must close its sessions before it
+// returns. Its second result is the number of likes whose outcome is unknown.
 func (d *Postgres) Round(ctx context.Context, s Scheme, run func(name string) (runner.Sample, int64, error)) (out runner.Sample, err error) {
 	name, err := d.Fresh(ctx, s)
 	if err != nil {
@@ -168,7 +170,8 @@ func (d *Postgres) Round(ctx context.Context, s Scheme, run func(name string) (r
 	return out, d.finish(ctx, name, s, before, &out, unsure)
 }
 
-// finish records the WAL statistics, and compares counts, edges and acknowledgements.
+// finish adds the WAL statistics to the sample. It then checks that the counts, the edges and the acknowledged likes
+// agree.
 func (d *Postgres) finish(ctx context.Context, name string, s Scheme, before Log, out *runner.Sample, unsure int64) error {
 	after, err := d.ReadLog(ctx, name)
 	if err != nil {
@@ -186,7 +189,8 @@ func (d *Postgres) finish(ctx context.Context, name string, s Scheme, before Log
 	return a.Settle(out.Done, unsure)
 }
 
-// demand checks settings against alternating names and required values.
+// demand returns an error unless the settings have the required values. These are given as pairs: name, value, and so
+// on.
 func demand(all []Setting, want ...string) error {
 	var wrong []string
 	for i := 0; i < len(want); i += 2 {

@@ -18,7 +18,7 @@ import (
 var likeScript = redis.NewScript(`if redis.call('sadd', KEYS[1], ARGV[1]) == 1 then return redis.call('incr', KEYS[2]) end
 return tonumber(redis.call('get', KEYS[2]))`)
 
-// auditScript compares every count with its set.
+// auditScript compares each item's count with the size of its set of likers.
 const auditScript = `local edges, counted, drifted = 0, 0, 0
 for _, key in ipairs(redis.call('keys', 'l:*')) do
 	local n, c = redis.call('scard', key), tonumber(redis.call('get', 'n' .. string.sub(key, 2)) or '0')
@@ -34,7 +34,7 @@ type Redis struct {
 	PID int
 }
 
-// OpenRedis starts a server with a setting of appendfsync.
+// OpenRedis starts a server with appendfsync set to fsync.
 func OpenRedis(ctx context.Context, fsync string) (*Redis, error) {
 	server, err := containers.OpenRedis(ctx, "--appendonly", "yes", "--appendfsync", fsync)
 	if err != nil {
@@ -52,7 +52,7 @@ func RedisClient(addr string, connections int) *redis.Client {
 	return redis.NewClient(&redis.Options{Addr: addr, PoolSize: connections, MaxRetries: -1, ReadTimeout: 30 * time.Second, PoolTimeout: 30 * time.Second})
 }
 
-// Durability reads the settings back.
+// Durability returns the server's persistence settings. It fails unless appendonly is on and appendfsync equals fsync.
 func (r *Redis) Durability(ctx context.Context, fsync string) (all []Setting, err error) {
 	c := RedisClient(r.Addr(), 1)
 	defer func() { err = errors.Join(err, c.Close()) }()
@@ -66,13 +66,13 @@ func (r *Redis) Durability(ctx context.Context, fsync string) (all []Setting, er
 	return all, demand(all, "appendonly", "yes", "appendfsync", fsync)
 }
 
-// RedisLike likes once.
+// RedisLike stores one like and returns the item's count.
 func RedisLike(ctx context.Context, c *redis.Client, item, user int64) (count int64, err error) {
 	id := strconv.FormatInt(item, 10)
 	return likeScript.Run(ctx, c, []string{"l:" + id, "n:" + id}, user).Int64()
 }
 
-// Direct measures callers of the script, each with a connection of its own.
+// Direct measures n clients that call likeScript directly, each on its own connection.
 func (r *Redis) Direct(ctx context.Context, t runner.Traffic, n int, d time.Duration) (runner.Sample, error) {
 	return r.Round(ctx, func(c *redis.Client) (runner.Sample, int64, error) {
 		c = RedisClient(r.Addr(), n)
@@ -91,8 +91,8 @@ func (r *Redis) Direct(ctx context.Context, t runner.Traffic, n int, d time.Dura
 	})
 }
 
-// Round measures on an empty server and compares counts with sets. It reports the append-only file's growth as log
-// bytes, and no fsyncs.
+// Round empties the server, calls run, and then checks each count against its set of likers. It reports the growth of
+// the append-only file as Sample.WAL. It does not measure fsyncs.
 func (r *Redis) Round(ctx context.Context, run func(*redis.Client) (runner.Sample, int64, error)) (s runner.Sample, err error) {
 	c := RedisClient(r.Addr(), 1)
 	defer func() { err = errors.Join(err, c.Close()) }()
@@ -111,7 +111,7 @@ func (r *Redis) Round(ctx context.Context, run func(*redis.Client) (runner.Sampl
 	if err != nil {
 		return s, err
 	}
-	if after > before { // else it was rewritten meanwhile
+	if after > before { // the file shrinks if Redis rewrites it during the round
 		s.WAL = float64(after-before) / float64(max(1, s.Done))
 	}
 	sums, err := c.Eval(ctx, auditScript, nil).Int64Slice()

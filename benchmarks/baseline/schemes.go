@@ -3,19 +3,18 @@ package baseline
 // Scheme is a way to keep likes and counts in Postgres.
 type Scheme struct {
 	name string
-	// schema makes the tables; "" for likectl's own.
+	// schema is the SQL that creates the tables. If it is empty, likectl's own schema is used.
 	schema string
-	// like is a pgbench script that likes :item as :user. handler holds the same statements with parameters: $1
-	// is the user, $2 the item.
+	// like is a pgbench script that stores one like, given the variables :item and :user.
 	like string
-	// Edges and Counters are queries that select (item, n). n is the item's number of likes and its stored
-	// count, respectively.
+	// Edges is a query for the actual number of likes of each item. Counters is a query for the stored count of each
+	// item. Both return the columns (item, n).
 	Edges, Counters string
 	// drifts is set for a scheme that is known to miscount.
 	drifts bool
 }
 
-// The usual tables, with an id of their own for each like.
+// usualTables is a typical schema, in which each like has a surrogate key.
 const usualTables = `
 create table user_likes (
 	id bigserial primary key, user_id bigint not null, item_id bigint not null, item_type smallint not null,
@@ -44,8 +43,8 @@ const (
 	countersByItem = `select item_id as item, like_count as n from counters`
 )
 
-// TwoStatements is the usual first implementation: the edge and the counter, in two statements between begin and
-// commit.
+// TwoStatements returns the typical naive scheme. In one transaction, one statement inserts the like and another
+// increments the counter.
 func TwoStatements() Scheme {
 	return Scheme{
 		name: "two statements", schema: usualTables,
@@ -54,8 +53,8 @@ func TwoStatements() Scheme {
 	}
 }
 
-// OneStatement is the fastest plain SQL: one round trip, one implicit transaction, lean tables; the count changes only
-// if the like is new.
+// OneStatement returns the fastest scheme in plain SQL. It needs one round trip and one implicit transaction, and its
+// tables have no surrogate key. The count changes only if the like is new.
 func OneStatement() Scheme {
 	return Scheme{
 		name: "one statement", schema: leanTables,
@@ -67,7 +66,7 @@ on conflict (item_type, item_id) do update set like_count = counters.like_count 
 	}
 }
 
-// Triggers leaves the counting to the database.
+// Triggers returns a scheme in which an insert trigger increments the counter.
 func Triggers() Scheme {
 	return Scheme{
 		name: "trigger", schema: leanTables + `
@@ -82,8 +81,8 @@ create trigger count_likes after insert on user_likes for each row execute funct
 	}
 }
 
-// Recount recounts an item's likes after each like. It is slow on a popular item, and miscounts because concurrent
-// transactions miss each other's likes.
+// Recount returns a scheme that runs count(*) for the item after every like. It is slow on a popular item. It also
+// miscounts, because concurrent transactions do not see each other's rows.
 func Recount() Scheme {
 	return Scheme{
 		name: "recount", schema: usualTables, drifts: true,

@@ -25,24 +25,26 @@ type Admin interface {
 	Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error)
 }
 
-// Config is one run.
+// Config holds the settings of one benchmark run.
 type Config struct {
 	// URL is the API's address. Only plain HTTP is supported, so that TLS is not measured.
 	URL   *url.URL
 	Admin Admin
 	// Metrics reads the server's metrics. If it is nil, the result omits them.
 	Metrics *scrape.Client
-	// Token is a service token, ItemType and ItemNumber the type of all items.
+	// Token is a service token. ItemType and ItemNumber are the name and the stored number of the type that all items
+	// have.
 	Token      string
 	ItemType   string
 	ItemNumber likes.ItemType
 	Version    string
-	// IDs are the server's kinds of ids.
+	// IDs says whether the server uses integer or text ids, and converts ids to stored keys.
 	IDs ids.Codec
-	// Product stores owners, private items, blocks and follows first. Requests then carry UserTokens.
+	// Product simulates a real application. The run first stores item owners, visibility settings, blocks and follows.
+	// Requests then authenticate with UserTokens.
 	Product    bool
 	UserTokens []string
-	// cataloged is set once an earlier run has stored the product's catalog.
+	// cataloged is true if an earlier run has already stored the items, blocks and follows that Product needs.
 	cataloged bool
 
 	Mix        workload.Mix
@@ -57,16 +59,16 @@ type Config struct {
 	Warmup, Duration time.Duration
 	Timeout          time.Duration
 	Seed             uint64
-	// Watch maps names to the ids of the processes whose CPU time is recorded.
+	// Watch lists the processes whose CPU time is recorded. It maps a display name to a process id.
 	Watch map[string]int
 	// Log, if not nil, returns the database's WAL bytes and flush count.
 	Log func(context.Context) (bytes, flushes int64, err error)
 	// Unchecked leaves out the comparison of counts with edges.
 	Unchecked bool
 
-	// Phase is called at the start of each phase: preload, measure and check.
+	// Phase is called at the start of each phase, with "catalog", "preload", "measure" or "check".
 	Phase func(name string)
-	// Progress is called during the preload and the check, and Tick once a second during the measurement.
+	// Progress is called as data is loaded or checked. Tick is called once a second during the measurement.
 	Progress func(done, total int64)
 	Tick     func(load.Interval)
 }
@@ -75,7 +77,8 @@ type Config struct {
 const (
 	// minAchieved is the fraction of the target rate that a valid run must reach.
 	minAchieved = 0.99
-	// maxLate limits how much the generator's own delay may distort a quantile.
+	// maxLate is how late the load generator may send requests, at the 99th percentile. More would distort the
+	// latencies.
 	maxLate = time.Millisecond
 )
 
@@ -112,7 +115,7 @@ func (c *Config) Load() load.Config {
 	}
 }
 
-// Run performs the run. After an error the result is incomplete.
+// Run runs one benchmark. If it returns an error, the result is incomplete.
 func Run(ctx context.Context, c Config) (r result.Run, err error) {
 	if err := c.Validate(); err != nil {
 		return r, err
@@ -225,7 +228,7 @@ func judge(r *result.Run, got load.Result, sent, ok int64) {
 	if got.Unsent > 0 {
 		add("%d requests were due and never sent: the backlog was full", got.Unsent)
 	}
-	for k, s := range got.Kinds { // check each kind, since one may be only 1% of the requests
+	for k, s := range got.Kinds { // check each kind of request separately, so that failures of a rare kind are noticed
 		if failed := s.Sent - s.OK; s.Sent > 0 && (s.OK == 0 || failed > 1 && float64(failed) > (1-minAchieved)*float64(s.Sent)) {
 			add("%d of %d requests of the kind %s failed", failed, s.Sent, workload.KindName(load.Kind(k))) //nolint:gosec // few kinds
 		}

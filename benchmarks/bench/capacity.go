@@ -10,22 +10,22 @@ import (
 
 // Capacity is the result of a search for the highest sustainable rate.
 type Capacity struct {
-	// Runs are all runs, in the order of their rates; the last one, if Knee is not
-	// 0, is at 70 % of the knee.
+	// Runs holds all runs, in the order in which they were made. If both Knee and Missed were found, the last run is at
+	// 70% of Knee.
 	Runs []result.Run
 	// Knee is the highest rate that met the limits, or 0. Missed is the lowest rate that failed, or 0 if none did.
 	Knee, Missed float64
-	// Why names the limit that failed at Missed.
+	// Why describes the limit that was exceeded at the rate in Missed.
 	Why string
 }
 
-// Search bounds the search for the knee.
+// Search configures the search for the highest sustainable rate.
 type Search struct {
 	// From is the first rate to try, and To is the highest.
 	From, To float64
 	// Precision is the relative error at which the search stops.
 	Precision float64
-	// Within describes the limit that a run missed, or returns "".
+	// Within returns "" if a run stayed within all limits. Otherwise it describes the limit that was exceeded.
 	Within func(*result.Run) string
 	// Tried is called after every run.
 	Tried func(r *result.Run, missed string)
@@ -36,18 +36,20 @@ type Search struct {
 const (
 	// growth is the factor by which the rate rises after each successful run.
 	growth = 1.6
-	// comfortable is the fraction of the knee at which latencies are reported.
+	// comfortable is the rate of the final run, as a fraction of the highest sustainable rate. Latencies are reported
+	// from that run.
 	comfortable = 0.7
-	// tries is the number of failed runs after which a rate counts as missed. On a shared machine, one run may be unlucky.
+	// tries is how many runs must fail before a rate is considered too high. On a shared machine, one run may fail by
+	// chance.
 	tries = 2
 )
 
-// ErrLimited means that a search ended at the generator's own limit.
+// ErrLimited means that a search stopped because the load generator or the machine was the bottleneck.
 var ErrLimited = errors.New("the generator or the machine was the limit, not the server")
 
-// Find searches for the highest sustainable rate (the knee): it doubles the rate, roughly, until a limit is missed,
-// and then bisects. A run in which the generator was the limit ends the search with an error, since nothing is known
-// about the server.
+// Find searches for the highest sustainable rate (the knee). It raises the rate until a run exceeds a limit, and then
+// bisects. It returns ErrLimited if the load generator is the bottleneck before any rate has passed, because such runs
+// say nothing about the server.
 func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 	if s.From <= 0 || s.To < s.From || s.Precision <= 0 || s.Precision >= 1 {
 		return out, errors.New("the search needs a first rate above 0, a last one not below it and a precision between 0 and 1")
@@ -65,7 +67,7 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 			if err != nil {
 				return "", err
 			}
-			c.Preload, c.cataloged = 0, true // once is enough
+			c.Preload, c.cataloged = 0, true // only the first run needs to load data
 			missed = s.Within(&r)
 			out.Runs = append(out.Runs, r)
 			s.Tried(&r, missed)
@@ -76,7 +78,9 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 				limited++
 			}
 		}
-		if limited == tries && out.Knee == 0 { // above the knee, an overloaded server starves the generator too
+		// Blame the generator only if no rate has passed yet. At higher rates, an overloaded server takes CPU time from
+		// it.
+		if limited == tries && out.Knee == 0 {
 			return "", fmt.Errorf("%w: %s", ErrLimited, missed)
 		}
 		return missed, nil

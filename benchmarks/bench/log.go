@@ -7,12 +7,12 @@ import (
 	"likectl/pkg/retry"
 )
 
-// logWatch follows the database's log during a measurement.
+// logWatch samples the database's WAL statistics during a measurement.
 type logWatch struct {
 	ctx   context.Context //nolint:containedctx // of the one measurement that it lives for
 	read  func(context.Context) (bytes, flushes int64, err error)
 	ready chan struct{}
-	// from is the state at the start of the measurement, last at the last step.
+	// from is the reading at the start of the measurement. last is the reading taken by the latest call of step.
 	from, last logState
 }
 
@@ -32,7 +32,7 @@ func (w *logWatch) start(after time.Duration) {
 	}()
 }
 
-// now reads the WAL statistics. It returns false on failure, which does not fail the run.
+// now reads the WAL statistics. It returns false if they are unavailable, and the run continues without them.
 func (w *logWatch) now() (logState, bool) {
 	if w.read == nil {
 		return logState{}, false

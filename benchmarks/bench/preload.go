@@ -11,10 +11,11 @@ import (
 	"likectl/pkg/likes"
 )
 
-// preloaders is the number of concurrent batches, enough to keep the server's replay lane full.
+// preloaders is the number of batches sent concurrently. It is enough to keep the server's queue for replayed writes
+// busy.
 const preloaders = 4
 
-// preload creates edges 0 to Preload-1. They have fixed clocks, so repeating it changes nothing.
+// preload creates edges 0 to Preload-1. The edges have fixed clocks, so a second preload changes nothing.
 func (c *Config) preload(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -70,7 +71,7 @@ func (c *Config) preloadBatch(ctx context.Context, first, n int64) error {
 	return fmt.Errorf("%d edges were refused %d times", len(ms), maxTries)
 }
 
-// resolve replaces the numbers of users and items by their keys in the store.
+// resolve replaces the benchmark's user and item numbers in ms with the keys that the store uses for them.
 func (c *Config) resolve(ctx context.Context, ms []likes.Mutation) error {
 	users, items := make([]string, len(ms)), make([]string, len(ms))
 	for i, m := range ms {
@@ -90,8 +91,7 @@ func (c *Config) resolve(ctx context.Context, ms []likes.Mutation) error {
 // maxTries is how often a batch is sent to a server that is overloaded.
 const maxTries = 100
 
-// edge returns the i-th edge: all of them differ, and both users and items are
-// spread evenly.
+// edge returns the i-th edge to preload. The edges are distinct, and are spread evenly over users and items.
 func (c *Config) edge(i int64) likes.Edge {
 	users, items := c.Population.Users, c.Population.Items
 	user := i % users
@@ -102,8 +102,8 @@ func (c *Config) edge(i int64) likes.Edge {
 	}
 }
 
-// stride returns a step size that visits all items in a scattered order. It is coprime with the item count, and near
-// its golden section.
+// stride returns a step size that visits all items in a scattered order. The step is coprime with the number of items,
+// and is about 0.618 times that number (the golden ratio).
 func stride(items int64) int64 {
 	step := max(1, items*618/1000)
 	for gcd(step, items) != 1 {

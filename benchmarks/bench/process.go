@@ -44,7 +44,7 @@ func (w *watch) start(ctx context.Context, after time.Duration) {
 	}()
 }
 
-// step returns the cores that each process used since the last step.
+// step returns the average number of cores that each process has used since the previous call.
 func (w *watch) step() map[string]float64 {
 	<-w.ready
 	if len(w.names) == 0 {
@@ -96,7 +96,7 @@ func CPU(pid int) time.Duration {
 	return w.read()[""]
 }
 
-// tick is the unit of /proc/PID/stat. USER_HZ is 100 on Linux.
+// tick is the unit of CPU times in /proc/PID/stat. USER_HZ is 100 on Linux.
 const tick = 10 * time.Millisecond
 
 // processTimes reads the CPU time of every process. A parent's time includes its exited children (cutime, cstime).
@@ -104,14 +104,14 @@ func processTimes() map[int]processTime {
 	all := map[int]processTime{}
 	procs, _ := procfs.AllProcs() // none on a system without /proc
 	for _, p := range procs {
-		if s, err := p.Stat(); err == nil { // else it has ended
+		if s, err := p.Stat(); err == nil { // Stat fails if the process has exited
 			all[p.PID] = processTime{parent: s.PPID, cpu: (time.Duration(s.UTime+s.STime) + time.Duration(s.CUTime+s.CSTime)) * tick}
 		}
 	}
 	return all
 }
 
-// descends says whether pid is root or below it.
+// descends reports whether pid is root or a descendant of root.
 func descends(all map[int]processTime, pid, root int) bool {
 	for range len(all) {
 		if pid == root {
@@ -135,7 +135,7 @@ func CheckProcess(pid int) error {
 	return err
 }
 
-// readMetrics reads the server's metrics after a while; the channel gets nil if
+// readMetrics reads the server's metrics after the given delay, and sends them on the returned channel. It sends nil if
 // they cannot be read.
 func (c *Config) readMetrics(ctx context.Context, after time.Duration) <-chan *scrape.Reading {
 	out := make(chan *scrape.Reading, 1)
@@ -161,7 +161,7 @@ func (c *Config) readServer(ctx context.Context, r *result.Run, before *scrape.R
 	}
 	now, err := c.Metrics.Read(ctx)
 	if err != nil {
-		return // the run does not depend on it
+		return // the metrics are optional
 	}
 	v := scrape.Between(before, now)
 	r.Server = result.Server{Commits: v.Commits * v.Seconds, Operations: v.Likes * v.Seconds}

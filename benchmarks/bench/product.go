@@ -15,7 +15,8 @@ import (
 // maxSignedIn limits the number of signed-in users. That many tokens take about 300 MB.
 const maxSignedIn = 1_000_000
 
-// Naming returns an id scheme that keeps a run from changing the likes of real users, or the visibility of real items.
+// Naming returns the scheme for the run's user and item ids. The ids are chosen so that a run changes neither the likes
+// of real users nor the visibility of real items.
 func (c *Config) Naming() workload.Naming {
 	return workload.Naming{Text: c.IDs.Text, OwnUsers: true, OwnItems: c.Product}
 }
@@ -25,7 +26,7 @@ func (c *Config) Writes() bool {
 	return c.Preload > 0 || c.Mix.Weights[workload.Write]+c.Mix.Weights[workload.Batch] > 0
 }
 
-// loadCatalog stores the items, blocks and follows of the product set-up.
+// loadCatalog stores the items, blocks and follows that [Config.Product] needs.
 func (c *Config) loadCatalog(ctx context.Context) error {
 	var done int64
 	for _, kind := range workload.CatalogKinds {

@@ -55,7 +55,7 @@ type server struct {
 	token string
 }
 
-// with runs a server on a new data folder.
+// with starts a server on a new data folder, passes it to the callback, and then stops it.
 func with(ctx context.Context, env []string, use func(*server) error) error {
 	dir, err := os.MkdirTemp("", "likectl-features")
 	if err != nil {
@@ -76,13 +76,13 @@ func with(ctx context.Context, env []string, use func(*server) error) error {
 	return use(&server{p, strings.TrimSpace(string(token))})
 }
 
-// usage returns the processor time, and the resident bytes.
+// usage returns the server's CPU time so far, and its resident memory in bytes.
 func (s *server) usage() (cpu time.Duration, resident int) {
 	p, err := procfs.NewProc(s.PID())
 	if err != nil {
 		return 0, 0
 	}
-	stat, _ := p.Stat() // zero if it has just ended
+	stat, _ := p.Stat() // zero if the process has just exited
 	return time.Duration(stat.CPUTime() * float64(time.Second)), stat.ResidentMemory()
 }
 
@@ -100,7 +100,7 @@ func (s *server) send(ctx context.Context, method, path, body string) (*http.Res
 	return response, err
 }
 
-// like sends n likes and returns the processor time of one.
+// like sends n likes and returns the server's average CPU time per like.
 func (s *server) like(ctx context.Context, n int, edge func(i int) (user, item string)) (time.Duration, error) {
 	before, _ := s.usage()
 	var next atomic.Int64
@@ -137,7 +137,7 @@ func measureLikes(ctx context.Context) error {
 		err := with(ctx, run.env, func(s *server) (err error) {
 			var costs [3]time.Duration
 			for phase, edge := range []func(i int) (user, item int){
-				func(i int) (int, int) { return i, i % items }, // makes the ids known
+				func(i int) (int, int) { return i, i % items }, // warm-up: the server sees every id once
 				func(i int) (int, int) { return i * 7 % users, (i*7 + 1 + i/users*13) % items },
 				func(i int) (int, int) { return users + i, i * 7 % items },
 			} {
@@ -163,7 +163,7 @@ func (s *server) measureWatchers(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var messages, liked atomic.Int64
-	// hot likes the item 20 times a second, and returns the share of a core that the server took.
+	// hot sends 20 likes a second for one item. It returns the server's CPU usage, in percent of a core.
 	hot := func() (share float64, err error) {
 		before, _ := s.usage()
 		began := time.Now()

@@ -1,6 +1,5 @@
-// Command gendata writes likes and unlikes for testing imports: items
-// and users by a Zipf distribution, some lines repeated, some likes undone.
-// The same flags give the same file, byte by byte.
+// Command gendata generates a file of likes and unlikes for testing imports. Items and users follow a Zipf
+// distribution. Some lines are repeated, and some likes are undone. The same flags always produce the same file.
 //
 //	go run ./benchmarks/gendata -n 1000000 -seed 7 > events.csv
 package main
@@ -17,7 +16,7 @@ import (
 	"time"
 )
 
-// options are the shape of the file.
+// options holds the command-line flags.
 type options struct {
 	lines, users, items int
 	seed                uint64
@@ -40,26 +39,26 @@ func main() {
 	}
 }
 
-// event is one line.
+// event is one line of the output: a like or an unlike.
 type event struct {
 	user, item    uint64
 	kind          string
 	action        string
 	likedAt       string
 	unixSeconds   bool // likedAt is a number
-	likesUnmarked bool // action is left out: it is the default
+	likesUnmarked bool // omit the action, which defaults to "like"
 }
 
-// Percentages of special lines. Repeats and unlikes match the default workload. The others exercise the import's
-// ordering rules.
+// Percentages of lines with each special property. The values for repeats and unlikes match the default workload. The
+// other properties exercise the rules by which the import orders lines.
 const (
 	repeats  = 5
 	unlikes  = 10
-	flips    = 3 // the opposite of an earlier line, at the same time
+	flips    = 3 // same edge and timestamp as an earlier line, but the opposite action
 	undated  = 10
-	ancients = 5  // before 2020: a line's number is its time
-	ties     = 15 // the time of the line before
-	seconds  = 20 // a number instead of RFC 3339
+	ancients = 5  // timestamp before 2020, the epoch of likectl's clocks
+	ties     = 15 // same timestamp as the previous line
+	seconds  = 20 // timestamp in Unix seconds instead of RFC 3339
 )
 
 func run(w io.Writer, o options) error {
@@ -134,7 +133,7 @@ func (g *generator) next() event {
 	return e
 }
 
-// date gives the event a time. The clock advances, except to create a tie.
+// date sets the event's timestamp. Sometimes it does not advance the clock, so that two events get the same time.
 func (g *generator) date(e *event) {
 	if !g.percent(ties) {
 		g.clock = g.clock.Add(time.Duration(1+g.r.IntN(100_000_000)) * time.Microsecond)
@@ -158,7 +157,7 @@ func (e event) csv() string {
 	return fmt.Sprintf("%d,%s,%d,%s,%s\n", e.user, e.kind, e.item, action, e.likedAt)
 }
 
-// json writes ids alternately as strings and numbers.
+// json formats the event as a JSON line. It writes even ids as numbers and odd ids as strings, to test both forms.
 func (e event) json() string {
 	id := func(n uint64) string {
 		if n%2 == 0 {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// maxAnswer limits a response. The largest, with 500 counts, is about 40 KB.
+// maxAnswer is the size limit of a response. The largest expected response has 500 counts and is about 40 KB.
 const maxAnswer = 4 << 20
 
 // conn is one keep-alive HTTP/1.1 connection, used by one goroutine.
@@ -28,8 +28,8 @@ var (
 	closeLine  = []byte("\r\nconnection: close\r\n")
 )
 
-// do sends a request and returns the status and the body, which is valid until the
-// next call. After an error the next call dials anew.
+// do sends a request and returns the response's status and body. The body is valid until the next call. After an error,
+// the next call reconnects.
 func (c *conn) do(ctx context.Context, request []byte) (status int, body []byte, err error) {
 	if c.c == nil {
 		d := net.Dialer{Timeout: c.timeout}
@@ -51,7 +51,7 @@ func (c *conn) do(ctx context.Context, request []byte) (status int, body []byte,
 	return c.answer()
 }
 
-// answer reads one answer.
+// answer reads one HTTP response.
 func (c *conn) answer() (status int, body []byte, err error) {
 	in := c.in[:0]
 	head := -1
@@ -91,8 +91,7 @@ func (c *conn) answer() (status int, body []byte, err error) {
 	}
 }
 
-// parseHead reads the status and the length of the body from a head whose lines all
-// end in CRLF.
+// parseHead returns the status code and the Content-Length of a response header. Every line of head must end in CRLF.
 func parseHead(head []byte) (status, length int, err error) {
 	if len(head) < 12 || !bytes.HasPrefix(head, httpPrefix) {
 		return 0, 0, fmt.Errorf("%.40q: %w", head, errAnswer)
@@ -143,7 +142,7 @@ func lastAnswer(head []byte) bool {
 
 func (c *conn) close() {
 	if c.c != nil {
-		_ = c.c.Close() // nothing is sent any more
+		_ = c.c.Close() // the connection is discarded, so an error does not matter
 		c.c = nil
 	}
 }

@@ -7,40 +7,43 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Latencies are recorded from 1 µs to a minute, with three significant digits. Per-second histograms use two.
+// Latencies are recorded from 1 µs to a minute, with three significant digits. Per-second histograms use two digits.
 const (
 	maxLatency     = int64(time.Minute / time.Microsecond)
 	digits         = 3
 	intervalDigits = 2
 )
 
-// Kind numbers the kinds of requests of a run, from 0.
+// Kind identifies a kind of request within a run. Kinds are numbered from 0.
 type Kind uint8
 
-// Stats are the requests of one kind.
+// Stats holds the statistics for one kind of request.
 type Stats struct {
-	// Sent counts all requests, and OK the successful ones. Errors counts the rest by status, or as "connection" if
-	// there was no response. Latency excludes errors.
+	// Sent is the number of requests, and OK is the number that succeeded. Errors counts the failures by status, or
+	// under the key "connection" if there was no response.
 	Sent, OK int64
 	Errors   map[string]int64
-	// Latency is measured from when a request was due, and Service from when it was sent, in microseconds.
+	// Latency is measured from when a request was due. Service is measured from when it was sent. Both are in
+	// microseconds, and exclude failed requests.
 	Latency, Service *hdrhistogram.Histogram
 }
 
-// Interval is one second of a run, of all kinds together.
+// Interval holds the statistics for one second of a run, over all kinds of request.
 type Interval struct {
 	At         time.Duration // the interval's end, relative to the start of the measurement
 	OK, Failed int64
 	P50, P99   time.Duration
 }
 
-// shard holds the statistics of some connections, to reduce lock contention.
+// shard holds the statistics for a subset of the connections. A run uses several shards to reduce lock contention.
 type shard struct {
-	mu       sync.Mutex
-	kinds    []Stats
-	late     *hdrhistogram.Histogram // microseconds between due and sent, of idle connections
+	mu    sync.Mutex
+	kinds []Stats
+	// late records how many microseconds after its due time each request was sent. Requests that had to wait for a free
+	// connection are left out, so it shows only the generator's own delay.
+	late     *hdrhistogram.Histogram
 	interval *hdrhistogram.Histogram
-	ok, bad  int64 // of the interval
+	ok, bad  int64 // successes and failures in the current interval
 	_        [64]byte
 }
 
@@ -75,12 +78,13 @@ func (s *shard) record(k Kind, latency, service, late time.Duration, idle bool, 
 	note(s.interval, latency)
 }
 
-// note records a duration of at least 1 µs.
+// note records d in microseconds, clamped to the histogram's range.
 func note(h *hdrhistogram.Histogram, d time.Duration) {
 	_ = h.RecordValue(min(max(1, int64(d/time.Microsecond)), maxLatency)) // always in range
 }
 
-// drain empties the interval into another histogram.
+// drain ends the current interval. It merges the interval's latencies into the given histogram, and returns the numbers
+// of successes and failures.
 func (s *shard) drain(into *hdrhistogram.Histogram) (ok, bad int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -17,26 +17,28 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Source makes the requests of one connection; it is used by one goroutine.
+// Source generates the requests of one connection, and checks the responses. It is used by one goroutine.
 type Source interface {
-	// Next appends a whole HTTP/1.1 request to b and says of which kind it is.
+	// Next appends a whole HTTP/1.1 request to b. It returns the extended buffer and the kind of the request.
 	Next(b []byte) ([]byte, Kind)
-	// Answered checks a response and describes its fault, or returns "". body is valid only during the call.
+	// Answered checks a response. It returns "" if the response is correct, and otherwise describes the problem. The
+	// body is valid only during the call.
 	Answered(k Kind, status int, body []byte) (fault string)
 }
 
-// Config is one run.
+// Config holds the settings of one run.
 type Config struct {
-	// Network and Address are those of net.Dial.
+	// Network and Address are passed to net.Dial.
 	Network, Address string
-	// Connections is how many there are, 1 or more.
+	// Connections is the number of connections to open, at least 1.
 	Connections int
-	// Rate is in requests per second. 0 runs a closed loop at full speed, with latency measured from sending.
+	// Rate is in requests per second. If it is 0, each connection sends its next request as soon as it has a response
+	// (a closed loop), and latency is measured from the time of sending.
 	Rate float64
-	// Poisson makes the gaps between requests random, as those of many users are.
+	// Poisson makes requests arrive at random intervals, as they do from many independent users.
 	Poisson bool
 	Burst   Burst
-	// Warmup is not recorded, Duration is.
+	// Warmup is how long to send requests before the measurement starts. Duration is the length of the measurement.
 	Warmup, Duration time.Duration
 	// Requests ends a closed loop after this many requests. 0 means no limit.
 	Requests int64
@@ -59,21 +61,22 @@ type Config struct {
 type Result struct {
 	// Took is the time from the end of the warm-up to the last response.
 	Took time.Duration
-	// Due is how many requests were due in Duration.
+	// Due is the number of requests that were scheduled during the measurement.
 	Due int64
 	// Kinds are the statistics by Kind.
 	Kinds     []Stats
 	Intervals []Interval
-	// Late is the generator's own delay in sending due requests on idle connections, in microseconds.
+	// Late records how many microseconds after its due time each request was sent. Requests that had to wait for a free
+	// connection are left out, so it shows only the generator's own delay.
 	Late *hdrhistogram.Histogram
 	// Unsent counts requests dropped because the backlog was full or Patience ran out.
 	Unsent int64
-	// CPU is the CPU time that this process used during Took.
+	// CPU is the CPU time that this process used after the warm-up.
 	CPU time.Duration
 }
 
-// maxBacklog is how many requests may be due and not sent: more than a minute at
-// 10,000 a second.
+// maxBacklog is the maximum number of requests that can wait for a free connection. At 10,000 requests a second, it is
+// enough for more than a minute.
 const maxBacklog = 1 << 20
 
 // Validate returns an error that names what is out of range.
@@ -102,16 +105,16 @@ type run struct {
 	shards []*shard
 	stop   context.Context // stops closed loops
 	unsent atomic.Int64
-	taken  atomic.Int64 // of cfg.Requests
+	taken  atomic.Int64 // requests started so far, to enforce cfg.Requests
 	count  int64
 }
 
-// Run performs a run. If the context ends, it returns the partial result with the error.
+// Run generates the load and returns the measurements. If the context ends, it returns a partial result with the error.
 func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := cfg.Validate(); err != nil {
 		return Result{}, err
 	}
-	// The scheduling thread keeps a processor of its own while it sleeps.
+	// By default, add one to GOMAXPROCS, because the dispatching thread holds a Go processor (P) even while it sleeps.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(cmp.Or(cfg.Threads, runtime.NumCPU()+1)))
 	r := &run{cfg: cfg, start: time.Now(), shards: make([]*shard, min(cfg.Connections, 4))}
 	for i := range r.shards {
@@ -146,7 +149,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	return out, errors.Join(err, ctx.Err())
 }
 
-// dispatch hands over the requests as they become due.
+// dispatch queues each request for the connections when it becomes due.
 func (r *run) dispatch(ctx context.Context, end time.Duration) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -213,8 +216,8 @@ func (r *run) connection(ctx context.Context, i int) {
 	}
 }
 
-// take returns when the next request is due, and whether the connection had to wait for it. ok is false when the
-// run is over.
+// take waits for the next request and returns its due time. idle reports whether the connection was free before the
+// request was queued. ok is false when the run is over.
 func (r *run) take(ctx context.Context) (at time.Duration, idle, ok bool) {
 	if r.cfg.Rate == 0 {
 		return 0, false, r.stop.Err() == nil && (r.cfg.Requests == 0 || r.taken.Add(1) <= r.cfg.Requests)
@@ -228,7 +231,7 @@ func (r *run) take(ctx context.Context) (at time.Duration, idle, ok bool) {
 	}
 }
 
-// intervals records each full second until done.
+// intervals collects the statistics once a second, until the done channel is closed.
 func (r *run) intervals(done <-chan struct{}) (all []Interval) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -281,7 +284,7 @@ func (r *run) sum(out *Result) {
 	out.Kinds, out.Late, out.Due, out.Unsent = all.kinds, all.late, r.count, r.unsent.Load()
 }
 
-// quantile returns a quantile, in percent, of a histogram of microseconds.
+// quantile returns the q-th percentile of a histogram of microseconds.
 func quantile(h *hdrhistogram.Histogram, q float64) time.Duration {
 	return time.Duration(h.ValueAtQuantile(q)) * time.Microsecond
 }

@@ -5,24 +5,24 @@ import (
 	"time"
 )
 
-// schedule says when requests are due, from the run's start.
+// schedule generates the times at which requests are due, relative to the start of the run.
 type schedule struct {
 	rate   float64 // per second
 	burst  Burst
-	random *rand.Rand // nil: evenly spaced
-	at     float64    // nanoseconds
+	random *rand.Rand // nil if requests are evenly spaced
+	at     float64    // due time of the latest request, in nanoseconds
 }
 
 // Burst multiplies the rate periodically.
 type Burst struct {
 	// Factor multiplies the rate during a burst. 0 disables bursts.
 	Factor float64
-	// Every is the time between the starts of two bursts, and before the first. Length is the duration of each.
+	// Every is the period: a burst starts at each multiple of it, except at time 0. Length is the duration of a burst.
 	Every, Length time.Duration
 }
 
-// next returns the next instant. Arrivals of many independent users are a Poisson
-// process: the gaps are exponential.
+// next returns the time at which the next request is due. If s.random is set, the gaps are exponentially distributed.
+// That models many independent users (a Poisson process).
 func (s *schedule) next() time.Duration {
 	rate := s.rate
 	if s.burst.Factor > 0 {

@@ -7,11 +7,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sleeper uses the kernel's sleep, which is accurate to 10 to 60 µs with minimal timer slack. Go's timers can be a
-// millisecond late in an idle process. The caller must lock its goroutine to a thread.
+// sleeper sleeps with clock_nanosleep, because Go's timers can be a millisecond late in an idle process. With minimal
+// timer slack, the system call is accurate to between 10 and 60 µs. The caller must lock its goroutine to a thread.
 type sleeper struct{ offset time.Duration }
 
-// newSleeper returns a sleeper for instants counted from start.
+// newSleeper returns a sleeper whose wake-up times are relative to start.
 func newSleeper(start time.Time) (sleeper, error) {
 	// Timer slack is set per thread, and its minimum is 1 ns; see prctl(2).
 	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0); err != nil {
@@ -29,7 +29,7 @@ func (s sleeper) until(at time.Duration) error {
 	t := unix.NsecToTimespec(int64(s.offset + at))
 	for {
 		err := unix.ClockNanosleep(unix.CLOCK_MONOTONIC, unix.TIMER_ABSTIME, &t, nil)
-		if !errors.Is(err, unix.EINTR) { // the runtime's preemption signals
+		if !errors.Is(err, unix.EINTR) { // the Go runtime's preemption signals cause EINTR
 			return err
 		}
 	}

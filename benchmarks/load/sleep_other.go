@@ -4,7 +4,7 @@ package load
 
 import "time"
 
-// sleeper wakes at instants by the runtime's timers.
+// sleeper sleeps until a given time, using Go's timers.
 type sleeper struct{ start time.Time }
 
 func newSleeper(start time.Time) (sleeper, error) { return sleeper{start}, nil }

@@ -18,7 +18,7 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// likeFunc likes once and returns the count.
+// likeFunc stores one like and returns the item's count.
 type likeFunc func(ctx context.Context, item, user int64) (count int64, err error)
 
 // frontPatience is the timeout for request headers and for shutdown.
@@ -30,15 +30,15 @@ const (
 	redisSessions = 64
 )
 
-// front starts a handler over a backend as a process of its own.
+// front starts a child process that serves HTTP in front of the given backend.
 func (l *lab) front(ctx context.Context, kind, backend string) (*process.Process, error) {
 	return process.Start(ctx, l.Dir, nil, l.Self, func(addr string) []string {
 		return []string{"front", kind + "=" + backend, addr}
 	})
 }
 
-// front runs in the child process. It serves a plain net/http handler without authentication, for naive=DSN,
-// redis=ADDRESS, or nothing= (a no-op server).
+// front is the main function of the child process. It serves likes with plain net/http and no authentication. The
+// backend is "naive=DSN" for Postgres, "redis=ADDRESS" for Redis, or "nothing=" for a server that does no work.
 func front(ctx context.Context, backend, addr string) error {
 	if backend == "nothing=" {
 		return serveNothing(ctx, addr)
@@ -53,7 +53,7 @@ func front(ctx context.Context, backend, addr string) error {
 		<-ctx.Done()
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), frontPatience)
 		defer cancel()
-		_ = s.Shutdown(ctx) // whatever is left ends with the process
+		_ = s.Shutdown(ctx) // any remaining connections close when the process exits
 	}()
 	if err := s.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
 		return err
@@ -82,7 +82,7 @@ func openFront(ctx context.Context, backend string) (like likeFunc, end func(), 
 	return func(ctx context.Context, item, user int64) (int64, error) { return naiveLike(ctx, pool, item, user) }, pool.Close, nil
 }
 
-// naiveLike is the usual first implementation of a like.
+// naiveLike stores a like in the typical naive way: one transaction inserts it and then increments the counter.
 func naiveLike(ctx context.Context, pool *pgxpool.Pool, item, user int64) (count int64, err error) {
 	err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		added, err := tx.Exec(ctx, `insert into user_likes (user_id, item_id, item_type) values ($1, $2, 1) on conflict do nothing`, user, item)
@@ -99,7 +99,7 @@ func naiveLike(ctx context.Context, pool *pgxpool.Pool, item, user int64) (count
 	return count, err
 }
 
-// likeHandler is POST /like with {"item":1,"user":2}.
+// likeHandler serves POST /like, with a body such as {"item":1,"user":2}.
 func likeHandler(like likeFunc) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /like", func(w http.ResponseWriter, r *http.Request) {
@@ -148,7 +148,7 @@ func (l *lab) naive(ctx context.Context, t runner.Traffic, connections int, d ti
 	})
 }
 
-// behindFront measures the script behind a thin HTTP handler.
+// behindFront measures the Redis script for likes when it is called through a minimal HTTP server.
 func (l *lab) behindFront(ctx context.Context, r *baseline.Redis, t runner.Traffic, connections int, d time.Duration) (runner.Sample, error) {
 	return r.Round(ctx, func(*redis.Client) (s runner.Sample, unsure int64, err error) {
 		f, err := l.front(ctx, "redis", r.Addr())

@@ -10,15 +10,14 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// nothing is a server that answers every request with the same bytes, for measuring
-// the load generator itself.
+// The fixed request and response of the no-op server, which is used to measure the load generator itself.
 const (
 	nothingRequest = "GET / HTTP/1.1\r\nHost: nothing\r\n\r\n"
 	nothingAnswer  = "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 11\r\n\r\n{\"count\":1}"
 )
 
-// serveNothing serves connections until the process ends. A client sends one request
-// at a time.
+// serveNothing answers every request with the same bytes, until ctx ends. It treats each read as one request, so
+// clients must not pipeline.
 func serveNothing(ctx context.Context, addr string) error {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	if err != nil {
@@ -26,7 +25,7 @@ func serveNothing(ctx context.Context, addr string) error {
 	}
 	go func() {
 		<-ctx.Done()
-		_ = l.Close() // it ends Accept
+		_ = l.Close() // unblocks Accept
 	}()
 	for {
 		c, err := l.Accept()

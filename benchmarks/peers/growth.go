@@ -18,13 +18,14 @@ type grown struct {
 	rows int64
 }
 
-// grow makes a database with the given number of likes. Item 1 has a tenth of them; of the rest each item has ten.
+// grow creates a database with the given number of likes. Item 1 gets a tenth of them, and the other items get nine
+// each.
 func (l *lab) grow(ctx context.Context, rows int64) (g grown, err error) {
 	g.rows = rows
 	if g.name, err = l.pg.Fresh(ctx, baseline.Registers()); err != nil {
 		return g, err
 	}
-	// In the key's order, as a bulk load would do it. 4096 is one microsecond of a clock.
+	// Insert in primary key order, as a bulk load would. One microsecond is 4096 units of a likes.Clock.
 	return g, l.pg.Do(ctx, g.name, fmt.Sprintf(`insert into edges (item_id, user_id, clock, liked_at, counter, item_type, liked, was)
 		select item, n, n * 4096, to_timestamp(n / 1e6), 1, 1, true, false
 		from (select case when n %% 10 = 0 then 1 else 2 + n / 10 end as item, n from generate_series(1, %d::bigint) n) l order by item, n`, rows),
@@ -39,7 +40,7 @@ const (
 	readConnections = 8
 )
 
-// onGrown runs a function against a server on a large database.
+// onGrown starts likectl on the preloaded database g, runs the callback, and stops the server.
 func (l *lab) onGrown(ctx context.Context, g grown, do func(p *process.Process) (runner.Sample, error)) (runner.Sample, error) {
 	p, err := l.serve(ctx, g.name)
 	if err != nil {
@@ -52,8 +53,8 @@ func (l *lab) onGrown(ctx context.Context, g grown, do func(p *process.Process) 
 	return s, nil
 }
 
-// growing measures the default workload's writes on a grown database, and then the
-// latency of reads. The counts are compared with the edges at the end of all rounds.
+// growing measures write throughput and then read latency on the preloaded database g. It does not verify the counts;
+// auditGrown does that after the last round.
 func (l *lab) growing(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
 	s, err = l.logged(ctx, g, connections, d)
 	if err != nil {
@@ -75,7 +76,7 @@ func (l *lab) growing(ctx context.Context, g grown, connections int, d time.Dura
 	return s, err
 }
 
-// logged measures the default workload's writes, and their WAL volume.
+// logged sends the write requests of the default workload, and measures their rate and WAL volume.
 func (l *lab) logged(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
 	before, err := l.pg.ReadLog(ctx, g.name)
 	if err != nil {
@@ -94,7 +95,7 @@ func (l *lab) logged(ctx context.Context, g grown, connections int, d time.Durat
 	return s, err
 }
 
-// writes returns the default workload's writes.
+// writes returns scripts that send only the write requests of the default workload.
 func (l *lab) writes(addr string, g grown) func(int) runner.Script {
 	mix, err := workload.Named("write")
 	if err != nil {
@@ -115,7 +116,7 @@ func (l *lab) writes(addr string, g grown) func(int) runner.Script {
 	}
 }
 
-// ofWorkload makes the reads of a workload over a grown database.
+// ofWorkload returns scripts that send the named read workload, using the users and items of g.
 func (l *lab) ofWorkload(addr, name string, g grown) func(int) runner.Script {
 	mix, err := workload.Named(name)
 	if err != nil {
@@ -131,8 +132,8 @@ func (l *lab) ofWorkload(addr, name string, g grown) func(int) runner.Script {
 	}
 }
 
-// counting measures reads of counts on a grown database: of its popular item, or
-// pages of 50.
+// counting measures how fast counts are read from the preloaded database g. Each request asks for the most popular item
+// or, if pages is true, for 50 items.
 func (l *lab) counting(ctx context.Context, g grown, pages bool, connections int, d time.Duration) (runner.Sample, error) {
 	return l.onGrown(ctx, g, func(p *process.Process) (runner.Sample, error) {
 		source := runner.Get(p.Addr, "/v1/count?item_type=post&item_id=1", `"counts"`)
@@ -144,8 +145,8 @@ func (l *lab) counting(ctx context.Context, g grown, pages bool, connections int
 	})
 }
 
-// cycle measures WAL volume after a checkpoint. At first every changed page is logged in full; later few are.
-// Extra holds the bytes per like in the last quarter of the run.
+// cycle measures WAL volume after a checkpoint. The volume falls over time, because Postgres logs a full page only on
+// its first change after a checkpoint. Sample.Extra holds the bytes per like in the last quarter of the run.
 func (l *lab) cycle(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
 	if err := l.pg.Do(ctx, g.name, "checkpoint"); err != nil {
 		return s, err
@@ -165,7 +166,7 @@ func (l *lab) cycle(ctx context.Context, g grown, connections int, d time.Durati
 	return s, nil
 }
 
-// auditGrown compares all counts of a grown database with their edges.
+// auditGrown checks every count in the preloaded database g against its edges.
 func (l *lab) auditGrown(ctx context.Context, g grown) error {
 	a, err := l.pg.Audit(ctx, g.name, baseline.Registers())
 	if err != nil {

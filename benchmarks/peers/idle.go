@@ -16,11 +16,12 @@ import (
 	"likectl/tiers/tier1"
 )
 
-// turn is the number of likes after which the two variants alternate. It is small, so that noise affects both equally.
+// turn is how many likes are sent before switching between batched and direct writes. It is small, so that noise
+// affects both equally.
 const turn = 50
 
-// alone measures a single caller, alternately through the batcher and with the same statement sent directly. Extra
-// holds the direct variant's quantiles.
+// alone measures the latency that batching adds for a single caller. It alternates between writing through the batcher
+// and writing directly to the store. Sample.Extra holds the latency quantiles of the direct writes.
 func (l *lab) alone(ctx context.Context, d time.Duration) (runner.Sample, error) {
 	return l.pg.Round(ctx, baseline.Registers(), func(name string) (s runner.Sample, unsure int64, err error) {
 		service, db, err := l.openService(ctx, name)
@@ -35,7 +36,7 @@ func (l *lab) alone(ctx context.Context, d time.Duration) (runner.Sample, error)
 }
 
 func takeTurns(ctx context.Context, service *tier1.Service, db *postgres.Store, d time.Duration) (s runner.Sample, err error) {
-	ctx, cancel := context.WithTimeout(ctx, d+time.Minute) // like a real request
+	ctx, cancel := context.WithTimeout(ctx, d+time.Minute) // real requests also carry a deadline
 	defer cancel()
 	pick, clk := runner.NewPicker(runner.Uniform), clock.New(2)
 	batched := func() error {

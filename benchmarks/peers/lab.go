@@ -29,10 +29,10 @@ type lab struct {
 	fdatasync time.Duration
 }
 
-// pocketToolchain is the Go that PocketBase's module asks for.
+// pocketToolchain is the Go version that PocketBase's module requires.
 const pocketToolchain = "go1.27.3"
 
-// openLab starts the servers, builds the programs, and reads the servers' durability.
+// openLab builds the programs, starts the servers, and reads their durability settings.
 func openLab(ctx context.Context) (l *lab, err error) {
 	l = &lab{}
 	defer func() {

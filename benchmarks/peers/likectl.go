@@ -43,7 +43,6 @@ func (l *lab) openService(ctx context.Context, name string) (*tier1.Service, *po
 	return s, db, nil
 }
 
-// edge is a like as the service takes it.
 func edge(item, user int64) likes.Edge {
 	return likes.Edge{Counter: likes.Likes, User: likes.UserID(user), Item: likes.Item{Type: 1, ID: likes.ItemID(item)}}
 }
@@ -80,8 +79,8 @@ func (l *lab) serve(ctx context.Context, name string) (*process.Process, error) 
 	})
 }
 
-// overHTTP measures a real likectl process with single likes or, for a batch of more
-// than one, through likes:batch.
+// overHTTP measures a real likectl process over HTTP. Each request carries batchOf likes. If that is more than one, the
+// requests go to /v1/likes:batch.
 func (l *lab) overHTTP(ctx context.Context, t runner.Traffic, connections, batchOf int, d time.Duration) (runner.Sample, error) {
 	return l.pg.Round(ctx, baseline.Registers(), func(name string) (s runner.Sample, unsure int64, err error) {
 		p, err := l.serve(ctx, name)
@@ -100,7 +99,7 @@ func (l *lab) pids(p *process.Process) map[string]int {
 	return map[string]int{runner.Server: p.PID(), runner.Database: l.pg.PID}
 }
 
-// likes makes single likes or batches of them.
+// likes returns scripts that send batchOf likes per request.
 func (l *lab) likes(addr string, t runner.Traffic, batchOf int) func(int) runner.Script {
 	return func(int) runner.Script { return runner.Likes(addr, l.Token, batchOf, runner.NewPicker(t).Like) }
 }

@@ -5,9 +5,9 @@
 //	make bench-peers           # everything: some 20 minutes
 //	make bench-peers SHORT=1   # to see that it works: less than 4 minutes
 //
-// Every round starts from empty tables. After it the counts are compared with the edges, and the edges with the
-// acknowledged likes. If anything differs, no result is published. The servers' durability settings are read
-// back and are part of the result.
+// Every round starts from empty tables. After a round, the counts are checked against the edges, and the edges against
+// the acknowledged likes. If anything differs, no result is published. The result includes the durability settings that
+// the servers report.
 package main
 
 import (

@@ -12,7 +12,7 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// Systems, as they are called in results.
+// Names of the measured systems, as they appear in the results.
 const (
 	TwoStatements = "pgbench two statements"
 	OneStatement  = "pgbench one statement"
@@ -43,11 +43,11 @@ const (
 // plan says what is measured, and for how long.
 type plan struct {
 	only *regexp.Regexp
-	// length is the duration of one case in a round, and scan its duration in the search for the best number of
-	// clients. cycle is the duration of the long run after a checkpoint.
+	// length is how long a case runs in each round. scan is how long it runs during the search for the best number of
+	// clients. cycle is the duration of the WAL measurement after a checkpoint.
 	length, scan, cycle time.Duration
 	rounds              int
-	// few and many are the numbers of likes in the grown databases.
+	// few and many are the numbers of likes preloaded into the small and the large database.
 	few, many int64
 }
 
@@ -56,13 +56,14 @@ func shortPlan() plan {
 	return plan{length: 600 * time.Millisecond, scan: time.Second, cycle: 2 * time.Second, rounds: 1, few: 20_000, many: 200_000}
 }
 
-// Six rounds are the fewest whose range holds the median with 95 % confidence.
+// fullPlan is the plan for real measurements. It has six rounds, because a 95% confidence interval for a median needs
+// at least six samples.
 func fullPlan() plan {
 	return plan{length: 2 * time.Second, scan: 2 * time.Second, cycle: time.Minute, rounds: 6, few: 100_000, many: 10_000_000}
 }
 
-// scanned returns the Postgres schemes with every client count to try. The fastest and the largest count enter the
-// rounds.
+// scanned returns the cases that search for the best number of clients for each Postgres scheme. Of each search, only
+// the fastest case and the case with the most clients go on to the measured rounds.
 func (l *lab) scanned() []*runner.Case {
 	clients := [...]int{1, 4, 16, 64}
 	var all []*runner.Case
@@ -86,7 +87,7 @@ func (l *lab) scanned() []*runner.Case {
 	return all
 }
 
-// fixed returns the cases that run in every round besides the scanned ones.
+// fixed returns the cases whose number of clients is chosen in advance. They run in every round.
 func (l *lab) fixed(few, many *grown) []*runner.Case {
 	var all []*runner.Case
 	add := func(system string, t runner.Traffic, n int, run func(ctx context.Context, d time.Duration) (runner.Sample, error)) {
@@ -130,7 +131,7 @@ func (l *lab) fixed(few, many *grown) []*runner.Case {
 		})
 	}
 	add(Alone, runner.Uniform, 1, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.alone(ctx, 5*d) // run longer, or a single caller's P99 would rest on a dozen likes
+		return l.alone(ctx, 5*d) // run longer, or only a dozen samples would determine the P99
 	})
 	add(Small, "default", 256, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.growing(ctx, *few, 256, d)
@@ -153,12 +154,13 @@ func (l *lab) fixed(few, many *grown) []*runner.Case {
 	return all
 }
 
-// wanted removes the cases that -only leaves out.
+// wanted returns the cases whose names match the -only flag.
 func (p *plan) wanted(all []*runner.Case) []*runner.Case {
 	return slices.DeleteFunc(all, func(c *runner.Case) bool { return !p.only.MatchString(c.Name()) })
 }
 
-// measure runs everything: the scan, the grown databases, the rounds, the cycle.
+// measure runs the whole benchmark. It searches for the best numbers of clients, preloads the databases, runs the
+// rounds, and finally measures WAL volume after a checkpoint.
 func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*runner.Case, error) {
 	run := func(cases []*runner.Case, rounds int, d time.Duration) error {
 		return runner.Rounds{N: rounds, Length: d, Timeout: 5 * time.Minute, Progress: progress}.Run(ctx, cases)
@@ -207,7 +209,8 @@ func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*runn
 	return append(scan, rounds...), nil
 }
 
-// best returns, for each system and traffic that was scanned, the fastest case and the case with the most clients.
+// best selects cases from the search for the best number of clients. For each combination of system and traffic, it
+// returns the fastest case and the case with the most clients.
 func best(scan []*runner.Case) []*runner.Case {
 	var out []*runner.Case
 	take := func(c *runner.Case) {

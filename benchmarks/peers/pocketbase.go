@@ -18,17 +18,17 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// hotLikes is how many likes PocketBase's popular item has when its count is read. likectl's item has as many or
-// more (see [grow]), but the cost of reading its count does not depend on that.
+// hotLikes is the number of likes on the item whose count is read from PocketBase. In a full run, likectl reads an item
+// with more likes (see lab.grow), but its read cost does not depend on their number.
 const hotLikes = 100_000
 
-// Values of SQLite's synchronous setting: PocketBase's default, and the one that is as durable as the other systems.
+// Values of SQLite's synchronous setting. NORMAL is PocketBase's default. FULL is as durable as the other systems.
 const (
 	asShipped = "NORMAL"
 	durable   = "FULL"
 )
 
-// startBase starts PocketBase on an empty folder, which end removes.
+// startBase starts PocketBase on an empty folder. The returned function stops PocketBase and removes the folder.
 func (l *lab) startBase(ctx context.Context, synchronous string, hot int) (p *process.Process, end func() error, err error) {
 	dir, err := os.MkdirTemp(l.Dir, "pocketbase")
 	if err != nil {
@@ -45,7 +45,8 @@ func (l *lab) startBase(ctx context.Context, synchronous string, hot int) (p *pr
 
 // baseSettings reads PocketBase's effective settings.
 func (l *lab) baseSettings(ctx context.Context) (all []baseline.Setting, err error) {
-	for _, s := range []struct{ setting, number string }{{durable, "2"}, {asShipped, "1"}} { // pragma synchronous
+	// SQLite reports the synchronous setting as a number.
+	for _, s := range []struct{ setting, number string }{{durable, "2"}, {asShipped, "1"}} {
 		setting, number := s.setting, s.number
 		p, end, err := l.startBase(ctx, setting, 0)
 		if err != nil {
@@ -90,7 +91,7 @@ func (l *lab) baseLikes(ctx context.Context, synchronous string, t runner.Traffi
 	return s, runner.Account{Edges: n, Counted: n}.Settle(s.Done, unsure)
 }
 
-// baseTotal asks for the number of all likes.
+// baseTotal returns the total number of likes stored in PocketBase.
 func baseTotal(ctx context.Context, addr string) (int64, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/api/collections/likes/records?perPage=1&fields=id", nil)
 	if err != nil {
@@ -112,8 +113,8 @@ func baseTotal(ctx context.Context, addr string) (int64, error) {
 	return *page.TotalItems, nil
 }
 
-// baseCount measures reads of a popular item's count: a page of one record with the
-// total, which is how PocketBase counts.
+// baseCount measures how fast PocketBase returns the count of a popular item. PocketBase keeps no counters, so each
+// request lists one of the item's records and reads totalItems from the response.
 func (l *lab) baseCount(ctx context.Context, connections int, d time.Duration) (s runner.Sample, err error) {
 	p, end, err := l.startBase(ctx, asShipped, hotLikes)
 	if err != nil {

@@ -23,7 +23,7 @@ type Report struct {
 	Settings []baseline.Setting `json:"settings"`
 }
 
-// name is the report's file name without its ending.
+// name returns the report's file name without an extension.
 func (r *Report) name() string {
 	name := "peers"
 	if !r.Full {
@@ -32,7 +32,6 @@ func (r *Report) name() string {
 	return name
 }
 
-// markdown writes the report as text.
 func (r *Report) markdown() string {
 	var b strings.Builder
 	b.WriteString(r.Head("Tier 1 beside what people use instead"))
@@ -67,7 +66,7 @@ func (r *Report) markdown() string {
 	return b.String()
 }
 
-// table writes the cases of the rounds.
+// table writes a Markdown table with a row for each case that ran in the rounds.
 func (r *Report) table(b *strings.Builder) {
 	b.WriteString("\n## Systems\n\nCPU in microseconds per like, or per read, of each process.\n\n")
 	b.WriteString("| system | traffic | clients | per s | interval | P50 ms | P99 ms | CPU | fsyncs/like | likes/fsync | log B/like | wrong counts |\n")
@@ -89,7 +88,7 @@ func (r *Report) table(b *strings.Builder) {
 	}
 }
 
-// processors returns the CPU time of all processes in a case.
+// processors formats the median CPU time per operation of each process in a case.
 func processors(c *runner.Case) string {
 	names := map[string]bool{}
 	for _, s := range c.Samples {
@@ -104,7 +103,7 @@ func processors(c *runner.Case) string {
 	return strings.Join(parts, ", ")
 }
 
-// scan writes how the best numbers of clients were found.
+// scan writes a Markdown table of the rates measured in the search for the best number of clients.
 func (r *Report) scan(b *strings.Builder) {
 	b.WriteString("\n## Search for the best number of clients\n\n| system | traffic | clients | per s |\n|---|---|--:|--:|\n")
 	for _, c := range r.Cases {

@@ -6,10 +6,10 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// measures judges the cases of a run.
+// measures compares the results of a run with the performance targets.
 type measures struct{ runner.Judge }
 
-// serverAndDatabase is a like's CPU time, excluding the load generator.
+// serverAndDatabase measures the CPU time per operation, excluding the load generator.
 var serverAndDatabase = runner.CPU(runner.Server, runner.Database)
 
 // judge compares the measurements with their goals.
@@ -25,7 +25,7 @@ func judge(cases []*runner.Case) []runner.Target {
 	return m.Targets
 }
 
-// postgres compares likes per second with plain Postgres.
+// postgres compares the write throughput of likectl and plain Postgres.
 func (m *measures) postgres() {
 	for _, t := range []struct {
 		id, what string
@@ -64,7 +64,7 @@ func (m *measures) costs() {
 	}
 }
 
-// idle checks the cost of batching for a single caller, and its gain for many.
+// idle checks how much latency batching adds for a single caller, and how many fsyncs it saves for many callers.
 func (m *measures) idle() {
 	c := m.Find(Alone, runner.Uniform, 0)
 	m.Absolute(runner.Target{ID: "P5", What: "one caller: median batched over unbatched", Unit: "x", Bound: 1.05}, c,
@@ -77,7 +77,8 @@ func (m *measures) idle() {
 	}
 }
 
-// growth checks that latency stays flat as data grows. It allows 25%, the variation in P99 between identical runs.
+// growth checks that latency stays flat as data grows. P99 may rise by 25%, because it varies that much between
+// identical runs.
 func (m *measures) growth() {
 	few, many := m.Find(Small, "default", 0), m.Find(Large, "default", 0)
 	m.Ratio(runner.Target{ID: "P6", What: "CPU of server and database per like, many rows over few", Bound: 1.15}, many, few, serverAndDatabase)

@@ -16,8 +16,8 @@ import (
 // Lab holds the binary, folders and token that benchmarks share.
 type Lab struct {
 	Dir     string // scratch folder
-	Self    string // the running binary, which may serve too
-	Likectl string // the binary
+	Self    string // path of the running binary, which can also be started as a server
+	Likectl string // path of the likectl binary
 	Data    string // likectl's data folder
 	Token   string // a service token
 
@@ -67,7 +67,7 @@ func (l *Lab) Close() error {
 	return errors.Join(errs...)
 }
 
-// Main runs a program until it is done or told to end, and exits.
+// Main calls run with a context that is cancelled by SIGINT or SIGTERM, and then exits the process.
 func Main(name string, run func(context.Context) error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) //nolint:forbidigo // this is main
 	err := run(ctx)

@@ -19,7 +19,7 @@ import (
 
 // Process is a locally running server.
 type Process struct {
-	// Addr is where it accepts connections, HOST:PORT.
+	// Addr is the HOST:PORT on which the server listens.
 	Addr string
 	log  string
 	cmd  *exec.Cmd
@@ -29,8 +29,8 @@ type Process struct {
 // patience is the timeout for starting and stopping a server.
 const patience = 30 * time.Second
 
-// Start starts a program and returns once it accepts connections. args gets
-// the address that it is to listen on.
+// Start starts a program and waits until it accepts connections. The args callback builds the command-line arguments
+// from the address on which the program must listen.
 func Start(ctx context.Context, dir string, env []string, bin string, args func(addr string) []string) (*Process, error) {
 	addr, err := porttest.Addr(ctx)
 	if err != nil {
@@ -78,7 +78,7 @@ func (p *Process) accepts(ctx context.Context) error {
 
 // Stop shuts the program down gracefully.
 func (p *Process) Stop() error {
-	_ = p.cmd.Process.Signal(syscall.SIGTERM) // it may have ended
+	_ = p.cmd.Process.Signal(syscall.SIGTERM) // fails if the process has already exited
 	select {
 	case <-p.done: //nolint:errcheck // how it ends is not what is measured
 		return nil
@@ -87,20 +87,20 @@ func (p *Process) Stop() error {
 	}
 }
 
-// PID is its process id.
+// PID returns the server's process id.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
-// PeakMemory returns the most bytes that a running process has had resident, 0 if it has ended.
+// PeakMemory returns the peak resident memory of a process in bytes, or 0 if the process has exited.
 func PeakMemory(pid int) (bytes int64) {
 	p, err := procfs.NewProc(pid)
 	if err != nil {
 		return 0
 	}
-	status, _ := p.NewStatus() // zero if it has just ended
+	status, _ := p.NewStatus() // zero if the process has just exited
 	return int64(status.VmHWM)
 }
 
-// Tail returns the end of what the program printed.
+// Tail returns the last 4000 bytes of the program's output.
 func (p *Process) Tail() string {
 	text, err := os.ReadFile(p.log)
 	if err != nil {

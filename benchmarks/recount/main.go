@@ -1,12 +1,12 @@
-// Command recount counts the likes in an import file without likectl: it shares
-// no code with it, only the written rule, so that it is an independent check. It reads CSV or JSONL and writes item_type,item_id,likes of every item
-// that the file names, sorted; items without likes have 0.
+// Command recount counts the likes in an import file. It shares no code with likectl, so it is an independent check of
+// the import. It reads CSV or JSONL, and writes a sorted CSV with the columns item_type,item_id,likes. Every item in
+// the file gets a row, even if its count is 0.
 //
 //	go run ./benchmarks/recount events.csv > counts.csv
 //
-// The rule: of the lines on one user and item the one with the greatest
-// (time, line number) wins. The time is liked_at in whole microseconds; a line
-// without one is older than all others. Only the counter likes is counted.
+// If several lines have the same user and item, the line with the latest liked_at wins. Times are compared in whole
+// microseconds, and the later line wins a tie. A line without liked_at is older than any line that has it. Lines for
+// counters other than "likes" are ignored.
 package main
 
 import (
@@ -65,7 +65,7 @@ type edge struct {
 	user int64
 }
 
-// state holds an edge's winning line.
+// state holds the time and action of the newest line for an edge.
 type state struct {
 	micros int64
 	liked  bool
@@ -109,7 +109,7 @@ func when(likedAt string) (int64, error) {
 	return at.UnixMicro(), err
 }
 
-// write counts the liked edges of each item.
+// write prints the number of likes of each item as CSV.
 func (f fold) write(w io.Writer) error {
 	counts := make(map[item]int64)
 	for e, s := range f {

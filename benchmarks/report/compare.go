@@ -20,8 +20,7 @@ import (
 type Difference struct {
 	Measure string `json:"measure"`
 	Unit    string `json:"unit"`
-	// Old and New are medians, Low and High the bounds of their confidence intervals
-	// of 95 %.
+	// Old and New are medians. The Low and High fields are the bounds of their 95% confidence intervals.
 	Old     float64 `json:"old"`
 	OldLow  Bound   `json:"old_low"`
 	OldHigh Bound   `json:"old_high"`
@@ -49,7 +48,7 @@ func (b Bound) MarshalJSON() ([]byte, error) {
 
 // Comparison holds the differences of all metrics.
 type Comparison struct {
-	// Samples says what was compared: whole runs, or the seconds of runs.
+	// Samples is "runs" if each run is one sample, or "seconds" if each second of a run is one sample.
 	Samples     string       `json:"samples"`
 	N1          int          `json:"n_old"`
 	N2          int          `json:"n_new"`
@@ -60,24 +59,24 @@ const (
 	// alpha is the probability of reporting any difference between identical servers. It is divided among the
 	// metrics (Bonferroni correction).
 	alpha = 0.01
-	// minChange is the smallest change reported. The seconds of one run are correlated, so smaller changes can look
-	// significant.
+	// minChange is the smallest relative change that is reported. Per-second samples from one run are correlated, so a
+	// smaller change could look significant by chance.
 	minChange = 0.03
-	// minRuns is the number of runs per side needed to compare whole runs. With fewer, their seconds are compared,
-	// because five against five cannot give a P below 1/126.
+	// minRuns is how many runs each side needs before whole runs are used as samples. With fewer runs, each second is a
+	// sample instead. Small samples cannot reach significance: with five runs per side, the p-value is at least 1/126.
 	minRuns = 8
 	// confidence is the level of the confidence intervals.
 	confidence = 0.95
 )
 
-// series are the values of one measure.
+// series holds the values of one metric.
 type series struct {
 	name, unit string
 	values     []float64
 }
 
-// Compare compares two sets of runs of one workload. It refuses invalid runs and
-// runs that are not of the same kind.
+// Compare compares two sets of runs. It returns an error if a run is invalid, or if the runs differ in their workload
+// settings.
 func Compare(old, now []result.Run) (c Comparison, err error) {
 	if err := comparable(old, now); err != nil {
 		return c, err
@@ -119,10 +118,10 @@ func Compare(old, now []result.Run) (c Comparison, err error) {
 	return c, nil
 }
 
-// rarest returns the smallest P possible for these sample sizes, which occurs when the samples do not overlap.
+// rarest returns the smallest p-value possible for these sample sizes. It occurs when the samples do not overlap.
 func rarest(n1, n2 int) float64 {
 	p := 2.0
-	for i := range n1 { // by the binomial coefficient of n1+n2 over n1
+	for i := range n1 { // divide by the binomial coefficient C(n1+n2, n1)
 		p *= float64(i+1) / float64(n2+i+1)
 	}
 	return p
@@ -149,7 +148,7 @@ func comparable(old, now []result.Run) error {
 	return nil
 }
 
-// wholes takes one value from each run.
+// wholes returns a series for each metric, with one value per run.
 func wholes(runs []result.Run) []series {
 	set := newSet()
 	for i := range runs {
@@ -167,7 +166,7 @@ func wholes(runs []result.Run) []series {
 	return set.all
 }
 
-// seconds takes one value from each second of each run.
+// seconds returns a series for each metric, with one value per second of each run.
 func seconds(runs []result.Run) []series {
 	set := newSet()
 	for i := range runs {
@@ -203,7 +202,7 @@ func (s *set) add(name, unit string, v float64) {
 	s.all[i].values = append(s.all[i].values, v)
 }
 
-// Different says whether any measure differs.
+// Different reports whether any metric changed significantly.
 func (c *Comparison) Different() bool {
 	return slices.ContainsFunc(c.Differences, func(d Difference) bool { return d.Differs })
 }
@@ -211,7 +210,7 @@ func (c *Comparison) Different() bool {
 // Text prints the comparison as text.
 func (c *Comparison) Text(out io.Writer) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	row := func(format string, args ...any) { _, _ = fmt.Fprintf(t, format, args...) } // Flush returns its errors
+	row := func(format string, args ...any) { _, _ = fmt.Fprintf(t, format, args...) } // Flush reports write errors
 	row("measure\told\tnew\tchange\tp\t\n")
 	for _, d := range c.Differences {
 		verdict := "no difference"

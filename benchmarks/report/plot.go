@@ -37,7 +37,7 @@ func named(runs []result.Run, i int, kind string) string {
 	return fmt.Sprintf("%s, %.0f/s", kind, runs[i].Achieved)
 }
 
-// overTime shows a run second by second.
+// overTime returns charts of a run's per-second statistics.
 func overTime(r *result.Run) []chart {
 	latency := chart{title: "Latency by second", x: "s", y: "ms", logY: true, lines: []line{{name: "P50"}, {name: "P99"}}}
 	rate := chart{title: "Responses by second", x: "s", y: "per second", lines: []line{{name: "succeeded"}, {name: "failed"}}}

@@ -10,7 +10,7 @@ import (
 	"likectl/benchmarks/result"
 )
 
-// Formats are the formats of a report.
+// Formats returns the names of the formats that Write accepts.
 func Formats() []string { return []string{"text", "markdown", "html", "go"} }
 
 // Write writes a report of the runs in a format.
@@ -81,8 +81,7 @@ func markdown(out io.Writer, runs []result.Run) error {
 	return err
 }
 
-// goLines writes runs as go test writes benchmarks, so that benchstat reads them
-// (golang.org/design/14313-benchmark-format).
+// goLines writes the runs in the Go benchmark format, which benchstat reads (golang.org/design/14313-benchmark-format).
 func goLines(out io.Writer, runs []result.Run) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "goos: linux\npkg: likectl\ncpu: %s\n", runs[0].Machine.CPU)

@@ -32,13 +32,13 @@ type chart struct {
 	lines       []line
 }
 
-// axis spans its ticks, of which there are at least two.
+// axis is a chart axis that extends from its first tick to its last. It has at least two ticks.
 type axis struct {
 	ticks []float64
 	log   bool
 }
 
-// newAxis returns an axis with round ticks that covers the values. A linear axis starts at 0.
+// newAxis returns an axis that covers the values, with ticks at round numbers. A linear axis starts at 0.
 func newAxis(values []float64, log bool) axis {
 	low, high := 1.0, 1.0
 	if len(values) > 0 && slices.Max(values) > 0 {

@@ -19,7 +19,7 @@ type Latency struct {
 	HDR string `json:"hdr,omitempty"`
 }
 
-// NewLatency sums up a histogram of microseconds.
+// NewLatency summarizes a histogram of microseconds.
 func NewLatency(h *hdrhistogram.Histogram) (Latency, error) {
 	at := func(q float64) float64 { return float64(h.ValueAtQuantile(q)) / 1000 }
 	l := Latency{Count: h.TotalCount(), Mean: h.Mean() / 1000, P50: at(50), P90: at(90), P99: at(99), P999: at(99.9), Max: float64(h.Max()) / 1000}

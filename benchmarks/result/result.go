@@ -14,7 +14,7 @@ import (
 // Format is the version of the file's format.
 const Format = 1
 
-// Run is one run. Rates are per second.
+// Run holds the result of one benchmark run. Rates are per second.
 type Run struct {
 	Format   int       `json:"format"`
 	Started  time.Time `json:"started"`
@@ -67,9 +67,9 @@ type Kind struct {
 	Sent   int64            `json:"sent"`
 	OK     int64            `json:"ok"`
 	Errors map[string]int64 `json:"errors,omitempty"`
-	// Rate counts successful responses.
+	// Rate is the number of successful responses per second.
 	Rate float64 `json:"rate"`
-	// Latency counts from when a request was due, Service from its sending.
+	// Latency is measured from when a request was due. Service is measured from when it was sent.
 	Latency Latency `json:"latency"`
 	Service Latency `json:"service"`
 }
@@ -81,7 +81,7 @@ type Point struct {
 	Failed int64   `json:"failed"`
 	P50    float64 `json:"p50_ms"`
 	P99    float64 `json:"p99_ms"`
-	// Log and Flushes are this second's WAL bytes and flushes.
+	// Log is the number of WAL bytes written in this second, and Flushes is the number of WAL flushes.
 	Log     int64 `json:"log_bytes,omitempty"`
 	Flushes int64 `json:"log_flushes,omitempty"`
 	// CPU is the number of cores that each process used, by process name.
@@ -116,7 +116,7 @@ type Check struct {
 // Valid reports whether the run's results can be trusted.
 func (r *Run) Valid() bool { return len(r.Invalid) == 0 }
 
-// Kind returns the requests of a kind.
+// Kind returns the statistics for the named kind of request, and reports whether the run has any.
 func (r *Run) Kind(name string) (Kind, bool) {
 	for _, k := range r.Kinds {
 		if k.Name == name {

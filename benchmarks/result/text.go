@@ -21,7 +21,7 @@ func (r *Run) Text(out io.Writer) error {
 	}
 	fmt.Fprintf(&b, "wanted %s, achieved %s/s\n\n", wanted, group(int64(r.Achieved)))
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)
-	row := func(format string, args ...any) { _, _ = fmt.Fprintf(t, format, args...) } // Flush returns its errors
+	row := func(format string, args ...any) { _, _ = fmt.Fprintf(t, format, args...) } // Flush reports write errors
 	row("requests\tper s\tok\tfailed\tp50 ms\tp90 ms\tp99 ms\tp99.9 ms\tmax ms\t\n")
 	for _, k := range r.Kinds {
 		l := k.Latency

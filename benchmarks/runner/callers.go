@@ -9,10 +9,11 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Warmup is the fraction of a round that is excluded from the rate.
+// Warmup is the fraction of the duration, at its start, that is excluded from the rate and the latencies.
 const Warmup = 0.15
 
-// Callers calls do in a closed loop from several goroutines, and stops at the first error.
+// Callers runs the callback repeatedly on n goroutines for the duration d, and measures its rate and latency. It stops
+// at the first error.
 func Callers(ctx context.Context, n int, d time.Duration, do func(ctx context.Context, caller int) error) (Sample, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -38,7 +39,7 @@ func Callers(ctx context.Context, n int, d time.Duration, do func(ctx context.Co
 				all.Add(1)
 				if sent >= from {
 					measured.Add(1)
-					_ = h.RecordValue(max(1, (got - sent).Microseconds())) // no call takes a minute
+					_ = h.RecordValue(max(1, (got - sent).Microseconds())) // fails only for a call that takes over a minute
 				}
 			}
 			mu.Lock()

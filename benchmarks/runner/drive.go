@@ -9,9 +9,9 @@ import (
 	"likectl/benchmarks/load"
 )
 
-// Script makes and judges the requests of one connection.
+// Script generates the requests of one connection, and checks the responses.
 type Script struct {
-	// Next appends a request and says how many likes or reads it has.
+	// Next appends a request to b. It also returns the number of operations (likes or reads) in the request.
 	Next func(b []byte) (request []byte, n int64)
 	// Good says whether a response is the expected one.
 	Good func(status int, body []byte) bool
@@ -30,19 +30,20 @@ type Load struct {
 	Script   func(connection int) Script
 	// PIDs are the processes whose CPU time is counted, besides this one.
 	PIDs map[string]int
-	// Drain, if set, returns when the server has worked off the likes that it acknowledged.
-	// Its time is part of the rate and of the CPU time.
+	// Drain, if set, waits until the server has applied all likes that it acknowledged. The wait is included when the
+	// rate and the CPU time are calculated.
 	Drain func(ctx context.Context, acknowledged int64) error
 }
 
 // Names in Sample.Extra.
 const (
-	Accepted = "accepted_per_s" // the rate without Load.Drain
-	Late     = "late_p99_ms"    // the generator's own lateness
+	Accepted = "accepted_per_s" // the rate, not counting the time spent in Load.Drain
+	Late     = "late_p99_ms"    // how late the load generator itself sent requests
 	Slowest  = "slowest_ms"
 )
 
-// Drive sends a load. unsure counts the likes without a good response. It and Sample.Done are valid even after an error.
+// Drive sends the load and measures it. The result unsure is the number of likes that got a wrong response or none.
+// Both unsure and s.Done are valid even if Drive returns an error.
 func Drive(ctx context.Context, l Load) (s Sample, unsure int64, err error) {
 	var to tally
 	threads := 0
@@ -79,7 +80,7 @@ func Drive(ctx context.Context, l Load) (s Sample, unsure int64, err error) {
 	return s, unsure, err
 }
 
-// tally counts the likes or reads of a run over all connections.
+// tally holds the totals of all connections: successful operations, failed operations, and successful responses.
 type tally struct{ good, bad, answers atomic.Int64 }
 
 // source wraps a script and counts its results.

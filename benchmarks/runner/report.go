@@ -28,7 +28,7 @@ func NewReport(rounds int, length time.Duration) Report {
 	return Report{Started: time.Now().UTC(), Machine: result.ThisMachine(), Rounds: rounds, Seconds: length.Seconds()}
 }
 
-// Head returns the title and the machine in Markdown.
+// Head returns the report's title and a description of the machine and the rounds, in Markdown.
 func (r *Report) Head(title string) string {
 	m := r.Machine
 	return fmt.Sprintf("# %s, %s\n\n%d cores (%s), %.0f GiB, Linux %s, %s. The load generator and all servers share the cores.\n"+
@@ -36,7 +36,7 @@ func (r *Report) Head(title string) string {
 		title, r.Started.Format("2006-01-02 15:04 MST"), m.CPUs, m.CPU, float64(m.Memory)/(1<<30), m.Kernel, m.Go, r.Rounds, r.Seconds, r.Took/60)
 }
 
-// Verdicts formats the targets and the missing rounds as Markdown.
+// Verdicts formats two Markdown sections: the result for each target, and the rounds that produced no sample.
 func (r *Report) Verdicts() string {
 	var b, missing strings.Builder
 	if len(r.Targets) > 0 {
@@ -67,7 +67,7 @@ func Store(path, markdown string, report any) error {
 	return errors.Join(stored, err)
 }
 
-// Digits writes a number with three significant digits, large ones with commas.
+// Digits formats a number below 1000 with three significant digits, and a larger one as an integer with commas.
 func Digits(v float64) string {
 	if v < 999.5 {
 		return fmt.Sprintf("%.3g", v)

@@ -6,7 +6,8 @@ import (
 	"strconv"
 )
 
-// Likes sends single likes to likectl with a service token, or likes:batch if batchOf is above 1.
+// Likes returns a script that sends batchOf likes per request, using a service token. The script posts to /v1/like if
+// batchOf is 1, and to /v1/likes:batch otherwise.
 func Likes(addr, token string, batchOf int, draw func() (item, user int64)) Script {
 	authorization := "\r\nAuthorization: Bearer " + token
 	var body []byte
@@ -59,8 +60,8 @@ func Post(b []byte, host, path, headers string, body []byte) []byte {
 // Status200 is a Script.Good that looks at the status alone.
 func Status200(status int, _ []byte) bool { return status == http.StatusOK }
 
-// EveryEntry is a Script.Good for batches. It checks that no entry has an error. The search begins at a letter
-// that pages do not contain, which makes it many times faster.
+// EveryEntry is a Script.Good for batch responses. It checks that no entry has an error. It searches for "rror" instead
+// of "error", because the search is many times faster if the first letter is rare in the body.
 func EveryEntry(status int, body []byte) bool {
 	return status == http.StatusOK && !bytes.Contains(body, []byte("rror"))
 }

@@ -1,5 +1,6 @@
-// Package runner is shared by the benchmarks of peers and tiers: it runs cases in interleaved rounds, sends their
-// load, counts the CPU time of each process, and judges targets by ratios within a round.
+// Package runner holds the code shared by the peers and tiers benchmarks. It runs cases in interleaved rounds, sends
+// their load, and measures the CPU time of each process. To check a performance target, it compares cases from the same
+// round.
 package runner
 
 import (
@@ -22,15 +23,15 @@ type Case struct {
 	// Scan means that the case was measured once, to find the best number of clients.
 	Scan    bool     `json:"scan,omitempty"`
 	Samples []Sample `json:"samples"`
-	// Missing says why rounds gave no sample.
+	// Missing holds the reason for each round that produced no sample.
 	Missing []string `json:"missing,omitempty"`
 
-	// Stage may be nil.
+	// Stage starts and stops the servers that the case needs. It may be nil.
 	Stage Stage                                                      `json:"-"`
 	Run   func(ctx context.Context, d time.Duration) (Sample, error) `json:"-"`
 }
 
-// Name is the case in words.
+// Name describes the case by its system, traffic and number of clients.
 func (c *Case) Name() string {
 	name := c.System + ", " + string(c.Traffic)
 	if c.Clients > 0 {
@@ -39,40 +40,42 @@ func (c *Case) Name() string {
 	return name
 }
 
-// Stage is the servers that neighbouring cases share. They run only between Enter and Leave.
+// Stage is a set of servers shared by consecutive cases. Enter starts the servers, and Leave stops them.
 type Stage interface {
 	Enter(ctx context.Context) error
-	// Leave compares counts with edges; the samples since Enter count only if it succeeds.
-	// It is also called after Enter has failed.
+	// Leave checks the counts against their edges, and stops the servers. If it fails, the samples taken since Enter or
+	// the last Check are discarded. It is called even if Enter has failed.
 	Leave(ctx context.Context) error
 }
 
-// Checker is a Stage that stays up from one round to the next, unless another comes between.
+// Checker is a Stage whose servers can keep running between rounds. They keep running if the last case of one round and
+// the first case of the next both use this Stage.
 type Checker interface {
 	Stage
-	// Check compares counts with edges as Leave does, but stops nothing.
+	// Check checks the counts against their edges as Leave does, but keeps the servers running.
 	Check(ctx context.Context) error
 }
 
 // Rounds says how cases are run.
 type Rounds struct {
 	N int
-	// Length is that of one case in one round.
+	// Length is how long each case runs in each round.
 	Length time.Duration
-	// Timeout bounds one case, and each step of a stage.
+	// Timeout limits each run of a case, and each call of a Stage method.
 	Timeout  time.Duration
 	Progress io.Writer
 }
 
-// turn is a case in a round.
+// turn is one run of a case, in a given round.
 type turn struct {
 	*Case
 
 	round int
 }
 
-// Run runs all cases N times, alternating their order, so that changes in machine speed affect all equally. A case
-// that fails is noted in its Missing. The error is ErrWrong or that of the context.
+// Run runs all cases N times. It reverses their order after each round, so that changes in machine speed affect all
+// cases equally. If a case fails, Run adds the reason to Case.Missing and continues. It returns an error only for wrong
+// counts (ErrWrong), or if the context ends.
 func (r Rounds) Run(ctx context.Context, cases []*Case) error {
 	order := slices.Clone(cases)
 	rest := make([]turn, 0, r.N*len(cases))
@@ -96,8 +99,9 @@ func (r Rounds) Run(ctx context.Context, cases []*Case) error {
 	return nil
 }
 
-// visit runs cases on their stage, which it enters unless it is up. It leaves the stage
-// unless that is a Checker, is needed again, and nothing has failed.
+// visit runs consecutive cases that share a stage. The flag up says that the stage is already running, and the flag
+// again says that the next case needs it too. If the stage is a Checker that is still needed and nothing has failed,
+// visit keeps it running and returns true. Otherwise visit stops it.
 func (r Rounds) visit(ctx context.Context, cases []turn, up, again bool) (stays bool, err error) {
 	stage, samples, errs := cases[0].Stage, make([]Sample, len(cases)), make([]error, len(cases))
 	began := time.Now()
@@ -145,7 +149,7 @@ func (r Rounds) visit(ctx context.Context, cases []turn, up, again bool) (stays 
 	return stays, nil
 }
 
-// try runs a step, and converts a hang or panic into an error.
+// try runs a step with the timeout, and converts a panic into an error.
 func (r Rounds) try(ctx context.Context, step func(context.Context) error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
@@ -157,7 +161,7 @@ func (r Rounds) try(ctx context.Context, step func(context.Context) error) (err 
 	return step(ctx)
 }
 
-// String is a line of progress.
+// String formats the sample as a line of progress output.
 func (s Sample) String() string {
 	list := func(m map[string]float64) (text string) {
 		for _, name := range slices.Sorted(maps.Keys(m)) {

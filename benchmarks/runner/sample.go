@@ -16,17 +16,17 @@ type Sample struct {
 	Round int `json:"round"`
 	// Rate is in likes, or reads, per second.
 	Rate float64 `json:"per_s"`
-	// Done counts the round's successful operations.
+	// Done is the number of successful operations in the round.
 	Done int64 `json:"done"`
 	// CPU is the processor time by process, in microseconds per like or read. It includes the load generator.
 	CPU map[string]float64 `json:"cpu_us"`
-	// Syncs and WAL are the log's fsyncs and bytes per like, or 0 if not measured.
+	// Syncs is the number of fsyncs per like, and WAL is the number of log bytes per like. They are 0 if not measured.
 	Syncs float64 `json:"fsyncs,omitempty"`
 	WAL   float64 `json:"wal_bytes,omitempty"`
 	// P50 and P99 are latencies in milliseconds, or 0 if not measured.
 	P50 float64 `json:"p50_ms,omitempty"`
 	P99 float64 `json:"p99_ms,omitempty"`
-	// Drifted counts wrong counters. Only systems known to miscount may have any.
+	// Drifted is the number of wrong counters. It must be 0 unless the system is known to miscount.
 	Drifted int64 `json:"drifted,omitempty"`
 	// Extra holds measurements specific to this case, by name.
 	Extra map[string]float64 `json:"extra,omitempty"`
@@ -42,20 +42,20 @@ func (s *Sample) Set(name string, v float64) {
 
 // Roles of processes in Sample.CPU.
 const (
-	Own      = "load"     // this process: the load generator, or the callers
+	Own      = "load"     // this process, which generates the load
 	Server   = "server"   // the HTTP server
 	Database = "database" // Postgres or Redis
 	Client   = "client"   // pgbench
 )
 
-// Meter adds up the processor time of processes from one instant to another.
+// Meter measures the CPU time that a set of processes has used since NewMeter.
 type Meter struct {
 	pids   map[string]int
 	self   bool // also count this process, but not its children, which are the servers
 	before map[string]time.Duration
 }
 
-// NewMeter starts to count.
+// NewMeter starts measuring the given processes. If self is true, it measures the current process too.
 func NewMeter(self bool, pids map[string]int) *Meter {
 	m := &Meter{pids: pids, self: self}
 	m.before = m.read()
@@ -73,7 +73,7 @@ func (m *Meter) read() map[string]time.Duration {
 	return out
 }
 
-// PerLike returns each process's CPU time since the start, divided by n likes.
+// PerLike returns each process's CPU time since NewMeter, in microseconds, divided by n.
 func (m *Meter) PerLike(n int64) map[string]float64 {
 	out := make(map[string]float64, len(m.pids)+1)
 	for name, cpu := range m.read() {
@@ -104,8 +104,8 @@ type Account struct {
 	Edges, Counted, Drifted int64
 }
 
-// Settle compares a store's contents with the acknowledged writes. unsure counts the writes that failed or got
-// no response, which may or may not be stored.
+// Settle returns ErrWrong unless the store's contents match the acknowledged writes. The argument unsure is the number
+// of writes that failed or got no response. Each of those may or may not be stored.
 func (a Account) Settle(acknowledged, unsure int64) error {
 	switch {
 	case a.Drifted > 0 || a.Edges != a.Counted:

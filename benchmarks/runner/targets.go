@@ -8,7 +8,7 @@ import (
 	"golang.org/x/perf/benchmath"
 )
 
-// Target is one goal, with what was measured.
+// Target is a performance goal and its measured result.
 type Target struct {
 	ID   string `json:"id"`
 	What string `json:"what"`
@@ -18,11 +18,11 @@ type Target struct {
 	Low   float64 `json:"low"`
 	High  float64 `json:"high"`
 	Unit  string  `json:"unit"`
-	// AtLeast is true if Bound is a minimum.
+	// AtLeast is true if Bound is a minimum, and false if it is a maximum.
 	AtLeast bool    `json:"at_least"`
 	Bound   float64 `json:"bound"`
 	Pass    bool    `json:"pass"`
-	// Upper applies the bound to High instead of the median.
+	// Upper means that High, instead of the median, is compared with Bound.
 	Upper bool `json:"upper,omitempty"`
 	// Missing means that the target's cases ran but produced no value.
 	Missing bool `json:"missing,omitempty"`
@@ -33,13 +33,13 @@ type Target struct {
 // Measure takes one figure from a sample.
 type Measure func(Sample) float64
 
-// Rate is the measure Sample.Rate.
+// Rate is a [Measure] that returns s.Rate.
 func Rate(s Sample) float64 { return s.Rate }
 
-// P99 is the measure Sample.P99.
+// P99 is a [Measure] that returns s.P99.
 func P99(s Sample) float64 { return s.P99 }
 
-// CPU returns the measure that adds up the CPU time of processes.
+// CPU returns a [Measure] that sums the CPU time of the named processes.
 func CPU(processes ...string) Measure {
 	return func(s Sample) (sum float64) {
 		for _, name := range processes {
@@ -49,10 +49,10 @@ func CPU(processes ...string) Measure {
 	}
 }
 
-// Extra returns the measure of a name in Sample.Extra.
+// Extra returns a [Measure] that reads Sample.Extra[name].
 func Extra(name string) Measure { return func(s Sample) float64 { return s.Extra[name] } }
 
-// Series returns a measure of each sample.
+// Series applies a [Measure] to each sample of the case, and returns the values.
 func (c *Case) Series(of Measure) []float64 {
 	out := make([]float64, len(c.Samples))
 	for i, s := range c.Samples {
@@ -61,7 +61,7 @@ func (c *Case) Series(of Measure) []float64 {
 	return out
 }
 
-// Median returns the median of a measure, 0 without samples.
+// Median returns the median of a [Measure] over the case's samples, or 0 if there are none.
 func (c *Case) Median(of Measure) float64 {
 	center, _, _ := Summary(c.Series(of))
 	return center
@@ -78,13 +78,15 @@ func Summary(values []float64) (center, low, high float64) {
 	return s.Center, max(s.Lo, slices.Min(values)), min(s.Hi, slices.Max(values))
 }
 
-// Judge collects targets over the cases of a run. A target whose case is nil is left out.
+// Judge evaluates performance targets against the cases of a run. Its methods skip a target if they are given a nil
+// case.
 type Judge struct {
 	Cases   []*Case
 	Targets []Target
 }
 
-// Find returns the case for a system, traffic and client count, or nil. A count of 0 selects the fastest case.
+// Find returns the case with the given system, traffic and number of clients, or nil. If clients is 0, it returns the
+// fastest case with any number of clients.
 func (j *Judge) Find(system string, t Traffic, clients int) (found *Case) {
 	for _, c := range j.Cases {
 		if c.Scan || c.System != system || c.Traffic != t || clients > 0 && c.Clients != clients {
@@ -97,7 +99,8 @@ func (j *Judge) Find(system string, t Traffic, clients int) (found *Case) {
 	return found
 }
 
-// Ratio adds a target for the ratio of case a's measure to case b's, computed per round.
+// Ratio evaluates a target that compares two cases, and adds it to j.Targets. The value for each round is the
+// measurement of the first case divided by that of the second.
 func (j *Judge) Ratio(t Target, a, b *Case, of Measure) {
 	if a == nil || b == nil {
 		return
@@ -112,7 +115,7 @@ func (j *Judge) Ratio(t Target, a, b *Case, of Measure) {
 	j.add(t, a.Name()+" over "+b.Name(), values)
 }
 
-// Absolute adds a target over a measure of one case.
+// Absolute evaluates a target against the measurements of one case, and adds it to j.Targets.
 func (j *Judge) Absolute(t Target, c *Case, of Measure) {
 	if c != nil {
 		j.add(t, c.Name(), c.Series(of))
@@ -124,7 +127,8 @@ func (j *Judge) add(t Target, cases string, values []float64) {
 		t.Note += "; "
 	}
 	t.Note += cases
-	values = slices.DeleteFunc(values, func(v float64) bool { return math.IsInf(v, 0) || math.IsNaN(v) }) // nothing was counted
+	// Drop the results of divisions by zero, which come from rounds that counted nothing.
+	values = slices.DeleteFunc(values, func(v float64) bool { return math.IsInf(v, 0) || math.IsNaN(v) })
 	t.Value, t.Low, t.High = Summary(values)
 	judged := t.Value
 	if t.Upper {
@@ -135,7 +139,7 @@ func (j *Judge) add(t Target, cases string, values []float64) {
 	j.Targets = append(j.Targets, t)
 }
 
-// verdict is the target's row of a table.
+// verdict formats the target as a row of a Markdown table.
 func (t Target) verdict() string {
 	sign, verdict := "<=", "**missed**"
 	if t.AtLeast {

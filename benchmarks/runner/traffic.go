@@ -7,13 +7,13 @@ type Traffic string
 
 // The kinds of traffic, alike for all systems.
 const (
-	Hot     Traffic = "hot"     // one item
-	Uniform Traffic = "uniform" // Items, evenly
-	Zipf    Traffic = "zipf"    // Items, where the k-th most popular has weight k^-Exponent
-	Spread  Traffic = "spread"  // SpreadItems, of which the first Popular take half
+	Hot     Traffic = "hot"     // all traffic goes to one item
+	Uniform Traffic = "uniform" // all items are equally likely
+	Zipf    Traffic = "zipf"    // the k-th most popular item has weight k^-Exponent
+	Spread  Traffic = "spread"  // half goes to items 1 to Popular, and half to the rest up to SpreadItems
 )
 
-// The populations. Items and users are numbered from 1.
+// Parameters of the traffic distributions. Items and users are numbered from 1.
 const (
 	Items       = 1_000_000
 	Exponent    = 1.1
@@ -24,7 +24,7 @@ const (
 	Users = 1 << 53
 )
 
-// Picker draws likes. It is used by one goroutine.
+// Picker chooses random items and users. It is not safe for concurrent use.
 type Picker struct {
 	*rand.Rand
 
@@ -32,10 +32,10 @@ type Picker struct {
 	traffic Traffic
 }
 
-// NewPicker returns a picker whose draws differ from those of all others.
+// NewPicker returns a Picker with a random seed.
 func NewPicker(t Traffic) *Picker { return SeededPicker(t, rand.Uint64()) }
 
-// SeededPicker returns a picker whose draws can be repeated.
+// SeededPicker returns a Picker that always produces the same sequence for the same seed.
 func SeededPicker(t Traffic, seed uint64) *Picker {
 	p := &Picker{Rand: rand.New(rand.NewPCG(seed, 0)), traffic: t}
 	if t == Zipf {
@@ -44,10 +44,10 @@ func SeededPicker(t Traffic, seed uint64) *Picker {
 	return p
 }
 
-// Like draws an item and a new user.
+// Like returns a random item and a random user. The user is almost certainly new.
 func (p *Picker) Like() (item, user int64) { return p.Item(), 1 + p.Int64N(Users-1) }
 
-// Item draws an item.
+// Item returns a random item, following the Picker's traffic distribution.
 func (p *Picker) Item() int64 {
 	switch p.traffic {
 	case Hot:

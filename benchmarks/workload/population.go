@@ -5,13 +5,13 @@ import "math/rand/v2"
 // Population holds the numbers of users and items. Both are numbered from 1.
 type Population struct{ Users, Items int64 }
 
-// picker draws items and users of one connection.
+// picker chooses random items and users for one connection.
 type picker struct {
 	r     *rand.Rand
 	mix   Mix
 	of    Population
-	hot   int64 // items 1 to hot are the popular ones
-	every int64 // only one in this many other items is ever liked
+	hot   int64 // number of popular items, which have the lowest ids
+	every int64 // an unpopular item gets likes only if its number is a multiple of this
 }
 
 func newPicker(mix Mix, of Population, r *rand.Rand) picker {
@@ -35,8 +35,8 @@ func (p *picker) item() int64 {
 	return p.hot + 1 + p.r.Int64N(p.of.Items-p.hot)
 }
 
-// liked draws an item to be liked: a popular one, or one of those that are ever
-// liked.
+// liked chooses a random item to like. It can return any popular item, but only a fixed fraction (Mix.Liked) of the
+// others.
 func (p *picker) liked() int64 {
 	item := p.item()
 	if p.mix.Hot > 0 && item <= p.hot {
@@ -51,7 +51,7 @@ type edge struct{ user, item int64 }
 // memory is the number of recent likes that a connection keeps, to repeat or undo them.
 const memory = 4096
 
-// recent are the last likes of a connection.
+// recent holds the latest likes that a connection has sent.
 type recent struct {
 	edges []edge
 	next  int
@@ -66,7 +66,7 @@ func (m *recent) add(e edge) {
 	m.next = (m.next + 1) % memory
 }
 
-// take removes a random like.
+// take removes and returns a random like.
 func (m *recent) take(r *rand.Rand) (edge, bool) {
 	if len(m.edges) == 0 {
 		return edge{}, false
@@ -79,7 +79,7 @@ func (m *recent) take(r *rand.Rand) (edge, bool) {
 	return e, true
 }
 
-// any returns a random like and keeps it.
+// any returns a random like without removing it.
 func (m *recent) any(r *rand.Rand) (edge, bool) {
 	if len(m.edges) == 0 {
 		return edge{}, false

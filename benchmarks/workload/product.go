@@ -9,13 +9,14 @@ import (
 	"likectl/pkg/ids"
 )
 
-// ownIDs is where the benchmark's own integer ids begin, far above those of any product.
+// ownIDs is the start of the benchmark's own range of integer ids, far above the ids of a real application.
 const ownIDs = 9_000_000_000_000_000_000
 
-// Naming gives the numbered users and items their ids. Text ids are UUIDs.
+// Naming converts the benchmark's user and item numbers to API ids. Text ids are UUIDs.
 type Naming struct {
 	Text ids.Text
-	// OwnUsers and OwnItems keep integer ids apart from those that a store may already have.
+	// OwnUsers and OwnItems move integer ids to a very high range, so that they do not collide with ids already in the
+	// store.
 	OwnUsers, OwnItems bool
 }
 
@@ -39,8 +40,9 @@ func (n Naming) User(number int64) string { return string(n.Append(nil, ids.User
 // Item returns an item's id.
 func (n Naming) Item(number int64) string { return string(n.Append(nil, ids.Items, number)) }
 
-// In the product set-up every item has an owner. One item in 50 is private, and one is for
-// followers. Every 20th user blocks the one before, and every user follows the next two.
+// The product set-up simulates a real application, in which every item has an owner. Of every 50 items, one is private
+// and one is visible only to followers. Every 20th user blocks the previous user, and every user follows the next two
+// users.
 const restrictedEvery, blockerEvery, followees = 50, 20, 2
 
 // Owner returns an item's owner in the product set-up.
@@ -65,10 +67,11 @@ func (p Population) Sees(user, item int64) bool {
 	return user == owner || !blocked && (level == "public" || level == "followers" && user < owner && owner <= user+followees)
 }
 
-// CatalogKinds are the kinds of [Population.Catalog], as `likectl import --kind` and the batch routes name them.
+// CatalogKinds lists the kinds of rows that [Population.Catalog] generates. The names match those of `likectl import
+// --kind` and of the batch routes.
 var CatalogKinds = []string{"items", "blocks", "follows"}
 
-// Catalog returns the product set-up's rows of one kind, by the API's field names.
+// Catalog generates the items, blocks or follows of the simulated application. Each row maps API field names to values.
 func (p Population) Catalog(kind string, n Naming, itemType string) iter.Seq[map[string]string] {
 	type row = map[string]string
 	return func(yield func(row) bool) {

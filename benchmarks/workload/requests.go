@@ -11,11 +11,11 @@ import (
 
 // Target holds the host and credentials for requests.
 type Target struct {
-	// Host is the Host header, Token a service token, ItemType the type of all
-	// items.
+	// Host is the value of the Host header. Token is a service token. ItemType is the type of all items.
 	Host, Token, ItemType string
 	Naming
-	// UserTokens holds one token per user, starting with user 1. They are set in the product set-up, where users sign in.
+	// UserTokens holds each user's token, indexed by user number; index 0 is unused. If it is nil, all requests use the
+	// service token.
 	UserTokens []string
 }
 
@@ -28,13 +28,13 @@ type source struct {
 	recent recent
 	body   []byte
 	user   int64 // the current request's user, or 0 for the service
-	liked  bool  // the state that the pending write requests
+	liked  bool  // whether the write in flight is a like rather than an unlike
 }
 
 var _ load.Source = (*source)(nil)
 
-// NewSource returns the source of a connection: the same seed and connection make the
-// same requests, as long as the answers are the same.
+// NewSource returns the request generator for one connection. The same seed and connection number always produce the
+// same requests.
 func NewSource(t Target, mix Mix, of Population, seed uint64, connection int) load.Source {
 	s := &source{target: t, mix: mix}
 	s.pick = newPicker(mix, of, rand.New(rand.NewPCG(seed, uint64(connection)+1))) //nolint:gosec // a workload, to be repeated
@@ -86,7 +86,7 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 	}
 }
 
-// kind draws a kind by the weights.
+// kind chooses a random kind of request, according to Mix.Weights.
 func (s *source) kind() load.Kind {
 	x := s.pick.r.Float64() * s.total
 	for k, w := range s.mix.Weights {
@@ -114,7 +114,7 @@ func (s *source) edge() (e edge, liked bool) {
 	return e, true
 }
 
-// allowed substitutes the item's owner if the edge's user may not see the item.
+// allowed returns e if its user may see the item. Otherwise it replaces the user with the item's owner.
 func (s *source) allowed(e edge) edge {
 	if s.target.UserTokens != nil && !s.pick.of.Sees(e.user, e.item) {
 		e.user = s.pick.of.Owner(e.item)
@@ -150,7 +150,8 @@ func (s *source) batch(b []byte) []byte {
 	return s.head(append(b, "POST /v1/likes:batch"...), s.body)
 }
 
-// named appends the request's user between two texts, unless the token is the user's own.
+// named appends the user's id to b, enclosed in the two given strings. It appends nothing if requests use user tokens,
+// because the token then identifies the user.
 func (s *source) named(b []byte, before, after string) []byte {
 	if s.target.UserTokens != nil {
 		return b
@@ -158,7 +159,7 @@ func (s *source) named(b []byte, before, after string) []byte {
 	return append(s.target.Append(append(b, before...), ids.Users, s.user), after...)
 }
 
-// item opens an object that names an item.
+// item appends a JSON object with an item's id and type, without the closing brace.
 func (s *source) item(b []byte, id int64) []byte {
 	b = append(b, `{"item_id":"`...)
 	b = append(s.target.Append(b, ids.Items, id), `","item_type":"`...)
@@ -192,7 +193,8 @@ var (
 	userLiked   = [...][]byte{[]byte(`"user_liked":false`), []byte(`"user_liked":true`)}
 )
 
-// Answered implements [load.Source]. It requires status 200, no failed entry, and the requested state after a write.
+// Answered implements [load.Source]. A response must have status 200 and no failed entry, except for items that are
+// hidden from the user. The response to a write must also show the requested state.
 func (s *source) Answered(k load.Kind, status int, body []byte) string {
 	switch {
 	case status != 200:
@@ -213,7 +215,8 @@ func number(b bool) int {
 	return 0
 }
 
-// OnlyHidden reports whether all errors of a page are for items that the user may not see.
+// OnlyHidden reports whether every error in a batch response is not_found, the error for an item that is hidden from
+// the user.
 func OnlyHidden(body []byte) bool {
 	_, errs, _ := bytes.Cut(body, []byte(`rrors":{`)) // a search that begins with a rare letter is faster
 	errs, _, _ = bytes.Cut(errs, []byte("}}"))

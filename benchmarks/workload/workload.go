@@ -23,7 +23,7 @@ const (
 	kinds
 )
 
-// Kinds is how many kinds there are.
+// Kinds is the number of request kinds.
 const Kinds = int(kinds)
 
 // KindName returns a kind's name in results and in --expect.
@@ -46,9 +46,9 @@ type Mix struct {
 	Name, About string
 	// Weights holds the relative frequency of each load.Kind.
 	Weights [kinds]float64
-	// Hot is the fraction of traffic that goes to the popular items, and HotItems their fraction of all items.
+	// Hot is the fraction of traffic that goes to popular items. HotItems is the fraction of items that are popular.
 	Hot, HotItems float64
-	// Liked is the part of the items that are ever liked.
+	// Liked is the fraction of items that ever get a like.
 	Liked float64
 	// Unlike and Repeat are the fractions of writes that undo or repeat an earlier like. The rest are new likes.
 	Unlike, Repeat float64
@@ -123,5 +123,5 @@ func Named(name string) (Mix, error) {
 	return Mix{}, fmt.Errorf("workload %q is unknown, want one of %s", name, strings.Join(Names(), ", "))
 }
 
-// Reads says whether a kind changes nothing.
+// Reads reports whether requests of kind k are read-only.
 func Reads(k load.Kind) bool { return slices.Contains([]load.Kind{Count, Counts, Has, Feed}, k) }

@@ -1,13 +1,13 @@
-// Command pocketbase is PocketBase with one collection: a record per like, unique by
-// user and item. Whoever wants a count asks for the number of an item's records.
+// Command pocketbase runs PocketBase with one collection, which has one record per like. Records are unique by user and
+// item. To get a count, a client asks how many records an item has.
 //
 // It is a module of its own, so that likectl does not depend on PocketBase.
 //
 //	pocketbase serve --http 127.0.0.1:8090 --dir DIR
 //
-// SYNCHRONOUS is SQLite's setting: NORMAL is PocketBase's own, which loses the last
-// commits when the machine fails; FULL flushes every commit, as the other systems
-// of the comparison do. HOT is how many likes item 1 has at the start.
+// The environment variable SYNCHRONOUS sets the SQLite pragma of that name. NORMAL, PocketBase's default, loses the
+// last commits if the machine fails. FULL flushes every commit, as the other compared systems do. The variable HOT is
+// the number of likes that item 1 starts with.
 package main
 
 import (
@@ -36,7 +36,7 @@ func run() error {
 	}
 	app := pocketbase.NewWithConfig(pocketbase.Config{HideStartBanner: true, DBConnect: connect(os.Getenv("SYNCHRONOUS"))})
 	app.OnServe().BindFunc(func(e *core.ServeEvent) error {
-		e.InstallerFunc = nil // nobody administers it
+		e.InstallerFunc = nil // the benchmark needs no admin account
 		e.App.Settings().Logs.MaxDays = 0
 		if err := prepare(e.App, hot); err != nil {
 			return err
@@ -62,7 +62,7 @@ func connect(synchronous string) core.DBConnectFunc {
 	}
 }
 
-// prepare makes the collection, open to everybody, and item 1's likes.
+// prepare creates the collection with public access, and inserts the given number of likes for item 1.
 func prepare(app core.App, hot int) error {
 	likes := core.NewBaseCollection("likes")
 	likes.ListRule, likes.ViewRule, likes.CreateRule = types.Pointer(""), types.Pointer(""), types.Pointer("")
