@@ -48,11 +48,8 @@ type Schedule struct {
 	running sync.WaitGroup
 }
 
-// Names of the job locks.
-const (
-	turnSample = "reconcile"
-	turnBig    = "reconcile big"
-)
+// turnSample names the job lock for checking a sample.
+const turnSample = "reconcile"
 
 // StartSchedule runs periodic passes until Close. It returns ErrInvalid for a bad configuration.
 func StartSchedule(c ScheduleConfig, d Deps) (*Schedule, error) {

@@ -124,7 +124,7 @@ func (l *Log) send(ctx context.Context, r *request, parts []store.Part) {
 	}
 	for n, i := range r.at {
 		t.Partitions = append(t.Partitions, produce.RequestPartition{
-			Partition: int32(parts[i].Partition), //nolint:gosec // at most 255
+			Partition: int32(parts[i].Partition), //nolint:gosec // at most 4096
 			RecordSet: protocol.RecordSet{Records: &r.reads[n], Attributes: l.packed},
 		})
 	}

@@ -45,7 +45,7 @@ func (l *Log) fetch(ctx context.Context, from []position) []fetched {
 	asked := make([]fetch.RequestPartition, len(from))
 	for i, at := range from {
 		asked[i] = fetch.RequestPartition{
-			Partition:   int32(at.partition), //nolint:gosec // at most 255
+			Partition:   int32(at.partition), //nolint:gosec // at most 4096
 			FetchOffset: at.offset, PartitionMaxBytes: most, CurrentLeaderEpoch: -1, LogStartOffset: -1,
 		}
 	}

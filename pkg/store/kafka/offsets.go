@@ -100,7 +100,7 @@ func (*offsetsRequest) ApiKey() protocol.ApiKey { return protocol.ListOffsets }
 func (r *offsetsRequest) Split(cluster protocol.Cluster) ([]protocol.Message, protocol.Merger, error) {
 	known := cluster.Topics[r.topic].Partitions
 	byLeader := map[int32][]listoffsets.RequestPartition{}
-	for p := range int32(r.partitions) { //nolint:gosec // at most 256
+	for p := range int32(r.partitions) { //nolint:gosec // at most 4096
 		leader := known[p].Leader
 		byLeader[leader] = append(byLeader[leader], listoffsets.RequestPartition{Partition: p, CurrentLeaderEpoch: -1, Timestamp: r.at})
 	}
