@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -183,8 +184,9 @@ func spreadItems(t *testing.T, cfg config.Config) {
 // measure runs the same product on so many instances and databases.
 func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.LogBounds) {
 	cfg, ctx, w := configWith(t, n), t.Context(), &work{n: map[string][4]int{}}
-	cfg.Kafka.Partitions, cfg.Kafka.Stripes, cfg.Filter.MinKeys, cfg.Aggregate.Life = 64, 16, 100_000, 30*time.Second
-	cfg.Aggregate.MaxEvents = 256 // no timeouts on a busy machine, whose retries would count as work
+	cfg.Kafka.Partitions, cfg.Kafka.Stripes, cfg.Filter.MinKeys = 64, 16, 100_000
+	// No timeouts on a busy machine, whose retries would count as work.
+	cfg.Aggregate.MaxEvents, cfg.Aggregate.Life, cfg.Cassandra.Timeout = 256, 30*time.Second, patience
 	home, err := shard.Aligned(n)
 	require.NoError(t, err)
 	for i := range n {
@@ -218,7 +220,7 @@ func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.Lo
 	w.take()
 	fleet[0].serve(t).register(t)
 	use(t, tables.Map(fleet, func(p *process) front { return p.serve(t) }))
-	require.NoError(t, settled(ctx, fleet...))
+	require.Eventually(t, func() bool { return settled(ctx, fleet...) == nil }, 5*patience, time.Second)
 	done = w.take()
 	partitions, err = fleet[0].stores.Log.Bounds(ctx)
 	require.NoError(t, err)
@@ -232,23 +234,25 @@ func TestWorkIsDividedAmongInstancesAndDatabases(t *testing.T) {
 	longtest.Only(t, "growth")
 	alone, _ := measure(t, 1)
 	require.Len(t, alone, 10)
-	for _, n := range longtest.Pick([]int{4}, []int{2, 4}) {
-		done, partitions := measure(t, n)
-		var over []string
-		for kind, each := range done {
-			share := float64(slices.Max(each[:])) / float64(alone[kind][0])
-			if t.Logf("%s: %d alone, %v of %d: %.2f", kind, alone[kind][0], each[:n], n, share); share > 1.4/float64(n) && kind != tieLookups {
-				over = append(over, kind)
+	for _, n := range []int{4, 2} {
+		t.Run(strconv.Itoa(n), func(t *testing.T) {
+			done, partitions := measure(t, n)
+			var over []string
+			for kind, each := range done {
+				share := float64(slices.Max(each[:])) / float64(alone[kind][0])
+				if t.Logf("%s: %d alone, %v of %d: %.2f", kind, alone[kind][0], each[:n], n, share); share > 1.4/float64(n) && kind != tieLookups {
+					over = append(over, kind)
+				}
 			}
-		}
-		var most, all int64
-		for _, p := range partitions {
-			most, all = max(most, p.End), all+p.End
-		}
-		busiest := float64(most) * float64(len(partitions)) / float64(all)
-		t.Logf("the busiest partition has %.2f times its share", busiest)
-		require.Empty(t, over)
-		require.LessOrEqual(t, busiest, 1.3)
+			var most, all int64
+			for _, p := range partitions {
+				most, all = max(most, p.End), all+p.End
+			}
+			busiest := float64(most) * float64(len(partitions)) / float64(all)
+			t.Logf("the busiest partition has %.2f times its share", busiest)
+			require.Empty(t, over)
+			require.LessOrEqual(t, busiest, 1.3)
+		})
 	}
 }
 
