@@ -175,28 +175,23 @@ func hasCatalog(l *tables.Layout, c int) bool {
 }
 
 // inEach calls f for each database of a layout in turn. It is for scans, which a database cannot check by key, so it
-// checks the database's layout before and after.
+// checks the database's layout before and after. It bypasses the circuit breakers, which a long scan would open.
 func (s *Store) inEach(ctx context.Context, l *tables.Layout, f func(ctx context.Context, c int) error) error {
 	for c := range s.dbs {
 		if !hasCatalog(l, c) {
 			continue
 		}
-		err := s.in(ctx, c, func(ctx context.Context) error {
-			before, err := s.learn(ctx, c)
-			if err == nil {
-				err = f(ctx, c)
-			}
-			if err != nil {
-				return err
-			}
-			after, err := s.learn(ctx, c)
-			if err == nil && (after != before || after.Home.Of(c) != l.Home.Of(c)) {
-				err = errElsewhere
-			}
-			return err
-		})
+		before, err := s.learn(ctx, c)
+		if err == nil {
+			err = f(ctx, c)
+		}
 		if err != nil {
 			return err
+		}
+		if after, err := s.learn(ctx, c); err != nil {
+			return err
+		} else if after != before || after.Home.Of(c) != l.Home.Of(c) {
+			return refusedError{errElsewhere, c}
 		}
 	}
 	return nil

@@ -375,4 +375,6 @@ func TestAnOutageCountsOnlyAgainstItsDatabase(t *testing.T) {
 		require.Equal(t, home.Cluster(item) == 2, errors.Is(err, likes.ErrUnavailable))
 	}
 	require.Zero(t, first.failures)
+	_, err := db.Restricted(t.Context(), 10)
+	require.NoError(t, err, "a scan may take longer than a breaker allows")
 }
