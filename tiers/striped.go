@@ -101,18 +101,19 @@ func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {
 	return guard, err
 }
 
-// buildFilters maintains the Bloom filters whenever this process is the leading aggregator.
+// buildFilters lets an aggregator do its share of maintaining the Bloom filters.
 func (t *Tier) buildFilters(ctx context.Context, s *striped) {
 	b := &edgefilter.Builder{
 		Slots: s.Slots, Registers: t.stores.Registers, MinKeys: int64(t.cfg.Filter.MinKeys), MaxBytes: int64(t.cfg.Filter.MaxBytes), Log: t.log,
-		Estimate: func(ctx context.Context) (int64, error) { return s.EstimateEdges(ctx, 0) },
+		Estimate:  func(ctx context.Context) (int64, error) { return s.EstimateEdges(ctx, 0) },
+		ShareFrom: 2_000_000, // a smaller scan takes seconds
 	}
 	for _, l := range s.ledgers {
 		b.Databases = append(b.Databases, l)
 	}
 	t.FilterSize = func() (keys, bytes int64) { return b.Size(context.WithoutCancel(ctx)) }
 	if t.cfg.Has(config.RoleAggregator) {
-		t.opened.Go(ctx, "Bloom filters", func(ctx context.Context) { b.Run(ctx, s.ledgers[0].Leads) })
+		t.opened.Go(ctx, "Bloom filters", func(ctx context.Context) { b.Run(ctx, s.ledgers[0].Held) })
 	}
 }
 

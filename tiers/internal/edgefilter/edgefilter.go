@@ -7,8 +7,9 @@
 //
 //   - A partition's aggregator adds a window's edges before it commits them (window.go).
 //   - A filter that has missed windows catches up from the log.
-//   - One aggregator rebuilds, from a scan of the edges, the filters that are lost, full, or of an
-//     earlier epoch (build.go).
+//   - Filters that are lost, full, or of an earlier epoch are rebuilt. One aggregator lists them
+//     (plan.go). All aggregators scan ranges of the edges (scan.go) into drafts in the cache, and a
+//     complete draft replaces its filter (draft.go).
 package edgefilter
 
 import (

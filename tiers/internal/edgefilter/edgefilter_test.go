@@ -31,7 +31,7 @@ type service struct {
 func (s *service) Filter() *Filter { return s.filter }
 
 func (s *service) Position(context.Context, bool) (likes.Epoch, []int64, error) {
-	return s.epoch, []int64{s.next}, nil
+	return s.epoch, slices.Repeat([]int64{s.next}, s.filter.cfg.Layout.Partitions), nil
 }
 
 func (s *service) Scan(_ context.Context, cursor []byte, _ int) ([]store.SlotEdge, []byte, error) {
@@ -63,9 +63,7 @@ func start(t *testing.T, stored int, minKeys, maxBytes int64) *service {
 }
 
 func (s *service) maintain() {
-	due, err := s.builder.check(s.t.Context())
-	require.NoError(s.t, err)
-	require.NoError(s.t, s.builder.build(s.t.Context(), due))
+	require.NoError(s.t, s.builder.step(s.t.Context(), holding(0)))
 }
 
 func (s *service) commit(es []likes.Edge, records int) {

@@ -59,24 +59,32 @@ type header struct {
 	nonce int64
 	// keys is about how many edges were added, and length the number of blocks.
 	keys, length int64
+	// job identifies the rebuild that made the filter.
+	job int64
 }
 
 func (h *header) fields() []*int64 {
-	return []*int64{(*int64)(&h.epoch), &h.sure, &h.ahead, &h.nonce, &h.keys, &h.length}
+	return []*int64{(*int64)(&h.epoch), &h.sure, &h.ahead, &h.nonce, &h.keys, &h.length, &h.job}
 }
 
-func (h *header) encode() (b store.FilterBlock) {
-	for i, field := range h.fields() {
+func (h *header) encode() store.FilterBlock { return pack(h.fields()) }
+
+func parseHeader(b store.FilterBlock) (h header) {
+	unpack(b, h.fields())
+	return h
+}
+
+func pack(fields []*int64) (b store.FilterBlock) {
+	for i, field := range fields {
 		binary.BigEndian.PutUint64(b[8*i:], uint64(*field))
 	}
 	return b
 }
 
-func parseHeader(b store.FilterBlock) (h header) {
-	for i, field := range h.fields() {
+func unpack(b store.FilterBlock, fields []*int64) {
+	for i, field := range fields {
 		*field = int64(binary.BigEndian.Uint64(b[8*i:]))
 	}
-	return h
 }
 
 func (h *header) capacity() int64 { return h.length * blockBits / bitsPerKey }

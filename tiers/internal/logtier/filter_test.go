@@ -96,5 +96,5 @@ func (k *node) buildFilters(ctx context.Context, clusters []logtier.Cluster) {
 	for _, c := range clusters {
 		b.Databases = append(b.Databases, c.Database.(edgefilter.Database)) //nolint:forcetypeassert // like the first
 	}
-	b.Run(ctx, first.Leads)
+	b.Run(ctx, first.Held)
 }

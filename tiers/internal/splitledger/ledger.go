@@ -60,6 +60,8 @@ type Ledger struct {
 
 	mu   sync.Mutex
 	held []progress // by partition
+	// leased lists the partitions of the last renewal.
+	leased []int
 
 	leads atomic.Bool
 	// flushedIn is the epoch in which the redo records of other topics were last written.

@@ -123,11 +123,12 @@ const tidyTimeout = 10 * time.Second
 // the registers does not cost the leases.
 func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, error) {
 	shares, err := l.Database.Lease(ctx, ask)
-	if err != nil {
+	l.mu.Lock()
+	if l.leased = nil; err != nil {
+		l.mu.Unlock()
 		return nil, err
 	}
 	var held, idle []store.Share
-	l.mu.Lock()
 	for _, s := range shares {
 		if s.Partition >= len(l.held) {
 			continue // the pseudo-partition for dirty rows
@@ -136,7 +137,7 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 		if p.cleared != now && (p.leased == now || p.leased.epoch != now.epoch) {
 			idle = append(idle, s)
 		}
-		p.leased, held = now, append(held, s)
+		p.leased, held, l.leased = now, append(held, s), append(l.leased, s.Partition)
 	}
 	l.mu.Unlock()
 	l.leads.Store(len(held) < len(shares))
@@ -158,6 +159,13 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 // Leads reports whether this process held the lease on the database's dirty rows at its last renewal.
 func (l *Ledger) Leads() bool { return l.leads.Load() }
 
+// Held returns the partitions that this process held at its last renewal, or none if that failed.
+func (l *Ledger) Held() []int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.leased
+}
+
 // tidy writes and clears the redo records of shares. Otherwise the records would retain user ids forever.
 func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
 	q := store.CountQuery{Topic: l.cfg.Topic, Redo: true}
@@ -177,20 +185,42 @@ func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
 	if err := l.writeRedo(ctx, unwritten); err != nil {
 		return err
 	}
+	var empty, stored []store.Share
 	for i, s := range shares {
-		if snap.Next[i] != s.Next {
-			continue // a new window has replaced the record
+		switch {
+		case snap.Next[i] != s.Next: // a new window has replaced the record
+		case len(snap.Redo[i]) == 0:
+			empty = append(empty, s)
+		default:
+			stored = append(stored, s)
 		}
-		if len(snap.Redo[i]) > 0 {
-			if err := l.ClearRedo(ctx, l.cfg.Topic, s); err != nil {
-				return err
-			}
-		}
-		l.mu.Lock()
-		l.held[s.Partition].cleared = position{s.Epoch, s.Next}
-		l.mu.Unlock()
 	}
-	return nil
+	cleared, err := l.clear(ctx, stored)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range append(empty, cleared...) {
+		l.held[s.Partition].cleared = position{s.Epoch, s.Next}
+	}
+	return err
+}
+
+// bulkClearer is a database that clears many redo records in one transaction. Under light load nearly
+// every like leaves an idle partition.
+type bulkClearer interface {
+	ClearRedos(ctx context.Context, topic string, of []store.Share) (cleared []store.Share, err error)
+}
+
+// clear deletes redo records, and returns the shares for which it succeeded.
+func (l *Ledger) clear(ctx context.Context, shares []store.Share) ([]store.Share, error) {
+	if db, ok := l.Database.(bulkClearer); ok && len(shares) > 1 {
+		return db.ClearRedos(ctx, l.cfg.Topic, shares)
+	}
+	for i, s := range shares {
+		if err := l.ClearRedo(ctx, l.cfg.Topic, s); err != nil {
+			return shares[:i], err
+		}
+	}
+	return shares, nil
 }
 
 // written says whether the redo record at a position is known to be in the registers.

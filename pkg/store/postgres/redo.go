@@ -1,0 +1,41 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/pkg/store"
+)
+
+// clearRedosSQL skips locked partitions, since waiting for several could deadlock with a window.
+const clearRedosSQL = `
+with held as materialized (
+	select partition, epoch, next from likectl_log
+	where topic = $1::text and (partition, epoch, next) in (select * from unnest($2::smallint[], $3::bigint[], $4::bigint[]))
+	for share skip locked)
+update likectl_redo r set redo = '' from held h where r.topic = $1 and r.partition = h.partition
+returning h.partition, h.epoch, h.next`
+
+// ClearRedos is [Store.ClearRedo] for several partitions in one transaction. It may skip some.
+func (s *Store) ClearRedos(ctx context.Context, topic string, of []store.Share) (cleared []store.Share, err error) {
+	partitions, epochs, offsets := make([]int64, len(of)), make([]int64, len(of)), make([]int64, len(of))
+	for i, share := range of {
+		partitions[i], epochs[i], offsets[i] = int64(share.Partition), share.Epoch, share.Next
+	}
+	err = s.transact(ctx, "clear redo records", func(tx pgx.Tx) error {
+		rows, err := tx.Query(ctx, clearRedosSQL, topic, partitions, epochs, offsets)
+		if err != nil {
+			return err
+		}
+		cleared, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (share store.Share, err error) {
+			err = r.Scan(&share.Partition, &share.Epoch, &share.Next)
+			return share, err
+		})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return cleared, nil
+}

@@ -1,0 +1,60 @@
+package edgefilter
+
+import (
+	"context"
+	"errors"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// tripBlocks limits the blocks in one round trip, so that a rebuild does not hold up the cache.
+const tripBlocks = 512
+
+var errChanged = errors.New("the cache lost a rebuild's progress, or another aggregator took over")
+
+// array is one array of blocks in the cache.
+type array struct {
+	cache store.BlockCache
+	name  string
+}
+
+// read returns a zero header and no blocks if the array is missing.
+func (a array) read(ctx context.Context, at ...uint32) (h header, blocks []store.FilterBlock, err error) {
+	err = retry.Do(ctx, func() error {
+		r := []store.BlockRead{{Name: a.name, At: at}}
+		a.cache.ReadBlocks(ctx, r)
+		h, blocks = parseHeader(r[0].Header), r[0].Blocks
+		return r[0].Err
+	})
+	return h, blocks, err
+}
+
+// slice reads consecutive blocks of the array's state that has the given header.
+func (a array) slice(ctx context.Context, state header, from, to int64) ([]store.FilterBlock, error) {
+	all := make([]store.FilterBlock, 0, to-from)
+	for ; from < to; from += tripBlocks {
+		at := make([]uint32, min(tripBlocks, to-from))
+		for i := range at {
+			at[i] = uint32(from) + uint32(i)
+		}
+		h, blocks, err := a.read(ctx, at...)
+		if err != nil {
+			return nil, err
+		}
+		if h != state {
+			return nil, errChanged
+		}
+		all = append(all, blocks...)
+	}
+	return all, nil
+}
+
+func (a array) put(ctx context.Context, h header, blocks []store.FilterBlock) error {
+	return retry.Do(ctx, func() error { return a.cache.PutBlocks(ctx, a.name, h.encode(), blocks) })
+}
+
+// discard frees the array's memory.
+func (a array) discard(ctx context.Context) error {
+	return a.put(ctx, header{}, make([]store.FilterBlock, 1))
+}

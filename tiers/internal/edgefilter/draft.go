@@ -1,0 +1,149 @@
+package edgefilter
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// A draft is a filter under construction. Its blocks are followed by a checkpoint for each range.
+// Both are in one array, so the cache cannot lose bits and keep the checkpoint that covers them.
+// In a draft's header, keys counts the edges of the finished ranges, and ahead counts those ranges.
+
+func (b *Builder) filter(j job) array {
+	return array{b.config().Cache, b.Databases[j.database].Filter().name(int(j.partition))}
+}
+
+func (b *Builder) draft(j job) array { return array{b.config().Cache, b.filter(j).name + ":draft"} }
+
+// checkpoint identifies the last write of a range's scan. The last write of all has done = 1.
+type checkpoint struct{ write, done int64 }
+
+func (c *checkpoint) fields() []*int64 { return []*int64{&c.write, &c.done} }
+
+// tendDrafts creates the missing drafts of the held partitions, and publishes the complete ones.
+func (b *Builder) tendDrafts(ctx context.Context, held []int) error {
+	for _, j := range b.plan.jobs {
+		if slices.Contains(held, int(j.partition)) {
+			if err := b.tend(ctx, j); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (b *Builder) tend(ctx context.Context, j job) error {
+	draft := b.draft(j)
+	h, _, err := draft.read(ctx)
+	if err != nil || h.job == j.id && h.ahead < j.ranges {
+		return err
+	}
+	if live, _, err := b.filter(j).read(ctx); err != nil || live.job == j.id {
+		return err
+	}
+	if h.job != j.id {
+		if now, _, err := b.planArray().read(ctx); err != nil || now != b.plan.header { // the draft may belong to a later job
+			return err
+		}
+		return draft.put(ctx, header{job: j.id, nonce: rand.Int64()}, make([]store.FilterBlock, j.length+j.ranges))
+	}
+	blocks, err := draft.slice(ctx, h, 0, j.length)
+	if err != nil {
+		return err
+	}
+	h.epoch, h.sure, h.ahead, h.length = j.epoch, j.offset, j.offset, j.length
+	if err := b.filter(j).put(ctx, h, blocks); err != nil {
+		return err
+	}
+	return draft.discard(ctx)
+}
+
+// draftWriter adds the edges of one scan of a range to a draft. Each write requires the checkpoint
+// of the previous one, so a range is marked done only if the draft has all of its edges.
+type draftWriter struct {
+	job
+	array
+	checkpointAt uint32
+	last         checkpoint
+	keys         int64
+	pending      []hash
+	err          error
+}
+
+// load reads the header, the range's checkpoint and some blocks.
+func (w *draftWriter) load(ctx context.Context, at ...uint32) (h header, c checkpoint, blocks []store.FilterBlock, err error) {
+	if h, blocks, err = w.read(ctx, append(at, w.checkpointAt)...); err != nil || h.job != w.id {
+		return h, c, nil, cmp.Or(err, errChanged)
+	}
+	unpack(blocks[len(at)], c.fields())
+	return h, c, blocks, nil
+}
+
+func (w *draftWriter) add(e likes.Edge) {
+	h := hashOf(e)
+	h.block %= uint32(w.length)
+	w.pending, w.keys = append(w.pending, h), w.keys+1
+}
+
+// flush writes the pending edges. If final, it also marks the range done.
+func (w *draftWriter) flush(ctx context.Context, final bool) {
+	left := w.pending
+	slices.SortFunc(left, func(a, b hash) int { return cmp.Compare(a.block, b.block) })
+	for more := final || len(left) > 0; more && w.err == nil; more = len(left) > 0 {
+		var at []uint32
+		n := 0
+		for ; n < len(left) && len(at) < tripBlocks; n++ {
+			if n == 0 || left[n].block != left[n-1].block {
+				at = append(at, left[n].block)
+			}
+		}
+		w.err, left = w.write(ctx, at, left[:n], final && n == len(left)), left[n:]
+	}
+	w.pending = w.pending[:0]
+}
+
+// write sets the bits of hashes in their blocks. It retries while other ranges' writes come in between.
+func (w *draftWriter) write(ctx context.Context, at []uint32, hashes []hash, final bool) error {
+	const attempts = 50
+	next := checkpoint{write: rand.Int64()}
+	for attempt := range time.Duration(attempts) {
+		old, found, blocks, err := w.load(ctx, at...)
+		switch {
+		case err != nil:
+			return err
+		case found == next: // an earlier attempt arrived late
+			w.last = next
+			return nil
+		case found != w.last:
+			return errChanged
+		}
+		h := old
+		if h.nonce = rand.Int64(); final {
+			next.done, h.ahead, h.keys = 1, h.ahead+1, h.keys+w.keys
+		}
+		changed := map[uint32]*store.FilterBlock{w.checkpointAt: new(pack(next.fields()))}
+		for i, position := range at {
+			changed[position] = &blocks[i]
+		}
+		for _, hash := range hashes {
+			hash.addTo(changed[hash.block])
+		}
+		w.cache.WriteBlocks(ctx, []store.BlockWrite{{Name: w.name, Old: old.encode(), Header: h.encode(), Blocks: changed}})
+		if _, found, _, err = w.load(ctx); err != nil || found == next {
+			w.last = found
+			return err
+		}
+		if err := retry.Sleep(ctx, (attempt+1)*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return errors.New("the cache does not accept writes to a new filter")
+}

@@ -1,0 +1,144 @@
+package edgefilter
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// job is the rebuild of one filter. It never changes. The filter gets all edges of its partition,
+// so that its content does not depend on a slot map that may be outdated.
+type job struct {
+	id, database, partition int64
+	// The registers held every edge below offset before the job was planned, so any later scan finds them.
+	epoch  likes.Epoch
+	offset int64
+	// length is the filter's number of blocks, and ranges the number of scans that together read all edges.
+	length, ranges int64
+}
+
+func (j *job) fields() []*int64 {
+	return []*int64{&j.id, &j.database, &j.partition, (*int64)(&j.epoch), &j.offset, &j.length, &j.ranges}
+}
+
+// plan lists the unfinished jobs. The cache has it as an array with a block for each job.
+type plan struct {
+	header
+	jobs []job
+}
+
+func (b *Builder) planArray() array { return array{b.config().Cache, b.config().Topic + ":plan"} }
+
+func (b *Builder) readPlan(ctx context.Context) error {
+	h, _, err := b.planArray().read(ctx)
+	if err != nil || h == b.plan.header {
+		return err
+	}
+	blocks, err := b.planArray().slice(ctx, h, 0, h.length)
+	if err != nil {
+		return err
+	}
+	b.plan = plan{header: h}
+	for _, block := range blocks {
+		var j job
+		if unpack(block, j.fields()); int(j.database) < len(b.Databases) { // the planner may already know a new database
+			b.plan.jobs = append(b.plan.jobs, j)
+		}
+	}
+	return nil
+}
+
+// revisePlan drops the jobs that are finished or outdated, and adds those that are due.
+func (b *Builder) revisePlan(ctx context.Context) error {
+	kept, due, unread := b.review(ctx)
+	added, err := b.newJobs(ctx, due)
+	if err = errors.Join(err, unread); len(added) == 0 && len(kept) == len(b.plan.jobs) {
+		return err
+	}
+	for _, j := range b.plan.jobs {
+		if !slices.Contains(kept, j) {
+			err = errors.Join(err, b.draft(j).discard(ctx))
+		}
+	}
+	jobs := slices.Concat(kept, added)
+	next, blocks := plan{header{nonce: rand.Int64(), length: int64(len(jobs))}, jobs}, make([]store.FilterBlock, 1+len(jobs))
+	for i, j := range jobs {
+		blocks[i] = pack(j.fields())
+	}
+	if err := b.planArray().put(ctx, next.header, blocks); err != nil {
+		return err
+	}
+	b.plan = next
+	b.Log.Debug("Bloom filters to build", "new", len(added), "unfinished", len(kept))
+	return err
+}
+
+// review returns the jobs to keep. If a scan is needed, it also returns the filters to build, by
+// database. These include the nearly full ones, which would soon need another scan.
+func (b *Builder) review(ctx context.Context) (kept []job, due [][]*view, unread error) {
+	planned := map[[2]int]job{}
+	for _, j := range b.plan.jobs {
+		planned[[2]int{int(j.database), int(j.partition)}] = j
+	}
+	due, needed, longest := make([][]*view, len(b.Databases)), false, b.longest()
+	for n, db := range b.Databases {
+		epoch, _, err := db.Position(ctx, false)
+		for _, v := range b.headers(ctx, n) {
+			if v.err != nil {
+				unread = v.err
+			}
+			j, running := planned[[2]int{n, v.partition}]
+			unknown, lost := err != nil || v.err != nil || !db.Filter().usable(), v.epoch != epoch
+			switch {
+			case running && (unknown || j.epoch == epoch && j.id != v.job):
+				kept = append(kept, j)
+			case unknown || epoch == 0:
+			case lost || v.length < longest && v.keys > v.capacity()*3/4:
+				due[n], needed = append(due[n], v), needed || lost || v.keys > v.capacity()
+			}
+		}
+	}
+	if !needed {
+		due = nil
+	}
+	return kept, due, unread
+}
+
+// newJobs plans filters that have room for twice their edges.
+func (b *Builder) newJobs(ctx context.Context, due [][]*view) (jobs []job, err error) {
+	if due == nil {
+		return nil, nil
+	}
+	estimate, err := b.Estimate(ctx)
+	if err != nil {
+		return nil, err
+	}
+	partitions, longest, large := int64(b.config().Layout.Partitions), b.longest(), false
+	for n, views := range due {
+		if len(views) == 0 {
+			continue
+		}
+		epoch, next, err := b.Databases[n].Position(ctx, true)
+		if err != nil || epoch == 0 {
+			return nil, err
+		}
+		for _, v := range views {
+			room := max(2*v.keys, max(2*estimate, b.MinKeys)/partitions)
+			large = large || room*partitions >= b.ShareFrom
+			jobs = append(jobs, job{
+				id: rand.Int64(), database: int64(n), partition: int64(v.partition), epoch: epoch, offset: next[v.partition],
+				length: min(1+room*bitsPerKey/blockBits, longest), ranges: 1,
+			})
+		}
+	}
+	if _, ok := b.Registers.(divisible); ok && large {
+		for i := range jobs {
+			jobs[i].ranges = partitions
+		}
+	}
+	return jobs, nil
+}

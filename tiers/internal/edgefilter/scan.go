@@ -1,0 +1,93 @@
+package edgefilter
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// scanPage is how many registers a query reads. The edges of flushPages pages take 16 MB.
+const scanPage, flushPages = 5000, 200
+
+// divisible is an edge store that can be scanned in ranges.
+type divisible interface {
+	Part(n, of int) store.Registers
+}
+
+// scanRanges scans each held range that a draft lacks.
+func (b *Builder) scanRanges(ctx context.Context, held func() []int) error {
+	for _, ranges := range slices.Compact([]int{1, b.config().Layout.Partitions}) {
+		for n := 0; n < ranges && len(b.plan.jobs) > 0; n++ {
+			if !slices.Contains(held(), n) {
+				continue
+			}
+			writers, err := b.writersFor(ctx, n, ranges)
+			if err == nil && len(writers) > 0 {
+				err = b.scan(ctx, n, ranges, writers)
+			}
+			if errors.Is(err, errChanged) {
+				return nil // the next step finds out what is left to do
+			} else if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// writersFor returns a writer for each draft that lacks a range. It returns errChanged while a draft
+// is missing, because one scan should serve all.
+func (b *Builder) writersFor(ctx context.Context, n, ranges int) (writers []*draftWriter, err error) {
+	for i := range b.plan.jobs {
+		j := b.plan.jobs[(n+i)%len(b.plan.jobs)] // each range begins with another draft, to avoid conflicts
+		if int(j.ranges) != ranges {
+			continue
+		}
+		w := &draftWriter{job: j, array: b.draft(j), checkpointAt: uint32(j.length) + uint32(n)}
+		if _, w.last, _, err = w.load(ctx); err != nil {
+			return nil, err
+		}
+		if w.last.done == 0 {
+			writers = append(writers, w)
+		}
+	}
+	return writers, nil
+}
+
+// scan adds the edges of a range to their partitions' drafts. A draft that fails does not stop the others.
+func (b *Builder) scan(ctx context.Context, n, ranges int, writers []*draftWriter) (failed error) {
+	edges, layout := b.Registers, b.config().Layout
+	if all, ok := edges.(divisible); ok && ranges > 1 {
+		edges = all.Part(n, ranges)
+	}
+	byPartition := make([][]*draftWriter, layout.Partitions)
+	for _, w := range writers {
+		byPartition[w.partition] = append(byPartition[w.partition], w)
+	}
+	var cursor []byte
+	for page, more := 1, true; more; page++ {
+		var rows []store.SlotEdge
+		from := cursor
+		if err := retry.Do(ctx, func() (err error) { rows, cursor, err = edges.Scan(ctx, from, scanPage); return err }); err != nil {
+			return err
+		}
+		for _, r := range rows {
+			for _, w := range byPartition[layout.Partition(r.Edge)] {
+				w.add(r.Edge)
+			}
+		}
+		if cursor != nil && page%flushPages != 0 {
+			continue
+		}
+		for _, w := range writers {
+			if w.flush(ctx, cursor == nil); w.err != nil {
+				failed = w.err
+			}
+		}
+		more = cursor != nil && slices.ContainsFunc(writers, func(w *draftWriter) bool { return w.err == nil })
+	}
+	return failed
+}
