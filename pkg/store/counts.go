@@ -55,8 +55,9 @@ type CountWindow struct {
 	// window deletes. They are counted in the erasure records and listed in a
 	// dirty row.
 	Removed []SlotEdge
-	// Changes holds an outbox entry for each register that this window writes.
-	Changes []byte
+	// Changes encodes an outbox entry for each register that this window writes. It is nil if there
+	// are none, and is called only if the change feed may be on.
+	Changes func() []byte
 }
 
 // Floor is a user's erasure state in one database.

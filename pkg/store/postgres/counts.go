@@ -17,13 +17,32 @@ import (
 
 var _ store.CountLedger = (*Store)(nil)
 
-// CommitCounts implements [store.CountLedger] in one round trip, as CommitWindow does.
-func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (done store.Committed, err error) {
+// CommitCounts implements [store.CountLedger] in one round trip, as CommitWindow does. It omits the
+// outbox entries unless the change feed is known to be on. If it has been turned on meanwhile, the outbox
+// rejects the missing data, and the window is sent again.
+func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (store.Committed, error) {
+	done, err := s.commitCounts(ctx, w)
+	if refused := (*pgconn.PgError)(nil); errors.As(err, &refused) && refused.Code == "23502" && refused.TableName == "change_outbox" { // not_null_violation
+		s.recording.Store(true)
+		return s.commitCounts(ctx, w)
+	}
+	return done, err
+}
+
+func (s *Store) commitCounts(ctx context.Context, w store.CountWindow) (done store.Committed, err error) {
 	if err := w.Check(); err != nil {
 		return done, err
 	}
 	var deltas, adds, removed params
 	encodeDeltas(&deltas, w)
+	switch {
+	case w.Changes == nil:
+		deltas.bytea(outbox.Registers.Row(nil))
+	case s.recording.Load():
+		deltas.bytea(outbox.Registers.Row(w.Changes()))
+	default:
+		deltas.bytea([]byte{})
+	}
 	encodeAdds(&adds, w.Adds)
 	s.encodeRemoved(&removed, w.Removed)
 	err = s.write(ctx, fmt.Sprintf("apply %d deltas and %d events of the log", len(w.Deltas), len(w.Adds)),
@@ -69,7 +88,6 @@ func encodeDeltas(p *params, w store.CountWindow) {
 	encodeKeys(p, len(ds), func(i int) store.Key { return ds[i].Key })
 	p.int2s(len(ds), func(i int) int16 { return int16(ds[i].Stripe) }) //nolint:gosec // of 64
 	p.int8s(len(ds), func(i int) int64 { return ds[i].N })
-	p.bytea(outbox.Registers.Row(w.Changes))
 }
 
 func encodeKeys(p *params, n int, key func(int) store.Key) {

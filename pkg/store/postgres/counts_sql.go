@@ -28,7 +28,7 @@ with redo as (
 	select $1::text, p, b from unnest($2::smallint[], $3::bytea[]) as w(p, b)
 	on conflict (topic, partition) do update set redo = excluded.redo),
 recorded as (
-	insert into change_outbox (data) select $9::bytea where length($9::bytea) > 5 and ` + recordingSQL + `),
+	insert into change_outbox (data) select nullif($9::bytea, '') where length($9::bytea) <> 5 and ` + recordingSQL + `),
 d as materialized (
 	select c, t, i, case when b.shards > 0 then s + 1 else 0 end::smallint as shard, sum(n)::bigint as n
 	from unnest($4::smallint[], $5::smallint[], $6::bigint[], $7::smallint[], $8::bigint[]) as w(c, t, i, s, n)

@@ -45,6 +45,9 @@ func (s *Store) Recording(ctx context.Context) (on bool, err error) {
 	err = s.ask(ctx, "check whether changes are recorded", func(ctx context.Context) error {
 		return s.pool.QueryRow(ctx, "select "+recordingSQL).Scan(&on)
 	})
+	if err == nil {
+		s.recording.Store(on)
+	}
 	return on, err
 }
 

@@ -41,6 +41,7 @@ type Store struct {
 
 	divided   atomic.Bool  // see RequireLayout
 	probeRow  atomic.Bool  // see probeRowSQL
+	recording atomic.Bool  // see CommitCounts
 	hintsFrom atomic.Int64 // see hinted
 
 	look    func(context.Context) error // runs the startup checks

@@ -77,7 +77,11 @@ func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (done sto
 				return err
 			}
 		}
-		if err := c.record(ctx, outbox.Registers, w.Changes); err != nil {
+		var entries []byte
+		if c.recorder.on && w.Changes != nil {
+			entries = w.Changes()
+		}
+		if err := c.record(ctx, outbox.Registers, entries); err != nil {
 			return err
 		}
 		return c.addDeltas(ctx, w.Deltas, &done)

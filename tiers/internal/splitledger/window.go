@@ -47,7 +47,8 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 // decide applies the writes to the old registers. Any record of an erased user deletes the edge.
 func (l *Ledger) decide(w store.Window, floors []store.Floor, old []likes.Register) (c store.CountWindow, changed []store.SlotEdge) {
 	c = store.CountWindow{Window: w, Redo: make([][]byte, len(w.Advances))}
-	c.Writes = nil
+	c.Writes, changed = nil, make([]store.SlotEdge, 0, len(w.Writes))
+	sources := make([]int, 0, len(w.Writes)) // the write of each changed register
 	for i, write := range w.Writes {
 		now, applied := write.Over(old[i], true)
 		if floors[i] == store.Erased {
@@ -61,12 +62,21 @@ func (l *Ledger) decide(w store.Window, floors []store.Floor, old []likes.Regist
 		e, partition := store.SlotEdge{Edge: write.Edge, Register: now}, l.cfg.Layout.Partition(write.Edge)
 		at, _ := slices.BinarySearchFunc(w.Advances, partition, func(a store.Advance, p int) int { return a.Partition - p })
 		c.Redo[at], changed = redo(c.Redo[at]).add(e), append(changed, e)
-		c.Changes = outbox.Written(e.Edge, old[i], now, write.Cause).Append(c.Changes)
+		sources = append(sources, i)
 		if now.Liked != old[i].Liked {
 			c.Deltas = append(c.Deltas, store.Delta{Key: store.KeyOf(e.Edge), Stripe: l.cfg.Layout.StripeOf(partition), N: one(now.Liked) - one(old[i].Liked)})
 		}
 	}
 	c.Deltas = sum(c.Deltas)
+	if len(changed) > 0 {
+		c.Changes = func() []byte {
+			entries := make([]byte, 0, len(changed)*outbox.EntrySize)
+			for n, i := range sources {
+				entries = outbox.Written(changed[n].Edge, old[i], changed[n].Register, w.Writes[i].Cause).Append(entries)
+			}
+			return entries
+		}
+	}
 	return c, changed
 }
 

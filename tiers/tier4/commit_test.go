@@ -1,0 +1,68 @@
+package tier4_test
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/tables"
+	containers "likectl/testcontainers"
+)
+
+// leasedDatabase returns two clients of a new database, and a window that stores three redo records.
+func leasedDatabase(t *testing.T) (db, other *postgres.Store, w store.CountWindow) {
+	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	open := func() *postgres.Store {
+		db, err := postgres.Open(t.Context(), postgres.Config{DSN: dsn, MaxConns: 4, Writers: 2, StatementTimeout: patience, Cached: true})
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, db.Close()) })
+		return db
+	}
+	db, w.Topic, w.Life = open(), "a", time.Minute
+	shares, err := db.Lease(t.Context(), store.LeaseAsk{Topic: w.Topic, Partitions: 3, Member: "m", Life: w.Life})
+	require.NoError(t, err)
+	for _, s := range shares {
+		w.Advances, w.Redo = append(w.Advances, store.Advance{Partition: s.Partition, Epoch: s.Epoch}), append(w.Redo, []byte{1})
+	}
+	return db, open(), w
+}
+
+func TestChangesAreEncodedOnlyOnceTheFeedIsOn(t *testing.T) {
+	t.Parallel()
+	db, other, w := leasedDatabase(t)
+	encoded, entry := 0, outbox.Entry{Clock: 7}.Append(nil)
+	w.Deltas, w.Changes = []store.Delta{{Key: key(1), N: 1}}, func() []byte { encoded++; return entry }
+	_, err := db.CommitCounts(t.Context(), w)
+	require.NoError(t, err)
+	require.Zero(t, encoded)
+
+	require.NoError(t, other.Record(t.Context(), true, false))
+	done, err := db.CommitCounts(t.Context(), w)
+	require.NoError(t, err)
+	require.EqualValues(t, 2, done.Changed[0].N)
+	rows, err := db.ReadRows(t.Context(), outbox.Range{Table: tables.Outbox, To: math.MaxInt64}, 10)
+	require.NoError(t, err)
+	require.Len(t, rows, 1)
+	require.Equal(t, outbox.Registers.Row(entry), rows[0].Data)
+}
+
+func TestRedoRecordsAreClearedOnlyAtTheirPosition(t *testing.T) {
+	t.Parallel()
+	db, _, w := leasedDatabase(t)
+	_, err := db.CommitCounts(t.Context(), w)
+	require.NoError(t, err)
+	epoch := w.Advances[0].Epoch
+	shares := []store.Share{{Epoch: epoch}, {Partition: 1, Epoch: epoch, Next: 1}, {Partition: 2, Epoch: epoch - 1}}
+	cleared, err := db.ClearRedos(t.Context(), w.Topic, shares)
+	require.NoError(t, err)
+	require.Equal(t, shares[:1], cleared)
+	snap, err := db.ReadCounts(t.Context(), store.CountQuery{Topic: w.Topic, Partitions: []int{0, 1, 2}, Redo: true})
+	require.NoError(t, err)
+	require.Empty(t, snap.Redo[0])
+	require.Equal(t, w.Redo[1:], snap.Redo[1:])
+}
