@@ -100,8 +100,10 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 	live := slices.DeleteFunc(slices.Clone(rs), func(r store.SlotEdge) bool { return r.Clock == store.Gone })
 	items := byPartition(len(rs), perStatement, func(i int) stripe { return s.stripeOf(rs[i].Edge) })
 	users := byPartition(len(live), perStatement, func(i int) likes.UserID { return live[i].User })
-	// Combine only writes that would otherwise queue. Concurrent writes already share a commit log sync.
-	each := min((len(items)+len(users)+inFlight-1)/inFlight, sharedPartitions)
+	// A request costs Cassandra several times as much as a row. But a request's partitions may each wait
+	// for their own commit log sync, so a few requests still run side by side.
+	const requests = 4
+	each := min((len(items)+len(users)+requests-1)/requests, sharedPartitions)
 	items = share(items, each, func(i int) *gocql.HostInfo { return s.nodeOf(s.stripeOf(rs[i].Edge).routingKey()) })
 	users = share(users, each, func(i int) *gocql.HostInfo { return s.nodeOf(userRoutingKey(live[i].User)) })
 	return s.do(ctx, "write edges", likes.ErrUncertain, len(items)+len(users), func(ctx context.Context, on *gocql.Session, g int) error {
