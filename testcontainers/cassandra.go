@@ -30,13 +30,17 @@ type Cassandra struct {
 // StartCassandra starts a node for this test alone.
 func StartCassandra(tb testing.TB) *Cassandra {
 	tb.Helper()
-	return start(tb, openCassandra)
+	return start(tb, func(ctx context.Context) (*Cassandra, error) { return openCassandra(ctx, "") })
 }
 
-// SharedCassandra returns the package's node.
+// SharedCassandra returns the package's node. Do not kill it, because it may forget its tables. It does not flush
+// the schema after each change, which is most of the cost of creating and dropping a keyspace.
 func SharedCassandra(tb testing.TB) *Cassandra {
 	tb.Helper()
-	return share(tb, kind[*Cassandra]{"cassandra", openCassandra, adoptCassandra})
+	open := func(ctx context.Context) (*Cassandra, error) {
+		return openCassandra(ctx, " -Dcassandra.test.flush_local_schema_changes=false -Dcassandra.unsafesystem=true")
+	}
+	return share(tb, kind[*Cassandra]{"cassandra", open, adoptCassandra})
 }
 
 func adoptCassandra(ctx context.Context, c *Container) (*Cassandra, error) {
@@ -66,14 +70,14 @@ func cassandraReady(addr string) func(context.Context) error {
 	}
 }
 
-func openCassandra(ctx context.Context) (*Cassandra, error) {
+func openCassandra(ctx context.Context, options string) (*Cassandra, error) {
 	ports, err := porttest.Free(ctx, 1)
 	if err != nil {
 		return nil, err
 	}
 	c, err := run(ctx, spec{
 		image: cassandraImage, port: 9042, hostPorts: ports,
-		options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(cassandraEnv("127.0.0.1", ""))},
+		options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(cassandraEnv("127.0.0.1", options))},
 		ready:   cassandraReady(loopback(ports[0])),
 	})
 	if err != nil {

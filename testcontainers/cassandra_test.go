@@ -31,7 +31,7 @@ func cassandraSession(t *testing.T, addr, keyspace string) *gocql.Session {
 
 func TestCassandra_PauseKillAndComeBack(t *testing.T) {
 	longtest.Only(t, "stores")
-	c := containers.SharedCassandra(t)
+	c := containers.StartCassandra(t)
 	keyspace := c.Keyspace(t)
 	s := cassandraSession(t, c.Addr(), keyspace)
 	require.NoError(t, s.Query("CREATE TABLE notes (a int PRIMARY KEY, b text)").Exec())
