@@ -45,16 +45,32 @@ likes as the tier counts in the length of a run.`, singles, batches)}
 	p.add(redisAlways, runner.Spread, all, l.durableRedis)
 	for _, load := range []runner.Traffic{runner.Spread, batch} {
 		for _, s := range all.systems {
-			p.add(tierName(s.tier), load, all, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-				if s.counted[load] == 0 { // with -only, no page may have been read
-					if err := s.warmCounts(ctx); err != nil {
-						return runner.Sample{}, err
-					}
-				}
-				return s.flatOut(load)(ctx, d)
-			})
+			p.add(tierName(s.tier), load, all, s.withCachedCounts(load))
 		}
 	}
+	return p
+}
+
+func (s *system) withCachedCounts(load runner.Traffic) measure {
+	return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+		if s.counted[load] == 0 { // with -only, no page may have been read
+			if err := s.warmCounts(ctx); err != nil {
+				return runner.Sample{}, err
+			}
+		}
+		return s.flatOut(load)(ctx, d)
+	}
+}
+
+// besideTier4 names tier 3 in the rounds that it shares with tier 4.
+const besideTier4 = "tier 3 beside tier 4"
+
+// edgeStores compares the cost of a like with the edges in Cassandra and in Postgres.
+func (l *lab) edgeStores(tier3, tier4 *system) part {
+	p := part{name: "edge stores", rounds: someRounds, timeout: 3 * time.Minute, about: "The load *batch*, at tiers 3 and 4 in turn."}
+	both := &together{l, []*system{tier4, tier3}}
+	p.add(tierName(4), batch, both, tier4.withCachedCounts(batch))
+	p.add(besideTier4, batch, both, tier3.withCachedCounts(batch))
 	return p
 }
 
@@ -73,6 +89,8 @@ likes each.
 		p.add(name, runner.Hot, s, s.flatOut(runner.Hot))
 		if s.tier >= 4 {
 			p.add(name, runner.Spread, s, s.flatOut(runner.Spread))
+		}
+		if s.tier == 5 {
 			p.add(name, batch, s, s.flatOut(batch))
 		}
 	}

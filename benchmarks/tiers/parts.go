@@ -51,8 +51,8 @@ func (l *lab) parts() []part {
 		systems[i] = l.system(fmt.Sprint("tier", tier), tier, population)
 	}
 	return slices.Concat(l.sites(), []part{
-		l.pages(systems), l.likes(systems), l.otherLoads(systems), l.latency(systems), l.space(systems[0]),
-		l.scaleOut(), l.imports(), l.shards(), l.moves(),
+		l.pages(systems), l.likes(systems), l.otherLoads(systems), l.edgeStores(systems[2], systems[3]), l.fleetCosts(systems[3]),
+		l.latency(systems), l.space(systems[0]), l.scaleOut(), l.imports(), l.shards(), l.moves(),
 	}, l.size())
 }
 

@@ -78,6 +78,7 @@ func (v *verdicts) loads() {
 	for _, load := range []runner.Traffic{runner.Spread, batch} {
 		overTier1(atMost("cache", "all CPU per like", 1.3), 2, load, servers)
 	}
+	v.Ratio(atMost("edge store", "all CPU per like", 3), v.of(tierName(4), batch), v.of(besideTier4, batch), servers)
 }
 
 func (v *verdicts) log(o options) {

@@ -48,7 +48,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 	}
 	require.Equal(t, map[string]int{
 		"deleted": 12, "product": 12, "feed": 4, "half load": 4, "memory": 1,
-		"batches": 1, "pages": 4, "has_liked": 8, "cache": 2, "scale-out": 2, "import": 3, "latency": 10, "size": 6,
+		"batches": 1, "pages": 4, "has_liked": 8, "cache": 2, "edge store": 1, "scale-out": 2, "import": 3, "latency": 10, "size": 6,
 	}, lines)
 	text := markdown(&r, parts, o)
 	for _, want := range []string{"| met |", "**missed**", "**missing**", "round 1: no server", "| tier 3, hot | 1,000 | 10 | 20 | 30 |"} {
@@ -62,7 +62,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 // One short round of the most complex tier, to check that the benchmark runs.
 func TestTier4IsMeasuredAndChecked(t *testing.T) {
 	longtest.Only(t, "benchmarks")
-	l := newLab(testOptions("tier 4, (batch|has)"))
+	l := newLab(testOptions("tier 4, (spread|has)"))
 	defer func() { require.NoError(t, l.Close()) }()
 	require.NoError(t, l.open(t.Context()))
 	cases := selected(l.parts(), l.only)[0].cases

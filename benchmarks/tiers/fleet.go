@@ -1,0 +1,225 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/benchmarks/bench"
+	"likectl/benchmarks/runner"
+	"likectl/pkg/config"
+	"likectl/pkg/journal"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/redis"
+	"likectl/pkg/visibility"
+)
+
+// The size of the fleet whose leases and heartbeats are measured, and of its catalog.
+const fleetPartitions, fleetAggregators, fleetDatabases, fleetItems = 4096, 200, 256, 100_000
+
+// fleetCatalogSQL stores items with text ids, and as many blocks.
+const fleetCatalogSQL = `
+with k as (select n, (random() * 9e18)::bigint + 1 as id from generate_series(1, %d) n),
+i as (insert into items (item_id, owner_id, item_type, level, state, hide_counts) select id, id, 1, 1, 1, false from k),
+b as (insert into blocks (blocker_id, blocked_id) select n, n + 1 from k)
+insert into text_ids (key_number, digest, name) select id, id, gen_random_uuid() from k`
+
+// fleetCosts measures the work that does not divide among machines, for the capacity model.
+func (l *lab) fleetCosts(tier4 *system) part {
+	p := part{name: "fleet costs", rounds: fewRounds, timeout: 3 * time.Minute, about: fmt.Sprintf(
+		`One client repeats a step that every process of a fleet takes; the load generator's CPU time is that process's.
+Leases are those of %d partitions among %d aggregators, and heartbeats those of %d databases. Lookups come %d in a statement.`,
+		fleetPartitions, fleetAggregators, fleetDatabases, pageSize)}
+	f := &fleet{system: tier4}
+	for _, c := range []struct {
+		name, server string
+		step         func(context.Context) (int, error)
+	}{
+		{"heartbeat", cache, f.readBeats},
+		{"write probe", database, func(ctx context.Context) (int, error) { return 1, f.db.ProbeWrite(ctx) }},
+		{"journal poll", database, f.pollJournal},
+		{"lease renewal", database, f.renew},
+		{"blocks lookup", database, f.lookUp},
+		{"end of a partition", broker, f.readEnds},
+		{"probe", edgeStore, func(ctx context.Context) (int, error) { return 1, f.registers.Ping(ctx) }},
+		{"scanned edge", edgeStore, f.scan},
+	} {
+		p.add("fleet", runner.Traffic(c.name), f, f.repeat(c.server, c.step))
+	}
+	p.add("fleet", "items", f, func(context.Context, time.Duration) (got runner.Sample, _ error) {
+		got.Set(perMillion, f.itemBytes)
+		return got, nil
+	})
+	return p
+}
+
+// fleet is a stage with clients of tier 4's backends, and no likectl.
+type fleet struct {
+	*system
+
+	opened    *lifecycle.Stack
+	db        *postgres.Store
+	journal   journal.Reader
+	beats     store.Beats
+	log       store.Log
+	registers *cassandra.Store
+
+	itemBytes float64
+	renewals  int
+	cursor    []byte
+}
+
+var discard = slog.New(slog.DiscardHandler)
+
+// Enter implements [runner.Stage].
+func (f *fleet) Enter(ctx context.Context) error {
+	f.opened = new(lifecycle.Stack)
+	if err := f.prepare(ctx, f.tier); err != nil {
+		return err
+	}
+	cfg, err := config.Load(f.config, nil)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.openDatabase(ctx), f.openBeats(ctx, cfg.Redis.Store()), f.openLog(ctx, cfg.Kafka.Store()), f.openRegisters(ctx, &cfg))
+}
+
+// Leave implements [runner.Stage].
+func (f *fleet) Leave(ctx context.Context) error {
+	return errors.Join(f.opened.Close(ctx, discard), f.system.Leave(ctx))
+}
+
+func (f *fleet) closeOnLeave(c io.Closer) {
+	f.opened.Push("client", func(context.Context) error { return c.Close() })
+}
+
+func (f *fleet) openDatabase(ctx context.Context) (err error) {
+	name, pg := fmt.Sprint("fleet", f.renewals), f.pg[0]
+	if err = pg.Do(ctx, "postgres", "create database "+name); err == nil {
+		_, err = postgres.SchemaUp(ctx, pg.DSN(name))
+	}
+	if err := cmp.Or(err, pg.Do(ctx, name, fmt.Sprintf(fleetCatalogSQL, fleetItems))); err != nil {
+		return err
+	}
+	if f.db, err = postgres.Open(ctx, postgres.Config{DSN: pg.DSN(name), MaxConns: 4, Writers: 2, StatementTimeout: time.Minute, Cached: true}); err != nil {
+		return err
+	}
+	f.closeOnLeave(f.db)
+	f.journal = f.db.FollowJournal()
+	for range 3 * fleetAggregators { // join, release, take over
+		if _, err := f.renew(ctx); err != nil {
+			return err
+		}
+	}
+	conn, err := pgx.Connect(ctx, pg.DSN(name))
+	if err != nil {
+		return err
+	}
+	const size = "select (pg_total_relation_size('items') + pg_total_relation_size('text_ids'))::float8 / count(*) from items"
+	return errors.Join(pg.Do(ctx, name, "vacuum analyze"), conn.QueryRow(ctx, size).Scan(&f.itemBytes), conn.Close(ctx))
+}
+
+func (f *fleet) openBeats(ctx context.Context, c redis.Config) error {
+	c.Prefix, c.Timeout = "fleet:", time.Second
+	r, err := redis.Open(ctx, c)
+	if err != nil {
+		return err
+	}
+	f.closeOnLeave(r)
+	f.beats = r.BeatsByDatabase(fleetDatabases, func() bool { return true })
+	for n := 0; n < fleetDatabases && err == nil; n++ {
+		var beats []store.Beat
+		for p := n; p < fleetPartitions; p += fleetDatabases {
+			beats = append(beats, store.Beat{Cluster: n, Partition: p, At: time.Now(), Applied: time.Now(), Epoch: 1, SetRun: time.Now().UnixMicro()})
+		}
+		err = f.beats.Beat(ctx, beats)
+	}
+	return err
+}
+
+func (f *fleet) openLog(ctx context.Context, c kafka.Config) error {
+	log, err := kafka.OpenLate(ctx, c, discard)
+	if f.log = log; err == nil {
+		f.opened.Push("log", log.Close)
+	}
+	return err
+}
+
+func (f *fleet) openRegisters(ctx context.Context, cfg *config.Config) error {
+	c, err := cfg.CassandraStore()
+	if err != nil {
+		return err
+	}
+	if f.registers, err = cassandra.Open(ctx, c); err == nil {
+		f.closeOnLeave(f.registers)
+	}
+	return err
+}
+
+// repeat measures a step, which returns how many units of work it did.
+func (f *fleet) repeat(server string, step func(context.Context) (int, error)) measure {
+	return func(ctx context.Context, d time.Duration) (got runner.Sample, _ error) {
+		theirs, own, began := bench.CPU(f.pids[server]), bench.CPU(os.Getpid()), time.Now()
+		for time.Since(began) < d {
+			n, err := step(ctx)
+			if got.Done += int64(n); err != nil {
+				return got, err
+			}
+		}
+		each := func(pid int, before time.Duration) float64 {
+			return float64((bench.CPU(pid) - before).Microseconds()) / float64(max(1, got.Done))
+		}
+		got.Rate = float64(got.Done) / time.Since(began).Seconds()
+		got.CPU = map[string]float64{server: each(f.pids[server], theirs), runner.Own: each(os.Getpid(), own)}
+		return got, nil
+	}
+}
+
+func (f *fleet) pollJournal(ctx context.Context) (int, error) {
+	_, err := f.journal(ctx)
+	return 1, err
+}
+
+func (f *fleet) renew(ctx context.Context) (int, error) {
+	f.renewals++
+	_, err := f.db.Lease(ctx, store.LeaseAsk{Topic: "fleet", Partitions: fleetPartitions + 1, Member: fmt.Sprint(f.renewals % fleetAggregators), Life: time.Minute})
+	return 1, err
+}
+
+func (f *fleet) lookUp(ctx context.Context) (int, error) {
+	q := visibility.RowQuery{Limit: 100}
+	for range pageSize {
+		q.BlocksOf = append(q.BlocksOf, 1+rand.N[likes.UserID](20*fleetItems)) // one user in 20 has a block
+	}
+	_, _, err := f.db.CatalogRows(ctx, q)
+	return pageSize, err
+}
+
+func (f *fleet) readBeats(ctx context.Context) (int, error) {
+	all, err := f.beats.Beats(ctx)
+	return len(all), err
+}
+
+func (f *fleet) readEnds(ctx context.Context) (int, error) {
+	all, err := f.log.Bounds(ctx)
+	return len(all), err
+}
+
+func (f *fleet) scan(ctx context.Context) (int, error) {
+	rows, next, err := f.registers.Scan(ctx, f.cursor, 5000)
+	f.cursor = next
+	return len(rows), err
+}
