@@ -51,6 +51,7 @@ Leases are those of %d partitions among %d aggregators, and heartbeats those of 
 		{"heartbeat", cache, f.readBeats},
 		{"write probe", database, func(ctx context.Context) (int, error) { return 1, f.db.ProbeWrite(ctx) }},
 		{"journal poll", database, f.pollJournal},
+		{"slot map poll", database, func(ctx context.Context) (int, error) { _, _, err := f.db.SlotMap(ctx); return 1, err }},
 		{"lease renewal", database, f.renew},
 		{"blocks lookup", database, f.lookUp},
 		{"end of a partition", broker, f.readEnds},
@@ -173,7 +174,7 @@ func (f *fleet) openRegisters(ctx context.Context, cfg *config.Config) error {
 func (f *fleet) repeat(server string, step func(context.Context) (int, error)) measure {
 	return func(ctx context.Context, d time.Duration) (got runner.Sample, _ error) {
 		theirs, own, began := bench.CPU(f.pids[server]), bench.CPU(os.Getpid()), time.Now()
-		for time.Since(began) < d {
+		for time.Since(began) < d/2 {
 			n, err := step(ctx)
 			if got.Done += int64(n); err != nil {
 				return got, err

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/store"
@@ -14,22 +15,23 @@ import (
 	containers "likectl/testcontainers"
 )
 
+func openDatabase(t *testing.T, dsn string) *postgres.Store {
+	db, err := postgres.Open(t.Context(), postgres.Config{DSN: dsn, MaxConns: 4, Writers: 2, StatementTimeout: patience, Cached: true})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, db.Close()) })
+	return db
+}
+
 // leasedDatabase returns two clients of a new database, and a window that stores three redo records.
 func leasedDatabase(t *testing.T) (db, other *postgres.Store, w store.CountWindow) {
 	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
-	open := func() *postgres.Store {
-		db, err := postgres.Open(t.Context(), postgres.Config{DSN: dsn, MaxConns: 4, Writers: 2, StatementTimeout: patience, Cached: true})
-		require.NoError(t, err)
-		t.Cleanup(func() { require.NoError(t, db.Close()) })
-		return db
-	}
-	db, w.Topic, w.Life = open(), "a", time.Minute
+	db, w.Topic, w.Life = openDatabase(t, dsn), "a", time.Minute
 	shares, err := db.Lease(t.Context(), store.LeaseAsk{Topic: w.Topic, Partitions: 3, Member: "m", Life: w.Life})
 	require.NoError(t, err)
 	for _, s := range shares {
 		w.Advances, w.Redo = append(w.Advances, store.Advance{Partition: s.Partition, Epoch: s.Epoch}), append(w.Redo, []byte{1})
 	}
-	return db, open(), w
+	return db, openDatabase(t, dsn), w
 }
 
 func TestChangesAreEncodedOnlyOnceTheFeedIsOn(t *testing.T) {
@@ -65,4 +67,37 @@ func TestRedoRecordsAreClearedOnlyAtTheirPosition(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, snap.Redo[0])
 	require.Equal(t, w.Redo[1:], snap.Redo[1:])
+}
+
+func TestAFairShareOfALargeTopicIsRenewedWithoutItsLock(t *testing.T) {
+	t.Parallel()
+	ctx, dsn := t.Context(), containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	db := openDatabase(t, dsn)
+	conn, err := pgx.Connect(ctx, dsn)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, conn.Close(ctx)) }()
+	exec := func(sql string) int64 {
+		tag, err := conn.Exec(ctx, sql)
+		require.NoError(t, err)
+		return tag.RowsAffected()
+	}
+	lease := func(member string, want int) []store.Share {
+		shares, err := db.Lease(ctx, store.LeaseAsk{Topic: "a", Partitions: 512, Member: member, Life: time.Minute})
+		require.NoError(t, err)
+		require.Len(t, shares, want)
+		return shares
+	}
+	lease("first", 512)
+	lease("second", 0)
+	held := lease("first", 256)
+	lease("second", 256)
+
+	exec("update likectl_log set until = now(); select pg_advisory_lock(hashtextextended('likectl_lease a', 0))")
+	require.Equal(t, held, lease("first", 256))
+	require.EqualValues(t, 256, exec("select from likectl_log where until > now()"))
+
+	exec("select pg_advisory_unlock_all(); update likectl_log set member = 'second', until = now() + interval '1 minute' where partition = 0")
+	require.Equal(t, 1, lease("first", 256)[0].Partition, "it replaces a lost partition with an expired one")
+	exec("update likectl_members set until = now() where member = 'second'")
+	lease("first", 511)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // A node that hangs keeps its connections open, so the driver goes on choosing it, for retries too.
-// The store therefore probes every node, and avoids those that do not respond while others do.
+// The store therefore probes the nodes, and avoids those that do not respond while others do.
 // The driver's speculative execution would instead double the load on a cluster that is only slow.
 
 const probeEvery, probeTimeout = 200 * time.Millisecond, 500 * time.Millisecond
@@ -65,7 +65,7 @@ func (s *Store) watch(ctx context.Context) {
 		valid, interrupt := context.WithCancel(ctx)
 		s.health.Store(&health{hung, valid})
 		for worse := false; !worse && retry.Sleep(ctx, probeEvery) == nil; {
-			now := s.hungNodes(ctx)
+			now := s.hungNodes(ctx, hung)
 			worse, hung = slices.ContainsFunc(now, func(id string) bool { return !slices.Contains(hung, id) }), now
 			s.health.Store(&health{hung, valid})
 		}
@@ -75,8 +75,18 @@ func (s *Store) watch(ctx context.Context) {
 	}
 }
 
+// toProbe returns all nodes after a slow statement, and otherwise the hung ones and the first few. If
+// every process always probed every node, each node's load would grow with the fleet.
+func (s *Store) toProbe(all, hung []string) []string {
+	const few = 8
+	if s.slow.Swap(false) || len(all) <= few {
+		return all
+	}
+	return append(all[:few], slices.DeleteFunc(all[few:], func(id string) bool { return !slices.Contains(hung, id) })...)
+}
+
 // hungNodes returns the nodes that fail a probe, unless all do.
-func (s *Store) hungNodes(ctx context.Context) (hung []string) {
+func (s *Store) hungNodes(ctx context.Context, before []string) (hung []string) {
 	on := s.session.Load()
 	if on == nil {
 		return nil
@@ -86,7 +96,7 @@ func (s *Store) hungNodes(ctx context.Context) (hung []string) {
 	for host := next(); host != nil; host = next() {
 		all = append(all, host.Info().HostID())
 	}
-	if len(all) < 2 {
+	if all = s.toProbe(all, before); len(all) < 2 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)

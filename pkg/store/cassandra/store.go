@@ -25,6 +25,7 @@ type Store struct {
 	policy   atomic.Pointer[gocql.HostSelectionPolicy] // of the session
 	byTime   atomic.Bool                               // the keyspace has latestTable
 	health   atomic.Pointer[health]                    // nil: the nodes are not probed
+	slow     atomic.Bool                               // a statement has been slow since the last probes
 	unwatch  context.CancelFunc
 	watching sync.WaitGroup
 	dialing  sync.Mutex
@@ -131,8 +132,11 @@ func (s *Store) do(ctx context.Context, what string, kind error, n int, statemen
 		group, ctx := errgroup.WithContext(ctx)
 		var next atomic.Int64
 		work := func() (err error) {
+			slow := time.AfterFunc(probeEvery, func() { s.slow.Store(true) })
+			defer slow.Stop()
 			for i := next.Add(1) - 1; err == nil && i < int64(n); i = next.Add(1) - 1 {
 				err = policy.Do(ctx, worthRepeating, func(ctx context.Context) error { return statement(ctx, on, int(i)) })
+				slow.Reset(probeEvery)
 			}
 			return err
 		}

@@ -59,11 +59,8 @@ func parseKeys(b []byte) (keys []store.Key) {
 	return keys
 }
 
-// Lease implements [store.Ledger].
-func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) (shares []store.Share, err error) {
-	if err := ask.Check(); err != nil {
-		return nil, err
-	}
+// lease runs a statement that returns a member's shares.
+func (s *Store) lease(ctx context.Context, statement string, ask store.LeaseAsk) (shares []store.Share, err error) {
 	err = s.write(ctx, "lease partitions of topic "+ask.Topic, func(p *params) {
 		p.text(ask.Topic)
 		p.int8(int64(ask.Partitions))
@@ -72,7 +69,7 @@ func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) (shares []store.S
 		p.bool(ask.Blind)
 	}, func(ctx context.Context, p *params) error {
 		shares = shares[:0]
-		return s.runServer(ctx, leaseStatement, p, func(v [][]byte) { shares = append(shares, shareOf(v)) })
+		return s.runServer(ctx, statement, p, func(v [][]byte) { shares = append(shares, shareOf(v)) })
 	})
 	return shares, err
 }

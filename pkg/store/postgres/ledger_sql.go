@@ -24,6 +24,7 @@ func ledgerStatements() []statement {
 		{firstCountsStatement, firstCountsSQL},
 		{windowAddStatement, addBatchSQL + windowAddRowsSQL},
 		{leaseStatement, leaseSQL},
+		{renewStatement, renewSQL},
 		{leaveStatement, leaveSQL},
 		{rewindStatement, rewindSQL},
 		{progressStatement, progressSQL},
