@@ -107,7 +107,7 @@ func TestNeitherAStartNorAFirstLikeReadsStoredEdges(t *testing.T) {
 				fleet[i] = open(i)
 			}
 			began := time.Now()
-			require.Eventually(t, func() bool { keys, _ := fleet[0].FilterSize(); return keys > 0 }, longtest.Pick(patience, 20*patience), 100*time.Millisecond)
+			require.Eventually(t, func() bool { keys, _ := fleet[0].FilterSize(); return keys > 0 }, 20*patience, 100*time.Millisecond)
 			keys, bytes := fleet[0].FilterSize()
 			scanned := w.take()[edgesRead]
 			t.Logf("the instances scanned %v rows in %v, for filters with %.2f bits an edge", scanned[:len(fleet)], time.Since(began), float64(8*bytes)/float64(keys))

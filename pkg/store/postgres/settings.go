@@ -123,6 +123,10 @@ func (c session) Exec(ctx context.Context, sql string, args ...any) (tag pgconn.
 
 // QueryRow runs a statement when its row is scanned.
 func (c session) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	// Every process polls every database with these, and planning them costs more than running them.
+	if c.local == "" && (sql == journalSQL || sql == slotMapSQL || sql == probeSQL) {
+		args = append([]any{pgx.QueryExecModeCacheStatement}, args...)
+	}
 	return lazyRow(func(dest ...any) error {
 		return c.scoped(ctx, func() error { return c.Conn.QueryRow(ctx, sql, args...).Scan(dest...) })
 	})
