@@ -80,9 +80,6 @@ const (
 	copies        = 3
 	day           = 24 * 60 * 60
 	logDays       = 7
-	// unfiltered multiplies a like's cost in Cassandra when there is no Bloom filter. A like then needs three
-	// reads besides its two writes.
-	unfiltered = 2.5
 )
 
 // Limits and defaults of likectl.
@@ -101,15 +98,18 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("A like takes %d B in Postgres, %d B in Kafka, and %d B in Redis for a day. A cached count takes %d B.",
 			edgeBytes, recordBytes, recentBytes, counterBytes),
 		fmt.Sprintf("An aggregator applies %d likes per second; a partition is taken to carry no more.", partitionRate),
+		fmt.Sprintf("Each process's polls cost each database %.0f µs a second. Renewing %d leases costs it %.0f µs, and reading a user's blocks %.1f µs.",
+			polls().server, maxPartitions, renewal.server, lookup.server),
+		fmt.Sprintf("A heartbeat costs Redis %.1f µs, a partition's end offset costs Kafka %.0f µs, and a probe costs Cassandra %.0f µs.", heartbeat.server, logEnd.server, probe.server),
+		fmt.Sprintf("An item and its text id take %d B. An aggregator scans %d edges per second.", itemBytes, scanRate),
 	}
 	extrapolated = []string{
 		"Throughput grows in proportion to cores and machines, and does not fall with the number of likes stored.",
 		fmt.Sprintf("Cores, memory and disks are %.0f %% used at the peak. The day's average is 1/%d of the peak.", 100*headroom, peakToAverage),
 		fmt.Sprintf("An item has %d likes, %.0f %% of the counts are cached, and databases cache a day's likes.", edgesPerItem, 100*cachedShare),
 		fmt.Sprintf("Kafka (for %d days) and Cassandra keep %d copies, each at the full cost. A like in Cassandra is as large as in Postgres.", logDays, copies),
-		fmt.Sprintf("A poll costs a database %d µs and a lease %d µs; a heartbeat costs Redis %d µs. Batches stay as large as on one machine.", pollCPU, leaseRowCPU, beatCPU),
-		fmt.Sprintf("An item and its text id take %d B, and %.1f %% of the requests look one up, for %d µs.", itemBytes, 100*itemMisses, itemCPU),
-		fmt.Sprintf("Without Bloom filters a like costs Cassandra %.1f times as much.", unfiltered),
+		"Batches stay as large as on one machine.",
+		fmt.Sprintf("A user sends %d requests to an instance for each time that it reads their blocks.", requestsPerVisit),
 		"Standbys, load balancers and MirrorMaker are not counted.",
 	}
 	return measured, extrapolated
@@ -152,9 +152,6 @@ func (p *Plan) part(name string, memory, disk float64) Part {
 			likes /= others
 		}
 	}
-	if name == cassandra && !p.filtered() {
-		likes *= unfiltered
-	}
 	least := 1
 	if name == kafka || name == cassandra {
 		likes, disk, least = likes*copies, disk*copies, copies
@@ -176,12 +173,16 @@ func (p *Plan) addParts() {
 	process := func(name string) Part { return p.part(name, float64(p.part(name, 0, 0).Machines)*instanceBytes, 0) }
 	counters, edges, filter := l.Edges/edgesPerItem, l.Edges, 0.0
 	if p.Tier >= 4 {
-		edges = 0
+		edges, filter = 0, 2*p.filterSize() // a rebuild keeps the old filters
 	}
-	if p.filtered() {
-		filter = 2 * l.Edges * filterBytes
+	disk := (edges + counters) * edgeBytes
+	if p.spreadsItems() {
+		disk += p.itemsDisk()
 	}
-	databases := store(postgres, daily*edgeBytes, (edges+counters)*edgeBytes)
+	databases := store(postgres, daily*edgeBytes, disk)
+	if p.Tier >= 3 {
+		p.addPolls(&databases, process(api).Machines, process(aggregator).Machines)
+	}
 	databases.Partitions = databases.Machines
 	p.Parts = []Part{process(api), databases}
 	if p.Tier >= 2 {
@@ -196,7 +197,8 @@ func (p *Plan) addParts() {
 		}
 		log.Partitions = max(defaultPartitions, partitionsFor(l.Likes))
 		if p.Tier >= 4 { // a group of partitions for each database, so that none reads another's records
-			log.Partitions = max(log.Partitions, min(aggregators.Partitions<<ceil(math.Log2(float64(databases.Machines))), maxPartitions))
+			forDatabases, forFilters := aggregators.Partitions*powerOfTwo(float64(databases.Machines)), powerOfTwo(p.filterSize()/maxFilterBytes)
+			log.Partitions = max(log.Partitions, min(max(forDatabases, forFilters), maxPartitions))
 		}
 		p.Parts = append(p.Parts, log, aggregators)
 	}
@@ -206,8 +208,8 @@ func (p *Plan) addParts() {
 }
 
 // partitionsFor returns the number of partitions needed for a rate, rounded up to a power of two.
-func partitionsFor(rate float64) int {
-	return 1 << ceil(math.Log2(max(1, rate/partitionRate/headroom)))
-}
+func partitionsFor(rate float64) int { return powerOfTwo(rate / partitionRate / headroom) }
+
+func powerOfTwo(least float64) int { return 1 << ceil(math.Log2(max(1, least))) }
 
 func ceil(f float64) int { return int(math.Ceil(f)) }

@@ -14,21 +14,13 @@ type Ceiling struct {
 	Used float64 `json:"used"`
 }
 
-// Assumptions about the work that cannot be spread over machines, which [Basis] states. Times are in microseconds.
 const (
-	pollCPU, leaseRowCPU, beatCPU = 50, 20, 1
-	// The size of an item's row with its text id, the fraction of requests that read one from the database, and
-	// the CPU time of that read.
-	itemBytes, itemMisses, itemCPU = 250, 0.005, 20
 	// poolSize is the default of postgres.max_conns. maxConnections is the practical limit of Postgres without a
 	// pooler.
 	poolSize, maxConnections = 8, 1000
 	// The loads up to which SQLite is offered.
 	sqliteRate, sqliteEdges = 1000, 1e8
 )
-
-// scanRate is the measured number of edges that one process scans in a second.
-const scanRate = 54_000
 
 // ceiling records how much of a limit the load needs, and reports whether that is too much.
 func (p *Plan) ceiling(what string, needs, has float64) bool {
@@ -56,30 +48,6 @@ func (p *Plan) of(name string) Part {
 
 func (p *Plan) processes() float64 { return float64(p.of(api).Machines + p.of(aggregator).Machines) }
 
-// checkShared adds the work that one machine does for a whole service with a log.
-func (p *Plan) checkShared() {
-	l, databases, partitions := p.Load, float64(p.of(postgres).Machines), float64(p.of(kafka).Partitions)
-	// Twice a second each process reads each database's slot map, and each aggregator renews its leases
-	// there. Both have to fit into the headroom.
-	polls := 2 * (p.processes()*pollCPU + partitions*leaseRowCPU) / 1e6
-	p.divisible("cores of each database for polls and leases", polls, p.Machine.Cores*(1-headroom))
-	// Each process also polls the journal, the migration record and the clock in the first database. That
-	// database's slots can be moved to others.
-	first := polls + (6*p.processes()*pollCPU+(l.Likes+l.Reads)*itemMisses*itemCPU)/1e6
-	p.divisible("cores of the first database for items and text ids", first, p.Machine.Cores*headroom)
-	p.divisible("GB in the first database for items and text ids", l.Edges/edgesPerItem*itemBytes/1e9, p.Machine.Disk*headroom/1e9)
-	beats := max(partitions, min(maxDatabases, databases*partitions)) + databases // in one key
-	if p.Tier >= 4 {
-		beats = max(partitions/databases, float64(p.of(aggregator).Partitions)) + 1
-	}
-	p.divisible("% of a Redis core for one key of heartbeats", 100*4*p.processes()*beats*beatCPU/1e6, 100*headroom)
-}
-
-// filtered reports whether one process can rebuild the Bloom filters in its memory, within a day.
-func (p *Plan) filtered() bool {
-	return p.Tier >= 4 && p.Load.Edges/scanRate < day && 2*p.Load.Edges*filterBytes < p.Machine.Memory*headroom
-}
-
 // addNotes adds remarks that the table of parts cannot show.
 func (p *Plan) addNotes() {
 	l := p.Load
@@ -98,10 +66,16 @@ func (p *Plan) addNotes() {
 		"SQLite is enough if you need no second instance: `likectl serve` needs nothing else installed.")
 	note(p.processes()*poolSize > maxConnections, "Each database gets up to %.0f connections, and needs a pooler.", p.processes()*poolSize)
 	note(p.Tier >= 3 && 2*float64(p.of(api).Machines) > p.instanceIDs(), "A migration needs two ids for each instance, so it needs fewer, larger machines.")
-	note(p.filtered() && 2*l.Edges*filterBytes > defaultFilterBytes, "Set filter.max_bytes to %.0f. One process rebuilds lost filters, in about %.0f hours.",
-		2*l.Edges*filterBytes, l.Edges/scanRate/3600)
-	note(p.Tier >= 4 && !p.filtered(), "Set filter.enabled to false: one process would need %.0f days and %.0f GB to rebuild lost Bloom filters. Cassandra is sized for that.",
-		l.Edges/scanRate/day, 2*l.Edges*filterBytes/1e9)
+	note(p.spreadsItems() && p.itemsDisk() > p.Machine.Disk*headroom/2, "Run `likectl slots spread`, so that items and text ids are divided among the databases.")
+	uncached := (l.Likes + l.Reads) * lookup.server / 1e6
+	note(p.Tier >= 3 && uncached > p.Machine.Cores*headroom,
+		"Route each user to one instance. Otherwise nearly every request reads the user's blocks, which needs %.0f cores in the first database.", uncached)
+	evictedAfter := journalBuckets / (l.Likes / edgesPerItem)
+	note(evictedAfter < 60, "Reads are sized for warm caches, but %.0f new items a second evict each cached item every %.0f s. Each 1 %% of misses adds %.0f cores of Postgres.",
+		l.Likes/edgesPerItem, math.Ceil(evictedAfter), l.Reads*lookupsPerFeed*lookup.server/1e8)
+	note(p.Tier >= 4 && p.filterSize() > defaultFilterBytes,
+		"Set filter.max_bytes to %.0f. The aggregators need at least %.1f hours to rebuild lost filters, and their likes read Cassandra meanwhile.",
+		p.filterSize(), l.Edges/scanRate/float64(p.of(aggregator).Machines)/3600)
 	note(p.Tier == topTier, "Regions add no write capacity: each applies every like.")
 }
 

@@ -1,0 +1,82 @@
+package capacity
+
+import "math"
+
+// step is the CPU time of some work that does not divide, in microseconds.
+type step struct{ server, client float64 }
+
+// These are from the part "fleet costs" of benchmarks/tiers.
+var (
+	journalPoll, slotMapPoll, writeProbe = step{308, 115}, step{164, 89}, step{164, 89}
+	// renewal is an aggregator's average renewal with the most partitions.
+	renewal                          = step{1500, 352}
+	lookup, heartbeat, logEnd, probe = step{4.1, 1.5}, step{0.76, 3.6}, step{8.7, 5.3}, step{386, 143}
+)
+
+const (
+	// rebalanceTime is how long a renewal that looks for free partitions holds the topic's lock, in microseconds.
+	rebalanceTime = 6400
+	itemBytes     = 258
+	scanRate      = 147_000
+
+	// requestsPerVisit is assumed.
+	requestsPerVisit = 100
+	// A feed needs the row and the text id of 20 items.
+	lookupsPerFeed                 = 40
+	journalBuckets, maxFilterBytes = 262_139, 256 << 20
+)
+
+// polls is what one process spends on one database in a second.
+func polls() step {
+	return step{4*journalPoll.server + 2*slotMapPoll.server + 2*writeProbe.server, 4*journalPoll.client + 2*slotMapPoll.client + 2*writeProbe.client}
+}
+
+// pollCores returns the cores that every database spends on a fleet, whatever its share of the load.
+func pollCores(instances, aggregators int) float64 {
+	return (float64(instances+aggregators)*polls().server + 2*float64(aggregators)*renewal.server) / 1e6
+}
+
+// addPolls adds the databases that make up for the cores spent on polls, which may take half of each.
+func (p *Plan) addPolls(databases *Part, instances, aggregators int) {
+	each := min(pollCores(instances, aggregators)/headroom, p.Machine.Cores/2)
+	databases.Machines = max(databases.Machines, ceil(databases.Cores/(p.Machine.Cores-each)))
+	databases.Cores = math.Round(10*(databases.Cores+each*float64(databases.Machines))) / 10
+}
+
+func (p *Plan) spreadsItems() bool { return p.Tier == 3 || p.Tier == 4 }
+
+func (p *Plan) itemsDisk() float64 { return p.Load.Edges / edgesPerItem * itemBytes }
+
+// filterSize is the size of Bloom filters with room for twice the edges, or else the largest possible.
+func (p *Plan) filterSize() float64 {
+	return min(2*p.Load.Edges*filterBytes, maxPartitions*maxFilterBytes)
+}
+
+// checkShared adds the work that one machine does for a whole service with a log.
+func (p *Plan) checkShared() {
+	l, databases, partitions := p.Load, float64(p.of(postgres).Machines), float64(p.of(kafka).Partitions)
+	aggregators, usable, spare := float64(p.of(aggregator).Machines), p.Machine.Cores*headroom, p.Machine.Cores*(1-headroom)
+	polled := pollCores(p.of(api).Machines, p.of(aggregator).Machines)
+	p.divisible("cores of each database for polls and leases", polled, usable/2)
+	// Shares are rounded up, so up to this many aggregators lack partitions, and look for them in turn.
+	searching := min(aggregators, aggregators*aggregators/partitions)
+	p.divisible("% of each database's lock on leases", 100*2*searching*rebalanceTime*min(1, partitions/maxPartitions)/1e6, 100*headroom)
+	// Each process also polls the migration record and the clock. The first database's slots can move to others.
+	first := polled + (2*p.processes()*slotMapPoll.server+(l.Likes+l.Reads)/requestsPerVisit*lookup.server)/1e6
+	p.divisible("cores of the first database for blocks, follows and polls", first, usable)
+	if !p.spreadsItems() {
+		p.divisible("GB in the first database for items and text ids", p.itemsDisk()/1e9, p.Machine.Disk*headroom/1e9)
+	}
+	beats := max(partitions, min(maxDatabases, databases*partitions)) + databases
+	inOneKey := beats
+	if p.Tier >= 4 {
+		inOneKey = max(partitions/databases, float64(p.of(aggregator).Partitions)) + 1
+		p.divisible("GB of Bloom filters", l.Edges*filterBytes/1e9, maxPartitions*maxFilterBytes/1e9)
+		// Circuit breakers all probe one row twice a second. Each process also probes eight nodes, five times a second.
+		p.divisible("cores of one Cassandra node for probes", p.processes()*(2+5*min(1, 8/float64(p.of(cassandra).Machines)))*probe.server/1e6, spare)
+	}
+	p.divisible("% of a Redis core for one key of heartbeats", 100*4*p.processes()*inOneKey*heartbeat.server/1e6, 100*headroom)
+	p.divisible("cores of each broker for end offsets", 4*aggregators*partitions/float64(p.of(kafka).Machines)*logEnd.server/1e6, spare)
+	p.divisible("cores of each process for polls and heartbeats",
+		(databases*(polls().client+2*renewal.client)+4*beats*heartbeat.client+4*partitions*logEnd.client)/1e6, spare)
+}
