@@ -122,9 +122,14 @@ func TestNeitherAStartNorAFirstLikeReadsStoredEdges(t *testing.T) {
 			w.take()
 			fleet = fleet[:1]
 			p := open(0)
+			views := make([]likes.Mutation, 300) // a partition counts them only after its start; they read no edges
+			for i := range views {
+				views[i] = likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: likes.Views, Item: post(1 + i)}, Event: likes.NewEventID(time.Now())}
+			}
+			require.NoError(t, p.apply(t.Context(), views...))
 			require.NoError(t, settled(t.Context(), p))
 			read := w.take()
-			t.Logf("a start read %d rows of Cassandra and %d records of the log", read[edgesRead][0], read[recordsRead][0])
+			t.Logf("a start read %d rows of Cassandra and %d records of the log", read[edgesRead][0], read[recordsRead][0]-len(views))
 			require.LessOrEqual(t, read[edgesRead][0], mostRead)
 			mostRead = read[edgesRead][0]
 			requireFewReads(t, p, w, stored, 200)
