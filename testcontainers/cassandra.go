@@ -34,7 +34,7 @@ func StartCassandra(tb testing.TB) *Cassandra {
 }
 
 // SharedCassandra returns the package's node. Do not kill it, because it may forget its tables. It does not flush
-// the schema after each change, which is most of the cost of creating and dropping a keyspace.
+// the schema after each change, since every test creates a keyspace.
 func SharedCassandra(tb testing.TB) *Cassandra {
 	tb.Helper()
 	open := func(ctx context.Context) (*Cassandra, error) {

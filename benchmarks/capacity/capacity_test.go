@@ -22,11 +22,11 @@ func TestLowestTier(t *testing.T) {
 		"reads":                {Load{Likes: 1000, Reads: 1e5, Edges: 1e8, Regions: 1}, 2, 1, "Postgres machines"},
 		"writes":               {Load{Likes: 1e6, Edges: 1e9, Regions: 1}, 3, 1, "Postgres machines"},
 		"disk":                 {Load{Likes: 1000, Edges: 1e11, Regions: 1}, 3, 1, "Postgres machines"},
-		"more than 256 disks":  {Load{Likes: 1000, Edges: 1e13, Regions: 1}, 4, 18, "can have 256"},
+		"more than 256 disks":  {Load{Likes: 1000, Edges: 1e13, Regions: 1}, 4, 12, "can have 256"},
 		"one item":             {Load{Likes: 1e5, Hot: 1e5, Edges: 1e9, Regions: 1}, 4, 1, "busiest item"},
-		"ten million likes":    {Load{Likes: 1e7, Reads: 5e7, Hot: 1e5, Edges: 5e11, Regions: 1}, 4, 1, "Kafka partitions"},
+		"ten million likes":    {Load{Likes: 1e7, Reads: 5e7, Hot: 1e5, Edges: 5e11, Regions: 1}, 4, 2, "Postgres machines"},
 		"regions":              {Load{Likes: 1000, Edges: 1e6, Regions: 3}, 5, 1, "3 regions"},
-		"beyond one service":   {Load{Likes: 1e8, Hot: 1e6, Edges: 1e13, Regions: 1}, 4, 18, "can have 256"},
+		"beyond one service":   {Load{Likes: 1e8, Hot: 1e6, Edges: 1e13, Regions: 1}, 4, 12, "can have 256"},
 		"an item beyond reach": {Load{Likes: 5e6, Hot: 5e6, Edges: 1e9, Regions: 1}, 4, 0, "busiest item"},
 	} {
 		p := Lowest(c.load, machine, nil)
@@ -90,7 +90,8 @@ func TestEachRegionStoresAllLikesAndTakesAShareOfRequests(t *testing.T) {
 	load := Load{Likes: 1e6, Edges: 1e11, Regions: 3}
 	one, each := Size(4, load, machine, nil), Size(5, load, machine, nil)
 	require.InDelta(t, one.Parts[0].Cores/2, each.Parts[0].Cores, 0.1)
-	require.Equal(t, one.Parts[1:], each.Parts[1:])
+	require.Equal(t, one.Parts[2:], each.Parts[2:])
+	require.InEpsilon(t, one.Parts[1].Cores, each.Parts[1].Cores, 0.01, "fewer instances poll the databases")
 }
 
 func TestTriggers(t *testing.T) {

@@ -5,11 +5,12 @@ import "math"
 // step is the CPU time of some work that does not divide, in microseconds.
 type step struct{ server, client float64 }
 
-// These are from the part "fleet costs" of benchmarks/tiers.
+// These are from the part "fleet costs" of benchmarks/tiers. The polls were unprepared statements, as they
+// are behind a pooler, and every renewal took the lock. The slot map is given the journal's cost.
 var (
-	journalPoll, slotMapPoll, writeProbe = step{308, 115}, step{164, 89}, step{164, 89}
+	journalPoll, slotMapPoll, writeProbe = step{308, 115}, step{308, 115}, step{164, 89}
 	// renewal is an aggregator's average renewal with the most partitions.
-	renewal                          = step{1500, 352}
+	renewal                          = step{5289, 352}
 	lookup, heartbeat, logEnd, probe = step{4.1, 1.5}, step{0.76, 3.6}, step{8.7, 5.3}, step{386, 143}
 )
 

@@ -108,7 +108,7 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("Cores, memory and disks are %.0f %% used at the peak. The day's average is 1/%d of the peak.", 100*headroom, peakToAverage),
 		fmt.Sprintf("An item has %d likes, %.0f %% of the counts are cached, and databases cache a day's likes.", edgesPerItem, 100*cachedShare),
 		fmt.Sprintf("Kafka (for %d days) and Cassandra keep %d copies, each at the full cost. A like in Cassandra is as large as in Postgres.", logDays, copies),
-		"Batches stay as large as on one machine.",
+		"Batches stay as large as on one machine. Polling the slot map costs as much as polling the journal.",
 		fmt.Sprintf("A user sends %d requests to an instance for each time that it reads their blocks.", requestsPerVisit),
 		"Standbys, load balancers and MirrorMaker are not counted.",
 	}
