@@ -38,10 +38,10 @@ func start4(t *testing.T, w world3) *fleet3 {
 }
 
 // Nothing is reconciled in between: counts have to equal edges by themselves.
+// The test is not parallel, because it pauses the shared node.
 func TestTier4WhileCassandraAndAggregatorsDie(t *testing.T) {
-	t.Parallel()
 	tiertest.Case(t, 71)
-	cassandra := containers.StartCassandra(t)
+	cassandra := longtest.Pick(containers.SharedCassandra, containers.StartCassandra)(t) // it is killed only at night
 	f := start4(t, newWorld4(t, tiertest.Build(t, "killpoints"), cassandra))
 	api, err := client.Open(t.Context(), client.Default(f.URL, client.Static(f.world3.service)))
 	require.NoError(t, err)

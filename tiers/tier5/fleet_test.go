@@ -20,6 +20,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/kafka"
@@ -118,7 +119,11 @@ func (f *fleet) configure(t *testing.T) {
 }
 
 func (f *fleet) startMirror(t *testing.T) {
-	f.mirror = containers.StartMirrorMaker(t, tiertest.Likectl(t, f.bin, nil, "regions", "mirror-config", "-c", f.regions[0].file))
+	properties := tiertest.Likectl(t, f.bin, nil, "regions", "mirror-config", "-c", f.regions[0].file)
+	for _, r := range longtest.Pick(f.regions, nil) { // start sooner, also after a kill; at night it runs as printed
+		properties += fmt.Sprintf("\n%[1]s.offset.storage.partitions=1\n%[1]s.status.storage.partitions=1\n%[1]s.session.timeout.ms=6000\n%[1]s.heartbeat.interval.ms=500", r.Name)
+	}
+	f.mirror = containers.StartMirrorMaker(t, properties)
 }
 
 // tier4 returns the configuration that the first region had before there were regions.
