@@ -232,6 +232,7 @@ func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.Lo
 
 func TestWorkIsDividedAmongInstancesAndDatabases(t *testing.T) {
 	longtest.Only(t, "growth")
+	t.Setenv("PGCONNECT_TIMEOUT", "60") // the load opens over a hundred connections at once
 	alone, _ := measure(t, 1)
 	require.Len(t, alone, 10)
 	for _, n := range []int{4, 2} {

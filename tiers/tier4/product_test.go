@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -56,7 +57,8 @@ func (p *process) serve(t *testing.T) front {
 	p.opened.Push("text ids", names.Close)
 	api, err := httpapi.New(httpapi.Config{
 		Service: p.Service, Guard: guard, Catalog: all, IDs: ids.Codec{Text: ids.Text{Users: true, Items: true}, Resolver: names},
-		Auth: authority, Versions: versions, Types: likes.DefaultItemTypes(), Health: httpapi.NewHealth(quiet, nil), Limits: limits, Logger: quiet,
+		Auth: authority, Versions: versions, Types: likes.DefaultItemTypes(), Health: httpapi.NewHealth(quiet, nil), Limits: limits,
+		Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})
 	require.NoError(t, err)
 	f := front{httptest.NewServer(api), authority}
