@@ -99,7 +99,10 @@ func (s *Store) put(ctx context.Context, what, statement string, names []likes.U
 		p.back(fixed)
 		p.int8(s.inTime(ctx))
 		answered := false
-		if err := s.run(ctx, statement, p, func(v [][]byte) { answered = true; row(v) }); err != nil {
+		err := s.withServer(ctx, func(on session) error {
+			return on.run(ctx, statement, p, func(v [][]byte) { answered = true; row(v) })
+		})
+		if err != nil {
 			return err
 		}
 		if answered {
@@ -138,7 +141,7 @@ var _ visibility.Pairs = (*Store)(nil)
 // FactsEach implements [visibility.Pairs] with one statement.
 func (s *Store) FactsEach(ctx context.Context, viewers []likes.UserID, items []likes.Item, out []visibility.Facts) error {
 	out = out[:len(items)]
-	return s.read(ctx, fmt.Sprintf("read facts about %d items", len(items)), factsStatement, func(p *params) {
+	return s.readCatalog(ctx, fmt.Sprintf("read facts about %d items", len(items)), factsStatement, func(p *params) {
 		p.int8s(len(items), func(i int) int64 { return int64(viewers[i]) })
 		encodeItems(p, items)
 	}, func(v [][]byte) {
@@ -155,7 +158,7 @@ func (s *Store) TiesTo(ctx context.Context, viewer likes.UserID, items []likes.I
 	if viewer == visibility.Anonymous {
 		return nil
 	}
-	return s.read(ctx, fmt.Sprintf("read blocks and follows for %d items", len(items)), tiesStatement, func(p *params) {
+	return s.readCatalog(ctx, fmt.Sprintf("read blocks and follows for %d items", len(items)), tiesStatement, func(p *params) {
 		p.int8(int64(viewer))
 		encodeItems(p, items)
 		p.int8s(len(items), func(i int) int64 { return int64(facts[i].Owner) })
@@ -167,7 +170,7 @@ func (s *Store) TiesTo(ctx context.Context, viewer likes.UserID, items []likes.I
 
 // Restricts implements [store.Catalog].
 func (s *Store) Restricts(ctx context.Context) (any bool, err error) {
-	err = s.read(ctx, "check for restrictions", restrictsStatement, func(*params) {}, func(v [][]byte) { any = boolean(v[0]) })
+	err = s.readCatalog(ctx, "check for restrictions", restrictsStatement, func(*params) {}, func(v [][]byte) { any = boolean(v[0]) })
 	return any, err
 }
 
@@ -177,7 +180,7 @@ func (s *Store) Blocked(ctx context.Context, viewer likes.UserID, users []likes.
 		return err
 	}
 	out = out[:len(users)]
-	return s.read(ctx, fmt.Sprintf("read blocks of %d users", len(users)), blockedStatement, func(p *params) {
+	return s.readCatalog(ctx, fmt.Sprintf("read blocks of %d users", len(users)), blockedStatement, func(p *params) {
 		p.int8(int64(viewer))
 		p.int8s(len(users), func(i int) int64 { return int64(users[i]) })
 	}, func(v [][]byte) {
@@ -192,7 +195,7 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 		return store.Totals{}, err
 	}
 	var t store.Totals
-	err := s.read(ctx, "add up a user's totals", totalsStatement, func(p *params) {
+	err := s.readCatalog(ctx, "add up a user's totals", totalsStatement, func(p *params) {
 		t = store.NewTotals()
 		p.int8(int64(user))
 		all := likes.Counters()
@@ -209,7 +212,7 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 
 // Owned implements [store.Owner] with one range of the owner's index.
 func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item, limit int) (items []visibility.Item, err error) {
-	err = s.read(ctx, "read what a user owns", ownedStatement, func(p *params) {
+	err = s.readCatalog(ctx, "read what a user owns", ownedStatement, func(p *params) {
 		items = items[:0]
 		p.int8(int64(owner))
 		p.int2(int16(after.Type))

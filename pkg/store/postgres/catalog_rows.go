@@ -28,7 +28,7 @@ select u, f.*, null, null, true from unnest($4::bigint[]) as u cross join latera
 
 // CatalogRows implements [visibility.RowSource] with one statement.
 func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items []visibility.Item, ties []visibility.Tie, err error) {
-	err = s.read(ctx, "read items, blocks and follows", catalogRowsStatement, func(p *params) {
+	err = s.readCatalog(ctx, "read items, blocks and follows", catalogRowsStatement, func(p *params) {
 		encodeItems(p, q.Items)
 		p.int8s(len(q.BlocksOf), func(i int) int64 { return int64(q.BlocksOf[i]) })
 		p.int8s(len(q.FollowsOf), func(i int) int64 { return int64(q.FollowsOf[i]) })

@@ -13,6 +13,11 @@ func (s *Store) read(ctx context.Context, what, statement string, encode func(*p
 	return s.readIn(ctx, what, statement, encode, func(likes.Epoch) {}, row)
 }
 
+// readCatalog is like read, but does not fail if a slot move or a change of topic raises the epoch meanwhile.
+func (s *Store) readCatalog(ctx context.Context, what, statement string, encode func(*params), row func([][]byte)) error {
+	return s.readIn(ctx, what, statement, encode, nil, row)
+}
+
 // readIn is like read, but passes the connection's epoch to begin at the start of each attempt.
 func (s *Store) readIn(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
@@ -52,9 +57,13 @@ func (s *Store) query(ctx context.Context, what, statement string, encode func(*
 	defer s.params.Put(p)
 	p.reset()
 	encode(p)
+	with := s.with
+	if begin == nil { // the result does not depend on the epoch
+		with, begin = s.withServer, func(likes.Epoch) {}
+	}
 	told := false // once a row is delivered, the query cannot be retried
 	err := persist(ctx, func(err error) bool { return again(err) || ended(err) && !told }, func() error {
-		return s.with(ctx, func(on session) error {
+		return with(ctx, func(on session) error {
 			begin(on.epoch)
 			return on.run(ctx, statement, p, func(values [][]byte) {
 				told = true
