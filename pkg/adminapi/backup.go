@@ -10,7 +10,7 @@ import (
 
 const (
 	pathBackup = "/admin/v1/backup"
-	// backupStall is how long a client may stop reading a backup, whose snapshot stays open meanwhile.
+	// backupStall is how long a client may pause while it reads a backup. The database snapshot stays open during the pause.
 	backupStall = 5 * time.Minute
 )
 
@@ -18,7 +18,7 @@ type backupRequest struct {
 	NoWait bool `json:"no_wait"`
 }
 
-// WithBackup adds the call that streams a backup. write reports its failures in the stream.
+// WithBackup adds the route that streams a backup. The write function must report its own failures in the stream.
 func (h *Handler) WithBackup(write func(ctx context.Context, w io.Writer, noWait bool) error) *Handler {
 	var running sync.Mutex
 	h.mux.HandleFunc("POST "+pathBackup, func(w http.ResponseWriter, r *http.Request) {

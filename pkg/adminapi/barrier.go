@@ -17,8 +17,8 @@ func Barrier(c Config, wait func(context.Context) error) http.Handler {
 	return h
 }
 
-// Barrier returns once the server's stores have every operation that it had acknowledged. For a
-// server of an earlier release the error is [errors.ErrUnsupported].
+// Barrier waits until the server has applied every operation that it had acknowledged. It returns
+// [errors.ErrUnsupported] if the server is too old to have this route.
 func (c *Client) Barrier(ctx context.Context) error {
 	err := c.call(ctx, http.MethodPost, PathBarrier, struct{}{}, &struct{}{})
 	if errors.Is(err, errNoRoute) {

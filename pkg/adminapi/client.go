@@ -25,9 +25,8 @@ type Client struct {
 	http  *http.Client
 }
 
-// NewClient returns a client of the listener at a URL such as
-// http://127.0.0.1:9090, or ErrInvalid. token is called before each request, so
-// that a long command never sends an expired token.
+// NewClient returns a client for the admin listener at a URL such as http://127.0.0.1:9090. It returns ErrInvalid for a
+// bad URL. The client calls token before each request, so that a long command never sends an expired token.
 func NewClient(base string, token func() (string, error)) (*Client, error) {
 	base, err := BaseURL(base)
 	if err != nil {
@@ -37,8 +36,7 @@ func NewClient(base string, token func() (string, error)) (*Client, error) {
 	return &Client{base: base, token: token, http: &http.Client{Transport: transport}}, nil
 }
 
-// BaseURL returns the URL of an admin listener without a slash at its end, or
-// ErrInvalid.
+// BaseURL validates the URL of an admin listener and removes any trailing slash. It returns ErrInvalid for a bad URL.
 func BaseURL(text string) (string, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
@@ -73,7 +71,7 @@ func (c *Client) ItemTypes(ctx context.Context) (likes.ItemTypes, error) {
 	return all, err
 }
 
-// Apply applies replays, as [likes.Service] does.
+// Apply is like [likes.Service.Apply], but accepts only replays, which are writes that already have a timestamp.
 func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	out := make([]likes.Result, len(ms))
 	request := replayRequest{Replays: make([]replay, len(ms))}
@@ -99,7 +97,8 @@ func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	return out
 }
 
-// Reconcile runs a [reconcile.Walk] in the server. It calls at with the progress about once a second.
+// Reconcile makes the server compare counters with their edges; see [reconcile.Walk]. The first callback receives the
+// progress about once a second. The second receives each difference.
 func (c *Client) Reconcile(ctx context.Context, config reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error) {
 	request := reconcileRequest{All: len(config.Keys) == 0, DryRun: config.DryRun, PerSecond: config.PerSecond}
 	for _, k := range config.Keys {
@@ -137,7 +136,8 @@ func (c *Client) Reconcile(ctx context.Context, config reconcile.Config, at func
 	}
 }
 
-// ended prefers the context's error to the connection error that it caused.
+// ended returns the context's error if there is one, because a cancellation also breaks the connection.
+// Otherwise it returns err.
 func ended(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -187,7 +187,8 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 	return nil, c.refused(path, response)
 }
 
-// transport distinguishes a server that was never reached from one that may have acted.
+// transport classifies a network error. It returns ErrUnavailable if the server was never reached, and ErrUncertain if
+// the server may have received the request.
 func transport(err error) error {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {

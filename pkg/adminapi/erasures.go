@@ -26,7 +26,7 @@ const (
 	callVerify     = "verify"
 )
 
-// userID is a likes.UserID on the wire: a string, also in lists.
+// userID wraps a likes.UserID, so that JSON encodes it as a string even inside a list.
 type userID struct {
 	ID int64 `json:"id,string"`
 }
@@ -120,7 +120,7 @@ type verifyAnswer struct {
 	Findings []erase.Finding `json:"findings"`
 }
 
-// handleErasures adds the calls' handlers.
+// handleErasures adds the routes below pathErasures.
 func (h *Handler) handleErasures() {
 	handle(h, callBegin, func(ctx context.Context, r beginRequest) (beginAnswer, error) {
 		if n := len(r.Users); n < 1 || n > store.MaxErase {

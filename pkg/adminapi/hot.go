@@ -30,8 +30,7 @@ type hotAnswer struct {
 	Items         []HotItem `json:"items"`
 }
 
-// hot returns the most written counters. It includes hidden ones, since the client is an
-// administrator.
+// hot responds with the counters that are written most often. It includes hidden items, since the client is an administrator.
 func (h *Handler) hot(w http.ResponseWriter, r *http.Request) {
 	n := 10
 	for name, values := range r.URL.Query() {
@@ -59,7 +58,7 @@ func (h *Handler) hot(w http.ResponseWriter, r *http.Request) {
 	h.answer(w, http.StatusOK, "application/json", answer)
 }
 
-// Hot returns the n counters that are written most often, 1 to MaxHot.
+// Hot returns the n counters that are written most often. n must be between 1 and MaxHot.
 func (c *Client) Hot(ctx context.Context, n int) ([]HotItem, error) {
 	ctx, cancel := context.WithTimeout(ctx, firstAnswer)
 	defer cancel()
@@ -73,7 +72,8 @@ func (c *Client) Hot(ctx context.Context, n int) ([]HotItem, error) {
 func ItemName(ctx context.Context, codec ids.Codec, id likes.ItemID) string {
 	var texts map[int64]string
 	if codec.Items {
-		texts, _ = codec.Texts(ctx, []int64{int64(id)}) // operators need the list during an outage too
+		// Ignore the error, so that operators can still list items during an outage.
+		texts, _ = codec.Texts(ctx, []int64{int64(id)})
 	}
 	return cmp.Or(texts[int64(id)], strconv.FormatInt(int64(id), 10))
 }

@@ -14,7 +14,8 @@ const (
 	pathKeys  = "/admin/v1/keys"
 	pathTexts = "/admin/v1/texts"
 
-	// namesPerCall keeps a request of the longest ids, fully escaped, below maxBody.
+	// namesPerCall is the number of text ids per request. The body fits in maxBody even if every id has the maximum
+	// length and is fully escaped.
 	namesPerCall = 250
 )
 
@@ -38,7 +39,7 @@ func (h *Handler) handleIDs() {
 	post(h, pathTexts, h.config.IDs.Texts)
 }
 
-// IDs returns the server's id settings, and declares its configured counters in this process.
+// IDs returns a codec with the server's id settings. It also registers the server's custom counters in this process.
 func (c *Client) IDs(ctx context.Context) (ids.Codec, error) {
 	var answer typesAnswer
 	err := c.call(ctx, http.MethodGet, pathTypes, nil, &answer)

@@ -7,8 +7,8 @@ import (
 	"net/http"
 )
 
-// PathMigrate is the route of `likectl migrate`. It is not part of [New]'s handler, since it must
-// outlive the tier that it replaces.
+// PathMigrate is the route of `likectl migrate`. The handler from [New] does not serve it, because the route must stay
+// available while the migration replaces the running tier.
 const PathMigrate = "/admin/v1/migrate"
 
 type migrateAnswer[A any] struct {
@@ -16,8 +16,8 @@ type migrateAnswer[A any] struct {
 	Error  *fault `json:"error,omitempty"`
 }
 
-// Migrate returns the handler of [PathMigrate], which passes requests to do. Of the Config it uses
-// Authorize and Log.
+// Migrate returns a handler for [PathMigrate] that calls the given function for each request. It uses only the
+// Authorize and Log fields of the Config.
 func Migrate[Q, A any](c Config, do func(context.Context, Q) (A, error)) http.Handler {
 	h := &Handler{config: c, mux: http.NewServeMux()}
 	post(h, PathMigrate, func(ctx context.Context, request Q) (migrateAnswer[A], error) {

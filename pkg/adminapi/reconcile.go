@@ -77,7 +77,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// run performs the scan and sends its summary. It records the time of a scan that left all counters correct.
+// run performs the scan and returns its summary. If a full scan leaves all counters correct, run saves its start time.
 func (h *Handler) run(ctx context.Context, walk *reconcile.Walk, c reconcile.Config) (reconcile.Summary, error) {
 	began := time.Now().UTC()
 	sum, err := walk.Run(ctx)

@@ -47,12 +47,13 @@ type Config struct {
 	IDs      ids.Codec
 	// MergeItems is nil where items cannot be merged.
 	MergeItems func(context.Context, itemmerge.Request) ([]itemmerge.Moved, error)
-	// Authorize returns nil for an administrator's request. An error that is
-	// ErrForbidden gives 403, any other 401. See [AdminOnly].
+	// Authorize returns nil if the request comes from an administrator. ErrForbidden results in status 403, and any
+	// other error in 401. See [AdminOnly].
 	Authorize func(*http.Request) error
 	Log       *slog.Logger
 
-	// Drifted is called for each counter that differs, and Reconciled after each run. Both may be nil.
+	// Drifted is called for each counter that differs from its number of edges. Reconciled is called after each
+	// reconciliation. Both may be nil.
 	Drifted    func(reconcile.Found)
 	Reconciled func(reconcile.Config, reconcile.Summary, error)
 }
@@ -84,7 +85,8 @@ type Handler struct {
 	mux    *http.ServeMux
 	// walking is a semaphore that allows one reconciliation at a time. A second would only double the load.
 	walking chan struct{}
-	// rightAt is the start of the last run that left no difference, or zero. It is guarded by walking.
+	// rightAt is the start time of the last reconciliation that left all counters correct, or zero. Only the holder of
+	// the walking semaphore may use it.
 	rightAt time.Time
 }
 

@@ -14,8 +14,8 @@ const pathShards = "/admin/v1/shards"
 
 var _ hot.Shards = (*Client)(nil)
 
-// shardedCounter is the JSON form of [store.Shape]. In a request, any positive Shards promotes the counter and 0 folds
-// it.
+// shardedCounter is the JSON form of [store.Shape]. In a request, a positive value of Shards splits the counter into
+// shards, and 0 merges the shards again.
 type shardedCounter struct {
 	Counter   likes.Counter  `json:"counter"`
 	ItemType  likes.ItemType `json:"item_type"`
@@ -37,7 +37,7 @@ type shardsAnswer struct {
 	Changed  bool             `json:"changed,omitempty"`
 }
 
-// shards lists the sharded counters, or for a POST promotes or folds one.
+// shards responds to GET with the sharded counters. A POST splits one counter into shards, or merges its shards.
 func (h *Handler) shards(w http.ResponseWriter, r *http.Request) {
 	var request shardedCounter
 	var answer shardsAnswer

@@ -5,13 +5,13 @@ import (
 	"net/http"
 )
 
-// MaxDiscard is how many entries can be named at once.
+// MaxDiscard is the maximum number of ids in one discard request.
 const MaxDiscard = 10_000
 
 // Spool holds the operations that a server accepted during an outage.
 type Spool interface {
-	// Discard deletes the given rejected entries, or all if ids is empty, and
-	// returns how many.
+	// Discard deletes the rejected entries with the given ids. Without ids, it deletes all rejected
+	// entries. It returns the number deleted.
 	Discard(ctx context.Context, ids ...int64) (int, error)
 }
 
@@ -43,8 +43,8 @@ func (h *Handler) discard(w http.ResponseWriter, r *http.Request) {
 	h.answerOr(w, err, discardAnswer{n})
 }
 
-// Discard deletes the given rejected entries from the server's spool, or all if
-// ids is empty, and returns how many.
+// Discard deletes the rejected entries with the given ids from the server's spool. Without ids, it deletes all rejected
+// entries. It returns the number deleted.
 func (c *Client) Discard(ctx context.Context, ids ...int64) (int, error) {
 	answer, err := ask[discardAnswer](ctx, c, pathDiscard, discardRequest{ids, len(ids) == 0})
 	return answer.Discarded, err

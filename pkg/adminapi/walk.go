@@ -61,7 +61,7 @@ func (h *Handler) walk(ctx context.Context, r walkRequest) (membersAnswer, error
 	return answer, err
 }
 
-// likedBy returns a page of the edges of After's user, starting after After's item.
+// likedBy returns a page of one user's edges. r.After holds the user and the last item of the previous page.
 func (h *Handler) likedBy(ctx context.Context, r walkRequest) (membersAnswer, error) {
 	if r.Limit < 1 || r.Limit > likes.MaxPage {
 		return membersAnswer{}, likes.Errorf(likes.ErrInvalid, "a page of %d edges, want 1 to %d", r.Limit, likes.MaxPage)

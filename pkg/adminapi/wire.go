@@ -1,12 +1,12 @@
-// Package adminapi is the part of the admin listener through which commands work
-// on a running server, and the client of it.
+// Package adminapi implements the server and the client of the admin API. Commands use this API to
+// operate on a running server.
 //
 //	GET  /admin/v1/item_types  the configured item types and their numbers
 //	POST /admin/v1/replay      apply a batch of replays
 //	POST /admin/v1/reconcile   compare counters with edges; streams its findings
 //	POST /admin/v1/walk        a page of all liked edges, in key order
 //	POST /admin/v1/liked_by    a page of one user's edges
-//	POST /admin/v1/estimate    about how many there are
+//	POST /admin/v1/estimate    the approximate number of edges
 //	GET  /admin/v1/contents    what the store holds besides likes and saves
 //	POST /admin/v1/starting_totals  set starting totals of views and shares
 //	POST /admin/v1/keys        the keys of text ids
@@ -41,7 +41,7 @@ const (
 	pathErasures  = "/admin/v1/erasures/"
 	pathDiscard   = "/admin/v1/spool/discard"
 
-	// maxBody limits a request body. It is over twice the size of likes.MaxApply replays of 170 bytes.
+	// maxBody limits a request body. The largest batch, likes.MaxApply replays of 170 bytes each, needs less than half of it.
 	maxBody = 1 << 20
 )
 
@@ -181,7 +181,7 @@ func (k key) store() store.Key {
 	return store.Key{Counter: k.Counter, Item: likes.Item{Type: likes.ItemType(k.Type), ID: likes.ItemID(k.Item)}}
 }
 
-// reconcileRequest names the counters one by one or asks for all.
+// reconcileRequest selects the counters to check. Either All or Keys must be set.
 type reconcileRequest struct {
 	All       bool  `json:"all,omitempty"`
 	Keys      []key `json:"keys,omitempty"`

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// cleaner is the state of the job that removes old pages and erased users.
+// cleaner is the state of the cleanup job, which deletes old pages and anonymizes the entries of erased users.
 type cleaner struct {
 	// Scrubbed is the feed position up to which all erasures have been processed.
 	Scrubbed int64
@@ -54,8 +54,8 @@ func (f *Feed) trim(ctx context.Context, j *Job[cleaner]) error {
 	}
 }
 
-// scrub makes all entries of newly erased users anonymous. It finds those users by their deleted
-// edges, which it rewrites last, so an interrupted scrub finds them again.
+// scrub anonymizes all entries of newly erased users. It identifies those users by the entries that their erasure added
+// to the feed. These entries are rewritten last, so an interrupted scrub finds the users again.
 func (f *Feed) scrub(ctx context.Context, j *Job[cleaner]) error {
 	h, err := f.head(ctx)
 	if err != nil || h.LastErased <= j.State.Scrubbed {
@@ -103,7 +103,8 @@ func (p page) anonymize(users map[likes.UserID]bool, hash func(outbox.Entry) uin
 	return changed
 }
 
-// Hasher returns a keyed hash of an entry's edge or event, which stays the same when its user is erased.
+// Hasher returns a function that computes a keyed hash of an entry's edge or event. The hash stays the
+// same when the user is erased.
 func (f *Feed) Hasher() func(outbox.Entry) uint64 {
 	key := f.Databases[0].HashUser(-1) // no user has this id, so its hash serves as a secret key
 	k0, k1 := binary.LittleEndian.Uint64(key[:]), binary.LittleEndian.Uint64(key[8:])

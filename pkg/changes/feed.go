@@ -1,10 +1,10 @@
 // Package changes is the change feed: one ordered list of likes and unlikes, at every tier.
 //
-// Writes reach each database's outbox in their own transaction (pkg/store/outbox). The sequencer
-// moves them to pages in the first database, which gives each a position after it has committed.
-// The API, webhooks and top lists read those pages, so none of them can slow a write down.
+// The transaction that applies a write also adds it to the database's outbox (pkg/store/outbox). A job called the
+// sequencer moves committed writes from the outboxes to pages in the first database, and gives each write a position.
+// The API, the webhooks and the top lists read only those pages, so they cannot slow a write down.
 //
-// All background work runs as a [Job], which saves its progress in the transaction of its results.
+// All background work runs as a [Job]. A job saves its progress and its results in one transaction.
 package changes
 
 import (
@@ -35,14 +35,15 @@ type Feed struct {
 	Databases []Database
 	// Registers reports whether a new feed should follow tier 4's edge store instead of the SQL edges.
 	Registers func() bool
-	// Instance names the process in leases. Alone means that no other one can open the store.
+	// Instance is the name under which this process holds leases. Alone is true if no other process can open the store.
 	Instance  string
 	Alone     bool
 	Retention time.Duration
 	Log       *slog.Logger
 
 	Edges store.Edges
-	// StartingTotals maps a set counter to the tally, if any, that is added to its count.
+	// StartingTotals maps a set counter, such as likes, to the tally that holds its imported totals.
+	// That tally is added to the count.
 	StartingTotals map[likes.Counter]likes.Counter
 	Catalog        visibility.Source
 	IDs            ids.Codec
@@ -54,7 +55,7 @@ type Feed struct {
 // pollEvery is how often idle jobs check for changes.
 const pollEvery = 200 * time.Millisecond
 
-// Record makes all databases record their writes.
+// Record makes every database copy its writes to its outbox.
 func (f *Feed) Record(ctx context.Context) error {
 	for n, db := range f.Databases {
 		if err := db.Record(ctx, true, false); err != nil {
@@ -64,7 +65,7 @@ func (f *Feed) Record(ctx context.Context) error {
 	return nil
 }
 
-// gapNote names the note that is set when the store's feed is removed, or is lost in a restore.
+// gapNote is the key of a stored flag. The flag is set when the feed is removed, or is lost in a restore.
 const gapNote = "feed gap"
 
 // Remove stops recording, and deletes the feed and the top lists.
@@ -84,9 +85,12 @@ func (f *Feed) Remove(ctx context.Context) error {
 func (f *Feed) Run(ctx context.Context, hooks []Webhook) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
-	_, _ = f.head(ctx) // start a new feed here, so the jobs do not race to; they report any error
+	// Create the feed now if it is missing, so that the jobs do not race to create it. If this fails,
+	// the jobs report the error.
+	_, _ = f.head(ctx)
 	for _, h := range hooks {
-		_ = runOnce(ctx, f, h.job(), startAtEnd) // must precede sequencing; the job retries after a failure
+		// Set a new webhook's cursor before the sequencer adds entries. If this fails, the webhook's job retries.
+		_ = runOnce(ctx, f, h.job(), startAtEnd)
 		jobs.Go(func() { RunJob(ctx, f, h.job(), "webhook "+h.host(), h.deliver) })
 	}
 	jobs.Go(func() { RunJob(ctx, f, cleanerJob, "change feed cleanup", f.clean) })
@@ -100,7 +104,7 @@ func (f *Feed) Settle(ctx context.Context) error {
 		return err
 	}
 	err := runOnce(ctx, f, sequencerJob, func(ctx context.Context, j *Job[head]) error {
-		// The second round deletes the rows that the first one has taken from other databases.
+		// Catch up twice. Outside the first database, outbox rows are deleted one round after they enter the feed.
 		if err := f.catchUp(ctx, j); err != nil {
 			return err
 		}
@@ -112,7 +116,8 @@ func (f *Feed) Settle(ctx context.Context) error {
 	return runOnce(ctx, f, cleanerJob, f.scrub)
 }
 
-// unusedFor lets a feed survive a rolling restart, and a short start with the wrong configuration.
+// unusedFor is how long a feed must be unused before it is removed. The delay lets the feed survive a rolling restart,
+// or a short run with the wrong configuration.
 const unusedFor = 10 * time.Minute
 
 // RemoveIfUnused runs on servers that have the feed disabled. It removes the feed if no other instance maintains it,
@@ -140,7 +145,7 @@ func (f *Feed) RemoveIfUnused(ctx context.Context) {
 	}
 }
 
-// Sync returns the end of the feed once it has every write that committed before the call.
+// Sync waits until the feed contains every write that committed before the call. It returns the end of the feed.
 func (f *Feed) Sync(ctx context.Context) (Cursor, error) {
 	if err := f.Record(ctx); err != nil {
 		return Cursor{}, err
@@ -154,7 +159,8 @@ func (f *Feed) Sync(ctx context.Context) (Cursor, error) {
 	return h.End, err
 }
 
-// Lag returns how far behind this instance's jobs are: the feed and the top lists, and the webhooks.
+// Lag returns how far behind this instance's jobs are. The first result covers the feed and the top
+// lists. The second covers the webhooks.
 func (f *Feed) Lag() (feed, webhooks time.Duration) {
 	for job, since := range f.behind.Range {
 		id, _ := job.(int64)

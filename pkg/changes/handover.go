@@ -12,21 +12,21 @@ import (
 // handover decides which tier's entries enter the feed during a migration, while tiers 3 and 4 both
 // apply every like, each at its own pace.
 //
-// The feed takes the old tier's entries until that tier closes. Shortly before then, the migration writes two
-// markers to the outbox, and after each waits until the tiers have caught up with each other. After the HoldOld
-// marker, the old tier's entries are also saved in a side table. After HoldBoth, so are the new tier's. A final
-// marker then adds to the feed exactly those saved writes that the old tier never applied.
+// The feed takes the old tier's entries until that tier closes. Shortly before then, the migration writes two markers
+// to the outbox. After each marker, it waits until the tiers have caught up with each other. From the HoldOld marker
+// on, the old tier's entries are also saved in a side table. From HoldBoth on, the entries of both tiers are saved. At
+// a final marker, the feed receives exactly those saved writes that the old tier never applied.
 type handover struct {
 	// Registers is true if the feed takes tier 4's entries.
 	Registers bool
-	// Holding is the latest marker, and Held the number of rows kept aside.
+	// Holding is the latest marker seen. Held is the number of rows saved in the side table.
 	Holding outbox.Kind
 	Held    int64
 }
 
 func (h *handover) counts(k outbox.Kind) bool { return h.Registers == (k == outbox.Registers) }
 
-// admit returns the entries of database n's outbox rows that go into the feed.
+// admit decodes outbox rows from database n, and returns the entries that belong in the feed.
 func (h *handover) admit(ctx context.Context, first Database, n int, rows []outbox.Row, edit *outbox.Edit) (admitted []outbox.Entry, err error) {
 	held := outbox.Range{Table: tables.HeldChanges, From: int64(n)<<48 + 1, To: int64(n)<<48 + h.Held}
 	for _, row := range rows {
@@ -56,8 +56,8 @@ func (h *handover) admit(ctx context.Context, first Database, n int, rows []outb
 	return admitted, nil
 }
 
-// missed returns the new tier's held entries that are later than the old tier's last
-// entry for the same edge.
+// missed returns the saved entries that only the new tier has applied. It skips an entry if the old tier has an equal
+// or later entry for the same edge.
 func (h *handover) missed(held []outbox.Row) (missed []outbox.Entry) {
 	last := map[likes.Edge]outbox.Entry{}
 	var candidates []outbox.Entry

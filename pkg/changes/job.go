@@ -66,7 +66,7 @@ func (j *Job[S]) Save(ctx context.Context, e outbox.Edit) error {
 	return j.write(ctx, e, func(r *jobRow) { r.State = state })
 }
 
-// Behind reports the time of the oldest work that is left, for [Feed.Lag].
+// Behind records the time of the job's oldest pending work, for [Feed.Lag].
 func (j *Job[S]) Behind(since time.Time) { j.feed.behind.Store(j.id, since) }
 
 func (j *Job[S]) setHolder(ctx context.Context, name string) error {

@@ -28,7 +28,7 @@ type Cursor struct {
 
 // String returns the cursor as clients see it.
 func (c Cursor) String() string {
-	b, _ := binary.Append(nil, binary.BigEndian, c) // its size is fixed
+	b, _ := binary.Append(nil, binary.BigEndian, c) // cannot fail, since a Cursor has a fixed size
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
 }
 
@@ -50,7 +50,7 @@ const pageSize = 500
 // page holds consecutive entries. Its row id is the position of the last entry.
 type page struct {
 	end int64
-	// stamp is when it was written, in Unix microseconds.
+	// stamp is the time at which the page was written, in Unix microseconds.
 	stamp   int64
 	entries []outbox.Entry
 }
@@ -69,8 +69,8 @@ func (p page) row() outbox.Row {
 	return outbox.Row{Table: tables.ChangePages, ID: p.end, Data: data}
 }
 
-// Scan passes up to limit entries after a cursor to visit, with the time at which they entered the
-// feed. It stops after an entry for which visit returns false, and reports whether more follow.
+// Scan calls visit for each entry after the cursor, with the time at which the entry entered the feed. It stops at the
+// limit, or when visit returns false. It returns the next cursor and whether more entries follow.
 func (f *Feed) Scan(ctx context.Context, c Cursor, limit int, visit func(outbox.Entry, time.Time) bool) (next Cursor, more bool, err error) {
 	h, err := f.head(ctx)
 	if err == nil && c == (Cursor{}) {

@@ -42,11 +42,11 @@ type Page struct {
 	More bool `json:"more"`
 }
 
-// maxScans limits the scans per read. A read may have to skip many views, which the feed
-// holds only for the top lists.
+// A read makes at most maxScans scans of scanSize entries each. It may need many scans because it skips view events,
+// which are in the feed only for the top lists.
 const maxScans, scanSize = 100, 1000
 
-// Read returns up to limit changes after a cursor of [Feed.ParseCursor].
+// Read returns up to limit changes that follow the cursor. [Feed.ParseCursor] describes the valid cursors.
 func (f *Feed) Read(ctx context.Context, cursor string, limit int) (Page, error) {
 	from, err := f.ParseCursor(ctx, cursor)
 	if err != nil {
@@ -123,7 +123,7 @@ func (f *Feed) describe(ctx context.Context, entries []outbox.Entry, entered []t
 	return all, nil
 }
 
-// Counts reads the stored counts of sorted keys, with their starting totals.
+// Counts returns the stored count of each key, including any imported starting total. The keys must be sorted.
 func (f *Feed) Counts(ctx context.Context, keys []store.Key) ([]int64, error) {
 	counts := make([]int64, len(keys))
 	for from := 0; from < len(keys); {
@@ -172,8 +172,8 @@ func orNil(s string) *string {
 	return &s
 }
 
-// userNames returns the users' ids as text. It omits erased users, whose ids
-// remain in the pages until the next scrub.
+// userNames returns the users' ids as text. It omits erased users, whose ids remain in the feed until
+// the cleanup job anonymizes them.
 func (f *Feed) userNames(ctx context.Context, users []int64) (map[int64]string, error) {
 	byHash := map[tables.Row]int64{}
 	for _, u := range users {

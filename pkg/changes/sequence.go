@@ -12,23 +12,23 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// head is the sequencer's state.
+// head is the state of the sequencer, the job that moves entries from the outboxes to the feed.
 type head struct {
 	End Cursor
-	// LastErased is the end of the last page with an edge that an erasure deleted.
+	// LastErased is the end position of the latest page that contains an entry written by a user erasure.
 	LastErased int64
 	Sources    []source
 }
 
 // source is the state of one database's outbox.
 type source struct {
-	// Taken has the ranges of ids that are in the feed and may still be in the outbox.
+	// Taken holds the id ranges of outbox rows that were copied to the feed, but may not have been deleted yet.
 	Taken [][2]int64
 	handover
 }
 
-// outboxRows is how many rows are moved at once. They must come from one snapshot, or an edge's later row could be
-// read before its earlier one.
+// outboxRows is the maximum number of rows moved at once. The rows must come from one snapshot. Otherwise two writes to
+// one edge could be read in the wrong order.
 const outboxRows = 500
 
 // head returns the sequencer's state. It starts a new feed if there is none.

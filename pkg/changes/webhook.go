@@ -23,7 +23,7 @@ import (
 	"likectl/pkg/store/outbox"
 )
 
-// Webhook is a receiver of the feed, by the Standard Webhooks specification.
+// Webhook is an HTTP endpoint that receives the feed. Messages follow the Standard Webhooks specification.
 type Webhook struct {
 	URL string
 	// SecretFile has one secret, or several during a rotation. It is read for each message.
@@ -92,8 +92,9 @@ func startAtEnd(ctx context.Context, j *Job[subscription]) error {
 	return j.Save(ctx, outbox.Edit{})
 }
 
-// trail keeps a standby's cursor one to two minutes behind. If its region becomes home, it repeats
-// those changes, and reports a gap because the old home may have been further behind.
+// trail keeps the cursor of a standby webhook one to two minutes behind the end of the feed. If this
+// region becomes the home region, the webhook sends those changes again. It also reports a gap, because
+// the previous home region may have been further behind.
 func trail(ctx context.Context, j *Job[subscription]) error {
 	j.feed.behind.Delete(j.id)
 	j.State.Gap = true
@@ -164,7 +165,7 @@ func (h Webhook) send(ctx context.Context, client *http.Client, b batch, gap boo
 	}
 	resp, err := client.Do(req)
 	if err != nil {
-		return 0, errors.Unwrap(err) // without the URL
+		return 0, errors.Unwrap(err) // drop the URL, which may contain a secret
 	}
 	defer func() { _ = resp.Body.Close() }()
 	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // lets the connection be reused

@@ -20,8 +20,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// patience limits a batch's wait for earlier reads, which may be stuck on bad
-// connections.
+// patience is the longest time that a batch waits for earlier reads, which may be stuck on bad connections.
 const patience = 50 * time.Millisecond
 
 // ReadFunc stores the result for keys[i] in out[i], or fails as a whole. It
@@ -33,29 +32,30 @@ type Reader[K comparable, V any] struct {
 	read    ReadFunc[K, V]
 	maxKeys int
 	turns   chan struct{} // semaphore for concurrent reads
-	// busy is set if the last group had several callers. More are then likely to come, so no call reads alone.
+	// busy is set if the last group had several callers. More callers are then likely, so every call joins a group
+	// instead of reading directly.
 	busy atomic.Bool
 
 	mu   sync.Mutex
 	open *group[K, V] // the group that new calls join, or nil
-	// at has the positions of the open group's keys. It is reused, since growing a map costs more than filling it.
+	// at maps each key of the open group to its index. The map is reused, since growing a map costs more than filling it.
 	at map[K]int
 }
 
-// group is the calls that share a read.
+// group is a set of calls that share one read.
 type group[K comparable, V any] struct {
 	keys    []K // distinct
 	waiting int
 	cancel  context.CancelFunc
-	full    chan struct{} // closed when a call does not fit in
+	full    chan struct{} // closed when the group has no room for another call's keys
 
 	done   chan struct{}
 	values []V
 	err    error
 }
 
-// New returns a Reader with a limit on concurrent reads, which must be positive. Waiting calls share a read of up to
-// maxKeys keys. A larger call is read alone.
+// New returns a Reader. The concurrency limits the simultaneous reads, and must be positive. Calls that have to wait
+// share a read of up to maxKeys keys. A call with more keys gets its own read.
 func New[K comparable, V any](concurrency, maxKeys int, read ReadFunc[K, V]) *Reader[K, V] {
 	return &Reader[K, V]{read: read, maxKeys: maxKeys, at: map[K]int{}, turns: make(chan struct{}, concurrency)}
 }

@@ -20,8 +20,8 @@ type Abuse struct {
 	Refresh      time.Duration `mapstructure:"refresh" doc:"how often the files of reputation and scorer are read again"`
 }
 
-// Velocity limits likes and saves, separately. Each process keeps its own counts, for up to limits.max_keys keys per
-// limit.
+// Velocity holds rate limits that apply separately to likes and to saves. Each process counts on its own, and tracks up
+// to limits.max_keys keys per limit.
 type Velocity struct {
 	UserOwner []Limit `mapstructure:"user_owner" doc:"likes by one user on the items of one owner; empty: not limited"`
 	Item      []Limit `mapstructure:"item" doc:"likes of one item by everybody; empty: not limited"`
@@ -29,13 +29,13 @@ type Velocity struct {
 	Device    []Limit `mapstructure:"device" doc:"likes from one device; empty: not limited"`
 }
 
-// Reputation is a list of users, addresses and devices.
+// Reputation configures a list of users, addresses and devices whose likes are refused or slowed.
 type Reputation struct {
 	File       string `mapstructure:"file" doc:"lines of user ID, ip NETWORK or device NAME, each with deny or slow; empty: none"`
 	SlowFactor int    `mapstructure:"slow_factor" doc:"what velocity limits are divided by for those who are slowed"`
 }
 
-// Scorer is an HTTP service that is asked about likes.
+// Scorer configures an external HTTP service that decides whether to accept each like.
 type Scorer struct {
 	URL         string        `mapstructure:"url" doc:"https URL that is sent a POST; http on this machine only; empty: none"`
 	TokenFile   string        `mapstructure:"token_file" doc:"file with the bearer token it is sent; empty: none"`
@@ -53,7 +53,7 @@ func defaultAbuse() Abuse {
 	}
 }
 
-// maxInFlight caps the connections to an external service, far above what one process needs.
+// maxInFlight is the highest allowed limit on concurrent calls to an external service. One process needs far fewer.
 const maxInFlight = 10_000
 
 // check reports every invalid key. request is the request timeout.
@@ -75,7 +75,8 @@ func (a *Abuse) check(report func(ok bool, key, want string), request time.Durat
 	report(a.Scorer.Timeout < request, "abuse.scorer.timeout", "want less than http.request_timeout")
 	report(a.Scorer.MaxInFlight <= maxInFlight, "abuse.scorer.max_in_flight", fmt.Sprintf("want at most %d", maxInFlight))
 	report(a.Scorer.TokenFile == "" || a.Scorer.URL != "", "abuse.scorer.token_file", "is read only with abuse.scorer.url")
-	if a.Scorer.URL != "" && a.Scorer.Timeout > 0 && a.Scorer.MaxInFlight > 0 { // other invalid timeouts were already reported
+	// Limits of 0 or below are reported elsewhere.
+	if a.Scorer.URL != "" && a.Scorer.Timeout > 0 && a.Scorer.MaxInFlight > 0 {
 		s := a.scorer()
 		if err := s.Check(); err != nil {
 			report(false, "abuse.scorer", err.Error())
@@ -91,8 +92,7 @@ func (a *Abuse) scorer() abuse.Scorer {
 	}
 }
 
-// Guard returns the section as the configuration of pkg/abuse, without types,
-// hooks and log.
+// Guard converts the abuse section to an [abuse.Config]. The caller must add the item types, the hooks and the logger.
 func (c Config) Guard() abuse.Config {
 	a := c.Abuse
 	return abuse.Config{

@@ -256,7 +256,8 @@ func Default() Config {
 		// smaller.
 		Write:  Batch{Lanes: 2, MaxBatch: 512, MaxQueue: 8192, Timeout: 5 * time.Second},
 		Replay: Batch{Lanes: 1, MaxBatch: 1000, MaxQueue: 16384, Timeout: 30 * time.Second},
-		// A client waits for each view, as for a like. One lane is enough, since views can use larger batches.
+		// Clients wait for views as they do for likes, so the timeout is the same. One lane is enough,
+		// since views can use larger batches.
 		Tally:  Batch{Lanes: 1, MaxBatch: 1000, MaxQueue: 16384, Timeout: 5 * time.Second},
 		Events: Events{Retention: 7 * 24 * time.Hour},
 		// Common retention periods. Operators should set their real ones.
@@ -267,8 +268,8 @@ func Default() Config {
 			MaxBody: 1 << 20, MaxHeader: 16 << 10, MaxConnections: 16_384, MaxInFlight: 1024, MaxWait: time.Second,
 			MinVersionWait: 200 * time.Millisecond, Gzip: true, CORS: CORS{Origins: []string{}, MaxAge: 2 * time.Hour},
 		},
-		// 65,536 keys take 10 MB and cover a minute of 1,000 new users a second, which is about one database's write
-		// rate.
+		// 65,536 keys take 10 MB. They last for a minute at 1,000 new users a second, which is about the
+		// write rate of one database.
 		Limits: Limits{
 			Enabled: true, Shared: true, TrustedProxies: []string{}, MaxKeys: 1 << 16,
 			Like: perMinute(100), Unlike: perMinute(100), Save: perMinute(100), Unsave: perMinute(100),
@@ -285,7 +286,7 @@ func Default() Config {
 		},
 		Log:       Log{Level: "info", Format: "text"},
 		Reconcile: defaultReconcile(),
-		// A trace is some 1 KB: at 1,000 requests a second this is 50 KB a second.
+		// A trace takes about 1 KB. At 1,000 requests a second, this ratio produces 50 KB of traces a second.
 		Telemetry: Telemetry{SampleRatio: 0.05},
 
 		Visibility: defaultVisibility(),

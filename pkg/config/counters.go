@@ -33,7 +33,7 @@ func (c Counter) Stored() likes.Counter {
 	return likes.ConfiguredCounter(c.ID, c.Kind == "tally")
 }
 
-// Names returns the names by stored number.
+// Names maps the stored number of each custom counter to its name.
 func (cs Counters) Names() likes.CounterNames {
 	names := likes.CounterNames{}
 	for name, c := range cs {
@@ -44,7 +44,7 @@ func (cs Counters) Names() likes.CounterNames {
 	return names
 }
 
-// Declare makes these the default names in this process; see [likes.DeclareCounter].
+// Declare registers the names of these counters for the whole process; see [likes.DeclareCounter].
 func (cs Counters) Declare() {
 	for name, c := range cs {
 		likes.DeclareCounter(c.Stored(), name)

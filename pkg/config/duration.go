@@ -22,7 +22,7 @@ var units = map[string]time.Duration{
 	"w": 7 * 24 * time.Hour, "week": 7 * 24 * time.Hour,
 }
 
-// durations is a decoder hook that reads 7d, 1d12h and "30 seconds" too.
+// durations is a decoder hook that parses Go durations, and also forms such as "7d", "1d12h" and "30 seconds".
 func durations(_, to reflect.Type, value any) (any, error) {
 	text, ok := value.(string)
 	if !ok || to != reflect.TypeFor[time.Duration]() {

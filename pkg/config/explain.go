@@ -13,10 +13,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// envPrefix begins the names of the variables that set keys.
+// envPrefix is the prefix of the environment variables that set configuration keys.
 const envPrefix = "LIKECTL"
 
-// Setting is one key, its value, and where that is from.
+// Setting is a configuration key with its value and the origin of that value.
 type Setting struct {
 	Key string `json:"key"`
 	// Value is a bool, a number, a string (also for durations) or the item types. Secrets are redacted.
@@ -51,7 +51,7 @@ type Explained struct {
 	Problems []Problem
 }
 
-// Err returns likes.ErrInvalid that names all problems, nil if there are none.
+// Err returns a likes.ErrInvalid error that lists all problems. It returns nil if there are none.
 func (e *Explained) Err() error {
 	err := joined(e.Problems)
 	if n := len(e.Problems); n > 1 {

@@ -22,7 +22,7 @@ func (i IDs) Text() ids.Text {
 	return ids.Text{Users: i.Users == textIDs, Items: i.Items == textIDs, NFC: i.NFC, LowercaseUUIDs: i.LowercaseUUIDs}
 }
 
-// Lists says in which orders lists can be read.
+// Lists configures the sort orders that are available for lists of likers.
 type Lists struct {
 	LatestLikers bool `mapstructure:"latest_likers" doc:"index each item's likers by time, for order=latest on items with more than 10,000 likers"`
 }

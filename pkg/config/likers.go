@@ -14,7 +14,7 @@ type Likers struct {
 	Service  []string `mapstructure:"service" doc:"counters whose users only services may list"`
 }
 
-// Set returns the built-in or configured set counter of a name, or 0.
+// Set looks up a set counter, built-in or custom, by name. It returns 0 if there is none.
 func (cs Counters) Set(name string) likes.Counter {
 	if c, ok := cs[name]; ok && c.Stored().IsSet() {
 		return c.Stored()

@@ -43,7 +43,7 @@ func (l *Limits) check(report func(ok bool, key, want string)) {
 	}
 }
 
-// Buckets returns the limits by bucket name. It omits the service bucket if that is empty.
+// Buckets returns the rate limits by bucket name. It omits buckets that have no limits.
 func (l *Limits) Buckets() map[string][]limit.Limit {
 	buckets := make(map[string][]limit.Limit)
 	for _, b := range l.buckets() {
@@ -62,7 +62,7 @@ func limits(list []Limit) []limit.Limit {
 	return out
 }
 
-// Proxies returns trusted_proxies as networks, or ErrInvalid that names the entry.
+// Proxies parses trusted_proxies as networks. For a bad entry, it returns an ErrInvalid error that names the entry.
 func (l *Limits) Proxies() ([]netip.Prefix, error) {
 	proxies := make([]netip.Prefix, 0, len(l.TrustedProxies))
 	for i, text := range l.TrustedProxies {

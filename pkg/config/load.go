@@ -36,7 +36,7 @@ type Problem struct {
 	Text string `json:"problem"`
 }
 
-// joined is an error with a line per problem, nil if there are none.
+// joined returns an error with one line per problem, or nil if there are no problems.
 func joined(problems []Problem) error {
 	errs := make([]error, len(problems))
 	for i, p := range problems {
@@ -70,7 +70,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	types := cfg.Items.Types
 	cfg.Items.Types = nil // a file replaces the types, it does not add to the defaults
 	defaults := cfg.Limits
-	for _, b := range cfg.Limits.buckets() { // the same holds for each list of limits
+	for _, b := range cfg.Limits.buckets() { // configured limits also replace the defaults
 		*b.limits = nil
 	}
 	problems := append(textProblems(v, tree.root), decodeProblems(v.UnmarshalExact(&cfg, strictTypes))...)
@@ -162,7 +162,7 @@ var basePath = regexp.MustCompile(`^(/[\w~-][\w.~-]*)*$`)
 // maxKeys caps one limiter's memory at 1.5 GB.
 const maxKeys = 10_000_000
 
-// Validate returns ErrInvalid that names every key out of range.
+// Validate checks all keys. Its error is ErrInvalid, and lists every invalid key.
 func (c Config) Validate() error {
 	if err := joined(c.problems()); err != nil {
 		return likes.Errorf(likes.ErrInvalid, "%w", err)
@@ -258,11 +258,11 @@ func (c Config) ItemTypes() (likes.ItemTypes, error) {
 // maxStopDelay exceeds any load balancer's health check interval, without stalling a deployment.
 const maxStopDelay = 5 * time.Minute
 
-// maxRefresh bounds how long a key that its issuer has withdrawn is accepted.
+// maxRefresh is the longest allowed reload interval. It bounds how long a revoked signing key is still accepted.
 const maxRefresh = 24 * time.Hour
 
-// Sources returns auth.keys as the sources of pkg/auth, or ErrInvalid that names
-// every entry with its key.
+// Sources converts the entries of auth.keys to [auth.Source] values. Its error is ErrInvalid, and lists every bad entry
+// with the invalid setting.
 func (a Auth) Sources() ([]auth.Source, error) {
 	sources := make([]auth.Source, 0, len(a.Keys))
 	var bad []error

@@ -8,7 +8,7 @@ type Needs struct {
 	Log bool
 	// Registers is Cassandra, which keeps the edges.
 	Registers bool
-	// Regions are whole copies of the tier below, which mirror their logs to each other.
+	// Regions is true if the tier runs a full tier 4 deployment in each region, and mirrors the logs between regions.
 	Regions bool
 }
 

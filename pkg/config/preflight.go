@@ -10,15 +10,15 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Preflight finds the startup problems that need no network: unusable files,
-// and settings that the stores reject.
+// Preflight returns the startup problems that can be detected without a network. These are unusable files, and settings
+// that the stores reject.
 func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 	check := func(key string, err error) {
 		if err != nil {
 			bad = append(bad, Problem{key, err.Error()})
 		}
 	}
-	sources, _ := c.Auth.Sources() // both were validated already
+	sources, _ := c.Auth.Sources() // Validate has already checked the sources and the item types
 	types, _ := c.ItemTypes()
 	check("auth.keys", auth.CheckFiles(c.Auth.Issuer, sources))
 	quiet := slog.New(slog.DiscardHandler)
@@ -46,7 +46,7 @@ func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 		}
 		if dsn != "" {
 			store := p.Store(dsn)
-			if needs.Log { // for lower tiers, Validate has checked the lanes
+			if needs.Log { // for lower tiers, Validate has checked that there are enough connections
 				store.Writers = c.Writers()
 			}
 			check(key, store.Check())

@@ -41,7 +41,7 @@ func (k Kafka) Store() kafka.Config {
 // schemaName matches identifiers that Postgres treats the same with and without quotes.
 var schemaName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}$`)
 
-// applySchema puts postgres.schema into every DSN, so that nothing that connects can miss it.
+// applySchema sets search_path to postgres.schema in every DSN, so that every connection uses that schema.
 func (p *Postgres) applySchema() {
 	if !schemaName.MatchString(p.Schema) {
 		return

@@ -35,7 +35,7 @@ type Sentinel struct {
 type Near struct {
 	Entries  int `mapstructure:"entries" doc:"counts kept, in at most half of max_bytes; the rest holds memberships"`
 	MaxBytes int `mapstructure:"max_bytes" doc:"memory for both"`
-	// Fresh is capped at MaxNearFresh, because the contract's staleness bound depends on it.
+	// Fresh must not exceed MaxNearFresh, because the service promises clients a maximum staleness.
 	Fresh time.Duration `mapstructure:"fresh" doc:"how long an entry is served without asking Redis"`
 }
 

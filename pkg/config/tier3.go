@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/shard"
 )
 
-// Cluster is one of several databases that the slots are divided among.
+// Cluster is one of several databases. Each database stores the items of some hash slots.
 type Cluster struct {
 	DSN   Secret `mapstructure:"dsn" doc:"connection string"`
 	Slots string `mapstructure:"slots" doc:"the slots of 0-255 that it has when the first instance starts, such as 0-127 or 0-9,20, empty for a database added later; if no entry has any, they are divided evenly"`

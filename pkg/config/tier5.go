@@ -58,13 +58,13 @@ const MaxRegions = 8
 
 var regionName = regexp.MustCompile(`^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$`)
 
-// RegionNumber returns the index of this process's region, which is encoded in its clocks. It returns
-// 0 below tier 5.
+// RegionNumber returns the index of this process's region, or 0 below tier 5. The process encodes this index in the
+// timestamps that it issues.
 func (c Config) RegionNumber() int {
 	return max(0, slices.IndexFunc(c.Regions, func(r Region) bool { return r.Name == c.Region }))
 }
 
-// Home returns the first region, which is home until another is promoted.
+// Home returns the name of the first region. That is the home region until another region is promoted.
 func (c Config) Home() string {
 	if len(c.Regions) == 0 {
 		return ""
@@ -72,8 +72,8 @@ func (c Config) Home() string {
 	return c.Regions[0].Name
 }
 
-// In returns the configuration of a process in one of the regions. Embedded regions have their
-// data folders inside that of the home region.
+// In returns the configuration for a process in region r. In embedded mode, the home region's data folder contains the
+// data folders of the other regions.
 func (c Config) In(r Region) Config {
 	if c.Embedded {
 		if c.Region != "" && c.Region != c.Home() {
@@ -98,7 +98,7 @@ func (c Config) In(r Region) Config {
 	return c
 }
 
-// Mesh returns the flows between all regions.
+// Mesh returns the configuration for mirroring the logs between all regions.
 func (c Config) Mesh() mirror.Mesh {
 	m := mirror.Mesh{Kafka: c.Kafka.Store(), Tasks: 1}
 	for _, r := range c.Regions {
@@ -107,10 +107,10 @@ func (c Config) Mesh() mirror.Mesh {
 	return m
 }
 
-// EmbeddedRegions returns the regions of an embedded service that configures none.
+// EmbeddedRegions returns the default region names for embedded mode.
 func EmbeddedRegions() []string { return []string{"us-west", "eu-west", "ap-south"} }
 
-// enterRegion gives the configuration the backends of its own region.
+// enterRegion copies the backend addresses of this process's region to the top-level settings.
 func (c *Config) enterRegion() (bad []Problem) {
 	if !c.Needs().Regions {
 		return nil

@@ -30,7 +30,7 @@ func formatOf(file string) string {
 type fileTree struct {
 	format string
 	root   map[string]any
-	// types is items.types as it is written.
+	// types holds items.types with the letter case used in the file.
 	types map[string]any
 }
 

@@ -31,7 +31,7 @@ func defaultVisibility() Visibility {
 	}
 }
 
-// Upper limits, so that changes take effect eventually and likes do not wait long for a decision.
+// Upper limits for the visibility cache. They bound its memory, and the time until a change takes effect.
 const (
 	maxVisibilityCache   = time.Minute
 	maxVisibilityEntries = 10_000_000

@@ -29,17 +29,16 @@ const (
 	DefaultPerSecond = 5000
 	// MaxPerSecond exceeds any store's speed, so it disables throttling.
 	MaxPerSecond = 10_000_000
-	// MaxUsers is how many users can be named at once.
+	// MaxUsers is the maximum number of users in one run.
 	MaxUsers = 1_000_000
 
-	// stepTime is the target duration of a step. It is small next to the flush
-	// that every like waits for.
+	// stepTime is the target duration of a step. It is short compared with the flush that every like waits for anyway.
 	stepTime = 10 * time.Millisecond
 	// A step deletes at least minStep rows, since each step costs a commit. The first deletes firstStep rows.
 	minStep   = 50
 	firstStep = 200
-	// askEvery is the interval for polling a merge's backlog. The merge gives up if
-	// the backlog does not change within the duration patience.
+	// A merge waits for earlier operations to be applied. askEvery is the interval for polling that backlog. patience
+	// is how long the backlog may stay unchanged before the merge gives up.
 	askEvery, patience = 200 * time.Millisecond, 90 * time.Second
 	// rest is the pause after a step, as a multiple of its duration. The rate limit alone would not protect a slow
 	// store.
@@ -57,17 +56,17 @@ type Store interface {
 
 // Config says who is erased and how fast.
 type Config struct {
-	// Users are 1 to MaxUsers users, none of them twice.
+	// Users must hold between 1 and MaxUsers distinct users.
 	Users []likes.UserID
-	// Into, if not 0, merges the single user in Users into this user.
+	// Into, if not 0, is the target of a merge. Users must then hold exactly one user, whose data moves to the target.
 	Into likes.UserID
-	// Begun resumes erasures or merges that are already recorded.
+	// Begun is true if the erasures or merges are already recorded, and only need to be resumed.
 	Begun bool
 	// PerSecond bounds how many rows are removed in a second, 1 to MaxPerSecond.
 	PerSecond int
 }
 
-// Validate returns ErrInvalid that names what is out of range.
+// Validate returns ErrInvalid if a field is out of range.
 func (c Config) Validate() error {
 	switch n := len(c.Users); {
 	case n < 1 || n > MaxUsers:
@@ -91,8 +90,7 @@ func (c Config) Validate() error {
 
 // Summary is the result of a run.
 type Summary struct {
-	// Users counts the erasures that this run finished, and Already the ones that
-	// had finished before.
+	// Users is the number of erasures that this run finished. Already is the number that had finished before the run.
 	Users, Already int64
 	// Removed counts the rows deleted or moved to the other user.
 	Removed store.Remains
@@ -101,22 +99,21 @@ type Summary struct {
 // Rows is the number of rows removed.
 func (s Summary) Rows() int64 { return s.Removed.Edges + s.Removed.Tombstones + s.Removed.Relations }
 
-// Work is one run over some users. It runs once.
+// Work erases or merges a list of users. It cannot be reused after Run.
 type Work struct {
 	store  Store
 	config Config
 	ended  func(likes.UserID, store.Erasure) error
 	pacer  *pace.Pacer
-	size   int // of the next step
+	size   int // number of rows in the next step
 	sum    Summary
 	rows   atomic.Int64
 	users  atomic.Int64
 	waits  atomic.Int64
 }
 
-// New returns work that is ready to run, or ErrInvalid. ended is called for every
-// user whose erasure is finished, by this run or an earlier one. An error from
-// ended stops the run.
+// New returns a Work that is ready to run, or ErrInvalid. Run calls the callback for every user whose erasure is
+// finished, even if an earlier run finished it. An error from the callback stops the run.
 func New(s Store, c Config, ended func(likes.UserID, store.Erasure) error) (*Work, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -128,12 +125,11 @@ func New(s Store, c Config, ended func(likes.UserID, store.Erasure) error) (*Wor
 // It may be called while the work runs.
 func (w *Work) Progress() (rows, users int64) { return w.rows.Load(), w.users.Load() }
 
-// Waits returns the backlog that a merge is waiting for. It may be called
-// during Run.
+// Waits returns the number of operations that must be applied before a merge can continue. It may be called during Run.
 func (w *Work) Waits() int64 { return w.waits.Load() }
 
-// Run erases the users and returns a summary, even after an error. It records
-// all erasures, which blocks the users' writes, before it deletes any row.
+// Run erases the users and returns a summary, even after an error. Before it deletes any row, it records all the
+// erasures. From then on, the users cannot write.
 func (w *Work) Run(ctx context.Context) (Summary, error) {
 	if !w.config.Begun {
 		for from := 0; from < len(w.config.Users); from += store.MaxErase {
@@ -255,7 +251,7 @@ func (w *Work) rest(ctx context.Context, passed, took time.Duration) error {
 	return retry.Sleep(ctx, (1+rest)*took-passed)
 }
 
-// count adds what a step removed to the sums.
+// count adds the rows that a step removed to the summary, and returns their number.
 func (w *Work) count(before, now store.Erasure) int {
 	edges, tombstones, relations := now.Edges-before.Edges, now.Tombstones-before.Tombstones, now.Relations-before.Relations
 	w.sum.Removed.Edges += edges
@@ -266,8 +262,7 @@ func (w *Work) count(before, now store.Erasure) int {
 	return int(n)
 }
 
-// Resume finishes all unfinished erasures, from any process, and calls ended
-// for each user.
+// Resume completes all unfinished erasures, whichever process began them. It calls the callback for each user.
 func Resume(ctx context.Context, s Store, perSecond int, ended func(likes.UserID, store.Erasure) error) (Summary, error) {
 	var all Summary
 	for {

@@ -19,11 +19,11 @@ import (
 const (
 	// format is the receipt version. It is signed, so fields added by a later version cannot be stripped.
 	format = 1
-	// label derives the receipt key from the shared secret (HKDF, RFC 5869).
+	// label is the HKDF info string (RFC 5869) for deriving the receipt key from the shared secret.
 	label = "likectl erasure receipt v1"
 	// secretSize is the length of the instances' shared secret.
 	secretSize = 32
-	// maxReceipt is many times the size of a receipt in JSON.
+	// maxReceipt limits the bytes read from a receipt file. A real receipt is much smaller.
 	maxReceipt = 64 << 10
 )
 
@@ -47,10 +47,10 @@ type Receipt struct {
 	BackupsExpireAt time.Time `json:"backups_expire_at"`
 	// Store is the kind of store that the user was erased from.
 	Store string `json:"store"`
-	// Remains names traces of the user that no date in the receipt covers.
+	// Remains describes traces of the user that may outlast the expiry dates above.
 	Remains string `json:"remains,omitempty"`
-	// Signature is HMAC-SHA-256 over the other fields, in base64url, under a key
-	// derived from the secret of the instances on the store.
+	// Signature is the HMAC-SHA-256 of the other fields, in base64url. Its key is derived from the
+	// secret that all instances share.
 	Signature string `json:"signature"`
 }
 
@@ -123,16 +123,15 @@ func (r Receipt) signed() []byte {
 	return text
 }
 
-// ReceiptConfig holds the signing secret and the deployment facts that receipts state.
+// ReceiptConfig holds the signing secret, and the details of the deployment that appear on receipts.
 type ReceiptConfig struct {
-	// Secret is the 32 bytes that the instances on the store share.
+	// Secret is the 32-byte secret that all instances share.
 	Secret []byte
 	// Store is the kind of store.
 	Store string
 	// Cassandra is true if the edges are in Cassandra, whose tombstones outlive an erasure.
 	Cassandra bool
-	// LogRetention and BackupRetention are how long logs and backups are kept,
-	// more than 0.
+	// LogRetention and BackupRetention are how long logs and backups are kept. Both must be positive.
 	LogRetention, BackupRetention time.Duration
 }
 

@@ -10,12 +10,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// Registry manages a store's erasures and receipts. [Local] implements it on an open store, and the admin client on a
-// running server.
+// Registry manages a store's erasures and receipts. [Local] implements it by using the store directly. The admin client
+// implements it by calling a running server.
 type Registry interface {
 	Store
-	// Receipt returns the receipt of a user's erasure, ErrNotFound if there is
-	// none, ErrNotYet if it is not finished.
+	// Receipt returns the receipt for a user's erasure. It returns ErrNotFound if no erasure has begun, and ErrNotYet
+	// if the erasure is not finished.
 	Receipt(ctx context.Context, user likes.UserID) (Receipt, error)
 	// Verify checks that the user is erased. It reports remaining rows, a missing or unfinished record, and any
 	// mismatch with r, which may be nil.
@@ -30,7 +30,7 @@ type Finding struct {
 	Text string `json:"text"`
 }
 
-// Local is the registry over a store.
+// Local is a [Registry] that uses a store directly.
 type Local struct {
 	Store
 	signer *signer
@@ -38,7 +38,7 @@ type Local struct {
 
 var _ Registry = (*Local)(nil)
 
-// NewLocal returns the registry over a store, or ErrInvalid.
+// NewLocal returns a registry for the store. It returns ErrInvalid for a bad configuration.
 func NewLocal(s Store, c ReceiptConfig) (*Local, error) {
 	signer, err := newSigner(c)
 	if err != nil {

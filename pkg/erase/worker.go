@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Worker finishes erasures in a server's background. Instances that do so at the same time share the work.
+// Worker completes erasures in the background. If several instances run a Worker, they share the work.
 type Worker struct {
 	Registry
 	begun chan struct{}
@@ -23,7 +23,7 @@ func NewWorker(r Registry) *Worker { return &Worker{r, make(chan struct{}, 1)} }
 // Erase begins an erasure. It returns the receipt, or ErrNotYet until the erasure has finished.
 func (w *Worker) Erase(ctx context.Context, user likes.UserID) (Receipt, error) {
 	err := w.BeginErase(ctx, []likes.UserID{user}, 0)
-	select { // the erasure may be recorded despite an error
+	select { // wake Run even after an error, since the erasure may have been recorded
 	case w.begun <- struct{}{}:
 	default:
 	}
@@ -34,13 +34,13 @@ func (w *Worker) Erase(ctx context.Context, user likes.UserID) (Receipt, error) 
 		return Receipt{}, err
 	}
 	receipt, err := w.Receipt(ctx, user)
-	if err != nil { // whatever the cause, the erasure is recorded
+	if err != nil { // the erasure is recorded, so report it as in progress
 		err = likes.ErrNotYet
 	}
 	return receipt, err
 }
 
-// Run finishes the interrupted erasures, and then each one that Erase begins. It waits out outages.
+// Run completes any interrupted erasures, and then every erasure that Erase starts. During an outage it keeps retrying.
 func (w *Worker) Run(ctx context.Context, perSecond int, log *slog.Logger) {
 	for ctx.Err() == nil {
 		sum, err := Resume(ctx, w.Registry, perSecond, func(_ likes.UserID, e store.Erasure) error {

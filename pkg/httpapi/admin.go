@@ -16,8 +16,7 @@ type AdminServer struct {
 	maxConns int
 }
 
-// NewAdminServer returns a server for the handler, or ErrInvalid that names a bound
-// out of range.
+// NewAdminServer returns a server for the handler. It returns ErrInvalid if a limit is out of range.
 func NewAdminServer(h http.Handler, cfg ServerConfig, log *slog.Logger) (*AdminServer, error) {
 	cfg, err := cfg.fitted(log)
 	if err != nil {

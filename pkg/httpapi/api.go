@@ -28,7 +28,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Verifier says who a bearer token belongs to. Its errors are those of pkg/auth.
+// Verifier returns the identity behind a bearer token. It fails with the errors defined in pkg/auth.
 type Verifier interface {
 	Verify(token string) (auth.Identity, error)
 }
@@ -40,14 +40,15 @@ type Observer interface {
 	Request(route string, status int, took time.Duration)
 }
 
-// Limits bound one request.
+// Limits holds the limits on the size, duration and concurrency of requests.
 type Limits struct {
 	// MaxBody is the largest body in bytes.
 	MaxBody int64
-	// RequestTimeout starts once the body has been read. Requests share deadlines, which can extend it by 1/64.
+	// RequestTimeout starts once the body has been read. A request may get up to 1/64 more time, because requests that
+	// start close together share one deadline.
 	RequestTimeout time.Duration
-	// MinVersionWait is how long a read waits for the versions that its client
-	// has seen, at most RequestTimeout.
+	// MinVersionWait is how long a read waits for the writes named in Like-Min-Version to become visible. It must not
+	// exceed RequestTimeout.
 	MinVersionWait time.Duration
 	// MaxInFlight limits concurrent service calls. Further authorized requests wait for up to MaxWait, and are then
 	// rejected.
@@ -61,13 +62,14 @@ func DefaultLimits() Limits {
 	return Limits{MaxBody: 1 << 20, RequestTimeout: 5 * time.Second, MinVersionWait: 200 * time.Millisecond, MaxInFlight: 1024, MaxWait: time.Second}
 }
 
-// Config holds the API's dependencies and settings. Only Guard, Catalog, ByTime, Erase, Demo, Observer, Abuse,
-// OwnerOf, Tracer and UserHash may be nil.
+// Config holds the API's dependencies and settings. Demo, Observer, Abuse and Tracer may be nil. Other dependencies are
+// required unless their comments say otherwise.
 type Config struct {
 	Service likes.Service
 	// Guard checks visibility. If it is nil, everything is public.
 	Guard *visibility.Guard
-	// Catalog stores items, blocks and follows. If it is nil, their routes are absent and blocks do not hide likers.
+	// Catalog stores items, blocks and follows. If it is nil, the API has no routes for them, and lists of likers
+	// include blocked users.
 	Catalog  store.Catalog
 	Auth     Verifier
 	Versions *version.Codec
@@ -75,9 +77,9 @@ type Config struct {
 	// IDs maps text ids to keys. Auth must use the same kind of user id.
 	IDs      ids.Codec
 	Counters []Counter
-	// Likers says who may list the users of a counter; by default, everyone who sees its count.
+	// Likers says who may list the users of each counter. By default, everyone who can see the count may list them.
 	Likers map[likes.Counter]Audience
-	// Writer applies all writes. It defaults to Service, with the exclusive groups of Counters.
+	// Writer applies all writes. The default writer calls Service, and enforces the exclusive groups defined in Counters.
 	Writer *rules.Writer
 	// Deferrer accepts likes whose text ids cannot be resolved. If it is nil, they get 503.
 	Deferrer Deferrer
@@ -88,15 +90,15 @@ type Config struct {
 	// Erase lets service tokens erase users. If it is nil, they get 403.
 	Erase EraseFunc
 	Activity
-	// Live is [DefaultLive] if it is zero.
+	// Live holds the limits on streams. The zero value selects [DefaultLive].
 	Live Live
 	// Demo is served at /demo, if it is set.
 	Demo   http.Handler
 	Health *Health
 	Limits Limits
 	Rates  Rates
-	// Abuse rejects fake likes. DeviceHeader names the header with the device id. OwnerOf looks up item owners; if it
-	// is nil, no item has one.
+	// Abuse rejects fake likes. DeviceHeader is the name of the header with the device id. OwnerOf looks up an item's
+	// owner. If OwnerOf is nil, the abuse rules treat all items as having no owner.
 	Abuse        *abuse.Guard
 	DeviceHeader string
 	OwnerOf      abuse.OwnerFunc
@@ -136,9 +138,9 @@ var _ http.Handler = (*API)(nil)
 type access uint8
 
 const (
-	// public routes take no token and ignore one.
+	// public is for routes that need no token, and ignore any token sent.
 	public access = iota
-	// anyone makes the token optional, but rejects an invalid one.
+	// anyone is for routes where the token is optional. An invalid token is still rejected.
 	anyone
 	caller
 	service
@@ -155,7 +157,7 @@ type route struct {
 	serve        func(context.Context, *call) error
 }
 
-// New returns the API, or ErrInvalid that names a limit out of range.
+// New returns the API. It returns ErrInvalid if a limit is out of range.
 func New(cfg Config) (*API, error) {
 	switch {
 	case cfg.Limits.MaxBody < 1:
@@ -228,7 +230,7 @@ func New(cfg Config) (*API, error) {
 	return a, nil
 }
 
-// catalogRoutes are those that need a catalog.
+// catalogRoutes returns the routes that exist only if Config.Catalog is set.
 func (a *API) catalogRoutes() []route {
 	return []route{
 		{"PUT", "/v1/items", service, jsonBody, a.putItem},
@@ -245,8 +247,8 @@ func (a *API) catalogRoutes() []route {
 	}
 }
 
-// register adds the routes, a 405 for the other methods of their paths, the
-// health checks and a 404 for all the rest.
+// register adds the routes and the health checks to the mux. A known path with the wrong method gets 405, and an
+// unknown path gets 404.
 func (a *API) register(routes []route) {
 	allow := map[string][]string{}
 	for _, r := range routes {
@@ -299,8 +301,8 @@ func (a *API) Waiting() int { return a.gate.Waiting() }
 // ServeHTTP answers a request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.entry.ServeHTTP(w, r) }
 
-// known routes a request. Paths with empty or dot segments get 404, because the mux would redirect them and API
-// clients do not follow redirects. Targets without a path, as in CONNECT, get 404 too.
+// known passes a request to its route. Paths with empty or dot segments get 404, because the mux would redirect them
+// and API clients do not follow redirects. Requests without a path, such as CONNECT, get 404 too.
 func (a *API) known(w http.ResponseWriter, r *http.Request) {
 	if base := a.cfg.BasePath; base != "" {
 		if rest, ok := strings.CutPrefix(r.URL.Path, base); ok && strings.HasPrefix(rest, "/") {
@@ -345,8 +347,9 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, name string, rt *rou
 	}
 }
 
-// run performs the checks common to all routes, cheapest first: token, rate limit, body, admission. A request with a
-// bad token is charged to its address, and its body is not read.
+// run performs the checks common to all routes, and then calls the route's handler. The cheapest checks
+// come first: token, rate limit, body, admission. A request with a bad token counts against the rate
+// limit of its IP address, and its body is not read.
 func (a *API) run(ctx context.Context, c *call, rt *route) error {
 	refused := c.authorise(rt.access)
 	if err := c.takeRequest(ctx); err != nil {

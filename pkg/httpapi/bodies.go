@@ -106,7 +106,7 @@ func (d *decoder) event() (likes.EventID, error) {
 	return e, nil
 }
 
-// counterField returns the member with which a route can name a counter other than its own.
+// counterField returns fCounter if the request body may override the route's default counter, and 0 otherwise.
 func counterField(own likes.Counter) fields {
 	if own == likes.Likes || own == likes.Views {
 		return fCounter

@@ -1,6 +1,7 @@
 package httpapi
 
-// buffer is a slice that a pooled call reuses for its requests. A page's results are most of the garbage of a read.
+// buffer is a slice that is reused from one request to the next. Without it, result slices would be most of the memory
+// that a read allocates.
 type buffer[T any] struct {
 	items []T
 	taken bool
@@ -9,7 +10,8 @@ type buffer[T any] struct {
 // maxBuffered limits the elements of a buffer, so that a few large pages do not hold memory forever.
 const maxBuffered = 256
 
-// take returns n elements with arbitrary values, valid until the request ends. Only a request's first call reuses memory.
+// take returns a slice of n elements, which are not zeroed. The slice is valid until the request ends. Only the first
+// take in each request reuses memory.
 func (b *buffer[T]) take(n int) []T {
 	if b.taken || n > maxBuffered {
 		return make([]T, n)

@@ -46,7 +46,7 @@ type call struct {
 
 	// detached is true if a stream has taken over the connection.
 	detached bool
-	// waited is the idle time of a long poll, which is not latency.
+	// waited is the time that a long poll spent idle. It is subtracted from the reported latency.
 	waited time.Duration
 
 	status int
@@ -140,8 +140,7 @@ func (c *call) decoder() decoder {
 	return decoder{b: c.in, types: &c.api.cfg.Types, names: &c.names, counters: c.api.cfg.Counters}
 }
 
-// actor returns the user that the call acts for: the token's own, or the one
-// that a service names.
+// actor returns the user that the request acts for. A user token acts for its own user. A service token must name a user.
 func (c *call) actor(named likes.UserID) (likes.UserID, error) {
 	switch {
 	case c.caller.Scope >= auth.Service && named == 0:
@@ -194,8 +193,7 @@ func (c *call) tooLarge(limit int64) error {
 // maxVersions is the number of version tokens that a request may carry.
 const maxVersions = 16
 
-// versions decodes the version tokens in the named headers. Each may be repeated
-// or hold a list.
+// versions decodes the version tokens in the given headers. A header may be repeated, or hold a comma-separated list.
 func (c *call) versions(headers ...string) ([]likes.Version, error) {
 	var seen []likes.Version
 	for _, name := range headers {
@@ -217,7 +215,7 @@ func (c *call) versions(headers ...string) ([]likes.Version, error) {
 // seen returns the versions that a read must include.
 func (c *call) seen() ([]likes.Version, error) { return c.versions("Like-Min-Version") }
 
-// after returns the clock that a write must be later than.
+// after returns the highest timestamp in the request's version tokens. A write must get a later timestamp.
 func (c *call) after() (likes.Clock, error) {
 	seen, err := c.versions("Like-Version", "Like-Min-Version")
 	var clock likes.Clock

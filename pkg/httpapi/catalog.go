@@ -68,7 +68,8 @@ func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange) 
 	return nil
 }
 
-// resolveRelation replaces the handles of a row. A removal creates no keys.
+// resolveRelation resolves the text ids of an item and its users to stored keys, in place. It creates missing keys when
+// a row is added, but not when a row is removed.
 func (c *call) resolveRelation(ctx context.Context, on bool, item *likes.Item, users ...*likes.UserID) error {
 	mode, items, keys := ids.Fresh, []likes.Item{*item}, make([]likes.UserID, len(users))
 	if on {

@@ -22,7 +22,7 @@ func (d *decoder) catalogBatch(table bulk.Table) (bulk.Batch, error) {
 	return b, err
 }
 
-// catalogBatch returns the handler of a batch route, which needs a catalog that is a [bulk.Writer].
+// catalogBatch returns the handler of a batch route. The route responds with 404 unless the catalog implements [bulk.Writer].
 func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error {
 	w, ok := a.cfg.Catalog.(bulk.Writer)
 	if !ok {
@@ -51,7 +51,8 @@ func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error 
 	}
 }
 
-// resolveRows converts text ids to keys: for the additions if mode is Create, and otherwise for the removals.
+// resolveRows converts text ids to keys. If mode is Create, it handles only the rows to add. Otherwise
+// it handles only the rows to remove.
 func (c *call) resolveRows(ctx context.Context, mode ids.Mode, rows []bulk.Row) error {
 	var chosen []*bulk.Row
 	var users []likes.UserID

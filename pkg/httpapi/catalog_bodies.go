@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// members reads the members of an object. Outside a list, it must be the whole body.
+// members calls read for each member of a JSON object. Unless the object is in a list, nothing may follow it.
 func (d *decoder) members(allowed, required fields, read func(fields) error) error {
 	if err := d.open(); err != nil {
 		return err
@@ -37,7 +37,7 @@ func (d *decoder) user(to *likes.UserID) error {
 	return err
 }
 
-// catalogFields are the members of an item, a block and a follow.
+// catalogFields holds the JSON members that a row of each table may have.
 var catalogFields = map[bulk.Table]struct{ required, optional fields }{
 	bulk.Items:   {fItemID | fItemType, fOwnerID | fVisibility | fState | fCounts},
 	bulk.Blocks:  {fBlockedID, fBlockerID | fItemID | fItemType},
@@ -86,7 +86,7 @@ func (d *decoder) catalogRow(table bulk.Table) (r bulk.Row, err error) {
 	return r, nil
 }
 
-// checkBlock requires either a blocker or a whole item.
+// checkBlock checks that a block has either blocker_id, or both item_id and item_type.
 func (d *decoder) checkBlock(r bulk.Row) error {
 	switch hasItem := r.Item != (likes.Item{}); {
 	case r.User != 0 && hasItem:

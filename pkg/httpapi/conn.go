@@ -51,7 +51,7 @@ func (l *listener) add(raw net.Conn) *conn {
 	return c
 }
 
-// Close stops listening, once.
+// Close stops listening. Further calls do nothing.
 func (l *listener) Close() (err error) {
 	l.closed.Do(func() {
 		l.closing.Store(true)
@@ -69,12 +69,12 @@ func (l *listener) closeAll() {
 	}
 }
 
-// conn is an accepted connection. Unless noted its fields belong to the goroutine
-// that serves it.
+// conn is an accepted connection. Except for unread and once, only the goroutine that serves the
+// connection may change its fields.
 type conn struct {
 	net.Conn
 	from   *listener
-	remote string // its address, which never changes
+	remote string // the client's address
 
 	heard bool // at least one byte was received
 	// bodyTime, if positive, is the timeout for the reads that follow.
@@ -113,7 +113,7 @@ const (
 func (c *conn) Close() error {
 	c.once.Do(func() {
 		if c.unread.Load() && !c.from.closing.Load() && c.CloseWrite() == nil && c.SetReadDeadline(time.Now().Add(lingerTime)) == nil {
-			_, _ = io.CopyN(io.Discard, c.Conn, lingerBytes) // until it closes, or is too slow
+			_, _ = io.CopyN(io.Discard, c.Conn, lingerBytes) // ends at EOF, the deadline or the byte limit
 		}
 		c.from.mu.Lock()
 		defer c.from.mu.Unlock()

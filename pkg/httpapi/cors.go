@@ -82,8 +82,8 @@ func corsHandler(c CORS, methods []string, next http.Handler) http.Handler {
 	}).Handler(next)
 }
 
-// checkOrigin admits a WebSocket from the API's own host and from the origins that CORS allows.
-// Browsers do not apply CORS to WebSockets, so the server has to refuse the others.
+// checkOrigin accepts a WebSocket request if its origin is the API's own host, or is allowed by the CORS settings.
+// Browsers do not apply CORS to WebSockets, so the server has to refuse other origins.
 func (c *call) checkOrigin() error {
 	origin := c.r.Header.Get("Origin")
 	if origin == "" || c.w.Header().Get("Access-Control-Allow-Origin") != "" {

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Counter is a configured counter, or the settings of likes or saves.
+// Counter describes a custom counter. It can also hold settings for the built-in counters likes and saves.
 type Counter struct {
 	Name    string
 	Counter likes.Counter
@@ -17,11 +17,11 @@ type Counter struct {
 	Group string
 	// Weight is what each user adds to the score of the group.
 	Weight int
-	// StartingTotals is a tally that is added to the count of this set, or 0.
+	// StartingTotals is the tally that holds this counter's imported totals, or 0. Responses add it to the count.
 	StartingTotals likes.Counter
 }
 
-// Audience says who may list the users of a counter. A service that acts for no user always may.
+// Audience says who may list the users of a counter. A service token without user_id may always list them.
 type Audience uint8
 
 // The audiences.
@@ -54,7 +54,7 @@ func (cs counters) names() likes.CounterNames {
 	return names
 }
 
-// parse reads the name of a counter. The exact spelling needs no allocation.
+// parse looks up a counter by name. It does not allocate if the name matches exactly.
 func (cs counters) parse(name []byte) (likes.Counter, error) {
 	for c := likes.Likes; c <= likes.Saves; c++ {
 		if c.String() == string(name) {
@@ -110,7 +110,7 @@ func (cs counters) groups() rules.Groups {
 	return rules.NewGroups(names)
 }
 
-// listsLikers reports whether a counter's setting lets the call list an item's likers.
+// listsLikers reports whether Config.Likers allows the viewer to list the item's likers.
 func (c *call) listsLikers(ctx context.Context, counter likes.Counter, viewer likes.UserID, item likes.Item) (bool, error) {
 	switch audience := c.api.cfg.Likers[counter]; {
 	case audience == Everyone, viewer == visibility.Backend:

@@ -24,8 +24,8 @@ type slot struct {
 // deadlinesKey is the context key for deadlines that requests share.
 type deadlinesKey struct{}
 
-// sharing returns a context whose requests share deadlines. Derived contexts, such as those of traced requests, get
-// their own.
+// sharing returns a context for which [timed] uses shared deadlines. Contexts derived from it, as in traced requests,
+// still get their own deadline.
 func sharing(ctx context.Context) context.Context {
 	d := &deadlines{}
 	d.base = context.WithValue(ctx, deadlinesKey{}, d)
@@ -44,7 +44,7 @@ func timed(ctx context.Context, timeout time.Duration) (context.Context, context
 	return context.WithTimeout(ctx, timeout)
 }
 
-// of returns the current slot's context. Concurrent callers may each create a new slot, which is harmless.
+// of returns the shared context for the current interval. Concurrent callers may each create a new context, which is harmless.
 func (d *deadlines) of(parent context.Context, timeout time.Duration) context.Context {
 	now := time.Now()
 	s := d.now.Load()
@@ -52,7 +52,7 @@ func (d *deadlines) of(parent context.Context, timeout time.Duration) context.Co
 		return s.ctx
 	}
 	ctx, cancel := context.WithTimeout(parent, timeout+timeout/slots)
-	context.AfterFunc(ctx, cancel) // its last user is unknown, so release it when it expires
+	context.AfterFunc(ctx, cancel) // no request owns ctx, so release it when it expires
 	d.now.Store(&slot{parent: parent, timeout: timeout, until: now.Add(timeout / slots), ctx: ctx})
 	return ctx
 }

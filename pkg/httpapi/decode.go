@@ -32,7 +32,7 @@ type decoder struct {
 	field fields // the member being read, 0 outside of one
 }
 
-// fail returns an error at the place being read.
+// fail returns an error that names the field being read.
 func (d *decoder) fail(format string, args ...any) error {
 	where := d.field.String()
 	if d.list != 0 {
@@ -78,7 +78,7 @@ func (d *decoder) expect(c byte, name string) error {
 	return nil
 }
 
-// end makes sure that nothing follows.
+// end checks that only white space follows the JSON object.
 func (d *decoder) end() error {
 	d.field = 0
 	if d.peek() != 0 || d.i < len(d.b) {
@@ -116,7 +116,7 @@ func (d *decoder) id(kind ids.Kind) (int64, error) {
 	return d.integer()
 }
 
-// textID reads any JSON string, or an integer as its digits.
+// textID reads a text id. It accepts a JSON string, or an integer, whose digits become the text.
 func (d *decoder) textID(kind ids.Kind) (int64, error) {
 	if d.peek() != '"' {
 		n, err := d.integer()
@@ -188,8 +188,7 @@ func (d *decoder) parsed(n int64, err error) (int64, error) {
 	return n, nil
 }
 
-// next moves to the next member of an object, past its colon, and returns which
-// one it is; 0 after the closing brace.
+// next reads the name and colon of an object's next member, and returns that member. It returns 0 at the closing brace.
 func (d *decoder) next(seen *fields, allowed fields) (fields, error) {
 	d.field = 0
 	switch c := d.peek(); {
@@ -217,7 +216,7 @@ func (d *decoder) next(seen *fields, allowed fields) (fields, error) {
 	return f, d.expect(':', "a colon")
 }
 
-// open moves into an object.
+// open reads the opening brace of an object.
 func (d *decoder) open() error { return d.expect('{', "a JSON object") }
 
 // require checks that an object had all required members.

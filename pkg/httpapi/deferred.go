@@ -12,14 +12,15 @@ import (
 
 // Deferrer durably accepts likes and unlikes while the dictionary of text ids is unavailable.
 type Deferrer interface {
-	// LikelyKey returns a key under which a name can be checked meanwhile, or 0.
+	// LikelyKey returns the key that a text id most likely has, or 0 if it cannot tell. Access checks use this key
+	// while the dictionary is unavailable.
 	LikelyKey(ids.Name) int64
-	// Defer stores mutations with the texts of their keys, and applies them later.
+	// Defer stores mutations together with their text ids, and applies them later.
 	Defer(ctx context.Context, ms []likes.Mutation, texts ids.Known) error
 }
 
-// deferOrFail handles a write whose text ids were not resolved. If the write is deferred, the remaining checks use the
-// ids' likely keys.
+// deferOrFail handles a write whose text ids could not be resolved. It marks the write as deferred if possible, and
+// otherwise fails it with err. For a deferred write, the remaining checks use the keys from [Deferrer.LikelyKey].
 func (c *call) deferOrFail(w *write, err error) {
 	d := c.api.cfg.Deferrer
 	if d == nil || w.Op == likes.Add || errors.Is(err, likes.ErrOverloaded) {

@@ -12,7 +12,8 @@ import (
 // Scores and starting totals are added to responses only. The stored count of a set remains the
 // number of its edges, which is what reconciliation checks.
 
-// expand resolves a name in counter_types to one counter, or to all counters of a scored group.
+// expand appends the counters that a name in counter_types selects. The name of a group selects all of
+// the group's weighted counters.
 func (cs counters) expand(list []likes.Counter, name []byte) ([]likes.Counter, error) {
 	before := len(list)
 	for _, c := range cs {
@@ -58,7 +59,7 @@ groups:
 	return b
 }
 
-// addStartingTotals adds the counter's starting totals, if any, to up to [likes.MaxRead] counts.
+// addStartingTotals adds each item's imported starting total, if any, to its count. It accepts up to [likes.MaxRead] items.
 func (a *API) addStartingTotals(ctx context.Context, counter likes.Counter, items []likes.Item, counts []likes.Count) {
 	for _, c := range a.cfg.Counters {
 		if c.Counter != counter || c.StartingTotals == 0 || len(items) == 0 {
@@ -70,7 +71,7 @@ func (a *API) addStartingTotals(ctx context.Context, counter likes.Counter, item
 	}
 }
 
-// addStartingTotalsToResults does the same for the counts that writes return.
+// addStartingTotalsToResults adds the imported starting totals to the counts in the results of ws.
 func (a *API) addStartingTotalsToResults(ctx context.Context, ws []write) {
 	for _, c := range a.cfg.Counters {
 		if c.StartingTotals == 0 {

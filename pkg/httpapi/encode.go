@@ -43,7 +43,7 @@ func appendBool(b []byte, name string, v bool) []byte {
 	return strconv.AppendBool(b, v)
 }
 
-// words are the status strings for the operations on a set counter.
+// words holds the strings used in a response to a like or a save.
 type words struct{ did, had, undid, hadNot, now string }
 
 func wordsOf(c likes.Counter) words {

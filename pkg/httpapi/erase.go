@@ -30,7 +30,7 @@ func (a *API) eraseUser(ctx context.Context, c *call) error {
 	if err != nil {
 		return likes.Errorf(likes.ErrInvalid, "id: %w", err)
 	}
-	// An unknown text id gets a key, so that a write that arrives later is refused too.
+	// Create a key even for an unknown text id, so that later writes by this user are refused too.
 	users := []likes.UserID{likes.UserID(id)}
 	if err := c.resolve(ctx, ids.Create, users, nil); err != nil {
 		return err
@@ -48,7 +48,7 @@ func (a *API) eraseUser(ctx context.Context, c *call) error {
 	return err
 }
 
-// carriesBody reports whether a request has a body. It consumes one byte of a chunked one.
+// carriesBody reports whether a request has a body. If the body is chunked, it consumes one byte.
 func carriesBody(r *http.Request) bool {
 	if r.ContentLength >= 0 {
 		return r.ContentLength > 0

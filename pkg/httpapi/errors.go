@@ -40,15 +40,15 @@ type problemError struct {
 func (e *problemError) Error() string { return e.kind.Error() }
 func (e *problemError) Unwrap() error { return e.kind }
 
-// row says how one kind of error looks to a client.
+// row describes the HTTP response for one kind of error.
 type row struct {
 	kind   error
 	status int
 	// code is the stable name that programs test for.
 	code  string
 	title string
-	// detail is safe to show to any client. If own is set, the error's message is
-	// shown instead, because it only describes the client's input.
+	// detail is a message that is safe to show to any client. If own is true, the client gets the error's message
+	// instead. Set own only for errors that describe nothing but the client's input.
 	detail string
 	own    bool
 	// retry is Retry-After in seconds, or 0 if retrying will not help.
@@ -102,7 +102,7 @@ func find(err error) *row {
 	return &internal
 }
 
-// index returns the row's place in the table, 0 for internal.
+// index returns the row's index in table. It returns 0 for the fallback row, which is not in table.
 func (r *row) index() int {
 	for i := range table {
 		if r == &table[i] {
@@ -185,8 +185,8 @@ func appendEntryError(b []byte, err error) []byte {
 type failures struct {
 	n     int
 	fault bool  // all errors so far are server errors
-	first error // the error to report: the first uncertain one, or else the first
-	ours  error // the first one that is the service's fault; it is logged
+	first error // the error to report: the first ErrUncertain, or else the first error
+	ours  error // the first server error, for the log
 }
 
 func (f *failures) add(err error) {

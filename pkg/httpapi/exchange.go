@@ -30,7 +30,8 @@ type exchange struct {
 	status int
 }
 
-// maxSkipped is the largest unread body that fasthttp discards, in bytes. After a larger one it closes the connection.
+// maxSkipped is the size of the largest unread body that fasthttp discards, in bytes. If the body is larger, fasthttp
+// closes the connection.
 const maxSkipped = 256 << 10
 
 // field is a request header, with the offset at which its value ends in the shared buffer.
@@ -45,7 +46,7 @@ func newExchange() *exchange {
 	return &exchange{header: make(http.Header, 16), answer: make(http.Header, 16)}
 }
 
-// blank begins an exchange whose request could not be read.
+// blank resets the exchange to an empty GET request. This is enough for responding to an unreadable request.
 func (x *exchange) blank(fast *fasthttp.RequestCtx, c *conn, base *http.Request) {
 	clear(x.header)
 	clear(x.answer)
@@ -102,7 +103,7 @@ func (x *exchange) begin(fast *fasthttp.RequestCtx, c *conn, base *http.Request,
 	return x.target(r.RequestURI)
 }
 
-// target reads the request's target.
+// target parses the request URI into x.url.
 func (x *exchange) target(text string) error {
 	if strings.HasPrefix(text, "/") && !strings.Contains(text, "%") {
 		var found bool

@@ -2,7 +2,7 @@ package httpapi
 
 import "strings"
 
-// fields is a set of the members that request bodies have.
+// fields is a bit set of the JSON members that can appear in request bodies.
 type fields uint32
 
 // The members, in the order in which missing ones are reported.

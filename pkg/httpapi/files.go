@@ -17,8 +17,7 @@ func connsWithin(want int, files uint64) int {
 	return int(min(uint64(want), files-spare))
 }
 
-// openFiles returns how many files the process may have open. The Go runtime has
-// raised it to the hard limit already.
+// openFiles returns the process's limit on open files. The Go runtime has already raised this limit to the hard limit.
 func openFiles() (uint64, error) {
 	var l syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l); err != nil {

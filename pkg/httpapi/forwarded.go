@@ -60,15 +60,15 @@ func (c *call) warnOfProxy(peer netip.Addr) {
 	})
 }
 
-// parseHop reads one entry as proxies write it: an address with or without port, brackets and
-// quotes, or an element of RFC 7239 such as for="[2001:db8::1]:80";proto=https.
+// parseHop parses one entry of a forwarding header. The entry is an address, optionally with a port, brackets or
+// quotes. It can also be an RFC 7239 element, such as for="[2001:db8::1]:80";proto=https.
 func parseHop(text string) netip.Addr {
 	for pair := range strings.SplitSeq(text, ";") {
 		if name, value, ok := strings.Cut(pair, "="); ok && strings.EqualFold(strings.TrimSpace(name), "for") {
 			text = value
 		}
 	}
-	text = strings.Trim(text[strings.LastIndexByte(text, ' ')+1:], `"`) // some separate entries by blanks
+	text = strings.Trim(text[strings.LastIndexByte(text, ' ')+1:], `"`) // some proxies separate entries with spaces
 	if a := parseAddr(text); a.IsValid() {
 		return a
 	}
@@ -84,7 +84,7 @@ func parseHop(text string) netip.Addr {
 	return netip.Addr{}
 }
 
-// parseAddr reads an address with or without a port; IPv4 in IPv6 becomes IPv4.
+// parseAddr parses an address with or without a port. It converts an IPv4-mapped IPv6 address to IPv4.
 func parseAddr(text string) netip.Addr {
 	if a, err := netip.ParseAddr(text); err == nil {
 		return a.Unmap().WithZone("")

@@ -10,8 +10,8 @@ type grid[T any] struct {
 	unread T
 }
 
-// newGrid returns a grid of the answers for the items whose indexes are in at, or
-// for all items if at is nil.
+// newGrid returns a grid for the given number of items. The slice at holds the indexes of the items that were read. It
+// is nil if all items were read.
 func newGrid[T any](items int, at []int, answers []T, unread T) grid[T] {
 	g := grid[T]{answers: answers, read: items, unread: unread}
 	if at != nil {
@@ -23,7 +23,7 @@ func newGrid[T any](items int, at []int, answers []T, unread T) grid[T] {
 	return g
 }
 
-// at returns an answer, which the caller must not change.
+// at returns the result for a counter and an item, both given by index. The caller must not modify it.
 func (g *grid[T]) at(counter, item int) *T {
 	if g.column != nil {
 		if item = g.column[item] - 1; item < 0 {

@@ -10,11 +10,10 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// minGzip is the size in bytes from which answers are compressed. Smaller ones fit
-// with their headers into one or two packets either way. Measured for counts, with
-// klauspost/compress on one core: 50 items are 1,497 bytes, become 444 and cost
-// 4 µs; 500 items are 14,303 bytes, become 3,358 and cost 20 µs; 10 items would
-// cost 3 µs for 170 bytes less.
+// minGzip is the size of the smallest response that is compressed, in bytes. A smaller response fits
+// into one or two packets anyway. Measured with klauspost/compress on one core, the counts of 50 items
+// shrink from 1,497 to 444 bytes in 4 µs. For 500 items, 14,303 bytes shrink to 3,358 in 20 µs. For 10
+// items, compression would take 3 µs and save only 170 bytes.
 const minGzip = 1400
 
 // Header values for compressed and compressible responses.
@@ -23,14 +22,14 @@ var (
 	varyEncoding = []string{"Accept-Encoding"}
 )
 
-// zipper compresses into its buffer.
+// zipper is a gzip writer with its output buffer.
 type zipper struct {
 	w   *gzip.Writer
 	out bytes.Buffer
 }
 
-// zippers pools compressors. For a single write, stateless compression matches level 1 in size and speed, and needs no
-// window memory.
+// zippers is a pool of gzip writers. They use stateless compression, which needs no window memory. For a single write,
+// it is as fast and compact as level 1.
 type zippers struct{ pool sync.Pool }
 
 func (z *zippers) get() *zipper {
@@ -78,9 +77,8 @@ func addVary(h http.Header, names []string) {
 	h["Vary"] = names
 }
 
-// acceptsGzip says whether gzip is acceptable (RFC 9110, 12.5.3): named, or covered
-// by "*", with a weight that is not 0. Without the header nothing is compressed,
-// although it would be allowed.
+// acceptsGzip reports whether Accept-Encoding gives gzip a positive weight, by name or through "*" (RFC 9110, 12.5.3).
+// It returns false if the header is missing, although the RFC allows compression in that case.
 func acceptsGzip(lines []string) bool {
 	star := false
 	for _, line := range lines {

@@ -17,10 +17,10 @@ type Health struct {
 	warming  atomic.Bool
 }
 
-// NewHealth returns the health checks for a process. The backends may be nil.
+// NewHealth returns the health checks for a process. l supplies the state of the backends, and may be nil.
 func NewHealth(log *slog.Logger, l *ladder.Ladder) *Health { return &Health{log: log, ladder: l} }
 
-// Mode returns the mode in which the process serves.
+// Mode returns the current degradation mode.
 func (h *Health) Mode() ladder.Mode { return h.ladder.Mode() }
 
 // NewAdmin returns the mux of the admin listener with the health checks on it.
@@ -44,12 +44,13 @@ func (h *Health) live(w http.ResponseWriter, _ *http.Request) {
 // Stopping makes /readyz return 503 from now on, so that load balancers drain the instance. Requests are still served.
 func (h *Health) Stopping() { h.stopping.Store(true) }
 
-// Warming makes /readyz return 503 while set. Requests are still served.
+// Warming sets whether the instance is warming up. During warm-up, /readyz returns 503 but requests are still served.
 func (h *Health) Warming(is bool) { h.warming.Store(is) }
 
-// readyz returns 200 if the process can serve in any mode, and names the mode and the backends that are down. It
-// returns 503 if the process is stopping, or needs its spool and that is full. The query can exclude a backend, as in
-// Kubernetes' /readyz?exclude=etcd. It uses the latest probe results, so health checks add no load to backends.
+// readyz responds with the degradation mode and the state of each backend. The status is 200 if the process can serve
+// in any mode. It is 503 if the process is stopping or warming up, or if it must spool writes and the spool is full.
+// The query can exclude a backend, as in Kubernetes' /readyz?exclude=etcd. The response uses the latest probe results,
+// so health checks add no load to backends.
 func (h *Health) readyz(w http.ResponseWriter, r *http.Request) {
 	s := h.ladder.Status()
 	status, b := http.StatusOK, []byte(`{"status":"ready"`)

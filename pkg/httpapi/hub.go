@@ -19,10 +19,10 @@ import (
 type Live struct {
 	// Interval is the pause between two readings of the watched counts.
 	Interval time.Duration
-	// MaxWatchers limits the streams, and MaxItems the distinct items that they watch.
+	// MaxWatchers limits the number of streams. MaxItems limits the number of distinct items that they watch.
 	MaxWatchers, MaxItems int
-	// WriteTimeout is how long a client may leave a message unread once its buffers are full,
-	// and how long it may take to finish sending one.
+	// WriteTimeout limits how long sending a message may block on a client that does not read. It also limits how long
+	// a client may take to finish sending its own message.
 	WriteTimeout time.Duration
 }
 
@@ -42,7 +42,7 @@ type interest struct {
 	topics   []topic
 	counters []likes.Counter
 	viewer   likes.UserID
-	// viewerText is set with text ids; viewer is then a handle.
+	// viewerText is the viewer's text id, if user ids are text. In that case viewer is a temporary number, not a stored key.
 	viewerText string
 }
 
@@ -65,8 +65,8 @@ type reading struct {
 	err      error
 }
 
-// hub reads the watched counts once for all streams. It polls, because that sees the writes of
-// every instance, region and import at every tier. It runs only while there are streams.
+// hub reads the watched counts once for all streams. It polls the service, because polling works at every tier and sees
+// writes from every instance, region and import. The hub runs only while there are streams.
 type hub struct {
 	api    *API
 	latest atomic.Pointer[round]
@@ -75,14 +75,14 @@ type hub struct {
 
 	mu       sync.Mutex
 	watchers map[*watcher]struct{}
-	topics   map[topic]map[likes.Counter]int // how many streams want each
+	topics   map[topic]map[likes.Counter]int // number of streams per item and counter
 	viewers  map[string]int
 	clients  map[streamClient]int // items per client, summed over its streams
 	begun    int64                // the number of the last round that has begun
 	running  bool
 }
 
-// streamClient is the client that a stream's items are charged to.
+// streamClient identifies a client for the per-client limit on watched items.
 type streamClient struct {
 	caller  auth.Identity
 	address string // only for anonymous clients
@@ -121,7 +121,7 @@ func (a *API) EndStreams() {
 	}
 }
 
-// join registers a stream until its watcher ends, which cancels the returned context.
+// join registers a stream. Calling the watcher's end function cancels the returned context and unregisters the stream.
 func (h *hub) join(client streamClient, want interest) (context.Context, *watcher, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -170,8 +170,8 @@ func (h *hub) replace(w *watcher, want interest) error {
 	return nil
 }
 
-// overLimit returns why a client may not add items, or "". A client's share is enforced only
-// when items get scarce, because many visitors may be behind one address.
+// overLimit returns the reason why a client may not watch more items, or "". The per-client limit applies only when
+// more than half of MaxItems is in use, because many visitors may share one address.
 func (h *hub) overLimit(client streamClient) string {
 	switch watched, limit := len(h.topics), h.api.cfg.Live.MaxItems; {
 	case watched > limit:
@@ -240,7 +240,8 @@ func (h *hub) begin() (*round, []string) {
 	return r, slices.Collect(maps.Keys(h.viewers))
 }
 
-// read fills a round. It reads visibility last, so that no count leaks after an item is hidden.
+// read fetches the counts and the visibility of all items in r. It reads visibility last, so that no
+// count leaks after an item is hidden.
 func (h *hub) read(ctx context.Context, r *round, viewers []string) {
 	cfg := &h.api.cfg
 	all, names := make([]*reading, 0, len(r.items)), make([]ids.Name, 0, len(r.items))

@@ -2,8 +2,8 @@ package httpapi
 
 import "likectl/pkg/likes"
 
-// maxCount is far above any real count, and far enough below 2^63 that a counter which was
-// edited by hand is found out before it wraps.
+// maxCount is the value from which a count is treated as corrupt. It is far above any real count. It is also far below
+// 2^63, so that a manually edited counter is detected before it overflows.
 const maxCount = 1 << 62
 
 // DriftObserver is an [Observer] that is also notified when a stored count is out of range.

@@ -19,10 +19,9 @@ const (
 	jsonBody
 	// bodyOrQuery is for DELETE, whose body many gateways and clients drop.
 	bodyOrQuery
-	// beacon also accepts the bodies that navigator.sendBeacon sends without a preflight: JSON
-	// as text/plain, or a form. Use it only for routes that need no token. Any web page can
-	// send such bodies, so behind a gateway that turns cookies into tokens, pages could
-	// otherwise forge likes.
+	// beacon also accepts the bodies that navigator.sendBeacon sends without a preflight: JSON as text/plain, or a
+	// form. Use it only for routes that need no token, because any web page can send such bodies. If a gateway turns
+	// cookies into tokens, a page could use them to forge likes.
 	beacon
 )
 
@@ -56,7 +55,7 @@ func (c *call) readInput(in input) error {
 // maxFormPairs exceeds the number of parameters of any route.
 const maxFormPairs = 16
 
-// fromForm rewrites name=value pairs as a JSON object, so that one decoder checks both.
+// fromForm rewrites name=value pairs as a JSON object, so that the JSON decoder can validate forms too.
 func (c *call) fromForm(form string) error {
 	pairs := strings.FieldsFunc(form, func(r rune) bool { return r == '&' })
 	if len(pairs) > maxFormPairs {
@@ -71,7 +70,7 @@ func (c *call) fromForm(form string) error {
 		if err := cmp.Or(badName, badValue); err != nil {
 			return likes.Errorf(likes.ErrInvalid, "query: %w", err)
 		}
-		if name == "type" { // as in the queries of GET
+		if name == "type" { // GET routes accept this alias too
 			name = "item_type"
 		}
 		if i > 0 {

@@ -8,13 +8,14 @@ import (
 	pages "likectl/pkg/listing"
 )
 
-// maxScanned is how many likers are read to find the latest ones without an index.
+// maxScanned is the maximum number of likers that order=latest scans if there is no index by time.
 const maxScanned = 10_000
 
-// pager returns a page of a listing, and the cursor of the next.
+// pager returns one page of a list, and the cursor of the next page.
 type pager func(from likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error)
 
-// byTime pages through a listing, newest first. read returns the members after a given one.
+// byTime returns a pager that lists members from newest to oldest. The read function must return the members that
+// follow a given member.
 func byTime(of likes.Edge, read func(after likes.Member, limit int) ([]likes.Member, error)) pager {
 	return func(from likes.Cursor, limit int) (page []likes.Member, next likes.Cursor, err error) {
 		after := pages.Start()
@@ -34,7 +35,8 @@ func byTime(of likes.Edge, read func(after likes.Member, limit int) ([]likes.Mem
 func (a *API) latestLikers(ctx context.Context, l *listing, item likes.Item) pager {
 	return byTime(likes.Edge{Counter: l.counter, Item: item}, func(after likes.Member, limit int) ([]likes.Member, error) {
 		if a.cfg.ByTime != nil {
-			// Call the service first, because it waits for the client's versions and flags a stale listing.
+			// Call the service before using the index. Only the service checks the client's version tokens and marks
+			// the response as stale.
 			if _, _, err := a.cfg.Service.Likers(ctx, l.counter, item, "", 1); err != nil {
 				return nil, err
 			}
@@ -53,8 +55,8 @@ func (a *API) latestLikers(ctx context.Context, l *listing, item likes.Item) pag
 	})
 }
 
-// latestLikes pages through a user's likes, newest first. Each page reads all of them, which
-// avoids updating a second index on every like.
+// latestLikes returns a pager that lists a user's likes, newest first. It scans all of the user's likes for each page.
+// The alternative, a second index, would have to be updated on every like.
 func (a *API) latestLikes(ctx context.Context, l *listing, user likes.UserID) pager {
 	return byTime(likes.Edge{Counter: l.counter, User: user}, func(after likes.Member, limit int) ([]likes.Member, error) {
 		return pages.ScanLatest(after, limit, func(from likes.Cursor) ([]likes.Member, likes.Cursor, error) {

@@ -25,7 +25,7 @@ type listing struct {
 	seen []likes.Version
 }
 
-// in returns the context for reading the page.
+// in adds the request's version tokens, if any, to the context.
 func (l *listing) in(ctx context.Context) context.Context {
 	if len(l.seen) > 0 {
 		return pages.Exact(ctx, l.seen...)
@@ -107,9 +107,9 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	return nil
 }
 
-// shownLikers returns the next likers, omitting users hidden from the viewer by
-// a block. It refills the page and ends it at a visible user, because a cursor
-// or an empty page could otherwise reveal a hidden one.
+// shownLikers returns the next page of likers, without the users that a block hides from the viewer. It
+// reads further to fill the page, and ends the page at a visible user. Otherwise the cursor or an empty
+// page could reveal a hidden user.
 func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, viewer likes.UserID) (shown []likes.Member, next likes.Cursor, err error) {
 	read := func(from likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
 		return a.cfg.Service.Likers(ctx, l.counter, item, from, limit)
@@ -190,8 +190,8 @@ func (a *API) likedBy(ctx context.Context, c *call) error {
 	return nil
 }
 
-// appendPage appends a page. For each member it calls name and adds the time of
-// the like.
+// appendPage appends a page to the response. For each member, the callback appends the id fields, and
+// appendPage adds liked_at.
 func (c *call) appendPage(head string, page []likes.Member, next likes.Cursor, name func([]byte, likes.Member) []byte) {
 	b := c.out
 	b = append(b, head...)

@@ -35,7 +35,7 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 		if r.Err != nil {
 			return r.Err
 		}
-		if !w.deferred { // no read could honor its token
+		if !w.deferred { // a deferred write has no version that a read could wait for
 			c.version(r.Version)
 		}
 		if r.Outcome == likes.Accepted {

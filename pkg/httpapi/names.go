@@ -16,9 +16,10 @@ import (
 type names struct {
 	text  ids.Text
 	known ids.Known
-	// failed is why some handles could not be looked up.
+	// failed is the error from looking up the ids, if any.
 	failed error
-	// page is the map that reads reuse for their item ids. Writes do not, since a batcher may keep their ids.
+	// page is a map of item ids that is reused across read requests. Write requests allocate their own map, since a
+	// batcher may keep it after the request ends.
 	page map[int64]string
 }
 
@@ -31,7 +32,7 @@ func (n *names) reset() names {
 	return names{page: n.page}
 }
 
-// beginPage prepares for the item ids of a read.
+// beginPage makes a read request store its item ids in the reusable map.
 func (n *names) beginPage() {
 	if n.page == nil {
 		n.page = map[int64]string{}
@@ -54,7 +55,8 @@ func (n *names) parse(kind ids.Kind, text string) (int64, error) {
 	return n.handle(kind, text), nil
 }
 
-// maxEchoed is the longest invalid id that gets a per-item error. Most web servers reject longer URLs.
+// maxEchoed is the length up to which an oversized id fails only its own item. A longer id fails the whole request.
+// Most web servers reject longer URLs anyway.
 const maxEchoed = 8 << 10
 
 // parseInPage is like parse, for one item of a multi-item read. An id that is too long, such as
@@ -66,7 +68,7 @@ func (n *names) parseInPage(text string) (int64, error) {
 	return n.parse(ids.Items, text)
 }
 
-// checkLength returns the error that [names.parseInPage] deferred.
+// checkLength returns an error if a text id is too long. [names.parseInPage] leaves this check for later.
 func checkLength(text string) error {
 	if len(text) > ids.MaxLength {
 		return ids.Check(text)
@@ -136,7 +138,7 @@ func (n *names) spellings(items []likes.Item) []likes.Item {
 	return items
 }
 
-// resolve replaces the handles of those ids that have keys.
+// resolve replaces the temporary handles in users and items with their stored keys. An id without a key keeps its handle.
 func (c *call) resolve(ctx context.Context, mode ids.Mode, users []likes.UserID, items []likes.Item) error {
 	n := &c.names
 	if !n.text.Any() {
@@ -182,9 +184,9 @@ func (c *call) reading() ids.Mode {
 	return ids.Cached
 }
 
-// find resolves the viewer, and the items in place. While the dictionary is
-// down it uses cached keys (see [names.missing]), and fails only if visibility
-// depends on an unresolved viewer.
+// find returns the viewer's stored key, and resolves the ids of the items in place. While the dictionary is down, it
+// uses cached keys, and [names.missing] reports the unresolved ids. find fails only if the viewer is unresolved and
+// visibility depends on the viewer.
 func (c *call) find(ctx context.Context, viewer likes.UserID, items []likes.Item) (likes.UserID, error) {
 	if !c.names.text.Any() {
 		return viewer, nil
@@ -207,15 +209,15 @@ func (c *call) findOne(ctx context.Context, viewer *likes.UserID, item *likes.It
 	return c.names.missing(ids.Items, int64(item.ID))
 }
 
-// findUser looks up the user whose own data is asked for.
+// findUser resolves one user's id to its stored key. Unlike find, it fails whenever the lookup fails.
 func (c *call) findUser(ctx context.Context, user likes.UserID) (likes.UserID, error) {
 	users := []likes.UserID{user}
 	err := c.resolve(ctx, c.reading(), users, nil)
 	return users[0], err
 }
 
-// spell reads the text ids of a page's users or items. It leaves out the members that have none:
-// erased users, and ids that have not reached this region.
+// spell looks up the text ids of the users or items on a page. It drops members without a text id. Those are erased
+// users, or ids that have not been replicated to this region yet.
 func (c *call) spell(ctx context.Context, kind ids.Kind, page []likes.Member) ([]likes.Member, error) {
 	if !c.names.text.Of(kind) || len(page) == 0 {
 		return page, nil

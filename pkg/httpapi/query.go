@@ -8,13 +8,13 @@ import (
 	"likectl/pkg/likes"
 )
 
-// query is a query string with the parameters of a route. Only lists may be repeated.
-// Unknown parameters are refused: ignoring a misspelt counter would give a wrong answer.
+// query is a parsed query string. Only list parameters may be repeated. Unknown parameters are refused, because
+// ignoring a misspelt parameter would give a wrong answer.
 type query struct {
 	names  []string
 	values [maxParams]string
 	given  [maxParams]bool
-	// rawIDs is item_ids as it was sent: in a text id, %2C is not a separator.
+	// rawIDs is item_ids before unescaping. Text ids must be split first, since an escaped comma (%2C) is part of an id.
 	rawIDs string
 
 	ids        *names
@@ -33,7 +33,7 @@ func (c *call) query(names ...string) (query, error) {
 // parseQuery reads the query string for a route's parameters.
 func parseQuery(raw string, names ...string) (query, error) {
 	q := query{names: names}
-	var repeated [maxParams][]byte // the further values of a list, each after a comma
+	var repeated [maxParams][]byte // additional values of repeated parameters, each preceded by a comma
 	for pair := range strings.SplitSeq(raw, "&") {
 		if pair == "" {
 			continue
@@ -110,7 +110,7 @@ func (q *query) id(kind ids.Kind, name string, required bool) (int64, error) {
 // wantType points to the list of item types, which may be too long for an error message.
 const wantType = "want one of x-likectl-item-types in GET /openapi.json"
 
-// itemType returns the parameter item_type, or type, its short name.
+// itemType parses the item_type parameter, or its alias "type".
 func (q *query) itemType(types *likes.ItemTypes) (likes.ItemType, error) {
 	name, long := q.get("item_type")
 	short, also := q.get("type")
@@ -129,7 +129,7 @@ func (q *query) itemType(types *likes.ItemTypes) (likes.ItemType, error) {
 	return t, nil
 }
 
-// item returns the item of item_id and item_type.
+// item parses the parameters item_id and item_type.
 func (q *query) item(types *likes.ItemTypes) (likes.Item, error) {
 	id, err := q.id(ids.Items, "item_id", true)
 	if err != nil {
@@ -139,7 +139,7 @@ func (q *query) item(types *likes.ItemTypes) (likes.Item, error) {
 	return likes.Item{Type: t, ID: likes.ItemID(id)}, err
 }
 
-// items returns the items of item_ids, a list with commas, and item_type.
+// items parses item_type and the comma-separated list in item_ids.
 func (q *query) items(types *likes.ItemTypes) ([]likes.Item, error) {
 	list, ok := q.get("item_ids")
 	if !ok {
@@ -201,8 +201,7 @@ func (q *query) counter() (likes.Counter, error) {
 	return c, nil
 }
 
-// counters returns the parameter counter_types, a list with commas; none if it
-// was not given.
+// counters parses the comma-separated list in counter_types. It returns nil if the parameter is absent.
 func (q *query) counters() ([]likes.Counter, error) {
 	s, ok := q.get("counter_types")
 	if !ok {

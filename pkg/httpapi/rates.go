@@ -14,16 +14,15 @@ import (
 
 // Rates holds the rate limiters. A nil limiter allows everything.
 type Rates struct {
-	// IP limits requests without a valid service token, per client address. Service limits the others, per token
-	// subject.
+	// IP is the per-address limiter for requests without a valid service token. Service is the per-subject limiter for
+	// requests with a service token.
 	IP, Service *limit.Limiter
-	// These limit valid requests with user tokens, just before the service is
-	// called. Unlikes have a separate limiter, so that reaching the limit on
-	// likes does not prevent undoing one.
+	// These limiters apply per user, to valid requests with user tokens. Unlikes have a separate limiter, so that a
+	// user who has reached the limit on likes can still unlike.
 	Like, Unlike, Save, Unsave, Share *limit.Limiter
-	// View is per user too, and per client address without a token.
+	// View applies per user. For requests without a token, it applies per client address.
 	View *limit.Limiter
-	// NewItem is charged like View, for views and shares that would store a new text id.
+	// NewItem applies to views and shares that would store a new text id. Like View, it counts per user or address.
 	NewItem *limit.Limiter
 
 	// Proxies are the networks whose X-Forwarded-For is trusted.
@@ -32,7 +31,7 @@ type Rates struct {
 	Refused func(bucket string)
 }
 
-// of returns the limiter of a user's mutations.
+// of returns the limiter for an operation on a counter.
 func (r *Rates) of(counter likes.Counter, op likes.Op) *limit.Limiter {
 	switch {
 	case counter.IsConfigured() && op == likes.Add:
@@ -54,7 +53,7 @@ func (r *Rates) of(counter likes.Counter, op likes.Op) *limit.Limiter {
 	}
 }
 
-// takeRequest charges the request to the caller's limit across all routes.
+// takeRequest applies the rate limit that all routes share, per service token or per client address.
 func (c *call) takeRequest(ctx context.Context) error {
 	rates := &c.api.cfg.Rates
 	switch {
@@ -66,7 +65,8 @@ func (c *call) takeRequest(ctx context.Context) error {
 	return nil
 }
 
-// takeCaller charges a write to its user, or without a token to its address. Services are exempt.
+// takeCaller counts a write against the user's rate limit. Without a token, it uses the client's address instead.
+// Service tokens are exempt.
 func (c *call) takeCaller(ctx context.Context, l *limit.Limiter) error {
 	switch {
 	case l == nil, c.caller.Scope >= auth.Service:

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// mine reads the viewer's own reactions to each item. A failure is recorded in that item's counts.
+// mine reads the viewer's own reactions to each item. If a read fails, it marks that item as failed in t.
 func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item, t *totals, seen []likes.Version) ([][]likes.Counter, error) {
 	if err := c.names.missing(ids.Users, int64(viewer)); err != nil {
 		return nil, err
@@ -50,8 +50,8 @@ func (c *call) memberships(
 	return newGrid(len(items), at, members, likes.Membership{Err: likes.ErrNotFound})
 }
 
-// appendReactions appends the viewer's reactions, if there is a viewer, and the group of each
-// counter that belongs to one.
+// appendReactions appends two JSON members. "mine" has the viewer's reactions, and is omitted without a viewer.
+// "groups" maps counters to their groups.
 func (c *call) appendReactions(b []byte, items []likes.Item, t *totals, mine [][]likes.Counter) []byte {
 	if mine != nil {
 		b = append(b, `,"mine":{`...)

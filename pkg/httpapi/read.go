@@ -36,7 +36,8 @@ func (a *API) count(ctx context.Context, c *call) error {
 		return err
 	}
 	if viewer == visibility.Anonymous {
-		// Anonymous responses are cacheable. That includes a 404, or a cache would keep serving the previous count.
+		// Anonymous responses are cacheable. A 404 must be cacheable too. Otherwise a cache would keep
+		// serving the previous count.
 		c.cache, c.vary = shared, varyCount
 	}
 	sight, err := c.findAndSee(ctx, &viewer, &item)
@@ -63,7 +64,8 @@ func (a *API) count(ctx context.Context, c *call) error {
 	return nil
 }
 
-// counts returns the handler of /v1/counts, or of /v1/reactions, which adds the viewer's own.
+// counts returns the handler of /v1/counts. If reactions is true, it returns the handler of /v1/reactions, whose
+// response also has the viewer's own reactions.
 func (a *API) counts(reactions bool) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
 		start := time.Now()
@@ -224,7 +226,7 @@ func (t *totals) append(b []byte, item int) []byte {
 	return append(b, '}')
 }
 
-// appendOrigin appends where the counts come from and how old the oldest is.
+// appendOrigin appends "cached", which is true if any count came from a cache, and "as_of", the time of the oldest count.
 func (t *totals) appendOrigin(b []byte, c *call) []byte {
 	var oldest time.Time
 	cached := false
@@ -354,7 +356,7 @@ func unique(items []likes.Item) []likes.Item {
 	const few = 100 // up to this size, a linear search beats a map
 	out := items[:0]
 	if len(items) <= few {
-		var seen [256]bool // by the id's last byte, which spares most searches
+		var seen [256]bool // indexed by the id's low byte; this filter avoids most searches
 		for _, item := range items {
 			if last := &seen[item.ID&0xff]; !*last || !slices.Contains(out, item) {
 				*last, out = true, append(out, item)
@@ -371,7 +373,7 @@ func unique(items []likes.Item) []likes.Item {
 	return out
 }
 
-// orLikes returns the counters without repeats, likes if there are none.
+// orLikes sorts the counters and removes duplicates. For an empty list, it returns only the likes counter.
 func orLikes(cs []likes.Counter) []likes.Counter {
 	if len(cs) == 0 {
 		return []likes.Counter{likes.Likes}

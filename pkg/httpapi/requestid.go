@@ -20,8 +20,7 @@ func newRequestIDs() requestIDs {
 	return requestIDs{prefix: hex.EncodeToString(b[:]) + "-", last: new(atomic.Uint64)}
 }
 
-// of returns the id that the client or a proxy gave the request, if it is fit
-// for a log line, else a new one.
+// of returns the request's X-Request-Id if it is present and safe to log. Otherwise it generates an id.
 func (ids requestIDs) of(r *http.Request) string {
 	if given := r.Header["X-Request-Id"]; len(given) == 1 && validRequestID(given[0]) {
 		return given[0]

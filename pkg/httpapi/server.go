@@ -159,7 +159,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		return fmt.Errorf("stop serving: %w", err)
 	}
 	if err := s.fast.ShutdownWithContext(ctx); err != nil {
-		conns.closeAll() // before the handlers are cancelled, or one could still answer
+		conns.closeAll() // do this before cancelling the handlers, so that none can still respond
 		return fmt.Errorf("stop serving: requests still in flight were cut off: %w", err)
 	}
 	return nil

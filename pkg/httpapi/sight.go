@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// viewer returns the user whose permissions apply: the token's, the one that a service names, or
-// nobody.
+// viewer returns the user whose permissions apply. That is the token's user, or the user that a service names. It
+// returns Backend for a service that names no user, and Anonymous for a request without a token.
 func (c *call) viewer(named likes.UserID) (likes.UserID, error) {
 	user, err := c.causer(named)
 	if user == 0 && c.caller.Scope >= auth.Service {
@@ -30,7 +30,7 @@ func (c *call) see(ctx context.Context, viewer likes.UserID, item likes.Item) (v
 	return d, err
 }
 
-// findAndSee resolves text ids to keys, and then calls see.
+// findAndSee resolves text ids to keys, and then checks that the viewer may see the item.
 func (c *call) findAndSee(ctx context.Context, viewer *likes.UserID, item *likes.Item) (visibility.Decision, error) {
 	if err := c.findOne(ctx, viewer, item); err != nil {
 		return visibility.Decision{}, err
@@ -45,9 +45,9 @@ func (c *call) look(ctx context.Context, viewer likes.UserID, items []likes.Item
 	return look, err
 }
 
-// lookAtEach is like look, for responses with per-item errors. While the store
-// is down, only uncached items fail: unknown has their indexes and err their
-// error. If all items fail, the decisions are nil.
+// lookAtEach is like [call.look], for responses with per-item errors. While the store is down, only
+// uncached items fail. It then returns the decisions, the indexes of the failed items, and the error. If
+// all items fail, the decisions are nil.
 func (c *call) lookAtEach(ctx context.Context, viewer likes.UserID, items []likes.Item) (look visibility.Decisions, unknown []int, err error) {
 	if look, err = c.look(ctx, viewer, items); err == nil {
 		return look, nil, nil
@@ -64,8 +64,8 @@ func stale(d visibility.Decision) bool { return d.Stale }
 func visible(d visibility.Decision) bool     { return d.Visible }
 func countsShown(d visibility.Decision) bool { return d.CountsShown }
 
-// those filters entries by their decisions, and returns the matches and their indexes. If all match, the indexes are
-// nil.
+// those returns the entries whose visibility decision satisfies the predicate, and their indexes. If every entry
+// matches, the indexes are nil.
 func those[T any](look visibility.Decisions, all []T, want func(visibility.Decision) bool) (some []T, at []int) {
 	if !slices.ContainsFunc(look, func(d visibility.Decision) bool { return !want(d) }) {
 		return all, nil
@@ -100,7 +100,7 @@ func (a *API) unblocked(ctx context.Context, viewer likes.UserID, page []likes.M
 	return kept, nil
 }
 
-// seen removes the items that the viewer may not see from a page.
+// seen filters a page, and keeps only the items that the viewer may see.
 func (a *API) seen(ctx context.Context, c *call, viewer likes.UserID, page []likes.Member) ([]likes.Member, error) {
 	if len(page) == 0 || a.cfg.Guard.Open() {
 		return page, nil

@@ -30,7 +30,7 @@ func (a *API) stream(_ context.Context, c *call) error {
 		h["Content-Type"], h["Connection"], h["X-Accel-Buffering"] = []string{"text/event-stream"}, closing, []string{"no"}
 	}, func(ctx context.Context, f *feed, out *wire) {
 		out.WriteHeader(http.StatusOK)
-		go func() { // a client sends nothing, so this returns when it leaves
+		go func() { // the client sends nothing, so Read returns only when it disconnects
 			_, _ = out.Read(make([]byte, 1))
 			f.end()
 		}()
@@ -39,7 +39,7 @@ func (a *API) stream(_ context.Context, c *call) error {
 			return err
 		})
 		if last := farewell(err); last != nil {
-			_, _ = out.Write(slices.Concat([]byte("event: end\ndata: "), last, []byte("\n\n"))) // it is closed anyway
+			_, _ = out.Write(slices.Concat([]byte("event: end\ndata: "), last, []byte("\n\n"))) // the stream ends anyway
 		}
 	})
 }
@@ -52,8 +52,8 @@ func farewell(err error) []byte {
 	return nil
 }
 
-// Browsers cannot set headers on a WebSocket, so a page offers two subprotocols: this one, and
-// its token after tokenProtocol.
+// Browsers cannot set headers on a WebSocket, so a page sends its token as a subprotocol. It offers two subprotocols:
+// "likectl", and "bearer." followed by the token.
 const protocol, tokenProtocol = "likectl", "bearer."
 
 // bearer returns the request's token.
@@ -69,7 +69,7 @@ func (c *call) bearer() (string, error) {
 	return token, err
 }
 
-// webSocket answers GET /v1/ws. Each message of the client replaces what it watches.
+// webSocket handles GET /v1/ws. Each message from the client replaces the set of watched items.
 func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 	var body countsBody
 	if c.r.URL.RawQuery != "" {
@@ -84,7 +84,8 @@ func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 		return err
 	}
 	request, caller := c.r.Clone(context.WithoutCancel(ctx)), c.caller
-	options := &websocket.AcceptOptions{Subprotocols: []string{protocol}, InsecureSkipVerify: true} // checkOrigin has verified it
+	// checkOrigin has already verified the origin.
+	options := &websocket.AcceptOptions{Subprotocols: []string{protocol}, InsecureSkipVerify: true}
 	//nolint:contextcheck // a stream outlives its request
 	return c.watch(body, func() { c.status = http.StatusSwitchingProtocols }, func(ctx context.Context, f *feed, out *wire) {
 		socket, err := websocket.Accept(out, request, options)
@@ -101,7 +102,7 @@ func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 			err = context.Cause(running)
 		}
 		if last := farewell(err); last != nil && send(last) == nil {
-			_ = socket.Close(websocket.StatusPolicyViolation, find(err).code) // it is closed anyway
+			_ = socket.Close(websocket.StatusPolicyViolation, find(err).code) // the stream ends anyway
 		}
 	})
 }
@@ -159,8 +160,8 @@ func (a *API) readInterests(ctx context.Context, socket *websocket.Conn, caller 
 	}
 }
 
-// watch hijacks the connection and passes it to serve after the handler returns, so that a stream neither occupies an
-// admission slot nor blocks a migration. accepted runs first.
+// watch registers a stream and hijacks its connection. It calls accepted once the stream is registered. The serve
+// function runs outside the request handler, so a stream neither counts as a request in flight nor blocks a migration.
 func (c *call) watch(body countsBody, accepted func(), serve func(context.Context, *feed, *wire)) error {
 	want, err := c.interest(body)
 	if err != nil {
@@ -179,7 +180,8 @@ func (c *call) watch(body countsBody, accepted func(), serve func(context.Contex
 	f.token, _ = c.bearer()
 	out := &wire{header: c.w.Header().Clone(), timeout: c.api.cfg.Live.WriteTimeout}
 	out.header["X-Request-Id"], out.header["Cache-Control"], out.header["X-Content-Type-Options"] = []string{c.id}, private, noSniff
-	abandoned := time.AfterFunc(time.Minute, w.end) // the server drops a connection that has failed meanwhile
+	// If the connection fails before the hijack, the server never runs the callback below. This timer then ends the stream.
+	abandoned := time.AfterFunc(time.Minute, w.end)
 	err = takeOver(c.w, func(conn net.Conn) {
 		abandoned.Stop()
 		defer w.end()
@@ -200,7 +202,7 @@ const sendBuffer = 64 << 10
 func takeOver(w http.ResponseWriter, serve func(net.Conn)) error {
 	bounded := func(c net.Conn) {
 		if tcp, ok := c.(*net.TCPConn); ok {
-			_ = tcp.SetWriteBuffer(sendBuffer) // without it a slow client is only noticed later
+			_ = tcp.SetWriteBuffer(sendBuffer) // if this fails, a slow client is still detected, but later
 		}
 	}
 	if x, ok := w.(*exchange); ok {
@@ -234,7 +236,7 @@ func (w *wire) WriteHeader(status int) {
 	var b strings.Builder
 	fmt.Fprintf(&b, "HTTP/1.1 %d %s\r\n", status, http.StatusText(status))
 	_ = w.header.Write(&b)
-	_, _ = w.Write([]byte(b.String() + "\r\n")) // the next write fails too
+	_, _ = w.Write([]byte(b.String() + "\r\n")) // if this fails, the next write reports the error
 }
 
 // Write sends b, and fails if the client does not read it in time.

@@ -60,7 +60,8 @@ func (c *call) causer(named likes.UserID) (likes.UserID, error) {
 	}
 }
 
-// repeatable adds the generated event id to an uncertain error. The client needs it to retry without counting twice.
+// repeatable adds the generated event id to err if the event may have been counted. The client needs that id to retry
+// without counting the event twice.
 func repeatable(err error, event likes.EventID) error {
 	for _, kind := range []error{likes.ErrUncertain, context.DeadlineExceeded, context.Canceled} {
 		if errors.Is(err, kind) {

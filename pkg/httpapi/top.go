@@ -34,7 +34,8 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if viewer == visibility.Anonymous {
 		c.cache, c.vary = shared, varyCount
 	}
-	if viewer == visibility.Backend { // a backend could show private items to its users by accident
+	// List only public items for a service, which could otherwise show private items to its users by accident.
+	if viewer == visibility.Backend {
 		viewer = visibility.Anonymous
 	}
 	if viewer, err = c.find(ctx, viewer, nil); err != nil {
@@ -100,7 +101,8 @@ func (q *query) top(types *likes.ItemTypes) (which top.Query, limit int, err err
 	return which, int(n), nil
 }
 
-// appendShown appends the items whose counts the viewer may see. Any other item's rank would give its count away.
+// appendShown appends the items whose counts the viewer may see. It omits the other items, because their
+// rank would reveal their count.
 func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.UserID, which top.Query, ranked []top.Item) ([]top.Item, error) {
 	members, counts := make([]likes.Member, len(ranked)), make(map[likes.ItemID]int64, len(ranked))
 	for i, r := range ranked {

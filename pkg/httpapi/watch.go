@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// heartbeat is the longest silence of a stream. Proxies close idle connections.
+// heartbeat is the longest time between two messages of a stream. It keeps proxies from closing the connection as idle.
 const heartbeat = 15 * time.Second
 
 // interest returns the items and counters that a request wants to watch.
@@ -25,12 +25,12 @@ func (c *call) interest(body countsBody) (interest, error) {
 	return want, err
 }
 
-// feed turns rounds into the messages of one stream. It queues nothing, so a client that is
-// behind gets the latest values next.
+// feed converts the hub's poll results into messages for one stream. It has no queue, so a slow client
+// skips to the latest values.
 type feed struct {
 	api *API
 	*watcher
-	token string // "" without one
+	token string // the bearer token, or "" for an anonymous client
 
 	sent  [][]byte // the last value sent for each topic; nil before the first message
 	stale bool
@@ -47,7 +47,7 @@ func (f *feed) run(ctx context.Context, changes <-chan interest, send func([]byt
 		case <-r.superseded:
 			r = f.api.hub.latest.Load()
 		}
-		if f.token != "" { // it may have expired, or its key been removed
+		if f.token != "" { // the token may have expired, or its signing key may have been removed
 			if _, err := f.api.cfg.Auth.Verify(f.token); err != nil {
 				return err
 			}
@@ -133,8 +133,8 @@ func (f *feed) appendCounts(b []byte, one *reading, d visibility.Decision) (_ []
 	return append(b, '}'), stale, err
 }
 
-// look decides each topic's visibility from the round's data, and falls back to
-// the guard if that is not enough.
+// look decides whether the viewer may see each watched item. It uses the poll results in r where possible, and
+// otherwise asks the visibility guard.
 func (f *feed) look(ctx context.Context, r *round) (look []visibility.Decision, failed []error) {
 	look, failed = make([]visibility.Decision, len(f.topics)), make([]error, len(f.topics))
 	viewer, found := r.viewers[f.viewerText]

@@ -13,21 +13,22 @@ import (
 // write is one mutation of a request on its way to the service.
 type write struct {
 	likes.Mutation
-	// viewer must be able to see the item. For a like it is the user.
+	// viewer is the user who must be allowed to see the item. For a like, that is the user who likes it.
 	viewer       likes.UserID
 	countsHidden bool
-	// deferred writes wait for the dictionary of text ids.
+	// deferred is true if the write must be applied later, because the dictionary of text ids is unavailable.
 	deferred bool
 	// result has an error once a step has refused the write. Later steps skip it.
 	result likes.Result
 }
 
-// write takes a request's mutations through every step, and leaves a result in each. They fail independently.
+// write checks and applies a request's mutations, and stores each result in ws. Each mutation succeeds or fails on its own.
 func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch bool) {
 	c.limitRate(ctx, ws)
 	c.lookUpIDs(ctx, ws)
 	c.checkVisibility(ctx, ws)
-	c.checkAbuse(ctx, ws, device, batch) // after visibility, or its refusal would reveal a private item
+	// Check visibility before abuse. Otherwise an abuse error would reveal that a private item exists.
+	c.checkAbuse(ctx, ws, device, batch)
 	c.limitNewItems(ctx, ws)
 	c.createIDs(ctx, ws) // last, so that a refused write stores nothing
 	c.apply(ctx, ws)
@@ -35,7 +36,7 @@ func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch
 	c.api.addStartingTotalsToResults(ctx, ws)
 }
 
-// writeOne is write for a request with one mutation.
+// writeOne is like [call.write], for a single mutation.
 func (c *call) writeOne(ctx context.Context, m likes.Mutation, viewer likes.UserID, device abuse.Device) write {
 	c.only[0] = write{Mutation: m, viewer: viewer}
 	c.write(ctx, c.only[:], device, false)
@@ -165,7 +166,7 @@ func (c *call) limitsNewItem(w *write) bool {
 	return w.Op == likes.Add && c.api.cfg.Rates.NewItem != nil && c.caller.Scope < auth.Service && c.isNewItem(w.Edge.Item)
 }
 
-// createIDs gives keys to new text ids. The user of a view or share is not stored, and gets none.
+// createIDs creates keys for new text ids. It creates no key for the user of a view or share, because that user is not stored.
 func (c *call) createIDs(ctx context.Context, ws []write) {
 	if !c.names.text.Any() {
 		return

@@ -26,7 +26,7 @@ type Entry struct {
 
 // Store keeps the dictionary.
 type Store interface {
-	// Names returns the entries that exist for distinct keys, in any order.
+	// Names returns the existing entries for the keys, in any order. The keys must be distinct.
 	Names(ctx context.Context, keys []int64) ([]Entry, error)
 	// AddNames durably inserts the entries whose keys are unused. Keys must be distinct and ascending. It returns each
 	// key's resulting entry, in any order.
@@ -36,25 +36,26 @@ type Store interface {
 // Config holds a dictionary's stores and settings.
 type Config struct {
 	Store Store
-	// Copy answers Cached lookups and may lag behind Store.
+	// Copy is the store for lookups in Cached mode. It may lag behind Store.
 	Copy Store
 	// Secret returns the hash key, which all copies of the store share. It is zero until it has been read from the
 	// store.
 	Secret func() [16]byte
 	// Absent is how long Cached lookups remember that an id has no key.
 	Absent time.Duration
-	// Journal, if not nil, reports changes to Copy. Cached lookups do not expire while it is current.
+	// Journal, if not nil, reports changes to Copy. Cache entries do not expire while the journal is up to date.
 	Journal *journal.Follower
 	// Collide forces collisions in tests, by limiting each id's first two attempts to 8 possible keys.
 	Collide bool
 }
 
 const (
-	// recheck is how long a cached key is trusted without the journal. Asking again restores a row that a failover
-	// of the database has lost.
+	// recheck is how long a cached key is trusted if the journal does not confirm it. Resolving the id again restores
+	// its row if a database failover has lost the row.
 	recheck  = 10 * time.Minute
 	maxBatch = 2 * likes.MaxApply
-	// maxAttempts guards against a corrupt table. A billion ids have about one collision.
+	// maxAttempts limits the keys tried for one id, in case the table is corrupt. Among a billion ids, only about one
+	// needs a second attempt.
 	maxAttempts = 16
 	// cacheSize is the number of cached keys, which take about 50 MB.
 	cacheSize = 1 << 19
@@ -68,7 +69,8 @@ func digestOf(secret [16]byte, kind Kind, text []byte) (sum digest) {
 	return sum
 }
 
-// cached is an id's key. If it has none, key is the negated free key that ended the search.
+// cached is the result of looking up an id. If the id has no key, the key field is negative: -key is the unused key at
+// which the search ended.
 type cached struct {
 	key int64
 	journal.Stamp
@@ -96,10 +98,10 @@ func Start(cfg Config) (d *Dictionary, err error) {
 	return d, err
 }
 
-// Close finishes the entries that are being added.
+// Close waits for pending inserts, and stops the dictionary.
 func (d *Dictionary) Close(ctx context.Context) error { return d.adds.Close(ctx) }
 
-// search is a name whose key is being looked for.
+// search is a pending lookup of one text id.
 type search struct {
 	at     int
 	digest digest
@@ -150,7 +152,8 @@ func (d *Dictionary) remember(sum digest, e cached) {
 	}
 }
 
-// find probes each name's sequence of keys until it reaches the name's own entry or an unused key.
+// find looks up names in the store. For each name, it tries candidate keys in order until it reaches the name's own
+// entry or an unused key.
 func (d *Dictionary) find(ctx context.Context, names []Name, keys []int64, open []search, mode Mode) error {
 	stamp := d.cfg.Journal.View().Stamp
 	for attempt := uint64(0); len(open) > 0; attempt++ {
@@ -191,14 +194,16 @@ func (d *Dictionary) candidate(name Name, sum digest, attempt uint64) Entry {
 	return Entry{Key: int64(name.Kind)*FirstItem + 1 + int64(n%(FirstItem-1)), Digest: int64(sum.second >> 1), Text: name.Text}
 }
 
-// read returns the entry at each wanted key by position, the zero Entry for a free one.
+// read returns the stored entry for the key of each wanted entry, in the same order. An unused key yields the zero
+// Entry. In Create mode, read first inserts the entries whose keys are unused.
 func (d *Dictionary) read(ctx context.Context, wanted []Entry, mode Mode) ([]Entry, error) {
 	found := make([]Entry, len(wanted))
 	if mode == Create {
 		answers := make([]batch.Answer[Entry], len(wanted))
 		d.adds.Do(ctx, wanted, make([]int, len(wanted)), answers)
 		for i, a := range answers {
-			if errors.Is(a.Err, likes.ErrUncertain) { // at most the name was stored, not the write that needed it
+			// The id may have been stored, but the caller's write was certainly not applied.
+			if errors.Is(a.Err, likes.ErrUncertain) {
 				return nil, likes.Errorf(likes.ErrUnavailable, "store a text id: %s", a.Err.Error())
 			}
 			if a.Err != nil {
@@ -255,7 +260,7 @@ func KeysOf(entries []Entry) []int64 {
 	return keys
 }
 
-// Split divides entries into those whose keys are listed and the others.
+// Split divides the entries in two, depending on whether an entry's key is in keys.
 func Split(entries []Entry, keys []int64) (listed, others []Entry) {
 	keys = slices.Sorted(slices.Values(keys))
 	for _, e := range entries {

@@ -1,10 +1,9 @@
-// Package ids gives text ids the 64-bit keys that the tiers store.
+// Package ids maps text ids to the 64-bit keys that the tiers store.
 //
-// A key is a keyed hash of the text, so every instance computes the same one. A table in the first
-// database says which text owns a key; a text whose key is taken tries the next one of its
-// sequence. A free key ends the search, so a row must not be deleted if another text's search
-// passes over it. Erasing a user blanks the text and leaves a second hash, by which the user's
-// later writes still find the key and are refused.
+// A key is a hash of the text and a shared secret, so every instance computes the same key. A table in the first
+// database records which text owns each key. After a collision, a lookup tries the text's next candidate key. An unused
+// key ends the lookup, so a row must not be deleted if the lookup of another text passes over it. Erasing a user clears
+// the text but keeps a second hash of it. Later writes by that user find the key through this hash, and are refused.
 package ids
 
 import (
@@ -39,11 +38,11 @@ const (
 	FirstHandle = 1 << 62
 )
 
-// Text says which ids are text. The others are integers and are their own keys.
+// Text says which kinds of ids are text. Ids of the other kinds are integers, and are used directly as keys.
 type Text struct {
 	Users bool `json:"users"`
 	Items bool `json:"items"`
-	// NFC and LowercaseUUIDs make several spellings one id; see [Text.Normalize].
+	// NFC and LowercaseUUIDs map different spellings to the same id; see [Text.Normalize].
 	NFC            bool `json:"nfc,omitzero"`
 	LowercaseUUIDs bool `json:"lowercase_uuids,omitzero"`
 }
@@ -81,8 +80,8 @@ func hasControl(text string) bool {
 	return false
 }
 
-// Handle returns a temporary number for a text id whose key is unknown. Nothing is stored under a handle, so it reads
-// as an unused id.
+// Handle returns a temporary number for a text id whose key is unknown. Nothing is stored under this number, so a read
+// with it finds no data.
 func Handle(text string) int64 {
 	sum := sha256.Sum256(append(make([]byte, 0, 128), text...)) // on the stack for most ids
 	return FirstHandle + int64(binary.LittleEndian.Uint64(sum[:])>>3)
@@ -103,11 +102,11 @@ const (
 
 // Resolver translates between text ids and keys.
 type Resolver interface {
-	// Keys returns a key for each name, 0 if it has none. With an error it still returns those
-	// that are known.
+	// Keys returns the key of each name, or 0 for a name without a key. Even after an error, it returns
+	// the keys that it knows.
 	Keys(ctx context.Context, names []Name, mode Mode) ([]int64, error)
-	// Texts returns the text of each key that exists, "" for an erased user. With an error it may
-	// return some.
+	// Texts returns the text id of each key that exists. The text is "" for an erased user. After an
+	// error, the result may be partial.
 	Texts(ctx context.Context, keys []int64) (map[int64]string, error)
 }
 
@@ -159,12 +158,12 @@ type knownIDs struct {
 	text Text
 }
 
-// WithKnown returns a context in which [Format] finds these ids, and normalizes them.
+// WithKnown returns a context in which [Format] finds these ids. Format normalizes them according to t.
 func (t Text) WithKnown(ctx context.Context, known *Known) context.Context {
 	return context.WithValue(ctx, knownKey{}, knownIDs{known, t})
 }
 
-// Format returns an id of the request as text.
+// Format returns the text id that [WithKnown] stored in the context for id. If there is none, it formats id as a number.
 func Format(ctx context.Context, kind Kind, id int64) string {
 	if k, ok := ctx.Value(knownKey{}).(knownIDs); ok && k.Known[kind][id] != "" {
 		return k.text.Normalize(k.Known[kind][id])

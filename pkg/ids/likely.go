@@ -1,7 +1,7 @@
 package ids
 
-// LikelyKey returns the key that a name has or will get, unless another name took it first, which
-// happens about once among a billion names. It reads no store, and is 0 until the secret is known.
+// LikelyKey returns the first candidate key of a name, without reading the store. That is the name's real key unless
+// there is a collision, which happens about once among a billion names. LikelyKey returns 0 until the secret is known.
 func (d *Dictionary) LikelyKey(name Name) int64 {
 	secret := d.cfg.Secret()
 	if secret == [16]byte{} {

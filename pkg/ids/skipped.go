@@ -1,7 +1,7 @@
 package ids
 
-// Skipped returns the keys that were already taken when an item's entry was created. Their rows must be kept as long
-// as the item's, because a lookup stops at the first free key.
+// Skipped returns the candidate keys that were already taken when the item's entry was created. The rows with these
+// keys must be kept while the item's row exists, because a lookup stops at the first unused key.
 func (c Config) Skipped(item Entry) (keys []int64) {
 	d, name := Dictionary{cfg: c}, Name{Items, item.Text}
 	sum := digestOf(c.Secret(), Items, []byte(item.Text))

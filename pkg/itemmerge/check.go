@@ -13,7 +13,8 @@ var (
 	errCircle          = likes.Errorf(likes.ErrInvalid, "another merge of these items runs in the opposite direction")
 )
 
-// check validates a merge and returns its direct target. For a repeated merge, that is the recorded target.
+// check validates a merge and returns the item to merge into. If the source was already merged, check returns the
+// target recorded by that merge.
 func (s Stores) check(ctx context.Context, r Request) (into likes.Item, err error) {
 	refuse := func(why string) (likes.Item, error) { return likes.Item{}, likes.Errorf(likes.ErrInvalid, "%s", why) }
 	if r.From.Validate() != nil || r.Into.Validate() != nil || r.From == r.Into {

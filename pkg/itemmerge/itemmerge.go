@@ -40,7 +40,7 @@ type Moved struct {
 type Stores struct {
 	Edges   store.Edges
 	Catalog store.Catalog
-	// Apply applies replays, and SetTotal stores a starting total.
+	// Apply applies writes that already have a timestamp. SetTotal stores a starting total.
 	Apply    func(context.Context, []likes.Mutation) []likes.Result
 	SetTotal func(context.Context, store.StartingTotal) error
 	// Settle is how long servers may still accept writes for an item after it was deleted.
@@ -74,7 +74,7 @@ func (s Stores) Merge(ctx context.Context, r Request) (all []Moved, err error) {
 			return nil, err
 		}
 	}
-	// The target may itself be merged meanwhile. Then the path grows, and the likes move on.
+	// Another merge may move the target into a third item meanwhile. Repeat until the chain of merges stops growing.
 	for done := []likes.Item(nil); ; {
 		path, err := s.follow(ctx, r.From, r.Into)
 		if err != nil {
@@ -121,8 +121,8 @@ func (s Stores) begin(ctx context.Context, r Request) error {
 	return retry.Sleep(ctx, s.Settle)
 }
 
-// forgetIfRestored deletes the merge record of a restored item. The item kept its tallies, so they are removed from
-// the earlier target; a new merge would otherwise count them twice.
+// forgetIfRestored deletes the merge record of an item that was merged and then restored. Such an item still has its
+// tallies, so forgetIfRestored subtracts them from the earlier target. A new merge would otherwise count them twice.
 func (s Stores) forgetIfRestored(ctx context.Context, item likes.Item) error {
 	old, err := s.state(ctx, item)
 	if err != nil || !old.restored() {

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// ForwardTotals passes imported totals of merged items on to the items that replaced them.
+// ForwardTotals finds the imported totals that belong to merged items, and adds them to the targets of those merges.
 func (s Stores) ForwardTotals(ctx context.Context, totals []store.StartingTotal) error {
 	paths, err := s.Merged(ctx, tables.Map(totals, func(t store.StartingTotal) likes.Item { return t.Item }))
 	for _, t := range totals {
@@ -24,8 +24,8 @@ func (s Stores) ForwardTotals(ctx context.Context, totals []store.StartingTotal)
 	return err
 }
 
-// carryTally stores each item's tally as a starting total of the next item on a path.
-// An item has one such total from each source, so a repeat adds nothing.
+// carryTally passes a tally along a chain of merged items. It stores each item's count as a starting total of the next
+// item. Repeating this is safe, because an item keeps only one starting total per source.
 func (s Stores) carryTally(ctx context.Context, c likes.Counter, path []likes.Item) error {
 	for i, into := range path[1:] {
 		n, err := s.tally(ctx, c, path[i])
@@ -58,8 +58,9 @@ func (s Stores) moveTally(ctx context.Context, c likes.Counter, path []likes.Ite
 	return s.carryTally(ctx, c, path)
 }
 
-// moveLikers moves the likers of every item on a merge path to the last item. It rechecks afterwards, because a
-// concurrent user merge can reject the write and move the like to another user.
+// moveLikers moves the likers of every item in a chain of merges to the last item. Afterwards it checks
+// that no liker is left. If a user is being merged at the same time, the write can be rejected, and the
+// like can reappear under another user.
 func (s Stores) moveLikers(ctx context.Context, c likes.Counter, path []likes.Item, dryRun bool, moved *Moved) error {
 	last := len(path) - 1
 	for _, from := range path[:last] {
@@ -114,7 +115,7 @@ func (s Stores) movePages(ctx context.Context, c likes.Counter, r Request, moved
 	}
 }
 
-// liker is a user's edges to both items.
+// liker holds one user's state on the source item and on the target item.
 type liker struct {
 	user likes.UserID
 	from rules.Vote

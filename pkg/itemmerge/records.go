@@ -12,7 +12,7 @@ import (
 
 // Recorder writes the table of item merges.
 type Recorder interface {
-	// PutItemMerge durably records a merge, unless the item has one with another target.
+	// PutItemMerge durably records a merge. It returns false if the source item is already merged into a different target.
 	PutItemMerge(ctx context.Context, from, into likes.Item, finished bool) (stored bool, err error)
 	DeleteItemMerge(ctx context.Context, from likes.Item) error
 }
@@ -68,7 +68,8 @@ func (r *Records) get(ctx context.Context, from likes.Item) (record, error) {
 	return r.unrecorded(ctx, from)
 }
 
-// unrecorded detects a merge made by an earlier release, which kept no records, from the totals that it left.
+// unrecorded detects a merge made by an earlier release, which did not record merges. It looks for the starting totals
+// that such a merge stored on the target.
 func (r *Records) unrecorded(ctx context.Context, from likes.Item) (record, error) {
 	none := store.StartingTotal{From: from}
 	event, at := none.Event(), tables.Events.Index("at")
@@ -121,7 +122,8 @@ func (s Stores) Merged(ctx context.Context, items []likes.Item) (map[likes.Item]
 	return paths, err
 }
 
-// follow extends a path by the merges of its last item. It stops at an item that was restored.
+// follow appends the item into which the path's last item was merged, and repeats. It stops at an item that was never
+// merged or was restored.
 func (s Stores) follow(ctx context.Context, path ...likes.Item) ([]likes.Item, error) {
 	for {
 		last, err := s.state(ctx, path[len(path)-1])

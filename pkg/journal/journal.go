@@ -5,8 +5,8 @@
 // current as of the last poll unless its key has changed since the stamp, so a read that races a
 // change is never trusted.
 //
-// The journal records buckets, not keys, so a follower's memory is fixed. In exchange, a change
-// makes caches reread the other keys of its bucket too.
+// The journal records only the hash bucket of each changed key, so a follower needs a fixed amount of memory. In
+// exchange, a change invalidates all cached keys in the same bucket.
 package journal
 
 import (
@@ -24,7 +24,7 @@ import (
 // Bucket groups keys of one kind by their remainder modulo perKind.
 type Bucket int32
 
-// perKind is a prime. The triggers of both SQL stores compute the same buckets.
+// perKind is the number of buckets for each kind of key. It is a prime, and must match the triggers of both SQL stores.
 const perKind = 262139
 
 // All means that any key may have changed.
@@ -33,7 +33,7 @@ const All Bucket = -1
 // OfItem returns the bucket of an item's row.
 func OfItem(item likes.Item) Bucket { return bucket(int64(item.ID)) }
 
-// OfUser returns the bucket of the blocks that affect a user, and of the user's follows.
+// OfUser returns the bucket that covers a user's blocks and follows. It includes blocks in both directions.
 func OfUser(user likes.UserID) Bucket { return perKind + bucket(int64(user)) }
 
 // OfName returns the bucket of a text id's key.
@@ -47,8 +47,8 @@ type Store interface {
 	FollowJournal() Reader
 }
 
-// Reader returns the buckets of all changes committed since its last successful call. It returns
-// [All] if it cannot tell: at first, after a failover, and when it has fallen too far behind.
+// Reader returns the buckets of all changes committed since its last successful call. It returns [All] if it may have
+// missed changes. That happens on the first call, after a failover, and when it has fallen too far behind.
 type Reader func(ctx context.Context) ([]Bucket, error)
 
 // Stamp marks the start of a read.
@@ -61,13 +61,13 @@ type Stamp struct {
 // Follower knows which buckets have changed. It is safe for concurrent use.
 type Follower struct {
 	start  time.Time
-	polled atomic.Int64 // the earliest of polls
+	polled atomic.Int64 // the minimum value in the polls field
 
 	mu sync.Mutex // serializes writers
 	// When the last successful poll of each database began, as in Stamp.At.
 	polls    []time.Duration
 	revision atomic.Uint64
-	// The revision of each bucket's last change; All comes first.
+	// changed[b+1] is the revision at which bucket b last changed. Index 0 is for the bucket All.
 	changed []atomic.Uint64
 }
 
@@ -76,7 +76,7 @@ func New() *Follower {
 	return &Follower{start: time.Now(), changed: make([]atomic.Uint64, 1+3*perKind)}
 }
 
-// Touch records changes. A process calls it after its own writes, so that they apply at once.
+// Touch marks buckets as changed. A process calls it after its own writes, so that its caches need not wait for the next poll.
 func (f *Follower) Touch(buckets ...Bucket) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -98,19 +98,20 @@ func (f *Follower) View() View {
 	return View{polled: time.Duration(f.polled.Load()), Stamp: Stamp{f.revision.Load(), time.Since(f.start)}, f: f}
 }
 
-// Unchanged reports whether no change of a bucket has been seen since a stamp.
+// Unchanged reports whether bucket b has had no known change since the stamp was taken.
 func (v *View) Unchanged(s Stamp, b Bucket) bool {
 	return v.f.changed[0].Load() <= s.revision && v.f.changed[b+1].Load() <= s.revision
 }
 
-// Age returns the time since an unchanged cached value was last confirmed. The value must come from a database
-// whose journal is followed.
+// Age returns the time since a cached value was read, or was last confirmed by a poll. The caller must also check
+// Unchanged. The value must come from a database that the follower polls.
 func (v *View) Age(s Stamp) time.Duration { return v.At - max(s.At, v.polled) }
 
 const (
-	// pollsPerAge leaves room for a slow and a failed poll before cached values expire.
+	// pollsPerAge is the number of polls within the maximum age of a cached value. Values then survive
+	// one slow poll and one failed poll.
 	pollsPerAge = 4
-	// A reader that pauses for longer than maxPause may find its journal trimmed.
+	// minPause and maxPause bound the pause between polls. During a longer pause, unread journal entries could be deleted.
 	minPause, maxPause = 50 * time.Millisecond, 5 * time.Second
 	pollTimeout        = time.Second
 	// warnAfter is the number of failed polls in a row that is worth a warning.
@@ -140,7 +141,7 @@ func (f *Follower) poll(ctx context.Context, all []Reader, n int) error {
 	return err
 }
 
-// Follow polls often enough to keep values younger than maxAge, until the context ends.
+// Follow polls the journal until the context ends. It polls often enough to confirm cached values before they reach maxAge.
 func (f *Follower) Follow(ctx context.Context, read Reader, maxAge time.Duration, log *slog.Logger) {
 	f.FollowAll(ctx, []Reader{read}, maxAge, log)
 }
@@ -150,8 +151,8 @@ func (f *Follower) PollAll(ctx context.Context, all []Reader) {
 	concurrently(len(all), func(n int) { _ = f.poll(ctx, all, n) })
 }
 
-// FollowAll is like Follow for several databases. While one is down no cached value is confirmed, but the
-// others' changes still arrive in time.
+// FollowAll is like Follow, for several databases. While any database is down, no cached value is confirmed, so values
+// expire. Changes in the other databases are still detected without delay.
 func (f *Follower) FollowAll(ctx context.Context, all []Reader, maxAge time.Duration, log *slog.Logger) {
 	concurrently(len(all), func(n int) { f.follow(ctx, all, n, maxAge, log) })
 }

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// PageReader is a [Service] that reads several counters without extra round trips. The result for counters[c] and
-// items[i] is stored in out[c*len(items)+i]. The caller supplies out with exactly that many elements, and may reuse it.
+// PageReader is an optional interface of a [Service], for reading several counters without extra round trips. Its
+// methods store the result for counters[c] and items[i] in out[c*len(items)+i]. The length of out must be
+// len(counters)*len(items). The caller may reuse the slice.
 type PageReader interface {
 	// PageCounts is [Service.Counts] for several counters.
 	PageCounts(ctx context.Context, counters []Counter, items []Item, seen []Version, out []Count)
@@ -14,7 +15,7 @@ type PageReader interface {
 	PageHas(ctx context.Context, counters []Counter, user UserID, items []Item, seen []Version, out []Membership)
 }
 
-// Pages returns the service itself if it is a [PageReader], and otherwise one that asks it for each counter.
+// Pages returns s if it implements [PageReader]. Otherwise it returns an adapter that calls s once per counter.
 func Pages(s Service) PageReader {
 	if p, ok := s.(PageReader); ok {
 		return p
@@ -36,7 +37,8 @@ func (s eachCounter) PageHas(ctx context.Context, counters []Counter, user UserI
 	}
 }
 
-// ValidCountsPage checks the arguments of [PageReader.PageCounts]. If they are invalid, it fills out with the error.
+// ValidCountsPage reports whether the arguments of [PageReader.PageCounts] are valid. If they are not, it stores the
+// error in every result.
 func ValidCountsPage(counters []Counter, items []Item, out []Count) bool {
 	for _, c := range counters {
 		if err := CheckCounts(c, items); err != nil {
@@ -47,7 +49,7 @@ func ValidCountsPage(counters []Counter, items []Item, out []Count) bool {
 	return true
 }
 
-// ValidHasPage is [ValidCountsPage] for [PageReader.PageHas].
+// ValidHasPage is like [ValidCountsPage], but checks the arguments of [PageReader.PageHas].
 func ValidHasPage(counters []Counter, user UserID, items []Item, out []Membership) bool {
 	for _, c := range counters {
 		if err := CheckHas(c, user, items); err != nil {

@@ -11,20 +11,19 @@
 //
 // # Single flight
 //
-// [Flights] allows one fetch per key. A caller fetches the keys that are not in
-// flight as one batch, and waits for the others, unless their fetch is too old
-// to be fresh. golang.org/x/sync/singleflight handles only single keys, so it
-// would make 50 fetches for a page of 50.
+// [Flights] allows one fetch per key. A caller waits for the keys that are already being fetched, and fetches the rest
+// in one batch. It does not wait for a fetch that started too long ago to give a fresh result.
+// golang.org/x/sync/singleflight handles only single keys, so it would make 50 fetches for a page of 50 items.
 //
 // # Refresh-ahead
 //
-// A miss costs several times as much as a key in a large batch, and nearly
-// every page would have one. Popular keys are therefore refreshed in the
+// Fetching a key after a miss costs several times as much as fetching it in a large batch. If keys
+// simply expired, nearly every page would have a miss. Popular keys are therefore refreshed in the
 // background just before they expire ([Cache.Renew]).
 //
 // # Layout
 //
-// Entries are sharded, with a mutex per shard to make compare-and-replace
-// atomic. They hold no pointers, so the garbage collector does not scan them,
-// as it would a library's linked list. bench_test.go measures the costs.
+// Entries are sharded, with a mutex per shard to make compare-and-replace atomic. Entries hold no
+// pointers, so the garbage collector does not scan them. It would have to scan the linked list of an LRU
+// library. bench_test.go measures the costs.
 package near

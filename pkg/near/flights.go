@@ -16,8 +16,8 @@ type Flights[K comparable, V any] struct {
 	seats map[K]seat[V]
 }
 
-// NewFlights returns Flights whose fetches can be joined for the duration
-// fresh. A fetch's result is only as current as its start.
+// NewFlights returns an empty Flights. The argument is the maximum age of a fetch that callers may still join. The
+// result of a fetch may be as old as the fetch itself.
 func NewFlights[K comparable, V any](fresh time.Duration) *Flights[K, V] {
 	return &Flights[K, V]{fresh: fresh, seats: make(map[K]seat[V])}
 }
@@ -28,8 +28,8 @@ type Answer[V any] struct {
 	Err   error
 }
 
-// Fetch reads the keys at the given positions in one call. If that fails, they
-// all get its error.
+// Fetch reads the keys at the given indexes with one call, and stores the value of keys[i] in out[i]. If the call
+// fails, Fetch returns the error and stores nothing.
 func Fetch[K comparable, V any](ctx context.Context, read func(context.Context, []K, []V) error, keys []K, at []int, out []Answer[V]) error {
 	values := make([]V, len(at))
 	if err := read(ctx, Pick(keys, at), values); err != nil {
@@ -41,7 +41,7 @@ func Fetch[K comparable, V any](ctx context.Context, read func(context.Context, 
 	return nil
 }
 
-// Pick returns the keys at some positions.
+// Pick returns the keys at the given indexes.
 func Pick[K any](keys []K, at []int) []K {
 	some := make([]K, len(at))
 	for n, i := range at {
@@ -50,14 +50,14 @@ func Pick[K any](keys []K, at []int) []K {
 	return some
 }
 
-// flight is one fetch under way, of a batch of keys.
+// flight is a running fetch of a batch of keys.
 type flight[V any] struct {
 	began   time.Time
 	landed  chan struct{}
 	answers []Answer[V]
 }
 
-// seat is a key's place in a flight.
+// seat identifies the fetch that includes a key, and the key's index in that fetch.
 type seat[V any] struct {
 	flight *flight[V]
 	at     int
@@ -126,7 +126,7 @@ func (f *Flights[K, V]) fly(own *flight[V], keys []K, fetch func([]K, []Answer[V
 		}
 		f.mu.Lock()
 		for _, k := range keys {
-			if f.seats[k].flight == own { // a newer fetch may have replaced it
+			if f.seats[k].flight == own { // a newer fetch may have taken over the key
 				delete(f.seats, k)
 			}
 		}

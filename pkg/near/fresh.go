@@ -7,8 +7,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// FreshFor validates a TTL. Zero selects the maximum, most. A negative or
-// larger value is ErrInvalid.
+// FreshFor checks a requested TTL against a maximum, and returns the TTL to use. Zero selects the maximum. It returns
+// ErrInvalid if the TTL is negative or above the maximum.
 func FreshFor(asked, most time.Duration) (time.Duration, error) {
 	if asked < 0 || asked > most {
 		return 0, likes.Errorf(likes.ErrInvalid, "in-process cache entries are fresh for %v: want at most %v", asked, most)

@@ -32,8 +32,8 @@ func hasher[K comparable]() func(K) uint64 {
 	return func(k K) uint64 { return maphash.Comparable(seed, k) }
 }
 
-// withCounter derives a count's hash from its item's hash. It keeps the low bits, which choose the shard, so an
-// item's counts are read under one lock and refreshed by one command.
+// withCounter combines an item's hash with a counter. It leaves the low bits unchanged, because they select the shard.
+// All counts of an item are thus read under one lock, and refreshed by one command.
 func withCounter(item uint64, c likes.Counter) uint64 {
 	return item + uint64(c)*0x9e3779b1<<32 //nolint:gosec // only the bits matter
 }

@@ -9,7 +9,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// shards is the number of locks. With 64, eight cores that only do lookups contend about once in ten.
+// shards is the number of separately locked tables. With eight cores doing only lookups, about one
+// lookup in ten waits for a lock.
 const shards = 64
 
 // Config holds the limits of a Cache.
@@ -53,8 +54,8 @@ type shard[K comparable, V any] struct {
 
 type entry[V any] struct {
 	value V
-	// at is when the value was last known to be current, and came is when it was first stored. Both are relative to
-	// origin.
+	// The field at is the last time the value was known to be current. The field came is the time it was first stored.
+	// Both are relative to Cache.origin.
 	at, came time.Duration
 }
 
@@ -75,9 +76,8 @@ func New[K comparable, V any](cfg Config, older func(a, b V) bool) (*Cache[K, V]
 	return c, nil
 }
 
-// Pair divides a memory budget between a cache with the given number of entries
-// and a second cache, which gets the rest. It returns ErrInvalid if nothing is
-// left.
+// Pair creates two caches that share a memory budget. The first holds the given number of entries, and the second gets
+// the remaining bytes. Pair returns ErrInvalid if no bytes remain.
 func Pair[K1, K2 comparable, V1, V2 any](entries int, bytes int64, fresh time.Duration, older1 func(a, b V1) bool, older2 func(a, b V2) bool) (*Cache[K1, V1], *Cache[K2, V2], error) {
 	first := int64(entries) * int64(EntryBytes[K1, V1]())
 	if entries < 1 || bytes <= first {
@@ -105,7 +105,7 @@ func (c *Cache[K, V]) split(hash uint64) (*shard[K, V], uint32) {
 	return &c.shards[hash%shards], uint32(hash>>32) | 1
 }
 
-// Fresh returns the key's value unless it has expired by now.
+// Fresh returns the key's value, and reports whether it is present and unexpired at the given time.
 func (c *Cache[K, V]) Fresh(key K, now time.Time) (V, bool) {
 	e, ok := c.get(key)
 	return e.value, ok && c.freshAt(e.at, now)
@@ -137,19 +137,17 @@ func (c *Cache[K, V]) Offer(key K, value V, at time.Time) V {
 	return c.put(key, value, at, false)
 }
 
-// Disputes reports whether an expired local value is newer than a value read
-// from the shared cache. Neither can be served then: the shared cache may be
-// behind, or it was repaired and the local value is wrong. Only [Cache.Truth]
-// resolves this.
+// Disputes reports whether an expired local value is newer than a value read from the shared cache. In that case
+// neither value can be served. The shared cache may be behind, or it may have been repaired, so that the local value is
+// wrong. The caller must read the database and pass the result to [Cache.Truth].
 func (c *Cache[K, V]) Disputes(key K, value V, at time.Time) bool {
 	known, since, ok := c.Last(key)
 	return ok && at.Sub(since) >= c.fresh && c.older(value, known)
 }
 
-// Truth stores a value that was read from the database at or after the given
-// time, and returns the resulting entry. It replaces any value stored before
-// that time, even one with a higher version, since erased data has no version.
-// Against a value stored later, the higher version wins.
+// Truth stores a value that was read from the database at or after the given time, and returns the value that is now
+// cached. It replaces any value stored before that time, even one with a higher version, since erased data has no
+// version. If the cached value was stored after that time, Truth keeps the value with the higher version.
 func (c *Cache[K, V]) Truth(key K, value V, at time.Time) V {
 	return c.put(key, value, at, true)
 }

@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Prefetch loads the entries of n keys into the CPU cache before they are looked up. This overlaps the memory stalls,
-// which the lookups' locks would serialize.
+// Prefetch loads the entries of n keys into the CPU cache before they are looked up. The loads run in parallel. Lookups
+// take locks, so they would wait for memory one at a time.
 func (c *Cache[K, V]) Prefetch(n int, key func(int) K) {
 	capped.Prefetch(n, func(i int) *capped.Slot[K, entry[V]] {
 		s, hash := c.shard(key(i))
@@ -17,9 +17,9 @@ func (c *Cache[K, V]) Prefetch(n int, key func(int) K) {
 	})
 }
 
-// UsePage is [Cache.Use] for all counts of a page, numbered as by [likes.PageReader]. It passes each fresh value to
-// accept, which runs under a lock and must not use the cache. It returns the counts that were missing or rejected,
-// and their numbers.
+// UsePage is like [Cache.Use], for every combination of the counters and items. It calls accept for each fresh value.
+// That callback runs under a lock and must not use the cache. UsePage returns the keys that were missing, expired or
+// rejected, and their indexes. The indexes follow the layout of [likes.PageReader].
 func UsePage[V any](
 	c *Cache[store.Key, V], counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *V) bool,
 ) (missing []store.Key, at []int) {

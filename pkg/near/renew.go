@@ -9,17 +9,17 @@ import (
 const (
 	// MinRenewal is the default minimum batch size for a background refresh.
 	MinRenewal = 64
-	// credit is the number of background refreshes after each use of a key. One miss costs more than all of them, and
-	// delays a whole page.
+	// credit is the number of times that a key is refreshed in the background after its last use. One cache miss costs
+	// more than all these refreshes, and delays a whole page.
 	credit = 4
-	// renewalBatch keeps a round trip at a few milliseconds. With many smaller batches, keys would expire while a busy
-	// process works through them.
+	// renewalBatch is the maximum number of keys per refresh. It keeps a round trip at a few milliseconds. With smaller
+	// batches, keys would expire before a busy process reaches them.
 	renewalBatch = 1024
 	// minRenewalPause limits the refresh work when the TTL is very short.
 	minRenewalPause = 20 * time.Millisecond
 )
 
-// renewal is a key that was used, and the time of the value that it had then.
+// renewal is a key in the refresh queue, with the time of its last known update or refresh.
 type renewal[K comparable] struct {
 	key K
 	at  time.Duration
@@ -37,7 +37,8 @@ func (c *Cache[K, V]) Use(key K, now time.Time) (value V, fresh bool) {
 	return value, fresh
 }
 
-// use implements Use under the shard's lock. A value is fresh if it was current after the time expired.
+// use implements Use. The caller must hold the shard's lock. The last argument is a cutoff time: only
+// values with a later time are fresh.
 func (s *shard[K, V]) use(hash uint32, key K, expired time.Duration) (value *V, fresh bool) {
 	known := s.Get(hash, key)
 	if known == nil {
@@ -53,8 +54,9 @@ func (s *shard[K, V]) use(hash uint32, key K, expired time.Duration) (value *V, 
 	return &known.Value.value, fresh
 }
 
-// Renew refreshes recently used keys just before they expire, until the context ends. The argument least is the
-// minimum number of due keys for a call to fetch. fetch should offer the cache any values that it can get cheaply.
+// Renew refreshes recently used keys just before they expire, until the context ends. The second argument is the
+// minimum batch size: if fewer keys are due, Renew skips them. The fetch function should call [Cache.Offer] with any
+// values that it can get cheaply.
 func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func([]K)) {
 	tick := time.NewTicker(max(c.fresh/20, minRenewalPause))
 	defer tick.Stop()
@@ -100,7 +102,7 @@ func (c *Cache[K, V]) due(keys []K) []K {
 			if known == nil || known.Tag == 0 {
 				continue
 			}
-			if r.at = known.Value.at; r.at <= before { // otherwise it was updated since it was queued
+			if r.at = known.Value.at; r.at <= before { // skip keys that were updated after they were queued
 				r.at, keys = now, append(keys, r.key)
 				known.Tag--
 			}

@@ -7,7 +7,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// recentFor is well above the staleness that any tier allows its shared cache.
+// recentFor is how long a locally cached edge may be newer than the shared cache. It is well above the maximum
+// staleness of the shared cache at any tier.
 const recentFor = 30 * time.Second
 
 // userTimes holds the time, in seconds, until which each user's cached edges count as recent.
@@ -18,8 +19,8 @@ func (t *userTimes) of(user likes.UserID) *atomic.Uint32 { return &t[uint64(user
 
 func seconds(d time.Duration) uint32 { return uint32(d / time.Second) } //nolint:gosec // 136 years
 
-// HasRecent reports whether the cache may have an edge of the user that is newer than the shared
-// cache. It spares most pages a lookup for each of their edges.
+// HasRecent reports whether any of the user's edges may be newer in this cache than in the shared cache. It usually
+// returns false, and the caller can then skip the lookup of each edge.
 func (c *Cache[K, V]) HasRecent(user likes.UserID, now time.Time) bool {
 	return c.users != nil && seconds(now.Sub(c.origin)) < c.users.of(user).Load()
 }

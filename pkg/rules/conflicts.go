@@ -17,13 +17,14 @@ type Vote struct {
 	likes.Register
 }
 
-// Beats reports whether the vote is set and replaces another one. It compares the times at which
-// the votes were cast, because a merge can raise their clocks.
+// Beats reports whether v is set and wins over the other vote. The later vote wins. Beats compares LikedAt instead of
+// Clock, because a merge can raise the clocks.
 func (v Vote) Beats(other Vote) bool {
 	return v.Liked && cmp.Or(v.LikedAt.Compare(other.LikedAt), cmp.Compare(v.Counter, other.Counter)) > 0
 }
 
-// Undo returns the replay that clears the vote. It loses to anything that the user does later.
+// Undo returns a mutation that clears the vote. Its timestamp is just after the vote's, so any later
+// action by the user overrides it.
 func (v Vote) Undo(user likes.UserID, item likes.Item) likes.Mutation {
 	return likes.Mutation{Op: likes.Clear, Edge: likes.Edge{Counter: v.Counter, Item: item, User: user}, Fixed: v.Clock.Next()}
 }
@@ -44,7 +45,7 @@ func Votes(ctx context.Context, edges Edges, counters []likes.Counter, user like
 	return votes, nil
 }
 
-// Replay applies any number of replays of a merge, and retries during a short outage.
+// Replay applies the mutations in batches, and marks them as caused by a merge. It retries during a short outage.
 func Replay(ctx context.Context, apply func(context.Context, []likes.Mutation) []likes.Result, ms []likes.Mutation) error {
 	for i := range ms {
 		ms[i].Cause = likes.ByMerge
@@ -63,8 +64,8 @@ func Replay(ctx context.Context, apply func(context.Context, []likes.Mutation) [
 	return nil
 }
 
-// Conflicts finds users who have several counters of a group on one item, and clears all but the
-// latest. A merge of users leaves such votes, and so does a group that is configured later.
+// Conflicts finds users who have several votes from one exclusive group on the same item, and keeps only the latest
+// vote. Such conflicts arise when users are merged, or when existing counters are put in a group.
 type Conflicts struct {
 	*Writer
 	Walker store.Walker
@@ -82,8 +83,8 @@ func (g Groups) members() (groups [][]likes.Counter) {
 	return groups
 }
 
-// Resolve checks the given items, or all if there are none, and returns the number of replaced votes.
-// It calls pace with the size of each page that it has read.
+// Resolve clears the conflicting votes on the given items, and returns their number. Without items, it checks every
+// item. A dry run only counts the votes. Resolve calls pace with the size of each page that it has read.
 func (c Conflicts) Resolve(ctx context.Context, items []likes.Item, dryRun bool, pace func(context.Context, int) error) (found int64, err error) {
 	if len(items) == 0 {
 		items = []likes.Item{{}}
@@ -113,7 +114,7 @@ func (c Conflicts) Resolve(ctx context.Context, items []likes.Item, dryRun bool,
 // resolveUser checks all votes of one user.
 func (w *Writer) resolveUser(ctx context.Context, user likes.UserID) error {
 	for _, group := range w.Groups.members() {
-		for _, counter := range group[1:] { // every conflicting pair includes one of these
+		for _, counter := range group[1:] { // a conflict involves two counters, so the first can be skipped
 			for after := (likes.Item{}); ; {
 				page, err := w.Edges.LikedBy(ctx, counter, user, after, likes.MaxRead)
 				if err != nil {

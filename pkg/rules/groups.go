@@ -23,11 +23,11 @@ func NewGroups(names map[likes.Counter]string) Groups {
 	return groups
 }
 
-// appendExclusive appends a mutation. If it is a Set, a Clear of each rival counter follows it. In that order,
-// concurrent requests can leave a user with no counter of the group, but never with two.
+// appendExclusive appends m. If m is a Set, it then appends a Clear for each other counter of the group. Because the
+// Set comes first, concurrent requests can leave a user with no vote in the group, but never with two.
 //
-// A replay clears at its own clock, so the latest vote wins in any order of arrival. On equal clocks the higher
-// counter wins: clearing both would lose the vote.
+// If m has a fixed timestamp, the Clears use it too, so the latest vote wins in any order of arrival. If two votes have
+// the same timestamp, the counter with the higher number wins. Otherwise the votes would clear each other.
 func (g Groups) appendExclusive(all []likes.Mutation, m likes.Mutation) []likes.Mutation {
 	all = append(all, m)
 	if m.Op != likes.Set {

@@ -7,18 +7,19 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Shares refuses the shares of erased users. A share is stored without its user, so it must not be applied
-// until that user has been checked. Views and custom tallies are exempt, since they need no token.
+// Shares rejects share events from erased users. A share is stored without its user, so the user must be checked before
+// the share is applied. Views and custom tallies are exempt, since they need no token.
 type Shares struct {
 	Next   func(context.Context, []likes.Mutation) []likes.Result
 	Erased func(context.Context, likes.UserID) (bool, error)
-	// Defer keeps a share whose user cannot be checked now. If it is nil, that share gets ErrUnavailable.
+	// Defer stores a share for later if its user cannot be checked now. If Defer is nil, such a share
+	// fails with ErrUnavailable.
 	Defer func(context.Context, []likes.Mutation) error
 }
 
 func isUsersShare(m likes.Mutation) bool { return m.Edge.Counter == likes.Shares && m.Edge.User > 0 }
 
-// Apply is [likes.Service.Apply] under this rule.
+// Apply is like [likes.Service.Apply], but rejects shares by erased users.
 func (s Shares) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	if !slices.ContainsFunc(ms, isUsersShare) {
 		return s.Next(ctx, ms)
@@ -26,7 +27,7 @@ func (s Shares) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	results := make([]likes.Result, len(ms))
 	var passed []likes.Mutation
 	var places []int
-	var failed error // one failed check stands for the rest, so that timeouts do not add up
+	var failed error // after one check fails, skip the others, so that their timeouts do not add up
 	for i, m := range ms {
 		erased := false
 		if isUsersShare(m) && failed == nil {

@@ -11,7 +11,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// UserMerges wraps an erasure store, so that a merge leaves the receiving user at most one vote per group.
+// UserMerges wraps an erasure store, so that merging users also resolves conflicting votes. The target user keeps at
+// most one vote per group on each item.
 func (w *Writer) UserMerges(erasures erase.Store) erase.Store {
 	if len(w.Groups) == 0 {
 		return erasures
@@ -19,13 +20,14 @@ func (w *Writer) UserMerges(erasures erase.Store) erase.Store {
 	return &userMerges{Store: erasures, writer: w}
 }
 
-// userMerges resolves conflicts after a merge has moved its last edge, but before its last step.
-// That step forgets the receiving user, so a crash after it would leave the conflicts
-// unresolved.
+// userMerges resolves conflicting votes after a merge has moved all edges, but before the final step of
+// the merge. The final step removes the target user's id from the record. After a crash at that point,
+// nothing would say whose conflicts to resolve.
 type userMerges struct {
 	erase.Store
 	writer *Writer
-	// edgesLeft caches each running merge's remaining edges as an int64, to avoid counting before every step.
+	// edgesLeft maps each user being merged to the number of edges left to move, as an int64. It avoids
+	// counting them before every step.
 	edgesLeft sync.Map
 }
 
@@ -51,7 +53,8 @@ func (u *userMerges) StepErase(ctx context.Context, user likes.UserID, limit int
 	return after, nil
 }
 
-// prepare returns the size of a step that stops at the last edge, or resolves conflicts if none is left.
+// prepare returns the size of the next step, reduced so that the step ends at the user's last edge. If no edges are
+// left, it resolves the target user's conflicting votes.
 func (u *userMerges) prepare(ctx context.Context, user likes.UserID, merge store.Erasure, limit int) (int, error) {
 	if merge.Begun.IsZero() { // the log may still add edges
 		return min(limit, 1), nil

@@ -1,6 +1,6 @@
 // Package rules holds the rules that apply to every writer at every tier:
 //
-//   - A user has at most one counter of an exclusive group on an item, the latest.
+//   - On each item, a user has at most one vote per exclusive group of counters. The latest vote wins.
 //   - An erased user's shares do not count ([Shares]). The stores themselves refuse that user's edges.
 //   - An imported row for a merged item goes to the item that took its place.
 //
@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Writer applies mutations under the rules. Only Next is required.
+// Writer applies mutations and enforces the rules in the package comment. Only Next is required.
 type Writer struct {
 	// Next is the tier's [likes.Service.Apply].
 	Next   func(context.Context, []likes.Mutation) []likes.Result
@@ -34,7 +34,7 @@ type Edges interface {
 	LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error)
 }
 
-// Apply is [likes.Service.Apply] under the rules. It reads from a store only for replays.
+// Apply is like [likes.Service.Apply], but enforces the rules. It reads from a store only for replays, such as imported rows.
 func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	if !slices.ContainsFunc(ms, w.concerns) || likes.CheckApply(len(ms)) != nil {
 		return w.Next(ctx, ms)
@@ -93,8 +93,8 @@ func (w *Writer) mergedItems(ctx context.Context, ms []likes.Mutation) (merged m
 	return merged, err
 }
 
-// appendRedirected appends a replay for the last item of a path. The merged items keep their
-// tombstones, so a row that was imported or undone before the merge is left out.
+// appendRedirected redirects m to the last item in a chain of merges, and appends it. It skips m if the like was
+// already imported or undone before the merge. It detects that from the tombstones that merged items keep.
 func (w *Writer) appendRedirected(ctx context.Context, all []likes.Mutation, m likes.Mutation, path []likes.Item) ([]likes.Mutation, error) {
 	last := len(path) - 1
 	stored := make([]likes.Register, last)
@@ -109,19 +109,22 @@ func (w *Writer) appendRedirected(ctx context.Context, all []likes.Mutation, m l
 	m.Edge.Item = path[last]
 	all = w.Groups.appendExclusive(all, m)
 	for i, r := range stored {
-		if m.Edge.Item = path[i]; r.Liked && m.Op == likes.Clear { // or an unfinished merge would move the like
+		// Apply an unlike to the merged item too. Otherwise an unfinished merge would still move the like.
+		if m.Edge.Item = path[i]; r.Liked && m.Op == likes.Clear {
 			all = append(all, m)
 		}
 	}
 	return all, nil
 }
 
-// appendPostdated appends a row dated in the future, unless the user has written the edge. Its clock
-// is the time of the import, so a second import would otherwise undo what the user did in between.
+// appendPostdated appends an imported like that is dated in the future, unless the user has changed that edge through
+// the API. Such a like gets the time of the import as its timestamp. Without this check, a second import would undo the
+// user's changes since the first.
 func (w *Writer) appendPostdated(ctx context.Context, all []likes.Mutation, m likes.Mutation) ([]likes.Mutation, error) {
 	var stored [1]likes.Register
 	err := w.Edges.Registers(ctx, m.Edge.Counter, m.Edge.User, []likes.Item{m.Edge.Item}, stored[:])
-	// Imported clocks have instance 0, or the highest instance if they were decremented.
+	// The instance number in an imported timestamp is 0, or MaxInstance if the timestamp was decremented. Any other
+	// number means that the user wrote the edge.
 	if by := stored[0].Clock.Instance(); err != nil || by != 0 && by != likes.MaxInstance {
 		return all, err
 	}

@@ -7,16 +7,16 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Relation is a user whose access to an item differs from a stranger's.
+// Relation is a block or a follow that affects one user's access to an item.
 type Relation struct {
 	// At is the item's index in the request.
 	At   int
 	User likes.UserID
-	// Blocked is as in [Facts]. If it is false, the user follows the owner.
+	// Blocked has the same meaning as in [Facts]. If it is false, the user follows the item's owner.
 	Blocked bool
 }
 
-// Relations is a store that lists the relations of items.
+// Relations is a store that can list the blocks and follows that affect an item.
 type Relations interface {
 	// Relations returns at most limit relations for each item. It lists followers only for items
 	// that are meant for followers.
@@ -26,8 +26,8 @@ type Relations interface {
 // maxRelations limits the relations read per item.
 const maxRelations = 10_000
 
-// Audience decides about one item for any number of viewers, without further reads. The zero
-// Audience decides nothing.
+// Audience holds the data for deciding any viewer's access to one item, without further reads. For the zero Audience,
+// Decide always returns false.
 type Audience struct {
 	complete, registered, stale bool
 
@@ -35,8 +35,8 @@ type Audience struct {
 	blocked, followers map[likes.UserID]bool
 }
 
-// Decide returns the viewer's decision, or false if the caller must consult the
-// guard.
+// Decide returns the viewer's access to the item. It returns false if the data is incomplete. The caller
+// must then use [Guard.Look].
 func (a *Audience) Decide(viewer likes.UserID) (Decision, bool) {
 	f := a.facts
 	f.Blocked, f.Follows = a.blocked[viewer], a.followers[viewer]
@@ -51,8 +51,8 @@ func (a *Audience) Personal() bool {
 	return !a.complete || len(a.blocked) > 0 || f.Known && (f.Level != Public || f.HideCounts)
 }
 
-// Audiences returns each item's audience. It is the zero Audience with an external authorizer, after a store error,
-// and for an item with too many relations.
+// Audiences returns each item's audience. An audience is incomplete if an external authorizer is used, if the store
+// fails, or if the item has too many blocks and followers.
 func (g *Guard) Audiences(ctx context.Context, items []likes.Item) []Audience {
 	if g == nil {
 		return slices.Repeat([]Audience{{complete: true}}, len(items))

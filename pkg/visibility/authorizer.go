@@ -24,23 +24,24 @@ type AuthorizerConfig struct {
 const maxAnswer = 64 << 10
 
 const (
-	// After tripAfter consecutive failures the breaker opens for openFor. That is
-	// short, because all requests fail meanwhile.
+	// tripAfter is the number of consecutive failures that opens the circuit breaker. openFor is how long it stays
+	// open. This time is short, because all requests fail meanwhile.
 	tripAfter = 5
 	openFor   = time.Second
 	// tokenEvery is how often the token is read again.
 	tokenEvery = 5 * time.Second
 )
 
-// Authorizer asks another service, by one POST for up to [likes.MaxRead] items:
+// Authorizer asks an external service for visibility decisions. It sends one POST for up to [likes.MaxRead] items:
 //
 //	{"viewer":"9","items":[{"item_id":"1","item_type":"post"}]}
 //
-// where viewer is null without a token, and for a backend that names no user. The response is 200, in the same order:
+// The viewer is null for an anonymous request, and for a backend that names no user. The response must have status 200,
+// and one decision per item in the same order:
 //
 //	{"decisions":[{"visible":true,"counts":"shown"}]}
 //
-// counts is shown or hidden, and optional for invisible items. Any other response is an error.
+// The member "counts" is "shown" or "hidden". It may be omitted for invisible items. Any other response is an error.
 type Authorizer struct {
 	service *outside.Service
 	types   likes.ItemTypes

@@ -13,7 +13,7 @@ const (
 
 // Decision is a viewer's access to an item.
 type Decision struct {
-	// Visible: the viewer may see the item, like it, and see who else does.
+	// Visible means that the viewer may see the item, like it, and see who else likes it.
 	Visible bool
 	// CountsShown means that the viewer may see the item's counts. It implies Visible.
 	CountsShown bool

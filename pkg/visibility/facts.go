@@ -16,7 +16,8 @@ import (
 // RowQuery asks for rows of the catalog.
 type RowQuery struct {
 	Items []likes.Item
-	// BlocksOf and FollowsOf name users. At most Limit ties are returned for each.
+	// BlocksOf and FollowsOf are the users whose blocks and follows to read. Limit is the maximum number
+	// of rows for each of them.
 	BlocksOf, FollowsOf []likes.UserID
 	Limit               int
 }
@@ -30,14 +31,16 @@ type Tie struct {
 	Other int64
 }
 
-// RowSource reads facts in a form that can be cached for all viewers, or for all items.
+// RowSource reads items separately from blocks and follows. An item's row can then be cached once for all viewers, and
+// a viewer's rows once for all items.
 type RowSource interface {
 	// CatalogRows returns the rows that exist, in any order.
 	CatalogRows(ctx context.Context, q RowQuery) ([]Item, []Tie, error)
 }
 
 const (
-	// maxTies limits the blocks or follows cached per user. Users who reach it are looked up per request.
+	// maxTies limits the number of blocks or follows cached per user. For a user who reaches the limit, the guard
+	// queries the source for each decision.
 	maxTies = 2000
 	// tiesPerEntry is the number of blocks or follows that take as much memory as one cache entry.
 	tiesPerEntry = 8
@@ -46,7 +49,8 @@ const (
 // origin says when and where a cached value was read.
 type origin struct {
 	journal.Stamp
-	// standby values may lack changes that the journal has already reported.
+	// standby is true if the value came from a standby database. It may then lack changes that the
+	// journal has already reported.
 	standby bool
 }
 
@@ -76,7 +80,7 @@ type itemFacts struct {
 // ties are a user's blocks or follows.
 type ties struct {
 	origin
-	others  []itemKey // sorted; a user has the type 0
+	others  []itemKey // sorted; items, and users as {0, id}
 	tooMany bool
 }
 
@@ -88,7 +92,7 @@ func (t *ties) has(other itemKey) bool {
 	return ok
 }
 
-// subject is an item, or the blocks or follows of a user.
+// subject identifies the data to fetch: an item's row, a user's blocks, or a user's follows.
 type subject struct {
 	item    likes.Item
 	user    likes.UserID
@@ -108,7 +112,7 @@ type fact struct {
 	ties ties
 }
 
-// factCache keeps each item's row once for all viewers, and each viewer's ties once for all items.
+// factCache caches each item's row once for all viewers. It caches each viewer's blocks and follows once for all items.
 type factCache struct {
 	cfg   Config
 	reads *coalesce.Reader[subject, fact]

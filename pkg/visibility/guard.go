@@ -65,18 +65,18 @@ type Config struct {
 // Guard decides who may see an item, from memory where it can. It fails closed: if it cannot
 // find out, it returns an error, never "visible" or "not found".
 //
-// While no item has a row, a decision costs one atomic load. Otherwise it is made from cached
-// facts. Without Config.Rows, and for viewers with very many blocks or follows, each decision is
-// read and then cached for Config.Cache.
+// While the catalog has no items, a decision costs one atomic load. Otherwise the guard decides from cached rows. That
+// is not possible without Config.Rows, or for a viewer with very many blocks or follows. In those cases it queries the
+// source, and caches the decision for Config.Cache.
 //
-// While its source is down, and for up to Config.Stale, it serves items last known to be public,
-// and repeats its decisions about restricted items. Such decisions are marked as stale.
+// If the source goes down, the guard keeps working for up to Config.Stale. It allows the items that were last known to
+// be public, and repeats its earlier decisions about restricted items. Such decisions are marked as stale.
 type Guard struct {
 	// ask decides without the cache.
 	ask func(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error
 	// restricts reports whether any item is restricted. If it is nil, every item needs a decision.
 	restricts func(context.Context) (bool, error)
-	// audiences is nil if there are no relations to read.
+	// audiences reads the data for [Guard.Audiences]. It is nil without Config.Relations.
 	audiences func(context.Context, []likes.Item, []Audience) error
 	keep      time.Duration
 	// stale is how long an expired decision stays usable during an outage.
@@ -87,13 +87,13 @@ type Guard struct {
 
 	listing *listing // nil if the source is not a Lister
 
-	journal *journal.Follower // times in this struct are nanoseconds since its start
+	journal *journal.Follower // times in this struct are nanoseconds since the follower was created
 
-	// until is the expiry of the cached result of restricts. It is positive if
-	// nothing is restricted, negative if something is, and 0 if unknown.
+	// until caches the result of the restricts function. It is positive if nothing is restricted, negative if something
+	// is, and 0 if unknown. Its absolute value is the time at which the result expires.
 	until  atomic.Int64
-	mu     sync.Mutex // makes updates of until and rows atomic
-	rows   uint64     // counts local changes that invalidate until
+	mu     sync.Mutex // held to update the fields until and rows together
+	rows   uint64     // number of calls to ForgetItem, to detect a change during a query
 	flight singleflight.Group
 
 	cache *lru.Cache[key, entry]
@@ -114,7 +114,7 @@ type entry struct {
 	journal.Stamp
 }
 
-// New returns a guard, or ErrInvalid that names a limit out of range.
+// New returns a guard. It returns ErrInvalid for a bad configuration.
 func New(cfg Config) (*Guard, error) {
 	switch {
 	case (cfg.Source == nil) == (cfg.Authorizer == nil):
@@ -193,9 +193,8 @@ func (g *Guard) Open() bool {
 	return until > 0 && g.now() < until
 }
 
-// restricted reports whether any item is restricted. The result is cached, and
-// concurrent refreshes share one query. On error it returns the last known or
-// the safe value.
+// restricted reports whether any item is restricted. The result is cached, and concurrent refreshes share one query.
+// After an error it returns the last known state, or assumes that there are restrictions.
 func (g *Guard) restricted(ctx context.Context) (restriction, error) {
 	switch {
 	case g.Open():
@@ -204,7 +203,8 @@ func (g *Guard) restricted(ctx context.Context) (restriction, error) {
 		return restricted, nil
 	}
 	switch until := g.until.Load(); {
-	case until < 0 && (g.facts != nil || g.now() < -until): // cached facts cost less than asking again
+	// With a fact cache, ignore the expiry. Deciding from that cache costs less than repeating the query.
+	case until < 0 && (g.facts != nil || g.now() < -until):
 		return restricted, nil
 	case g.resting():
 		return g.lastRestricted(), nil
@@ -247,8 +247,8 @@ func (g *Guard) restricted(ctx context.Context) (restriction, error) {
 // lookTimeout limits the shared lookup, in addition to the store's own timeouts.
 const lookTimeout = 5 * time.Second
 
-// ForgetItem invalidates the cache after an item or its blocks changed. With Config.Rows, a block from an item also
-// needs ForgetUsers.
+// ForgetItem invalidates the cache after an item or its blocks changed. If Config.Rows is set and a block changed, the
+// caller must also call ForgetUsers for the blocked user.
 func (g *Guard) ForgetItem(item likes.Item) {
 	if g == nil {
 		return

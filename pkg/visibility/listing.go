@@ -14,16 +14,16 @@ import (
 
 // Restricted lists the items and users that any restriction affects.
 type Restricted struct {
-	// Items are not public, not live, hide their counts, or have users blocked from them.
+	// Items holds every item that is not public, is not live, hides its counts, or has blocked users.
 	Items []likes.Item
-	// Users lists the users who block or are blocked, and Owned lists their items. A block
-	// can only hide one of these items from one of these users.
+	// Users holds the users who block or are blocked. Owned holds the items that those users own. A block between users
+	// matters only if the viewer is in Users and the item is in Owned.
 	Users []likes.UserID
 	Owned []likes.Item
 }
 
-// Lister is a [Source] that can list what is restricted, so that all other items can be served
-// while it is down.
+// Lister is a [Source] that can list all restrictions. With that list, the guard can serve unrestricted
+// items while the source is down.
 type Lister interface {
 	// Restricted returns a consistent list, or nil if that would have more than limit entries.
 	Restricted(ctx context.Context, limit int) (*Restricted, error)
@@ -36,7 +36,8 @@ const (
 	listPause = 100
 )
 
-// listing keeps the last list. During an outage it covers the items and users that are not cached.
+// listing holds the latest list of restrictions. During an outage, the guard uses the list for items and
+// users that are not cached.
 type listing struct {
 	from Lister
 	wake chan struct{}
@@ -99,8 +100,8 @@ func (l *listing) refresh(ctx context.Context, began journal.Stamp) {
 	l.last.Store(&stampedList{list, began})
 }
 
-// keepListed refreshes the list while anything is restricted: after each change made here, and
-// otherwise once in Config.Cache, as long as that is cheap.
+// keepListed refreshes the list of restrictions while anything is restricted. It refreshes after each change made by
+// this process, and otherwise at intervals of Config.Cache. A slow refresh delays the next one, to limit the load.
 func (g *Guard) keepListed(ctx context.Context) {
 	for {
 		if began := g.journal.View().Stamp; g.until.Load() <= 0 && !g.resting() {
@@ -118,14 +119,14 @@ func (g *Guard) keepListed(ctx context.Context) {
 	}
 }
 
-// Listed says whether items that are not restricted would be served if the source were down now.
+// Listed reports whether the guard has a usable list of restrictions. If so, it can serve unrestricted items during an outage.
 func (g *Guard) Listed() bool {
 	v := g.journal.View()
 	return g.listing.usable(&v, g.keep+g.stale) != nil
 }
 
-// LastKnown is the fallback after Look fails. It returns each item's last known decision, and the indexes of items
-// without one, which are denied.
+// LastKnown is the fallback for when Look fails. It returns each item's last known decision. Items without such a
+// decision are denied, and the second result holds their indexes.
 func (g *Guard) LastKnown(viewer likes.UserID, items []likes.Item) (known Decisions, unknown []int) {
 	known = make(Decisions, len(items))
 	q := request{viewer: viewer, items: items, out: known}

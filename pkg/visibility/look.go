@@ -22,7 +22,7 @@ func (ds Decisions) At(i int) Decision {
 	return ds[i]
 }
 
-// One decides about one item. Its error is ErrUnavailable.
+// One returns the viewer's access to a single item. Any error is ErrUnavailable.
 func (g *Guard) One(ctx context.Context, viewer likes.UserID, item likes.Item) (Decision, error) {
 	if g.Open() {
 		return open, nil
@@ -34,17 +34,17 @@ func (g *Guard) One(ctx context.Context, viewer likes.UserID, item likes.Item) (
 	return ds.At(0), nil
 }
 
-// Look decides about items for one viewer. Its error is ErrUnavailable.
+// Look returns the viewer's access to each item. Any error is ErrUnavailable.
 func (g *Guard) Look(ctx context.Context, viewer likes.UserID, items []likes.Item) (Decisions, error) {
 	return g.look(ctx, request{viewer: viewer, items: items})
 }
 
-// LookEach decides about items[i] for viewers[i]. Its error is ErrUnavailable.
+// LookEach returns the access of viewers[i] to items[i], for each i. Any error is ErrUnavailable.
 func (g *Guard) LookEach(ctx context.Context, viewers []likes.UserID, items []likes.Item) (Decisions, error) {
 	return g.look(ctx, request{viewers: viewers, items: items})
 }
 
-// request has one viewer for all items, or one for each.
+// request holds the items to check, with either a single viewer or one viewer per item.
 type request struct {
 	viewer  likes.UserID
 	viewers []likes.UserID
@@ -104,7 +104,8 @@ func (g *Guard) fromMemory(l *lookup, q *request, at []int) []int {
 		k := q.pair(i)
 		if g.facts != nil {
 			if v, ok := l.decide(k.viewer, k.item); ok {
-				if q.out[i] = v.Decision; !v.public { // keep it for outages, when cached facts alone do not grant access
+				// Cache the decision too. During an outage, access to a restricted item requires an earlier decision.
+				if q.out[i] = v.Decision; !v.public {
 					stamp := l.view.Stamp
 					stamp.At -= v.age
 					g.cache.Add(k, entry{v.Decision, stamp})
@@ -125,7 +126,7 @@ func (g *Guard) decided(v *journal.View, k key, maxAge time.Duration) (Decision,
 	return Decision{}, false
 }
 
-// parallel is how many viewers are asked about at once.
+// parallel is the maximum number of concurrent queries in askByViewer.
 const parallel = 4
 
 // askByViewer queries the source or the authorizer for the given entries, and caches the decisions.

@@ -15,22 +15,22 @@ type lookup struct {
 	*factCache
 	view   journal.View
 	maxAge time.Duration
-	// wanted are the subjects that were missing. fetched were read for this request, and count even
-	// if the cache has dropped them since.
+	// wanted holds the cache misses that still have to be read. fetched holds the data already read for this request,
+	// which stays usable even if the cache evicts it.
 	wanted  map[subject]struct{}
 	fetched map[subject]fact
 
-	// The last viewer's blocks: a page has only one viewer.
+	// The most recent viewer and that viewer's blocks. Keeping them saves lookups, since most requests have only one viewer.
 	viewer likes.UserID
 	blocks ties
 }
 
-// ruling is a decision from facts.
+// ruling is a decision that was computed from cached rows.
 type ruling struct {
 	Decision
 	// public is true if the item is open to everybody, and the viewer is not blocked.
 	public bool
-	// age is that of the oldest fact.
+	// age is the age of the oldest cached row that the decision used.
 	age time.Duration
 }
 
@@ -61,7 +61,8 @@ func (l *lookup) tiesOf(s subject) (ties, bool) {
 	return f.ties, ok && !f.ties.tooMany
 }
 
-// decide returns false if facts are missing, or the viewer has too many ties. The read lock is held.
+// decide computes a decision from the cache. It returns false if data is missing, or if the viewer has too many blocks
+// or follows to cache. The caller must hold the read lock.
 func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
 	f, ok := l.item(item)
 	if viewer > 0 && viewer != l.viewer {
@@ -81,7 +82,8 @@ func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
 	if !f.Blocked && Decide(f.Facts, Anonymous, l.cfg.Registered) == open {
 		return ruling{open, true, age}, true
 	}
-	// Read follows for every denial, or timing would distinguish a followers-only item from a deleted one.
+	// Load the viewer's follows before every denial, even if they cannot matter. Otherwise the response time would
+	// reveal whether an item is followers-only or deleted.
 	if viewer > 0 && !Decide(f.Facts, viewer, l.cfg.Registered).Visible {
 		follows, found := l.tiesOf(subject{user: viewer, follows: true})
 		if !found {
@@ -92,7 +94,7 @@ func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
 	return ruling{Decide(f.Facts, viewer, l.cfg.Registered), false, age}, true
 }
 
-// fetch reads the wanted subjects.
+// fetch reads the data that was missing from the cache.
 func (l *lookup) fetch(ctx context.Context) error {
 	if l.fetched == nil {
 		l.fetched = make(map[subject]fact, len(l.wanted))

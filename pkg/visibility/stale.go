@@ -58,8 +58,8 @@ func (g *Guard) lastRestricted() restriction {
 // restrictions.
 func (g *Guard) Unrestricted() bool { return g.lastRestricted() != restricted }
 
-// looksWhileStale is the number of polls per Config.Stale. An idle guard thus
-// loses at most this fraction of its grace period.
+// looksWhileStale is the number of polls within Config.Stale. When an outage begins, the data of an idle guard has thus
+// used up at most 1/30 of that period.
 const looksWhileStale = 30
 
 // Watch polls for restrictions until the context ends, so that an idle guard
@@ -81,7 +81,7 @@ func (g *Guard) Watch(ctx context.Context) {
 	}
 }
 
-// lastKnown fills in the last known decisions at some positions, and reports whether it found all.
+// lastKnown stores the last known decisions for the given indexes in q.out. It returns false if any decision is missing.
 func (g *Guard) lastKnown(q *request, at []int) bool {
 	l := lookup{factCache: g.facts, view: g.journal.View(), maxAge: g.keep + g.stale}
 	for _, i := range at {
@@ -118,7 +118,7 @@ func withStandby[S any](ctx context.Context, c *Config, primary, standby S, hasS
 	return err
 }
 
-// guarded is a configuration's source with its standby.
+// guarded is a [Source] that queries Config.Source, and falls back to Config.Standby.
 type guarded struct{ *Config }
 
 func (g guarded) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Facts) error {

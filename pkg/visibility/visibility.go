@@ -1,5 +1,4 @@
-// Package visibility decides who may see an item, and so who may like it, and who
-// may see its numbers.
+// Package visibility decides who may see an item and its counts. Only users who may see an item may like it.
 package visibility
 
 import (
@@ -29,9 +28,9 @@ type State uint8
 const (
 	// Live items are visible according to their level.
 	Live State = iota + 1
-	// Hidden: taken away by moderation, for everyone but the owner's backend.
+	// Hidden items were taken down by moderation. Only the [Backend] viewer can see them.
 	Hidden
-	// Deleted: as if it did not exist.
+	// Deleted items are treated as if they did not exist.
 	Deleted
 )
 
@@ -54,7 +53,7 @@ type Facts struct {
 	Level      Level
 	State      State
 	HideCounts bool
-	// Follows: the viewer follows the owner.
+	// Follows is true if the viewer follows the item's owner.
 	Follows bool
 	// Blocked is true if the viewer is blocked from this item, or if either the owner
 	// or the viewer has blocked the other.

@@ -1,13 +1,13 @@
 // Package capped has hash tables of bounded size, for caches that are read many times per request.
 //
-// Such lookups spend most of their time waiting for memory. Unlike Go's maps, these tables can prefetch the
-// entries of a whole page.
+// Such lookups spend most of their time waiting for memory. Unlike Go's maps, these tables can prefetch
+// the entries of many keys at once.
 package capped
 
 import "hash/maphash"
 
-// Map evicts at random, so a lookup writes nothing and a whole page needs only one read lock. It is not safe
-// for concurrent writes.
+// Map is a bounded map that evicts entries at random. Lookups do not modify it, so many lookups can run under one read
+// lock. It is not safe for concurrent writes.
 type Map[K comparable, V any] struct {
 	table       Table[K, V]
 	seed        maphash.Seed
@@ -15,8 +15,8 @@ type Map[K comparable, V any] struct {
 	limit, room int
 }
 
-// New returns a map whose entries weigh at most limit together. Weights must be positive. If weigh is nil, each
-// entry weighs 1.
+// New returns a map with a limit on the total weight of its entries. Weights must be positive. If weigh
+// is nil, each entry weighs 1.
 func New[K comparable, V any](limit int, weigh func(V) int) *Map[K, V] {
 	if weigh == nil {
 		weigh = func(V) int { return 1 }

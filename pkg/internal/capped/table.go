@@ -5,9 +5,9 @@ import (
 	"unsafe"
 )
 
-// Table is a bounded hash table with linear probing. A lookup touches one place in memory, where
-// a map with a list of recently used keys touches six. It evicts a key that was not used since the
-// last sweep (CLOCK). The caller supplies the hashes, which must not be 0.
+// Table is a bounded hash table with linear probing. A lookup touches one place in memory, whereas a Go map with an LRU
+// list touches six. A full table evicts a key that was not used since the last sweep (the CLOCK algorithm). The caller
+// supplies the hashes, which must not be 0.
 type Table[K comparable, V any] struct {
 	most, len int
 	slots     []Slot[K, V]
@@ -16,7 +16,7 @@ type Table[K comparable, V any] struct {
 	shared atomic.Pointer[[]Slot[K, V]]
 }
 
-// golden is 2^32 over the golden ratio. Its multiples are spread evenly.
+// golden is 2^32 divided by the golden ratio. Its multiples are spread evenly over the range of uint32.
 const golden = 0x9e3779b1
 
 // Slot is a place in a table.
@@ -29,7 +29,7 @@ type Slot[K comparable, V any] struct {
 	Value V
 }
 
-// Reset empties the table, and limits it to most keys, at least 1. It must be called before first use.
+// Reset empties the table and sets the maximum number of keys, which must be at least 1. Call Reset before first use.
 func (t *Table[K, V]) Reset(most int) {
 	t.most, t.len = most, 0
 	t.allocate(1)
@@ -47,7 +47,7 @@ func (t *Table[K, V]) Home(hash uint32) *Slot[K, V] {
 // home returns where the search for a hash begins.
 func (t *Table[K, V]) home(hash uint32) int { return scale(hash, len(t.slots)) }
 
-// scale maps a hash to 0 to n-1.
+// scale maps a hash to the range [0, n).
 func scale(hash uint32, n int) int { return int(uint64(hash) * uint64(n) >> 32) } //nolint:gosec // below n
 
 // allocate replaces the slots by n empty ones.
@@ -85,7 +85,7 @@ func (t *Table[K, V]) Get(hash uint32, key K) *Slot[K, V] {
 	return s
 }
 
-// Add adds a key that is not there.
+// Add inserts a key, which must not be in the table yet.
 func (t *Table[K, V]) Add(hash uint32, key K, value V) {
 	if t.len == t.most {
 		t.evict()
@@ -146,8 +146,8 @@ func Prefetch[K comparable, V any](n int, slot func(int) *Slot[K, V]) {
 	}
 }
 
-// touch reads the first and the last byte of each slot. It needs no lock, since the result only keeps the compiler
-// from removing the reads.
+// touch reads the first and the last byte of each slot. It needs no lock, because the values do not matter. It returns
+// their sum only to keep the compiler from removing the reads.
 //
 //go:norace
 //go:noinline

@@ -9,9 +9,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Client returns a configuration that verifies servers with the authorities in the file ca, or with the system's if it
-// is "". With cert and key it also presents a client certificate. Errors are ErrInvalid and begin with the file's
-// configuration key.
+// Client returns a TLS configuration that trusts the certificate authorities in the file ca. If ca is "", it trusts the
+// system's authorities. If cert and key are set, it also presents a client certificate. Errors are ErrInvalid, and
+// begin with the name of the setting, such as ca_file.
 func Client(ca, cert, key string) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if ca != "" {
