@@ -11,7 +11,7 @@ type FilterBlock [BlockSize]byte
 // BlockRead reads the header and some blocks of one array.
 type BlockRead struct {
 	Name string
-	// At selects blocks, modulo the array's length.
+	// At holds the indexes of the blocks to read. Each index is taken modulo the array's length.
 	At []uint32
 
 	// Header is zero and Blocks is empty if there is no such array.
@@ -32,7 +32,7 @@ type BlockWrite struct {
 type BlockCache interface {
 	// ReadBlocks fills in the results of reads.
 	ReadBlocks(ctx context.Context, reads []BlockRead)
-	// WriteBlocks applies writes without reporting their outcome. The next read shows whether they took effect.
+	// WriteBlocks attempts each write and does not report the outcome. The next read shows which writes took effect.
 	WriteBlocks(ctx context.Context, writes []BlockWrite)
 	// PutBlocks creates or replaces an array.
 	PutBlocks(ctx context.Context, name string, header FilterBlock, blocks []FilterBlock) error

@@ -31,8 +31,7 @@ type Follow struct{ Follower, Followee likes.UserID }
 
 // Totals holds a user's sums per counter. Zero sums are omitted.
 type Totals struct {
-	// Given counts the user's own likes and saves, excluding hidden and deleted
-	// items.
+	// Given holds the number of likes and saves that the user has made, excluding those on hidden and deleted items.
 	Given map[likes.Counter]int64
 	// Received sums the counts of the user's live items. Items that hide their
 	// counts go into ReceivedHidden instead, because comparing sums with and
@@ -47,8 +46,8 @@ func NewTotals() Totals {
 	}
 }
 
-// Owner lists a user's items. [Catalog.Totals] needs it when their counters are
-// spread over several stores.
+// Owner is a store that can list the items that a user owns. [Catalog.Totals] needs that list when the items' counters
+// are spread over several stores.
 type Owner interface {
 	// Owned returns up to limit live items of a user, ordered by (type, id) and
 	// starting after the given item. Pass the zero Item for the first page.
@@ -66,9 +65,9 @@ type Owner interface {
 type Catalog interface {
 	// PutItem creates or updates an item and returns its new state.
 	PutItem(ctx context.Context, c ItemChange) (now visibility.Item, changed bool, err error)
-	// PutBlock adds a block, or removes it.
+	// PutBlock adds the block if on is true, and removes it otherwise.
 	PutBlock(ctx context.Context, b Block, on bool) (changed bool, err error)
-	// PutFollow adds a follow, or removes it.
+	// PutFollow adds the follow if on is true, and removes it otherwise.
 	PutFollow(ctx context.Context, f Follow, on bool) (changed bool, err error)
 
 	// Facts loads each item's visibility settings and the viewer's relation to
@@ -82,6 +81,6 @@ type Catalog interface {
 	// Blocked reports for each user whether they block, or are blocked by, the
 	// viewer.
 	Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error
-	// Totals sums over the user's edges and items, in one snapshot.
+	// Totals adds up the likes and other counts that the user has given and received. It reads one snapshot.
 	Totals(ctx context.Context, user likes.UserID) (Totals, error)
 }

@@ -25,8 +25,8 @@ func (v CellValue) Before(o CellValue) bool {
 	return v.Epoch < o.Epoch || v.Epoch == o.Epoch && v.Version < o.Version
 }
 
-// YieldsTo reports whether o replaces v. A newer value does. For an edge, so
-// does an unlike with the same clock, as in [likes.Register.Replay].
+// YieldsTo reports whether o should replace v in the cache. That is the case if o is newer. For an edge, an unlike also
+// replaces a like with the same clock, as in [likes.Register.Replay].
 func (v CellValue) YieldsTo(o CellValue, edge bool) bool {
 	return v.Before(o) || edge && !o.Before(v) && v.N != 0 && o.N == 0
 }
@@ -34,8 +34,8 @@ func (v CellValue) YieldsTo(o CellValue, edge bool) bool {
 // Cell is the result of reading a cache entry.
 type Cell struct {
 	CellValue
-	// Present means that the entry has a value from the cache node's current
-	// history. If it is false, only Err may be set.
+	// Present means that the entry has a value that was written since the cache node's last failover or restore. If
+	// Present is false, all other fields except Err are zero.
 	Present bool
 	// Marked means that an operation holds a lease on the entry, so the edge may
 	// be changing. It is not reported for counters.
@@ -58,12 +58,10 @@ func Repeated(ctx context.Context) context.Context { return context.WithValue(ct
 // IsRepeated says whether the context is from [Repeated].
 func IsRepeated(ctx context.Context) bool { return ctx.Value(repeated{}) != nil }
 
-// Cells is the cache that instances share. Each entry holds a value and the
-// leases (marks) of operations about to change it, and they expire together. A
-// caller takes a lease before it reads or writes the database, and may fill an
-// empty entry only while that lease is still there. A stale value therefore
-// cannot appear after a newer one was evicted. Package tiers/tier2 explains the
-// protocol.
+// Cells is the cache that instances share. Each entry holds a value and the leases (marks) of the operations that are
+// about to change it. The value and the leases expire together. A caller takes a lease before it reads or writes the
+// database, and may fill an empty entry only while that lease is still there. A stale value therefore cannot appear
+// after a newer one was evicted. Package tiers/tier2 explains the protocol.
 //
 // All methods are safe for concurrent use and make one round trip per node.
 // out[i] belongs to keys[i]. If a node is down, only its own entries fail.

@@ -8,10 +8,10 @@ import (
 	"likectl/pkg/shard"
 )
 
-// A set counter whose edges are in [Registers] has one row, or one row per
-// stripe while it is hot. The high bits of its version are a generation. The
-// low bits count the changes to all its rows in that generation. Odd
-// generations are sharded.
+// generationShift splits the version of a counter whose edges are in [Registers]. The high bits hold a generation,
+// which increases whenever the counter is rewritten. The low bits hold the number of changes to the counter's rows in
+// that generation. In an even generation the counter has one row. In an odd generation it is sharded because it is hot,
+// and has one row per stripe.
 const generationShift = 40
 
 // Generation extracts the generation from a counter's version.
@@ -23,8 +23,8 @@ func FirstVersion(generation int64) int64 { return generation << generationShift
 // Sharded reports whether version belongs to a counter with one row per stripe.
 func Sharded(version int64) bool { return Generation(version)&1 == 1 }
 
-// Shard returns the key of a stripe's row of a sharded counter. The stripe is in the upper byte
-// of Counter, so that caches treat it like any other counter.
+// Shard returns the key of one stripe of a sharded counter. The stripe is encoded in the upper byte of Counter, so that
+// caches treat a shard like any other counter.
 func (k Key) Shard(stripe int) Key {
 	k.Counter = k.Counter&0xff | likes.Counter(stripe+1)<<8 //nolint:gosec // at most shard.MaxStripes
 	return k
@@ -35,8 +35,8 @@ func (k Key) Whole() (whole Key, stripe int) {
 	return Key{Counter: k.Counter & 0xff, Item: k.Item}, int(k.Counter>>8) - 1
 }
 
-// Delta is a window's net change to one stripe of a counter. It exists whenever
-// a register flipped, even if N is 0, because the version must advance.
+// Delta is the net change that a window makes to one stripe of a counter. A stripe gets a Delta whenever one of its
+// edges changed between liked and unliked. That holds even if N is 0, because the counter's version must still advance.
 type Delta struct {
 	Key
 	Stripe int
@@ -45,18 +45,17 @@ type Delta struct {
 
 // CountWindow is a batch of count changes whose edges are stored outside the database.
 type CountWindow struct {
-	// Window has no Writes.
+	// Window.Writes is empty, because the edges are not written to the database.
 	Window
 	// Redo[i] replaces the redo record of the partition of Advances[i].
 	Redo [][]byte
 	// Deltas are sorted by key and stripe.
 	Deltas []Delta
-	// Removed holds the previous state of the erased users' registers that this
-	// window deletes. They are counted in the erasure records and listed in a
-	// dirty row.
+	// Removed holds the edges that this window deletes because their users are erased, in their state before the
+	// deletion. The store counts them in the erasure records and lists them in a dirty row.
 	Removed []SlotEdge
-	// Changes encodes an outbox entry for each register that this window writes. It is nil if there
-	// are none, and is called only if the change feed may be on.
+	// Changes encodes an outbox entry for each register that this window writes. The field is nil if the window writes
+	// no register. The store calls it only if the change feed may be on.
 	Changes func() []byte
 }
 
@@ -76,7 +75,7 @@ type CountQuery struct {
 	// Keys are counters of any kind, or shards.
 	Keys  []Key
 	Users []likes.UserID
-	// Partitions selects the offsets to read. Redo adds their redo records.
+	// Partitions lists the log partitions whose offsets are read. If Redo is set, their redo records are read too.
 	Partitions []int
 	Redo       bool
 }
@@ -84,12 +83,14 @@ type CountQuery struct {
 // CountSnapshot holds the results of a [CountQuery], in the query's order.
 type CountSnapshot struct {
 	Epoch likes.Epoch
-	// Counts holds the sum over all shards, unless the key names one shard. Version 0 means that there is no row.
+	// Counts has one element per key. For a sharded counter it is the sum of all shards, unless the key names one
+	// shard. Version 0 means that the counter has no row.
 	Counts []Counted
 	Floors []Floor
 	Next   []int64
 	Redo   [][]byte
-	// Turn is the only topic that may change edges, or "" if two topics have never shared them. See [TopicTurns].
+	// Turn names the only topic that may currently change edges. It is "" if the edges have never been shared by two
+	// topics. See [TopicTurns].
 	Turn string
 }
 
@@ -112,13 +113,13 @@ type Shape struct {
 	// Shards is 0 for an unsharded counter. Cause records why it was sharded.
 	Shards int
 	Cause  string
-	// Rate is the writes per second at BusyAt, when the counter was last seen
-	// busy.
+	// Rate is the number of writes per second, measured at BusyAt. BusyAt is the last time that the counter was seen busy.
 	Rate   int64
 	BusyAt time.Time
 }
 
-// NextGeneration returns the generation for rewriting a counter with this shape.
+// NextGeneration returns the generation that the counter gets when it is rewritten with this shape. That is the next
+// odd number if the shape has shards, and otherwise the next even number.
 func (s Shape) NextGeneration() int64 {
 	g := Generation(s.Version) + 1
 	if Sharded(FirstVersion(g)) != (s.Shards > 0) {
@@ -127,39 +128,40 @@ func (s Shape) NextGeneration() int64 {
 	return g
 }
 
-// Placement records where the edges behind a topic's counts are stored.
+// Placement describes where the edges of a topic are stored, when the database holds only their counts.
 type Placement struct {
 	Topic string
 	shard.Layout
 	Keyspace string
 }
 
-// CountLedger is the half of a [Ledger] that stays in the database when the edges are in
-// [Registers]. Leases, offsets and tallies are the Ledger's own.
+// CountLedger stores the counts in a database while the edges are stored separately, in [Registers]. It complements the
+// database's [Ledger], which still manages leases, offsets and tallies.
 type CountLedger interface {
-	// CommitCounts is [Ledger.CommitWindow] for deltas. Committed.Changed has the rows that changed, with their
-	// versions. For a sharded counter, those rows are its shards.
+	// CommitCounts is like [Ledger.CommitWindow], but applies changes to counts instead of writing edges.
+	// Committed.Changed lists the changed rows with their versions. For a sharded counter, it lists the individual
+	// shards.
 	CommitCounts(ctx context.Context, w CountWindow) (Committed, error)
 	// ReadCounts reads one snapshot.
 	ReadCounts(ctx context.Context, q CountQuery) (CountSnapshot, error)
 	// ClearRedo deletes a partition's redo record, if the lease's epoch and offset are unchanged.
 	ClearRedo(ctx context.Context, topic string, s Share) error
 
-	// Reshape calls change while window commits are blocked. If change returns
-	// true, the counter is rewritten with the modified Shape, in its next
-	// generation and with a dirty row. Stripe 0 receives the whole count.
+	// Reshape passes the counter's current Shape to the change function. No window can commit meanwhile. If the
+	// function returns true, Reshape rewrites the counter with the modified Shape, starts its next generation and
+	// inserts a dirty row. If the new Shape has shards, stripe 0 receives the whole count.
 	Reshape(ctx context.Context, k Key, change func(*Shape) (bool, error)) error
 	// ShardedCounts returns the counters that have shards, in key order.
 	ShardedCounts(ctx context.Context) ([]Shape, error)
 	// NoteBusy records the rate of a counter that has shards.
 	NoteBusy(ctx context.Context, k Key, rate int64, at time.Time) error
 
-	// CountKeys returns up to limit set counters after a key, in key order.
+	// CountKeys returns the keys of the set counters that follow the given key, in key order. It returns at most limit keys.
 	CountKeys(ctx context.Context, after Key, limit int) ([]Key, error)
 	// SampleCounts returns up to n set counters at random, and an estimate of the total number.
 	SampleCounts(ctx context.Context, n int) (keys []Key, total int64, err error)
 
-	// Placements returns the topics whose edges are kept elsewhere.
+	// Placements returns the placement of each topic whose edges are stored outside the database.
 	Placements(ctx context.Context) ([]Placement, error)
 	// Place records a topic's placement, unless one exists. If Partitions is 0, it deletes the placement.
 	Place(ctx context.Context, p Placement) error

@@ -9,11 +9,11 @@ import (
 
 // Dirty is a transaction whose changes may not have reached the cache yet.
 type Dirty struct {
-	// ID identifies the row for [DirtyLog.Clean], from 1 to MaxDirtyID. It
-	// encodes the store's history, so it matches no row after a failover.
+	// ID identifies the row for [DirtyLog.Clean], and ranges from 1 to MaxDirtyID. It includes a number that changes
+	// with each failover, so an ID from before a failover matches no row.
 	ID int64
-	// Keys are the changed edges, plus counters (User 0) that changed without an
-	// edge. Each edge implies its item's counter.
+	// Keys lists the changed edges. The counter of each edge's item may have changed too. A counter is listed itself,
+	// with User 0, only if it changed without an edge.
 	Keys []CellKey
 }
 
@@ -35,24 +35,23 @@ type DirtyLog interface {
 	// Clean deletes rows. It need not be durable: a row that reappears is merely
 	// processed again.
 	Clean(ctx context.Context, ids []int64) error
-	// DirtyRows returns how many rows there are, counted up to limit, and the age
-	// of the oldest one, 0 if there is none.
+	// DirtyRows counts the rows, and stops counting at limit. It also returns the age of the oldest row, or 0 if there
+	// are no rows.
 	DirtyRows(ctx context.Context, limit int) (rows int, oldest time.Duration, err error)
 }
 
 type passing struct{}
 
-// Passing returns a context whose reads skip this process's queue. It is for
-// the scan of the dirty rows, which runs one at a time. The cache is usable
-// only after a recent scan, so a scan queued behind cache misses would cause
-// further misses.
+// Passing returns a context whose database reads skip this process's read queue. It is meant for scanning the dirty
+// rows; only one such scan runs at a time. The cache is usable only after a recent scan. If the scan had to queue
+// behind cache misses, it would therefore cause further misses.
 func Passing(ctx context.Context) context.Context { return context.WithValue(ctx, passing{}, true) }
 
 // IsPassing says whether the context is from [Passing].
 func IsPassing(ctx context.Context) bool { return ctx.Value(passing{}) != nil }
 
-// MaxDirtyID reserves the eight bits below the sign for the number of the store
-// that a row came from.
+// MaxDirtyID is the largest [Dirty.ID]. It leaves the eight bits below the sign bit free, so that they can identify the
+// store that a row came from.
 const MaxDirtyID = 1<<55 - 1
 
 // MaxDirty limits the dirty rows read or counted in one call.

@@ -7,19 +7,19 @@ import (
 	"likectl/pkg/likes"
 )
 
-// InstanceIDs is the number of instance ids per region. They use 9 bits of a
-// clock.
+// InstanceIDs is the number of instance ids per region. An id takes 9 bits of a [likes.Clock].
 const InstanceIDs = 1 << 9
 
 // InstanceAsk is a request to acquire or renew the lease on an instance id.
 type InstanceAsk struct {
 	// Holder is the calling process's name, which must never be reused.
 	Holder string
-	// Life is the lease TTL. Rest is how long the id stays unassigned after that,
-	// because its last holder may have issued clocks that far ahead. Both use the
-	// store's clock.
+	// Life is the lease TTL. Rest is how long the id stays unassigned after the lease ends. The pause is needed because
+	// the last holder may have issued timestamps up to Rest in the future. Both durations are measured by the store's
+	// clock.
 	Life, Rest time.Duration
-	// NoRegions lets a store that has run out of ids use the bits of the region too, up to [likes.MaxInstance].
+	// NoRegions means that the clock bits that identify a region are unused. A store that has run out of ids may then
+	// assign higher ones, up to [likes.MaxInstance].
 	NoRegions bool
 }
 
@@ -35,11 +35,11 @@ func (ask InstanceAsk) Check() error {
 // with the same id could give two operations on an edge the same clock, and the
 // later operation would be lost.
 type Instances interface {
-	// LeaseInstance renews the holder's id, or assigns the one unused for
-	// longest. Ids range from 0 to InstanceIDs-1. It returns ErrOverloaded if
-	// none is free. After ErrUncertain, call it again to learn the result.
+	// LeaseInstance renews the lease on the holder's id. If the holder has no id, it assigns the id that has been
+	// unused for longest. Ids range from 0 to InstanceIDs-1, unless NoRegions is set. It returns ErrOverloaded if no id
+	// is free. After ErrUncertain, call it again to learn the result.
 	LeaseInstance(ctx context.Context, ask InstanceAsk) (id uint16, err error)
-	// LeaveInstance releases the holder's id. It still stays unassigned for Rest.
+	// LeaveInstance releases the holder's id. The id then stays unassigned for [InstanceAsk.Rest].
 	LeaveInstance(ctx context.Context, holder string) error
 }
 

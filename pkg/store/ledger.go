@@ -23,7 +23,7 @@ type Share struct {
 	Unpublished []Key
 }
 
-// LeaseAsk is a member's heartbeat and its request for partitions.
+// LeaseAsk is an aggregator's request for partition leases. It also serves as the aggregator's heartbeat.
 type LeaseAsk struct {
 	// Topic identifies the log. Offsets are stored per topic.
 	Topic string
@@ -33,8 +33,8 @@ type LeaseAsk struct {
 	// the TTL of its membership and leases, by the database's clock.
 	Member string
 	Life   time.Duration
-	// Blind means that the caller cannot reach the log. Its partitions go to
-	// members that can, if any. A single-process store may ignore it.
+	// Blind means that the caller cannot reach the log. If other members can reach it, they get the caller's
+	// partitions. A single-process store may ignore this field.
 	Blind bool
 }
 
@@ -55,7 +55,7 @@ type Window struct {
 	Topic string
 	// Advances are sorted by partition, without duplicates.
 	Advances []Advance
-	// Writes are as in [Commit], Adds as in [Tallies.Add]; either may be empty.
+	// Writes must be sorted as in [Commit], and Adds as in [Tallies.Add]. Either may be empty.
 	Writes []Write
 	Adds   []Add
 	// Life is the lease TTL. A commit also counts as a heartbeat.
@@ -107,8 +107,8 @@ func CheckRewind(topic string, partition int, to int64) error {
 type Counted struct {
 	Key
 	N int64
-	// Version and Stripe are set by a [CountLedger] instead: the row's version, and a stripe of
-	// the window that changed it.
+	// Version and Stripe are set only by a [CountLedger], which does not use offsets as versions. Version is the row's
+	// version. Stripe is one of the stripes in which the window changed the counter.
 	Version int64
 	Stripe  int
 }
@@ -128,8 +128,8 @@ type EdgeAt struct {
 	likes.Register
 	// Erased means that the edge's user is erased or merged into another.
 	Erased bool
-	// Count is the item's counter. Its version's N is the offset up to which the
-	// item's partition is applied in the snapshot.
+	// Count is the item's counter. Count.Version.N is the offset up to which the item's log partition has been applied
+	// in the snapshot.
 	Count CountRow
 	// NoCount means that only the epoch of Count is set. See [EdgeQuerier].
 	NoCount bool
@@ -138,8 +138,8 @@ type EdgeAt struct {
 // EdgeQuery names an edge.
 type EdgeQuery struct {
 	likes.Edge
-	// Cached means that the caller read the item's count before this query. That
-	// count cannot include an edge that has no register yet.
+	// Cached means that the caller read the item's count before this query. If the query finds no register for the
+	// edge, the caller knows that its count does not include the edge.
 	Cached bool
 }
 
@@ -159,15 +159,15 @@ type EventAt struct {
 	Next int64
 }
 
-// EventLedger is a [Ledger] that can look up events, so that a search for lost
-// records need not write anything.
+// EventLedger is a [Ledger] that can look up tally events. A search for lost log records uses it to check whether an
+// event was counted, without writing anything.
 type EventLedger interface {
 	// EventsAt looks up events, in any order, in one snapshot. partitions[i] and
 	// out[i] belong to adds[i].
 	EventsAt(ctx context.Context, topic string, adds []Add, partitions []int, out []EventAt) error
 }
 
-// Progress is how far a partition is applied, and by whom.
+// Progress describes how far a log partition has been applied, and which aggregator holds it.
 type Progress struct {
 	Share
 	// Member holds the partition's lease, which expires at Until. It is "" if the partition is free.
@@ -183,10 +183,9 @@ type Progress struct {
 // that offset in its item's partition. The epoch increases after
 // [Ledger.Rewind] and when the database has lost commits.
 type Ledger interface {
-	// Lease records a heartbeat, renews the member's leases, and adds free
-	// partitions or removes excess ones to reach an even split among live
-	// members. It returns all of the member's leases. New partitions start at
-	// offset 0.
+	// Lease records a heartbeat and renews the member's leases. To divide the partitions evenly among live members, it
+	// also gives the member free partitions or takes excess ones away. It returns all of the member's leases. New
+	// partitions start at offset 0.
 	Lease(ctx context.Context, ask LeaseAsk) ([]Share, error)
 	// Leave releases all of the member's leases, so that a successor need not
 	// wait for them to expire.

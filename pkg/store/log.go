@@ -10,8 +10,8 @@ import (
 type Record struct {
 	// Offset is the record's position in its partition. [Log.Append] ignores it.
 	Offset int64
-	// Time is the append time in milliseconds, set by the producer. Instances use
-	// a time that has certainly passed on the reference clock.
+	// Time is when the record was appended, to the millisecond. The producer sets it. To allow for clock skew,
+	// instances choose a time that has certainly passed on the reference clock.
 	Time time.Time
 	// Key and Value must not be modified by the receiver.
 	Key, Value []byte
@@ -19,14 +19,14 @@ type Record struct {
 	Headers map[string]string
 }
 
-// Mirrored is the header of a record that was copied from another log, or must stay in this one.
-// Such a record is never forwarded, and its time says nothing about the records around it.
+// Mirrored is the name of a header. It marks a record that was copied from another log, or that must stay in this log.
+// Such a record is never forwarded, and its time says nothing about the times of the records around it.
 const Mirrored = "mirrored"
 
 // Part holds the records that one Append adds to one partition.
 type Part struct {
 	Partition int
-	// Records are appended in their order, all or none.
+	// Records are appended in order. Either all of them are appended or none.
 	Records []Record
 	// First is set to the offset of the first record; the others follow it.
 	First int64

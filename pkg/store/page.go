@@ -9,13 +9,14 @@ import (
 
 // MixedReader reads rows of several counters with one statement.
 type MixedReader interface {
-	// MixedCounts is [Edges.Counts] for any counters.
+	// MixedCounts is like [Edges.Counts], but the keys may belong to different counters.
 	MixedCounts(ctx context.Context, keys []Key, out []CountRow) error
-	// MixedRegisters is [Edges.Registers] for any edges.
+	// MixedRegisters is like [Edges.Registers], but the edges may belong to different counters and users.
 	MixedRegisters(ctx context.Context, edges []likes.Edge, out []likes.Register) error
 }
 
-// PageEdges returns the edges of a page, in the order of a [likes.PageReader].
+// PageEdges returns the user's edge for each combination of counter and item. The edges are grouped by counter, which
+// is the order that a [likes.PageReader] uses.
 func PageEdges(counters []likes.Counter, user likes.UserID, items []likes.Item) []likes.Edge {
 	edges := make([]likes.Edge, 0, len(counters)*len(items))
 	for _, c := range counters {
@@ -36,7 +37,8 @@ type RegisterReader interface {
 	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
 }
 
-// ReadCounts reads counts of any counters, with one statement if db is a [MixedReader].
+// ReadCounts reads the count for each key. The keys may belong to different counters. If db is a [MixedReader], this
+// takes only one statement.
 func ReadCounts(ctx context.Context, db CountReader, keys []Key, out []CountRow) error {
 	if mixed, ok := db.(MixedReader); ok && slices.ContainsFunc(keys, func(k Key) bool { return k.Counter != keys[0].Counter }) {
 		return mixed.MixedCounts(ctx, keys, out)

@@ -31,18 +31,18 @@ type Erasure struct {
 	// The numbers of rows erased or moved: liked edges, unliked edges, and
 	// relations (blocks, follows and ownerships).
 	Edges, Tombstones, Relations int64
-	// Waits estimates the log backlog, over all users, that an announced merge is
-	// waiting for. Stores leave it 0.
+	// Waits is the estimated log backlog that must be applied before an announced merge can begin. It includes the
+	// records of all users. Stores leave it 0.
 	Waits int64
 }
 
-// Remains counts the rows that refer to a user.
+// Remains holds the numbers of rows that still refer to a user.
 type Remains struct{ Edges, Tombstones, Relations int64 }
 
 // Any reports whether any rows remain.
 func (r Remains) Any() bool { return r.Edges+r.Tombstones+r.Relations > 0 }
 
-// MaxErase is the largest step of an erasure.
+// MaxErase is the maximum number of rows in one step of an erasure, and of users in one call of [People.BeginErase].
 const MaxErase = 5000
 
 // People erases and merges users. Call BeginErase, then StepErase until the
@@ -58,14 +58,13 @@ type People interface {
 	// users. After it returns, no in-flight write of theirs can commit in any
 	// process.
 	//
-	// A nonzero into merges a single user into that user, who must be different
-	// and not erased, and who cannot be erased until the merge finishes.
-	// Violations are ErrInvalid.
+	// If the argument into is nonzero, users must hold a single user, who is merged into that target. The target must
+	// be a different user who is not erased. The target cannot be erased until the merge finishes. A call that breaks
+	// these rules returns ErrInvalid.
 	//
-	// The call is idempotent. Repeating it with a different into is ErrInvalid,
-	// although a finished merge no longer knows its target. ErrUnavailable can
-	// mean that the erasure was recorded but in-flight writes did not end; retry
-	// it.
+	// The call is idempotent. Repeating it with a different target returns ErrInvalid. A finished merge no longer
+	// stores its target, so it accepts any nonzero one. ErrUnavailable can mean that the erasure was recorded but
+	// in-flight writes did not end; retry the call.
 	BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error
 
 	// StepErase deletes up to limit of the user's rows, or moves them to the
@@ -86,17 +85,14 @@ type People interface {
 	Remains(ctx context.Context, user likes.UserID) (Remains, error)
 }
 
-// Merges is implemented by stores that are both [People] and [Ledger]. There,
-// operations are acknowledged before they are applied, and BeginErase discards
-// those still in the log. A merge must drain them first, or the target user
-// would lose them.
+// Merges is implemented by stores that are both [People] and [Ledger]. With such a store, an operation is acknowledged
+// when it is in the log, and applied later. After BeginErase, the user's unapplied operations are discarded. A merge
+// must therefore wait until they are applied, or the target user would lose them.
 type Merges interface {
-	// AnnounceMerge records a pending merge. From then on [Ledger.EdgesAt]
-	// reports the user as erased, so instances accept no new writes, and the
-	// user's relations are frozen. Records already in the log are still applied
-	// until [People.BeginErase] is called with the same into. Until then, Begun
-	// is zero and StepErase fails. AnnounceMerge validates like BeginErase, and
-	// does nothing if the merge has begun.
+	// AnnounceMerge records a pending merge. From then on [Ledger.EdgesAt] reports the user as erased, so instances
+	// accept no new writes for the user. The user's relations are frozen too. Records already in the log are still
+	// applied until [People.BeginErase] is called with the same target. Until then, [Erasure.Begun] is zero and
+	// StepErase fails. AnnounceMerge validates its arguments like BeginErase, and does nothing if the merge has begun.
 	AnnounceMerge(ctx context.Context, user, into likes.UserID) error
 }
 
@@ -129,9 +125,9 @@ func CheckStep(limit int) error {
 	return nil
 }
 
-// CheckBegun returns ErrInvalid if an existing erasure conflicts with a
-// requested one. into is the existing merge target, or 0 for a plain erasure or
-// a finished merge. want is the requested target.
+// CheckBegun returns ErrInvalid if an existing erasure conflicts with a requested one. The argument into is the merge
+// target of the existing erasure, or 0 for a plain erasure or a finished merge. The argument want is the requested
+// target.
 func CheckBegun(user likes.UserID, there Erasure, into, want likes.UserID) error {
 	switch {
 	case there.Merged && want == 0:

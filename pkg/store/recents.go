@@ -7,9 +7,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Recents shares recently written edges between instances, before they reach a database. Entries are edges as in
-// [Cells], versioned by their clocks. The newest wins, so writes need no lease. A missing entry means that the state
-// is unknown.
+// Recents is a cache through which instances share recently written edges before the edges reach a database. As in
+// [Cells], the version of an entry is the edge's clock. The newest version wins, so a writer needs no lease. A missing
+// entry means that the edge's state is unknown.
 type Recents interface {
 	// Get behaves like [Cells.Get].
 	Get(ctx context.Context, keys []CellKey, out []Cell)
@@ -22,17 +22,17 @@ type Recents interface {
 // Beat is an aggregator's heartbeat. It states that the cache reflects everything that a database had committed for
 // one log partition at a given time.
 type Beat struct {
-	// Cluster and Partition number the database and the partition.
+	// Cluster is the number of the database, and Partition is the number of the log partition.
 	Cluster, Partition int
-	// At is that time, on the reference clock, in microseconds.
+	// At is the time up to which the cache is current. It is taken from the reference clock, to the microsecond.
 	At time.Time
-	// Epoch is the database's epoch then.
+	// Epoch is the database's epoch at the time of the heartbeat.
 	Epoch likes.Epoch
 	// Applied is a time up to which the database has applied all of the partition's acknowledged records, or zero if
 	// unknown. It does not cover writes that bypass the log.
 	Applied time.Time
-	// SetRun, if nonzero, identifies an unbroken run of heartbeats during which every commit's users were dropped from
-	// the [SetCache].
+	// SetRun, if nonzero, identifies an unbroken series of heartbeats. Throughout that series, the aggregator has
+	// removed the [SetCache] entry of every user affected by a commit.
 	SetRun int64
 }
 
@@ -40,6 +40,7 @@ type Beat struct {
 type Beats interface {
 	// Beat stores heartbeats, replacing earlier ones for the same database and partition.
 	Beat(ctx context.Context, beats []Beat) error
-	// Beats returns the latest heartbeats. Earlier releases do not write Applied; it then defaults to At.
+	// Beats returns the latest heartbeats. If an earlier release wrote a heartbeat without [Beat.Applied], that field
+	// gets the value of [Beat.At].
 	Beats(ctx context.Context) ([]Beat, error)
 }

@@ -7,7 +7,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Gone is the clock of a register that is deleted because its user is erased. Nothing is newer.
+// Gone is the clock of a register that is deleted because its user is erased. It is the highest clock, so no write can
+// replace it.
 const Gone = likes.Clock(math.MaxInt64)
 
 // Registers stores edges separately from their counts, in two tables: by item
@@ -22,22 +23,21 @@ type Registers interface {
 	Get(ctx context.Context, edges []likes.Edge, out []likes.Register) error
 	// GetOfUser reads one user's registers from the by-user table.
 	GetOfUser(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
-	// Put writes registers to both tables. A register with the clock [Gone] is
-	// deleted only from the by-item table, because the by-user table is the
-	// erasure's list of remaining work.
+	// Put writes registers to both tables. A register with the clock [Gone] is deleted instead, but only from the
+	// by-item table. The erasure still needs the by-user table to find its remaining work.
 	Put(ctx context.Context, rs []SlotEdge) error
 
-	// ByItem returns up to limit registers of an item with user > after, by ascending user. It
-	// may return fewer although there are more, but then at least one.
+	// ByItem returns up to limit registers of an item with user > after, by ascending user. A page may be short even if
+	// more registers follow, but it is never empty in that case.
 	ByItem(ctx context.Context, k Key, after likes.UserID, limit int) (rs []SlotEdge, more bool, err error)
 	// ByUser returns up to limit registers of a user in the order of [Edges.LikedBy].
 	ByUser(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]SlotEdge, error)
-	// DropUser permanently deletes the user's registers, in ByUser order, up to
-	// and including an item. The zero Item deletes all of them for the counter.
+	// DropUser permanently deletes the user's registers of counter c, in ByUser order, up to and including the given
+	// item. Pass the zero Item to delete all of them.
 	DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item) error
 
-	// Scan returns about limit registers, in no order. The first cursor is nil, and so is the one
-	// after the last page.
+	// Scan returns a page of about limit registers, in no particular order. Pass a nil cursor for the first page. The
+	// returned cursor is nil after the last page.
 	Scan(ctx context.Context, cursor []byte, limit int) (rs []SlotEdge, next []byte, err error)
 	// ScanItems returns up to limit counters that have registers, in a
 	// store-specific order. Pass the last key of the previous page as after. A

@@ -15,12 +15,13 @@ type UserEdges interface {
 // SetSource is a database whose users' edges can be kept in a [SetCache].
 type SetSource interface {
 	UserEdges
-	// SetGeneration returns a positive number that changes whenever a process has removed rows of the
-	// [DirtyLog] without dropping their users' sets, as earlier releases do.
+	// SetGeneration returns a positive number that changes whenever cached sets may have become stale. That happens
+	// when a process deletes rows of the [DirtyLog] without dropping the cached sets of the users in those rows, as
+	// earlier releases do.
 	SetGeneration(ctx context.Context) (int64, error)
 }
 
-// CachedSet is a user's entry in a [SetCache]. Its data is empty if there is none.
+// CachedSet is the result of reading a user's entry in a [SetCache]. Data is empty if the user has no entry.
 type CachedSet struct {
 	Data string
 	Err  error

@@ -34,13 +34,11 @@ const FreezeLife = time.Minute
 type SlotMap struct {
 	// Version is 1 for the first map, and 0 for none.
 	Version int64
-	// Home gives the database that applies the log and serves reads for each
-	// slot.
+	// Home maps each slot to the database that owns it. That database applies the slot's log records and serves its reads.
 	Home   shard.Map
 	States [shard.Slots]SlotState
-	// Epochs holds, per database, the lowest epoch whose cache entries are valid
-	// for its slots. Older entries may come from a slot's previous owner. Zero or
-	// missing accepts any epoch.
+	// Epochs holds a minimum epoch for each database. A cache entry with a lower epoch is invalid, because it may come
+	// from the slot's previous owner. If a database's element is zero or missing, any epoch is valid.
 	Epochs []likes.Epoch
 	// Cluster is the database that this copy was read from. Age is how long the
 	// copy had been stored there.
@@ -48,7 +46,7 @@ type SlotMap struct {
 	Age     time.Duration
 }
 
-// Epoch returns a database's epoch of [SlotMap.Epochs].
+// Epoch returns the given database's element of [SlotMap.Epochs], or 0 if it has none.
 func (m *SlotMap) Epoch(cluster int) likes.Epoch {
 	if cluster >= len(m.Epochs) {
 		return 0
@@ -56,7 +54,7 @@ func (m *SlotMap) Epoch(cluster int) likes.Epoch {
 	return m.Epochs[cluster]
 }
 
-// In returns the slots in a state.
+// In returns the slots that are in the given state.
 func (m *SlotMap) In(state SlotState) (set shard.Set) {
 	for s, is := range m.States {
 		set[s] = is == state
@@ -64,19 +62,18 @@ func (m *SlotMap) In(state SlotState) (set shard.Set) {
 	return set
 }
 
-// Placing installs a newer map in a database, and forces the aggregators of the
-// affected partitions to reload it.
+// Placing is a request to install a newer slot map in a database. It forces the aggregators of the affected partitions
+// to reload the map.
 type Placing struct {
-	// Map is the map. Its Cluster is the number of the database, which never changes.
+	// Map is the map to install. Map.Cluster must be the number of the receiving database. A database's number never changes.
 	Map SlotMap
-	// Topic and Partitions name the log.
+	// Topic is the log's topic, and Partitions is its number of partitions.
 	Topic      string
 	Partitions int
-	// Fence are the partitions whose holders are fenced.
+	// Fence lists the partitions whose leases are revoked, with the offset at which each one resumes.
 	Fence []SlotOffset
-	// LeastEpoch, if nonzero, raises the database's count epoch
-	// ([likes.CountVersion]) above this value. Rewinding a partition also raises
-	// it.
+	// LeastEpoch, if nonzero, raises the epoch of the database's counts ([likes.CountVersion]) above this value.
+	// Rewinding a partition also raises the epoch.
 	LeastEpoch likes.Epoch
 	// NewEpoch raises the epoch unconditionally, so that readers notice the new
 	// map.
@@ -86,9 +83,8 @@ type Placing struct {
 // SlotOffset is the offset at which a partition resumes.
 type SlotOffset struct {
 	Partition int
-	// To is the new offset, or -1 to keep the current one. It moves the partition
-	// forward only with Ahead, which asserts that the database applies no other
-	// slots from it.
+	// To is the new offset, or -1 to keep the current one. The offset moves forward only if Ahead is set. By setting
+	// Ahead, the caller asserts that the database applies no other slots from this partition.
 	To    int64
 	Ahead bool
 }
@@ -103,11 +99,10 @@ type Placed struct {
 
 // SlotMaps stores a database's copy of the slot map.
 //
-// An aggregator loads the map after it acquires a lease, and a placing revokes
-// the affected leases in the transaction that stores the map. A window built
-// from an old map is therefore fenced.
+// An aggregator loads the map after it acquires a lease. PlaceSlots revokes the affected leases in the same transaction
+// that stores the new map. A window built from an old map is therefore rejected with ErrFenced.
 type SlotMaps interface {
-	// SlotMap returns the copy, with version 0 if there is none, and the database's epoch.
+	// SlotMap returns the database's copy of the map, and the database's epoch. The map's version is 0 if no map is stored.
 	SlotMap(ctx context.Context) (m SlotMap, epoch likes.Epoch, err error)
 	// PlaceSlots applies a [Placing] in one transaction. Repeating the stored
 	// version changes nothing and returns the original result. It returns
@@ -173,15 +168,14 @@ type SlotRows interface {
 	// SlotEdges scans the slots' registers, including tombstones, in the order of
 	// [likes.Edge.Compare].
 	SlotEdges(ctx context.Context, of *shard.Set, after likes.Edge, limit int) (SlotPage[SlotEdge, likes.Edge], error)
-	// SlotEvents walks over the events that are remembered, in the order of
-	// [CompareEvents].
+	// SlotEvents scans the slots' unexpired tally events, in the order of [CompareEvents].
 	SlotEvents(ctx context.Context, of *shard.Set, after Add, limit int) (SlotPage[Add, Add], error)
-	// SlotCounters walks over the counters, in key order.
+	// SlotCounters scans the slots' counters, in key order.
 	SlotCounters(ctx context.Context, of *shard.Set, after Key, limit int) (SlotPage[Counted, Key], error)
 	// PutEvents records events without counting them, and skips existing ones.
 	PutEvents(ctx context.Context, adds []Add) error
-	// PutTallies overwrites tallies with copied values, which must be sorted. Set
-	// counters are not copied, because they are derived from their edges.
+	// PutTallies overwrites tallies with values copied from another database. The values must be sorted. Counters that
+	// have edges are not copied, because they are derived from those edges.
 	PutTallies(ctx context.Context, counts []Counted) error
 	// DropSlots deletes rows of slots that have moved to another database, and
 	// returns how many. If this database's map says that it still owns one of the
@@ -192,13 +186,14 @@ type SlotRows interface {
 	SlotSizes(ctx context.Context) ([shard.Slots]SlotSize, int64, error)
 }
 
-// SlotMover keeps the record of the one move that is under way, in the first database.
+// SlotMover stores the progress of a move of slots between databases. Only one move runs at a time, and its record is
+// kept in the first database.
 type SlotMover interface {
 	// LockMove takes the exclusive lock for moving slots, and holds it until
 	// release is called or the process dies. It returns ErrOverloaded if the lock
 	// is taken.
 	LockMove(ctx context.Context) (release func(), err error)
-	// Move returns the record; nil if there is none.
+	// Move returns the record of the current move, or nil if there is none.
 	Move(ctx context.Context) ([]byte, error)
 	// PutMove durably replaces the record. A nil record deletes it.
 	PutMove(ctx context.Context, record []byte) error

@@ -16,20 +16,20 @@ type Write struct {
 	Edge  likes.Edge
 	Liked bool
 	Clock likes.Clock
-	// LikedAt is when the like began, to the microsecond. If the edge is already liked, an issued write keeps
-	// the stored time unless Restarted is set.
+	// LikedAt is when the like began, to the microsecond. If the edge is already liked, a new write (as opposed to a
+	// replay) keeps the stored time unless Restarted is set.
 	LikedAt time.Time
 	// Restarted means that the batch also contained an unlike, so LikedAt
 	// replaces the stored time even if the edge was already liked.
 	Restarted bool
-	// First is a hint for a [Ledger] that the edge has no register yet. It changes no result.
+	// First is a hint for a [Ledger] that the edge has no register yet. The hint affects only speed, never the result.
 	First bool
-	// Cause labels a replay in the change feed.
+	// Cause is the reason that the change feed reports for this write, if it is a replay.
 	Cause likes.Cause
 }
 
-// Over returns old with the write applied, and false for a replay that is not
-// newer. Every store follows this rule, by calling Over or in its query
+// Over applies the write to the register old and returns the result. It returns false if the write is a replay that is
+// not newer than the register. Every store follows this rule, either by calling Over or by implementing it in its query
 // language.
 func (w Write) Over(old likes.Register, replay bool) (likes.Register, bool) {
 	if replay {
@@ -59,7 +59,7 @@ type Written struct {
 	Err error
 	// Was is the edge's previous state, read under the row lock.
 	Was bool
-	// Clock is the register's clock now.
+	// Clock is the register's clock after the write.
 	Clock likes.Clock
 	// Count and Version are the item's counter after the whole batch. Replays
 	// do not set them.
@@ -74,23 +74,22 @@ type Commit struct {
 	Replay bool
 	// Writes are sorted by [likes.Edge.Compare], without duplicate edges.
 	Writes []Write
-	// Dirty, if it is not nil, is set to the id of the transaction's row in the
-	// [DirtyLog], 0 if the store keeps none.
+	// Dirty, if not nil, receives the id of the row that the transaction inserts into the [DirtyLog]. It receives 0 if
+	// the store has no such log.
 	Dirty *int64
 }
 
-// CountRow is a stored counter; the zero value is an item without one.
+// CountRow is a stored counter. The zero value means that the item has no counter row.
 type CountRow struct {
 	N       int64
 	Version likes.CountVersion
-	// OwnVersion is set by a [Ledger] whose versions count row changes instead of
-	// log offsets. Next then holds the offset.
+	// OwnVersion means that Version.N is based on the number of changes to the row, and is not a log offset. A [Ledger]
+	// that sets it returns the offset in Next.
 	OwnVersion bool
 	Next       int64
 }
 
-// Offset returns the applied offset of the item's partition in the row's
-// snapshot.
+// Offset returns the offset up to which the item's log partition had been applied when the row was read.
 func (r CountRow) Offset() int64 {
 	if r.OwnVersion {
 		return r.Next
@@ -114,8 +113,7 @@ type Edges interface {
 	// Counts reads the counters of the items in one query.
 	Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []CountRow) error
 
-	// Registers reads the user's registers of the items in one query; the zero
-	// Register stands for an edge without one.
+	// Registers reads the user's register for each item, in one query. An edge that is not stored gets the zero Register.
 	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
 
 	// Likers returns up to limit liked edges of the item with user > after, by
@@ -127,7 +125,7 @@ type Edges interface {
 	// first page.
 	LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error)
 
-	// Now reads the store's own clock, the reference of the cluster.
+	// Now reads the store's own clock, which all instances use as their reference clock.
 	Now(ctx context.Context) (time.Time, error)
 }
 
@@ -136,7 +134,7 @@ func CompareLiked(a, b likes.Member) int {
 	return cmp.Or(cmp.Compare(a.Edge.Item.Type, b.Edge.Item.Type), cmp.Compare(b.Edge.Item.ID, a.Edge.Item.ID))
 }
 
-// MaxWalk is the largest step of a [Walker]: some 300 KB of edges.
+// MaxWalk is the maximum number of edges that a [Walker] examines in one call. They take about 300 KB.
 const MaxWalk = 5000
 
 // EdgePage is one page of a scan over all edges.
@@ -180,7 +178,7 @@ type Key struct {
 	Item    likes.Item
 }
 
-// KeyOf returns the counter that an edge counts in.
+// KeyOf returns the key of the counter to which an edge contributes.
 func KeyOf(e likes.Edge) Key { return Key{Counter: e.Counter, Item: e.Item} }
 
 // CellOf returns the key of a counter's cache entry.
@@ -191,7 +189,7 @@ func (k Key) Compare(o Key) int {
 	return likes.Edge{Counter: k.Counter, Item: k.Item}.Compare(likes.Edge{Counter: o.Counter, Item: o.Item})
 }
 
-// Drift is a counter that does not equal its edges.
+// Drift describes a counter whose value differs from the number of its liked edges.
 type Drift struct {
 	Key
 	// Stored is the counter's value and Edges is the number of liked edges. Both come from one snapshot.
@@ -207,14 +205,14 @@ type Audit struct {
 	Checked int
 	Keys    []Key
 	Drifts  []Drift
-	// Busy lists counters that kept changing and could not be compared. This only
-	// happens in stores with no snapshot across edges and counters.
+	// Busy holds the counters that kept changing and could not be compared. This happens only in stores that cannot
+	// read edges and counters from one snapshot.
 	Busy []Key
 	// Next is the position of the next page, or the zero Key at the end.
 	Next Key
 }
 
-// CheckAudit returns ErrInvalid if a key names a counter without edges.
+// CheckAudit returns ErrInvalid if a key is for a kind of counter that has no edges, such as a tally.
 func CheckAudit(keys ...Key) error {
 	for i, k := range keys {
 		if err := likes.CheckSet(k.Counter); err != nil {
@@ -232,17 +230,16 @@ func CheckAudit(keys ...Key) error {
 // one snapshot and adds it to the counter. It need not block writers, and never
 // undoes a like.
 //
-// Tallies have no edges. Scans skip them, and a tally's key is ErrInvalid.
+// Tallies have no edges, so scans skip them. Passing the key of a tally returns ErrInvalid.
 type Auditor interface {
 	// Audit compares up to limit counters after a key, in key order.
 	Audit(ctx context.Context, after Key, limit int) (Audit, error)
-	// AuditItem compares the given counters only. Those that have neither a row
-	// nor a like are not compared, and not in Checked.
+	// AuditItem compares only the given counters. It skips a counter that has neither a row nor a liked edge, and does
+	// not count it in [Audit.Checked].
 	AuditItem(ctx context.Context, keys []Key) (Audit, error)
-	// Repair measures the key's drift again, adds it to the counter and returns
-	// it. Repairs of one key are serialized, so a drift is never added twice.
+	// Repair measures the counter's drift again, corrects the counter and returns the drift. Repairs of one key are
+	// serialized, so a correction is never applied twice.
 	Repair(ctx context.Context, k Key) (Drift, error)
-	// Estimate returns about how many counters a full walk will check, for
-	// progress; 0 if unknown.
+	// Estimate returns roughly how many counters a full scan will check, for progress reports. It returns 0 if unknown.
 	Estimate(ctx context.Context) (int64, error)
 }

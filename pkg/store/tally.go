@@ -13,8 +13,7 @@ import (
 type Add struct {
 	Key
 	Event likes.EventID
-	// At is when the event reached the store, in microseconds. Retention starts
-	// then.
+	// At is when the event reached the store, to the microsecond. The event's retention period starts at that time.
 	At time.Time
 }
 
@@ -41,13 +40,12 @@ type Added struct {
 // deduplication. Its methods may run concurrently with each other and with
 // those of [Edges].
 type Tallies interface {
-	// Add counts and records all new events in one durable transaction. adds must
-	// be sorted by [Add.Compare], without duplicates. On success, out[i] is the
-	// result of adds[i]. For errors see [Edges.Commit], and for dirty see
-	// [Commit.Dirty].
+	// Add stores each new event and increments its counter, all in one durable transaction. The events must be sorted
+	// by [Add.Compare], without duplicates. On success, out[i] is the result of adds[i]. The errors are those of
+	// [Edges.Commit]. The dirty argument works like [Commit.Dirty].
 	Add(ctx context.Context, adds []Add, dirty *int64, out []Added) error
 
-	// Forget removes up to limit events from before an instant, oldest first,
-	// and returns how many. No count changes.
+	// Forget deletes up to limit events that are older than the given time, oldest first, and returns how many it
+	// deleted. The counters keep their values.
 	Forget(ctx context.Context, before time.Time, limit int) (int, error)
 }

@@ -5,10 +5,11 @@ import (
 	"time"
 )
 
-// TopicTurns is a [CountLedger] whose edges two topics can share, one at a time.
+// TopicTurns is a [CountLedger] that lets two topics share the same edges. The topics take turns: only the topic that
+// has the turn may change edges.
 type TopicTurns interface {
-	// TakeTurn gives the turn to a topic that has a [Placement], and reports whether the topic has it now. The
-	// current holder keeps the turn for at least the given duration. A change raises the database's epoch and
-	// the other topics' lease epochs, which fences their prepared windows.
+	// TakeTurn tries to give the turn to a topic that has a [Placement], and reports whether the topic has the turn
+	// now. The current holder keeps the turn for at least the given duration. A handover raises the database's epoch.
+	// It also raises the lease epochs of the other topics, so the windows that they have prepared are rejected.
 	TakeTurn(ctx context.Context, topic string, least time.Duration) (bool, error)
 }

@@ -21,16 +21,16 @@ type Transfer interface {
 
 // Contents reports which kinds of data a store holds.
 type Contents struct {
-	// RestrictedItems are not public, not live, or hide their counts.
+	// RestrictedItems is true if any item is not public, is not live, or hides its counts.
 	RestrictedItems bool `json:"restricted_items"`
-	// Items are registered items, with their owners.
+	// Items is true if any item is registered, for example with an owner.
 	Items    bool `json:"items"`
 	Blocks   bool `json:"blocks"`
 	Follows  bool `json:"follows"`
 	Erasures bool `json:"erasures"`
 	Views    bool `json:"views"`
 	Shares   bool `json:"shares"`
-	// Tallies refers to configured tallies, other than views and shares.
+	// Tallies is true if a configured tally has a count. Views and shares are not included.
 	Tallies bool `json:"tallies"`
 }
 
@@ -47,9 +47,9 @@ const MaxStartingTotal = 1_000_000_000_000_000
 
 // StartingTotal is the part of a tally that was counted elsewhere.
 //
-// It is stored as an event of the tally, so that whatever moves or copies a tally
-// takes it along. The event's id is [StartingTotal.Event], and its time is N
-// microseconds after the year 3000 begins, which also keeps it from ever being forgotten.
+// The total is stored as an event of the tally, so that any code that moves or copies a tally includes it. The event's
+// id is [StartingTotal.Event]. The event's time encodes the total, as N microseconds after the start of the year 3000.
+// Such a late time also keeps the event from expiring.
 type StartingTotal struct {
 	Key
 	N int64
@@ -62,7 +62,7 @@ type StartingTotal struct {
 func (t StartingTotal) Event() likes.EventID {
 	e := StartingEvent()
 	if t.From != (likes.Item{}) {
-		binary.BigEndian.PutUint16(e[6:], uint16(t.From.Type)) // its top bit is 0, unlike an import's
+		binary.BigEndian.PutUint16(e[6:], uint16(t.From.Type)) // the top bit is 0 here, but 1 in an imported total's id
 		binary.BigEndian.PutUint64(e[8:], uint64(t.From.ID))
 	}
 	return e

@@ -65,7 +65,7 @@ func (r Row) Follow() store.Follow { return store.Follow{Follower: r.User, Follo
 // Check returns ErrInvalid unless the row can be written to the table.
 func (t Table) Check(r Row) error {
 	switch {
-	case r.User != 0 && r.User == r.Target: // the checks below would print the key of a text id
+	case r.User != 0 && r.User == r.Target: // checked first: the errors below would show a text id's internal key
 		action, _ := t.Actions()
 		return likes.Errorf(likes.ErrInvalid, "both users are the same: nobody can %s themselves", action)
 	case t == Items && r.Target == 0 && !r.Remove:
@@ -89,8 +89,8 @@ type Batch struct {
 type Result struct {
 	// Changed is the number of items, blocks or follows that differ from before the batch.
 	Changed int `json:"changed"`
-	// Erased has the positions of the rows that name an erased user. Such a block or follow is left
-	// out. Such an item is stored without an owner, because leaving it out would make it public.
+	// Erased holds the indexes of the rows that refer to an erased user. If such a row is a block or a follow, it is
+	// skipped. If it is an item, it is stored without an owner, because skipping it would leave the item public.
 	Erased []int `json:"erased"`
 }
 
@@ -160,8 +160,8 @@ func (b Batch) Result(changed int, erased []likes.UserID) Result {
 	return result
 }
 
-// Invalidate drops the guard's cached entries that the batch affects. Call it after a failed
-// write too, which may have been applied.
+// Invalidate drops the entries that the batch affects from g's cache. Call it even if the write failed, because the
+// batch may still have been applied.
 func (b Batch) Invalidate(g *visibility.Guard) {
 	for _, r := range b.Rows {
 		switch {

@@ -10,24 +10,25 @@ import (
 	"likectl/pkg/store"
 )
 
-// Kind is the first byte of an outbox row. It is followed by a four-byte length, the [Causes] of that length, and the
-// entries. The Postgres triggers write the same format.
+// Kind is the first byte of an outbox row. The rest of the row holds the length of the encoded [Causes] in four bytes,
+// then the causes, and then the entries. The Postgres triggers write the same format.
 type Kind byte
 
-// SQL and Registers are rows with entries, named after where the edges are stored. The other kinds are markers.
+// Rows of the kinds SQL and Registers hold entries, and the kind says where the edges are stored. Rows of the other
+// kinds are markers without entries.
 const (
 	SQL       Kind = 1
 	Registers Kind = 2
 
 	Barrier Kind = 3
-	// The rest hand the feed over between tiers 3 and 4; pkg/changes explains how.
+	// The following markers hand the feed over between tiers 3 and 4; pkg/changes explains how.
 	HoldOld      Kind = 4
 	HoldBoth     Kind = 5
 	UseSQL       Kind = 6
 	UseRegisters Kind = 7
 )
 
-// Use returns the marker that makes the feed follow the registers or, if registers is false, the SQL edges.
+// Use returns the marker that selects the source of the feed: UseRegisters if registers is true, and otherwise UseSQL.
 func Use(registers bool) Kind {
 	if registers {
 		return UseRegisters
@@ -35,7 +36,7 @@ func Use(registers bool) Kind {
 	return UseSQL
 }
 
-// Row returns the data of an outbox row whose entries carry their causes.
+// Row encodes an outbox row with an empty [Causes] section. Each entry must therefore carry its own cause.
 func (k Kind) Row(entries []byte) []byte { return append([]byte{byte(k), 0, 0, 0, 0}, entries...) }
 
 // State is when a like began, in microseconds since 2000 as in Postgres, or [NotLiked].
@@ -63,8 +64,8 @@ func (s State) Liked() bool { return s != NotLiked }
 // Time returns when the like began.
 func (s State) Time() time.Time { return time.UnixMicro(int64(s) + epoch).UTC() }
 
-// Entry is a write that was applied to an edge, whether or not it changed the state. A tally's event
-// is a first like, with the event id in User and Clock.
+// Entry is a write that was applied to an edge, whether or not it changed the state. A tally event is encoded as if it
+// were a new like, with the two halves of the event id in User and Clock.
 type Entry struct {
 	likes.Edge
 	// Clock is [store.Gone] if the edge was deleted with its user.
@@ -124,8 +125,8 @@ func Entries(b []byte) []Entry {
 	return all
 }
 
-// Causes encodes why edges are written, which a trigger cannot see. It holds the first write's cause, followed by an
-// entry for each write with a different cause.
+// Causes encodes the reason for each write, because a database trigger cannot see it. The result holds the cause of the
+// first write, followed by an entry for each write with a different cause.
 func Causes(ws []store.Write) []byte {
 	if len(ws) == 0 {
 		return nil

@@ -22,9 +22,9 @@ type Store interface {
 	// Record starts or stops recording, for all processes. If the state changes and keep is false, it also
 	// empties the derived tables, because they would have a gap.
 	Record(ctx context.Context, on, keep bool) error
-	// Mark adds a row without entries to the outbox and returns its id, or 0 if nothing is recorded.
+	// Mark adds a marker row to the outbox and returns its id. It returns 0 if recording is off.
 	Mark(ctx context.Context, k Kind) (int64, error)
-	// ReadRows returns the first rows of a range by id, from one snapshot.
+	// ReadRows returns up to limit rows from the start of a range, in id order. It reads one snapshot.
 	ReadRows(ctx context.Context, r Range, limit int) ([]Row, error)
 	// EditRows applies an edit in one transaction. It returns false if the edit's condition fails.
 	EditRows(ctx context.Context, e Edit) (bool, error)

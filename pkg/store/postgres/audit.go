@@ -16,11 +16,11 @@ import (
 const auditTimeout = 10 * time.Minute
 
 const (
-	// walkSQL is a loose index scan. Each step finds the next counter of every set and the next item with edges,
-	// with one index descent each, and takes the lowest of these keys. Skipping an item therefore costs the same
-	// regardless of its edges, and tallies cost nothing. The counter column is kept out of the row comparison,
-	// or each descent would scan from the set's start. $1 to $3 are the key to start after, $4 the limit, and $5
-	// the set counters.
+	// walkSQL lists the keys to audit, with a loose index scan. Each step finds the next row in counters for every set
+	// counter, and the next item in edges. It then takes the lowest of these keys. Each lookup is one index descent, so
+	// the cost does not depend on an item's number of edges, and tallies cost nothing. The lookup in counters keeps the
+	// counter column out of the row comparison; otherwise it would scan from that counter's first row. $1 to $3 are the
+	// key to start after, $4 is the limit, and $5 lists the set counters.
 	walkSQL = `
 with recursive sets as materialized (
 	select id from unnest($5::smallint[]) as possible(id)
@@ -45,8 +45,8 @@ step(counter, item_type, item_id, n) as (
 	where s.n < $4::bigint),
 k as (select counter, item_type, item_id from step where n > 0)`
 
-	// keysSQL leaves out keys with neither counter nor like: there is nothing to
-	// compare.
+	// keysSQL selects the given keys for an audit. It omits a key that has neither a counter row nor a liked edge,
+	// because there is nothing to compare.
 	keysSQL = `
 with k as (
 	select * from unnest($1::smallint[], $2::smallint[], $3::bigint[]) as i(counter, item_type, item_id)
@@ -116,7 +116,7 @@ func (s *Store) AuditItem(ctx context.Context, keys []store.Key) (store.Audit, e
 	return s.compare(ctx, keysSQL+compareSQL, counters, types, items)
 }
 
-// compare collects the keys and drifts of one statement.
+// compare runs an audit query and collects the keys that it checked and the drifts that it found.
 func (s *Store) compare(ctx context.Context, query string, args ...any) (a store.Audit, err error) {
 	err = s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, query, args...)
@@ -190,8 +190,8 @@ func (s *Store) patiently(ctx context.Context, options pgx.TxOptions, f func(pgx
 	})
 }
 
-// estimateSQL is the table's estimated size minus the tallies. There are few distinct counters, so the statistics list
-// all of them as most common values.
+// estimateSQL estimates the number of rows in counters that are not tallies. The counter column has few distinct
+// values, so the planner's list of most common values has the frequency of each.
 const estimateSQL = `
 select (greatest(reltuples, 0) * coalesce((
 	select sum(share) from pg_stats, unnest(most_common_vals::text::int[], most_common_freqs) as m(value, share)

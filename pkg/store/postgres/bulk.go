@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// $1 to $8 hold the rows. $9 and $10 hold the rows' users and those users' hashes.
+	// $1 to $8 hold the rows, one array per column. $9 lists the users in the rows, and $10 holds the hash of each user.
 	bulkRowsSQL = `
 with erased as materialized (
 	select u.id from unnest($9::bigint[], $10::uuid[]) as u(id, hash)
@@ -19,13 +19,14 @@ w as materialized (
 	from unnest($1::smallint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::smallint[], $6::smallint[], $7::bool[], $8::bool[])
 	with ordinality as k(type, item, usr, target, lvl, st, hide, remove, n)),`
 
-	// A batch that ends after the deadline $11 divides by zero and is rolled back; see inTime.
+	// If the deadline in $11 has passed, the statement divides by zero on purpose, which rolls the batch back. See inTime.
 	bulkResultSQL = `
 select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint * interval '1 microsecond')::int,
 	array(select id from erased) from changed`
 
-	// EXCLUDED has defaults in place of the fields that a row leaves out, so the row is looked up
-	// again. A jsonb object serves as the index: scanning w for each conflict would be quadratic.
+	// mergedItemSQL merges an input row into the stored item. EXCLUDED does not show which fields the input omitted,
+	// because it has defaults in their place. The query therefore looks up the input row again. A jsonb object serves
+	// as the index, since scanning w for each conflict would take quadratic time.
 	mergedItemSQL = `(
 		select case when ($3::bigint[])[n] > 0 then excluded.owner_id else i.owner_id end,
 			coalesce(nullif(($5::smallint[])[n], 0), i.level), coalesce(nullif(($6::smallint[])[n], 0), i.state),

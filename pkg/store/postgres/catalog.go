@@ -108,7 +108,8 @@ func (s *Store) put(ctx context.Context, what, statement string, names []likes.U
 		if answered {
 			return nil
 		}
-		// The statement returned no row. A user is erased, the deadline passed, or it raced with an insert (see putItemSQL).
+		// The statement returned no row. Either a user is erased, or the deadline has passed, or another transaction
+		// inserted the item concurrently (see putItemSQL).
 		var gone bool
 		if refused, gone = s.anyErased(ctx, names); gone {
 			return nil
@@ -153,7 +154,8 @@ func (s *Store) FactsEach(ctx context.Context, viewers []likes.UserID, items []l
 	})
 }
 
-// TiesTo adds a viewer's follows and blocks to the facts of items, which may come from other databases.
+// TiesTo fills in the Follows and Blocked fields of facts for a viewer. The caller supplies the other fields, which it
+// may have read from other databases.
 func (s *Store) TiesTo(ctx context.Context, viewer likes.UserID, items []likes.Item, facts []visibility.Facts) error {
 	if viewer == visibility.Anonymous {
 		return nil
@@ -210,7 +212,7 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 	return t, nil
 }
 
-// Owned implements [store.Owner] with one range of the owner's index.
+// Owned implements [store.Owner] with one range scan of the index by owner.
 func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item, limit int) (items []visibility.Item, err error) {
 	err = s.readCatalog(ctx, "read what a user owns", ownedStatement, func(p *params) {
 		items = items[:0]

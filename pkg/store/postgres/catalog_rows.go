@@ -9,8 +9,8 @@ import (
 
 const (
 	catalogRowsStatement = "likectl_catalog_rows"
-	// Item rows start with the owner. Block and follow rows start with the user, have no level, and end with a flag
-	// for follows.
+	// The result mixes items, blocks and follows. For an item, the first column is the owner. For a block or a follow,
+	// the first column is the user and the level is null. The last column then says whether the row is a follow.
 	catalogRowsSQL = `
 select i.* from unnest($1::smallint[], $2::bigint[]) as k(t, id) cross join lateral (
 	select owner_id, item_type, item_id, level, state, hide_counts from items where item_type = k.t and item_id = k.id offset 0) i

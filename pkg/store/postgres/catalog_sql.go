@@ -30,11 +30,12 @@ func catalogStatements() []statement {
 	}
 }
 
-// Each write ends with two parameters: the hashes of the users that it names, and a deadline (see inTime). It returns
-// one row. If a user is erased or the deadline has passed, it changes nothing and returns no row.
+// The last two parameters of each statement below are the hashes of the users in the row, and a deadline (see inTime).
+// Each statement normally returns one row. If a user is erased or the deadline has passed, it changes nothing and
+// returns no row.
 const (
-	// A parameter of -1, or of 0 where that is not a valid value, keeps the stored value. New rows get the defaults of
-	// store.ItemChange.
+	// To keep a stored value, pass -1 for owner_id or hide_counts, and 0 for level or state. New rows get the defaults
+	// of store.ItemChange.
 	//
 	// ON CONFLICT locks the current row even if it changes nothing, so the locking read in "same" returns the row that
 	// was compared. That read cannot see a row inserted after the statement's snapshot. The statement then returns

@@ -142,8 +142,8 @@ func (a *answer) row(v [][]byte) {
 	a.out[i].Applied, a.out[i].Was, a.out[i].Clock = true, boolean(v[4]), likes.Clock(bigint(v[5]))
 }
 
-// late reports whether an issued batch missed its deadline. A timely batch
-// returns a row for every edge whose user is not erased.
+// late reports whether a batch of new operations missed its deadline. Such a batch returns no edges, whereas a timely
+// batch returns a row for every edge whose user is not erased.
 func (a *answer) late() bool {
 	return a.next == 0 && slices.ContainsFunc(a.out, func(w store.Written) bool { return !w.Erased })
 }
@@ -156,7 +156,7 @@ func (a *answer) erased(user likes.UserID) {
 	}
 }
 
-// counter copies an item's count into the results of its applied writes.
+// counter copies an item's count into the result of each write that was applied to that item.
 func (a *answer) counter(first likes.Edge, n, version int64) {
 	for i := a.find(first); i < len(a.writes); i++ {
 		e := &a.writes[i].Edge

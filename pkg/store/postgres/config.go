@@ -22,7 +22,7 @@ type Config struct {
 	// tried last. The DSN may name a pooler in any mode. Its search_path parameter selects the schema that holds
 	// the tables.
 	DSN string
-	// MaxConns bounds the pool, 1 or more. Every lane of writes uses one.
+	// MaxConns is the maximum size of the pool, and must be at least 1. Each write queue (lane) uses one connection.
 	MaxConns int
 	// Writers is the number of connections reserved for commits: one per lane, and less than MaxConns. It keeps a
 	// flood of reads from blocking writes.
@@ -34,28 +34,26 @@ type Config struct {
 	// [store.DirtyLog], for the cache in front of the database. All processes
 	// that write to the database must agree on it.
 	Cached bool
-	// FollowCached enables Cached if any earlier writer used it. It is for
-	// commands, whose configuration may omit the cache. If neither is set for
-	// such a database, Open logs a warning.
+	// FollowCached enables Cached if any process has written to the database with Cached set. It is for commands, whose
+	// configuration may omit the cache. If such a database is opened with neither option, Open logs a warning.
 	FollowCached bool
 	// AllowUnsafe lets Open succeed even if the server can lose acknowledged writes (see [Store.CheckDurability]).
 	AllowUnsafe bool
-	// Late lets Open succeed while the database is down. The startup checks then
-	// run on first use, and calls return ErrUnavailable until they pass. It
-	// cannot be combined with FollowCached, which determines the prepared
-	// statements.
+	// Late lets Open succeed while the database is down. The startup checks then run on first use, and calls return
+	// ErrUnavailable until the checks pass. Late cannot be combined with FollowCached, which must query the database to
+	// choose the statements to prepare.
 	Late bool
-	// Passive keeps Open from writing to the database, for checks. Otherwise the first
-	// connection after each start of a server records which server it is.
+	// Passive keeps Open from writing to the database. It is for callers that only run checks. Without it, the first
+	// connection after each server start stores the server's identity in likectl_meta.
 	Passive bool
-	// Accept, if not nil, receives the hash of user 1 before first use, and may
-	// reject the database. It verifies that all databases of a store share one
-	// hash key.
+	// Accept, if not nil, is called with the hash of user 1 before the database is first used. It rejects the database
+	// by returning an error. Callers use it to verify that all their databases have the same hash key.
 	Accept func(store.UserHash) error
-	// Topic, if set, is the caller's log. Open returns ErrInvalid for a database that applies only other logs.
+	// Topic, if set, is the topic of the caller's log. Open returns ErrInvalid if the database has offsets for other
+	// topics but none for this one.
 	Topic string
-	// Writer identifies this store to a migration's write fence ([registry.Registry]). A store without a name is never
-	// fenced.
+	// Writer is the name under which this store writes. A migration between tiers rejects writes by that name when the
+	// tier may no longer write ([registry.Registry]). A store without a name is never rejected.
 	Writer string
 	// SchemaUp is the command that errors suggest for a missing or old schema. The default is `likectl schema up`.
 	SchemaUp string
@@ -71,7 +69,7 @@ const (
 	// several hosts, the shorter hostTimeout applies, so that a dead host does
 	// not delay the rest.
 	connectTimeout, hostTimeout = 5 * time.Second, time.Second
-	// pingTimeout bounds the check of a connection that was idle for a second.
+	// pingTimeout limits the ping that the pool sends before it reuses a connection that was idle for a second.
 	pingTimeout = 2 * time.Second
 	// driverConnectTimeout is pgx's default.
 	driverConnectTimeout = 2 * time.Minute
@@ -134,7 +132,7 @@ func primary(c *pgx.ConnConfig) {
 	}
 }
 
-// place names the database in messages, without user and password.
+// place returns the name of the database for use in messages. It omits the user and the password.
 func place(c *pgx.ConnConfig) string {
 	return fmt.Sprintf("postgres %s/%s", strings.Join(addresses(c), ","), c.Database)
 }

@@ -17,9 +17,9 @@ import (
 
 var _ store.CountLedger = (*Store)(nil)
 
-// CommitCounts implements [store.CountLedger] in one round trip, as CommitWindow does. It omits the
-// outbox entries unless the change feed is known to be on. If it has been turned on meanwhile, the outbox
-// rejects the missing data, and the window is sent again.
+// CommitCounts implements [store.CountLedger] in one round trip, as CommitWindow does. It omits the outbox entries
+// unless the change feed is known to be on. If the feed has been turned on meanwhile, the insert into the outbox
+// violates a not-null constraint. CommitCounts then sends the window again, with the entries.
 func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (store.Committed, error) {
 	done, err := s.commitCounts(ctx, w)
 	if refused := (*pgconn.PgError)(nil); errors.As(err, &refused) && refused.Code == "23502" && refused.TableName == "change_outbox" { // not_null_violation
@@ -71,7 +71,7 @@ func (s *Store) commitCounts(ctx context.Context, w store.CountWindow) (done sto
 	return done, nil
 }
 
-// countedOf reads a key, a count, a version and a shard.
+// countedOf decodes a result row that holds a key, a count, a version and a shard number.
 func countedOf(v [][]byte) store.Counted {
 	c := store.Counted{Key: keyOf(v), N: bigint(v[3]), Version: bigint(v[4])}
 	if shard := int(smallint(v[5])); shard > 0 {
@@ -117,7 +117,7 @@ func (s *Store) ReadCounts(ctx context.Context, q store.CountQuery) (store.Count
 		p.int2s(len(q.Partitions), func(i int) int16 { return int16(q.Partitions[i]) }) //nolint:gosec // of 256
 		p.bool(q.Redo)
 	}, func(on session, v [][]byte) {
-		if on != last { // a second attempt must not keep rows of the first one's snapshot
+		if on != last { // this is a new attempt, so discard the rows from the previous snapshot
 			out, last = q.NewSnapshot(), on
 		}
 		switch i := bigint(v[1]) - 1; smallint(v[0]) {
@@ -142,7 +142,7 @@ func (s *Store) change(ctx context.Context, what, sql string, args ...any) error
 	})
 }
 
-// list runs one query.
+// list runs a query and returns one T per row. The scan function returns the fields of a T that receive the columns.
 func list[T any](ctx context.Context, s *Store, what string, scan func(*T) []any, sql string, args ...any) (all []T, err error) {
 	err = s.ask(ctx, what, func(ctx context.Context) error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {

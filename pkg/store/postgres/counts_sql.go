@@ -17,11 +17,11 @@ func countStatements() []statement {
 	}
 }
 
-// A version is the generation followed by a 40-bit change count; see
-// store.Generation.
+// In these statements, a counter's version has the generation in its high bits and the number of changes in its low 40
+// bits. See store.Generation.
 const (
-	// This runs after likectl_advance, whose lock keeps generations stable until the commit. Rows are locked in key
-	// order.
+	// deltasSQL runs after likectl_advance, which takes a lock that keeps the counters' generations from changing until
+	// the commit. Rows are locked in key order.
 	deltasSQL = `
 with redo as (
 	insert into likectl_redo as r (topic, partition, redo)
@@ -40,8 +40,7 @@ select c, t, i, shard, n, 1 from d
 on conflict (counter, item_type, item_id, shard) do update set count = e.count + excluded.count, changes = e.changes + 1
 returning counter, item_type, item_id, count, (generation::bigint << 40) + changes, shard`
 
-	// talliesSQL returns rows like deltasSQL, plus one with counter 0 for the
-	// number of new events.
+	// talliesSQL returns the same columns as deltasSQL. An extra row, with counter 0, holds the number of new events.
 	talliesSQL = addBatchSQL + `
 select counter, item_type, item_id, count, version, 0::smallint from c
 union all select 0::smallint, 0::smallint, 0::bigint, count(*), 0, 0::smallint from new`
@@ -54,7 +53,8 @@ from (select h, count(*) filter (where l) as liked, count(*) filter (where not l
 	from unnest($5::uuid[], $6::bool[]) as w(h, l) group by h order by h) r
 where e.user_hash = r.h`
 
-	// The first column is the row's kind. The second is its position in the query, counting from 1.
+	// The first result column is the kind of row: 0 for the epoch, 1 for a count, 2 for an erasure and 3 for an offset.
+	// The second column is the position of the key, user or partition in the request, counting from 1.
 	readCountsSQL = `
 select 0::smallint, 0::bigint, epoch, 0::bigint, (select convert_to(topic, 'UTF8') from likectl_placements where topic > '' and turn_since is not null)
 from likectl_meta where id

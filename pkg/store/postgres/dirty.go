@@ -9,11 +9,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// A dirty row's id has the timeline in its high bits. A failover that loses
-// transactions reuses row numbers, and a stale id must not delete a different
-// row. Eight bits suffice, since no id is held across 256 failovers. The 47-bit
-// number lasts 160 days at ten million rows a second, or 4,460 years at a
-// thousand. Together they make store.MaxDirtyID.
+// The id of a dirty row consists of 8 bits of the timeline and a 47-bit row number, so it is at most store.MaxDirtyID.
+// The timeline is included because row numbers are reused after a failover that loses transactions, and an old id must
+// not delete a new row. Eight bits suffice, since no id is held across 256 failovers. The row numbers last 160 days at
+// ten million rows a second, or 4,460 years at a thousand.
 const (
 	dirtyBits    = 47
 	timelineMask = 1<<8 - 1
@@ -36,8 +35,8 @@ select exists (select from pg_sequences s
 	where c.oid = to_regclass('cache_dirty_id_seq') and s.last_value is not null)
 and not exists (select from likectl_migration where id and '1' = any(writers))`
 
-// followCached handles a configuration without a cache on a database that has
-// one. It either enables dirty rows or logs a warning.
+// followCached handles the case that this process has no cache configured, but other processes have used the database
+// with a cache. It enables dirty rows if c.FollowCached is set, and otherwise logs a warning.
 func (s *Store) followCached(ctx context.Context, c Config, conn querier) error {
 	if c.Cached || s.replica {
 		return nil

@@ -17,14 +17,15 @@ func dirtyStatements() []statement {
 	}
 }
 
-// With a cache, each write statement also inserts a dirty row that lists its changes. The condition on d delays the
-// row's timestamp until all locks are held, and omits the row if nothing was applied.
+// With a cache, each write statement also inserts a dirty row that lists its changes. The insert depends on d, the CTE
+// with the counter deltas. The row therefore gets its timestamp only after the locks are held, and is omitted if
+// nothing was applied.
 //
 // Including its deletion, the row costs 350 bytes of WAL and 12% more CPU for a single like. In a batch of 64, that
 // falls to 25 bytes per like and 5% (BenchmarkLayouts).
 const (
-	// List all of the batch's edges, even unapplied ones. Refreshing an extra cache entry is cheaper than filtering
-	// them.
+	// List all edges of the batch, even those whose write was not applied. Refreshing an extra cache entry is cheaper
+	// than filtering the list.
 	markWritesSQL = `,
 dirty as (
 	insert into cache_dirty (counters, types, items, users)
@@ -57,14 +58,14 @@ dirty as (
 	insert into cache_dirty (counters, types, items, users)
 	select array[$1], array[$2], array[$3], array[0::bigint] from m)`
 
-	// The result row with the dirty row's id; see dirtyCounter.
+	// These fragments add a result row that holds the id of the dirty row; see dirtyCounter.
 	markedWritesSQL = `
 union all select -1::smallint, 0::smallint, 0::bigint, id, false, 0::bigint, 0::bigint from dirty`
 	markedAddsSQL = `
 union all select -1::smallint, 0::smallint, id, null::uuid, 0::bigint, 0::bigint from dirty`
 )
 
-// dirtyCounter is the counter value that marks the result row with the dirty row's id.
+// dirtyCounter is a special value in the counter column of a result. It marks the row that holds the id of the dirty row.
 const dirtyCounter = -1
 
 const (
@@ -76,8 +77,9 @@ from cache_dirty cross join (select clock_timestamp() as now offset 0) c
 where at <= now - $1::bigint * interval '1 microsecond' or at > now
 order by id limit $2::bigint`
 
-	// The caller fills in keys that have no row. An erased user's edge gets the maximum version, so that it replaces
-	// any cached like. $5 and $6 are the edges' positions and their users' hashes.
+	// stateSQL returns nothing for a key that is not stored; the caller fills in zeros. An erased user's edge gets the
+	// maximum version, so that it replaces any cached like. $5 holds the positions of the keys that are edges, and $6
+	// holds the user hash for each of them.
 	stateSQL = `
 select n, false, k.count, k.version
 from unnest($1::smallint[], $2::smallint[], $3::bigint[], $4::bigint[]) with ordinality as i(c, t, id, u, n)

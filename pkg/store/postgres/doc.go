@@ -9,9 +9,10 @@
 // changes by liked − was. Reading it from the snapshot would count two
 // concurrent first likes by one user twice.
 //
-// An unchanged count is read by a volatile function after all edges are locked,
-// which gives it a newer snapshot. Otherwise "already liked" could come with a
-// count that lacks that like.
+// If a batch leaves a count unchanged, a volatile function reads that count
+// after all edges are locked. A volatile function gets a newer snapshot than
+// its statement. Without it, a response could say "already liked" with a count
+// that does not yet include the like.
 //
 // Tally events are never updated, and INSERT … ON CONFLICT DO NOTHING waits for
 // a concurrent duplicate.
@@ -25,17 +26,19 @@
 //
 // # Abandoned writes are not applied later
 //
-// Issued operations win regardless of their clock, so a batch delayed in a
-// socket buffer could undo newer operations. Each statement therefore carries
-// its sender's deadline, in server time, and applies nothing if it starts
-// later. The statement timeout ends one that has started. Catalog writes carry
-// a deadline too, so that a private item cannot become public again.
+// A new operation, unlike a replay, overwrites the edge regardless of its
+// clock. A batch delayed in a socket buffer could therefore undo newer
+// operations. To prevent that, each statement carries its sender's deadline, in
+// server time, and applies nothing if it starts later. A statement that has
+// already started is limited by the statement timeout. Catalog writes carry a
+// deadline too, so that a delayed write cannot make a private item public
+// again.
 //
 // # Timing does not reveal private items
 //
 // The visibility query makes the same index lookups whether or not the item
-// exists. A missing item's owner is looked up as user 0, and the query adds
-// counts where "exists" and "or" would short-circuit.
+// exists. For a missing item, it uses user 0 as the owner. It sums count(*)
+// results instead of using "exists" and "or", which would short-circuit.
 //
 // # Cache invalidation
 //
@@ -43,19 +46,22 @@
 // cache_dirty; see [store.DirtyLog]. Deleting that row does not wait for the
 // disk, since a row that reappears is just processed again.
 //
-// Versions and clocks increase only within one history, and a failover starts a
-// new one. Results carry the epoch of their connection: the epoch in
-// likectl_meta combined with the server's timeline. Once a newer history is
-// seen, connections to an older one are discarded. This guards against split
-// brain.
+// A failover can set versions and clocks back, so they are comparable only
+// within one history, the period between two failovers. Results carry the epoch
+// of their connection: the epoch in likectl_meta combined with the server's
+// timeline. Once the store has seen a newer history, it discards connections to
+// an older one. This guards against split brain.
 //
 // # Each log record counts once
 //
-// A window ([Store.CommitWindow]) is a pipeline of statements in one transaction. The first locks the
-// partitions' rows and fails unless leases and offsets match. It is a function, so that it reads them after
-// locking. The next statements write first-time likes, other replays, and events. The likes and the replays lock
-// in key order separately, so a window can deadlock with an import; one of them is retried. An advisory lock
-// separates rewinds from windows, because a rewind raises the epoch of all partitions.
+// A window ([Store.CommitWindow]) is a pipeline of statements in one
+// transaction. The first statement locks the partitions' rows, and fails unless
+// the leases and offsets match. It calls a SQL function, so that the rows are
+// read after they are locked. The next statements write first-time likes, other
+// replays, and events. Each statement locks in key order, but the window as a
+// whole does not. A window can therefore deadlock with an import, and one of
+// the two is then retried. An advisory lock keeps rewinds and windows from
+// overlapping, because a rewind raises the epoch of all partitions.
 //
 // # Session settings
 //

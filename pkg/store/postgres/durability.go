@@ -80,8 +80,7 @@ func durability(ctx context.Context, conn querier) ([]Finding, error) {
 	return found, nil
 }
 
-// refuseUnsafe returns an error for the first unsafe setting, or logs it if the
-// configuration allows it.
+// refuseUnsafe returns an error for the first unsafe setting. With AllowUnsafe, it logs a warning for each one instead.
 func (c Config) refuseUnsafe(ctx context.Context, found []Finding) error {
 	for _, f := range found {
 		switch {
@@ -96,7 +95,7 @@ func (c Config) refuseUnsafe(ctx context.Context, found []Finding) error {
 	return nil
 }
 
-// readErr classifies the error of a read, which is never uncertain.
+// readErr classifies the error of a read. It never returns ErrUncertain, because a read changes nothing.
 func (s *Store) readErr(what string, err error) error {
 	if ofData(err) {
 		return store.Refusedf("%s in %s: refused for its data, and repeating will not help: %w", what, s.place, attempt(err))

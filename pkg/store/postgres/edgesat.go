@@ -35,7 +35,7 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 	}
 	var epoch likes.Epoch
 	wants, counts, next := wanted(qs, partitions), map[store.Key]int64{}, map[int]int64{}
-	// In the order of edges_by_user, successive lookups share the upper pages of that index.
+	// Sort by user, as the index edges_by_user does, so that successive lookups share the upper pages of that index.
 	order := make([]int, n)
 	for i := range order {
 		order[i] = i
@@ -78,7 +78,8 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 	return err
 }
 
-// wanted requests each uncached counter once, along with its partition's offset.
+// wanted returns the extra data that edgesAtSQL should read for each query. It requests each uncached counter only
+// once, and likewise the offset of each partition that has such a counter.
 func wanted(qs []store.EdgeQuery, partitions []int) []int16 {
 	wants, counts, offsets := make([]int16, len(qs)), map[store.Key]bool{}, map[int]bool{}
 	for i, q := range qs {

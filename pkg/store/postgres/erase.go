@@ -12,8 +12,9 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// A step locks edges and then counters in key order, like a batch of writes. The user's own edges are uncontended:
-// earlier writers have finished, and erasers serialize on the erasure record.
+// A step of an erasure locks edges and then counters, each in key order, as a batch of writes does. No other
+// transaction competes for the user's own edges: earlier writers have finished, and concurrent steps wait for the lock
+// on the erasure record.
 const (
 	takeSQL = `
 with v as materialized (
@@ -66,7 +67,8 @@ update erasures set edges = edges + $2, tombstones = tombstones + $3, relations 
 update erasures set finished_at = clock_timestamp(), user_id = null, into_id = null where user_hash = $1::uuid`
 )
 
-// takeRelation deletes up to limit of a user's rows, or moves them to a nonzero target user, and returns their number.
+// takeRelation deletes up to limit of the user's rows in relation r, and returns how many. If the argument into is
+// nonzero, it moves the rows to that user instead.
 func takeRelation(ctx context.Context, tx pgx.Tx, r tables.Relation, user, into likes.UserID, limit int64) (int64, error) {
 	t := r.Table
 	some := fmt.Sprintf("(select %s from %s where %s limit $2::bigint) k where %s", tables.Names("", t.KeyColumns()), t.Name, r.Match("$1::bigint"), sameKey(t))
@@ -81,8 +83,9 @@ func takeRelation(ctx context.Context, tx pgx.Tx, r tables.Relation, user, into 
 	return int64(len(rows)), err
 }
 
-// StepErase implements [store.People] with one transaction. Finishing takes a second one, after waiting for writes
-// that predate the erasure. BeginErase also waits for them, but its caller may have crashed.
+// StepErase implements [store.People] with one transaction. When no rows remain, it waits for any writes that began
+// before the erasure, and then finishes the erasure in a second transaction. BeginErase also waits for those writes,
+// but its process may have crashed while waiting.
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
@@ -128,7 +131,7 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 		if done.Edges+done.Tombstones+done.Relations >= int64(limit) {
 			return nil
 		}
-		// With concurrent changes, a short step does not prove that no rows remain.
+		// The step found fewer rows than the limit. With concurrent changes, that does not prove that no rows remain.
 		rest, err := remains(ctx, tx, user)
 		empty = !rest.Any()
 		if err != nil || !empty || !settled {
@@ -149,7 +152,8 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 	return e, empty, nil
 }
 
-// take deletes up to limit of the user's rows, edges first, or moves them to a nonzero target user.
+// take deletes up to limit of the user's rows, edges first. If the argument into is nonzero, it moves the rows to that
+// user instead.
 func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, limit int) (done store.Remains, err error) {
 	query, mark, args := eraseSQL, markErasedSQL, []any{user, limit}
 	if into != 0 {

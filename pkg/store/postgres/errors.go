@@ -21,7 +21,7 @@ const (
 	maxDelay    = 100 * time.Millisecond
 )
 
-// unsentError is a failure to acquire a connection.
+// unsentError wraps a failure that happened before a commit was sent, such as a failure to acquire a connection.
 type unsentError struct{ err error }
 
 func (e *unsentError) Error() string { return "no connection: " + e.err.Error() }
@@ -39,7 +39,7 @@ func rolledBack(err error) (*pgconn.PgError, bool) {
 	if severity == "" {
 		severity = pgErr.Severity
 	}
-	// A pooler that has lost its server reports class 08, even if the transaction committed.
+	// A pooler that has lost its server reports SQLSTATE class 08 (connection exception), even if the transaction committed.
 	return pgErr, severity == "ERROR" && !strings.HasPrefix(pgErr.Code, "08")
 }
 
@@ -68,9 +68,8 @@ func ended(err error) bool {
 	return pgErr != nil && !answered && !unsent(err)
 }
 
-// persist retries call until it succeeds, again returns false, or the attempts
-// or context run out. Delays are jittered so that conflicting transactions do
-// not collide again.
+// persist runs call until it succeeds. It gives up if again(err) is false, after maxAttempts attempts, or when the
+// context ends. Delays are jittered so that conflicting transactions do not collide a second time.
 func persist(ctx context.Context, again func(error) bool, call func() error) error {
 	delay := firstDelay
 	for attempt := 1; ; attempt++ {
@@ -89,9 +88,9 @@ func persist(ctx context.Context, again func(error) bool, call func() error) err
 	}
 }
 
-// attempt reduces a connection error to its last attempt. The driver lists
-// every address, with and without TLS, which buries the real cause, such as a
-// wrong password. It also translates the error of likectl_holds.
+// attempt returns the error of the last connection attempt in err. The driver reports an error for every address, with
+// and without TLS, and that list buries the real cause, such as a wrong password. The function also converts the error
+// that likectl_holds raises to tables.ErrElsewhere.
 func attempt(err error) error {
 	if pgErr, ok := rolledBack(err); ok && pgErr.Code == elsewhereCode {
 		return tables.ErrElsewhere

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// copierSetting is set in the transactions of Write, and switches the triggers off.
+	// copierSetting is a Postgres setting that switches the change triggers off. tableStore.Write sets it in its transactions.
 	copierSetting = "likectl.copier"
 
 	// Concurrent CREATE IF NOT EXISTS statements can fail without the lock.
@@ -20,7 +20,7 @@ const (
 select pg_advisory_xact_lock(hashtextextended('likectl_feed', 0));
 create table if not exists likectl_notes (name text primary key, text text not null)`
 
-	// The changed row's key is in k1 to k4, except that a UUID is in k0.
+	// In likectl_changes, the columns k1 to k4 hold the key of the changed row. A key column of type UUID goes into k0 instead.
 	createFeedSQL = createNotesSQL + `;
 create table if not exists likectl_followers (source text, follower text, primary key (source, follower));
 create table if not exists likectl_changes (
@@ -28,8 +28,8 @@ create table if not exists likectl_changes (
 	follower text not null, source text not null, primary key (follower, id)
 ) with (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000, autovacuum_vacuum_cost_delay = 0, vacuum_truncate = off)`
 
-	// Creating the trigger waits for the table's running writes, so no later commit goes
-	// unrecorded. No statement updates a key.
+	// CREATE TRIGGER waits until the transactions that are writing to the table have ended, so every later commit is
+	// recorded. The trigger stores only one key per change. That is enough because no statement modifies a row's key.
 	createTriggerSQL = `
 create or replace function likectl_feed_%[1]s() returns trigger language plpgsql as $$
 declare
@@ -45,8 +45,8 @@ create or replace trigger likectl_feed after insert or update or delete on %[1]s
 when (current_setting('` + copierSetting + `', true) is distinct from 'on') execute function likectl_feed_%[1]s()`
 )
 
-// locking runs a transaction that locks tables. Writers queue behind a waiting lock request, so it
-// waits only briefly and tries again later.
+// locking runs f in a transaction that takes table locks. A waiting lock request blocks other writers, so the
+// transaction uses a short lock timeout and is retried later.
 func (ts tableStore) locking(ctx context.Context, what string, f func(pgx.Tx) error) error {
 	busy := func(err error) bool {
 		pgErr, _ := rolledBack(err)
@@ -67,8 +67,8 @@ func (ts tableStore) SetNote(ctx context.Context, name, text string) error {
 	return ts.locking(ctx, "write the note "+name, func(tx pgx.Tx) error {
 		prepare := createNotesSQL
 		if name == tables.Closed && text != "" {
-			// The triggers read this table, so locking it waits for all running writes. Locking the data tables would
-			// also wait for autovacuum.
+			// Every write reads likectl_notes in its trigger, so locking this table waits for all writes in progress.
+			// Locking the data tables instead would also wait for autovacuum.
 			prepare += "; lock table likectl_notes in access exclusive mode"
 		}
 		if _, err := tx.Exec(ctx, prepare); err != nil {
@@ -94,7 +94,8 @@ func (ts tableStore) Note(ctx context.Context, name string) (text string, err er
 	return text, err
 }
 
-// Follow takes one table at a time, so that it cannot deadlock with writers.
+// Follow starts recording the changes to the given tables. It locks one table at a time, so that it cannot deadlock
+// with writers.
 func (ts tableStore) Follow(ctx context.Context, follower string, followed []*tables.Table) error {
 	for _, t := range followed {
 		slots := tables.Join(t.KeyColumns(), ", ", func(i int, c tables.Column) string {

@@ -27,22 +27,22 @@ const (
 select epoch, pg_is_in_recovery(), current_setting('transaction_read_only')::bool, ` + startedSQL + `,
 	history, server_started, server_id, server_timeline from likectl_meta`
 
-	// This write does not wait for a synchronous standby, or an outage of the standby would block reads. A standby
-	// promoted without it derives its history from the previous record.
+	// This update does not wait for a synchronous standby, because an outage of the standby would then block reads. If
+	// a standby is promoted before it receives the update, its history number is derived from the previous record.
 	putRecordSQL = `
 set local synchronous_commit = local;
 update likectl_meta set history = %d, server_started = %d, server_id = nullif(%s, ''), server_timeline = nullif(%d, 0)
 where server_started is distinct from %[2]d`
 )
 
-// incarnation identifies a running server. Unreadable fields are zero.
+// incarnation identifies one run of a server. A field is zero if the role may not read its value.
 type incarnation struct {
 	started  int64
 	system   string
 	timeline int64
 }
 
-// record is the row of likectl_meta, and the state of the server that it was read on.
+// record holds the row of likectl_meta, together with the state of the server that returned it.
 type record struct {
 	meta              int64
 	history           int64
@@ -51,9 +51,9 @@ type record struct {
 	standby, readOnly bool
 }
 
-// next returns the history number after the server has changed. A restart keeps it. A promotion raises it with the
-// timeline. Everything else raises it by one: an upgrade, a restore into another cluster, and any restart where the
-// timeline cannot be read, since that may have been a failover.
+// next returns the history number to use after the server has changed. A restart keeps the number. A promotion raises
+// it by as much as the timeline has advanced. An upgrade or a restore into another cluster raises it by one. So does a
+// restart if the timeline cannot be read, because that restart may have been a failover.
 func (r record) next(now incarnation) int64 {
 	switch sameCluster := now.system == r.last.system || now.system == "" || r.last.system == ""; {
 	case r.history == 0:
@@ -67,8 +67,8 @@ func (r record) next(now incarnation) int64 {
 	}
 }
 
-// locate reads the record and updates its history number. If write is set and the role is allowed to, it stores the
-// update. That happens once after each start of a primary.
+// locate reads likectl_meta and computes the current history number. If the write argument is true and the role has
+// permission, it also stores the number. That happens once after each start of a primary.
 func locate(ctx context.Context, conn *pgconn.PgConn, scope string, write bool) (record, error) {
 	r, err := readRecord(ctx, conn, scope)
 	if err != nil || r.started == r.last.started {
@@ -136,8 +136,8 @@ func forbidden(err error) bool {
 	}
 }
 
-// texts runs statements as one transaction and returns the single row of the last one.
-// A null is "".
+// texts runs the statements in sql as one transaction. The last statement must return exactly one row, whose values are
+// returned as strings. A null becomes "".
 func texts(ctx context.Context, conn *pgconn.PgConn, sql string) ([]string, error) {
 	results, err := conn.Exec(ctx, sql).ReadAll()
 	if err != nil {

@@ -33,15 +33,14 @@ type Inspection struct {
 	Durability []Finding
 	// ReadOnly means that the server is a standby or rejects writes by default.
 	ReadOnly bool
-	// Connections is this role's connection limit in this database, including
-	// open ones. Others counts the connections of other roles and databases that
-	// share the limit.
+	// Connections is the total number of connections that this role may have to this database. Others is the number of
+	// connections that other roles and databases have open, which count towards the same limit.
 	Connections, Others int
-	// Standbys is synchronous_standby_names. Replicas counts the connected replicas, and Synchronous the synchronous
-	// ones.
+	// Standbys is the value of synchronous_standby_names. Replicas is the number of connected replicas, and Synchronous
+	// is how many of them are synchronous.
 	Standbys              string
 	Replicas, Synchronous int
-	// Visible counts the replicas whose sync state this role may read.
+	// Visible is the number of replicas whose sync state this role may read.
 	Visible int
 	// ReplicasHidden means that the role may not list replicas at all.
 	ReplicasHidden bool
@@ -51,9 +50,8 @@ type Inspection struct {
 	// Longest is how long the oldest transaction in this database has been open.
 	Longest time.Duration
 	Tables  []TableHealth
-	// UserHash is the hash of the nonexistent user 0, for comparing the keys of
-	// databases. Erased counts finished erasures. Both are set only if Schema is
-	// nil.
+	// UserHash is the hash of the nonexistent user 0. Comparing it shows whether two databases have the same hash key.
+	// Erased is the number of finished erasures. Both fields are set only if Schema is nil.
 	UserHash store.UserHash
 	Erased   int64
 	// Secret is the fingerprint of the instances' secret, or "" until the first instance has started.
@@ -61,13 +59,13 @@ type Inspection struct {
 	// Pooled means that the connection goes through a pooler, which manages the
 	// server's connection limit.
 	Pooled bool
-	// Service is Neon or Aurora, whose storage is replicated below Postgres; else "".
+	// Service is "Neon" or "Aurora" on those hosted services, which replicate data in their storage layer. Otherwise it is "".
 	Service string
 	// NoTimeline means that the role may not read the timeline, so every restart counts as a failover.
 	NoTimeline bool
-	// Grantees are the roles, other than this one and the owner, with privileges on the tables in the schema
-	// Namespace. Denied are the privileges that this role lacks, such as "update on edges". Both are set only if
-	// Schema is nil.
+	// Grantees are the roles that have privileges on likectl's tables, except this role and the owner. Denied are the
+	// privileges that this role lacks, such as "update on edges". Namespace is the Postgres schema that holds the
+	// tables. These fields are set only if Schema is nil.
 	Grantees, Denied []string
 	Namespace        string
 }
@@ -114,7 +112,7 @@ select (select relnamespace::regnamespace::text from t where relname = 'edges'),
 	array(select p || ' on ' || relname from t, unnest('{select,insert,update,delete}'::text[]) as p
 		where not relispartition and not has_table_privilege(t.oid, p) order by relname)`
 
-	// The partitions of a table count as one.
+	// tablesSQL combines the statistics of a table's partitions into one row.
 	tablesSQL = `
 select coalesce(p.relname, c.relname), sum(coalesce(s.n_live_tup, 0))::bigint, sum(coalesce(s.n_dead_tup, 0))::bigint,
 	sum(pg_total_relation_size(c.oid))::bigint, min(greatest(s.last_vacuum, s.last_autovacuum)),
@@ -209,7 +207,7 @@ func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 	return &found, nil
 }
 
-// access inspects the connection path and the roles' privileges.
+// access detects a pooler or a hosted service, and inspects the privileges of the roles.
 func (i *Inspector) access(ctx context.Context, found *Inspection) (err error) {
 	if found.Pooled, err = pooled(ctx, i.conn.PgConn()); err != nil {
 		return err

@@ -9,12 +9,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A statement can arrive after its sender has timed out, from a socket buffer
-// or after a server stall. Issued operations always win, so it would undo newer
-// acknowledged ones. Every issued batch therefore carries its sender's
-// deadline, in server time, and applies nothing after it. The deadline is
-// checked again for each existing edge, since the batch may have waited for
-// locks. Replays need no deadline, because their clocks order them.
+// A statement can arrive after its sender has timed out, from a socket buffer or after a server stall. A new (issued)
+// operation always overwrites the edge, so a late statement would undo newer, acknowledged operations. Every batch of
+// new operations therefore carries its sender's deadline, in server time, and applies nothing after it. The deadline is
+// checked again for each existing edge, since the batch may have waited for locks. Replays need no deadline, because
+// they are ordered by their clocks.
 
 // errLate means that a batch arrived after its deadline and was not applied. A sender sees it only if its estimate of
 // the server's clock was wrong.
@@ -35,12 +34,12 @@ func (s *Store) late(ctx context.Context) error {
 // serverClock estimates the server's clock on top of this process's monotonic
 // clock.
 type serverClock struct {
-	started time.Time    // has the monotonic reading
+	started time.Time    // reference point on this process's monotonic clock
 	ahead   atomic.Int64 // microseconds: the server's clock minus the time since started
 }
 
-// read records a reading of the server's clock. The estimate lags by up to the
-// response's transit time, so deadlines err on the early side.
+// read updates the estimate from a time that the server reported. The estimate lags by up to the transit time of the
+// response, so a deadline can be slightly early but not late.
 func (c *serverClock) read(server time.Time) {
 	c.ahead.Store(server.UnixMicro() - time.Since(c.started).Microseconds())
 }

@@ -41,12 +41,13 @@ insert into erasures (user_hash, begun_at, user_id, merged) values ($1::uuid, $2
 var errOtherKey = errors.New("it has erased users under a key of its own, so it cannot have that of the others: " +
 	"whom either has erased could be liked for again; take a database that is empty")
 
-// Join adds the database at dsn to the service whose first database is first. It copies the user hash key and missing
-// erasure records, so that erased users are rejected everywhere, and returns the number of records copied.
+// Join adds the database at dsn to a service. The argument first is the DSN of the service's first database. Join
+// copies the user hash key and missing erasure records from there, so that erased users are rejected everywhere. It
+// returns the number of records copied.
 //
-// It is idempotent. After a restore from backup it brings the records back, and reopens the erasures of users whose
-// rows have reappeared ([Store.Unfinished]). Both databases need the schema, and the new one must not be in use until
-// it has the key.
+// Join is idempotent. If the database was restored from a backup, Join copies the lost records again and reopens the
+// erasures of users whose rows have reappeared ([Store.Unfinished]). Both databases need the schema, and the new one
+// must not be in use until it has the key.
 func Join(ctx context.Context, first, dsn string) (copied int64, err error) {
 	from, err := connectTo(ctx, first)
 	if err != nil {
@@ -97,8 +98,8 @@ func takeKey(ctx context.Context, from, to session) (key userhash.Key, err error
 	})
 }
 
-// eraseAgain reopens, in the second database, the erasures of users who still have rows there. A plain copy of the
-// records would mark them as finished.
+// eraseAgain finds users who are erased in the source database but still have edges in the target, and reopens their
+// erasures in the target. Simply copying the erasure records would mark the erasures as finished.
 func eraseAgain(ctx context.Context, from, to session, key userhash.Key) (begun int64, err error) {
 	var all, there int64
 	const count = "select count(*) from erasures"
@@ -143,7 +144,7 @@ type erasedRow struct {
 	Begun time.Time
 }
 
-// copyMissing gives the second database the rows of a table that it lacks.
+// copyMissing copies the rows of t that the target database lacks, and adds their number to *copied.
 func copyMissing(ctx context.Context, from, to session, t *tables.Table, copied *int64) error {
 	source := tableReader{func(ctx context.Context, _ string, f func(pgx.Tx) error) error { return pgx.BeginFunc(ctx, from, f) }}
 	return tables.Walk(ctx, source, t, func(rows []tables.Row) error {

@@ -14,9 +14,10 @@ const (
 	// maxChanges is the number of changed buckets at which it becomes cheaper to treat every bucket as changed.
 	maxChanges = 100_000
 
-	// A row is new if its writer had not begun or not ended in the previous snapshot, $1. The upper bound skips
-	// rows that a dump has brought from another cluster. Crash recovery can reuse transaction ids under the same
-	// postmaster. The query detects a recovery by the time at which the statistics were last reset.
+	// journalSQL reads the rows committed since the previous snapshot, $1. Their transactions had not begun, or were
+	// still running, in that snapshot. The upper bound on writer skips rows that were restored from a dump of another
+	// cluster. Crash recovery can reuse transaction ids without a restart of the postmaster. To reveal a recovery, the
+	// query also returns the time at which the statistics were last reset.
 	journalSQL = `
 select pg_current_snapshot()::text, concat(` + startedSQL + `, ' ', (select extract(epoch from stats_reset) from pg_stat_bgwriter)), array(
 	select unnest(buckets) from likectl_journal
@@ -37,11 +38,11 @@ with gone as (
 select count(*) from gone`
 )
 
-// journalPosition is a snapshot of one run of a server.
+// journalPosition is how far the journal has been read: a Postgres snapshot, and the run of the server in which it was taken.
 type journalPosition struct {
 	snapshot *string
 	server   string
-	at       time.Time // before the snapshot
+	at       time.Time // local time just before the snapshot was taken
 }
 
 type journalReader struct {
@@ -77,7 +78,8 @@ func (r *journalReader) trim(ctx context.Context) {
 	}
 	var removed int
 	if r.trimTo.server == r.last.server {
-		_ = r.s.pool.QueryRow(ctx, trimJournalSQL, r.trimTo.snapshot, trimRows).Scan(&removed) // a later trim covers these rows too
+		// On failure, a later trim deletes these rows.
+		_ = r.s.pool.QueryRow(ctx, trimJournalSQL, r.trimTo.snapshot, trimRows).Scan(&removed)
 	}
 	if removed < trimRows {
 		r.trimTo, r.trimAt = r.last, time.Now().Add(journalKept)

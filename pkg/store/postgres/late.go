@@ -37,7 +37,7 @@ func (s *Store) ready(ctx context.Context) error {
 	return &unsentError{err}
 }
 
-// hash returns the hash of a user under the database's key, zero before it is known.
+// hash returns the hash of a user under the database's key. It returns zero if the key has not been loaded yet.
 func (s *Store) hash(user likes.UserID) store.UserHash {
 	if key := s.key.Load(); key != nil {
 		return key.Hash(user)

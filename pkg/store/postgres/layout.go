@@ -17,18 +17,21 @@ const elsewhereCode = "LK003"
 
 const (
 	layoutSQL = "select catalog_version, catalog_home, catalog_spread, catalog_move, catalog_source from likectl_slots where id"
-	// A change of homes outdates all cached rows, since their later changes are in another database's journal.
+	// When items move to another database, their later changes appear in that database's journal. A change of
+	// catalog_home therefore adds a journal row that invalidates all cached rows.
 	setLayoutSQL = `
 with outdated as (insert into likectl_journal (buckets) select '{-1}' from likectl_slots where catalog_home is distinct from $2::bytea)
 update likectl_slots set (catalog_version, catalog_home, catalog_spread, catalog_move, catalog_source) =
 	($1::bigint, $2::bytea, $3::bool, $4::bigint, $5::smallint)`
 
-	// Writers share this lock: see likectl_keeps. The timeout frees it if its holder hangs.
+	// Writers take this lock in shared mode; see likectl_keeps. The timeout releases the lock if the process that
+	// paused the writes hangs.
 	pauseWritesSQL = "set local idle_in_transaction_session_timeout = '3s'; select pg_advisory_xact_lock(hashtextextended('likectl_catalog', 0))"
 )
 
-// RequireLayout makes the store refuse items and text ids unless its layout gives them to it. Call it for every
-// database but the first, so that one which was replaced by an empty one does not report private items as unknown.
+// RequireLayout makes the store reject an item or text id unless the stored layout assigns it to this database. Call it
+// for every database except the first. Otherwise, if a database were replaced by an empty one, it would report private
+// items as unknown.
 func (s *Store) RequireLayout() { s.divided.Store(true) }
 
 func readLayout(ctx context.Context, tx pgx.Tx, lock string) (l tables.Layout, err error) {

@@ -39,8 +39,7 @@ func encodeAdvances(p *params, w store.Window) {
 	encodeCauses(p, w.Writes)
 }
 
-// Counters are packed one after the other: the counter and the item's type in two bytes
-// each, the item in eight.
+// keyBytes is the size of an encoded store.Key: two bytes for the counter, two for the item type and eight for the item id.
 const keyBytes = 2 + 2 + 8
 
 func appendKeys(b []byte, keys []store.Key) []byte {
@@ -59,7 +58,7 @@ func parseKeys(b []byte) (keys []store.Key) {
 	return keys
 }
 
-// lease runs a statement that returns a member's shares.
+// lease runs a statement that returns a member's partition leases.
 func (s *Store) lease(ctx context.Context, statement string, ask store.LeaseAsk) (shares []store.Share, err error) {
 	err = s.write(ctx, "lease partitions of topic "+ask.Topic, func(p *params) {
 		p.text(ask.Topic)
@@ -121,8 +120,8 @@ func (s *Store) Progress(ctx context.Context, topic string) (all []store.Progres
 	return all, err
 }
 
-// checkTopic rejects a database that applies a different log, unless topic is "". Missing topics are created, so a
-// typo would otherwise go unnoticed.
+// checkTopic returns ErrInvalid if the database has offsets only for other topics. An empty topic skips the check.
+// Without the check, a mistyped topic would go unnoticed, because missing topics are created automatically.
 func checkTopic(ctx context.Context, conn querier, topic string) error {
 	if topic == "" {
 		return nil
@@ -172,14 +171,13 @@ func (s *Store) EventsAt(ctx context.Context, topic string, adds []store.Add, pa
 	})
 }
 
-// countRow reads a counter and the offset of its partition, either of which may be
-// missing.
+// countRow decodes a count and the offset of its partition. Either may be null, which is read as 0.
 func countRow(on session, count, next, meta []byte) store.CountRow {
 	return store.CountRow{N: bigintOrZero(count), Version: likes.CountVersion{Epoch: on.epochOf(bigint(meta)), N: bigintOrZero(next)}}
 }
 
-// at runs a read whose results carry the connection's epoch. After a lost
-// session it retries, so rows may be delivered twice.
+// at runs a query and passes each row to a callback, together with the session, from which the callback can compute the
+// epoch. It retries if the session is lost, so rows may be delivered twice.
 func (s *Store) at(ctx context.Context, what, statement string, encode func(*params), row func(session, [][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

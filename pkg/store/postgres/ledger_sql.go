@@ -35,32 +35,32 @@ func ledgerStatements() []statement {
 	}...)
 }
 
-// Per event, a window costs the same as a batch of replays. Its overhead
-// depends on the partitions: 100 µs for one and 350 µs for 64, plus 150 bytes
-// of WAL per advanced partition and 12 per unpublished counter. That is
-// negligible for 512 events, but doubles the cost of 16 events over 64
-// partitions (BenchmarkWindow).
+// Per event, a window costs the same as a batch of replays. In addition, it takes 100 µs to advance one partition, or
+// 350 µs to advance 64. It also writes 150 bytes of WAL per advanced partition, and 12 bytes per unpublished counter.
+// This overhead is negligible for 512 events, but doubles the cost of 16 events over 64 partitions (BenchmarkWindow).
 const (
 	advanceSQL = `
 select likectl_advance($1::text, $2::smallint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[], $7::bigint * interval '1 microsecond'),
 	set_config('likectl.causes', $8::text, true) is null`
 
-	// firstSQL inserts likes that are believed to be new, which is cheaper than an upsert. It fails
-	// if one has a row or its user is erased; see wrongHint.
+	// firstSQL inserts edges that are believed to be new. A plain insert is cheaper than an upsert. The statement fails
+	// if an edge already exists or its user is erased; see wrongHint.
 	firstSQL = `
 insert into edges (counter, item_type, item_id, user_id, clock, liked_at, liked, was)
 select unnest($1::smallint[]), unnest($2::smallint[]), unnest($3::bigint[]), unnest($4::bigint[]), unnest($5::bigint[]),
 	unnest($6::timestamptz[]), unnest($7::bool[]), false
 where 1 / (not exists (select from (select unnest($8::uuid[])) as w(h)` + onlyErasedSQL + `))::int = 1`
 
-	// firstCountsSQL is windowSQL for a window without other writes. Its sums are already in the order of locking.
+	// firstCountsSQL updates the counters in place of windowSQL when firstSQL has inserted all of a window's edges. Its
+	// input is already sorted in the order in which counters must be locked.
 	firstCountsSQL = `
 insert into counters as c (counter, item_type, item_id, count, version)
 select unnest($1::smallint[]), unnest($2::smallint[]), unnest($3::bigint[]), unnest($4::bigint[]), 1` + addToCounterSQL + `
 returning counter, item_type, item_id, count`
 
-	// windowSQL replays the other writes, and adds the sums of firstSQL's likes, given in $9 to $12. It returns a row
-	// per counter that changed, and one with the number of applied replays.
+	// windowSQL applies the writes that firstSQL did not handle, and updates the counters for both statements. $9 to
+	// $12 hold the number of likes that firstSQL inserted for each counter. The result has a row per changed counter,
+	// and one more row with the number of applied replays.
 	windowSQL = insertSQL + conflictSQL + replayRule + returningSQL + `
 d as materialized (
 	select counter, item_type, item_id, sum(n) as n from (
@@ -82,12 +82,11 @@ select p, e, n, u from likectl_lease($1::text, $2::bigint::int, $3::text, $4::bi
 	progressSQL = `
 select partition, epoch, next, unpublished, coalesce(member, ''), coalesce(until, 'epoch') from likectl_log where topic = $1::text order by partition`
 
-	// edgesAtSQL runs before every like. Plan startup dominates its cost, so it
-	// makes one pass. It returns the first edge, and each edge that exists, is
-	// erased, or requests data in $7 (1: the count; 2: the offset too). Existing
-	// edges get both. The epoch is read in the snapshot, because a rewind may
-	// have raised it. A user with an announced merge counts as erased. The
-	// condition on begun_at is always true; see insertSQL.
+	// edgesAtSQL runs before every like. Plan startup dominates its cost, so it makes only one pass over the input. It
+	// always returns a row for the first edge. Any other edge gets a row if it exists, if its user is erased, or if $7
+	// requests data for it (1: the count; 2: the count and the offset). An existing edge always gets the count and the
+	// offset. The query reads the epoch itself, because a rewind may have raised it. A user with an announced merge
+	// counts as erased. The condition on begun_at is always true and only guides the planner; see insertSQL.
 	edgesAtSQL = `
 select n, (select epoch from likectl_meta where id), e.clock, e.liked, e.liked_at, g.erased,
 	case when wants > 0 or e.clock is not null then coalesce((select count from counters where counter = i.c and item_type = i.t and item_id = i.id), 0) end,

@@ -17,7 +17,8 @@ insert into text_ids (key_number, digest, name) select * from unnest($1::bigint[
 where (select likectl_keeps(null, $1::bigint[], $4::bool))
 on conflict do nothing returning key_number`
 
-	// With integer users, the id of a user may equal the key of an item.
+	// If user ids are integers, a user's id may equal the key of an item's text id. The bound in $2 keeps the item's
+	// name from being erased.
 	eraseNameSQL = `update text_ids set name = '' where key_number = $1::bigint and key_number < $2::bigint`
 )
 
@@ -32,8 +33,8 @@ func (s *Store) Names(ctx context.Context, keys []int64) (entries []ids.Entry, e
 	return entries, err
 }
 
-// AddNames implements [ids.Store]. Conflicting rows are read by a second statement, whose snapshot includes those of
-// concurrent transactions.
+// AddNames implements [ids.Store]. If some keys already exist, a second statement reads their rows. Its newer snapshot
+// includes the rows that concurrent transactions have inserted.
 func (s *Store) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry, error) {
 	digests, texts := make([]int64, len(entries)), make([]string, len(entries))
 	for i, e := range entries {

@@ -32,12 +32,14 @@ create trigger likectl_record_update after update on tally_events referencing ne
 drop trigger likectl_record_insert on edges; drop trigger likectl_record_update on edges; drop trigger likectl_record_delete on edges;
 drop trigger likectl_record_insert on tally_events; drop trigger likectl_record_update on tally_events;`
 
-	// skipCopiedIDsSQL puts new outbox rows after those that a migration has copied.
+	// skipCopiedIDsSQL advances the id sequence, so that new outbox rows get higher ids than the rows that a migration
+	// has copied.
 	skipCopiedIDsSQL = `
 select setval(name, greatest(nextval(name), (select max(id) from change_outbox))) from pg_get_serial_sequence('change_outbox', 'id') as name`
 )
 
-// encodeCauses adds the value of the setting likectl.causes, which the triggers copy.
+// encodeCauses adds a parameter with the causes of the writes. The statement stores it in the setting likectl.causes,
+// and the triggers copy it from there into the outbox.
 func encodeCauses(p *params, ws []store.Write) { p.text(hex.EncodeToString(outbox.Causes(ws))) }
 
 // Recording implements [outbox.Store].

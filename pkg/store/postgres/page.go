@@ -11,16 +11,16 @@ const (
 	mixedCountsStatement    = "likectl_mixed_counts"
 	mixedRegistersStatement = "likectl_mixed_registers"
 
-	// In a from clause, unnest would materialize each array first.
+	// The query calls unnest in the select list. In a FROM clause, unnest would materialize each array first.
 	mixedCountsSQL = `
 select n, k.count, k.version
 from (select unnest($1::smallint[]) as c, unnest($2::smallint[]) as t, unnest($3::bigint[]) as id,
 	generate_series(1::bigint, cardinality($3::bigint[])) as n) i
 cross join lateral (select count, version from counters where counter = i.c and item_type = i.t and item_id = i.id offset 0) k`
 
-	// Each row of r selects a range of the item ids in $6. For most counters, a user has fewer edges than a page
-	// has items. The query looks up whichever list is shorter, so the result may include items that were not
-	// requested.
+	// Each row of r requests a range of the item ids in $6, for one user and counter. For most counters, the user has
+	// fewer edges in total than the range has items. In that case the query looks up the user's own items instead, so
+	// the result may include items that were not requested.
 	mixedRegistersSQL = `
 select r.skip, r.size, i.id, e.liked, e.clock, e.liked_at
 from (select unnest($1::bigint[]) as u, unnest($2::smallint[]) as c, unnest($3::smallint[]) as t,
@@ -44,7 +44,8 @@ func (s *Store) MixedCounts(ctx context.Context, keys []store.Key, out []store.C
 	})
 }
 
-// maxRun bounds the search for a returned row among the edges of its run.
+// maxRun limits the length of a run: consecutive requested edges that differ only in the item id. The limit is needed
+// because each result row is matched to its edge by a linear search of the run.
 const maxRun = 100
 
 // MixedRegisters implements [store.MixedReader].

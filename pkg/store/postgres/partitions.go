@@ -7,11 +7,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// At tier 2, edges are hash-partitioned by user. Duplicate checks and "my
-// likes" then use one index a sixteenth of the size, vacuum works in smaller
-// pieces, and a partition can move to another server. Listing an item's likers
-// merges all partitions. The statements are unchanged. A like costs 5 to 15%
-// more CPU and 2% less WAL (BenchmarkLayouts).
+// At tier 2, edges are hash-partitioned by user. Checking for a duplicate or listing a user's likes then reads the
+// index of one partition, which is a sixteenth of the size. Vacuum works in smaller pieces, and a partition can move to
+// another server. Listing an item's likers must merge all partitions. The SQL statements are the same as without
+// partitions. A like costs 5 to 15% more CPU and 2% less WAL (BenchmarkLayouts).
 
 // MaxPartitions limits the partition count, since reading an item's edges visits every partition.
 const MaxPartitions = 64
@@ -48,8 +47,8 @@ func dividable(ctx context.Context, q querier) (ok bool, err error) {
 	return ok, err
 }
 
-// partition partitions the edge table in the open transaction, and reports whether it did. It leaves a non-empty or
-// already partitioned table alone.
+// partition splits the edge table into n partitions within the open transaction, and reports whether it did. It leaves
+// a non-empty or already partitioned table alone.
 func partition(ctx context.Context, on session, n int) (done bool, err error) {
 	// Check before taking the blocking lock, since the table is usually
 	// partitioned already.

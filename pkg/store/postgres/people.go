@@ -15,7 +15,7 @@ import (
 const (
 	eraseLockSQL = "select pg_advisory_xact_lock(hashtextextended('likectl erase', 0))"
 
-	// begunSQL reads the users' existing erasures, and the merges into them.
+	// begunSQL reads each user's erasure record, if any, and whether the user is the target of an unfinished merge.
 	begunSQL = `
 select u.id, e.user_hash is not null, coalesce(e.merged, false), coalesce(e.into_id, 0),
 	exists (select from erasures r where r.finished_at is null and r.into_id = u.id)

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// pool is the driver's pool without the methods that would bypass a session's settings.
+// pool wraps the driver's pool, to hide the methods that would bypass a session's settings.
 type pool struct{ driver *pgxpool.Pool }
 
 // use runs a function on a pooled connection. If the server behind it has changed, all connections are reset.
@@ -39,14 +39,14 @@ func (p pool) useCurrent(ctx context.Context, f func(session) error) error {
 	return err
 }
 
-// QueryRow runs a statement when its row is scanned.
+// QueryRow returns a lazy row. The statement runs only when Scan is called.
 func (p pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	return lazyRow(func(dest ...any) error {
 		return p.useCurrent(ctx, func(on session) error { return on.QueryRow(ctx, sql, args...).Scan(dest...) })
 	})
 }
 
-// collect runs a statement that may be repeated and hands its rows to f.
+// collect runs a statement and passes its rows to f. The statement must be safe to retry.
 func (p pool) collect(ctx context.Context, f func(pgx.Rows) error, sql string, args ...any) error {
 	return p.useCurrent(ctx, func(on session) error {
 		rows, err := on.Query(ctx, sql, args...)
@@ -78,7 +78,7 @@ func connectTo(ctx context.Context, dsn string) (session, error) {
 	return on, nil
 }
 
-// connect opens a connection whose transactions begin with a select of local settings.
+// connect opens a single connection. Each of its transactions first runs the SQL in settings and sets the search path.
 func connect(ctx context.Context, c *pgx.ConnConfig, path searchPath, settings string) (session, error) {
 	conn, err := pgx.ConnectConfig(ctx, c)
 	if err != nil {

@@ -17,7 +17,7 @@ const probeSQL = `
 select case when pg_is_in_recovery() or current_setting('transaction_read_only')::bool then null
 	else pg_logical_emit_message(true, 'likectl', 'probe') end is not null`
 
-// probeRowSQL is for services that do not permit such messages.
+// probeRowSQL writes a row instead of a WAL message. It is for hosted services that forbid pg_logical_emit_message.
 const probeRowSQL = `
 insert into likectl_turns (name, taken_at) values ('probe', clock_timestamp())
 on conflict (name) do update set taken_at = excluded.taken_at returning true`

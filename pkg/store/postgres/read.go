@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// read runs a query through the read queue. Every failure is ErrUnavailable.
+// read waits in the read queue and then runs a query. Its errors are classified by readErr.
 func (s *Store) read(ctx context.Context, what, statement string, encode func(*params), row func([][]byte)) error {
 	return s.readIn(ctx, what, statement, encode, func(likes.Epoch) {}, row)
 }
@@ -29,8 +29,8 @@ func (s *Store) readIn(ctx context.Context, what, statement string, encode func(
 	return s.query(ctx, what, statement, encode, begin, row)
 }
 
-// admit waits for a connection that is not reserved for commits. Reads queue here because the pool is FIFO, and
-// commits would otherwise wait behind them.
+// admit waits until a connection is available for reading, not counting those reserved for commits. Readers wait here
+// instead of in the pool. The pool is FIFO, so commits would otherwise wait behind them.
 func (s *Store) admit(ctx context.Context) error {
 	if err := s.ready(ctx); err != nil || store.IsPassing(ctx) {
 		return err
@@ -49,7 +49,7 @@ func (s *Store) leave(ctx context.Context) {
 	}
 }
 
-// query runs a statement that changes nothing. Every failure is ErrUnavailable.
+// query runs a read-only statement without waiting in the read queue. Its errors are classified by readErr.
 func (s *Store) query(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -139,7 +139,7 @@ func (s *Store) Likers(ctx context.Context, c likes.Counter, item likes.Item, af
 	return page, nil
 }
 
-// LikedBy implements [store.Edges] with two ranges of the user's index.
+// LikedBy implements [store.Edges] with two range scans of the index edges_by_user.
 func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
 	var page []likes.Member
 	err := s.read(ctx, "read a user's likes", likedByStatement, func(p *params) {

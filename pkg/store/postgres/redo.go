@@ -17,7 +17,8 @@ with held as materialized (
 update likectl_redo r set redo = '' from held h where r.topic = $1 and r.partition = h.partition
 returning h.partition, h.epoch, h.next`
 
-// ClearRedos is [Store.ClearRedo] for several partitions in one transaction. It may skip some.
+// ClearRedos is like [Store.ClearRedo], but handles several partitions in one transaction. It skips partitions that are
+// locked, and returns the ones that it cleared.
 func (s *Store) ClearRedos(ctx context.Context, topic string, of []store.Share) (cleared []store.Share, err error) {
 	partitions, epochs, offsets := make([]int64, len(of)), make([]int64, len(of)), make([]int64, len(of))
 	for i, share := range of {

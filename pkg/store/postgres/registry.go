@@ -13,7 +13,8 @@ import (
 
 var _ registry.Registry = (*Store)(nil)
 
-// writerColumn returns an extra select column that identifies this store to the write fence.
+// writerColumn returns an extra select column that sets likectl.writer to [Config.Writer]. The database uses that
+// setting to reject writers that a migration has excluded.
 func (s *Store) writerColumn(local bool) string {
 	return fmt.Sprintf(", set_config('likectl.writer', %s, %t)", literal(cmp.Or(s.writer, "any")), local)
 }
@@ -39,7 +40,8 @@ func (s *Store) LoadMigration(ctx context.Context) (record []byte, err error) {
 }
 
 const (
-	// This takes the same lock as likectl_fence. It is needed only if a writer is removed.
+	// fenceLockSQL waits for writes in progress by taking the same lock as likectl_fence. It skips the lock if all
+	// current writers stay allowed.
 	fenceLockSQL = `
 select pg_advisory_xact_lock(hashtextextended('likectl_fence', 'counters'::regclass::oid::bigint))
 where not exists (select from likectl_migration where id and (writers <@ $1::text[] or version >= $2::bigint))`
@@ -49,8 +51,8 @@ insert into likectl_migration as m (version, record, writers) values ($1::bigint
 on conflict (id) do update set version = excluded.version, record = excluded.record, writers = excluded.writers
 where m.version < excluded.version`
 
-	// Writes queue behind a transaction that waits for the fence's lock. The lock timeout therefore starts
-	// short, and grows only on a database that is slow anyway.
+	// While a transaction waits for the lock in fenceLockSQL, it blocks all new writes. The lock timeout therefore
+	// starts short and grows with each retry. It becomes long only on a database that is slow anyway.
 	firstFenceWait, lastFenceWait = 30 * time.Millisecond, 2 * time.Second
 )
 
@@ -125,13 +127,14 @@ func (s *Store) AllowTopic(ctx context.Context, topic string) error {
 	})
 }
 
-// Stores with a [Config.Writer] use a different application name. Commands have no Writer, but their sessions are brief.
+// unnamedSQL counts the sessions with the default application name. Stores with a [Config.Writer] use a different name.
+// Commands have no Writer and are counted too, but their sessions are brief.
 const unnamedSQL = `
 select count(*) from pg_stat_activity
 where datname = current_database() and application_name = 'likectl' and pid <> pg_backend_pid()`
 
-// UnnamedSessions counts the sessions of likectl processes that name no writer, such as an older
-// version. Behind a pooler it is 0: there, idle sessions keep the name of their last client.
+// UnnamedSessions counts the sessions of likectl processes that set no [Config.Writer], such as older versions. Behind
+// a pooler it returns 0, because an idle session there keeps the application name of its last client.
 func (s *Store) UnnamedSessions(ctx context.Context) (n int, err error) {
 	err = s.registryCall(ctx, "look for older instances", func(ctx context.Context) error {
 		return s.pool.useCurrent(ctx, func(on session) error {

@@ -21,7 +21,7 @@ where (select likectl_holds($1::smallint[], $2::bigint[], false))`
 select n - 1, r.id, r.blocked
 from unnest($1::smallint[], $2::bigint[], $4::bigint[], $5::smallint[]) with ordinality as k(t, id, owner_id, level, n)
 cross join lateral (select k.owner_id, k.level) i` + relatedSQL
-	// Level 2 is for followers.
+	// Followers are read only for items of level 2, which means "visible to followers".
 	relatedSQL = `
 cross join lateral (
 	select blocked_id, true from item_blocks where item_type = k.t and item_id = k.id
@@ -36,7 +36,8 @@ func (s *Store) Relations(ctx context.Context, items []likes.Item, limit int) (a
 	return s.relations(ctx, itemRelationsSQL, items, limit)
 }
 
-// RelationsOf is like Relations for items whose facts may come from other databases.
+// RelationsOf is like Relations, but takes each item's owner and level from facts. The items may therefore be stored in
+// other databases.
 func (s *Store) RelationsOf(ctx context.Context, items []likes.Item, facts []visibility.Facts, limit int) ([]visibility.Relation, error) {
 	return s.relations(ctx, givenRelationsSQL, items, limit,
 		columnOf(facts, func(f visibility.Facts) int64 { return int64(f.Owner) }), columnOf(facts, func(f visibility.Facts) int16 { return int16(f.Level) }))

@@ -8,9 +8,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// likectl_lease scans all of a topic's partitions under one lock, which would limit a topic of 4,096
-// partitions to about 50 aggregators. A member that holds exactly its fair share has nothing to take or
-// release, so it only extends its own rows, as a window does. For any other member, renewSQL returns nothing.
+// renewSQL is a fast path for likectl_lease. That function scans all of a topic's partitions under one lock, which
+// would limit a topic of 4,096 partitions to about 50 aggregators. A member that holds exactly its fair share has
+// nothing to take or release, so renewSQL only extends its leases, as committing a window does. For any other member,
+// renewSQL returns nothing.
 const renewSQL = `
 with mine as materialized (select partition from likectl_log where topic = $1::text and member = $3::text),
 me as (
@@ -32,7 +33,7 @@ func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) (shares []store.S
 	if err := ask.Check(); err != nil {
 		return nil, err
 	}
-	if ask.Partitions > shard.Slots+1 { // smaller scans are cheap
+	if ask.Partitions > shard.Slots+1 { // with fewer partitions, the full scan in likectl_lease is cheap
 		if shares, err = s.lease(ctx, renewStatement, ask); err != nil || len(shares) > 0 {
 			slices.SortFunc(shares, func(a, b store.Share) int { return a.Partition - b.Partition })
 			return shares, err

@@ -9,10 +9,9 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Replica reads from a standby; [Replica.Lag] reports how stale it is. It
-// serves reads without version tokens while the lag is small, and acts as a
-// fallback while the primary is down. It keeps working if the standby is
-// promoted.
+// Replica reads from a standby; [Replica.Lag] reports how stale the standby is. While the lag is small, it serves
+// requests that carry no version token. It is also a fallback while the primary is down. It keeps working if the
+// standby is promoted.
 type Replica struct{ s *Store }
 
 // OpenReplica connects to a standby, which must have the current schema. It ignores Config.Writers and Config.Cached.
@@ -75,15 +74,15 @@ func (r *Replica) Restricts(ctx context.Context) (bool, error) { return r.s.Rest
 // not comparable.
 type Place struct{ Timeline, Bytes int64 }
 
-// Reached reports whether a server at p has everything written up to end. It is
-// false across timelines; read the primary's position again in that case.
+// Reached reports whether a server at position p has all WAL up to the given position. It returns false if the
+// timelines differ; read the primary's position again in that case.
 func (p Place) Reached(end Place) bool { return p.Timeline == end.Timeline && p.Bytes >= end.Bytes }
 
 // Lag is how far a replica is behind.
 type Lag struct {
-	// Replayed is the replica's WAL position. Reaching a position from
-	// [Store.LogEnd] is the only proof of freshness. Without pg_read_all_stats,
-	// the timeline may be out of date for minutes after a promotion.
+	// Replayed is the replica's WAL position. The only way to prove that the replica is current is to compare Replayed
+	// with a position from [Store.LogEnd]. If the role lacks pg_read_all_stats, the timeline may be out of date for
+	// minutes after a promotion.
 	Replayed Place
 	// Behind is the age of the last replayed commit, by the replica's clock. It is 0 if the server is not a
 	// standby or has replayed no commit since it started. It grows while the primary is idle, even though

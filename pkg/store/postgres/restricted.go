@@ -11,7 +11,7 @@ import (
 
 var _ visibility.Lister = (*Store)(nil)
 
-// Level 1 is public and state 1 live.
+// In this query, level 1 means public and state 1 means live.
 const restrictedSQL = `
 with users as materialized (select blocker_id as id from blocks union select blocked_id from blocks union select unnest($2::bigint[]))
 select 'item', item_type, item_id from items where (level <> 1 or state <> 1 or hide_counts) and (select $3::bool or likectl_holds(null, null, false))
@@ -25,7 +25,8 @@ func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Res
 	return s.restricted(ctx, nil, false, limit)
 }
 
-// RestrictedPart is like Restricted for a database that has some of the items. users have blocks in another database.
+// RestrictedPart is like Restricted, for a database that holds only some of the items. The blocks may be in another
+// database, so the caller passes the users who block or are blocked there.
 func (s *Store) RestrictedPart(ctx context.Context, users []likes.UserID, limit int) (*visibility.Restricted, error) {
 	return s.restricted(ctx, users, true, limit)
 }

@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// ScanEdges returns the registers after an edge in key order, including
-// unlikes, and the next position, which is the zero Edge at the end.
+// ScanEdges returns the registers that follow the given edge in key order, including unlikes. It also returns the
+// position of the next page, or the zero Edge at the end.
 func (s *Store) ScanEdges(ctx context.Context, after likes.Edge, limit int) ([]store.SlotEdge, likes.Edge, error) {
 	var all shard.Set
 	for slot := range all {

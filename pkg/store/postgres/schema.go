@@ -58,14 +58,14 @@ select current_schema()::text, array(select name from unnest($1::text[]) as name
 type step struct {
 	store.Migration
 	sql string
-	// tables and indexes name the objects that it creates.
+	// The names of the tables and indexes that the migration creates.
 	tables, indexes []string
 }
 
 // steps returns the migrations in order.
 var steps = sync.OnceValue(func() (all []step) {
 	creates := regexp.MustCompile(`(?m)^create (?:unique |unlogged )?(table|index) (\w+)`)
-	files, _ := fs.Glob(migrations, "migrations/*.sql") // embedded: neither call fails
+	files, _ := fs.Glob(migrations, "migrations/*.sql") // the files are embedded, so Glob and ReadFile cannot fail
 	for _, file := range files {
 		text, _ := migrations.ReadFile(file)
 		s := step{Migration: store.Migration{Name: path.Base(file)}, sql: string(text)}
@@ -83,9 +83,9 @@ var steps = sync.OnceValue(func() (all []step) {
 	return all
 })
 
-// SchemaUp applies the pending migrations, each in a transaction, and returns them. Several processes may do so
-// at once; they take turns. If a name that a pending migration needs is taken, nothing is created. If
-// search_path in the DSN names a single schema, that schema is created too.
+// SchemaUp applies the pending migrations, each in a transaction, and returns them. Several processes may call it at
+// once; they take turns. It creates nothing if the name of a new table or index is already in use. If search_path in
+// the DSN names a single schema, that schema is created too.
 func SchemaUp(ctx context.Context, dsn string) ([]store.Migration, error) {
 	return SchemaUpPartitioned(ctx, dsn, 1)
 }
@@ -237,7 +237,7 @@ func withSchema(ctx context.Context, dsn string, f func(session) error) error {
 	return nil
 }
 
-// newerSchemaError is a database's schema version that is newer than this program supports.
+// newerSchemaError means that the database's schema is newer than this program supports. Its value is the schema version.
 type newerSchemaError int64
 
 func (e newerSchemaError) Error() string {

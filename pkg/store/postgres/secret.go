@@ -10,8 +10,9 @@ import (
 // ErrOtherSecret means that the instances on this database use a different secret.
 var ErrOtherSecret = errors.New("the instances on this database have another secret")
 
-// ClaimSecret records the fingerprint of the instances' shared secret, if none is stored or replace is set. Otherwise
-// a mismatch is [ErrOtherSecret], because instances with different secrets reject each other's tokens.
+// ClaimSecret stores the fingerprint of the secret that all instances share. If a different fingerprint is already
+// stored and replace is false, it returns [ErrOtherSecret]. Instances with different secrets would reject each other's
+// tokens.
 func (s *Store) ClaimSecret(ctx context.Context, fingerprint string, replace bool) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

@@ -18,13 +18,12 @@ import (
 // increase. A failover starts a new one, since it may lose commits. So does a
 // copy to another cluster (history.go).
 //
-// An epoch has the value from likectl_meta in its high bits, and the history's
-// number in its low bits. That number is called the timeline here, and equals
-// the server's until the first upgrade. Each connection has its own epoch,
-// because after a failover the pool briefly holds connections to both servers.
+// An epoch has the value of likectl_meta.epoch in its high bits, and the history number in its low bits. This file
+// calls the history number the timeline, because it equals the Postgres timeline until the first upgrade. Each
+// connection has its own epoch, because after a failover the pool briefly holds connections to both servers.
 //
-// Histories are compared by timeline first, because a failover can lose an
-// increase of likectl_meta by [Store.Rewind].
+// Histories are compared by timeline first, because likectl_meta.epoch can go back: [Store.Rewind] raises it, and a
+// failover can lose that update.
 
 // timelineBits is the width of the timeline in an epoch.
 const timelineBits = 32
@@ -44,15 +43,16 @@ type session struct {
 
 // link holds the metadata determined when a connection opens.
 type link struct {
-	epoch likes.Epoch // applies to all its reads and writes
-	// local is the select that applies the settings in each transaction, and texts maps statement names to SQL. Both
-	// are empty on a direct connection.
+	epoch likes.Epoch // epoch of all reads and writes on this connection
+	// The next two fields are empty if the settings and prepared statements last for the whole session. Otherwise, as
+	// behind a pooler, local holds the SQL that applies the settings in each transaction, and texts maps statement
+	// names to SQL.
 	local string
 	texts map[string]string
 	path  searchPath
 }
 
-// linkKey is where a connection of the pool keeps its link.
+// linkKey is the key of the link in a pooled connection's CustomData.
 const linkKey = "likectl link"
 
 func sessionOf(conn *pgx.Conn) session {
@@ -64,7 +64,7 @@ func sessionOf(conn *pgx.Conn) session {
 func timeline(e likes.Epoch) int64  { return int64(e) & (1<<timelineBits - 1) }
 func metaEpoch(e likes.Epoch) int64 { return int64(e) >> timelineBits }
 
-// age orders histories: the newer one has the greater number.
+// age returns a sort key for an epoch's history. Despite the name, a newer history has a greater value.
 func age(e likes.Epoch) int64 { return timeline(e)<<(63-timelineBits) | metaEpoch(e) }
 
 // histories tracks the newest history seen on any connection.
@@ -83,8 +83,8 @@ func (h *histories) see(epoch likes.Epoch) error {
 	}
 }
 
-// ofServer fails only if a newer timeline has been seen. An epoch raised on the same server does not matter to
-// statements that read it themselves.
+// ofServer returns errOldHistory if a newer timeline has been seen. It ignores increases of likectl_meta.epoch, because
+// it is used for statements that read that value themselves.
 func (h *histories) ofServer(epoch likes.Epoch) error {
 	if timeline(epoch) < h.newest.Load()>>(63-timelineBits) {
 		return errOldHistory
@@ -92,16 +92,16 @@ func (h *histories) ofServer(epoch likes.Epoch) error {
 	return nil
 }
 
-// lost reports whether a failover lost an increase of the epoch in
-// likectl_meta, and returns the value seen earlier. Unless it is restored, old
-// cache entries would win over new counts.
+// lost reports whether a failover has set likectl_meta.epoch back, and returns the value seen before the failover. The
+// caller must restore that value, or old cache entries would win over new counts.
 func (h *histories) lost(epoch likes.Epoch) (meta int64, lost bool) {
 	newest := h.newest.Load()
 	meta = newest & (1<<(63-timelineBits) - 1)
 	return meta, timeline(epoch) > newest>>(63-timelineBits) && metaEpoch(epoch) < meta
 }
 
-// enter determines a new connection's history. It runs while dialing, so that a rejected host leads to the next one.
+// enter determines a new connection's history. It runs while dialing, so the driver tries the next host if enter
+// rejects this one.
 func (s *Store) enter(ctx context.Context, conn *pgconn.PgConn) error {
 	r, err := locate(ctx, conn, s.path.scope(), !s.replica && !s.passive)
 	switch {
@@ -143,14 +143,15 @@ func (s *Store) current(_ context.Context, conn *pgx.Conn) (bool, error) {
 	return age(sessionOf(conn).epoch) >= s.history.newest.Load(), nil
 }
 
-// with calls f with a connection of the newest history. It fails if a newer
-// history appears before f returns, because f's reads may be invalid and its
-// writes lost. For writes that error is uncertain.
+// with calls f on a connection to the newest known history. It fails if a failover or another change of history is seen
+// before f returns. In that case f may have read invalid data, and its writes may be lost. A write reports this failure
+// as ErrUncertain.
 func (s *Store) with(ctx context.Context, f func(session) error) error {
 	return s.lend(ctx, f, s.history.see)
 }
 
-// withServer is a variant of the method with, for statements that read the epoch from likectl_meta themselves.
+// withServer is like [Store.with], but tolerates an increase of likectl_meta.epoch. It is for statements that read that
+// value themselves.
 func (s *Store) withServer(ctx context.Context, f func(session) error) error {
 	return s.lend(ctx, f, s.history.ofServer)
 }
@@ -165,9 +166,9 @@ func (s *Store) lend(ctx context.Context, f func(session) error, still func(like
 	})
 }
 
-// slowStart grows the pool by one session at a time. Otherwise, after an
-// outage, every caller would open its own session, each costing the server as
-// much as dozens of statements. The wait is bounded, since a session may hang.
+// slowStart delays the caller while another connection is being opened, so that the pool grows by one connection at a
+// time. Otherwise every caller would open its own connection after an outage. Opening one costs the server as much as
+// dozens of statements. The delay is limited, because a connection attempt may hang.
 func (s *Store) slowStart(ctx context.Context) {
 	const look, looks = 2 * time.Millisecond, 100
 	for range looks {

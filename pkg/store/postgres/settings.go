@@ -15,7 +15,8 @@ import (
 // no session lock. A pooler's mode cannot be queried, so every pooler is treated that way. Each transaction then
 // sends its own settings, in the same round trip, and its statement is planned anew.
 
-// pooled detects a connection pooler: the process id that it reports at startup differs from the server's.
+// pooled reports whether conn goes through a connection pooler. A pooler announces a process id at startup that differs
+// from pg_backend_pid().
 func pooled(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
 	v, err := texts(ctx, conn, "select pg_backend_pid()")
 	if err != nil {
@@ -24,9 +25,8 @@ func pooled(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
 	return number(v[0]) != int64(conn.PID()), nil
 }
 
-// settingsSQL returns the store's settings for the session, or for the
-// transaction if local is set. It turns synchronous_commit on, unless the
-// server has a stricter value.
+// settingsSQL returns a statement that applies the store's settings. They last for the transaction if local is true,
+// and otherwise for the session. The statement turns synchronous_commit on, unless the server has a stricter value.
 func settingsSQL(timeout time.Duration, local bool) string {
 	return fmt.Sprintf(`select set_config('statement_timeout', '%[1]d', %[2]t),
 	set_config('idle_in_transaction_session_timeout', '%[1]d', %[2]t),
@@ -52,13 +52,14 @@ const isolationSQL = "set transaction_isolation = 'read committed'"
 // changedSetting is a nonexistent setting. A statement reads it to fail on purpose.
 const changedSetting = "likectl_server_changed"
 
-// sameServerSQL is a column that fails a transaction unless it runs on the server that the
-// connection's epoch was read on. A connection to a pooler survives failovers and upgrades.
+// sameServerSQL returns a select column that raises an error unless the server has the given start time. A connection
+// to a pooler survives failovers and upgrades, so it could otherwise reach a new server while keeping the old server's
+// epoch.
 func sameServerSQL(started int64) string {
 	return fmt.Sprintf("case when %s <> %d then current_setting('%s') end", startedSQL, started, changedSetting)
 }
 
-// serverChanged reports whether sameServerSQL has failed. Nothing was applied.
+// serverChanged reports whether err was raised by sameServerSQL. If so, the transaction applied nothing.
 func serverChanged(err error) bool {
 	pgErr, ok := rolledBack(err)
 	return ok && pgErr.Code == "42704" && strings.Contains(pgErr.Message, changedSetting)
@@ -82,7 +83,7 @@ func (p searchPath) column(local bool) string {
 	return fmt.Sprintf(", set_config('search_path', %s, %t)", literal(string(p)), local)
 }
 
-// scope is a statement that sets the path for the statements sent along with it.
+// scope returns a statement to put in front of other SQL. It sets the search path for that transaction only.
 func (p searchPath) scope() string { return "select 1" + p.column(true) + ";" }
 
 func literal(s string) string {
@@ -107,7 +108,8 @@ func (c session) BeginTx(ctx context.Context, o pgx.TxOptions) (pgx.Tx, error) {
 	return c.Conn.BeginTx(ctx, o)
 }
 
-// scoped runs f, whose statements go to c.Conn, under the session's settings.
+// scoped runs f with the session's settings in effect, and opens a transaction for that if necessary. The function f
+// must send its statements to c.Conn.
 func (c session) scoped(ctx context.Context, f func() error) error {
 	if c.local == "" || c.PgConn().TxStatus() != 'I' {
 		return f()
@@ -121,9 +123,10 @@ func (c session) Exec(ctx context.Context, sql string, args ...any) (tag pgconn.
 	return tag, err
 }
 
-// QueryRow runs a statement when its row is scanned.
+// QueryRow returns a lazy row. The statement runs only when Scan is called.
 func (c session) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	// Every process polls every database with these, and planning them costs more than running them.
+	// Prepare and cache these three statements. Every process uses them to poll every database, and planning them costs
+	// more than running them.
 	if c.local == "" && (sql == journalSQL || sql == slotMapSQL || sql == probeSQL) {
 		args = append([]any{pgx.QueryExecModeCacheStatement}, args...)
 	}
@@ -202,7 +205,8 @@ func (p *pipeline) add(statement string, values *params) {
 	p.batch.ExecParams(p.on.texts[statement], values.all(), nil, binaryFormat(), binaryFormat())
 }
 
-// run hands each row to a function, with the number of its statement. A nil error means that the transaction has committed.
+// run sends the pipeline and calls row for each result row, with the index of the statement that returned it. A nil
+// error means that the transaction has committed.
 func (p *pipeline) run(ctx context.Context, row func(statement int, values [][]byte)) error {
 	results := p.on.PgConn().ExecBatch(ctx, &p.batch)
 	n := 0

@@ -11,15 +11,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A dead machine drops packets instead of refusing connections, which would
-// slow the driver long after a failover. Each abandoned connection would hold
-// its pool slot for 15 s while cancelling its statement (pgconn, asyncClose),
-// and each new one would try the dead host first.
+// A dead machine drops packets instead of refusing connections. Without the code in this file, that would slow the
+// driver long after a failover. Each abandoned connection would hold its pool slot for 15 s while cancelling its
+// statement (see asyncClose in pgconn). Each new connection would try the dead host first.
 
 // farewell is the timeout for sending a cancel request. If the request fails, statement_timeout ends the statement.
 const farewell = 500 * time.Millisecond
 
-// hangUpKey is where a connection keeps the function that closes its sockets.
+// hangUpKey is the CustomData key of the function that closes a connection's sockets.
 const hangUpKey = "likectl hang up"
 
 // allowHangUp prepares the configuration of one connection for [hangUp].

@@ -31,8 +31,8 @@ select (pg_total_relation_size('counters') + pg_total_relation_size('edge_counts
 // indexed, so a complete scan reads the whole table.
 func scanSlots(ctx context.Context, tx pgx.Tx, t *tables.Table, of *shard.Set, after tables.Row, limit int) (page store.SlotPage[tables.Row, tables.Row], err error) {
 	scan, args := scanSQL(t, &after, limit)
-	// Always return the last row examined. Its key is the next position, and its number shows whether more rows
-	// follow.
+	// Always return the last row examined, even if it is in another slot. Its key is where the next page starts, and
+	// its row number shows whether more rows follow.
 	rows, err := queryRows(ctx, tx, fmt.Sprintf(`
 select %s, n from (select *, row_number() over (order by %s) as n, count(*) over () as total from (%s) r) w
 where n = total or get_byte($%d::bytea, likectl_slot(item_type, item_id)) = 1 order by n`,

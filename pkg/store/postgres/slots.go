@@ -21,9 +21,9 @@ var (
 // misplacedCode is the SQLSTATE that likectl_place raises for a wrong database number.
 const misplacedCode = "LK002"
 
-// epochsAbove is the margin by which a slot's new database raises its epoch
-// over the old one's. Rewinds of the old database must not catch up while an
-// instance still uses the old map.
+// epochsAbove is how far a database that receives a slot raises its epoch above the epoch of the previous owner. Each
+// rewind raises the previous owner's epoch too. The margin keeps that epoch from catching up while an instance still
+// uses the old map.
 const epochsAbove = 16
 
 const (
@@ -115,8 +115,9 @@ func (s *Store) PlaceSlots(ctx context.Context, p store.Placing) (placed store.P
 	}
 }
 
-// hold runs statements in a transaction that stays open on a connection of its own until end is called. It holds no
-// snapshot, so it does not hold up vacuum. end fails if the transaction had already ended.
+// hold runs sql in a transaction on a dedicated connection, and keeps the transaction open until the returned function
+// is called. That function fails if the transaction has already ended. The open transaction keeps no snapshot, so it
+// does not delay vacuum.
 func (s *Store) hold(ctx context.Context, sql string) (row []string, end func() error, err error) {
 	conn, err := s.pool.driver.Acquire(ctx)
 	if err != nil {

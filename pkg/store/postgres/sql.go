@@ -40,13 +40,14 @@ func statements(cached bool) []statement {
 	}...)
 }
 
-// Batches take parallel arrays: counters, item types, items, users, clocks, like times, states and user hashes. Issued
-// batches also take the clocks of restarted writes, and a deadline. Replays also take their causes.
+// These statements take parallel arrays: counters, item types, items, users, clocks, liked_at times, states and user
+// hashes. A batch of new (issued) operations also takes a deadline, and the clocks of the writes that have Restarted
+// set. A batch of replays also takes the causes of its writes.
 const (
-	// "gone" finds the batch's erased users, with one hash lookup per write. The condition on begun_at skips merges
-	// that are only announced, and stops the planner from choosing an index-only scan of the primary key. A snapshot
-	// older than an erasure misses it; see settle. unnest is not in a from clause, where it would materialize each
-	// array.
+	// The CTE "gone" finds the erased users in the batch, with one hash lookup per write. The condition on begun_at
+	// skips merges that are only announced. It also stops the planner from choosing an index-only scan of the primary
+	// key. The statement misses an erasure that commits after its snapshot; settle handles that case. unnest is in the
+	// select list, because in a FROM clause it would materialize each array.
 	insertSQL = `
 with gone as materialized (
 	select distinct w.u as user_id from (select unnest($4::bigint[]), unnest($8::uuid[])) as w(u, h)` + onlyErasedSQL + `),
@@ -60,16 +61,16 @@ up as (
 	cross join lateral (select from erasures where user_hash = w.h and begun_at > '-infinity' offset 0) e
 	where exists (select from erasures)`
 
-	// See inTime. The sub-select is evaluated once.
+	// inTimeSQL skips all writes if the deadline in $10 has passed; see inTime. The sub-select is evaluated only once.
 	inTimeSQL = `
 	and (select clock_timestamp() <= $10::timestamptz)`
 
 	conflictSQL = `
 	on conflict (counter, item_type, item_id, user_id) do update set was = e.liked, liked = excluded.liked,`
 
-	// 4096 is one microsecond of a clock (likes.Clock.Next). Restarted writes (store.Write) are identified by their
-	// clocks. The edge is locked here, so check the deadline again. Plain SQL can only abort by raising an error,
-	// hence the division; see overdue.
+	// Adding 4096 advances a clock by one microsecond (likes.Clock.Next). $9 holds the clocks of the writes that have
+	// store.Write.Restarted set. The statement may have waited for the edge's lock, so it checks the deadline again. If
+	// the deadline has passed, it divides by zero, because plain SQL can abort only by raising an error; see overdue.
 	issueRule = `
 		clock = greatest(excluded.clock, e.clock + 4096 / (clock_timestamp() <= $10::timestamptz)::int),
 		liked_at = case when e.liked and excluded.liked and excluded.clock <> all($9::bigint[]) then e.liked_at else excluded.liked_at end`
@@ -123,12 +124,11 @@ where (select set_config('likectl.causes', $9::text, true)) is not null` + goneR
 union all select 0::smallint, 0::smallint, 0::bigint, user_id, false, 0::bigint, 0::bigint from gone`
 )
 
-// Adds to tallies take parallel arrays: counters, item types, items, events and
-// when they are added.
+// The statements for tally events take parallel arrays: counters, item types, items, event ids and event times.
 const (
-	// An insert waits for any concurrent insert of the same event, so "new" is exact, and d is complete only once
-	// every event is locked. Unchanged counters are read with a newer snapshot, as in issueSQL, to include the events
-	// that were waited for.
+	// An insert waits for any concurrent insert of the same event, so the CTE "new" holds exactly the events that this
+	// statement added. The deltas (d) are complete only once every event is locked. As in issueSQL, unchanged counters
+	// are read with a newer snapshot, so that they include the concurrently inserted events.
 	addSQL       = addBatchSQL + addRowsSQL
 	cachedAddSQL = addBatchSQL + markAddsSQL + addRowsSQL + markedAddsSQL
 
@@ -197,8 +197,8 @@ union all
  order by item_type, item_id desc limit $5::bigint)
 order by item_type, item_id desc limit $5::bigint`
 
-	// Scan one range of the primary key. Tombstones count towards the limit and the caller drops them, so that a long
-	// run of them cannot time out.
+	// Scan one range of the primary key. Tombstones count towards the limit, and the caller filters them out. If the
+	// query filtered them, it could time out on a long run of tombstones.
 	walkEdgesSQL = `
 select counter, item_type, item_id, user_id, liked_at, liked from edges
 where (counter, item_type, item_id, user_id) > ($1::smallint, $2::smallint, $3::bigint, $4::bigint)

@@ -31,18 +31,18 @@ type Store struct {
 	replica bool                         // read-only, so a standby is acceptable
 	hosts   int                          // number of hosts in the DSN
 	key     atomic.Pointer[userhash.Key] // user hash key; nil until the startup checks pass
-	timeout time.Duration                // of one call, including its retries
+	timeout time.Duration                // time limit for one call, including its retries
 	server  serverClock
 	history histories
 	rota    rota
 	reading chan struct{} // semaphore for reads; excludes the connections reserved for writes
-	params  sync.Pool     // of *params
+	params  sync.Pool     // reusable *params
 	log     *slog.Logger
 
-	divided   atomic.Bool  // see RequireLayout
-	probeRow  atomic.Bool  // see probeRowSQL
-	recording atomic.Bool  // see CommitCounts
-	hintsFrom atomic.Int64 // see hinted
+	divided   atomic.Bool  // items and text ids must be assigned to this database; see RequireLayout
+	probeRow  atomic.Bool  // WAL messages are forbidden, so ProbeWrite uses probeRowSQL
+	recording atomic.Bool  // the change feed is known to be on; see CommitCounts
+	hintsFrom atomic.Int64 // store.Write.First is ignored until this time, in Unix nanoseconds
 
 	look    func(context.Context) error // runs the startup checks
 	looking chan struct{}               // held while the startup checks run
@@ -98,7 +98,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		return nil
 	}
 	config.BeforeClose = hangUp
-	asked := config.ConnConfig.ValidateConnect // target_session_attrs
+	asked := config.ConnConfig.ValidateConnect // the driver's check of target_session_attrs, if any
 	config.ConnConfig.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
 		if asked != nil {
 			if err := asked(ctx, conn); err != nil {
@@ -208,8 +208,8 @@ func (s *Store) prepare(ctx context.Context, conn *pgx.Conn, setup string) error
 	return nil
 }
 
-// soon limits a round trip during session setup. The pool sets no deadline there, so a hung server would hold the slot
-// forever.
+// soon runs one round trip of session setup with a timeout. The pool sets no deadline during setup, so a connection to
+// a hung server would otherwise occupy its pool slot forever.
 func (s *Store) soon(ctx context.Context, trip func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

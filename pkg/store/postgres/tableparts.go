@@ -18,11 +18,12 @@ func (ts tableStore) SampleKeys(ctx context.Context, t *tables.Table, n int) ([]
 	if err != nil {
 		return nil, err
 	}
-	query := fmt.Sprintf("select %s from %s tablesample system ($1::real) limit %d", tables.Names("", t.KeyColumns()), t.Name, 4*n) // the estimate may be too low
+	// The query needs a limit, because it samples too many rows if the estimate is too low.
+	query := fmt.Sprintf("select %s from %s tablesample system ($1::real) limit %d", tables.Names("", t.KeyColumns()), t.Name, 4*n)
 	return ts.rows(ctx, "sample "+t.Name, query, []any{min(100, 100*float32(n)/float32(max(total, 1)))})
 }
 
-// SlotPages reads the rows of some slots, which the server selects.
+// SlotPages returns a pager over the rows of t that belong to the given slots. The rows are filtered on the server.
 func (r tableReader) SlotPages(t *tables.Table, of *shard.Set) tables.Pager {
 	return func(ctx context.Context, after *tables.Row) (rows []tables.Row, next *tables.Row, err error) {
 		err = r.read(ctx, "scan the "+t.Name+" of slots", func(tx pgx.Tx) error {

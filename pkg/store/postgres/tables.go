@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/userhash"
 )
 
-// Tables returns the store as plain rows.
+// Tables returns a view of the store that reads and writes raw table rows.
 func (s *Store) Tables() tables.Store {
 	read := func(ctx context.Context, what string, f func(pgx.Tx) error) error {
 		err := persist(ctx, again, func() error { return s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, f) })
@@ -30,7 +30,7 @@ type tableStore struct {
 	s *Store
 }
 
-// tableReader reads within a caller's transaction.
+// tableReader reads table rows. Its read function supplies the transaction for each query.
 type tableReader struct {
 	read func(ctx context.Context, what string, f func(pgx.Tx) error) error
 }
@@ -40,7 +40,7 @@ var sqlTypes = map[tables.Kind]string{
 	tables.Time: "timestamptz", tables.TimeOrNever: "timestamptz", tables.OptionalTime: "timestamptz", tables.Blob: "bytea",
 }
 
-// unnest returns a relation k with these columns of the rows, and its arguments.
+// unnest returns SQL that presents the given columns of the rows as a relation named k. It also returns the query arguments.
 func unnest(columns []tables.Column, rows []tables.Row) (string, []any) {
 	args := make([]any, len(columns))
 	arrays := tables.Join(columns, ", ", func(i int, c tables.Column) string {
@@ -82,7 +82,7 @@ func arrayOf[T any](rows []tables.Row, value func(*tables.Row) T) []T {
 	return values
 }
 
-// rowOf converts the driver's values. Null and -infinity stay 0.
+// rowOf converts the driver's values to a Row. Null and -infinity become 0.
 func rowOf(values []any) (r tables.Row) {
 	for i, value := range values {
 		switch v := value.(type) {
@@ -137,7 +137,7 @@ func scanSQL(t *tables.Table, after *tables.Row, limit int) (query string, args 
 	return fmt.Sprintf("select %s from %s %s order by %s limit %d", tables.Names("", t.Columns), t.Name, where, key, limit), args
 }
 
-// sameKey joins a table t with a relation k.
+// sameKey returns the SQL condition that joins the aliases t and k on the table's key columns.
 func sameKey(t *tables.Table) string {
 	return fmt.Sprintf("(%s) = (%s)", tables.Names("t.", t.KeyColumns()), tables.Names("k.", t.KeyColumns()))
 }
@@ -211,8 +211,8 @@ func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
 	return err
 }
 
-// WriteIf is like Write, but requires a note to have the given text. An empty text skips the check. SetNote blocks
-// until the write ends.
+// WriteIf is like Write, but writes only if the named note has the given text. An empty text skips the check. A checked
+// note stays locked, so a concurrent SetNote waits until the write ends.
 func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (written bool, err error) {
 	err = ts.s.transact(ctx, "write copied rows", func(tx pgx.Tx) error {
 		if written = text == ""; !written {

@@ -10,8 +10,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Add implements [store.Tallies] with one statement. Adds that are not in order
-// or name an event twice are ErrInvalid.
+// Add implements [store.Tallies] with one statement. It returns ErrInvalid if the events are unsorted or contain a duplicate.
 func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []store.Added) error {
 	if len(adds) == 0 {
 		return nil
@@ -45,7 +44,7 @@ func encodeAdds(p *params, adds []store.Add) {
 	p.times(n, func(i int) time.Time { return adds[i].At })
 }
 
-// addAnswer maps result rows to a batch's adds. There is one row per new event, and one per counter.
+// addAnswer matches result rows to the events of a batch. There is one row per new event, and one per counter.
 type addAnswer struct {
 	adds  []store.Add
 	out   []store.Added
@@ -73,7 +72,7 @@ func (a *addAnswer) row(v [][]byte) {
 	}
 }
 
-// Forget implements [store.Tallies]. Instances may do so at the same time.
+// Forget implements [store.Tallies]. Several instances may call it at the same time.
 func (s *Store) Forget(ctx context.Context, before time.Time, limit int) (n int, err error) {
 	err = s.write(ctx, "forget events", func(p *params) {
 		p.time(before)

@@ -13,7 +13,8 @@ import (
 var _ store.TopicTurns = (*Store)(nil)
 
 const (
-	// A turn with a start time in the future was taken before the clock was set back.
+	// topicTurnSQL reports whether the topic has the turn, and whether the turn may change hands. A start time in the
+	// future means that the clock was set back, so it does not prevent a handover.
 	topicTurnSQL = `
 select turn_since is not null, not exists (
 	select from likectl_placements where turn_since between clock_timestamp() - $2::interval and clock_timestamp())
@@ -53,8 +54,8 @@ func (s *Store) TakeTurn(ctx context.Context, topic string, least time.Duration)
 	return has && err == nil, err
 }
 
-// Spread reports whether all readers of a placed topic support the spread layout, in which views may be in any
-// stripe and each database has its own heartbeat key.
+// Spread reports whether the topic's placement says that all its readers support the spread layout. In that layout,
+// view events may be in any stripe, and each database has its own heartbeat key.
 func (s *Store) Spread(ctx context.Context, topic string) (bool, error) {
 	found, err := list(ctx, s, "read the topic's layout", func(b *bool) []any { return []any{b} }, "select spread from likectl_placements where topic = $1::text", topic)
 	return slices.Contains(found, true), err

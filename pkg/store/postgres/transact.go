@@ -39,7 +39,7 @@ func (s *Store) ask(ctx context.Context, what string, f func(context.Context) er
 	return nil
 }
 
-// noRow distinguishes an empty result from a failure.
+// noRow returns (true, nil) if err is pgx.ErrNoRows, and otherwise (false, err).
 func noRow(err error) (bool, error) {
 	if errors.Is(err, pgx.ErrNoRows) {
 		return true, nil
@@ -47,9 +47,10 @@ func noRow(err error) (bool, error) {
 	return false, err
 }
 
-// Finds running writers by their table locks, as CREATE INDEX CONCURRENTLY does. A writer takes the lock before its
-// snapshot and holds it to the end, so only current holders can have missed an earlier commit. Unlike
-// pg_stat_activity, pg_locks shows every role and omits readers.
+// writersSQL finds the transactions that are writing, by their table locks, as CREATE INDEX CONCURRENTLY does. A writer
+// locks the table before it takes its snapshot, and holds the lock until it ends. So only a writer that holds the lock
+// now can have a snapshot that lacks an earlier commit. Unlike pg_stat_activity, pg_locks shows every role and lets the
+// query omit readers.
 //
 // Writers of a partition also lock its parent. Table names are resolved each time, since partitioning replaces the
 // table. $1 lists the transactions to wait for (null for all), and $2 the tables.
@@ -59,11 +60,11 @@ where locktype = 'relation' and database = (select oid from pg_database where da
 and relation in (select to_regclass(name) from unnest($2::text[]) as name) and mode = 'RowExclusiveLock' and granted
 and ($1::text[] is null or virtualtransaction = any($1::text[]))`
 
-// Backoff for polling the transactions that are waited for.
+// firstLook and lastLook are the shortest and the longest pause between two polls in settle.
 const firstLook, lastLook = time.Millisecond, 100 * time.Millisecond
 
-// settle waits for all running writes of edges and relations, so that every later write sees the erasures committed so
-// far. It waits for at most one statement's maximum duration.
+// settle waits until the transactions that are now writing edges or relations have ended. Every later write then sees
+// the erasures committed so far. The wait is limited to the timeout of one statement.
 func (s *Store) settle(ctx context.Context) error {
 	const what = "wait for the writes under way"
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)

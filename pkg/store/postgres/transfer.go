@@ -68,7 +68,7 @@ func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTo
 	}
 	var positions []int64
 	err := s.transact(ctx, fmt.Sprintf("set %d starting totals", n), func(tx pgx.Tx) error {
-		// Two imports at once would both add the difference.
+		// Without this lock, two concurrent imports would both add the same difference to a counter.
 		if _, err := tx.Exec(ctx, "select pg_advisory_xact_lock(hashtextextended('likectl starting totals', 0))"); err != nil {
 			return err
 		}

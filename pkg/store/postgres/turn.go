@@ -14,8 +14,8 @@ var (
 	_ store.Sampler = (*Store)(nil)
 )
 
-// A caller that waits for the row lock compares the winner's timestamp with its
-// own earlier start time, and so loses.
+// turnSQL returns a row to only one of several concurrent callers. The others wait for the row lock. They then find
+// that the winner's timestamp is too recent, and update nothing.
 const turnSQL = `
 insert into likectl_turns as t (name, taken_at) values ($1, clock_timestamp())
 on conflict (name) do update set taken_at = excluded.taken_at where t.taken_at <= excluded.taken_at - $2::interval
@@ -31,8 +31,8 @@ func (s *Store) Turn(ctx context.Context, name string, every time.Duration) (tak
 	return taken, err
 }
 
-// Sample enough pages for about n rows, according to the planner's statistics. A table without statistics is small or
-// new, and is read up to n rows.
+// sampleSQL samples enough pages to yield about $1 rows, according to the planner's statistics. A table without
+// statistics is small or new, so the query simply reads its first $1 rows.
 const sampleSQL = `
 select counter, item_type, item_id from counters
 tablesample system (least(100, coalesce((select 110.0 * $1::int / nullif(greatest(reltuples, 0), 0) from pg_class where oid = 'counters'::regclass), 100)))

@@ -14,7 +14,7 @@ type WAL struct {
 	conn session
 }
 
-// walTimeout bounds one reading, and the dialling.
+// walTimeout is the timeout for connecting, and for each call of Read.
 const walTimeout = 5 * time.Second
 
 // OpenWAL opens a connection for reading WAL statistics.

@@ -11,7 +11,7 @@ const (
 	// likedSQL counts liked edges by summing the counters. It is exact, and fast for up to a few million
 	// counters. $1 is a counter, or 0 for all.
 	likedSQL = "select coalesce(sum(count), 0)::bigint from counters where $1::smallint in (0, counter)"
-	// rowsSQL is the planner's estimate, including tombstones.
+	// rowsSQL reads the planner's estimate of the number of edges, including tombstones.
 	rowsSQL = "select coalesce(sum(greatest(reltuples, 0)), 0)::bigint from pg_class where oid in (" + edgeTablesSQL + ")"
 	// edgeTablesSQL selects the edge table, or its partitions if it has any.
 	edgeTablesSQL = `

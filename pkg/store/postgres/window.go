@@ -18,8 +18,9 @@ const (
 	fencedCode = "LK001"
 	// minFirst is the number of first-time likes at which a separate insert becomes cheaper than the upsert.
 	minFirst = 16
-	// hintPause is how long "first like" hints are ignored after a wrong one. All hints are wrong while the log is
-	// applied again, and each costs a transaction and an error in the server's log.
+	// hintPause is how long the hint store.Write.First is ignored after it has proved wrong. All hints are wrong while
+	// log records are being applied a second time. Each failure costs a transaction and an error message in the
+	// Postgres log.
 	hintPause = 2 * time.Second
 )
 
@@ -44,7 +45,8 @@ func (s *Store) CommitWindow(ctx context.Context, w store.Window) (store.Committ
 	return done, nil
 }
 
-// hinted divides writes into first likes and the rest.
+// hinted separates the likes that are marked as new (store.Write.First) from the other writes. It returns all writes in
+// rest if there are too few new likes, or if a hint was wrong recently.
 func (s *Store) hinted(ws []store.Write) (first, rest []store.Write) {
 	if len(ws) < minFirst || time.Now().UnixNano() < s.hintsFrom.Load() {
 		return nil, ws
@@ -63,7 +65,8 @@ func (s *Store) hinted(ws []store.Write) (first, rest []store.Write) {
 	return first, rest
 }
 
-// wrongHint says whether firstSQL has rolled its transaction back.
+// wrongHint reports whether firstSQL failed because an edge already exists or its user is erased. The transaction was
+// then rolled back.
 func wrongHint(err error) bool {
 	pgErr, ok := rolledBack(err)
 	return ok && (pgErr.Code == "23505" || pgErr.Code == "22012") // unique_violation, division_by_zero
@@ -107,7 +110,7 @@ func (s *Store) commitWindow(ctx context.Context, w store.Window, first, rest []
 	return done, err
 }
 
-// encodeSums adds the counters of writes, and how many writes each has.
+// encodeSums appends parameters that list each counter in ws with its number of writes. The writes must be sorted.
 func encodeSums(p *params, ws []store.Write) {
 	var sums []store.Counted
 	for i := range ws {

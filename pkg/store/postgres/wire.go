@@ -26,8 +26,7 @@ type params struct {
 
 func (p *params) reset() { p.buf, p.ends = p.buf[:0], p.ends[:0] }
 
-// mark returns how many parameters there are, and back drops all that came
-// after a mark.
+// mark returns the current number of parameters. Passing that number to [params.back] drops the parameters added since.
 func (p *params) mark() int { return len(p.ends) }
 
 func (p *params) back(mark int) {
@@ -68,7 +67,7 @@ func (p *params) bytea(v []byte) {
 	p.end()
 }
 
-// byteas encodes an array of bytes, each appended by a function.
+// byteas encodes a bytea array of n elements. It calls appendTo to append each element.
 func (p *params) byteas(n int, appendTo func(i int, b []byte) []byte) {
 	p.header(pgtype.ByteaOID, n)
 	for i := range n {
@@ -177,9 +176,8 @@ func (s *Store) run(ctx context.Context, statement string, p *params, row func([
 	return s.with(ctx, func(c session) error { return c.run(ctx, statement, p, row) })
 }
 
-// run executes a prepared statement and passes each row to a callback, which
-// must not keep it. It succeeds only after ReadyForQuery, because
-// CommandComplete is sent before the commit.
+// run executes a prepared statement and passes each row to a callback, which must not keep the row. It reports success
+// only after the server's ReadyForQuery message, because the server sends CommandComplete before it commits.
 func (c session) run(ctx context.Context, statement string, p *params, row func([][]byte)) error {
 	if c.local != "" {
 		pipe := c.pipeline()

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Peer is an instance as it last reported.
+// Peer holds the latest heartbeat of an instance.
 type Peer struct {
 	Name  string
 	State []byte
-	// Silent is the age of the report, by the store's clock.
+	// Silent is the time since the heartbeat, by the store's clock.
 	Silent time.Duration
 }
 
@@ -23,9 +23,9 @@ type Registry interface {
 	// the store accepts edges and counts only from the given writers. When it returns, no other writer has a
 	// write in progress.
 	SaveMigration(ctx context.Context, version int64, record []byte, writers []string) (saved bool, err error)
-	// Heartbeat lists an instance or renews its entry.
+	// Heartbeat adds an instance to the list, or renews its entry.
 	Heartbeat(ctx context.Context, name string, state []byte) error
-	// Peers returns the instances by name, without those that have been silent for too long.
+	// Peers returns the instances, sorted by name. It omits any whose last heartbeat is older than the given duration.
 	Peers(ctx context.Context, forget time.Duration) ([]Peer, error)
 	// RemovePeer removes an instance from the list.
 	RemovePeer(ctx context.Context, name string) error

@@ -36,7 +36,7 @@ type Store struct{ pool *pgxpool.Pool }
 // Open returns the store. It connects when it is first used.
 func Open(ctx context.Context, dsn string) (*Store, error) {
 	c, err := pgxpool.ParseConfig(dsn)
-	if err != nil { // its text may quote a password
+	if err != nil { // err is not returned, because its text may contain a password
 		return nil, likes.Errorf(likes.ErrInvalid, "global.dsn is not a connection string")
 	}
 	c.MaxConns = 2
@@ -76,7 +76,8 @@ func (s *Store) Put(ctx context.Context, counts []global.Count) error {
 	return failed(s.pool.SendBatch(ctx, &b).Close())
 }
 
-// Record implements [global.Store]. Old versions of a counter are deleted as it gets new ones.
+// Record implements [global.Store]. Whenever it adds a version of a counter, it deletes a few of that counter's expired
+// versions.
 func (s *Store) Record(ctx context.Context, counts []global.Count, keep time.Duration) error {
 	var b pgx.Batch
 	for _, c := range counts {

@@ -1,8 +1,8 @@
 // Package source reads the result of a query from an external Postgres database, such as the likes table of a product
 // that moves to likectl.
 //
-// It changes nothing there: the query runs as a cursor in a read-only transaction, and no setting outlives that, so it
-// works on a replica and through a pooler.
+// The package changes nothing in that database. The query runs as a cursor in a read-only transaction, and all settings
+// end with the transaction. It therefore also works on a replica and through a pooler.
 package source
 
 import (
@@ -24,8 +24,9 @@ const (
 	connectTimeout = 10 * time.Second
 	closeTimeout   = 5 * time.Second
 
-	// The transaction is idle while the rows that were fetched are applied. DateStyle
-	// keeps the order of day and month, on which literals in the query may depend.
+	// The idle timeout is off, because the transaction is idle while the caller applies the fetched rows. Setting
+	// DateStyle to ISO changes only the output format. It keeps the order of day and month, on which date literals in
+	// the query may depend.
 	beginSQL = "begin read only; set local datestyle = 'ISO'; set local idle_in_transaction_session_timeout = 0; " +
 		"set local cursor_tuple_fraction = 1"
 	declareSQL = "declare likectl_import no scroll cursor for "
@@ -40,7 +41,7 @@ type Rows struct {
 	place   string
 	columns []string
 	page    *pgconn.ResultReader
-	empty   bool // the page has had no row yet
+	empty   bool // no row has been read from the current page yet
 }
 
 // Open connects and starts the query; ctx also bounds the reading of its rows. An
