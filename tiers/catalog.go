@@ -15,7 +15,7 @@ func (s *Stores) Journals() []journal.Reader {
 	return []journal.Reader{s.Databases[0].(journal.Store).FollowJournal()} //nolint:forcetypeassert // both SQL stores are one
 }
 
-// SpreadRows returns a reader of the [tables.Spreadable] tables, wherever their rows are.
+// SpreadRows returns a reader of the [tables.Spreadable] tables, whichever databases hold their rows.
 func (s *Stores) SpreadRows() tables.Reader {
 	if several, ok := s.All.(*clusters.Store); ok {
 		return several.SpreadRows()

@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// clockEvery is how often the reference clock is read. At 200 ppm of drift the
-// bound grows by 2 ms in between.
+// clockEvery is how often the reference clock is read. At 200 ppm of drift the clock's error bound grows by 2 ms
+// between two readings.
 const clockEvery = 10 * time.Second
 
 // closeClockEvery replaces clockEvery at tiers where each like waits for twice the clock error. It allows 0.4 ms of
@@ -21,7 +21,7 @@ const closeClockEvery = 2 * time.Second
 // clockSaidEvery rate-limits the log message about an unreachable reference clock.
 const clockSaidEvery = time.Minute
 
-// followClock synchronizes a clock with the store's until the tier closes. It does not wait for the first reading,
+// followClock synchronizes clk with the database's clock until the tier closes. It does not wait for the first reading,
 // because at tier 1 the row lock orders operations.
 func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Edges, every time.Duration) *clock.Clock {
 	t.opened.Go(ctx, "clock", func(ctx context.Context) {
@@ -37,9 +37,9 @@ func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Ed
 	return clk
 }
 
-// instanceID draws the id that this instance's clocks carry: region 0 (3 bits)
-// and 9 random bits. At tiers 1 and 2 two instances with one id do no harm, because the
-// row makes every stored clock unique; tiers that order by clock alone lease it (package instanceid).
+// instanceID returns a random id for this instance's clocks: 3 bits for region 0, and 9 random bits. At tiers 1 and 2,
+// two instances may safely have the same id, because a write's clock is raised above the one stored in its row. Tiers
+// that order operations by clock alone lease a unique id instead (package instanceid).
 func instanceID() uint16 {
 	var b [2]byte
 	_, _ = rand.Read(b[:])                             // never fails (crypto/rand)

@@ -83,7 +83,7 @@ func (t *Tier) nearCounters() int { return max(min(t.cfg.Near.Entries, t.cfg.Nea
 
 func (t *Tier) writes() writepath.Config {
 	w := writepath.Config{Issue: batching(t.cfg.Write), Replay: batching(t.cfg.Replay), Tally: batching(t.cfg.Tally), Retention: t.cfg.Events.Retention}
-	if t.stores.Engine == Postgres { // SQLite runs one transaction at a time, and each to its end
+	if t.stores.Engine == Postgres { // SQLite runs one transaction at a time and never interrupts it
 		w.Spread, w.Issue.Lead, w.Tally.Lead = true, true, true
 	}
 	return w

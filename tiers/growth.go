@@ -11,8 +11,8 @@ import (
 	"likectl/tiers/internal/logtier"
 )
 
-// spread distributes views across stripes and heartbeats across cache keys, unless an older version
-// may still be reading the topic.
+// spread configures b to distribute view and share events across stripes, and heartbeats across cache keys. Both stay
+// off if an older release of likectl may still be reading the topic.
 func (t *Tier) spread(ctx context.Context, b *logtier.Backends) error {
 	var allowed atomic.Bool
 	if b.SpreadEvents = allowed.Load; len(b.Clusters) > 1 {
@@ -21,7 +21,7 @@ func (t *Tier) spread(ctx context.Context, b *logtier.Backends) error {
 	db, ok := t.stores.Databases[0].(interface {
 		Spread(ctx context.Context, topic string) (bool, error)
 	})
-	if !ok { // a single process gains nothing
+	if !ok { // an embedded service is a single process, so spreading would not help
 		return nil
 	}
 	return t.WhenAnswered(ctx, func(ctx context.Context) error {
@@ -31,7 +31,8 @@ func (t *Tier) spread(ctx context.Context, b *logtier.Backends) error {
 	})
 }
 
-// recoverMoves ends the freeze of a slot move whose command has died, whenever this process leads.
+// recoverMoves starts a worker that unfreezes slots if the command that was moving them has died. The worker acts only
+// while leads returns true.
 func (t *Tier) recoverMoves(ctx context.Context, leads func() bool) {
 	first, ok := t.stores.Databases[0].(store.SlotMover)
 	if !ok || len(t.stores.Databases) == 1 {
@@ -63,7 +64,7 @@ func (t *Tier) instanceIDs() store.Instances {
 	return allIDs{t.stores.Databases[0]}
 }
 
-// allIDs also leases the ids that regions would take.
+// allIDs leases instance ids from the whole range, including the ids that tier 5 reserves for other regions.
 type allIDs struct{ store.Instances }
 
 func (a allIDs) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (uint16, error) {

@@ -10,15 +10,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// alive is how long a successful commit stands in for a ping. Under overload a
-// ping queues behind other work, and failing readiness for that would push load
-// onto instances that are just as busy.
+// alive is how long the health check skips its ping after a successful commit. Under overload, a ping queues behind
+// other work and may time out. Reporting "not ready" then would push load onto instances that are just as busy.
 const alive = time.Second
 
-// watchStore adds health checks for tier 1's store: one for connectivity, and
-// one named "writes", since a store may be read-only. It returns a hook that
-// feeds them each transaction's outcome and then calls next, if that is not
-// nil.
+// watchStore adds health checks for tier 1's store: one for connectivity, and one named "writes", since a store may be
+// read-only. It returns a hook that reports each transaction's outcome to these checks, and then calls next unless next
+// is nil.
 func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error, next flushed) (flushed, error) {
 	writes := probe.NewWrites(db.ProbeWrite)
 	err := errors.Join(t.watch(string(t.stores.Engine), withoutStore, func(ctx context.Context) error {
@@ -35,9 +33,8 @@ func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error
 	}, err
 }
 
-// guardDatabase adds a circuit breaker for a primary database, and returns it
-// with a callback for transaction outcomes. It fills in c's role and policy.
-// c.Probe, if set, runs after the write probe succeeds.
+// guardDatabase adds a circuit breaker for a primary database, and returns it with a callback for transaction outcomes.
+// It sets c.Role and c.Policy. If c.Probe is set, it runs after the write probe succeeds.
 func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guard *ladder.Backend, done func(error), err error) {
 	writes, then := probe.NewWrites(db.ProbeWrite), c.Probe
 	c.Role, c.Policy = ladder.Primary, ladder.CounterDBPolicy()
@@ -53,16 +50,15 @@ func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guar
 	}
 	guard, err = t.guard(c)
 	return guard, func(err error) {
-		// Calls rejected by the breaker are not failures, or retries would keep it
-		// open forever.
+		// A call that the breaker rejected must not count as a failure. Otherwise retries would keep the breaker open forever.
 		if !ladder.Refused(err) {
 			writes.Done(err)
 		}
 	}, err
 }
 
-// told wraps a database and reports each transaction's outcome. It sits below
-// the spool, because a spooled write says nothing about the database's health.
+// told wraps a database and reports each transaction's outcome. It never sees writes that go only to the spool, because
+// a spooled write says nothing about the database's health.
 type told struct {
 	Store
 	done func(error)
@@ -83,8 +79,8 @@ func (d told) Add(ctx context.Context, adds []store.Add, dirty *int64, out []sto
 // flushed is called after each transaction of n mutations.
 type flushed = func(kind string, n int, took time.Duration, err error)
 
-// watch adds a health check for a vital backend. Tier 1's requests bypass the
-// breaker, so that callers see the store's own errors.
+// watch adds a health check for a backend without which the process cannot serve. Tier 1's requests bypass the breaker,
+// so that callers see the store's own errors.
 func (t *Tier) watch(name, means string, probe func(context.Context) error) error {
 	policy := ladder.CounterDBPolicy()
 	policy.TripAfter = 1 // this breaker only affects the reported status
@@ -98,7 +94,7 @@ func (t *Tier) watch(name, means string, probe func(context.Context) error) erro
 	return nil
 }
 
-// guard adds a backend that the tier can do without for a while.
+// guard adds a circuit breaker for a backend that the tier can do without for a while.
 func (t *Tier) guard(c ladder.BackendConfig) (*ladder.Backend, error) {
 	b, err := ladder.NewBackend(c)
 	if err == nil {

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// From tier 3 on, an instance can start while a database is down. Startup steps
-// that need the first database are deferred, and run before it is marked as up.
+// From tier 3 on, an instance can start while a database is down. Startup steps that need the first database are
+// deferred, and run before that database is marked as up.
 
 // errNotAnswered means that the first database was down at startup.
 var errNotAnswered = likes.Errorf(likes.ErrUnavailable, "the first database has not answered yet")

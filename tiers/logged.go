@@ -26,8 +26,8 @@ import (
 
 // From tier 3 on an operation is acknowledged when the log has it.
 
-// appending bounds the requests to the log: one at a time, with room for four batches. Kafka's cost is
-// mostly per request, so a like costs Kafka 35 µs this way, compared with 57 µs with four concurrent
+// appending returns the batch limits for log appends: one request at a time, four times the configured size. Kafka's
+// cost is mostly per request. With these limits a like costs Kafka 35 µs, compared with 57 µs with four concurrent
 // requests.
 func appending(b config.Batch) batch.Config {
 	const batches = 4
@@ -35,8 +35,8 @@ func appending(b config.Batch) batch.Config {
 	return batching(b)
 }
 
-// reading bounds the reads before an append. At tier 3 each batch is one statement with a largely
-// fixed cost, so batches are fewer and larger.
+// reading returns the batch limits for the database reads before an append. At tier 3 each batch is one statement with
+// a largely fixed cost, so batches are fewer and larger.
 func reading(b config.Batch, stripes int) batch.Config {
 	if stripes == 0 {
 		b.Lanes, b.MaxBatch, b.MaxQueue = (b.Lanes+1)/2, 2*b.MaxBatch, 2*b.MaxQueue
@@ -44,7 +44,7 @@ func reading(b config.Batch, stripes int) batch.Config {
 	return batching(b)
 }
 
-// startTier3 starts the components for the configured roles. It needs no backend to be up.
+// startTier3 starts the components for the configured roles. It succeeds even if all backends are down.
 func (t *Tier) startTier3(ctx context.Context, hooks Hooks) error {
 	b, done, err := t.logBackends(ctx)
 	if err != nil {
@@ -157,8 +157,8 @@ func (t *Tier) withoutID() string {
 	return "this instance takes no likes and answers 503, since it has no id until this database gives it one; instances that have theirs go on"
 }
 
-// ofInstance reports acknowledged operations as writes, because at these tiers an instance makes no
-// commits to report.
+// ofInstance returns the hooks for an instance of a tier with a log. Such an instance commits nothing itself, so the
+// hooks report its acknowledged operations to h.Wrote instead.
 func (h *Hooks) ofInstance(lanes int) logtier.Hooks {
 	instance := h.Instance
 	if h.Wrote == nil {
@@ -217,7 +217,7 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 	return nil
 }
 
-// merges returns the erasures of a tier with a log.
+// merges returns the store that erases and merges users at a tier with a log.
 func (t *Tier) merges() *logtier.Merges {
 	return &logtier.Merges{
 		People: t.People, Request: t.cfg.HTTP.RequestTimeout, Ends: t.stores.Ends, Left: t.left, Upstream: t.stores.Upstream,
@@ -235,7 +235,8 @@ func (t *Tier) left(ctx context.Context, ends []store.LogBounds) (int64, error) 
 	return ledgers.Left(ctx, ends)
 }
 
-// probed feeds window commits to the write probes, so that a busy database needs no probe.
+// probed extends the hooks to report each window's outcome to the database's health check. A busy database then needs
+// no separate write probe.
 func probed(h logtier.AggregatorHooks, done []func(error)) logtier.AggregatorHooks {
 	next := h.Window
 	h.Window = func(cluster int, w logtier.WindowStats, took time.Duration, err error) {

@@ -28,7 +28,7 @@ type Options struct {
 	// Serve opens everything that the configured roles need. Without it the tier is for a command that
 	// runs alongside the servers.
 	Serve bool
-	// Migrating allows a database that holds another tier's edges or counts.
+	// Migrating allows opening a database that holds another tier's edges or counts.
 	Migrating bool
 	// Role is the initial role; see [Tier.SetRole].
 	Role  Role
@@ -63,7 +63,7 @@ type Tier struct {
 	// LocalErasures is like Erasures, but works in any region. It is for replicating the home region's erasures.
 	LocalErasures erase.Store
 
-	// Backends holds the circuit breakers for a ladder to probe.
+	// Backends holds the circuit breakers whose backends package ladder probes.
 	Backends []*ladder.Backend
 	// Guarded runs queries to the first database behind its circuit breaker. It is nil if there is no breaker.
 	Guarded func(context.Context, func(context.Context) error) error
@@ -83,15 +83,16 @@ type Tier struct {
 	// Held returns the time left on the instance id's lease. It is nil if the tier leases no id.
 	Held func() time.Duration
 
-	// From tier 4 on: Shards promotes and folds counters, and Sharded returns how many have shards,
-	// if this process is an aggregator. FilterSize returns the Bloom filter's edges and bytes.
+	// These fields are set from tier 4 on. Shards splits counters into shards and merges them again. Sharded returns
+	// the number of sharded counters, and is set only in an aggregator. FilterSize returns the number of edges in the
+	// Bloom filters and their size in bytes.
 	Shards     hot.Shards
 	Sharded    func() int
 	FilterSize func() (keys, bytes int64)
 	// Flush copies pending committed edges from the databases to the registers. It returns the offsets up
 	// to which the registers are complete.
 	Flush func(context.Context) ([]int64, error)
-	// Store is all stores as one. From tier 4 on its replays go through the log.
+	// Store combines all of the tier's stores. From tier 4 on, replays that are committed to it go through the log.
 	Store Store
 	// Changes collects, at tier 5, what this process's aggregator commits.
 	Changes tier5.Changes
@@ -105,12 +106,12 @@ type Tier struct {
 	opened  lifecycle.Stack
 	late    lateSteps
 	role    role
-	sight   atomic.Pointer[visibility.Guard] // nil: the API asks no database that may be down
+	sight   atomic.Pointer[visibility.Guard] // nil if visibility checks need no database that may be down
 	replica *ladder.Backend                  // may be nil
 	behind  atomic.Int64                     // the replica's lag, in nanoseconds
 }
 
-// Open starts the configured tier over its stores. Either all of it runs or nothing does.
+// Open starts the configured tier over its stores. On failure, it stops everything that it had started.
 func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, error) {
 	t := &Tier{Store: s.All, Ledgers: s.Ledgers(cfg.Kafka.Topic), cfg: cfg, stores: s, log: o.Log, late: lateSteps{log: o.Log}}
 	t.role.checked = t.CheckSpooled
@@ -148,8 +149,8 @@ func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, e
 // Close drains the write path and stops the tier's workers.
 func (t *Tier) Close(ctx context.Context) error { return t.opened.Close(ctx, t.log) }
 
-// WhenAnswered runs a step against the first database. If that database has not responded yet, the
-// step is deferred until it does, and runs before it is marked as up.
+// WhenAnswered runs a step against the first database. If that database has not responded yet, the step is deferred
+// until it does. The database is marked as up only after the step succeeds.
 func (t *Tier) WhenAnswered(ctx context.Context, step func(context.Context) error) error {
 	if t.stores.Answered() {
 		return step(ctx)

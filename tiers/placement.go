@@ -17,5 +17,5 @@ func (t *Tier) checkPlacement(ctx context.Context, migrating bool) error {
 	if err := db.Place(ctx, placement.Of(t.cfg)); err != nil {
 		return err
 	}
-	return t.checkPlacement(ctx, migrating) // another process may have been first
+	return t.checkPlacement(ctx, migrating) // check again: another process may have stored its placement first
 }

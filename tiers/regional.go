@@ -48,7 +48,7 @@ func (t *Tier) startTier5(ctx context.Context, o Options) error {
 	return t.startTier4(ctx, o)
 }
 
-// fixedRegions is for a caller that has opened the peers itself.
+// fixedRegions builds the Regions from peers that the caller has already opened.
 func fixedRegions(own *tier5.Stores, home string, peers []*tier5.Peer) *tier5.Regions {
 	names, byName := []string{home}, map[string]*tier5.Peer{}
 	for _, p := range peers {
@@ -97,7 +97,7 @@ func (o observers) Committed(writes []store.Write) {
 	o.changes.Committed(writes)
 }
 
-// followHome passes changes of the catalog and erasures to the home region.
+// followHome makes the tier forward erasures and catalog changes to the home region.
 func (t *Tier) followHome() {
 	t.LocalErasures = t.Erasures
 	if r := t.stores.Regions; r != nil {

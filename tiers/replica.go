@@ -24,8 +24,8 @@ func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, pri
 	t.opened.Go(ctx, "replica's place", func(ctx context.Context) {
 		tick := time.NewTicker(proofEvery)
 		defer tick.Stop()
-		var end postgres.Place // the primary's position at the time in at
-		var at time.Time       // zero if end must be read again
+		var end postgres.Place // a WAL position of the primary
+		var at time.Time       // when end was read; zero if it must be read again
 		for {
 			if at.IsZero() {
 				now := time.Now()
@@ -59,8 +59,7 @@ func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, pri
 	}
 }
 
-// guardReplica puts a circuit breaker before the standby that reads go to while the primary
-// is down.
+// guardReplica adds a circuit breaker for the replica, which serves reads while the primary is down.
 func (t *Tier) guardReplica(replica *postgres.Replica) (err error) {
 	t.replica, err = t.guard(ladder.BackendConfig{
 		Name: "replica", Role: ladder.Replica, Policy: ladder.CounterDBPolicy(),

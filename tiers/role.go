@@ -23,14 +23,14 @@ const (
 	// Mixed: other instances may serve another tier, whose writes bypass this tier's cache. The cache is kept up to
 	// date, but neither read nor filled.
 	Mixed
-	// Standby is Mixed for a tier that gets no requests. It leaves the spool and the dirty rows
-	// to the tier that does.
+	// Standby: this tier gets no requests, because another tier serves them. The cache is treated as in the Mixed role.
+	// Only the serving tier replays the spool and processes the dirty rows.
 	Standby
 )
 
 type role struct {
 	atomic.Int32
-	// checked wraps the replay of the spool, which is the serving tier's job.
+	// checked is [Tier.CheckSpooled]. It is used only while this tier replays the spool.
 	checked func(spool.ApplyFunc) spool.ApplyFunc
 }
 
@@ -78,7 +78,7 @@ func (c roleSets) GetSets(ctx context.Context, users []likes.UserID, out []store
 	}
 }
 
-// roleSpool is the spool, which a standby does not replay.
+// roleSpool wraps the spool, so that a tier in the Standby role does not replay it.
 type roleSpool struct {
 	spool.Queue
 	role *role
@@ -91,7 +91,8 @@ func (s roleSpool) Drain(ctx context.Context, limit int, apply spool.ApplyFunc) 
 	return s.Queue.Drain(ctx, limit, s.role.checked(apply))
 }
 
-// dirty returns no rows to a standby, which would remove them without updating the active cache.
+// dirty reads the dirty rows. In the Standby role it returns none, because this tier would delete the rows without
+// updating the serving tier's cache.
 func (r *role) dirty(ctx context.Context, db store.DirtyLog, age time.Duration, limit int) ([]store.Dirty, error) {
 	if r.is(Standby) {
 		return nil, nil

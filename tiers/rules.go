@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/spool"
 )
 
-// Rules returns a writer that applies exclusive groups and refuses erased users.
+// Rules returns a writer that enforces the groups of mutually exclusive counters and rejects erased users.
 func (t *Tier) Rules() *rules.Writer {
 	groups := map[likes.Counter]string{}
 	for _, c := range t.cfg.Counters {
@@ -22,7 +22,8 @@ func (t *Tier) Rules() *rules.Writer {
 	return &rules.Writer{Next: shares.Apply, Groups: rules.NewGroups(groups), Edges: t.Store}
 }
 
-// erasedNow checks the user of a request. With a spool it gives up early, to leave time for spooling.
+// erasedNow reports whether the user of a request is erased. At tiers with a spool it uses a short timeout, to leave
+// time for spooling.
 func (t *Tier) erasedNow(ctx context.Context, user likes.UserID) (erased bool, err error) {
 	read := func(ctx context.Context) (err error) {
 		_, erased, err = t.stores.Databases[0].Erasure(ctx, user)
@@ -38,8 +39,8 @@ func (t *Tier) erasedNow(ctx context.Context, user likes.UserID) (erased bool, e
 	return erased, err
 }
 
-// CheckSpooled wraps a replay of the spool, so that it drops the shares of erased users. Shares stay in
-// the spool while the first database is down.
+// CheckSpooled wraps the function that replays the spool, so that share events of erased users are dropped. Share
+// events stay in the spool while the first database is down.
 func (t *Tier) CheckSpooled(apply spool.ApplyFunc) spool.ApplyFunc {
 	return rules.Shares{Next: apply, Erased: func(ctx context.Context, user likes.UserID) (bool, error) {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)

@@ -16,7 +16,7 @@ type Spec struct {
 	config.Needs
 }
 
-// Specs returns all tiers, tier 1 once for each engine.
+// Specs returns a Spec for each tier. Tier 1 appears twice: for SQLite and for Postgres.
 func Specs() []Spec {
 	contracts := []likes.Contract{Contract(SQLite), Contract(Postgres), Tier2(), Tier3(), Tier4(), Tier5()}
 	specs := make([]Spec, len(contracts))

@@ -20,7 +20,7 @@ import (
 // People erases and merges users.
 type People = logtier.People
 
-// Store is all databases of a tier as one.
+// Store presents all databases of a tier as a single store.
 type Store interface {
 	tier1.Store
 	clusters.DB
@@ -37,9 +37,9 @@ type Database interface {
 // Log is a topic.
 type Log interface {
 	store.Log
-	// Ping checks that it responds.
+	// Ping checks that the log responds.
 	Ping(ctx context.Context) error
-	// Found says whether it has ever responded.
+	// Found reports whether the log has ever responded.
 	Found() bool
 }
 
@@ -47,7 +47,7 @@ type Log interface {
 // Backends that the tier does not need ([config.Needs]) are nil.
 type Stores struct {
 	Engine Engine
-	// All is Databases as one store. Slots maps each slot to its database. Follow, if not nil, tracks
+	// All presents the Databases as a single store. Slots maps each slot to its database. Follow, if not nil, tracks
 	// later slot moves.
 	All       Store
 	Databases []Database
@@ -66,7 +66,7 @@ type Stores struct {
 	Registers      store.Registers
 	RegistersFound bool
 
-	// Regions follows the topology of tier 5. If it is nil, the other regions are Peers.
+	// Regions follows the topology of tier 5. If it is nil, Peers lists the other regions.
 	Regions *tier5.Regions
 	Peers   []*tier5.Peer
 

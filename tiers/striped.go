@@ -62,8 +62,8 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	return t.startInstance(b, t.contract(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // its flushes outlive the callers; Close ends them
 }
 
-// startCommand gives a command a write path through the log. Where no aggregator is running, it
-// runs one itself.
+// startCommand starts the write path for a CLI command, which writes through the log. If no aggregator is running, it
+// starts one in this process.
 func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
 	db := t.stores.Databases[0]
 	b := t.unguarded(t.followClock(ctx, clock.NewUnheld(), db, closeClockEvery))
@@ -106,7 +106,7 @@ func (t *Tier) buildFilters(ctx context.Context, s *striped) {
 	b := &edgefilter.Builder{
 		Slots: s.Slots, Registers: t.stores.Registers, MinKeys: int64(t.cfg.Filter.MinKeys), MaxBytes: int64(t.cfg.Filter.MaxBytes), Log: t.log,
 		Estimate:  func(ctx context.Context) (int64, error) { return s.EstimateEdges(ctx, 0) },
-		ShareFrom: 2_000_000, // a smaller scan takes seconds
+		ShareFrom: 2_000_000, // a smaller scan takes only seconds, so one aggregator does it
 	}
 	for _, l := range s.ledgers {
 		b.Databases = append(b.Databases, l)

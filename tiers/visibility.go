@@ -13,12 +13,11 @@ type Visibility interface {
 	Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error
 }
 
-// UseGuard gives the tier the API's visibility check, so that it can say what an outage of the
-// database means for requests.
+// UseGuard registers the API's visibility check. The tier uses it only to describe how a database outage affects requests.
 func (t *Tier) UseGuard(g *visibility.Guard) { t.sight.Store(g) }
 
-// withoutSight describes a database outage that makes visibility undecidable.
-// It returns "" if visibility can still be decided.
+// withoutSight returns the status message for a database outage that prevents visibility checks. It returns "" if the
+// checks still work.
 func (t *Tier) withoutSight() string {
 	g := t.sight.Load()
 	if g == nil || g.Unrestricted() || t.replica != nil && t.replica.Up() {

@@ -14,10 +14,9 @@
 //
 // Each batch locks edges and then counters, in key order.
 //
-// A view or share is a row keyed by tally, item and event id, and the counter
-// grows by the rows inserted. A throttled worker deletes rows older than
-// events.retention, which must exceed any client's retry period. That does not
-// change counts.
+// A view or share is a row keyed by tally, item and event id, and the counter grows by the rows inserted. A throttled
+// worker deletes rows older than events.retention, which must exceed any client's retry period. Deleting these rows
+// does not change the counts.
 //
 // # Invariants
 //
@@ -39,10 +38,9 @@
 //
 // # Crashes
 //
-// A process crash loses no acknowledged write, and writes in flight can safely
-// be repeated. Nor does a database crash, given fsync, synchronous_commit and
-// full_page_writes, which are checked at startup. Nothing is accepted while the
-// database is down.
+// A process crash loses no acknowledged write, and writes in flight can safely be repeated. A database crash loses none
+// either, provided that fsync, synchronous_commit and full_page_writes are on. These settings are checked at startup.
+// Nothing is accepted while the database is down.
 //
 // # Rejected design
 //

@@ -11,12 +11,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// Concurrent requests share statements, since a statement costs as much as dozens of its rows.
+// Concurrent reads are merged into one SQL statement, since the overhead of a statement equals the cost of dozens of rows.
 
 const (
 	maxSharedItems = 2 * likes.MaxRead
 	maxSharedPages = 64
-	// maxSharedEdges is the size of the largest page that shares a statement.
+	// maxSharedEdges limits the edges in a read that may be merged with other reads. A larger read gets its own statement.
 	maxSharedEdges = 400
 )
 
@@ -59,8 +59,8 @@ func sharedCounts(db Store) *coalesce.Reader[itemKey, []store.CountRow] {
 	})
 }
 
-// sharedRegisters returns nil if the store cannot read for several users at once. Its keys are
-// whole pages, because users have no edges in common.
+// sharedRegisters returns a reader that merges concurrent reads of edges, or nil if the store cannot read for several
+// users at once. Each key is a whole page of edges, because different users have no edges in common to deduplicate.
 func sharedRegisters(db Store) *coalesce.Reader[*[]likes.Edge, []likes.Register] {
 	mixed, ok := db.(store.MixedReader)
 	if !ok {

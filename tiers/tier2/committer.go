@@ -122,8 +122,8 @@ func liked(yes bool) int64 {
 	return 0
 }
 
-// commit runs a transaction on the primary. If its outcome is uncertain, it
-// cannot start after the returned time.
+// commit runs a transaction on the primary. It returns the transaction's deadline. If the outcome is uncertain, the
+// transaction may still start until that deadline, but not later.
 func (s *Service) commit(ctx context.Context, tx func(context.Context) error) (until time.Time, err error) {
 	until, limited := ctx.Deadline()
 	if limited && s.spool != nil {
@@ -141,10 +141,9 @@ func (s *Service) commit(ctx context.Context, tx func(context.Context) error) (u
 	return until, err
 }
 
-// commitReplay commits writes with fixed clocks. They return no counts, so the
-// cache is refreshed as in a pass over the dirty rows. It takes no leases, so
-// imports fill no empty entries. Replays are not spooled, because the sender
-// still has them.
+// commitReplay commits writes with fixed clocks. Such a commit returns no counts, so the cache is refreshed from the
+// primary, as for any dirty row. The refresh takes no leases, so imports fill no empty entries. Replays are not
+// spooled, because the sender still has them.
 func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store.Written) error {
 	dirty := store.Dirty{Keys: make([]store.CellKey, len(tx.Writes))}
 	tx.Dirty = &dirty.ID
@@ -179,8 +178,7 @@ func (c committer) Add(ctx context.Context, adds []store.Add, _ *int64, out []st
 	return s.spoolAdds(ctx, adds, out)
 }
 
-// add commits events to the primary, with cache leases before and updates
-// after.
+// add takes cache leases, commits the events to the primary, and then updates the cache.
 func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) error {
 	b := s.batches.Get().(*cells.Batch) //nolint:forcetypeassert // the pool holds nothing else
 	defer s.batches.Put(b)

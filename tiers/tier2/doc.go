@@ -17,12 +17,10 @@
 //	Has     the user's set, or in-process cache → unleased entry → primary; then the spool
 //	pass    every 0.5 s on each instance: rows older than 0.3 s → update cache → delete rows
 //
-// A cache entry (cell) holds a count or an edge, plus the leases (marks) of
-// operations that are changing it; see [store.Cells]. A commit adds three Redis
-// round trips per batch. A large batch takes no leases: it offers its counts
-// and deletes its edges' entries, which revokes other leases and so preserves
-// R2. A miss costs four round trips, which concurrent reads share (pkg/near,
-// [cells.Shared]).
+// A cache entry (cell) holds a count or an edge, plus the leases (marks) of operations that are changing it; see
+// [store.Cells]. A commit adds three Redis round trips per batch. A large batch takes no leases: it updates counts that
+// are already cached, and deletes the entries of its edges. That revokes other leases and so preserves rule R2 below. A
+// miss costs four round trips, which concurrent reads share (pkg/near, [cells.Shared]).
 //
 // # Rules
 //
@@ -73,8 +71,8 @@
 // flagged as stale, or a per-item error. Each instance detects outages for
 // itself ([ladder.Guard]).
 //
-// A crash of the process or of Redis loses nothing, and Postgres is as at tier
-// 1. Losing an instance's disk loses the operations in its spool.
+// A crash of the process or of Redis loses nothing. A Postgres crash has the same effect as at tier 1. Losing an
+// instance's disk loses the operations in its spool.
 //
 // # Rejected designs
 //

@@ -11,9 +11,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// doubts tracks the edges of uncertain commits that may still start (R9). Such
-// a commit would overwrite later writes, so these must wait. It holds only the
-// last few seconds of failed batches. The zero value is empty.
+// doubts tracks the edges of commits that have an unknown outcome and may still start (rule R9 in doc.go). Such a
+// commit would overwrite later writes to its edges, so those writes must wait. Only the batches that failed in the last
+// few seconds are kept. The zero value is empty.
 type doubts struct {
 	mu    sync.RWMutex
 	until map[likes.Edge]time.Time
@@ -39,7 +39,8 @@ func (d *doubts) add(writes []store.Write, until time.Time) {
 	}
 }
 
-// outwait returns when none of n edges is in doubt, or ErrUnavailable when the context ends.
+// outwait waits until no uncertain commit can still start on any of the n edges. It returns ErrUnavailable if the
+// context ends first.
 func (d *doubts) outwait(ctx context.Context, n int, edge func(i int) likes.Edge) error {
 	var wait time.Duration
 	d.mu.RLock()

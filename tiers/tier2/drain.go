@@ -20,8 +20,8 @@ func (s *Service) Kick() {
 	}
 }
 
-// drain scans the dirty rows until the context ends. Every instance does so,
-// because it may read the cache only after a recent pass (R6).
+// drain scans the dirty rows until the context ends. Every instance does so, because it may read the cache only after a
+// recent pass (rule R6 in doc.go).
 func (s *Service) drain(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -65,8 +65,8 @@ func (s *Service) readSetRun(ctx context.Context) error {
 	})
 }
 
-// pass refreshes the cache from all dirty rows that their writers should have
-// deleted by now. A nil error means that the pass was complete.
+// pass updates the cache for every dirty row that is old enough that its writer should have deleted it. A nil error
+// means that all such rows were handled.
 func (s *Service) pass(ctx context.Context) (total int, err error) {
 	if !s.cache.Up() { // no instance can update the cache now
 		return 0, likes.Errorf(likes.ErrUnavailable, "the cache is down")
@@ -100,9 +100,8 @@ func (s *Service) pass(ctx context.Context) (total int, err error) {
 	}
 }
 
-// refresh offers the primary's current values to the rows' cache entries,
-// without leases. It returns the ids of the fully refreshed rows, and an error
-// if any remain.
+// refresh updates the cache entries listed in the dirty rows with current values from the primary. It takes no leases.
+// It returns the ids of the fully refreshed rows, and an error if any remain.
 func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
 	counters, edges := cells.Named(rows)
 	keys, failed := slices.Concat(counters, edges), make(map[store.CellKey]bool)

@@ -84,7 +84,7 @@ func (s *Service) inMemory(e likes.Edge, set usersets.Set, epoch likes.Epoch, no
 	return v, fresh
 }
 
-// setGeneration returns 0 if sets may be too old (R6).
+// setGeneration returns the current generation of the cached user sets, or 0 if they may be too old (rule R6 in doc.go).
 func (s *Service) setGeneration(epoch likes.Epoch) usersets.Generation {
 	if !s.watching() {
 		return 0
@@ -121,8 +121,8 @@ func (s *Service) edgeOf(e likes.Edge, a near.Answer[edge], from *Reads) likes.M
 	return s.overlay(e, a.Value).answer()
 }
 
-// clockOfToken returns the minimum clock that the version tokens require of an
-// edge, or 0, and whether all of the edge's tokens are from an outdated epoch.
+// clockOfToken returns the minimum clock that the version tokens require of an edge, or 0 if the edge has no token.
+// lost reports whether all of the edge's tokens are from an outdated epoch.
 func (s *Service) clockOfToken(seen []likes.Version, e likes.Edge) (after likes.Clock, lost bool) {
 	lost = true
 	for _, v := range seen {
@@ -134,7 +134,7 @@ func (s *Service) clockOfToken(seen []likes.Version, e likes.Edge) (after likes.
 	return after, lost
 }
 
-// latest returns the newest spooled operation of an edge as a value.
+// latest returns the state that the edge's newest spooled operation requests, if there is such an operation.
 func (s *Service) latest(e likes.Edge) (edge, bool) {
 	if s.spool == nil {
 		return edge{}, false
@@ -159,9 +159,8 @@ func (s *Service) overlay(e likes.Edge, v edge) edge {
 	return v
 }
 
-// fetchEdges reads unleased entries from Redis, and the rest from the primary.
-// Pages skip Redis: only writers fill edge entries, so a page would nearly
-// always need the query anyway.
+// fetchEdges reads edges from Redis, and falls back to the primary for entries that are missing or leased. A read of
+// many edges skips Redis. Only writers fill edge entries, so such a read would nearly always need the primary anyway.
 func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.Answer[edge], from *Reads) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
@@ -202,8 +201,8 @@ func (s *Service) believesEdge(e likes.Edge, v store.Cell, at time.Time) bool {
 	return v.Err == nil && v.Present && !v.Marked && s.current(v.CellValue) && !s.edges.Disputes(e, edge{CellValue: v.CellValue}, at)
 }
 
-// registers reads one user's edges from the primary. It labels them with the
-// epoch known before the query, which cannot be too new.
+// registers reads one user's edges from the primary. It labels them with the epoch known before the query, so that the
+// label is never newer than the data.
 func (s *Service) registers(ctx context.Context, keys []likes.Edge, of []int) ([]edge, error) {
 	rows := make([]likes.Register, len(of))
 	epoch := likes.Epoch(s.epoch.Load())

@@ -14,8 +14,7 @@ type Hooks struct {
 	Read func(kind string, from Reads)
 	// Told is called after each request that leases or writes n cache entries.
 	Told cells.Told
-	// Drained is called after every pass over the dirty rows; without an error it
-	// was complete.
+	// Drained is called after every pass over the dirty rows. A nil error means that the pass was complete.
 	Drained func(rows int, took time.Duration, err error)
 	// Spooled is called after n operations were spooled, and Replayed after n left the spool.
 	Spooled, Replayed func(n int, err error)

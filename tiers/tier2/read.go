@@ -12,7 +12,7 @@ import (
 )
 
 // Counts implements [likes.Service]. It tries the in-process cache, then Redis, then the primary. With a version token
-// it uses the first that is new enough.
+// it uses the first value that is new enough.
 func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
 	out := make([]likes.Count, len(items))
 	s.PageCounts(ctx, []likes.Counter{c}, items, seen, out)
@@ -117,14 +117,14 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	return missing
 }
 
-// renew keeps popular counts fresh from the cache until the context ends.
+// renew refreshes popular counts in the in-process cache from Redis, until the context ends.
 func (s *Service) renew(ctx context.Context) {
 	ctx = store.Repeated(ctx)
 	s.counts.Renew(ctx, s.timing.minRenewal, func(keys []store.Key) { s.cached(ctx, keys, make([]near.Answer[count], len(keys))) })
 }
 
-// fill takes cache leases, reads the counts from the primary, and caches them. Callers share all three steps or none,
-// because a lease must precede its read (rule R2 in doc.go).
+// fill takes cache leases, reads the counts from the primary, and caches them. A concurrent caller cannot join a fill
+// that has already started, because a lease must precede its read (rule R2 in doc.go).
 func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error {
 	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
 	for i, k := range keys {
@@ -154,7 +154,7 @@ func (s *Service) believesCount(k store.Key, v store.Cell, at time.Time) bool {
 	return v.Err == nil && v.Present && s.current(v.CellValue) && !s.counts.Disputes(k, count{CellValue: v.CellValue}, at)
 }
 
-// countAbove reads a count from the primary when no cached value satisfies the version token.
+// countAbove reads a count that satisfies the version tokens. It tries Redis first, then the primary.
 func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Reads) likes.Count {
 	began, asOf := time.Now(), s.clock.Time()
 	if v, ok := s.cachedAbove(ctx, k, f); ok {
@@ -168,7 +168,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 		}
 	}
 	slices.SortFunc(keys[1:], likes.Edge.Compare)
-	edges := slices.Compact(keys[1:]) // several tokens may be of one edge
+	edges := slices.Compact(keys[1:]) // several tokens may name the same edge
 	keys = keys[:1+len(edges)]
 	values := make([]store.CellValue, len(keys))
 	ctx, cancel := context.WithTimeout(ctx, s.timing.readTimeout)

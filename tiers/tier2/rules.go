@@ -29,8 +29,8 @@ type timing struct {
 	// spoolReserve is the part of a flush's timeout that is reserved for
 	// spooling: an fsync and the wait for the clock.
 	spoolReserve time.Duration
-	// nearFresh is the TTL of the in-process cache, and the maximum age of a
-	// fetch that a read may join (R7). Tests override the latter with board.
+	// nearFresh is the TTL of the in-process cache, and the maximum age of a fetch that a read may join (rule R7 in
+	// doc.go). Tests set board to override that maximum age.
 	nearFresh, board time.Duration
 	// clockError is the maximum clock error of an instance that writes to the
 	// primary. It would take a round trip of 250 ms to exceed it. spoolMargin is
@@ -53,7 +53,7 @@ type timing struct {
 }
 
 func standard() timing {
-	const clockError, maxBatch = 100 * time.Millisecond, 10_000 // the upper limit of write.max_batch
+	const clockError, maxBatch = 100 * time.Millisecond, 10_000 // maxBatch is the upper limit of write.max_batch
 	return timing{
 		drainEvery: 500 * time.Millisecond, drainAge: 300 * time.Millisecond, blind: 1500 * time.Millisecond,
 		cleanEvery: 100 * time.Millisecond, recoverEvery: 200 * time.Millisecond,
@@ -69,7 +69,7 @@ const (
 	// entries per round trip. That takes about 3 ms, far below the cache's
 	// timeout, so a large pass still completes.
 	drainRows, stateKeys = 100, 256
-	// fewEdges is the largest membership read that tries Redis first.
+	// fewEdges is the maximum number of edges for which a read tries Redis before the primary.
 	fewEdges = 4
 	// lagRows limits the dirty rows that Lag counts.
 	lagRows = 1000

@@ -63,9 +63,9 @@ func (s *Service) raise(ctx context.Context, writes []store.Write) error {
 	return nil
 }
 
-// overSpool advances writes past spooled operations on the same edges, whose
-// replay would otherwise win. It returns the wait until those clocks have
-// passed, which matters if a client did not wait for its earlier response.
+// overSpool raises each write's clock above that of any spooled operation on the same edge. Otherwise the spooled
+// operation would win when it is replayed. overSpool returns the time left until the spooled clocks have passed. That
+// wait matters if a client did not wait for its earlier response.
 func (s *Service) overSpool(writes []store.Write) (wait time.Duration) {
 	if s.spool.Len() == 0 {
 		return 0
@@ -113,9 +113,8 @@ func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Writ
 	return nil
 }
 
-// spoolWrites spools issued writes and marks them as accepted. After an
-// uncertain commit, the acknowledgement waits for that commit's deadline, since
-// it could otherwise overwrite later writes.
+// spoolWrites spools issued writes and marks them as accepted. After an uncertain commit, the acknowledgement waits for
+// that commit's deadline, since the commit could otherwise overwrite later writes.
 func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []store.Written, until time.Time) (err error) {
 	kept := len(writes)
 	defer func() { s.spooled(kept, err) }()
@@ -154,8 +153,7 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 	return nil
 }
 
-// newestClocks returns the newest clock of each edge that can be had without the
-// primary; 0 if there is none.
+// newestClocks returns each edge's newest clock in the caches or the spool, or 0 for an edge that is in neither.
 func (s *Service) newestClocks(ctx context.Context, writes []store.Write) []likes.Clock {
 	known, keys := make([]likes.Clock, len(writes)), make([]store.CellKey, len(writes))
 	for i := range writes {

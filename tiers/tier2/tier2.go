@@ -29,8 +29,8 @@ type Deps struct {
 	Primary Primary
 	Cells   store.Cells
 	Clock   *clock.Clock
-	// SetCache, unless it is nil, keeps each active user's edges, which SetSource reads from the
-	// primary. All instances of a database must have one, or none.
+	// SetCache, unless it is nil, keeps each active user's edges, which SetSource reads from the primary. Either all
+	// instances that share a database set SetCache, or none does.
 	SetCache  store.SetCache
 	SetSource store.SetSource
 	// Sets is ignored.
@@ -52,8 +52,8 @@ type Deps struct {
 // Config holds the limits of an instance.
 type Config struct {
 	Writes writepath.Config
-	// NearCounters limits the counters in the in-process cache. NearBytes limits
-	// its memory, including overhead; edges get the space that counters leave.
+	// NearCounters limits the counters in the in-process cache. NearBytes limits its memory, including overhead; edges
+	// get the space that counters do not use.
 	NearCounters int
 	NearBytes    int64
 	// NearFresh is the TTL of the in-process cache. Its default and maximum are
@@ -85,8 +85,8 @@ type Service struct {
 	fills        *coalesce.Reader[store.Key, count]
 
 	epoch   atomic.Int64 // the newest epoch seen from a primary
-	seen    atomic.Int64 // when the last complete pass began, since started
-	setRun  atomic.Int64 // the SetGeneration after that pass
+	seen    atomic.Int64 // start of the last complete pass, in nanoseconds after s.started
+	setRun  atomic.Int64 // the generation of the user sets, read after that pass
 	started time.Time
 	kicked  chan struct{}
 	cleaner cleaner
@@ -121,7 +121,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	s.cleaner.wake = make(chan struct{}, 1)
 	s.batches.New = func() any { return new(cells.Batch) }
 	s.sets, s.setSource, s.edgeReader = usersets.New(d.SetCache, d.CacheGuard, s.readUserSet), d.SetSource, d.Primary
-	if direct, ok := d.SetSource.(store.RegisterReader); ok { // a wrapped Primary hides that it is a store.MixedReader
+	if direct, ok := d.SetSource.(store.RegisterReader); ok { // a wrapper around Primary would hide its store.MixedReader methods
 		s.edgeReader = direct
 	}
 	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, olderCount, olderEdge)
@@ -191,9 +191,8 @@ func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserI
 	return listing.LikedBy(ctx, guarded{s}, c, user, cur, limit)
 }
 
-// guarded routes listings, which are the most expensive reads. It prefers a
-// fresh replica unless there is a version token, then the primary, then a stale
-// replica. [likes.Contract] sets no bound while the primary is down.
+// guarded routes listings, which are the most expensive reads. It prefers a fresh replica unless there is a version
+// token, then the primary, then a stale replica. [likes.Contract] does not limit staleness while the primary is down.
 type guarded struct{ s *Service }
 
 func (g guarded) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error) {
@@ -232,8 +231,8 @@ func (s *Service) closeBehind() bool {
 
 // Lag describes acknowledged writes that have not fully propagated.
 type Lag struct {
-	// Dirty counts the transactions that may not have reached the cache, up to a few thousand. Oldest is the age of
-	// the oldest.
+	// Dirty counts the transactions that may not have reached the cache, up to a limit. Oldest is the age of the oldest
+	// such transaction.
 	Dirty  int
 	Oldest time.Duration
 	// Spooled is how many operations wait on this machine for the primary.
@@ -243,8 +242,8 @@ type Lag struct {
 	Pass  time.Duration
 }
 
-// Lag queries the primary. With no dirty rows, an empty spool and no traffic,
-// all reads are exact once the in-process cache has expired.
+// Lag measures the current lag by querying the primary. With no dirty rows, an empty spool and no traffic, all reads
+// are exact once the in-process cache has expired.
 func (s *Service) Lag(ctx context.Context) (Lag, error) {
 	l := Lag{Pass: s.sincePass(), Blind: !s.watching()}
 	if s.spool != nil {
@@ -265,8 +264,7 @@ func (s *Service) sincePass() time.Duration {
 	return time.Since(s.started) - time.Duration(s.seen.Load())
 }
 
-// watching reports whether the last pass is recent enough to trust the cache
-// (R6).
+// watching reports whether the last pass over the dirty rows is recent enough to trust the cache (rule R6 in doc.go).
 func (s *Service) watching() bool { return s.sincePass() <= s.timing.blind }
 
 // newEpoch records an epoch seen from a primary.

@@ -97,8 +97,8 @@ func parseMark(m likes.Mark) (n int64, ok bool) {
 	return n, n > 0
 }
 
-// under says whether a cached value is known to satisfy the floor. One of another
-// epoch cannot be compared.
+// under reports whether the cached value v is known to satisfy the floor. A value from another epoch cannot be
+// compared, so it does not qualify.
 func (f floor) under(v store.CellValue) bool {
 	return !f.asked || len(f.edges) == 0 && v.Epoch == f.value.Epoch && v.Version >= f.value.Version
 }

@@ -1,5 +1,5 @@
-// Package tier4 keeps the edges in Cassandra, so that one viral item no longer rests on one
-// partition, one database row or one Redis key.
+// Package tier4 keeps the edges in Cassandra, so that the load of a viral item is not concentrated on one partition,
+// one database row or one Redis key.
 //
 // It is tier 3's engine (tiers/internal/logtier) with three parts added, each in a package of its
 // own, which tiers.Open assembles:

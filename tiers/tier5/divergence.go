@@ -10,11 +10,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// Divergence is how two regions' counts of likes and saves differ in a sample.
+// Divergence describes how a sample of like and save counters differs between two regions.
 type Divergence struct {
-	// Compared is the sample size. Diverged counts the counters that differed and
-	// then stayed unchanged in both regions, which rules out likes in transit.
-	// Likes is the sum of their differences.
+	// Compared is the sample size. Diverged is the number of counters that differed and then stayed unchanged in both
+	// regions, so that likes in transit cannot be the cause. Likes is the sum of the differences.
 	Compared, Diverged int
 	Likes              int64
 }

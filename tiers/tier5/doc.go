@@ -1,14 +1,14 @@
-// Package tier5 turns several services of tier 4 into the active regions of one.
+// Package tier5 joins several tier 4 deployments into one service, in which each deployment is an active region.
 //
-// Each region is a whole tier 4 and answers every request from its own backends. MirrorMaker 2
-// copies each region's log to the others (package mirror), and every region applies all records.
-// Registers commute and events of tallies have ids, so regions that have the same records have the
-// same counts, whatever the order and however often a record came. Likes need no lease or failover
-// between regions; the price is that each like is processed once in every region.
+// Each region is a whole tier 4 and answers every request from its own backends. MirrorMaker 2 copies each region's log
+// to the others (package mirror), and every region applies all records. Writes to an edge can be applied in any order,
+// and tally events are deduplicated by id. Regions with the same records therefore have the same counts, even if
+// records were reordered or repeated. Likes need no lease or failover between regions; the price is that each like is
+// processed once in every region.
 //
 // # Invariants
 //
-//   - Of two operations on an edge the greater clock wins, and of equal clocks the unlike. A clock
+//   - Of two operations on an edge the greater clock wins. On a tie, the unlike wins. A clock
 //     carries its region, so clocks of different regions are never equal.
 //   - A version token names its region. Elsewhere its offset means nothing, and its clock orders
 //     the user's next operation.

@@ -11,9 +11,9 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// atHome makes a change in the home region's stores, and then checks there that the region is still
-// home. A promotion is recorded before it starts copying, so it will copy every change that passes
-// this check.
+// atHome runs change against the stores of the home region. Afterwards it reads that region's topology to check that no
+// other region has been promoted meanwhile. A promotion updates the topology before it copies any data. So if the check
+// passes, any later promotion will copy the change.
 func (r *Regions) atHome(ctx context.Context, change func(context.Context, *Stores) error) error {
 	v := r.View()
 	if !v.TakesChanges(v.Home) {
@@ -50,11 +50,11 @@ func (r *Regions) checkHome(ctx context.Context, home *Stores) error {
 // FollowerName returns the name under which the home region records changes for a region.
 func FollowerName(region string) string { return "region " + region }
 
-// copyWait is how long a response waits for its change to come back from the home region.
+// copyWait is how long a request waits for its change to be copied from the home region to this region.
 const copyWait = 2 * time.Second
 
-// ChangeCatalog makes a change in the home region. In another region it then waits for the copy, so
-// that the client reads its own write and the change survives the loss of the home region.
+// ChangeCatalog makes a change in the home region. If called in another region, it then waits until the change has been
+// copied there, so that the client reads its own write and the change survives the loss of the home region.
 func (r *Regions) ChangeCatalog(ctx context.Context, change func(context.Context, *Stores) error) error {
 	var changed *Stores
 	err := r.atHome(ctx, func(ctx context.Context, home *Stores) error {

@@ -16,8 +16,8 @@ import (
 // erasePatience is how long a step waits for other regions before it returns unfinished.
 const erasePatience = time.Minute
 
-// HomeStore is a region's databases. In the home region it holds back the last step of an erasure,
-// which forgets the user's id, until all other regions have finished theirs.
+// HomeStore wraps a region's databases. In the home region, it delays the last step of an erasure until all other
+// regions have finished erasing the user. That last step deletes the user's id.
 type HomeStore struct {
 	clusters.DB
 	peers func() []*Peer
@@ -39,7 +39,8 @@ func (r *Regions) Databases() *HomeStore {
 	}}
 }
 
-// StepErase implements [store.People]. While it waits, Waits is the number of regions.
+// StepErase implements [store.People]. While other regions have not finished, the result's Waits field is the number of
+// those regions.
 func (h *HomeStore) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	at, _, err := h.Erasure(ctx, user)
 	if err == nil && !at.Begun.IsZero() && at.Finished.IsZero() {
@@ -68,7 +69,7 @@ func pendingIn(ctx context.Context, peers []*Peer, user likes.UserID) (pending [
 	return pending
 }
 
-// waits has the time at which each erasure began to wait for other regions.
+// waits stores the time at which each erasure began to wait for other regions.
 type waits struct{ since sync.Map }
 
 // count returns the number of pending regions, or an error once erasePatience has passed.
@@ -134,7 +135,7 @@ func (e *erasures) confirm(ctx context.Context, user likes.UserID, at *store.Era
 	return pending
 }
 
-// RequireHome refuses an action, such as "items are merged", outside the home region.
+// RequireHome returns an error unless this is the home region. The error message starts with action, such as "items are merged".
 func (r *Regions) RequireHome(action string) error {
 	if r.IsHome() {
 		return nil

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// NamesCopy is the dictionary of text ids outside the home region. Only the home region gives out
-// keys, so two regions that meet a name at once agree on its key.
+// NamesCopy is the dictionary of text ids outside the home region. Only the home region assigns keys, so two regions
+// that see a new text id at the same time get the same key.
 type NamesCopy struct {
 	Own  ids.Store
 	Home *Peer
@@ -18,7 +18,7 @@ type NamesCopy struct {
 	regions *Regions // if set, it decides which region is home
 }
 
-// Names returns the dictionary of a region, whichever region is home.
+// Names returns this region's dictionary of text ids. The dictionary keeps working when the home region changes.
 func (r *Regions) Names(own ids.Store) ids.Store { return NamesCopy{Own: own, regions: r} }
 
 // Names implements [ids.Store]. It asks the home region for names that have not been copied yet.
@@ -36,10 +36,10 @@ func (n NamesCopy) Names(ctx context.Context, keys []int64) ([]ids.Entry, error)
 	return append(own, home...), err
 }
 
-// AddNames implements [ids.Store]. It copies the home region's answer, so that a read that follows
-// in this region finds it.
+// AddNames implements [ids.Store]. It also stores the home region's entries in this region, so that the next local read
+// finds them.
 func (n NamesCopy) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry, error) {
-	if n.regions != nil && n.regions.IsHome() { // not fenced: a former home passes its names to the new one
+	if n.regions != nil && n.regions.IsHome() { // safe during a promotion: the old home region passes its names to the new one
 		return n.Own.AddNames(ctx, entries)
 	}
 	own, home, err := n.find(ctx, entries, func(ctx context.Context, home ids.Store, missing []ids.Entry) ([]ids.Entry, error) {
@@ -52,7 +52,7 @@ func (n NamesCopy) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Ent
 	return append(own, home...), err
 }
 
-// find reads entries here, and passes those that are missing to the home region.
+// find looks up entries in this region, and passes the missing ones to the home region.
 func (n NamesCopy) find(
 	ctx context.Context, entries []ids.Entry, ask func(context.Context, ids.Store, []ids.Entry) ([]ids.Entry, error),
 ) (own, home []ids.Entry, err error) {

@@ -37,7 +37,7 @@ func originOf(e likes.Edge, c likes.Clock) origin {
 	return origin{store.KeyOf(e), int(c.Instance()) / store.InstanceIDs}
 }
 
-// Changes collects what an aggregator commits, for its [Publisher]. The zero value is ready.
+// Changes collects the counters and likers in an aggregator's commits, for its [Publisher]. The zero value is ready.
 type Changes struct {
 	mu       sync.Mutex
 	counters map[store.Key]bool // nil if no publisher needs them
@@ -86,7 +86,7 @@ func (p *Publisher) hot(ctx context.Context) (all []store.Shape, err error) {
 	return all, nil
 }
 
-// Sketch adds the likers since the last call to the sketches. Every aggregator calls it.
+// Sketch updates the sketches with the users who liked hot items since the last call. Every aggregator calls it.
 func (p *Publisher) Sketch(ctx context.Context) error {
 	shapes, err := p.hot(ctx)
 	if err != nil {
@@ -122,7 +122,8 @@ func temporary(err error) error {
 	return likes.Errorf(likes.ErrUnavailable, "%w", err)
 }
 
-// Seed adds users who liked an item before it became hot to the item's sketches. One aggregator calls it.
+// Seed adds each hot item's earlier likers to its sketches: the users who liked it before it became hot. Only one
+// aggregator calls Seed.
 func (p *Publisher) Seed(ctx context.Context) error {
 	shapes, err := p.hot(ctx)
 	for i := 0; err == nil && i < len(shapes); i++ {
@@ -157,8 +158,7 @@ func (p *Publisher) seed(ctx context.Context, k store.Key) error {
 	}
 }
 
-// Flush writes the counters that have changed since the last call to the global store. Every
-// aggregator calls it.
+// Flush updates the global store with the counters that have changed since the last call. Every aggregator calls it.
 func (p *Publisher) Flush(ctx context.Context) error {
 	c := p.Changes
 	c.mu.Lock()

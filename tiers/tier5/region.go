@@ -29,7 +29,7 @@ type Stores struct {
 	Layout    shard.Layout
 	Databases []Database
 	Slots     shard.Map
-	// All is Databases as one store.
+	// All presents the Databases as a single store.
 	All clusters.DB
 
 	// Registers and Log are nil in a server's view of a remote region. Flush
@@ -43,7 +43,8 @@ type Stores struct {
 // Tables returns the first database, which has the catalog and the notes.
 func (s *Stores) Tables() tables.Store { return s.Databases[0].Tables() }
 
-// SameService reports whether two regions share their data. Joining gives them one hash key.
+// SameService reports whether two regions belong to the same service. It compares a user hash, because a region
+// receives the service's hash key when it joins.
 func (s *Stores) SameService(o *Stores) bool {
 	return s.Databases[0].HashUser(1) == o.Databases[0].HashUser(1)
 }
@@ -72,21 +73,22 @@ func (s *Stores) Counts(ctx context.Context, keys []store.Key) ([]store.Counted,
 	return out, nil
 }
 
-// memberNote is the note in a region's first database that has the region's name. A region other
-// than the home region gets it when it has joined.
+// memberNote is the key under which a region's first database stores the region's name. Outside the home region, the
+// name is stored only once the region has joined.
 const memberNote = "region"
 
-// Member returns the name of the region that a first database belongs to; "" if none.
+// Member returns the region name stored in db, or "" if there is none. db must be the first database of its region.
 func Member(ctx context.Context, db Database) (string, error) {
 	return db.Tables().Note(ctx, memberNote)
 }
 
-// SetMember records which region a first database belongs to.
+// SetMember stores the region's name in db, which must be the first database of that region.
 func SetMember(ctx context.Context, db Database, region string) error {
 	return db.Tables().SetNote(ctx, memberNote, region)
 }
 
-// CheckMember refuses the first database of another region, or of one that has not joined.
+// CheckMember returns an error if db belongs to another region, or if the region has not joined yet. The home region
+// does not need to join, so CheckMember stores its name on first use.
 func CheckMember(ctx context.Context, db Database, region, home string) error {
 	switch is, err := Member(ctx, db); {
 	case err != nil || is == region:
@@ -104,10 +106,10 @@ func CheckMember(ctx context.Context, db Database, region, home string) error {
 // Peer is another region, which may be out of reach.
 type Peer struct {
 	Name string
-	// Open returns its stores. It is called for each use, and remembers a success.
+	// Open returns the region's stores. It is called for each use, so it must cache a successful result.
 	Open func(context.Context) (*Stores, error)
 
-	polls  atomic.Int32 // under way
+	polls  atomic.Int32 // number of topology polls in progress
 	mu     sync.Mutex
 	err    error
 	failed time.Time

@@ -13,7 +13,7 @@ import (
 const (
 	// pollEvery is how often a process reads the topology of a region.
 	pollEvery = 500 * time.Millisecond
-	// pollTimeout is how long a region may take before it counts as out of reach.
+	// pollTimeout is how long a region may take to respond before it is considered unreachable.
 	pollTimeout = 5 * time.Second
 )
 
@@ -37,7 +37,8 @@ type Regions struct {
 	recorded Topology // the newest one read
 }
 
-// NewRegions starts from the configured names, home first, until it has read a recorded topology.
+// NewRegions returns a Regions that uses the configured region names until it has read a stored topology. names[0] is
+// the home region.
 func NewRegions(own *Stores, names []string, newPeer func(name string) *Peer) *Regions {
 	r := &Regions{own: own, newPeer: newPeer}
 	r.view.Store(&View{replaced: make(chan struct{})})
@@ -75,7 +76,7 @@ func (r *Regions) use(t Topology) {
 	close(old.replaced)
 }
 
-// learn uses a recorded topology if it is newer, and returns the newest.
+// learn switches to t if it is newer than the known topology. It returns the newer of the two.
 func (r *Regions) learn(t Topology) Topology {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -86,15 +87,16 @@ func (r *Regions) learn(t Topology) Topology {
 	return r.recorded
 }
 
-// Refresh reads the region's own topology, and stores a newer one that this process has seen.
+// Refresh reads the topology from this region's database. If the process already knows a newer topology, Refresh stores it there.
 func (r *Regions) Refresh(ctx context.Context) error {
 	t, err := r.own.Adopt(ctx, r.learn(Topology{}))
 	r.learn(t)
 	return err
 }
 
-// Start reads the topology. With consult, a home region also asks the others, which may have
-// replaced it while it was down. With record, a store without a topology gets the configured one.
+// Start reads the topology. If consult is set and this is the home region, Start also polls the other regions, because
+// one of them may have been promoted while this region was down. If record is set and the database has no topology,
+// Start stores the configured one.
 func (r *Regions) Start(ctx context.Context, consult, record bool) error {
 	if err := r.Refresh(ctx); err != nil {
 		return err
@@ -126,8 +128,8 @@ func (r *Regions) poll(ctx context.Context, p *Peer) {
 	})
 }
 
-// Run follows the topology until the context ends. Outside the home region it polls only home,
-// unless all is set.
+// Run keeps the topology current until the context ends. The home region polls every peer. Other regions poll only the
+// home region, unless the all argument is true.
 func (r *Regions) Run(ctx context.Context, all bool) {
 	r.EachView(ctx, func(ctx context.Context, v *View) {
 		var polls sync.WaitGroup
@@ -147,7 +149,8 @@ func (r *Regions) Run(ctx context.Context, all bool) {
 	})
 }
 
-// EachView runs work for each view, and cancels it when the view is replaced or the context ends.
+// EachView runs work with the current view until the context ends. Whenever the view is replaced, it cancels work and
+// starts it again with the new view.
 func (r *Regions) EachView(ctx context.Context, work func(context.Context, *View)) {
 	for ctx.Err() == nil {
 		v := r.View()

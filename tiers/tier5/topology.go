@@ -14,12 +14,12 @@ import (
 // Topology records which regions a service has and which one is home. Every region keeps a copy in its first database,
 // and replaces it only with a newer one. The configuration supplies only the initial topology.
 type Topology struct {
-	// Epoch counts the changes of home, and Revision all changes.
+	// Epoch increases when the home region changes. Revision increases with every change of the topology.
 	Epoch    int64    `json:"epoch"`
 	Revision int64    `json:"revision"`
 	Home     string   `json:"home"`
 	Regions  []string `json:"regions"`
-	// Replacing names the previous home during a promotion. No region takes or copies changes then.
+	// Replacing names the previous home during a promotion. While it is set, no region accepts or copies catalog changes.
 	Replacing string `json:"replacing,omitempty"`
 	// Files lists configuration files for regions that are missing from a server's own configuration.
 	Files []string `json:"files,omitempty"`
@@ -40,8 +40,8 @@ func (t Topology) Exists() bool { return t.Home != "" }
 // Has reports whether a region belongs to the service.
 func (t Topology) Has(region string) bool { return slices.Contains(t.Regions, region) }
 
-// TakesChanges reports whether a region may change the catalog. A store of an earlier release has
-// no topology, and goes by the configuration.
+// TakesChanges reports whether a region may change the catalog. It returns true if no topology is stored, as in a
+// database from an earlier release. The configuration then decides.
 func (t Topology) TakesChanges(region string) bool {
 	return !t.Exists() || t.Home == region && t.Replacing == ""
 }
@@ -67,7 +67,7 @@ func ReadTopology(ctx context.Context, db tables.Store) (t Topology, err error) 
 	return t, err
 }
 
-// Topology returns the region's copy.
+// Topology returns the region's stored copy of the topology.
 func (s *Stores) Topology(ctx context.Context) (Topology, error) {
 	return ReadTopology(ctx, s.Tables())
 }
@@ -81,7 +81,7 @@ func (s *Stores) Adopt(ctx context.Context, t Topology) (Topology, error) {
 	return t, s.Tables().SetNote(ctx, TopologyNote, t.Text())
 }
 
-// CheckRemoved refuses a region that the service no longer has.
+// CheckRemoved returns an error if the region has been removed from the service.
 func (t Topology) CheckRemoved(region string) error {
 	if !t.Exists() || t.Has(region) {
 		return nil

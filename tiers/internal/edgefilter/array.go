@@ -30,7 +30,7 @@ func (a array) read(ctx context.Context, at ...uint32) (h header, blocks []store
 	return h, blocks, err
 }
 
-// slice reads consecutive blocks of the array's state that has the given header.
+// slice reads the blocks in the range [from, to). It returns errChanged if the array's header no longer equals state.
 func (a array) slice(ctx context.Context, state header, from, to int64) ([]store.FilterBlock, error) {
 	all := make([]store.FilterBlock, 0, to-from)
 	for ; from < to; from += tripBlocks {

@@ -15,25 +15,26 @@ import (
 )
 
 const (
-	// checkEvery is the interval between steps, and leaseEvery between checks for a first lease.
+	// checkEvery is the pause between two maintenance steps. leaseEvery is how often a builder without partitions
+	// checks whether it has acquired any.
 	checkEvery, leaseEvery = time.Second, 100 * time.Millisecond
-	// logPage is how many records a write adds.
+	// logPage limits the log records that one write adds to a lagging filter.
 	logPage = 2048
-	// maxLength keeps a filter at half of Redis's limit for a string.
+	// maxLength is the maximum number of blocks in a filter. It amounts to half of Redis's size limit for a string.
 	maxLength = 256 << 20 / store.BlockSize
 )
 
 // Database is a database whose filters a [Builder] maintains.
 type Database interface {
 	Filter() *Filter
-	// Position returns the epoch and all offsets. The epoch is 0 while filters cannot be used. With flush,
-	// it also ensures that the registers hold everything below those offsets.
+	// Position returns the database's epoch and the applied offset of each partition. The epoch is 0 while filters
+	// cannot be used. If flush is set, Position also ensures that the edge store has every write below those offsets.
 	Position(ctx context.Context, flush bool) (likes.Epoch, []int64, error)
 }
 
-// Builder does one aggregator's share of maintaining the filters of all databases. The holder of a
-// partition maintains that partition's filters, and scans the range of edges with the same number.
-// Two holders of one partition waste work, but do no harm.
+// Builder does one aggregator's part of maintaining the filters of all databases. The aggregator that leases partition
+// n maintains that partition's filters. During a rebuild it also scans range n of the edge store. If two aggregators
+// work on the same partition, they waste work but do no harm.
 type Builder struct {
 	Databases []Database
 	Slots     func() *shard.Map
@@ -42,14 +43,15 @@ type Builder struct {
 	Estimate func(context.Context) (int64, error)
 	// MinKeys and MaxBytes bound the size of all filters together.
 	MinKeys, MaxBytes int64
-	// ShareFrom is the capacity of all filters from which a scan is divided into ranges.
+	// ShareFrom is a threshold for the total capacity of the filters, in edges. At or above it, a rebuild's scan is
+	// divided into ranges, which the aggregators share.
 	ShareFrom int64
 	Log       *slog.Logger
 
-	plan plan // as last read
+	plan plan // the plan as last read from the cache
 }
 
-// Run works for the partitions that this process holds, until the context ends.
+// Run maintains the filters of the partitions that this process holds, until the context ends.
 func (b *Builder) Run(ctx context.Context, held func() []int) {
 	for failed := false; retry.Sleep(ctx, leaseEvery) == nil; {
 		if len(held()) == 0 {
@@ -65,7 +67,7 @@ func (b *Builder) Run(ctx context.Context, held func() []int) {
 	}
 }
 
-// step does all the work that does not depend on another process.
+// step does all the maintenance that is possible without waiting for another process.
 func (b *Builder) step(ctx context.Context, held func() []int) error {
 	if !b.Databases[0].Filter().usable() {
 		return nil // outages are reported elsewhere
@@ -103,7 +105,8 @@ func (b *Builder) headers(ctx context.Context, database int) []*view {
 	return views
 }
 
-// Size returns about how many edges the filters have, and their bytes. Both are 0 while one is missing.
+// Size returns the approximate number of edges in all filters, and the filters' size in bytes. It returns 0, 0 if any
+// filter is missing.
 func (b *Builder) Size(ctx context.Context) (keys, bytes int64) {
 	for n := range b.Databases {
 		for _, v := range b.headers(ctx, n) {
@@ -125,7 +128,7 @@ func (b *Builder) longest() int64 {
 	return min(max(1, b.MaxBytes/store.BlockSize/max(1, filters)), maxLength)
 }
 
-// followLog lets lagging filters catch up. If the log lacks the records, it marks the filter as lost.
+// followLog updates lagging filters from the log. A filter is marked as lost if the log no longer has the records that it needs.
 func (b *Builder) followLog(ctx context.Context, held []int) {
 	layout, home := b.config().Layout, b.Slots()
 	for n, db := range b.Databases {
@@ -149,8 +152,8 @@ func (b *Builder) followLog(ctx context.Context, held []int) {
 	}
 }
 
-// follow advances a filter towards the offset next until it stops making progress. Windows normally do
-// this, but an idle partition has none.
+// follow adds log records to a filter until the filter reaches offset next or stops advancing. Normally a filter
+// catches up when a window is applied, but an idle partition has no windows.
 func (f *Filter) follow(ctx context.Context, v *view, next int64) (err error) {
 	for epoch, before := v.epoch, int64(-1); err == nil && v.epoch == epoch && v.ahead < next && v.sure > before; {
 		before = v.sure

@@ -13,9 +13,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// A draft is a filter under construction. Its blocks are followed by a checkpoint for each range.
-// Both are in one array, so the cache cannot lose bits and keep the checkpoint that covers them.
-// In a draft's header, keys counts the edges of the finished ranges, and ahead counts those ranges.
+// A draft is a filter under construction. Its blocks are followed by one checkpoint for each scan range. Blocks and
+// checkpoints share one array, so the cache cannot lose bits while keeping the checkpoint that covers them. In a
+// draft's header, the ahead field is the number of finished ranges, and the keys field is the number of edges in them.
 
 func (b *Builder) filter(j job) array {
 	return array{b.config().Cache, b.Databases[j.database].Filter().name(int(j.partition))}
@@ -23,7 +23,7 @@ func (b *Builder) filter(j job) array {
 
 func (b *Builder) draft(j job) array { return array{b.config().Cache, b.filter(j).name + ":draft"} }
 
-// checkpoint identifies the last write of a range's scan. The last write of all has done = 1.
+// checkpoint identifies the latest write that the scan of one range made to a draft. The scan's final write sets done to 1.
 type checkpoint struct{ write, done int64 }
 
 func (c *checkpoint) fields() []*int64 { return []*int64{&c.write, &c.done} }
@@ -66,8 +66,8 @@ func (b *Builder) tend(ctx context.Context, j job) error {
 	return draft.discard(ctx)
 }
 
-// draftWriter adds the edges of one scan of a range to a draft. Each write requires the checkpoint
-// of the previous one, so a range is marked done only if the draft has all of its edges.
+// draftWriter adds the edges of one scan range to a draft. A write proceeds only if the draft still has the previous
+// write's checkpoint. A range is therefore marked done only if all of its edges are in the draft.
 type draftWriter struct {
 	job
 	array
@@ -110,7 +110,7 @@ func (w *draftWriter) flush(ctx context.Context, final bool) {
 	w.pending = w.pending[:0]
 }
 
-// write sets the bits of hashes in their blocks. It retries while other ranges' writes come in between.
+// write sets the bits of hashes in their blocks. It retries if the writer of another range changed the draft first.
 func (w *draftWriter) write(ctx context.Context, at []uint32, hashes []hash, final bool) error {
 	const attempts = 50
 	next := checkpoint{write: rand.Int64()}

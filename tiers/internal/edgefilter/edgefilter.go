@@ -1,9 +1,9 @@
-// Package edgefilter keeps Bloom filters of all edges in the shared cache, one for each database and
-// log partition. A "no" spares a read of Cassandra, both for requests and for counting.
+// Package edgefilter keeps Bloom filters of all edges in the shared cache, one for each database and log partition.
+// When a filter rules out an edge, neither requests nor aggregators need to read that edge from Cassandra.
 //
-// The cache may lose writes, so each filter's header states what its bits cover: the database's
-// epoch and a log offset. Header and bits change atomically. A reader compares the header with the
-// database, and takes a filter that is missing or behind for a "maybe".
+// The cache may lose writes, so each filter's header states what its bits cover: the database's epoch and a log offset.
+// Header and bits change atomically. A reader compares the header with the database. If the filter is missing or
+// outdated, the answer is "maybe".
 //
 //   - A partition's aggregator adds a window's edges before it commits them (window.go).
 //   - A filter that has missed windows catches up from the log.
@@ -29,8 +29,8 @@ type Config struct {
 	Layout shard.Layout
 	Log    store.Log
 	Cache  store.BlockCache
-	// Guard is the cache's circuit breaker. Filters obey it and do not report to it, because one
-	// node's failure must not open it for a whole cluster.
+	// Guard is the cache's circuit breaker. Filters are not used while it is open. They do not report failures to it,
+	// because one failed node must not open the breaker for the whole Redis cluster.
 	Guard ladder.Guard
 }
 
@@ -44,7 +44,7 @@ type Filter struct {
 	committed map[int]header
 }
 
-// New returns the filters of a database, by its number.
+// New returns the filters of the database with the given number.
 func New(database int, cfg Config) *Filter {
 	cfg.Guard = ladder.OrTrusted(cfg.Guard)
 	return &Filter{cfg: cfg, prefix: fmt.Sprintf("%s:%d:", cfg.Topic, database), committed: map[int]header{}}
@@ -63,13 +63,13 @@ type Answer struct {
 // Lacks reports whether the edge was missing from the filter, even if the filter was outdated.
 func (a Answer) Lacks() bool { return a.epoch != 0 }
 
-// Absent reports whether the edge certainly has no register, given the database's epoch and the
-// offset, next, up to which it has applied the edge's partition.
+// Absent reports whether the edge is certainly not stored. The caller passes the database's epoch, and the offset up to
+// which the database has applied the edge's partition.
 func (a Answer) Absent(epoch likes.Epoch, next int64) bool {
 	return a.Lacks() && a.epoch == epoch && a.below >= next
 }
 
-// Lookup answers for each edge, in one round trip.
+// Lookup checks the edges against their filters in one round trip, and returns an Answer for each edge.
 func (f *Filter) Lookup(ctx context.Context, edges []likes.Edge) []Answer {
 	out := make([]Answer, len(edges))
 	if !f.usable() {

@@ -52,8 +52,9 @@ func (h hash) in(b *store.FilterBlock) bool {
 type header struct {
 	// epoch is the database's epoch. Offsets from different epochs are not comparable.
 	epoch likes.Epoch
-	// The filter has every edge that was committed below the offset sure. It also has the records
-	// below ahead, but their window may have failed, and the log may have lost and replaced them.
+	// sure and ahead are log offsets. The filter has every committed edge below sure. The records between sure and
+	// ahead were added too, but are less certain: their window may have failed, and the log may since have lost them
+	// and reused their offsets.
 	sure, ahead int64
 	// nonce differs for every write, so that equal headers mean equal bits.
 	nonce int64

@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Memory is the [store.BlockCache] of a service that is one process. The zero value is empty.
+// Memory is an in-memory [store.BlockCache] for a service that runs as a single process. The zero value is empty.
 type Memory struct {
 	mu     sync.RWMutex
 	arrays map[string][]store.FilterBlock // the header comes first

@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// job is the rebuild of one filter. It never changes. The filter gets all edges of its partition,
-// so that its content does not depend on a slot map that may be outdated.
+// job describes the rebuild of one filter, and is immutable. The new filter gets all edges of its partition, even those
+// of other databases, so that it does not depend on a slot map that may be outdated.
 type job struct {
 	id, database, partition int64
 	// The registers held every edge below offset before the job was planned, so any later scan finds them.
@@ -52,7 +52,7 @@ func (b *Builder) readPlan(ctx context.Context) error {
 	return nil
 }
 
-// revisePlan drops the jobs that are finished or outdated, and adds those that are due.
+// revisePlan drops the jobs that are finished or outdated, and adds jobs for the filters that need a rebuild.
 func (b *Builder) revisePlan(ctx context.Context) error {
 	kept, due, unread := b.review(ctx)
 	added, err := b.newJobs(ctx, due)
@@ -108,7 +108,7 @@ func (b *Builder) review(ctx context.Context) (kept []job, due [][]*view, unread
 	return kept, due, unread
 }
 
-// newJobs plans filters that have room for twice their edges.
+// newJobs returns a job for each filter in due. It sizes each new filter for twice the current number of edges.
 func (b *Builder) newJobs(ctx context.Context, due [][]*view) (jobs []job, err error) {
 	if due == nil {
 		return nil, nil

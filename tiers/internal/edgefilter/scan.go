@@ -9,7 +9,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// scanPage is how many registers a query reads. The edges of flushPages pages take 16 MB.
+// scanPage is the number of edges that one query reads. flushPages is the number of pages that are buffered before they
+// are written to the drafts. That buffer takes 16 MB.
 const scanPage, flushPages = 5000, 200
 
 // divisible is an edge store that can be scanned in ranges.
@@ -17,7 +18,7 @@ type divisible interface {
 	Part(n, of int) store.Registers
 }
 
-// scanRanges scans each held range that a draft lacks.
+// scanRanges scans each range of edges that is assigned to this process and is still missing from a draft.
 func (b *Builder) scanRanges(ctx context.Context, held func() []int) error {
 	for _, ranges := range slices.Compact([]int{1, b.config().Layout.Partitions}) {
 		for n := 0; n < ranges && len(b.plan.jobs) > 0; n++ {
@@ -38,11 +39,11 @@ func (b *Builder) scanRanges(ctx context.Context, held func() []int) error {
 	return nil
 }
 
-// writersFor returns a writer for each draft that lacks a range. It returns errChanged while a draft
-// is missing, because one scan should serve all.
+// writersFor returns a writer for each draft that lacks range n. It returns errChanged if any draft does not exist yet,
+// so that a single later scan can fill all drafts.
 func (b *Builder) writersFor(ctx context.Context, n, ranges int) (writers []*draftWriter, err error) {
 	for i := range b.plan.jobs {
-		j := b.plan.jobs[(n+i)%len(b.plan.jobs)] // each range begins with another draft, to avoid conflicts
+		j := b.plan.jobs[(n+i)%len(b.plan.jobs)] // each range begins with a different draft, to avoid conflicts
 		if int(j.ranges) != ranges {
 			continue
 		}

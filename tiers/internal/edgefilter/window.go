@@ -13,13 +13,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// A window lets a lagging filter catch up by twice the window's own records plus catchUpRecords, and
-// waits at most catchUpTimeout for that.
+// Before a window is applied, a lagging filter catches up from the log. It reads at most twice as many records as the
+// window has, plus catchUpRecords. The window waits for at most catchUpTimeout.
 const catchUpRecords, catchUpTimeout = 256, 250 * time.Millisecond
 
-// Add adds all edges of a window, and reports which of them had no register before it. The caller
-// must have read the epoch in a snapshot whose offsets were those at which the window starts. It
-// calls committed if the window certainly commits.
+// Add adds a window's edges to the filters, and reports which edges were certainly not stored before the window. The
+// epoch must come from a snapshot taken at the window's start offsets. The caller calls committed once it is certain
+// that the window has committed.
 func (f *Filter) Add(ctx context.Context, epoch likes.Epoch, advances []store.Advance, edges []likes.Edge) (absent []bool, committed func()) {
 	absent = make([]bool, len(edges))
 	if !f.usable() || epoch == 0 {
@@ -38,7 +38,8 @@ func (f *Filter) Add(ctx context.Context, epoch likes.Epoch, advances []store.Ad
 			lagging.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 				defer cancel()
-				_ = f.catchUp(ctx, v, min(a.From, v.sure+2*(a.To-a.From)+catchUpRecords)) // on failure, the edges are read
+				// On failure, the caller reads the edge store.
+				_ = f.catchUp(ctx, v, min(a.From, v.sure+2*(a.To-a.From)+catchUpRecords))
 			})
 		}
 	}
@@ -65,7 +66,7 @@ func (f *Filter) Add(ctx context.Context, epoch likes.Epoch, advances []store.Ad
 	}
 }
 
-// covered returns the offset up to which counting may rely on a view.
+// covered returns the offset below which the view's filter is certain to have every committed edge.
 func (f *Filter) covered(v *view) int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()

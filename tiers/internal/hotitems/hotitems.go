@@ -1,5 +1,5 @@
-// Package hotitems promotes counters that are written very often to a row and a cache entry for
-// each stripe, and folds them back when they are quiet.
+// Package hotitems shards counters that are written very often. Promoting a counter gives it one row and one cache
+// entry per stripe. Folding merges these shards again once the counter is quiet.
 //
 // Aggregators see the writes of all instances. Users are spread evenly over an item's stripes, so each
 // aggregator estimates the item's whole rate from the stripes that it holds, without coordination.
@@ -50,14 +50,14 @@ type Config struct {
 	Changed func(cause string)
 }
 
-// Detector follows the windows of one database's aggregator.
+// Detector finds the hot counters of one database by observing the windows that this process commits.
 type Detector struct {
 	cfg Config
 	db  store.CountLedger
 
 	mu      sync.Mutex
 	writes  map[store.Key]int // since the last step
-	held    []int             // stripes, by group
+	held    []int             // number of leased stripes in each partition group
 	sharded map[store.Key]bool
 
 	rates map[store.Key]*history // used only by Run
@@ -120,8 +120,8 @@ func (d *Detector) Run(ctx context.Context) {
 	}
 }
 
-// measure ends a step. A counter is tracked from its first busy step until it has been quiet for a
-// whole window.
+// measure turns the writes since its last call into one rate sample per counter. A counter is tracked from its first
+// busy step until it has been quiet for a whole window.
 func (d *Detector) measure(took time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -145,7 +145,7 @@ func (d *Detector) measure(took time.Duration) {
 func (d *Detector) promote(ctx context.Context) {
 	for k, h := range d.rates {
 		cause := d.cfg.cause(h)
-		if cause == "" || d.sharded[k] { // only Run writes it
+		if cause == "" || d.sharded[k] { // no lock needed: only this goroutine writes d.sharded
 			continue
 		}
 		rate := h.mean(steps/5, 0)
@@ -162,7 +162,7 @@ func (d *Detector) promote(ctx context.Context) {
 	}
 }
 
-// review records which sharded counters are busy, and folds those that nobody has found busy.
+// review records which sharded counters are busy, and folds the counters that no aggregator has found busy recently.
 func (d *Detector) review(ctx context.Context) {
 	all, err := d.db.ShardedCounts(ctx)
 	if err != nil {

@@ -32,7 +32,7 @@ func (h *history) push(rate float64) {
 	h[steps-1] = float32(rate)
 }
 
-// mean returns the average rate over n steps, skipping the newest ago steps.
+// mean returns the average of n consecutive samples. The ago argument is the number of newest samples to skip.
 func (h *history) mean(n, ago int) (rate float64) {
 	for _, r := range h[steps-ago-n : steps-ago] {
 		rate += float64(r)
@@ -40,13 +40,13 @@ func (h *history) mean(n, ago int) (rate float64) {
 	return rate / float64(n)
 }
 
-// cause returns why a counter is to be promoted, "" if it is not.
+// cause returns the reason to promote a counter, or "" if there is none.
 func (r Rule) cause(h *history) string {
 	if h.mean(steps, 0) >= r.Threshold {
 		return ByRate
 	}
-	// The trend covers the last three fifths of the window. The rate must start above zero and rise in each fifth, so
-	// a jump to a plateau does not count. It is extrapolated by 30% of the window.
+	// The trend covers the last three fifths of the window. The rate must start above zero and rise in each fifth, so a
+	// jump to a plateau does not count. The rate is then extrapolated into the future by 30% of the window's length.
 	const fifth, rise, ahead = steps / 5, 1.1, 1.5
 	a, b, c := h.mean(fifth, 2*fifth), h.mean(fifth, fifth), h.mean(fifth, 0)
 	if r.Predict && a >= r.Threshold/10 && b >= rise*a && c >= rise*b && c+ahead*min(c-b, b-a) >= r.Threshold {

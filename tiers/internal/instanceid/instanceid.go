@@ -20,10 +20,9 @@ import (
 const (
 	// tenureEvery is the lease renewal interval, and tenureAgain the retry delay.
 	tenureEvery, tenureAgain = 20 * time.Second, 2 * time.Second
-	// The lease TTL equals the process's age, within these bounds. A long lease
-	// lets an instance keep writing through a database outage; the maximum
-	// exceeds the 83 minutes after which its clock is too uncertain anyway. A
-	// short first lease keeps a crash loop from using up all 512 ids.
+	// The lease TTL equals the process's age, within these bounds. A long lease lets an instance keep writing through a
+	// database outage. A higher maximum would not help, because after 83 minutes the instance's clock error is too
+	// large for writes anyway. A short first lease keeps a crash loop from using up all 512 ids.
 	minLeaseTTL, maxLeaseTTL = 10 * time.Minute, 90 * time.Minute
 	// tenureRest is how long an expired id stays unassigned. Its last holder's clock may have been up to a second
 	// ahead.
@@ -31,7 +30,7 @@ const (
 	// tenureDrift allows for clock drift of one part in 500 between this machine
 	// and the database. That is five times the combined bound in pkg/clock.
 	tenureDrift = 500
-	// leaveTimeout limits releasing the id. If that fails, the lease expires.
+	// leaveTimeout is the timeout for releasing the id. If the release fails, the lease expires by itself.
 	leaveTimeout = 2 * time.Second
 )
 
@@ -44,8 +43,8 @@ type tenant struct {
 	log    *slog.Logger
 }
 
-// Hold leases an id for a clock until the stack closes: now if the database has answered
-// before, and otherwise as soon as it does.
+// Hold leases an instance id for clk, and renews the lease until the opened stack is closed. If answered is true, the
+// database has already responded, and Hold requests the id before it returns. Otherwise it does so in the background.
 func Hold(ctx context.Context, opened *lifecycle.Stack, ids store.Instances, clk *clock.Clock, answered bool, log *slog.Logger) {
 	host, _ := os.Hostname() // only for display
 	n := &tenant{ids: ids, clock: clk, holder: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:10]), born: time.Now(), log: log}

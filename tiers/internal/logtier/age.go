@@ -9,11 +9,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// A count's age has two parts: when it was read from the database or cached,
-// and how far the database had applied the log by then. Aggregators report the
-// latter in their heartbeats. Without heartbeats, an instance polls the log's
-// end offsets itself: a count at or past such an offset includes everything
-// acknowledged before that poll.
+// The staleness of a count depends on two things: when the count was read from the database or cached, and how far the
+// database had applied the log by then. Aggregators report their progress through the log in heartbeats. Without
+// heartbeats, an instance polls the log's end offsets itself. A count that has reached a polled offset includes
+// everything acknowledged before that poll.
 
 // unsure is the assumed error of an unsynchronized clock.
 const unsure = time.Minute
@@ -27,7 +26,7 @@ func (s *Service) passed() int64 {
 	return s.Clock.Time().Add(-e).UnixMicro()
 }
 
-// bound returns the oldest AsOf that is still within the contract's staleness.
+// bound returns the oldest AsOf time that a count may have without being flagged as stale.
 func (s *Service) bound() int64 {
 	e, _ := s.Clock.Bound()
 	return s.Clock.Time().Add(e - s.contract.CountStaleness).UnixMicro()
@@ -53,7 +52,7 @@ func (s *Service) sightOf(cluster, group int) sight {
 	return sight{s.passed(), applied}
 }
 
-// sightOfCell is sightOf for the cache.
+// sightOfCell is like sightOf, but for a read from the cache.
 func (s *Service) sightOfCell(cluster, group int) sight {
 	return sight{s.told(cluster, group).UnixMicro(), s.progressOf(cluster, group)}
 }
@@ -190,9 +189,8 @@ func (s *Service) untold() bool {
 	return false
 }
 
-// late reports whether a database lags the log, for any of the groups, by more
-// than the contract allows for lists. It makes no query while heartbeats show
-// that it is current.
+// late reports whether a database is further behind the log, in any of the partition groups, than the contract allows
+// for listings. It skips the query if heartbeats show that the database is current.
 func (s *Service) late(ctx context.Context, cluster int, groups []int) bool {
 	bound, epoch := s.bound(), s.beats[cluster].epoch.Load()
 	groups = slices.DeleteFunc(groups, func(g int) bool {

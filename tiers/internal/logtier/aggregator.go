@@ -22,16 +22,16 @@ type AggregatorConfig struct {
 	// Life is the lease TTL. Leases are renewed four times per TTL, and at least
 	// twice a second.
 	Life time.Duration
-	// Lanes is how many windows a database has under way at once. Partitions are
-	// divided among them.
+	// Lanes is the number of windows that may be applied to one database concurrently. The partitions are divided among
+	// the lanes.
 	Lanes int
 	// MaxEvents limits the events in one window.
 	MaxEvents int
-	// Remembered is how long the databases remember events of tallies.
+	// Remembered is how long the databases keep the ids of tally events, to detect duplicates.
 	Remembered time.Duration
 }
 
-// Check returns ErrInvalid that names the field out of range.
+// Check returns ErrInvalid if a field is out of range. The message says which field.
 func (c AggregatorConfig) Check() error {
 	switch {
 	case c.Member == "":
@@ -52,29 +52,28 @@ const (
 	minLife, maxLife = 100 * time.Millisecond, time.Minute
 	// maxWindow keeps a transaction below about a second.
 	maxWindow = 100_000
-	// maxHeld limits the decoded events per partition that wait for a window. Each takes about 130 bytes.
+	// maxHeld limits each partition's buffer of decoded events. An event takes about 130 bytes.
 	maxHeld = 1024
 	// chunk is how many records a reader decodes per lock acquisition.
 	chunk = 256
 	// commitTimeout limits a window's commit. A circuit breaker may time out
 	// sooner.
 	commitTimeout = 10 * time.Second
-	// closeTimeout limits releasing the leases. If that fails, they expire.
+	// closeTimeout is the timeout for releasing the leases. If the release fails, they expire by themselves.
 	closeTimeout = 2 * time.Second
-	// beatEvery is the minimum interval between a busy lane's heartbeats. It is
-	// an eighth of their validity.
+	// beatEvery is the minimum interval between a busy lane's heartbeats. A heartbeat stays valid for eight such intervals.
 	beatEvery = 250 * time.Millisecond
 	// leaseEvery is the maximum interval between lease renewals, because idle
 	// lanes and the sweeper send their heartbeats on renewal.
 	leaseEvery = 2 * beatEvery
 	// retryFrom and retryMost are the first and the maximum retry delay.
 	retryFrom, retryMost = 20 * time.Millisecond, time.Second
-	// putKeys is the number of cache entries per request. It is small enough to finish well within the
-	// cache's timeout.
+	// putKeys is the maximum number of entries in one request to the cache. A request of this size finishes well within
+	// the cache's timeout.
 	putKeys = 512
-	// maxUnpublished limits the counters per partition that wait for the cache to
-	// recover, since every window stores the list. Beyond it, the epoch is raised
-	// instead, which invalidates all of the database's cache entries.
+	// maxUnpublished limits each partition's list of counters that still need a cache update. The list must stay short
+	// because every window stores it. If it grows longer, the database's epoch is raised instead, which invalidates all
+	// cache entries of that database.
 	maxUnpublished = 1024
 )
 
@@ -93,9 +92,8 @@ type Aggregator struct {
 	workers  sync.WaitGroup
 }
 
-// StartAggregator starts an aggregator that runs until Close. Records that
-// cannot be applied go to dead. It updates Backends.Recents only for changes
-// that bypass the log.
+// StartAggregator starts an aggregator that runs until Close. Records that cannot be applied are appended to dead, the
+// dead-letter log. The aggregator updates Backends.Recents only for changes that bypass the log.
 func StartAggregator(b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks) (*Aggregator, error) {
 	return startAggregator(b, dead, cfg, hooks, omit{})
 }
@@ -201,7 +199,7 @@ func (a *Aggregator) Behind() []Behind {
 
 // applier applies the log to one database.
 type applier struct {
-	n       int // its number
+	n       int // the database's number
 	db      Database
 	guard   ladder.Guard
 	topic   string
@@ -229,11 +227,11 @@ type applier struct {
 	looked  []bool          // by partition: checked for truncation; see replaced
 }
 
-// grant is a lease as the ledger last reported it.
+// grant is a partition lease, as the database last reported it.
 type grant struct {
 	store.Share
-	// asked is the reference time just before the lease request, so the lease was
-	// held at or after it. It is zero if the clock is not synchronized.
+	// asked is the reference time just before the lease request, so the lease was still valid at that time or later.
+	// The field is zero if the clock is not synchronized.
 	asked time.Time
 	// history is the database's epoch, read after the lease request.
 	history likes.Epoch
@@ -283,7 +281,7 @@ func (p *applier) keepLeases(ctx context.Context) {
 	every := time.NewTicker(min(p.cfg.Life/4, leaseEvery))
 	defer every.Stop()
 	for {
-		_ = p.lease(ctx) // the hooks report it; leases are kept until a window is fenced
+		_ = p.lease(ctx) // the hooks report errors; a lane continues until the database rejects its lease
 		select {
 		case <-ctx.Done():
 			return
@@ -339,9 +337,8 @@ func (p *applier) in(set *shard.Set, partition int) bool {
 	return set.In(p.layout.GroupOf(partition), p.layout.Groups())
 }
 
-// blind reports whether the log has been unreachable for longer than a lease,
-// so that other aggregators should take over. A brief outage, such as a leader
-// election, moves no partition.
+// blind reports whether the log has been unreachable for longer than the lease TTL. Other aggregators should then take
+// over. A brief outage, such as a leader election, moves no partition.
 func (p *applier) blind() bool {
 	if ladder.OrTrusted(p.backs.LogGuard).Up() {
 		p.blindAt = time.Time{}
@@ -351,7 +348,7 @@ func (p *applier) blind() bool {
 	return !p.blindAt.IsZero() && time.Since(p.blindAt) > p.cfg.Life
 }
 
-// ended passes the log's end offsets, read after at, to all intakes.
+// ended passes the log's end offsets to all intakes. The offsets must have been read after the given time.
 func (p *applier) ended(at time.Time, bounds []store.LogBounds) {
 	for _, in := range p.all() {
 		if in.partition < len(bounds) {

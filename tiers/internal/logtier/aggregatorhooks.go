@@ -14,7 +14,7 @@ type AggregatorHooks struct {
 	Leased func(cluster, shares int, err error)
 	// Window is called after every try to commit a window.
 	Window func(cluster int, w WindowStats, took time.Duration, err error)
-	// Published is called after every offer of n counters to the cache.
+	// Published is called after each attempt to update n counters in the cache.
 	Published func(cluster, n, failed int, took time.Duration)
 	// Beaten is called after each heartbeat for n partitions.
 	Beaten func(cluster, n int, err error)
@@ -35,8 +35,8 @@ type AggregatorHooks struct {
 
 // WindowStats summarizes one window.
 type WindowStats struct {
-	// Events counts the records, which folded into Writes edges and Adds tally
-	// events. Applied counts the new ones among those. Partitions counts the
+	// Events is the number of log records. Writes and Adds are the numbers of edge writes and tally events that remain
+	// after duplicates are merged. Applied is how many of these were new to the database. Partitions is the number of
 	// partitions involved.
 	Events, Writes, Adds, Applied, Partitions int
 }

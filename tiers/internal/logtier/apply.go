@@ -13,21 +13,21 @@ import (
 
 // operation is the state of one mutation in the write pipeline.
 type operation struct {
-	likes.Mutation      // with its clock, once it has one
+	likes.Mutation      // Fixed holds the clock once it is assigned
 	at             int  // its position in the call
 	issued         bool // false for a replay, which has a fixed clock
 	known          known
 
-	// count is the item's count including this operation. changed and obsolete
-	// are its expected effect on the edge; obsolete means that it is not newer.
+	// count is the item's count including this operation. changed means that the operation is expected to change the
+	// edge's state. obsolete means that the operation is not newer than the edge's known state.
 	count             int64
 	changed, obsolete bool
 	// first means that the database responded and the edge was unknown.
 	first bool
 
 	record record
-	// offset is the record's log offset. It is -1 if the append failed with err; an acknowledged operation is then in
-	// the spool.
+	// offset is the record's log offset, or -1 if the append failed. In that case err is the cause, and the operation
+	// is acknowledged only if it reaches the spool.
 	offset int64
 	err    error
 	// sent means that an earlier attempt may already have appended the operation.
@@ -45,7 +45,7 @@ type call struct {
 	notes   []note
 	noted   []batch.Answer[struct{}]
 
-	// Used only to order calls with several operations.
+	// The order stage uses these maps only if a call has several operations.
 	registers map[likes.Edge]likes.Register
 	counts    map[store.Key]int64
 	events    map[eventOf]struct{}
@@ -111,7 +111,7 @@ var stages = [...]func(*Service, context.Context, *call, []likes.Result){
 	(*Service).learn, (*Service).order, (*Service).keep, (*Service).outwait, (*Service).tell,
 }
 
-// answered reports acknowledged issued operations to the hooks.
+// answered passes the successful operations, except for replays, to the Answered hook.
 func (s *Service) answered(ms []likes.Mutation, out []likes.Result) {
 	if s.hooks.Answered == nil {
 		return
@@ -140,9 +140,8 @@ func (c *call) refuse(of func(*operation) error, out []likes.Result) {
 	c.ops = left
 }
 
-// learn reads each operation's edge and count, on a best-effort basis, to build
-// the response. It rejects operations of users known to be erased; the
-// databases drop any that it misses.
+// learn reads each operation's edge and count, on a best-effort basis, to build the response. It rejects operations of
+// users known to be erased. If it misses an erasure, the database drops the operation later.
 func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 	n := len(c.ops)
 	c.edges, c.lanes, c.known = size(c.edges, n), size(c.lanes, n), size(c.known, n)
@@ -184,8 +183,8 @@ func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 	}, out)
 }
 
-// within returns a context whose timeout is the shorter of most and half of the caller's remaining
-// time. This leaves the rest for later stages.
+// within returns a context with the given timeout, capped at half of the time that ctx has left. The other half remains
+// for later stages.
 func (s *Service) within(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
 	if until, ok := ctx.Deadline(); ok {
 		most = min(most, time.Until(until)/2)
@@ -312,10 +311,9 @@ func (s *Service) newest(o *operation, stored likes.Register) likes.Register {
 	return now
 }
 
-// outwait waits until all clocks have certainly passed. If a clock is far in
-// the future, after an import or a write in another region, it instead waits
-// until the database has the operation. From then on every instance orders its
-// writes after it.
+// outwait performs the commit wait: it blocks until the true time has certainly passed the clocks of the operations. A
+// clock can be far in the future after an import or a write in another region. In that case outwait waits until the
+// database has the operation, because every instance then orders its own writes after that operation.
 func (s *Service) outwait(ctx context.Context, c *call, out []likes.Result) {
 	newest, ahead := likes.Clock(0), false
 	far := likes.ClockAt(s.Clock.Time().Add(s.timing.waitMost), 0)
@@ -342,8 +340,8 @@ func (s *Service) outwait(ctx context.Context, c *call, out []likes.Result) {
 	}
 }
 
-// awaitAhead returns when the databases have the operations whose clocks are far ahead.
-// Those in the spool are not waited for.
+// awaitAhead waits until the databases have applied the operations whose clocks are far in the future. It skips spooled
+// operations.
 func (s *Service) awaitAhead(ctx context.Context, c *call, far likes.Clock, out []likes.Result) {
 	ctx, cancel := context.WithTimeout(ctx, s.timing.waitMost)
 	defer cancel()

@@ -13,9 +13,8 @@ var _ reconcile.Cache = (*Service)(nil)
 // Compare implements [reconcile.Cache]. It compares nothing while the cache is
 // down, and skips databases that are down.
 //
-// A repair changes a count but not its version, which is an offset. Its dirty
-// row normally evicts the entry. Compare catches entries for which no row
-// remains.
+// A repair changes a count but not the count's version, which is a log offset. The repair's dirty row normally causes
+// the cache entry to be evicted. Compare finds wrong entries that no longer have a dirty row.
 func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (reconcile.Cached, error) {
 	if !s.CacheGuard.Up() {
 		return reconcile.Cached{Skipped: len(keys)}, nil

@@ -10,10 +10,9 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// sweeper evicts cache entries after changes that bypass the log: repairs,
-// imports and erasures. It cannot update them, because their version, an
-// offset, has not advanced. A lease on one extra partition elects a single
-// sweeper, although two would be harmless.
+// sweeper evicts cache entries after changes that bypass the log: repairs, imports and erasures. It cannot update the
+// entries in place, because an entry's version is a log offset, which such changes do not advance. A lease on one extra
+// partition elects a single sweeper, although two would be harmless.
 type sweeper struct {
 	*applier
 	wake chan struct{}
@@ -59,7 +58,7 @@ func (s *sweeper) run(ctx context.Context) {
 			rows, err = s.pass(passing)
 		}
 		var run int64
-		if err == nil && s.sets != nil { // after the pass, to cover every row that it did not find
+		if err == nil && s.sets != nil { // read after the scan, so that the generation covers any row that the scan missed
 			err = s.guard.Do(passing, func(ctx context.Context) (err error) { run, err = s.setSource.SetGeneration(ctx); return err })
 		}
 		s.hooks.drained(s.n, rows, began, err)
@@ -74,7 +73,7 @@ func (s *sweeper) run(ctx context.Context) {
 	}
 }
 
-// pass evicts the cache entries of all dirty rows and deletes the rows. A nil error means that it was complete.
+// pass evicts the cache entries of all dirty rows and deletes the rows. A nil error means that all rows were handled.
 func (s *sweeper) pass(ctx context.Context) (total int, err error) {
 	for {
 		var rows []store.Dirty

@@ -16,10 +16,9 @@
 //	Counts      in-process cache → Redis, if heartbeats are fresh → lease, snapshot, fill
 //	Has         the newest of recents, database, token and spool
 //
-// For a page, the user's cached set replaces recents and database (userset.go).
-// An append is tried twice, with the same record, before the operation is
-// spooled. A version token holds the record's partition and offset; for a
-// spooled operation it holds only the requested state.
+// For a page of items, Has reads the user's cached set instead of recents and the database (userset.go). An append is
+// tried twice, with the same record, before the operation is spooled. A version token holds the record's partition and
+// offset; for a spooled operation it holds only the requested state.
 //
 // # Rules
 //

@@ -8,15 +8,15 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// A lane evicts the cached sets of each window's users. Unlike unpublished counters, these users are
-// not in the ledger. Instead, a share that may have missed an eviction begins a new run
-// ([store.Beat.SetRun]), which invalidates all sets. That costs each active user one read, and only
-// after a fault or a takeover.
+// After each window, a lane evicts the cached sets of the users who wrote in that window. The database records which
+// counters still need a cache update, but not which users. So if a partition may have missed an eviction, its
+// heartbeats carry a new [store.Beat.SetRun], which invalidates all sets. That costs one read per active user, and
+// happens only after a fault or a takeover.
 
 // maxUndropped bounds the users that a lane remembers while the cache is down.
 const maxUndropped = 1 << 16
 
-// dropSets drops the sets of a committed window's users, and retries earlier failures.
+// dropSets evicts the cached sets of the users who made the writes. It also retries evictions that failed earlier.
 func (l *lane) dropSets(ctx context.Context, writes []store.Write) {
 	l.undropped = usersets.AppendWriters(l.undropped, writes)
 	if l.sets.Drop(ctx, l.undropped) == nil {
@@ -32,7 +32,7 @@ func (l *lane) dropSets(ctx context.Context, writes []store.Write) {
 // lateWriter is a ledger that writes edges after their window's commit. After a crash, the delay can be long.
 type lateWriter interface{ Written(store.Share) bool }
 
-// setRunOf returns the run for a share's heartbeat, 0 if some set may lack a committed write.
+// setRunOf returns the SetRun for a partition's heartbeat. It returns 0 if a cached user set may lack a committed write.
 func (l *lane) setRunOf(s *share) int64 {
 	if l.sets == nil || len(l.undropped) > 0 {
 		return 0

@@ -87,8 +87,8 @@ func (s *Service) answerEdge(ctx context.Context, e likes.Edge, a near.Answer[ed
 	return m
 }
 
-// checked is like overlaid, but queries the database if a spooled operation or
-// token should have been applied long ago, since its user may be erased.
+// checked is like overlaid, but also detects erased users. If the newest state comes from the spool or a token and
+// should have been applied long ago, checked asks the database whether the user was erased.
 func (s *Service) checked(ctx context.Context, e likes.Edge, v edge, seen []likes.Version) likes.Membership {
 	m := s.overlaid(e, v, seen)
 	if m.Err != nil || int64(m.Clock) <= v.Version || !m.Clock.Time().Before(s.Clock.Time().Add(-s.timing.doubt)) {
@@ -102,8 +102,8 @@ func (s *Service) checked(ctx context.Context, e likes.Edge, v edge, seen []like
 	return m
 }
 
-// overlaid returns the newest of v, the spool and the edge's tokens. It returns
-// ErrNotYet if a newer token does not include its requested state.
+// overlaid returns the edge's newest state among v, the spool and the version tokens. It returns ErrNotYet if a token
+// is newest but does not say whether it was a like or an unlike.
 func (s *Service) overlaid(e likes.Edge, v edge, seen []likes.Version) likes.Membership {
 	if w, ok := s.waiting(e); ok && w.Version > v.Version {
 		w.stale = true
@@ -207,8 +207,8 @@ func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of 
 	}
 }
 
-// lost reports whether a cached operation that the database lacks was lost from the log. That holds if a new epoch has
-// begun and the log is applied past the operation's time.
+// lost reports whether the log has lost an operation that is in the cache but not in the database. That is the case if
+// a new epoch has begun and the database has applied the log past the operation's time.
 func lost(recent edge, at *store.EdgeAt, asOf int64) bool {
 	return recent.Version > int64(at.Clock) && recent.Epoch < at.Count.Version.Epoch &&
 		likes.Clock(recent.Version).Time().Add(logged).UnixMicro() < asOf
@@ -223,7 +223,7 @@ func (s *Service) registers(ctx context.Context, cluster int, keys []likes.Edge,
 	absent := s.absentDespite(ctx, err, cluster, keys, of)
 	for n, i := range of {
 		if out[i] = (near.Answer[edge]{Value: edgeOf(rows[n]), Err: err}); absent != nil && absent[n] {
-			out[i] = near.Answer[edge]{} // the rest of the page needed the store, but this edge does not
+			out[i] = near.Answer[edge]{} // the read failed, but the Bloom filter rules this edge out
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // Hooks are optional callbacks for metrics.
 type Hooks struct {
-	// Flushed is called after every request to the log with n operations.
+	// Flushed is called after each append request to the log. n is the number of operations in the request.
 	Flushed func(kind string, n int, took time.Duration, err error)
 	// Waited is called each time an operation has waited for a request to a database or the log. It
 	// receives the call's context and the time at which the operation was queued.

@@ -41,9 +41,9 @@ type intake struct {
 	end    int64 // the log's last known end offset
 	lost   *store.OutOfLogError
 
-	// seen is the newest append time read so far. Every record acknowledged
-	// before the time asked is below the offset askedEnd. told is the latest
-	// result of applied.
+	// seen is the newest append time read so far. asked is when the log's end was last polled, and askedEnd is the
+	// result: every record acknowledged before that poll has a lower offset. told is the latest result of the applied
+	// method.
 	seen, asked, told time.Time
 	askedEnd          int64
 }
@@ -183,7 +183,7 @@ func (in *intake) noted(rs []store.Record) {
 			newest = later(newest, rs[i].Time)
 		}
 	}
-	if newest.After(now) { // also if the time is not known
+	if newest.After(now) { // also true if now is zero because the clock is not synchronized
 		newest = now
 	}
 	in.mu.Lock()
@@ -194,10 +194,9 @@ func (in *intake) noted(rs []store.Record) {
 // applied returns the time up to which all of this database's acknowledged
 // records are committed, or zero if unknown.
 //
-// A record is appended after its timestamp, so everything acknowledged before
-// that time precedes it. The first pending record therefore gives a bound, or,
-// if none is pending, the newest one read. So does a poll of the log's end with
-// nothing pending below it.
+// A record's timestamp is taken before its append. So every record acknowledged before that timestamp comes earlier in
+// the log. The result is therefore the timestamp of the first pending record or, if none is pending, of the newest
+// record read. The time of the last poll of the log's end also qualifies, if no record below that end is pending.
 func (in *intake) applied() time.Time {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -223,7 +222,7 @@ func (in *intake) applied() time.Time {
 	return in.told
 }
 
-// push gives events to the lane; all records before upTo are read.
+// push buffers events for the lane, blocking while the buffer is full. It then marks all records below upTo as read.
 func (in *intake) push(ctx context.Context, events []held, upTo int64) error {
 	for {
 		in.mu.Lock()
@@ -270,14 +269,14 @@ func (in *intake) peek(w *spare, most int) (n int, to int64) {
 	return n, to
 }
 
-// full says whether the reader has to wait for a window.
+// full reports whether the buffer is full, so that the reader must wait for a window to commit.
 func (in *intake) full() bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return len(in.events) >= maxHeld
 }
 
-// first returns the first event that waits.
+// first returns the oldest buffered event.
 func (in *intake) first() (held, bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()

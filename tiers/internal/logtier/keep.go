@@ -25,7 +25,7 @@ type place struct {
 	err    error
 }
 
-// recordOf writes an operation as an event.
+// recordOf encodes an operation as a log record.
 func (s *Service) recordOf(m *likes.Mutation, first bool) record {
 	const most = 320
 	b := event.AppendKey(make([]byte, 0, most), m.Edge.Item)
@@ -67,8 +67,8 @@ func (s *Service) partitionMarked(e likes.Edge, mark byte) (int, bool) {
 	return s.partition(e), stripe == 0
 }
 
-// keep makes operations durable in the log, or else in the spool. An operation
-// may end up in both, which is safe because it has the same clock.
+// keep makes operations durable in the log, or else in the spool. An operation may end up in both, which is safe
+// because both copies have the same clock.
 func (s *Service) keep(ctx context.Context, c *call, out []likes.Result) {
 	for i := range c.ops {
 		c.ops[i].record = s.recordOf(&c.ops[i].Mutation, c.ops[i].first)
@@ -95,8 +95,7 @@ func (s *Service) keep(ctx context.Context, c *call, out []likes.Result) {
 	s.spool(ctx, c, out)
 }
 
-// persist appends operations and briefly retries failures, to ride out a leader
-// election.
+// persist appends operations and briefly retries failures, in case the log is electing a leader.
 func (s *Service) persist(ctx context.Context, c *call, tries int) {
 	if s.own.Spool != nil {
 		if until, ok := ctx.Deadline(); ok { // leave time for the spool
@@ -158,9 +157,8 @@ func (s *Service) append(ctx context.Context, c *call) (left int) {
 	return left
 }
 
-// flush appends a batch of records to their partitions. Their timestamp is
-// certainly in the past, so readers know that everything acknowledged before it
-// precedes them.
+// flush appends a batch of records to their partitions. It gives them a timestamp that is certainly in the past.
+// Readers can therefore assume that everything acknowledged before that time comes earlier in the log.
 func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) error {
 	began, now := time.Now(), time.UnixMicro(s.passed())
 	var at [shard.MaxPartitions]int16 // each partition's index in parts, plus 1

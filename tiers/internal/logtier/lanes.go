@@ -12,18 +12,18 @@ import (
 	"likectl/pkg/store"
 )
 
-// lane applies a subset of the partitions to one database, one window at a
-// time. Records that arrive during a commit form the next window. Only the
-// lane's goroutine touches its shares, except for their intakes.
+// lane applies a subset of the partitions to one database, one window at a time. Records that arrive during a commit
+// form the next window. Only the lane's goroutine accesses the lane's shares, but other goroutines also use each
+// share's intake.
 type lane struct {
 	*applier
 	ready chan struct{} // signals new records or new leases
 
 	mu      sync.Mutex
 	granted []grant // the latest leases, by partition
-	fresh   bool    // the grants are not adopted yet
+	fresh   bool    // adopt has not processed these leases yet
 
-	shares []*share // by partition
+	shares []*share // sorted by partition
 	of     []*share // shares indexed by partition number; may include lost ones
 	from   int      // the share that the next window starts with
 	most   int      // size limit of the next window; lowered after a rejection
@@ -32,11 +32,11 @@ type lane struct {
 	passing bool
 	epoch   likes.Epoch // the database's newest known epoch
 	over    bool        // the epoch changed, so the offsets must be reloaded
-	wait    pause       // after a window that failed
-	due     time.Time   // when it is tried again
+	wait    pause       // backoff after a failed window
+	due     time.Time   // when to retry the failed window
 	lingers time.Time   // the next window may collect records until this time
 
-	leftWait  pause          // after a publication that failed
+	leftWait  pause          // backoff after a failed cache update
 	leftDue   time.Time      // when to retry the unpublished counters
 	beaten    time.Time      // time of the last heartbeats
 	undropped []likes.UserID // users whose sets may lack a committed write
@@ -49,7 +49,7 @@ type share struct {
 	partition int
 	epoch     int64
 	next      int64 // the first record that is not committed
-	to        int64 // where the window under way ends
+	to        int64 // end offset of the current window
 	events    int   // number of records in that window
 	asked     time.Time
 	owned     *owned
@@ -158,7 +158,7 @@ func (l *lane) adopt(ctx context.Context) {
 	clear(l.shares[len(kept):])
 	l.shares = kept
 	for i, s := range l.shares {
-		// The ledger is ahead only if an abandoned window committed after all. Its
+		// The database's offset is ahead of the lane's only if a window that seemed to fail did commit. That window's
 		// counts must be published before the next heartbeat.
 		if g, ok := find(granted, s.partition); ok && g.Next > s.next {
 			l.settle(ctx, i, g, false)
@@ -176,8 +176,8 @@ func (l *lane) adopt(ctx context.Context) {
 	}
 }
 
-// history records the database's epoch. A new epoch may mean that offsets were
-// rewound, which an idle share would not otherwise notice.
+// history records the database's epoch. A new epoch may mean that offsets were rewound, which would otherwise go
+// unnoticed on an idle partition.
 func (l *lane) history(e likes.Epoch) {
 	l.over = l.over || l.epoch != 0 && e > l.epoch
 	l.epoch = max(l.epoch, e)
@@ -199,7 +199,7 @@ func find(gs []grant, partition int) (grant, bool) {
 	return grant{}, false
 }
 
-// take begins to read a share.
+// take starts reading a newly leased partition and returns its share.
 func (l *lane) take(ctx context.Context, g grant) *share {
 	s := &share{partition: g.Partition, epoch: g.Epoch, next: g.Next, asked: g.asked, owned: g.owned, left: map[store.Key]struct{}{}, new: true}
 	if !l.without.redo {
@@ -247,12 +247,11 @@ func (l *lane) recover(ctx context.Context) {
 	}
 }
 
-// resync reloads the offsets from the ledger, retrying until it succeeds. It
-// runs after an uncertain or fenced window, and when the database's epoch
-// changes.
+// resync reloads the offsets from the ledger, retrying until it succeeds. It runs after a window was fenced or had an
+// unknown outcome, and when the database's epoch changes.
 //
-// After fencing it resets all shares, which is cheaper than finding the wrong
-// one. Their unpublished counters are published before the next window.
+// After a fenced window, resync resets all shares, which is cheaper than finding the share that caused the rejection.
+// Their unpublished counters are published before the next window.
 func (l *lane) resync(ctx context.Context, fenced bool) {
 	for again := true; again; again = l.over { // repeat if the epoch changed, since the offsets may predate it
 		l.over = true
@@ -280,7 +279,7 @@ func (l *lane) resync(ctx context.Context, fenced bool) {
 	}
 }
 
-// settle aligns share i with the ledger. With anew, it also discards the
+// settle moves l.shares[i] to the offset that the database reported in g. If anew is set, it always discards the
 // buffered records.
 func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
 	s := l.shares[i]
@@ -300,8 +299,8 @@ func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
 	l.shares[i].leave(slices.Collect(maps.Keys(s.left))) // they are still unpublished
 }
 
-// leave marks counters as unpublished. It skips slots that have moved, which
-// their new database publishes.
+// leave marks counters as unpublished. It skips counters whose slot has moved, because the aggregator of the new
+// database publishes them.
 func (s *share) leave(keys []store.Key) {
 	for _, k := range keys {
 		if s.owned.home.Has(k.Item) {

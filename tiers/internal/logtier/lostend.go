@@ -10,9 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// lookBack is the number of records per step of a backward scan. It is divided
-// among the stripes, down to leastBack each, because every record costs two
-// edge reads on a takeover.
+// lookBack is the number of records per step of a backward scan. With stripes, it is divided by the number of stripes,
+// because each record costs two edge reads when an aggregator takes over. leastBack is the minimum after that division.
 const lookBack, leastBack = 512, 32
 
 // mostEmpty limits consecutive scan steps without a record for this database.
@@ -22,9 +21,8 @@ const mostEmpty = 64
 // or data loss. The log's new end would be wrong, because instances may already
 // have reused the lost offsets.
 //
-// It scans backwards and compares records with the database, until a whole step
-// has none missing. A single match proves little, since spools append
-// duplicates. Steps with only other databases' records are ignored.
+// It scans backwards in steps, until the database has every record of one step. A single matching record proves little,
+// since it may be a duplicate from a spool. Steps that contain only records for other databases are ignored.
 func (p *applier) goesOn(ctx context.Context, of *shard.Set, partition int, next int64, log store.LogBounds) (int64, error) {
 	first := min(log.End, next)
 	for to, empty := first, 0; to > log.First && empty < mostEmpty; {
@@ -51,10 +49,9 @@ func (p *applier) goesOn(ctx context.Context, of *shard.Set, partition int, next
 	return first, nil
 }
 
-// replaced reports whether the log was truncated and has since regrown past the
-// applied offset. It checks that the database has the records before that
-// offset. This is needed only on a process's first read of a partition; later
-// it would observe the truncation.
+// replaced reports whether the log was truncated and has since regrown past the applied offset. It checks that the
+// database has the records before that offset. The check is needed only when a process first reads a partition. After
+// that, the reader notices a truncation itself.
 func (in *intake) replaced(ctx context.Context) bool {
 	next := in.at()
 	if next == 0 || in.p.hasLooked(in.partition, false) {
@@ -84,7 +81,8 @@ func (in *intake) replaced(ctx context.Context) bool {
 	}
 }
 
-// hasLooked marks a partition as checked for truncation, and reports whether it already was.
+// hasLooked reports whether a partition was already checked for truncation. If now is true, it also marks the partition
+// as checked.
 func (p *applier) hasLooked(partition int, now bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -93,8 +91,8 @@ func (p *applier) hasLooked(partition int, now bool) bool {
 	return was
 }
 
-// missing returns the offset of the first unapplied record in the range, or the
-// range's end. own reports whether any record in the range was conclusive.
+// missing returns the offset of the first unapplied record in the range, or the range's end. own reports whether any
+// record in the range belongs to the given slots or is too old to be reapplied.
 func (p *applier) missing(ctx context.Context, of *shard.Set, partition int, from, to int64) (first int64, own bool, err error) {
 	var edges, events []held
 	// Older events may have expired from the database, so reapplying them could

@@ -15,9 +15,9 @@ type People interface {
 	store.Merges
 }
 
-// Merges implements erasures for log tiers. A merge is announced first, which
-// stops new writes by the user, and begins once the earlier ones are applied.
-// Otherwise they would be dropped instead of moved.
+// Merges implements erasures and user merges for the tiers that have a log. A merge is announced first, which stops new
+// writes by the user. It begins only after the user's earlier writes are applied. Otherwise those writes would be
+// dropped instead of moved.
 type Merges struct {
 	People
 	// Ends returns the log's end offsets. Spooled counts the operations in this machine's spool. Left

@@ -43,8 +43,8 @@ type Backends struct {
 	Follow *slots.Follower
 	// Topic is the log's name. The ledgers store their offsets under it.
 	Topic string
-	// Stripes is the number of partitions per item ([shard.Layout]). If it is positive, the databases version and may
-	// shard their counts ([store.CountLedger]).
+	// Stripes is the number of partitions per item ([shard.Layout]). If it is positive, the databases keep a version
+	// for each count and may split a count into shards ([store.CountLedger]).
 	Stripes int
 	// SpreadEvents reports whether views and shares go to all stripes. If it is nil, they go to stripe 0.
 	SpreadEvents func() bool
@@ -61,7 +61,7 @@ type Backends struct {
 	Feed usersets.Feed
 	// LogGuard and CacheGuard are optional circuit breakers.
 	LogGuard, CacheGuard ladder.Guard
-	// ReadTimeout raises the time limit of a read, for a store that is configured with a longer one.
+	// ReadTimeout replaces the default read timeout if it is longer. Set it if a store is configured with a long timeout.
 	ReadTimeout time.Duration
 }
 

@@ -38,14 +38,14 @@ func (l *lane) publish(ctx context.Context, done store.Committed) {
 	l.offer(ctx)
 }
 
-// add queues a cache entry for publishing. Entries of one counter and share
-// must be adjacent.
+// add queues a cache entry for publishing. Entries for the same counter and partition must be added consecutively.
 func (l *lane) add(of unpublished, k store.Key, v store.CellValue) {
 	l.cells, l.values, l.owners = append(l.cells, store.CellOf(k)), append(l.values, v), append(l.owners, of)
 }
 
-// publishLeft publishes the current values of counters left unpublished by a cache outage or by the previous holder. A
-// newly leased partition does this before its first window, since that holder may have crashed after a commit.
+// publishLeft publishes the current values of counters left unpublished by a cache outage or by the previous holder.
+// For a newly leased partition it runs before the first window, since the previous holder may have crashed after a
+// commit.
 func (l *lane) publishLeft(ctx context.Context) {
 	var todo []unpublished
 	again, left := !time.Now().Before(l.leftDue), 0
@@ -73,8 +73,8 @@ func (l *lane) publishLeft(ctx context.Context) {
 	}
 }
 
-// readLeft reads the unpublished counters. With stripes it also reads each share's own shard, in the same snapshot, in
-// case the counter has shards.
+// readLeft reads the unpublished counters. With stripes, a counter may be sharded, so readLeft also reads the
+// partition's shard in the same snapshot.
 func (l *lane) readLeft(ctx context.Context, left []unpublished) error {
 	var keys []store.Key
 	var parts []int
@@ -156,11 +156,10 @@ func (l *lane) outdate(ctx context.Context) {
 	}
 }
 
-// beat sends heartbeats for the fully published shares. Each carries a time at
-// which this process certainly held the lease; for an idle share, the last
-// renewal. A process that has lost its lease therefore cannot vouch for its
-// successor's commits. The applied time needs no lease, because commits are
-// permanent within an epoch.
+// beat sends a heartbeat for each partition that has no unpublished counters. A heartbeat carries a time at which this
+// process certainly held the lease. For an idle partition, that is the time of the last renewal. A process that has
+// lost its lease therefore cannot claim that the cache has its successor's commits. The Applied field needs no lease,
+// because commits are permanent within an epoch.
 func (l *lane) beat(ctx context.Context) {
 	l.beats = l.beats[:0]
 	for _, s := range l.shares {

@@ -116,9 +116,8 @@ type view struct {
 	sight
 }
 
-// cached fills in cache hits and returns the indexes of the misses. Partitions
-// without a fresh heartbeat, and values older than one already served, count as
-// misses.
+// cached fills in cache hits and returns the indexes of the misses. An entry is also a miss if its partition has no
+// recent heartbeat, or if this instance has already served a newer value.
 func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) (missing []int) {
 	ask, at := make([]store.CellKey, 0, len(keys)), make([]int, 0, len(keys))
 	up, began := s.cache.Up(), time.Now()
@@ -153,7 +152,7 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	return missing
 }
 
-// renew keeps popular counts fresh from the cache until the context ends.
+// renew refreshes popular counts in the in-process cache from Redis, until the context ends.
 func (s *Service) renew(ctx context.Context) {
 	ctx = store.Repeated(ctx)
 	s.counts.Renew(ctx, s.timing.minRenewal, func(keys []store.Key) { s.cached(ctx, keys, make([]near.Answer[count], len(keys))) })
@@ -194,7 +193,7 @@ func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out [
 	return nil
 }
 
-// countAbove reads a count that includes the operations of its tokens.
+// countAbove reads a count that includes the operations of the given version tokens.
 func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from *Reads) likes.Count {
 	ctx, cancel := context.WithTimeout(ctx, s.timing.readTimeout)
 	defer cancel()
@@ -231,7 +230,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	return from.count(&from.Miss, c.answer(likes.FromStore, s.bound()))
 }
 
-// cachedAbove returns the cached count if it is past the tokens' offsets.
+// cachedAbove returns the cached count if its version shows that it includes the tokens' operations.
 func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (count, bool) {
 	cluster, part := s.cluster(k.Item), s.group(k.Item)
 	if s.Stripes > 0 || !s.cache.Up() || !s.believed(cluster, part) {
@@ -246,8 +245,8 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (co
 	return c, s.past(own, c.CellValue)
 }
 
-// overlay returns the change in count from token operations that the snapshot
-// lacks. Only the newest token per edge counts.
+// overlay returns the amount to add to the snapshot's count for operations that the tokens name but the snapshot lacks.
+// It uses only the newest token of each edge.
 func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 	newest := make(map[likes.Edge]likes.Clock, len(own))
 	for i := range own {

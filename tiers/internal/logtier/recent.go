@@ -15,7 +15,7 @@ import (
 type known struct {
 	store.EdgeAt
 	recent likes.Clock // clock of the newest operation in recents
-	liked  bool        // the state that it requested
+	liked  bool        // whether that operation was a like
 	asOf   int64       // the count's freshness; see [count]
 	err    error       // the database read failed
 	// refused means that the read was shed to protect the database.
@@ -68,9 +68,9 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 	return nil
 }
 
-// snapshot is like edgesAt, but under load it may use cached counts for rows
-// with NoCount. It reads the cache first, so that a cached count cannot include
-// an edge that the database lacks.
+// snapshot is like edgesAt, but under load the database may omit counts that are cached. Such rows have NoCount set,
+// and their counts are in the returned map. snapshot reads the cache first, so that a cached count cannot include an
+// edge that the database lacks.
 func (s *Service) snapshot(ctx context.Context, cluster int, edges []likes.Edge, parts []int, out []store.EdgeAt) (map[store.Key]count, error) {
 	if _, ok := s.Clusters[cluster].Database.(store.EdgeQuerier); !ok || len(edges) < s.timing.minCached {
 		return nil, s.edgesAt(ctx, cluster, edges, parts, out)

@@ -8,11 +8,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// regain restores slots to a database that forgot them in a failover or
-// restore, leaving them uncounted. A move updates the new owner's map first, so
-// an owner with an older map must have lost commits. newest is the map known
-// before the database's copy was read. An error means that the current leases
-// are no longer valid.
+// regain gives slots back to a database that forgot them in a failover or restore. Until then, no aggregator counts
+// their likes. A slot move updates the new owner's map first, so an owner with an older map must have lost commits. The
+// caller must obtain newest before it reads the database's own map. An error means that the current leases are no
+// longer valid.
 func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.SlotMap) error {
 	lost, was := newest.Home.Of(p.n), has.Home.Of(p.n)
 	for s := range lost {
@@ -52,7 +51,8 @@ func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.S
 	return likes.Errorf(likes.ErrUnavailable, "database %d had lost slots %v, and has them again: its leases are asked for anew", p.n, &lost)
 }
 
-// stood returns each partition's lowest offset among the other databases when they received a map.
+// stood finds the offsets that the other databases had reached when they received the given version of the slot map. It
+// returns the lowest offset for each partition.
 func (p *applier) stood(ctx context.Context, version int64) (next []int64, err error) {
 	err = likes.Errorf(likes.ErrUnavailable, "no other database has version %d of the map of slots", version)
 	for c, of := range p.backs.Clusters {
@@ -63,7 +63,7 @@ func (p *applier) stood(ctx context.Context, version int64) (next []int64, err e
 		if e != nil || m.Version != version {
 			continue
 		}
-		// Placing the stored version again only returns its original result.
+		// The database already has this map version, so PlaceSlots changes nothing and returns its original result.
 		placed, e := of.Slots.PlaceSlots(ctx, store.Placing{Map: m, Topic: p.topic, Partitions: p.parts})
 		if e != nil || len(placed.Next) != p.parts {
 			continue

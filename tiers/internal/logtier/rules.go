@@ -20,12 +20,12 @@ type timing struct {
 	// readTimeout limits the wait for a database. After it, the last known value
 	// is returned.
 	readTimeout time.Duration
-	// learn limits a write's wait for its snapshot, so that a hung database does
-	// not block appends. After it, the response has no count.
+	// learn is the timeout for the database read before an append, so that a hung database does not block appends. If
+	// the read times out, the response has no count.
 	learn time.Duration
-	// waitMost is the longest commit wait. An instance with a larger clock error rejects writes, but the
-	// error grows that large only after more than an hour without the reference clock. askEvery is the
-	// interval for polling the database about an operation whose clock is further ahead.
+	// waitMost is the longest commit wait. An instance with a larger clock error rejects writes, but the error grows
+	// that large only after more than an hour without the reference clock. askEvery is the interval for polling the
+	// database about an operation whose clock is more than waitMost in the future.
 	waitMost, askEvery time.Duration
 	// tries is the number of append attempts with a spool, and lastTries without
 	// one. The delay starts at retryFrom and doubles. A leader election takes a
@@ -37,8 +37,9 @@ type timing struct {
 	spoolReserve time.Duration
 	// recoverEvery is the interval between attempts to replay the spool.
 	recoverEvery time.Duration
-	// doubt is how long an operation may be in recents but not in its database before it is rechecked. It exceeds
-	// normal lag, and is below the edge staleness minus nearFresh, so that erasures show in time.
+	// doubt is how long an operation may be in recents but not in its database before it is rechecked. The value is
+	// above the normal lag. It is below the contract's EdgeStaleness minus nearFresh, so that erasures become visible
+	// in time.
 	doubt time.Duration
 	// minRenewal is the minimum batch size of a background refresh.
 	minRenewal int

@@ -45,14 +45,14 @@ type Config struct {
 	// Append configures the batcher for log appends. Partitions are divided among its lanes.
 	Append batch.Config
 	// NearCounters limits the counters in the in-process cache, and NearBytes its memory. Edges get the memory that
-	// counters leave.
+	// counters do not use.
 	NearCounters int
 	NearBytes    int64
 	// NearFresh is the TTL of the in-process cache. The default and maximum is a second.
 	NearFresh time.Duration
 }
 
-// Service is an instance of tier 3.
+// Service is an instance of tier 3, 4 or 5.
 type Service struct {
 	Backends
 	slots    *slots.Follower
@@ -70,7 +70,7 @@ type Service struct {
 
 	reads       *batch.Batcher[likes.Edge, known]
 	readLanes   int         // for each database
-	snapshots   []snapshots // of each lane
+	snapshots   []snapshots // one per read lane
 	appends     *batch.Batcher[record, place]
 	appendLanes int
 	notes       *batch.Batcher[note, struct{}]
@@ -83,8 +83,8 @@ type Service struct {
 	setState     atomic.Pointer[setState]
 
 	cache *cells.Cache
-	fills []*coalesce.Reader[store.Key, count] // from each database
-	beats []beats                              // of each database
+	fills []*coalesce.Reader[store.Key, count] // one per database
+	beats []beats                              // one per database
 	ends  ends                                 // the log's end offsets from recent polls
 
 	stop    context.CancelFunc
@@ -189,7 +189,7 @@ func (s *Service) Close(ctx context.Context) error {
 	return err
 }
 
-// Queued returns how many mutations wait for a request.
+// Queued returns the number of mutations that are waiting for a database read or a log append.
 func (s *Service) Queued() int { return s.reads.Queued() + s.appends.Queued() }
 
 // Contract implements [likes.Service].
@@ -210,8 +210,7 @@ func (s *Service) placed(m *store.SlotMap, cluster int, epoch likes.Epoch) {
 	}
 }
 
-// on queries a database through its circuit breaker. It refuses one that has not confirmed the slot map
-// recently.
+// on queries a database through its circuit breaker. It fails if the database has not confirmed the slot map recently.
 func (s *Service) on(ctx context.Context, cluster int, ask func(context.Context, Database) error) error {
 	c := &s.Clusters[cluster]
 	if err := s.slots.Sure(cluster); err != nil {
@@ -220,7 +219,7 @@ func (s *Service) on(ctx context.Context, cluster int, ask func(context.Context,
 	return c.Guard.Do(ctx, func(ctx context.Context) error { return ask(ctx, c.Database) })
 }
 
-// edgesAt is [store.Ledger.EdgesAt], and follows slots that have moved.
+// edgesAt calls [store.Ledger.EdgesAt]. If an edge's slot has moved, it reads the edge from the new database.
 func (s *Service) edgesAt(ctx context.Context, cluster int, edges []likes.Edge, parts []int, out []store.EdgeAt) error {
 	return readAt(ctx, s, cluster, edges, parts, out, Database.EdgesAt,
 		func(e likes.Edge) likes.Item { return e.Item }, func(r store.EdgeAt) likes.Epoch { return r.Count.Version.Epoch })
@@ -232,8 +231,8 @@ func (s *Service) countsAt(ctx context.Context, cluster int, keys []store.Key, p
 		func(k store.Key) likes.Item { return k.Item }, func(r store.CountRow) likes.Epoch { return r.Version.Epoch })
 }
 
-// readAt reads rows and records the database's epoch. A database raises its epoch when it gives up slots, so a
-// new epoch reloads the slot map. Rows of moved items are then read from their new owner.
+// readAt reads rows and records the database's epoch. A database raises its epoch when it gives up slots, so readAt
+// reloads the slot map when it sees a new epoch. Rows of moved items are then read from their new owner.
 func readAt[K, R any](ctx context.Context, s *Service, cluster int, keys []K, parts []int, out []R,
 	read func(db Database, ctx context.Context, topic string, keys []K, parts []int, out []R) error, item func(K) likes.Item, epoch func(R) likes.Epoch,
 ) error {
@@ -370,7 +369,7 @@ func likedHere(ctx context.Context, db Database, home *shard.Map, cluster int, c
 	}
 }
 
-// each runs f for every database at once.
+// each runs f for every database concurrently.
 func (s *Service) each(f func(cluster int) error) error {
 	errs := make([]error, len(s.Clusters))
 	var rest sync.WaitGroup
@@ -396,7 +395,7 @@ type Lag struct {
 	Told time.Time
 }
 
-// Lag asks the log and all databases.
+// Lag measures the current lag by querying the log and all databases.
 func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 	if s.own.Spool != nil {
 		l.Spooled = s.own.Spool.Len()

@@ -7,10 +7,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// A hot counter has a cache entry for each stripe, so that its writes and reads are spread over
-// the cache's nodes. Its own entry then holds only the generation. A reader needs that and all
-// shards of the same generation; anything else is a miss. A change of generation leaves a dirty
-// row, which drops the counter's own entry.
+// A hot counter has one cache entry (shard) per stripe, which spreads its load over the cache's nodes. The counter's
+// main entry then holds only the generation of the shards. A read is a hit only if it finds the main entry and all
+// shards of that generation. A change of generation writes a dirty row, which causes the main entry to be evicted.
 
 // baseOf returns the value to store in a counter's main cache entry, as opposed to those of its shards.
 func baseOf(v store.CellValue, stripes int) store.CellValue {

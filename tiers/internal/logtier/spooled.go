@@ -42,8 +42,7 @@ func (s *Service) spool(ctx context.Context, c *call, out []likes.Result) {
 	}, out)
 }
 
-// replaySpool appends spooled operations to the log, oldest first, whenever it
-// is up, until the context ends.
+// replaySpool appends spooled operations to the log, oldest first, whenever the log is up, until the context ends.
 func (s *Service) replaySpool(ctx context.Context) {
 	if s.own.Spool != nil {
 		spool.Replay(ctx, s.own.Spool, s.timing.recoverEvery, s.LogGuard.Up, s.relog, s.hooks.Replayed)
@@ -65,7 +64,7 @@ func (s *Service) relog(ctx context.Context, ms []likes.Mutation) []likes.Result
 	return out
 }
 
-// waiting returns the newest spooled operation of an edge as a value.
+// waiting returns the state that the edge's newest spooled operation requests, if there is such an operation.
 func (s *Service) waiting(e likes.Edge) (edge, bool) {
 	if s.own.Spool == nil || s.own.Spool.Len() == 0 {
 		return edge{}, false

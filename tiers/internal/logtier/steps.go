@@ -9,16 +9,15 @@ import (
 	"likectl/pkg/near"
 )
 
-// steps remembers the clocks that this instance assigned to get past a future
-// clock. Two concurrent operations that see the same stored clock must still
-// get different ones.
+// steps handles edges whose stored clock is in the future. An operation on such an edge gets a clock just above the
+// stored one. steps remembers these assigned clocks, so that two concurrent operations never get the same clock.
 type steps struct {
-	newest atomic.Int64 // of all edges
+	newest atomic.Int64 // the highest clock assigned this way, across all edges
 	mu     sync.Mutex
 	last   *near.Cache[likes.Edge, likes.Clock]
 }
 
-// maxSteps limits the remembered edges, far above the number with future clocks and concurrent writes.
+// maxSteps is the maximum number of edges that steps remembers. Far fewer edges have both a future clock and concurrent writes.
 const maxSteps = 4096
 
 func newSteps() (*steps, error) {
@@ -26,8 +25,9 @@ func newSteps() (*steps, error) {
 	return &steps{last: last}, err
 }
 
-// clock returns present, if that is later than seen and clear of earlier steps. Otherwise it returns
-// this instance's lowest clock that meets both conditions.
+// clock returns the clock for a new operation on e. The result is greater than seen, and greater than any clock
+// remembered for e. It equals present if possible. Otherwise it is this instance's lowest clock that meets both
+// conditions.
 func (s *steps) clock(e likes.Edge, present, seen likes.Clock, instance uint16) likes.Clock {
 	if present > seen && int64(present) > s.newest.Load() {
 		return present

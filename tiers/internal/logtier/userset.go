@@ -11,8 +11,8 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// A user's set comes from the databases alone, without recents. So it is used only while the
-// heartbeats show that, up to a moment ago, the log was applied and the writers' sets were evicted.
+// A user's cached set is built from the databases alone, without recents. It is therefore used only while recent
+// heartbeats show two things: the log has been applied, and the sets of the users who wrote have been evicted.
 
 // setState sums up the heartbeats of all partitions that a slot map uses.
 type setState struct {
@@ -31,7 +31,8 @@ func (s *Service) epochs() (g usersets.Generation) {
 	return g
 }
 
-// sumUpSets returns nil unless every partition has a heartbeat that covers sets. Only watch calls it.
+// sumUpSets combines the heartbeats into a setState. It returns nil unless every partition has a heartbeat of the
+// current epoch with a SetRun. Only the watch goroutine calls it.
 func (s *Service) sumUpSets() *setState {
 	state := &setState{epochs: s.epochs()}
 	state.generation = state.epochs
@@ -54,7 +55,7 @@ func (s *Service) sumUpSets() *setState {
 	return state
 }
 
-// setGeneration returns 0 if sets may be too old.
+// setGeneration returns the current generation of the cached user sets, or 0 if the sets may be too old to use.
 func (s *Service) setGeneration() usersets.Generation {
 	if state := s.setState.Load(); state != nil && state.epochs == s.epochs() && s.lately(state.asOf) {
 		return state.generation
@@ -81,7 +82,7 @@ func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int)
 		})
 	})
 	for cluster, part := range parts {
-		if len(part) >= limit { // truncated; keep the length, which tells the caller so
+		if len(part) >= limit { // truncated; return it unfiltered, so that the caller sees that the limit was reached
 			return part, err
 		}
 		parts[cluster] = slices.DeleteFunc(part, func(e store.SlotEdge) bool { return home.Cluster(e.Item) != cluster })

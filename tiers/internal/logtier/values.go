@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// count is a count in the in-process cache. Without stripes its version is an offset: it includes every record of its
-// item's partition below that.
+// count is a count in the in-process cache. Without stripes its version is a log offset, and the count includes all of
+// the item's records below that offset.
 type count struct {
 	store.CellValue
 	asOf          int64 // microseconds since 1970, by the reference clock; 0: not known
@@ -75,9 +75,9 @@ func (e edge) register() likes.Register {
 	return r
 }
 
-// A mark starts with a byte that holds its kind and the requested state. A
-// logged operation adds the partition, the offset and a checksum of the topic
-// name. Older marks have no checksum, and all come from tier 3.
+// A mark is the tier-specific part of a version token. It starts with a byte that holds its kind and the requested
+// state. A logged operation adds the partition, the offset and a checksum of the topic name. Older marks have no
+// checksum, and all come from tier 3.
 const (
 	markLiked = 1 << 0
 	markKind  = 1 << 7
@@ -106,11 +106,9 @@ func (s *Service) mark(liked bool, partition int, offset int64) likes.Mark {
 // token is a decoded version.
 type token struct {
 	likes.Version
-	// says means that the token is from this tier, so liked holds the requested
-	// state.
+	// says is true if the token records the requested state, as this tier's tokens do. Only then is liked meaningful.
 	says, liked bool
-	// offset is the record's offset. If unknown it is the maximum, which no count
-	// has passed.
+	// offset is the record's log offset. If unknown, it is math.MaxInt64, so that no count appears to include the record.
 	offset    int64
 	partition int
 }

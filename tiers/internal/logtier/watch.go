@@ -29,7 +29,7 @@ type progress struct {
 	at    int64
 }
 
-// note keeps the newest progress of the newest epoch. One goroutine calls it.
+// note records the progress in a heartbeat, unless newer progress is already known. Only one goroutine may call it.
 func (of *beats) note(b store.Beat) {
 	at, was := b.Applied.UnixMicro(), of.applied[b.Partition].Load()
 	if !b.Applied.IsZero() && (was == nil || was.epoch < b.Epoch || was.epoch == b.Epoch && was.at < at) {
@@ -108,7 +108,7 @@ func (s *Service) told(cluster, group int) time.Time {
 	return time.UnixMicro(at)
 }
 
-// believed reports whether the cache was up to date for a group a moment ago.
+// believed reports whether a partition group's heartbeats are recent enough to trust its cache entries.
 func (s *Service) believed(cluster, group int) bool { return s.lately(s.told(cluster, group)) }
 
 // lately reports whether a heartbeat's time is recent. A time in the future does not count, because it
@@ -125,8 +125,8 @@ func (s *Service) progressOf(cluster, group int) *progress {
 	return s.slowest(s.beats[cluster].applied, group)
 }
 
-// slowest returns the progress of a group's slowest partition. A time in the future means that the
-// reference clock was set back.
+// slowest returns the progress of a group's slowest partition. It returns nil if the epochs differ, or if any progress
+// is unknown or in the future. A time in the future means that the reference clock was set back.
 func (s *Service) slowest(all []atomic.Pointer[progress], group int) (least *progress) {
 	e, _ := s.Clock.Bound()
 	latest := s.Clock.Time().Add(e).UnixMicro()
@@ -149,7 +149,8 @@ func (s *Service) current(cluster int, v store.CellValue) bool {
 }
 
 // ofEpoch reports whether a cache entry has exactly the database's known epoch. A newer entry may come from the item's
-// new database, and be ahead of this instance's reads until it loads the new slot map.
+// new database after a slot move. Such an entry can be ahead of the old database, which this instance reads until it
+// loads the new slot map.
 func (s *Service) ofEpoch(cluster int, v store.CellValue) bool {
 	return int64(v.Epoch) == s.beats[cluster].epoch.Load()
 }

@@ -65,10 +65,10 @@ func (l *lane) window(ctx context.Context) bool {
 	return true
 }
 
-// linger returns the minimum interval between windows when there is no backlog. Much of a
-// transaction's cost is the same for any size, so windows grow with the load. A lone like is applied
-// at once, and so is a partition whose buffer is full. Longer windows would be cheaper still, but a
-// list that is read with a version token waits only 200 ms for one.
+// linger returns the minimum interval between windows when there is no backlog. Much of a transaction's cost is the
+// same for any size, so windows grow with the load. A lone like is applied at once, and so is a partition whose buffer
+// is full. Longer windows would be cheaper still, but a listing request with a version token waits only 200 ms for its
+// write to be applied.
 func linger(events int) time.Duration {
 	const perEvent, most = 4 * time.Millisecond, 100 * time.Millisecond
 	return min(time.Duration(events-1)*perEvent, most)
@@ -83,16 +83,16 @@ func grown(most int, took time.Duration) int {
 	return 2 * most
 }
 
-// commit ignores cancellation, which would only make the outcome uncertain and force a resync.
+// commit runs step with its own timeout. It ignores the cancellation of ctx, because an interrupted commit would have
+// an unknown outcome and force a resync.
 func (l *lane) commit(ctx context.Context, step func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitTimeout)
 	defer cancel()
 	return l.guard.Do(ctx, step)
 }
 
-// gather builds a window from pending records, starting with a different share
-// each time for fairness. Offsets also advance past other databases' records,
-// but that alone triggers a window only at lease renewal.
+// gather builds a window from the pending records. For fairness, it starts with a different partition each time. If a
+// partition has only records for other databases, its offset is advanced only after a lease renewal.
 func (l *lane) gather() (w store.Window, stats WindowStats) {
 	l.ops, l.adds = l.ops[:0], l.adds[:0]
 	clear(l.notFirst)
@@ -160,12 +160,11 @@ func (l *lane) failed(ctx context.Context, err error, events int) {
 	}
 }
 
-// refused bisects a rejected window to find the bad record, and dead-letters
-// it. The pause grows with each one, so that a database that rejects everything
-// does not quickly dead-letter the whole log.
+// refused bisects a rejected window to find the bad record, and dead-letters it. The pause grows with each dead letter,
+// so that a database that rejects everything does not quickly dead-letter the whole log.
 func (l *lane) refused(ctx context.Context, reason error, events int) {
 	if events > 1 {
-		l.most, l.due = events/2, time.Now() // at once
+		l.most, l.due = events/2, time.Now() // retry at once with half as many events
 		return
 	}
 	for _, s := range l.shares {

@@ -17,8 +17,8 @@ type written struct {
 
 var writtens = sync.Pool{New: func() any { return new(written) }}
 
-// TellWritten reports logged edge operations to an observer in the same way as
-// a write path: per lane and in key order. A counter always uses the same lane.
+// TellWritten passes logged edge operations to the wrote callback. Like package writepath, it groups them by lane and
+// sorts them by key. A counter always uses the same lane.
 func TellWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrote func(lane int, writes []store.Write, done []store.Written)) {
 	w := writtens.Get().(*written) //nolint:forcetypeassert // nothing else is in there
 	defer writtens.Put(w)

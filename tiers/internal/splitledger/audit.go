@@ -19,7 +19,7 @@ func (s *Store) keysAfter(ctx context.Context, after store.Key, limit int) (keys
 				return nil, err
 			}
 			for _, from = range some {
-				if home.Cluster(from.Item) == n { // not left behind by a slot move
+				if home.Cluster(from.Item) == n { // skip rows that a slot move left behind
 					keys = append(keys, from)
 				}
 			}
@@ -32,12 +32,12 @@ func (s *Store) keysAfter(ctx context.Context, after store.Key, limit int) (keys
 	return keys[:min(len(keys), limit)], nil
 }
 
-// registersFirst is the scan position after the last counter and before the first register. Later
-// positions are keys of shards.
+// registersFirst is the audit cursor between the scan of the counters and the scan of the registers. Later cursors are
+// shard keys.
 var registersFirst = store.Key{Counter: -1}
 
-// Audit implements [store.Auditor] in two passes, since the registers have no key order: first over
-// the counters, then over the registers for items that have lost their counter.
+// Audit implements [store.Auditor] in two passes, since the registers have no key order. The first pass checks the
+// counters. The second scans the registers for items that have lost their counter.
 func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.Audit, err error) {
 	if limit < 1 {
 		return a, likes.Errorf(likes.ErrInvalid, "an audit of %d counters, want 1 or more", limit)
@@ -59,8 +59,8 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.
 // EdgeRegisters returns the edge store.
 func (s *Store) EdgeRegisters() store.Registers { return s.cfg.Registers }
 
-// AuditUncounted scans the next Cassandra partitions of r, which may be a part of the edge store, for
-// items that have edges but no counter.
+// AuditUncounted finds items that have edges but no counter. Each call scans the next Cassandra partitions of r, which
+// is the edge store or a part of it.
 func (s *Store) AuditUncounted(ctx context.Context, r store.Registers, after store.Key, limit int) (a store.Audit, err error) {
 	if after == registersFirst {
 		after = store.Key{}
@@ -101,8 +101,8 @@ func (s *Store) AuditUncounted(ctx context.Context, r store.Registers, after sto
 	return a, err
 }
 
-// firstStripe reports whether a stripe has its item's lowest user id. A scan
-// meets an item once per stripe, and handles it only in that one.
+// firstStripe reports whether stripe k holds the item's edge with the lowest user id. A scan sees an item once per
+// stripe, and uses this test to handle the item only once.
 func (l *Ledger) firstStripe(ctx context.Context, k store.Key) (bool, error) {
 	whole, stripe := k.Whole()
 	rs, _, err := l.byItem(ctx, whole, 0, 1)

@@ -15,9 +15,9 @@ import (
 )
 
 // Erasures go through the log too. Once the erasure is recorded and the log is applied to its current end, the user's
-// edges are final. Each step appends records that delete and uncount some of them, plus the target's likes for a
-// merge. When those are applied, it deletes the edges from the by-user table. Blocks, follows and items are erased
-// last, in the database.
+// edges are final. Each step appends records that delete some of these edges and lower their counts. For a merge, it
+// also appends likes for the target user. Once the records are applied, the step deletes the edges from the by-user
+// table. Blocks, follows and items are erased last, in the database.
 
 // stepWait is how long a step waits for the log before it returns and reports the backlog.
 const stepWait = time.Second
@@ -28,7 +28,7 @@ type erasure struct {
 	mu   sync.Mutex
 	// ends holds the log offsets to wait for. It is nil before they are read, and empty once they are applied.
 	ends []store.LogBounds
-	// counter is the current index in counters, and through is the last item sent for it.
+	// counters[counter] is the counter being erased. through is the last item whose deletion was appended to the log.
 	counters []likes.Counter
 	counter  int
 	through  likes.Item
@@ -129,7 +129,7 @@ func (s *Store) drop(ctx context.Context, c likes.Counter, user likes.UserID, th
 	return s.ledgers[0].ask(ctx, func(ctx context.Context, r store.Registers) error { return r.DropUser(ctx, c, user, through) })
 }
 
-// send appends records that delete the user's edges, and copy them to a nonzero target user.
+// send appends log records that delete the edges rs. If into is not 0, it first appends records that copy the edges to that user.
 func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into likes.UserID) error {
 	removals := make([]likes.Mutation, 0, len(rs))
 	var unions []likes.Mutation
@@ -157,7 +157,7 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, unions, nil); err != nil {
 		return err
 	}
-	// Do not mirror these. A region that lacks the erasure would treat them as ordinary unlikes.
+	// Keep the removals from being mirrored. A region that does not know of the erasure would treat them as ordinary unlikes.
 	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, removals, map[string]string{store.Mirrored: "erasure"}); err != nil {
 		return err
 	}

@@ -21,8 +21,8 @@ func (l *Ledger) Position(ctx context.Context, flush bool) (likes.Epoch, []int64
 	return l.filterEpoch(&snap), snap.Next, l.writeRedo(ctx, snap.Redo)
 }
 
-// filterEpoch returns the epoch that a filter needs to answer for a snapshot. It is 0 during another
-// topic's turn, because the filters do not include that topic's windows.
+// filterEpoch returns the epoch that a filter must have to be valid for a snapshot. It returns 0 while another topic
+// has the turn (see turns.go), because the filters do not include that topic's windows.
 func (l *Ledger) filterEpoch(snap *store.CountSnapshot) likes.Epoch {
 	if !l.hasTurn(snap) {
 		return 0

@@ -39,10 +39,10 @@ type Config struct {
 	Guard    ladder.Guard
 	Filter   *edgefilter.Filter
 	Observer Observer
-	// Alone reports whether this is the only side that accepts writes. During a migration it may not be.
+	// Alone reports whether this tier is the only one that accepts writes. During a migration, another tier may accept them too.
 	Alone func() bool
-	// Looked receives, per kind of request, the numbers of edges resolved by the
-	// Bloom filter and read from the registers.
+	// Looked is called after each lookup of edges. It receives the reason for the lookup, the number of edges that the
+	// Bloom filter ruled out, and the number read from the registers.
 	Looked func(kind string, filtered, read int)
 }
 
@@ -98,8 +98,8 @@ func (e registersError) Unwrap() error { return e.error }
 // OfRegisters reports whether an error came from the edge store instead of the database.
 func OfRegisters(err error) bool { return errors.As(err, new(registersError)) }
 
-// DatabaseGuard is the circuit breaker of a ledger's database, which failures of the registers
-// must not open: counts stay readable while only the edges are down.
+// DatabaseGuard wraps the circuit breaker of a ledger's database, and hides failures of the edge store from it. Counts
+// therefore stay readable while only the edge store is down.
 type DatabaseGuard struct{ ladder.Guard }
 
 // Do implements [ladder.Guard].
@@ -115,7 +115,7 @@ func (g DatabaseGuard) Do(ctx context.Context, step func(context.Context) error)
 	return cmp.Or(other, err)
 }
 
-// ask runs a step against the registers.
+// ask runs step against the edge store, through that store's circuit breaker.
 func (l *Ledger) ask(ctx context.Context, step func(context.Context, store.Registers) error) error {
 	if err := l.cfg.Guard.Do(ctx, func(ctx context.Context) error { return step(ctx, l.cfg.Registers) }); err != nil {
 		return registersError{err}
@@ -138,7 +138,7 @@ func (l *Ledger) put(ctx context.Context, rs []store.SlotEdge) error {
 	return l.ask(ctx, func(ctx context.Context, r store.Registers) error { return r.Put(ctx, rs) })
 }
 
-// set numbers the distinct values that are added to it.
+// set assigns consecutive indexes to the distinct values that are added to it.
 type set[T comparable] struct {
 	list []T
 	at   map[T]int

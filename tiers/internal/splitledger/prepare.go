@@ -7,8 +7,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// prepare writes the redo records that the window is going to replace. It returns, for each write,
-// whether its user is erased and the edge's register. The caller calls committed after the commit.
+// prepare copies the stored redo records to the registers, because the window will replace those records. For each
+// write, it returns the user's erasure state and the edge's current register. The caller must call committed after the
+// commit succeeds.
 func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Floor, old []likes.Register, committed func(), err error) {
 	q := store.CountQuery{Topic: w.Topic}
 	for _, a := range w.Advances {
@@ -38,13 +39,14 @@ func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Fl
 	if err := l.writeRedo(ctx, snap.Redo); err != nil {
 		return nil, nil, nil, err
 	}
-	if !l.cfg.Guard.Up() && len(edges) > 0 { // do not count edges that cannot be written
+	if !l.cfg.Guard.Up() && len(edges) > 0 { // bypass the filter, so that edges that cannot be written are not counted
 		epoch = 0
 	}
 	absent, committed := l.cfg.Filter.Add(ctx, epoch, w.Advances, edges)
 	var unknown []int
 	for i := range edges {
-		// Erasures and repairs must also remove a register that did not come through the log.
+		// Read the register for every unlike: erasures and repairs must also remove registers that bypassed the log and
+		// the filter.
 		if !absent[i] || !w.Writes[i].Liked {
 			unknown = append(unknown, i)
 		}

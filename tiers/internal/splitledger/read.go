@@ -47,10 +47,10 @@ func edgesOf(lookups []*lookup) []likes.Edge {
 	return edges
 }
 
-// EdgesAt implements [store.Ledger] without a common snapshot. It reads the registers, then counts and
-// redo records, then the registers again. The snapshot's register is at least the first reading
-// overlaid with the redo record, and at most the second; where they differ, the item is read again.
-// The registers are not read for an edge that the filter rules out as of the snapshot's offset.
+// EdgesAt implements [store.Ledger], although the two stores have no common snapshot. It reads the registers, then a
+// database snapshot with counts and redo records, then the registers again. The first read, combined with the redo
+// record, is a lower bound of an edge's state at the snapshot. The second read is an upper bound. If the bounds differ,
+// the item is read again. No register is read for an edge that the filter rules out at the snapshot's offset.
 func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error {
 	all := make([]lookup, len(edges))
 	todo := make([]*lookup, len(edges))
@@ -99,7 +99,8 @@ func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (un
 		return nil, err
 	}
 	absent := func(e *lookup) bool { return e.filter.Absent(l.filterEpoch(&snap), snap.Next[parts.at[e.partition]]) }
-	l.consult(ctx, todo, func(e *lookup) bool { return !e.read && e.filter.Lacks() && !absent(e) }) // a window came in between
+	// A window committed since the last lookup.
+	l.consult(ctx, todo, func(e *lookup) bool { return !e.read && e.filter.Lacks() && !absent(e) })
 	for i, e := range todo {
 		p := parts.at[e.partition]
 		*e.out = store.EdgeAt{Count: rowOf(&snap, keys.at[store.KeyOf(e.Edge)], p), Erased: snap.Floors[i] != store.NotErased}

@@ -11,9 +11,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// To check a counter, read its version and the redo records, count its registers, and read the version
-// again. The version changes whenever a register flips. If it keeps changing, the database's windows
-// are paused for the count, provided that the counter is small enough to keep the pause brief.
+// To check a counter, read its version and the redo records, count its registers, and read the version again. The
+// version changes whenever a like is added or removed. If the version keeps changing, the database's windows are paused
+// during the recount, provided that the counter is small enough to keep the pause brief.
 
 const (
 	// parallel is how many items are read from the registers at once.
@@ -22,8 +22,7 @@ const (
 	pauseMost, pauseEdges = 500 * time.Millisecond, 20_000
 )
 
-// recounted compares a counter with its registers. A difference is meaningful
-// only if stable is set.
+// recounted is the result of comparing a counter with its registers. A difference is meaningful only if stable is set.
 type recounted struct {
 	store.Drift
 	version int64
@@ -98,7 +97,7 @@ func (l *Ledger) paused(ctx context.Context, c recounted, repair bool) (recounte
 		defer cancel()
 		now, err := l.recount(brief, []store.Key{c.Key})
 		if err != nil {
-			return false, nil // it is reported as busy; an outage shows in the next step
+			return false, nil // the counter is reported as busy; an outage shows in the next step
 		}
 		c, s.N = now[0], now[0].Edges
 		return repair && c.stable, nil
@@ -106,7 +105,7 @@ func (l *Ledger) paused(ctx context.Context, c recounted, repair bool) (recounte
 	return c, err
 }
 
-// audit compares counters. Those with neither a row nor a like are left out.
+// audit compares counters with their registers and adds the results to a. It skips counters that have neither a row nor a like.
 func (l *Ledger) audit(ctx context.Context, keys []store.Key, a *store.Audit) error {
 	all, err := l.recount(ctx, keys)
 	for i := 0; err == nil && i < len(all); i++ {

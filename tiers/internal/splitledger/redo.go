@@ -11,8 +11,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// A redo record is its registers in key order, big-endian: counter and item type in 2 bytes each,
-// then item, user, clock and the microsecond of the like in 8 each, and a byte that is 1 if liked.
+// redo is an encoded redo record: a sequence of registers in key order. Each entry has the counter and item type (2
+// bytes each), then the item, user, clock and LikedAt in microseconds (8 bytes each), then a byte that is 1 if liked.
+// Numbers are big-endian.
 type redo []byte
 
 const (
@@ -32,7 +33,7 @@ func appendEdge(b []byte, e likes.Edge) []byte {
 	return appendWords(b, int64(e.Item.ID), int64(e.User))
 }
 
-// add appends a register that follows all others in key order.
+// add appends a register. Registers must be added in key order.
 func (r redo) add(e store.SlotEdge) redo {
 	return append(appendWords(appendEdge(r, e.Edge), int64(e.Clock), e.LikedAt.UnixMicro()), byte(one(e.Liked))) //nolint:gosec // 0 or 1
 }
@@ -50,7 +51,7 @@ func (r redo) at(i int) store.SlotEdge {
 	}
 }
 
-// search returns the position of the first register that is not before an edge.
+// search returns the index of the first entry whose edge is e or sorts after e.
 func (r redo) search(e likes.Edge) int {
 	key := appendEdge(make([]byte, 0, edgeLen), e)
 	return sort.Search(r.len(), func(i int) bool { return bytes.Compare(r[i*entryLen:][:edgeLen], key) >= 0 })
@@ -118,9 +119,9 @@ type progress struct {
 // tidyTimeout bounds the work that a lease renewal starts.
 const tidyTimeout = 10 * time.Second
 
-// Lease implements [store.Ledger]. It also writes and clears the redo records of new and idle
-// partitions, since no window may come to do so. That is done in the background, so that an outage of
-// the registers does not cost the leases.
+// Lease implements [store.Ledger]. It also writes and clears the redo records of new and idle partitions, since these
+// partitions may not get another window. That work runs in the background, so that an outage of the edge store cannot
+// make the leases expire.
 func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, error) {
 	shares, err := l.Database.Lease(ctx, ask)
 	l.mu.Lock()
@@ -166,7 +167,8 @@ func (l *Ledger) Held() []int {
 	return l.leased
 }
 
-// tidy writes and clears the redo records of shares. Otherwise the records would retain user ids forever.
+// tidy copies the partitions' redo records to the registers and then deletes the records, which would otherwise retain
+// user ids forever.
 func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
 	q := store.CountQuery{Topic: l.cfg.Topic, Redo: true}
 	for _, s := range shares {
@@ -204,8 +206,8 @@ func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
 	return err
 }
 
-// bulkClearer is a database that clears many redo records in one transaction. Under light load nearly
-// every like leaves an idle partition.
+// bulkClearer is a database that clears many redo records in one transaction. This matters under light load, when a
+// partition becomes idle and needs clearing after nearly every like.
 type bulkClearer interface {
 	ClearRedos(ctx context.Context, topic string, of []store.Share) (cleared []store.Share, err error)
 }

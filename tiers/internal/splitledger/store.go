@@ -29,7 +29,7 @@ type Store struct {
 	erasures map[likes.UserID]*erasure
 }
 
-// Join returns a Store over ledgers, which has one entry per database in all.
+// Join combines ledgers into one Store. The first argument presents the databases as one, and each of them must have a ledger.
 func Join(all clusters.DB, ledgers []*Ledger, home shard.Map, log store.Log) *Store {
 	return &Store{DB: all, ledgers: ledgers, slots: slots.Static(home), log: log, cfg: ledgers[0].cfg, erasures: map[likes.UserID]*erasure{}}
 }
@@ -43,7 +43,7 @@ func (s *Store) Slots() *shard.Map { return &s.slots.Map().Home }
 // Of returns the ledger that has an item.
 func (s *Store) Of(item likes.Item) *Ledger { return s.ledgers[s.Slots().Cluster(item)] }
 
-// each calls f for every ledger that has some of n items, with their positions.
+// each groups n items by ledger. It calls f once per group, with the indexes of the group's items.
 func (s *Store) each(n int, item func(int) likes.Item, f func(l *Ledger, at []int) error) error {
 	by := make([][]int, len(s.ledgers))
 	for i := range n {
@@ -116,10 +116,9 @@ func (s *Store) await(ctx context.Context, ends []store.LogBounds, most time.Dur
 	}
 }
 
-// Commit implements [store.Edges] for replays. Only aggregators write edges, so
-// it appends them to the log and waits until they are applied. The results come
-// from a read before the append, and are exact unless the edges are written
-// concurrently.
+// Commit implements [store.Edges] for replays. Only aggregators write edges, so Commit appends the writes to the log
+// and waits until they are applied. The results come from a read before the append, and are exact unless the edges are
+// written concurrently.
 func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
 	if !c.Replay {
 		return likes.Errorf(likes.ErrInvalid, "at this tier only a running server takes new likes; nothing was applied")

@@ -14,9 +14,9 @@ import (
 //
 //   - A window with edges needs its topic's turn in the snapshot that it is prepared from.
 //   - Taking the turn fences the other topic's windows ([store.TopicTurns]).
-//   - Whoever reads registers first writes the other topic's redo records.
+//   - Before a process reads registers, it copies the other topic's redo records to them.
 
-// minTurn gives a topic time to commit some windows before the other fences them.
+// minTurn is the minimum length of a topic's turn. It lets the topic commit some windows before the other topic takes over.
 const minTurn = 500 * time.Millisecond
 
 // errNoTurn is not a database failure, and must not open its circuit breaker.
@@ -36,7 +36,7 @@ func (l *Ledger) ReadCounts(ctx context.Context, q store.CountQuery) (store.Coun
 	return snap, err
 }
 
-// readInTurn reads the snapshot for a window with edges.
+// readInTurn reads the snapshot for a window that changes edges. If another topic has the turn, it first tries to take the turn.
 func (l *Ledger) readInTurn(ctx context.Context, q store.CountQuery) (store.CountSnapshot, error) {
 	snap, err := l.Database.ReadCounts(ctx, q)
 	if turns, ok := l.Database.(store.TopicTurns); ok && err == nil && !l.hasTurn(&snap) {
@@ -54,7 +54,8 @@ func (l *Ledger) readInTurn(ctx context.Context, q store.CountQuery) (store.Coun
 	}
 }
 
-// flushOthers writes the redo records of other topics. In this topic's turn, once is enough.
+// flushOthers copies the redo records of other topics to the registers. While this topic has the turn, those records
+// cannot change, so they are copied only once.
 func (l *Ledger) flushOthers(ctx context.Context, snap *store.CountSnapshot) error {
 	if snap.Turn == "" || l.hasTurn(snap) && l.flushedIn.Load() == int64(snap.Epoch) {
 		return nil

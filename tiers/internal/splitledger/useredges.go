@@ -8,9 +8,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// UserEdges implements [store.SetSource]. It may lack a window that is committed and not yet
-// [Ledger.Written]. It refuses a user whose erasure has begun, because an erasure removes these rows
-// last, and no later window would evict the user's cached set.
+// UserEdges implements [store.SetSource]. The result may lack a committed window until [Ledger.Written] reports true.
+// UserEdges fails for a user whose erasure has begun. An erasure deletes the by-user rows last, so no later window
+// would evict a set that was cached from them.
 func (l *Ledger) UserEdges(ctx context.Context, user likes.UserID, limit int) (all []store.SlotEdge, err error) {
 	edges, ok := l.cfg.Registers.(store.UserEdges)
 	if !ok {
@@ -33,7 +33,7 @@ func (l *Ledger) UserEdges(ctx context.Context, user likes.UserID, limit int) (a
 // SetGeneration implements [store.SetSource]. It is constant, since only windows change edges.
 func (*Ledger) SetGeneration(context.Context) (int64, error) { return 1, nil }
 
-// Written reports whether the registers are known to hold all committed edges of a share.
+// Written reports whether the registers are known to hold all committed edges of a leased partition.
 func (l *Ledger) Written(s store.Share) bool {
 	return l.written(s.Partition, position{s.Epoch, s.Next})
 }

@@ -48,7 +48,7 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 func (l *Ledger) decide(w store.Window, floors []store.Floor, old []likes.Register) (c store.CountWindow, changed []store.SlotEdge) {
 	c = store.CountWindow{Window: w, Redo: make([][]byte, len(w.Advances))}
 	c.Writes, changed = nil, make([]store.SlotEdge, 0, len(w.Writes))
-	sources := make([]int, 0, len(w.Writes)) // the write of each changed register
+	sources := make([]int, 0, len(w.Writes)) // for each changed register, its index in w.Writes
 	for i, write := range w.Writes {
 		now, applied := write.Over(old[i], true)
 		if floors[i] == store.Erased {
@@ -80,7 +80,7 @@ func (l *Ledger) decide(w store.Window, floors []store.Floor, old []likes.Regist
 	return c, changed
 }
 
-// sum leaves one delta for each stripe of a counter, in order.
+// sum adds up the deltas that have the same counter and stripe, and returns the sums in sorted order.
 func sum(deltas []store.Delta) []store.Delta {
 	order := func(a, b store.Delta) int { return cmp.Or(a.Compare(b.Key), a.Stripe-b.Stripe) }
 	slices.SortFunc(deltas, order)
@@ -95,7 +95,7 @@ func sum(deltas []store.Delta) []store.Delta {
 	return sums
 }
 
-// nameStripes notes for each changed row a stripe whose partition is in the window.
+// nameStripes sets the Stripe of each changed row to a stripe whose partition is part of the window.
 func nameStripes(changed []store.Counted, deltas []store.Delta) {
 	for i := range changed {
 		c := &changed[i]

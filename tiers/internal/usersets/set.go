@@ -11,10 +11,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// Set is all edges of a user, encoded so that they can be searched in place; "" is no set.
+// Set holds all edges of one user, encoded so that they can be searched in place. The empty string means that no set is
+// available.
 //
-// The generation comes first, then the edges in byte order. All numbers are big-endian: the item's
-// id, its type, the counter, the clock, the microsecond of the like, and a byte that is 1 if liked.
+// The generation comes first, then the edges in byte order. Each edge has the item's id, its type, the counter, the
+// clock, LikedAt in microseconds, and a byte that is 1 if liked. All numbers are big-endian.
 type Set string
 
 const (
@@ -52,12 +53,12 @@ func (s Set) wellFormed() bool { return len(s)%edgeLen == headerLen }
 
 func (s Set) word(at int) int64 { return int64(binary.BigEndian.Uint64([]byte(s[at : at+8]))) } //nolint:gosec // the bits are the number
 
-// from returns the rows from the first one that is not below a key.
+// from returns the rows whose keys are greater than or equal to key.
 func (s Set) from(key Set) Set {
 	return s[headerLen+edgeLen*sort.Search(len(s)/edgeLen, func(i int) bool { return s[headerLen+i*edgeLen:][:keyLen] >= key }):]
 }
 
-// Register returns the register of one of the user's edges, the zero one if there is none.
+// Register returns the register of one of the user's edges, or the zero Register if the set lacks the edge.
 func (s Set) Register(e likes.Edge) likes.Register {
 	key := Set(appendKey(make([]byte, 0, keyLen), e))
 	row := s.from(key)

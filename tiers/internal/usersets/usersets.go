@@ -1,11 +1,11 @@
-// Package usersets keeps all edges of each active user in the shared cache, so that any instance
-// answers the user's pages without a database. Three rules keep a set true:
+// Package usersets keeps all edges of each active user in the shared cache, so that any instance can answer has_liked
+// for a page of items without a database. Three rules keep a set correct:
 //
 //   - The process that publishes a commit to the cache also drops the sets of its users.
 //   - A reader takes a lease before it reads the database, and stores the set only if the lease is
 //     still there. A drop removes the lease, so a read that races a commit is not stored.
 //   - A set is used only in the [Generation] in which it was read. The generation changes whenever
-//     drops may have been missed, and there is none while they are late.
+//     drops may have been missed, and no set is used while drops are delayed.
 package usersets
 
 import (
@@ -32,11 +32,11 @@ const (
 	maxLarge = 1 << 16
 	// readTimeout is short enough that a request can still fall back to per-item lookups.
 	readTimeout = time.Second
-	// These keep a round trip far below the cache's timeout.
+	// These batch sizes keep a round trip far below the cache's timeout.
 	getBatch, dropBatch = 64, 1024
 )
 
-// Generation identifies a period in which no drop was missed. Zero is none.
+// Generation identifies a period in which no eviction of a set was missed. Zero means that sets must not be used.
 type Generation int64
 
 // With returns a generation that also depends on n.
@@ -45,7 +45,7 @@ func (g Generation) With(n int64) Generation {
 	return g ^ g>>29 | 1
 }
 
-// Feed is the type of a released field that is no longer used.
+// Feed is unused. It remains because a deprecated field of the public API has this type.
 type Feed interface {
 	Tell(wrote func(likes.Edge))
 	Following() (since time.Time, current bool)
@@ -54,7 +54,7 @@ type Feed interface {
 // Read is [store.UserEdges.UserEdges] over all databases.
 type Read func(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error)
 
-// Cache is safe for concurrent use. A nil Cache has no sets.
+// Cache reads, fills and evicts user sets in the shared cache. It is safe for concurrent use. A nil Cache has no sets.
 type Cache struct {
 	shared store.SetCache
 	guard  ladder.Guard
@@ -63,15 +63,15 @@ type Cache struct {
 	large  *lru.Cache[likes.UserID, struct{}]
 }
 
-// New returns nil if shared is nil. A process that only drops sets needs no read.
+// New returns a Cache, or nil if shared is nil. The read function may be nil if the caller only drops sets.
 func New(shared store.SetCache, guard ladder.Guard, read Read) *Cache {
 	if shared == nil {
 		return nil
 	}
 	c := &Cache{shared: shared, guard: ladder.OrTrusted(guard), read: read}
 	c.large, _ = lru.New[likes.UserID, struct{}](maxLarge) // fails only for a size below 1
-	// A single user lives on one node, whose failure must not open the breaker of a whole cluster.
-	// So these calls obey the breaker and do not report to it.
+	// A user's set is on one Redis node, and one failed node must not open the circuit breaker for the whole cluster.
+	// So these calls are skipped while the breaker is open, but do not report failures to it.
 	c.gets = coalesce.New(1, getBatch, func(ctx context.Context, users []likes.UserID, out []store.CachedSet) error {
 		shared.GetSets(ctx, users, out)
 		return nil
@@ -79,8 +79,8 @@ func New(shared store.SetCache, guard ladder.Guard, read Read) *Cache {
 	return c
 }
 
-// Get returns a user's set, and whether it had to be read from the database. There is none for a
-// user with very many edges, or if a backend fails.
+// Get returns a user's set, and whether it had to be read from the database. It returns "" if the user has too many
+// edges, or if a backend fails.
 func (c *Cache) Get(ctx context.Context, user likes.UserID, generation Generation) (set Set, read bool) {
 	if c == nil || generation == 0 {
 		return "", false
@@ -107,7 +107,7 @@ func (c *Cache) Get(ctx context.Context, user likes.UserID, generation Generatio
 		return "", false
 	}
 	set = encode(generation, edges)
-	_ = c.shared.PutSet(ctx, user, lease, string(set)) // the next page tries again
+	_ = c.shared.PutSet(ctx, user, lease, string(set)) // on failure, the next Get tries again
 	return set, true
 }
 
@@ -157,7 +157,7 @@ func UsersOf(edges []likes.Edge) []likes.UserID {
 	return users
 }
 
-// AppendWriters appends the users of writes.
+// AppendWriters appends the user id of each write to users.
 func AppendWriters(users []likes.UserID, writes []store.Write) []likes.UserID {
 	for i := range writes {
 		users = append(users, writes[i].Edge.User)
