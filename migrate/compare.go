@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Verify implements [Move]. It scans each end and looks the registers up in the other. Under
-// traffic many differ for a moment, so a difference counts only if it outlasts a drain.
+// Verify implements [Move]. It scans the edges of each tier and looks them up in the other tier. Under traffic
+// many edges differ briefly, so a difference is reported only if it remains after a drain.
 func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 	serving := j.Record.Serving()
 	total, err := m.Ends[serving].Estimate(ctx)
@@ -35,11 +35,11 @@ func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 	return nil
 }
 
-// suspects has the edges that differed when they were scanned, with their clocks at each end.
+// suspects maps each edge that differed during the scan to its clocks in the source and the target.
 type suspects map[likes.Edge][2]likes.Clock
 
-// comparing looks one end's edges up in the other. The standby is scanned last, and only for edges
-// that the serving end lacks, since the others have been compared by then.
+// comparing returns the work that looks up the edges of e in the other tier. The standby is scanned last. That
+// scan reports only edges that the serving tier lacks, because all other edges have been compared by then.
 func (m *Relayed) comparing(j *Job, e End, repair bool) ranges.Work {
 	found := suspects{}
 	w := m.scanning(j, fmt.Sprint("edges ", e), e, func(ctx context.Context, rs []store.SlotEdge) error {
@@ -66,8 +66,8 @@ func (m *Relayed) lookup(ctx context.Context, in End, rs []store.SlotEdge, f fun
 	return tables.Lookup(ctx, rs, func(edges []likes.Edge, out []store.EdgeAt) error { return m.Ends[in].Get(ctx, edges, out) }, f)
 }
 
-// judge compares edges again after a drain. Each end's register must then be at least as new as the
-// other end's was before, however often the edge is written meanwhile.
+// judge drains both tiers and compares the suspect edges again. An edge may be written meanwhile, so its clocks
+// need not be equal. But each tier must have reached the clock that the other tier had during the scan.
 func (m *Relayed) judge(ctx context.Context, j *Job, repair bool, t *ranges.Totals, before suspects) error {
 	if len(before) == 0 {
 		return nil
@@ -102,7 +102,7 @@ func (m *Relayed) judge(ctx context.Context, j *Job, repair bool, t *ranges.Tota
 	return err
 }
 
-// difference says how a standby's register differs from the one that serves.
+// difference describes how the standby's register differs from the serving tier's.
 func difference(own, other likes.Register) string {
 	switch {
 	case other.Clock == 0:

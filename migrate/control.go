@@ -35,7 +35,7 @@ const DefaultMaxRate = 50_000
 // Request is an action with its options.
 type Request struct {
 	Action Action `json:"action"`
-	// To and Target name the final side: its tier, and the absolute path of its configuration.
+	// To is the tier to migrate to. Target is the absolute path of that tier's configuration file.
 	To     int    `json:"to,omitempty"`
 	Target string `json:"target,omitempty"`
 	// Execute carries the request out. Otherwise it is only checked.
@@ -45,9 +45,9 @@ type Request struct {
 	Instance string `json:"instance,omitempty"`
 }
 
-// Status answers a request.
+// Status is the response to a [Request].
 type Status struct {
-	// Tier is the one that serves.
+	// Tier is the tier that currently serves requests.
 	Tier      int      `json:"tier"`
 	Phase     string   `json:"phase"`
 	Record    Record   `json:"migration,omitzero"`
@@ -81,12 +81,12 @@ func (s *Status) Waiting() string {
 	}
 }
 
-// Control carries out requests by changing the record. The instances do the work.
+// Control carries out requests by changing the migration record. The instances do the work.
 type Control struct {
 	Registry Registry
 	// Current is the side that serves if there never was a migration.
 	Current Side
-	// Plan finds the route from the side that serves and checks its backends, changing nothing.
+	// Plan finds the route from the serving side to the requested side, and checks the backends on it. It changes nothing.
 	Plan func(ctx context.Context, from Side, q Request) (*Plan, error)
 }
 
@@ -178,12 +178,12 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 	return s, err
 }
 
-// order applies a request to a migration that exists. Repeating one is harmless.
+// order applies a request to an existing migration. Repeating a request is harmless.
 func (r *Record) order(q Request) error {
 	undoing := r.Goal == RolledBack || r.Returning
 	switch {
 	case !r.Active() && r.Exists() && (q.Action == ActionRollback && undoing || !undoing && (q.Action == ActionFinish || q.Action == ActionCutover)):
-		return errDryRun // it is done
+		return errDryRun // already done, so there is nothing to save
 	case r.Step == Finished && q.Action == ActionRollback:
 		return refuse("the migration has finished; to go back, run `likectl migrate run --to %d --execute`", r.Route[0].Tier)
 	case !r.Active():
@@ -211,9 +211,9 @@ func (r *Record) order(q Request) error {
 	return err
 }
 
-// goalOf returns the goal after a request. It never returns a goal that the migration has already
-// passed. A request stops at its own step even after an interrupted `run`, so that a rollback stays
-// possible.
+// goalOf returns the migration's goal after request q, which is never a step that it has already passed. An
+// interrupted `run` leaves the goal at Finished. A later `start` or `cutover` lowers that goal, so that a
+// rollback stays possible.
 func (r *Record) goalOf(q Request) (Goal, error) {
 	switch q.Action {
 	case ActionStart:
@@ -257,7 +257,7 @@ func (r *Record) goalOf(q Request) (Goal, error) {
 	}
 }
 
-// evict removes an instance that is gone from the list.
+// evict removes a dead instance from the registry.
 func (c Control) evict(ctx context.Context, s *Status, q Request) error {
 	i := slices.IndexFunc(s.Instances, func(m Member) bool { return m.Name == q.Instance })
 	switch {

@@ -13,18 +13,18 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// auditPage is how many counts are compared at a time. A range's last page reaches into the next
-// range, so the pages of a range start at firstAuditPage and grow with it.
+// auditPage is the maximum number of counts compared at a time. The last page of a range reads past the range's
+// end. To waste little work on a short range, the page size starts at firstAuditPage and then grows.
 const auditPage, firstAuditPage = 500, 8
 
-// splitAuditor has its edges apart from its counts. Its Audit passes over the counts, and then goes on
-// with AuditUncounted from a position that is below every key.
+// splitAuditor is an auditor whose edges and counts are in different stores. Its Audit method first scans the
+// counts. It then continues with AuditUncounted, using a cursor that sorts below every real key.
 type splitAuditor interface {
 	EdgeRegisters() store.Registers
 	AuditUncounted(ctx context.Context, r store.Registers, after store.Key, limit int) (store.Audit, error)
 }
 
-// VerifyCounts compares every count of a store with its edges, and with v.Repair corrects it.
+// VerifyCounts compares every count of a store with its edges. If v.Repair is set, it corrects the wrong counts.
 func VerifyCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification) error {
 	total, err := a.Estimate(ctx)
 	if err != nil {
@@ -62,7 +62,8 @@ func keyOf(r *tables.Row) store.Key { return tables.CountOf(*cmp.Or(r, &tables.R
 
 func rowOf(k store.Key) tables.Row { return tables.CountRow(store.Counted{Key: k}) }
 
-// auditing returns the work that reports the drifts in each page of an audit. done is the range's rows so far.
+// auditing returns the work that calls audit for each page and reports the drifts. The last argument of audit
+// is the number of rows already checked in the range.
 func auditing(name string, a store.Auditor, repair bool, audit func(ctx context.Context, k ranges.Keys, done int64) (store.Audit, error)) ranges.Work {
 	sample := func(ctx context.Context, n int) (_ []tables.Row, err error) {
 		var keys []store.Key

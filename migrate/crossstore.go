@@ -23,7 +23,7 @@ const (
 	standbyNote = "`likectl migrate` keeps this store out of service: it is a copy, and another store has the current data; " +
 		"use the configuration of that one, which `likectl migrate status --admin URL` names"
 
-	// tablesCheckpoint has the number of tables whose changes both stores record.
+	// tablesCheckpoint names the checkpoint that holds the number of tables being tracked for changes.
 	tablesCheckpoint = "tables"
 
 	// feedEvery is the copy interval. It limits the backlog that must be drained while requests are held.
@@ -32,9 +32,9 @@ const (
 
 // CrossStore is the move between SQLite and Postgres, at tier 1.
 //
-// Both stores record their changes, and the one that does not serve is closed ([tables.Closed]),
-// so the move is symmetric and a rollback is a second swap. A store is opened only after the other
-// has been closed and drained ([TakeOver]): they never both take writes.
+// Both stores record their changes, and the standby is marked [tables.Closed]. The move is therefore symmetric,
+// and a rollback is a second swap. The stores never accept writes at the same time: [TakeOver] opens one only
+// after closing and draining the other.
 type CrossStore struct {
 	serving End
 	// copier copies from the store that serves. It has no target in the first and last steps.
@@ -99,9 +99,10 @@ func (m *CrossStore) Prepare(ctx context.Context, j *Job) error {
 	return errors.Join(m.copier.Start(ctx), j.Save(ctx, tablesCheckpoint, len(m.copier.Tables)))
 }
 
-// addNewTables follows and copies the tables that an upgrade has added since the move began.
+// addNewTables starts to track, and then copies, any tables that an upgrade has added since the move began.
 func (m *CrossStore) addNewTables(ctx context.Context, j *Job) error {
-	c, known := m.copier, slices.Index(m.copier.Tables, tables.Events)+1 // the tables of the release that predates this checkpoint
+	// Without a checkpoint, an older release began the move, and it knew only the tables up to Events.
+	c, known := m.copier, slices.Index(m.copier.Tables, tables.Events)+1
 	if err := j.Load(ctx, tablesCheckpoint, &known); err != nil || known >= len(c.Tables) {
 		return err
 	}
@@ -164,11 +165,11 @@ func (m *CrossStore) Drain(ctx context.Context, j *Job, from End) error {
 	return err
 }
 
-// Retire implements [Move]. It leaves the closed store alone, which may be unreachable.
+// Retire implements [Move]. It does not touch the closed store, which may be unreachable.
 func (m *CrossStore) Retire(ctx context.Context, _ *Job, _ End) error { return m.copier.Stop(ctx) }
 
-// TakeOver puts next into service, once the record has named it as the serving store. It does nothing
-// if next already serves. It may be repeated after a crash. before returns the store that served until
+// TakeOver puts the store next into service, unless it already serves. Call it once the migration record names
+// that store as serving. It may be repeated after a crash. The callback returns the store that served until
 // now.
 //
 // Requests were held and drained before the record was saved; the last drain copies any later

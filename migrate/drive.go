@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/retry"
 )
 
-// holdLimit is how long an exclusive move holds requests before it gives up and tries again.
+// holdLimit is how long a move between SQLite and Postgres may delay requests before it gives up and tries again.
 const holdLimit = 100 * time.Millisecond
 
 // driver does the work of one step.
@@ -27,7 +27,8 @@ type driver struct {
 	r    *Record
 }
 
-// drive does the work of the record's step, or helps with it, and runs the feeds until the context ends.
+// drive runs the current step and the move's Feed until the context ends. If helps is set, another instance
+// drives the step, and this instance does only its share.
 func (n *Node) drive(ctx context.Context, r Record, helps bool) {
 	d := &driver{Node: n, job: &Job{Record: r, reg: n.reg, latest: n.Record, team: ranges.Alone, helps: helps, log: n.log, reported: time.Now()}, r: &r}
 	d.persist(ctx, func() (err error) { d.move, err = n.host.Move(r); return err })
@@ -50,7 +51,7 @@ func (n *Node) drive(ctx context.Context, r Record, helps bool) {
 	n.Wake()
 }
 
-// persist repeats work until it succeeds, and shows its errors meanwhile.
+// persist retries work until it succeeds. It saves each error in the record for the operator to see.
 func (d *driver) persist(ctx context.Context, work func() error) {
 	said := ""
 	for {
@@ -129,7 +130,7 @@ func (d *driver) enter(ctx context.Context, s Step) error {
 	return d.save(ctx, func(r *Record) { r.enter(s) })
 }
 
-// then enters a step if the preceding work succeeded.
+// then enters step s if err, the result of the preceding work, is nil.
 func (d *driver) then(ctx context.Context, err error, s Step) error {
 	if err != nil {
 		return err
@@ -137,7 +138,8 @@ func (d *driver) then(ctx context.Context, err error, s Step) error {
 	return d.enter(ctx, s)
 }
 
-// drain waits for an end that no longer serves. An exclusive move has drained it at the swap.
+// drain waits until the writes of the formerly serving tier have reached the other tier. An exclusive move has
+// already done this in swap.
 func (d *driver) drain(ctx context.Context, from End) error {
 	if d.r.Exclusive() {
 		return nil
@@ -145,8 +147,8 @@ func (d *driver) drain(ctx context.Context, from End) error {
 	return d.move.Drain(ctx, d.job, from)
 }
 
-// swap saves the step in which the other end serves. An exclusive move first holds the requests and drains. They are
-// released once the node has read the record again, whether or not the save succeeded.
+// swap saves the step in which the other tier serves. An exclusive move first holds new requests and drains the
+// changes. The node releases the requests once it has read the record again, whether or not the save succeeded.
 func (d *driver) swap(ctx context.Context, from End, change func(*Record)) error {
 	if !d.r.Exclusive() {
 		return d.save(ctx, change)

@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// File is the registry of an embedded service, which has one process: the record is a file, and
-// the instance is listed in memory. Only the holder of the data folder's lock may write it.
+// File is the registry of an embedded service, which has only one process. It keeps the migration record in a
+// file and the list of instances in memory. Only the process that has locked the data folder may write the
+// file.
 type File struct {
 	path string
 

@@ -23,7 +23,7 @@ type InPlace struct {
 	Auditor store.Auditor
 	// Logs holds the source's and the target's log, or nil for a tier without one.
 	Logs [2]Log
-	// Allow lets the databases be opened for the target's topic.
+	// Allow permits the databases to be used with the target's Kafka topic.
 	Allow func(context.Context) error
 }
 
@@ -61,7 +61,8 @@ func AwaitApplied(ctx context.Context, j *Job, log Log) error {
 	})
 }
 
-// Describe names an edge's counter and item. The user is left out: the record outlives erasures.
+// Describe names an edge's counter and item. It omits the user, because the text is saved in the migration
+// record, which erasures do not clean.
 func Describe(e likes.Edge) string {
 	return fmt.Sprintf("%v of item %d (type %d)", e.Counter, e.Item.ID, e.Item.Type)
 }

@@ -20,13 +20,13 @@ import (
 type Move interface {
 	// Prepare makes the target ready to be opened.
 	Prepare(ctx context.Context, j *Job) error
-	// Feed passes each end's changes on to the other until the context ends. It runs beside the
-	// other methods whenever both ends are open.
+	// Feed forwards each tier's changes to the other tier until the context ends. It runs concurrently with the
+	// other methods whenever both tiers are open.
 	Feed(ctx context.Context, j *Job) error
-	// Copy copies the data that predates the feeds to the target.
+	// Copy fills the target with the data that was written before Feed started.
 	Copy(ctx context.Context, j *Job) error
-	// Verify compares the ends under traffic and records the results in v. With v.Repair it also corrects
-	// the end that does not serve.
+	// Verify compares the two tiers under traffic and records the results in v. If v.Repair is set, it also
+	// corrects the standby.
 	Verify(ctx context.Context, j *Job, v *Verification) error
 	// Drain returns once the other end has every write that the given end has acknowledged so far.
 	Drain(ctx context.Context, j *Job, from End) error
@@ -59,7 +59,7 @@ const (
 	checkEvery = 50 * time.Millisecond
 )
 
-// Job is a move's access to the record during one step. It is safe for concurrent use.
+// Job gives a move access to the migration record during one step. It is safe for concurrent use.
 type Job struct {
 	// Record is a copy of the record from when the step's work began.
 	Record Record
@@ -81,7 +81,7 @@ type Job struct {
 	throttled bool
 }
 
-// change updates the record, unless its step or the operator's orders have changed.
+// change updates the record. It returns errOvertaken if the step has changed or the operator has made a new request.
 func (j *Job) change(ctx context.Context, f func(*Record)) error {
 	return j.tryChange(ctx, func(r *Record) error { f(r); return nil })
 }
@@ -123,7 +123,7 @@ func (j *Job) Load(ctx context.Context, name string, value any) error {
 	return err
 }
 
-// Begin starts a named phase for [Job.Pace] to count. A total of 0 means unknown.
+// Begin starts a named phase of work, whose progress [Job.Pace] then counts. A total of 0 means unknown.
 func (j *Job) Begin(ctx context.Context, work string, done, total int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -178,7 +178,7 @@ func (j *Job) Await(ctx context.Context, check func() (why string, err error)) e
 	}
 }
 
-// Lag shows how many changes the feeds have yet to pass on. Only Feed calls it, from one goroutine.
+// Lag records how many changes are waiting to be forwarded. Only [Move.Feed] calls it, from one goroutine.
 func (j *Job) Lag(ctx context.Context, changes int64) {
 	if changes == j.lag && !j.lagSaved.IsZero() || time.Since(j.lagSaved) < reportEvery {
 		return

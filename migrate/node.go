@@ -14,11 +14,11 @@ import (
 
 // Host is the process that a [Node] belongs to.
 type Host interface {
-	// Follow opens the tiers that the record asks for, sends requests to the one that serves, and
-	// closes any other. It returns once the requests given to another tier have been answered.
-	// After an error the process serves as before.
+	// Follow opens the tiers that r requires, routes requests to the serving tier, and closes tiers that are no
+	// longer needed. It returns once the previous tier has answered its requests. After an error the process
+	// serves as before.
 	Follow(ctx context.Context, r Record) error
-	// Move returns the record's move over the tiers that are open.
+	// Move returns the implementation of the current move in r, using the tiers that are open.
 	Move(r Record) (Move, error)
 	// Hold makes new requests wait until release is called, and returns when those in flight have
 	// been answered. After an error nothing is held.
@@ -33,14 +33,14 @@ const (
 	activePoll, activeHeartbeat = 100 * time.Millisecond, time.Second
 	// driverSilence is how long the driver may go without a heartbeat before another instance takes over.
 	driverSilence = 4 * time.Second
-	// retryAfter is the pause after a failure. Where a tier cannot be opened it grows to maxBackoff,
-	// since each try may use up an instance id for a minute.
+	// retryAfter is the pause after a failure. While a tier cannot be opened, the pause grows to maxBackoff,
+	// because each attempt may occupy an instance id for a minute.
 	retryAfter, maxBackoff = time.Second, 30 * time.Second
 	// leaveTimeout bounds the removal of an instance from the list.
 	leaveTimeout = 2 * time.Second
 )
 
-// Node makes one instance follow the record, and drives the migration when it is its turn.
+// Node keeps one instance in step with the migration record. It also drives the migration if this instance is elected.
 type Node struct {
 	name string
 	reg  Registry
@@ -110,7 +110,7 @@ func (n *Node) Run(ctx context.Context) {
 		case <-timer.C:
 		case <-n.wake:
 		}
-		// A database that is down is reported by the tier.
+		// Log at debug level only, because the tier already reports database outages.
 		if err := n.sync(ctx); err != nil {
 			n.log.Debug("migration record not read", "error", err)
 		}
@@ -137,7 +137,8 @@ func (n *Node) sync(ctx context.Context) error {
 	if err := n.heartbeat(ctx); err != nil {
 		return err
 	}
-	if release := n.held.Swap(nil); release != nil { // take it before reading, so that the read reflects the swap
+	// Take the release function before loading the record, so that the record includes the driver's swap.
+	if release := n.held.Swap(nil); release != nil {
 		n.release = release
 	}
 	r, err := Load(ctx, n.reg)

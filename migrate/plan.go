@@ -11,7 +11,7 @@ import (
 
 // Plan is what a migration would do.
 type Plan struct {
-	// Route has a single side if the service is already on the requested side.
+	// Route lists the sides from first to last. It has one entry if there is nothing to migrate.
 	Route []Side `json:"route"`
 	// Findings are the results of checking the target.
 	Findings []doctor.Finding `json:"findings"`
@@ -74,9 +74,10 @@ func (p *Plan) Fail(check, found, means, do string) {
 	p.Findings = append(p.Findings, doctor.Finding{Check: check, State: doctor.Fail, Found: found, Means: means, Do: do})
 }
 
-// Route returns the sides from one to another, one tier at a time. The database changes between SQLite
-// and Postgres at tier 1. An intermediate side uses the configuration of the higher end that has the
-// same database, because that configuration names every backend it needs.
+// Route returns the sides that a migration passes through, one tier at a time. A change between SQLite and
+// Postgres happens at tier 1. An intermediate side borrows the configuration of the first or the last side: the
+// one on the same database, or the higher if both are. That configuration names every backend that the side
+// needs.
 func Route(from, to Side) []Side {
 	route := []Side{from}
 	add := func(tier int, like Side) {

@@ -47,16 +47,17 @@ func (e End) Other() End { return 1 - e }
 type Side struct {
 	Tier     int  `json:"tier"`
 	Embedded bool `json:"embedded,omitempty"`
-	// File is the side's configuration. If it is empty, each instance uses its own with the tier changed.
+	// File is the path of the side's configuration. If it is empty, each instance uses its own configuration
+	// with this side's tier.
 	File string `json:"file,omitempty"`
 	// Fingerprint identifies the side's backends. If it is empty, they are not compared between instances.
 	Fingerprint string `json:"fingerprint,omitempty"`
-	// Topic is its log, if it has one.
+	// Topic is the side's Kafka topic, if it has one.
 	Topic string `json:"topic,omitempty"`
 	// Generation determines the prefix of the side's cache keys.
 	Generation int `json:"generation,omitempty"`
-	// Region is the home region's name in a configuration of tier 5. Regions has the names of all
-	// regions, separated by spaces, if the side is of tier 5.
+	// Region is the name of the home region, if the configuration is for tier 5. Regions lists all region
+	// names, separated by spaces, and is empty below tier 5.
 	Region  string `json:"region,omitempty"`
 	Regions string `json:"regions,omitempty"`
 }
@@ -77,7 +78,7 @@ func (s Side) CachePrefix() string {
 	return strconv.FormatInt(int64(s.Generation), 36) + ":"
 }
 
-// Writer returns the name that identifies this side's processes in the fence.
+// Writer returns the name under which this side's servers or commands appear in [Record.Fence].
 func (s Side) Writer(command bool) string {
 	s.Tier = min(s.Tier, RegionTier)
 	if command {
@@ -107,8 +108,8 @@ func (s Side) String() string {
 
 // Record is the state of the latest migration. The zero Record means that there was none.
 type Record struct {
-	// Version counts all changes. Sequence counts changes of step, which instances confirm. Orders counts
-	// the operator's changes, which interrupt the work under way.
+	// Version increases with every change. Sequence increases with every new step, which instances must
+	// confirm. Orders increases when the operator changes the request, which interrupts the work under way.
 	Version  int64 `json:"version"`
 	Sequence int64 `json:"sequence"`
 	Orders   int64 `json:"orders"`
@@ -118,7 +119,7 @@ type Record struct {
 	Rung  int    `json:"rung"`
 	Step  Step   `json:"step"`
 	Goal  Goal   `json:"goal"`
-	// Returning means that Route undoes a multi-tier migration that was rolled back.
+	// Returning means that a multi-tier migration is being rolled back, and Route leads back to its start.
 	Returning bool      `json:"returning,omitempty"`
 	Paused    bool      `json:"paused,omitempty"`
 	MaxRate   int       `json:"max_rate"`
@@ -126,14 +127,14 @@ type Record struct {
 
 	// Regional reports whether this or an earlier migration involved tier 5.
 	Regional bool `json:"regional,omitempty"`
-	// Generations is the last generation given to a side, and Retired are topics no longer read.
+	// Generations is the latest [Side.Generation] assigned. Retired lists the topics that are no longer read.
 	Generations int      `json:"generations"`
 	Retired     []string `json:"retired,omitempty"`
 
 	Progress Progress `json:"progress"`
-	// Lag is how many changes the feeds have yet to pass on.
+	// Lag is the number of changes that [Move.Feed] has not forwarded yet.
 	Lag int64 `json:"lag,omitempty"`
-	// Asked is a verification that is due; Verified is the last one of this move.
+	// Asked is a requested verification that has not finished. Verified is the result of this move's latest verification.
 	Asked    *Verification `json:"asked,omitempty"`
 	Verified *Verification `json:"verified,omitempty"`
 	// Checkpoints holds the state saved by [Job.Save].
@@ -182,7 +183,8 @@ func (v *Verification) add(t ranges.Totals) {
 // Left returns how many differences remain.
 func (v *Verification) Left() int64 { return v.Differences - v.Repaired }
 
-// recent reports whether a cutover can reuse the verification: it passed, and its age is less than its duration.
+// recent reports whether a cutover can reuse the verification. A verification that passed stays valid for as
+// long as it took to run.
 func (v *Verification) recent() bool {
 	return v != nil && v.Left() == 0 && time.Since(v.Ended) < v.Ended.Sub(v.Began)
 }
@@ -204,7 +206,7 @@ func (r *Record) Serving() End {
 	return Source
 }
 
-// Mixed reports whether other instances may be serving the other end.
+// Mixed reports whether some instances may be serving the source while others serve the target.
 func (r *Record) Mixed() bool { return r.Step == MixedOld || r.Step == MixedNew }
 
 // BothOpen reports whether the end that does not serve is open as a standby.
@@ -223,8 +225,9 @@ func copies(a, b Side) bool {
 	return a.Embedded != b.Embedded || a.Needs().Registers != b.Needs().Registers
 }
 
-// Fence returns the writers ([Side.Writer]) that Postgres accepts. It covers instances that are still in the step
-// before. A standby with a log keeps applying it. Commands are fenced if their direct writes would not be copied.
+// Fence returns the writers ([Side.Writer]) that Postgres accepts. They include instances that are one step
+// behind, and a standby that still applies its log. Commands are excluded if their direct writes would not be
+// copied.
 func (r *Record) Fence() []string {
 	writers := []string{}
 	for _, e := range []End{Source, Target} {
@@ -270,8 +273,8 @@ func (r *Record) begin(rung int) {
 	r.enter(Starting)
 }
 
-// renew gives a side a new cache key prefix. It derives from the time, so that a restored database never reuses an old
-// prefix.
+// renew gives a side a new prefix for its cache keys. The prefix is based on the time, so that a restored
+// database never reuses an old one.
 func (r *Record) renew(e End) {
 	if r.ChangesRegions() {
 		return
@@ -280,14 +283,14 @@ func (r *Record) renew(e End) {
 	r.Route[r.Rung+int(e)].Generation = r.Generations
 }
 
-// settle ends the present move on the end that serves, and begins the next one if there is any.
+// settle finishes the current move and keeps the serving side. It then begins the next move, if there is one.
 func (r *Record) settle() {
 	kept := r.Serving()
 	r.Retired = slices.DeleteFunc(append(r.Retired, r.Side(kept.Other()).Topic), func(t string) bool { return t == "" || t == r.Side(kept).Topic })
 	r.Lag, r.Asked, r.Checkpoints = 0, nil, nil
 	switch {
 	case kept == Target && !r.lastRung() && r.Side(Source).Needs().Regions && !r.Side(Source).Embedded:
-		r.Route = r.Route[1:] // regions cannot rejoin on used backends, so a rollback ends at tier 4
+		r.Route = r.Route[1:] // a region cannot rejoin with backends that have data, so a rollback must stop at tier 4
 		r.begin(0)
 	case kept == Target && !r.lastRung():
 		r.begin(r.Rung + 1)

@@ -43,8 +43,8 @@ func (r *Record) Open() []Side {
 	}
 }
 
-// Running returns the tier that a process runs for a side, given its configured tier. Until a migration has involved
-// tier 5, the configuration alone decides between tiers 4 and 5.
+// Running returns side with the tier that a process really runs, given the process's configured tier. Until a
+// migration has involved tier 5, the configuration alone decides between tiers 4 and 5.
 func (r *Record) Running(side Side, configured int) Side {
 	if !r.Regional && side.Tier == RegionTier {
 		side.Tier = max(side.Tier, configured)

@@ -10,10 +10,10 @@ import (
 	"likectl/pkg/store/registry"
 )
 
-// Registry keeps the record and the list of instances.
+// Registry stores the migration record and the list of instances.
 type Registry = registry.Registry
 
-// Peer is an entry of that list.
+// Peer is an instance's entry in a [Registry].
 type Peer = registry.Peer
 
 // Member is an instance's reported state.
@@ -27,19 +27,19 @@ type Member struct {
 	Aggregates bool `json:"aggregates"`
 	// Grows is true if the instance's version supports slot moves and topic changes at tier 4.
 	Grows bool `json:"grows,omitempty"`
-	// Spooled is how many operations wait on its disk.
+	// Spooled is the number of operations in the instance's spool.
 	Spooled int `json:"spooled,omitempty"`
-	// Problem says why it cannot follow the record.
+	// Problem says why the instance cannot follow the migration record.
 	Problem string `json:"problem,omitempty"`
 	// Down names a backend that the instance cannot reach.
 	Down string `json:"down,omitempty"`
-	// Silent is the age of its last heartbeat.
+	// Silent is the time since the instance's last heartbeat.
 	Silent time.Duration `json:"silent_ns"`
 }
 
 const (
-	// An instance is presumed dead after silentAfter. Its row is removed after forgetAfter, which is
-	// longer than the lease that it needs to append to a log.
+	// An instance is presumed dead after silentAfter, and its row is removed after forgetAfter. By then its
+	// lease has expired, so it can no longer append to a log.
 	silentAfter = 20 * time.Second
 	forgetAfter = 2 * time.Hour
 )

@@ -25,16 +25,16 @@ type Logged interface {
 	Log
 	// Topic returns the log and how it is divided.
 	Topic() (store.Log, shard.Layout)
-	// Applied returns, for each partition, an offset below which Scan shows every record's effect.
+	// Applied returns an offset for each partition. Scan reflects all records below that offset.
 	Applied(ctx context.Context) ([]int64, error)
-	// Scan returns about limit registers, unlikes included. The first cursor is nil, and so is the
-	// one after the last page.
+	// Scan returns a page of roughly limit registers, including unlikes. Pass a nil cursor for the first page.
+	// After the last page, the returned cursor is nil.
 	Scan(ctx context.Context, cursor []byte, limit int) (rs []store.SlotEdge, next []byte, err error)
-	// Get reads registers, including every applied record. out[i] belongs to edges[i].
+	// Get reads the register of edges[i] into out[i]. The result reflects every applied record.
 	Get(ctx context.Context, edges []likes.Edge, out []store.EdgeAt) error
 	// Estimate returns about how many edges there are.
 	Estimate(ctx context.Context) (int64, error)
-	// Counts compares the tier's counts with its edges.
+	// Counts returns the auditor that compares the tier's counts with its edges.
 	Counts() store.Auditor
 }
 
@@ -45,9 +45,9 @@ type Logged interface {
 // not matter, and the target derives its own counts. Views, shares, the catalog and erasures are
 // in tables that both tiers share.
 type Relayed struct {
-	// Ends are nil while they are closed.
+	// Ends holds the source and the target. An entry is nil while that tier is closed.
 	Ends [2]Logged
-	// Allow lets the databases be opened for the target's topic.
+	// Allow permits the databases to be used with the target's Kafka topic.
 	Allow func(context.Context) error
 	// Drop deletes the edges and counts of a closed end.
 	Drop func(context.Context, *Job, End) error
@@ -120,7 +120,7 @@ func (m *Relayed) Help(ctx context.Context, j *Job) error {
 
 // Divisible is a [Logged] whose edges can be scanned in ranges.
 type Divisible interface {
-	// EdgeStores returns the registers, or nil and the databases that have the edges instead.
+	// EdgeStores returns the tier's register store. If that is nil, the edges are in the returned databases.
 	EdgeStores() (store.Registers, tables.Databases)
 }
 
@@ -206,7 +206,7 @@ type batch struct {
 	ms        []likes.Mutation
 }
 
-// read passes on a partition's likes and unlikes that did not come from the other log.
+// read sends the likes and unlikes of a partition to the channel. It skips records that were relayed from the other log.
 func (m *Relayed) read(ctx context.Context, e End, partition int, from int64, out chan<- batch) error {
 	log, layout := m.Ends[e].Topic()
 	reader, err := log.Read(ctx, partition, from)
@@ -276,7 +276,8 @@ func (m *Relayed) forward(ctx context.Context, j *Job, from End, batches <-chan 
 	}
 }
 
-// merge raises the known offsets to the saved ones. It returns the result, and whether that is ahead of them.
+// merge advances m.relayed to at least the saved offsets. It returns a copy of m.relayed, and reports whether
+// any offset is ahead of its saved value.
 func (m *Relayed) merge(saved [2][]int64) (now [2][]int64, ahead bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -295,7 +296,7 @@ func (m *Relayed) merge(saved [2][]int64) (now [2][]int64, ahead bool) {
 // checkpoint exchanges offsets with the other instances, through the record.
 func (m *Relayed) checkpoint(ctx context.Context, j *Job, team ranges.Team) error {
 	every, ahead := checkpointEvery, false
-	if team.Size > 1 { // their drains wait for it
+	if team.Size > 1 { // Drain on the other instances waits for this exchange
 		every = time.Duration(team.Size) * checkEvery
 	}
 	merge := func(text json.RawMessage) (now any, err error) {

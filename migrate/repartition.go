@@ -9,7 +9,7 @@ func repartitions(a, b Side) bool {
 	return a.Tier == RegionTier && b.Tier == RegionTier && !copies(a, b) && a.Topic != b.Topic
 }
 
-// RequireGrowth returns ErrInvalid while an instance runs that lacks [Member.Grows].
+// RequireGrowth returns ErrInvalid if a running instance is too old to report [Member.Grows].
 func RequireGrowth(ctx context.Context, reg Registry) error {
 	all, err := members(ctx, reg)
 	for _, m := range all {

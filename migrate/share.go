@@ -9,15 +9,15 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Shared is a [Move] whose work all instances share. Each runs Feed, and calls Help or Verify whenever
-// the driver has left ranges for it. Only the driver's results count.
+// Shared is a [Move] whose work is divided among all instances. Every instance runs Feed, and calls Help or
+// Verify whenever ranges are assigned to it. Only the driving instance reports the results.
 type Shared interface {
 	Move
-	// Help is the part of Copy that runs ranges.
+	// Help copies this instance's ranges. It is the part of Copy that is shared.
 	Help(ctx context.Context, j *Job) error
 }
 
-// teamOf returns an instance's place among those that take ranges.
+// teamOf returns the named instance's position among the instances that can share work.
 func teamOf(name string, all []Member) ranges.Team {
 	all = slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return m.Name != name && (!m.Grows || !m.works()) })
 	i := slices.IndexFunc(all, func(m Member) bool { return m.Name == name })
@@ -27,7 +27,7 @@ func teamOf(name string, all []Member) ranges.Team {
 // works reports whether the instance can drive or help.
 func (m Member) works() bool { return m.Silent < driverSilence && m.Problem == "" }
 
-// HasRanges reports whether ranges wait for this instance in a checkpoint whose name has a prefix.
+// HasRanges reports whether this instance has unfinished ranges in any checkpoint whose name starts with prefix.
 func (j *Job) HasRanges(prefix string) bool {
 	for name, text := range j.latest().Checkpoints {
 		if strings.HasPrefix(name, prefix) && j.team().HasRangeIn(text) {
@@ -37,7 +37,7 @@ func (j *Job) HasRanges(prefix string) bool {
 	return false
 }
 
-// help takes this instance's ranges of a step that another instance drives, until the context ends.
+// help does this instance's share of a step while another instance drives. It runs until the context ends or the work fails.
 func (d *driver) help(ctx context.Context, m Shared) (err error) {
 	repair := d.r.Asked != nil && d.r.Asked.Repair
 	for err == nil {

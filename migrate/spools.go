@@ -9,9 +9,8 @@ import (
 // Spooled returns how many operations wait in the spools of the listed instances, except those for
 // which skip returns true. It fails if an instance has stopped with operations in its spool.
 //
-// Unless since is zero, each instance must have reported after that time. One that has not counts as
-// one operation, because an instance that cannot reach the database may be spooling but cannot report
-// it.
+// If since is not zero, an instance that has not reported after that time counts as at least one operation.
+// Such an instance may be cut off from the database, and spooling writes that it cannot report.
 func Spooled(ctx context.Context, reg Registry, since time.Time, skip func(name string) bool) (n int64, err error) {
 	waited := time.Since(since)
 	all, err := members(ctx, reg)

@@ -25,8 +25,9 @@ func (s *Server) openGuard(ctx context.Context) (err error) {
 	return usage.Mark(err)
 }
 
-// ownersFrom returns a lookup of items' owners. It only gets items that the caller may see, so an
-// owner's limit reveals nothing. While the lookup fails, that limit does not apply.
+// ownersFrom returns a function that looks up the owners of items. The function receives only items that the
+// caller may see, so the per-owner limit reveals nothing. That limit does not apply while the source is
+// unavailable.
 func ownersFrom(source visibility.Source) abuse.OwnerFunc {
 	return func(ctx context.Context, items []likes.Item) ([]likes.UserID, error) {
 		facts, owners := make([]visibility.Facts, len(items)), make([]likes.UserID, len(items))

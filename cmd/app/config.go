@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/usage"
 )
 
-// flagKeys maps the flags that override the configuration to their keys.
+// flagKeys maps the name of a flag to the configuration key that the flag overrides.
 var flagKeys = map[string]string{
 	"data": "data", "embedded": "embedded", "dsn": "postgres.dsn", "region": "region",
 	"tier": "tier", "listen": "listen", "admin-listen": "admin_listen", "roles": "roles", "demo": "demo",
@@ -54,7 +54,7 @@ func UseStores(cmd *cobra.Command, cfg *config.Config) {
 	UseConfig(cmd, cfg, func(cmd *cobra.Command) error { return CheckStores(cmd, *cfg) })
 }
 
-// UseServer is for a command that needs a running server. --admin defaults to the configuration's listener.
+// UseServer adds --admin to a command that needs a running server. The flag defaults to the configured admin listener.
 func UseServer(cmd *cobra.Command, at *installation.Target) {
 	cmd.Flags().StringVar(&at.Admin, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener; with -c, that of the file")
 	UseConfig(cmd, &at.Config, func(cmd *cobra.Command) (err error) {

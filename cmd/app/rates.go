@@ -6,8 +6,8 @@ import (
 	"likectl/pkg/store/redis/limits"
 )
 
-// rates builds the configured rate limiters, if they are enabled. They count in Redis if it is available and sharing
-// is on.
+// rates builds the configured rate limiters, if they are enabled. The limiters keep their state in Redis if the
+// tier has a cache and limits.shared is set.
 func (s *stack) rates() (httpapi.Rates, error) {
 	cfg, metrics := s.cfg.Limits, s.metrics
 	proxies, err := cfg.Proxies()
@@ -42,12 +42,12 @@ func (s *stack) rates() (httpapi.Rates, error) {
 	}, nil
 }
 
-// sharedLimits returns nil if every process counts for itself.
+// sharedLimits returns the rate limit state that instances share in Redis, or nil if each process keeps its own.
 func (s *stack) sharedLimits() (*limit.Shared, error) {
 	if s.Tier.Stores.Cache == nil || !s.cfg.Limits.Shared {
 		return nil, nil //nolint:nilnil // limiters of a nil one count in the process
 	}
-	c, inRedis := limit.DefaultShared(), limits.Default(s.Tier.Secret) // it hashes users and addresses
+	c, inRedis := limit.DefaultShared(), limits.Default(s.Tier.Secret) // the secret is used to hash user ids and addresses
 	c.Timeout, inRedis.Timeout = s.cfg.Redis.Timeout, s.cfg.Redis.Timeout
 	c.Decided, c.Failed, c.Log = s.metrics.LimitDecided, s.metrics.LimitFailed, s.log
 	store, err := limits.Start(s.Tier.Stores.Cache.Client(), inRedis)

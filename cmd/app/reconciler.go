@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// trackRecent notes recent writes for an instance with the reconciler role.
+// trackRecent starts to track recently written counters, if the instance has the reconciler role.
 func (s *Server) trackRecent(context.Context) (err error) {
 	if s.cfg.Has(config.RoleReconciler) {
 		s.recent, err = reconcile.NewRecent(s.cfg.Write.Lanes, s.cfg.Reconcile.Sample, s.cfg.Reconcile.BigFrom)

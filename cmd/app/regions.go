@@ -12,18 +12,20 @@ import (
 	"likectl/pkg/config"
 )
 
-// ServeRegion implements [installation.Server]. The region gets this server's settings with its own
-// backends, and the ports after this server's if those are free.
+// ServeRegion implements [installation.Server]. The new server has this server's settings and the region's
+// backends. It listens n ports above this server, or on any free ports if those are taken.
 func (s *Server) ServeRegion(ctx context.Context, of config.Config, n int) (r installation.EmbeddedRegion, err error) {
 	cfg, log := s.cfg, s.log.With("region", of.Region)
 	cfg.Tier, cfg.Embedded, cfg.Data, cfg.Roles, cfg.Region, cfg.Regions = of.Tier, true, of.Data, of.Roles, of.Region, of.Regions
 	cfg.Postgres, cfg.Redis, cfg.Kafka, cfg.Cassandra = of.Postgres, of.Redis, of.Kafka, of.Cassandra
 	cfg.Listen, cfg.AdminListen, err = portAfter(cfg.Listen, n), portAfter(cfg.AdminListen, n), syscall.EADDRINUSE
 	var next *Server
-	if cfg.Listen != s.cfg.AdminListen && cfg.AdminListen != s.cfg.Listen { // those may not be bound yet
+	// Avoid this server's own ports, which may not be bound yet.
+	if cfg.Listen != s.cfg.AdminListen && cfg.AdminListen != s.cfg.Listen {
 		next, err = openServer(ctx, cfg, log, false)
 	}
-	if errors.Is(err, syscall.EADDRINUSE) { // checking first would race with outgoing connections
+	// Testing the ports in advance would not help: an outgoing connection could take one afterwards.
+	if errors.Is(err, syscall.EADDRINUSE) {
 		cfg.Listen, cfg.AdminListen = anyPort(cfg.Listen), anyPort(cfg.AdminListen)
 		next, err = openServer(ctx, cfg, log, false)
 	}
@@ -45,9 +47,9 @@ func (s *Server) regions() []*Server {
 	return all
 }
 
-// portAfter returns the address n ports after another. Port 0 stays 0.
+// portAfter returns address with n added to its port. Port 0 stays 0.
 func portAfter(address string, n int) string {
-	host, text, _ := net.SplitHostPort(address) // the configuration is checked
+	host, text, _ := net.SplitHostPort(address) // the address was validated on loading
 	if port, _ := strconv.Atoi(text); port != 0 && port+n <= math.MaxUint16 {
 		return net.JoinHostPort(host, strconv.Itoa(port+n))
 	}

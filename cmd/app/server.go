@@ -1,5 +1,5 @@
-// Package app wires the program together. It turns flags into a configuration, and puts the handlers
-// and listeners of a server over an open installation.
+// Package app wires the program together. It turns flags into a configuration, opens the installation, and
+// starts the server's handlers and listeners.
 package app
 
 import (
@@ -40,7 +40,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Server is a tier behind its two listeners.
+// Server serves a tier on an API listener and an admin listener.
 type Server struct {
 	cfg  config.Config
 	log  *slog.Logger
@@ -60,7 +60,7 @@ type Server struct {
 	admin   net.Listener
 
 	opened lifecycle.Stack
-	failed chan error // a listener ended by itself
+	failed chan error // receives the error of a listener that fails
 }
 
 // Open opens the tier and both listeners. Requests are answered from then on. With adopt, it registers the local
@@ -76,7 +76,8 @@ func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt 
 	s := &Server{cfg: cfg, log: log, metrics: telemetry.New(), failed: make(chan error, 2)}
 	s.host = host.Host{Config: cfg, Log: log, RegionMetrics: sync.OnceValue(s.metrics.Regions), Server: s}
 	openTier := func(ctx context.Context) error { return s.openTier(ctx, adopt) }
-	// The stores come late, because exit code 2 promises that nothing changed.
+	// Open the stores only after the configuration is checked. A bad configuration exits with code 2, which
+	// promises that nothing changed.
 	for _, step := range []func(context.Context) error{s.readConfig, s.openAuthorizer, s.openGuard, s.openHooks, s.trackRecent, s.openTraces, openTier, s.openListeners} {
 		if err := step(ctx); err != nil {
 			return nil, errors.Join(err, s.Close(context.WithoutCancel(ctx)))
@@ -96,7 +97,7 @@ func (s *Server) readConfig(context.Context) (err error) {
 	return usage.Mark(cmp.Or(err, auth.CheckFiles(s.cfg.Auth.Issuer, s.keys)))
 }
 
-// openTier opens the first tier, its secret and the keys of other issuers.
+// openTier opens the tier that the server starts with. It also loads the secret and the keys of external token issuers.
 func (s *Server) openTier(ctx context.Context, adopt bool) error {
 	t, err := installation.OpenTier(ctx, s.cfg, installation.Options{Serve: true, Register: true, Hooks: s.host.Hooks, Log: s.log})
 	if err != nil {
@@ -145,7 +146,7 @@ func (s *Server) openListeners(ctx context.Context) error {
 // tier returns the tier that serves.
 func (s *Server) tier() *installation.Tier { return s.host.Serving().Tier }
 
-// adminListener returns the admin listener's routes. Those that depend on the tier are the stack's.
+// adminListener returns the admin listener's handler. Routes that depend on the tier are passed to the serving stack.
 func (s *Server) adminListener(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	for _, path := range []string{"GET /healthz", "GET /readyz", "/admin/v1/"} {
@@ -280,7 +281,8 @@ const bannerTTL = time.Hour
 
 // Banner describes the running server and gives an example request.
 //
-// On a terminal the example includes a token. Other output may be stored, so it gets a command that mints one instead.
+// On a terminal the example includes a token. Other output may end up in a log, so there the example shows the
+// command that creates a token.
 func (s *Server) Banner(w io.Writer, terminal bool) error {
 	c := s.tier().Service.Contract()
 	token, err := s.exampleToken(terminal)
@@ -328,7 +330,7 @@ func (s *Server) exampleToken(terminal bool) (string, error) {
 	return fmt.Sprintf("$(%s token --user 1 --ttl %v --data %s)", usage.Quoted(program), bannerTTL, usage.Quoted(data)), nil
 }
 
-// Announce logs the banner's facts, without a token, for the server and its embedded regions.
+// Announce logs the addresses, tier, roles and backend of the server and of each embedded region.
 func (s *Server) Announce() {
 	for _, r := range s.regions() {
 		r.log.Info("listening", "api", r.Addr(), "admin", r.AdminAddr(), "tier", r.tier().Service.Contract().Tier, "roles", r.cfg.Roles, "backend", r.tier().Backend)

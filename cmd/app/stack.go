@@ -52,7 +52,7 @@ func (s *Server) AddHandlers(ctx context.Context, to *host.Stack) error {
 	return err
 }
 
-// spoolEvery is how often tier 1 checks a spool that a migration has left it.
+// spoolEvery is how often tier 1 polls a spool that remains after a migration from a higher tier.
 const spoolEvery = 200 * time.Millisecond
 
 // startWorkers starts the serving stack's background work.
@@ -135,7 +135,7 @@ func (s *stack) adminHandler() http.Handler {
 	return mux
 }
 
-// ruledService is a service whose writes pass the rules.
+// ruledService is a service that sends every write through a [rules.Writer].
 type ruledService struct {
 	likes.Service
 	writer *rules.Writer
@@ -155,13 +155,15 @@ func audiences(cfg config.Config) map[likes.Counter]httpapi.Audience {
 	return all
 }
 
-// WriteCatalog serves imports through the admin listener, which take effect in this process at once.
+// WriteCatalog writes a batch imported through the admin listener. It invalidates the visibility cache, so the
+// batch takes effect in this process at once.
 func (s *stack) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
 	defer b.Invalidate(s.Visibility)
 	return s.Tier.WriteCatalog(ctx, b)
 }
 
-// activity returns what the API needs for changes, top lists and followed likers.
+// activity returns the functions with which the API reads the change feed, the top lists, and the likers whom a
+// user follows.
 func (s *stack) activity() httpapi.Activity {
 	t := s.Tier
 	databases := func() tables.Databases {

@@ -34,8 +34,8 @@ type Regions struct {
 // reachTimeout is how long a region's databases may take to open.
 const reachTimeout = 20 * time.Second
 
-// With opens the databases of all reachable regions and calls do. If the regions are embedded
-// and no server is using the data folder, it starts them itself.
+// With calls the function do with the databases of all reachable regions open. Embedded regions are started in
+// this process, which fails if a server is using the data folder.
 func With(ctx context.Context, cfg config.Config, do func(*Regions) error) (err error) {
 	a := &Regions{cfg: cfg, reached: map[string]*installation.Tier{}, failed: map[string]error{}}
 	if cfg.Embedded || len(cfg.Regions) == 0 {
@@ -49,7 +49,7 @@ func With(ctx context.Context, cfg config.Config, do func(*Regions) error) (err 
 	return errors.Join(usage.Mark(err), a.opened.Close(context.WithoutCancel(ctx), installation.Quiet()))
 }
 
-// ErrNoRegions refuses a service below tier 5.
+// ErrNoRegions is returned for a service below tier 5.
 var ErrNoRegions = usage.Errorf("no regions are configured; give the configuration of a tier 5 service with -c; configs/tier5.yaml is an example")
 
 func (a *Regions) runEmbedded(ctx context.Context) error {
@@ -76,7 +76,7 @@ func (a *Regions) reachAll(ctx context.Context) {
 	for names := a.cfg.RegionNames(); len(names) > 0; names = names[1:] {
 		if _, tried := a.failed[names[0]]; !tried {
 			a.failed[names[0]] = a.reach(ctx, names[0])
-			names = append(names, a.Regions...) // the configuration may lack some
+			names = append(names, a.Regions...) // the topology may have regions that are not configured
 		}
 	}
 	if !a.Exists() {
@@ -106,7 +106,7 @@ func (a *Regions) reach(ctx context.Context, name string) error {
 	return nil
 }
 
-// Whole returns a region with its log and its edges.
+// Whole returns the stores of a region, after opening its log and its edge store.
 func (a *Regions) Whole(ctx context.Context, name string) (*tier5.Stores, error) {
 	t := a.reached[name]
 	if t == nil {
@@ -127,7 +127,7 @@ func (a *Regions) home(ctx context.Context) (*tier5.Stores, error) {
 	return home, err
 }
 
-// Join fills the configuration's region from the home region. If it has already joined, no other region is contacted.
+// Join copies the home region's data to the configured region. If that region has already joined, no other region is needed.
 func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsync.Joined, err error) {
 	name := a.cfg.Region
 	if name == "" || name == a.Home && a.Epoch == 0 {
@@ -169,7 +169,7 @@ func (a *Regions) Leave(ctx context.Context, name string) error {
 	return regionsync.Leave(ctx, home, name)
 }
 
-// Promote makes a region home; see [regionsync.Promotion].
+// Promote makes the named region the home region; see [regionsync.Promotion].
 func (a *Regions) Promote(ctx context.Context, name string, lost, execute bool) (out regionsync.Promoted, err error) {
 	p := regionsync.Promotion{Topology: a.Topology, Lost: lost, Execute: execute}
 	if !a.Has(name) {

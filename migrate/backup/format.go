@@ -29,7 +29,7 @@ import (
 
 const (
 	formatName = "likectl-backup"
-	// The format's versions differ in where the edges come, and in whether there is a [laterVotes] section.
+	// These are the format versions. Version 2 puts the edges first, and may have a [laterVotes] section.
 	catalogFirst, edgesFirst = 1, 2
 
 	// maxLine and maxWindow bound the memory that a damaged file can ask for.
@@ -45,8 +45,8 @@ func optional(t *tables.Table) bool {
 	return !slices.Contains(required, t) && t != tables.Erasures && t != tables.ItemTypes // the header has the item types
 }
 
-// sections returns the tables of a file in their order. Erasures are last because a store drops
-// the likes of an erased user, which an unfinished merge still has to move.
+// sections returns the tables in the order in which a file has them. Erasures come last. If they were restored
+// earlier, the store would drop likes that an unfinished user merge still has to move.
 func sections(version int) []*tables.Table {
 	all := slices.Concat(required, tables.Where(optional), []*tables.Table{tables.Erasures})
 	if i := slices.Index(all, tables.Edges); version == edgesFirst {
@@ -68,7 +68,7 @@ type Header struct {
 	Estimate int64 `json:"estimated_rows"`
 }
 
-// control is a later line that is not a row: a table's start, the end, or the writer's failure.
+// control is a JSON line after the header. It starts a table, ends the file, or reports that the writer failed.
 type control struct {
 	Table   string   `json:"table,omitempty"`
 	Columns []string `json:"columns,omitempty"`
@@ -118,7 +118,7 @@ func (e *encoder) rows(t *tables.Table, rows []tables.Row) error {
 			switch c.Kind {
 			case tables.UUID:
 				text = hex.AppendEncode(text, []byte(r.Bytes))
-			case tables.Text: // no name has a tab or a line end
+			case tables.Text: // names contain no tabs or newlines, so nothing is escaped
 				text = append(text, r.Bytes...)
 			default:
 				text = strconv.AppendInt(text, r.N[i], 10)
@@ -156,11 +156,11 @@ type decoder struct {
 	in      *watched
 	lines   *bufio.Reader
 	sum     hash.Hash
-	number  int64 // of the last line
+	number  int64 // number of the line read last
 	summary Summary
 }
 
-// watched records read errors, which the decompressor would report as damage.
+// watched is a reader that remembers I/O errors, so that they are not mistaken for a corrupt file.
 type watched struct {
 	io.Reader
 	err error
@@ -174,8 +174,8 @@ func (w *watched) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// decode reads a whole file and hands its rows to f, up to a page at a time. The rows are verified only if it returns
-// nil.
+// decode reads a whole file and passes its rows to f, up to a page at a time. The checksum comes last, so the
+// rows can be trusted only if decode returns no error.
 func decode(r io.Reader, progress *Progress, f func(*tables.Table, []tables.Row) error) (Summary, error) {
 	d := &decoder{in: &watched{Reader: r}, sum: sha256.New(), summary: Summary{justErased: map[store.UserHash]bool{}}}
 	zip, err := zstd.NewReader(d.in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))

@@ -30,13 +30,13 @@ type Target struct {
 	ItemTypes store.ItemTypes
 	// Apply applies likes and saves as replays, and returns when they are counted.
 	Apply func(context.Context, []likes.Mutation) []likes.Result
-	// Registers has the likes and saves from tier 4 on; nil below.
+	// Registers stores the likes and saves. It is nil below tier 4.
 	Registers store.Registers
 	// Reset, if set, drops the change feed and the top lists that the empty store may have.
 	Reset func(context.Context) error
 }
 
-// unfinished is the note that closes a store while a backup is restored into it.
+// unfinished returns the note that keeps a store out of service while a backup is restored into it.
 func unfinished(s Summary) string {
 	return fmt.Sprintf("%s (created %s, checksum %.12s); to finish it, run `likectl restore` again with that file and this configuration",
 		unfinishedPrefix, s.Header.CreatedAt.Format("2006-01-02 15:04:05 UTC"), s.SHA256)
@@ -84,7 +84,8 @@ func (t Target) Accepts(ctx context.Context, s Summary) (resumes bool, err error
 	return false, SameTypes(s.Header.ItemTypes, registered, "the store")
 }
 
-// SameTypes returns ErrInvalid if a backup's item types contradict others.
+// SameTypes returns ErrInvalid if the two maps disagree on the name or number of an item type. The last
+// argument names the origin of the second map in the error.
 func SameTypes(backup, other map[string]likes.ItemType, where string) error {
 	for name, n := range backup {
 		for otherName, otherN := range other {
@@ -121,7 +122,7 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 			}
 			return context.Cause(replayCtx)
 		}
-		if table.Merge != nil { // its records would redirect or drop the edges that are still under way
+		if table.Merge != nil { // finish the replays first: this table's rows would make the store redirect or drop their edges
 			if err := replays.Wait(); err != nil {
 				return err
 			}
@@ -161,7 +162,7 @@ func (t Target) begin(ctx context.Context, s Summary, key userhash.Key) error {
 func (t Target) replay(ctx context.Context, ms []likes.Mutation) error {
 	return retry.Do(ctx, func() error {
 		for _, result := range t.Apply(ctx, ms) {
-			// A resumed restore may meet the erasures that it wrote after these edges.
+			// ErrErased is expected on resuming, because the interrupted run may already have restored the erasures.
 			if result.Err != nil && !errors.Is(result.Err, likes.ErrErased) {
 				return result.Err
 			}

@@ -36,8 +36,8 @@ type Summary struct {
 	// CounterTypes holds the stored counter definitions.
 	CounterTypes []tables.Row `json:"-"`
 
-	// justErased are the hashes of users whose erasure may have finished during the backup. The
-	// file can have rows of theirs that were read earlier.
+	// justErased holds the hashes of users whose erasure may have finished during the backup. The file may
+	// still contain rows of these users, read before the erasure.
 	justErased map[store.UserHash]bool
 }
 
@@ -93,7 +93,7 @@ func (s *Summary) count(t *tables.Table, rows []tables.Row) {
 // Progress counts rows as they are read.
 type Progress struct{ done, total atomic.Int64 }
 
-// Sample may be called from any goroutine.
+// Sample returns the current progress. It may be called from any goroutine.
 func (p *Progress) Sample() progress.Sample {
 	s := progress.Sample{Done: p.done.Load(), Total: p.total.Load()}
 	if s.Done == 0 && s.Total == 0 {

@@ -12,16 +12,16 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// laterVotes is a section of version 2 that is restored like edges.
+// laterVotes is the section of a version 2 file that holds the votes logged during the scan. Its rows are restored as edges.
 var laterVotes = &tables.Table{Name: "later_votes", Keys: tables.Edges.Keys, Columns: tables.Edges.Columns}
 
-// Votes keeps exclusive groups consistent in a backup that has no a snapshot. A vote that is switched
-// during the scan could be read in both counters or in neither, so the backup adds the votes that were
-// logged during the scan.
+// Votes keeps exclusive groups of counters consistent when edges are backed up without a snapshot. If a user
+// switches a vote during the scan, the scan may see it in both counters or in neither. The backup therefore
+// adds the votes that were logged during the scan.
 type Votes struct {
 	Groups rules.Groups
 	Log    store.Log
-	// Flush returns the offsets below which the registers have every record.
+	// Flush returns an offset for each partition. All records below that offset have reached the edge store.
 	Flush func(context.Context) ([]int64, error)
 }
 
@@ -68,11 +68,12 @@ func (s Source) walkVotes(ctx context.Context, from []int64, f func([]tables.Row
 	return flush()
 }
 
-// appendEdges appends a record's vote, if it has one. It clears the group's other counters itself,
-// because the records that do so may come after the end of the scan.
+// appendEdges appends the vote in r, if any, to page. It also appends tombstones for the group's other
+// counters, because the log records that clear those counters may come after the end of the scan.
 func (v Votes) appendEdges(page []store.SlotEdge, r store.Record) []store.SlotEdge {
 	m, err := event.Parse(r.Value)
-	if err != nil || m.Fixed <= 1 || len(v.Groups[m.Edge.Counter]) == 0 { // the aggregators dead-letter a malformed one
+	// A malformed record can be skipped, because the aggregators dead-letter it.
+	if err != nil || m.Fixed <= 1 || len(v.Groups[m.Edge.Counter]) == 0 {
 		return page
 	}
 	register, _ := likes.Register{}.Replay(m.Op == likes.Set, m.Fixed, m.LikedAt)

@@ -29,10 +29,10 @@ type Source struct {
 	CatchUp func(context.Context) error
 	// Slots returns which database has each slot, or an error while slots move.
 	Slots func(context.Context) (shard.Map, error)
-	// Registers has the likes and saves from tier 4 on; nil below. It has no snapshots.
+	// Registers stores the likes and saves. It does not support snapshots, and is nil below tier 4.
 	Registers store.Registers
 	Votes     Votes
-	// IDs are the store's kinds of ids and their normal forms.
+	// IDs says which ids are text and how they are normalized.
 	IDs ids.Text
 }
 
@@ -53,8 +53,8 @@ func (s Source) Write(ctx context.Context, w io.Writer) error {
 // write reads the edges first and the catalog last, so that the file has the name and the visibility
 // of every user and item that it refers to.
 func (s Source) write(ctx context.Context, e *encoder) error {
-	// Take the stamp first, because building the header waits for the log, which may still hold the last
-	// records of a finished merge.
+	// Take the stamp before building the header. A merge that the stamp sees as finished may still have records
+	// in the log, and s.header waits until they are applied.
 	before, refusal := s.stamp(ctx, s.Databases[0])
 	h, err := s.header(ctx)
 	if err := cmp.Or(err, refusal); err != nil {
@@ -89,7 +89,8 @@ func (s Source) header(ctx context.Context) (Header, error) {
 		return h, err
 	}
 	for _, db := range s.Databases {
-		for _, t := range tables.Where(func(t *tables.Table) bool { return t != tables.Counters }) { // few counters are tallies
+		// Leave counters out of the estimate: only the tallies among them are backed up, and they are few.
+		for _, t := range tables.Where(func(t *tables.Table) bool { return t != tables.Counters }) {
 			n, err := db.Estimate(ctx, t)
 			if h.Estimate += n; err != nil {
 				return h, err
@@ -109,7 +110,7 @@ func (s Source) walkRegisters(ctx context.Context, _ *tables.Table, f func([]tab
 type stamp struct {
 	slots     shard.Map
 	itemTypes map[string]likes.ItemType
-	merges    uint64 // a checksum of their records
+	merges    uint64 // checksum of the finished merges
 }
 
 var (
@@ -153,7 +154,7 @@ func (s Source) unchanged(ctx context.Context, first tables.Reader, before stamp
 	return nil
 }
 
-// Await polls a backlog until it is empty, or has not shrunk for the given time.
+// Await polls a backlog until it is empty. It fails if the backlog has not shrunk for the given duration.
 func Await(ctx context.Context, patience time.Duration, backlog func() (int64, error)) error {
 	least, since := int64(math.MaxInt64), time.Now()
 	for {

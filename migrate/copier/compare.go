@@ -40,7 +40,7 @@ func (d Difference) String() string {
 
 // Position is how far a pass over the tables has come. The zero value is the start.
 type Position struct {
-	// Table is an index into [Copier.Tables], and After the last key done in it.
+	// Table is an index into [Copier.Tables]. After is the last key processed in that table.
 	Table int
 	After *tables.Row
 }
@@ -59,8 +59,8 @@ func (c *Copier) Copy(ctx context.Context, from Position, done func(Page) error)
 	return c.pass(ctx, from, done, c.repair)
 }
 
-// Verify compares all rows, and corrects the target if repair is set. Rows whose change is still to be
-// copied are not differences.
+// Verify compares all rows, and corrects the target if repair is set. It ignores rows with a change that is
+// waiting to be copied.
 func (c *Copier) Verify(ctx context.Context, repair bool, done func(Page) error) error {
 	return c.pass(ctx, Position{}, done, c.verifier(repair))
 }

@@ -1,9 +1,9 @@
 // Package copier keeps tables in a target SQL store equal to those in a source that is still taking writes.
 //
-// Scanning by clock would miss changes: clocks are not indexed, replays carry old ones, erasures delete rows and the
-// catalog has none. So triggers in the source record the keys that change, and the copier reads the present rows of
-// those keys, writes or deletes them in the target, and only then removes the records. Repeating any of this is
-// harmless, so it may be killed at any time.
+// Scanning by clock would miss changes: clocks are not indexed, replays carry old clocks, erasures delete rows,
+// and catalog rows have no clock. Instead, triggers in the source record each key that changes. The copier
+// reads the current rows for those keys, writes or deletes them in the target, and only then removes the change
+// records. Every step is idempotent, so the copier may be killed at any time.
 //
 // # Invariant
 //
@@ -24,12 +24,12 @@ import (
 
 // Copier copies tables from one store to another. Its methods may be called concurrently.
 type Copier struct {
-	// Name distinguishes this follower from the source's other followers.
+	// Name distinguishes this copier from others that read the same source.
 	Name     string
 	From, To tables.Store
 	Tables   []*tables.Table
 
-	mu sync.Mutex // held from reading a row until it is written or judged
+	mu sync.Mutex // held from reading a row until it is copied or compared
 }
 
 // Start makes the source record its changes, until [Copier.Stop]. Call it before the other methods.

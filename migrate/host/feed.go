@@ -51,7 +51,7 @@ func (s *Stack) openFeed(ctx context.Context) error {
 	return nil
 }
 
-// webhooks returns the webhooks. They are on standby outside the home region, since every region sees every change.
+// webhooks returns the configured webhooks. Every region sees every change, so only the home region delivers them.
 func (s *Stack) webhooks() []changes.Webhook {
 	c := s.host.Config.Changes
 	if s.host.Server == nil {
@@ -64,7 +64,8 @@ func (s *Stack) webhooks() []changes.Webhook {
 
 func (s *Stack) startFeed(ctx context.Context) {
 	switch regions := s.Tier.Stores.Regions; {
-	case installation.RecordsChanges(s.host.Config) && regions != nil: // the webhooks move with the home region
+	case installation.RecordsChanges(s.host.Config) && regions != nil:
+		// Restart the feed when the topology changes, because only the home region delivers webhooks.
 		s.Workers.Go(ctx, "change feed", func(ctx context.Context) {
 			regions.EachView(ctx, func(ctx context.Context, _ *tier5.View) { s.Feed.Run(ctx, s.webhooks()) })
 		})

@@ -12,7 +12,7 @@ import (
 // calls counts the requests that a stack is answering.
 type calls struct {
 	n atomic.Int64
-	// cut ends the long admin calls, such as a reconcile, once the stack no longer serves.
+	// cut cancels long admin calls, such as a reconcile, once the stack no longer serves.
 	cut atomic.Pointer[cancellation]
 }
 
@@ -34,7 +34,7 @@ func (c *calls) wait(ctx context.Context) error {
 // front passes the listeners' requests to the stack that serves.
 type front struct {
 	serving atomic.Pointer[Stack]
-	held    atomic.Pointer[chan struct{}] // nil: requests pass
+	held    atomic.Pointer[chan struct{}] // nil unless requests are held; closed to release them
 }
 
 // Serving returns the stack that answers requests.
@@ -46,7 +46,7 @@ func (f *front) enter(w http.ResponseWriter) *Stack {
 	for {
 		s := f.serving.Load()
 		s.calls.n.Add(1)
-		held := f.held.Load() // load before rechecking the stack, since a hold ends after the swap
+		held := f.held.Load() // load this before rechecking f.serving: a hold is released only after the stacks are swapped
 		if held == nil && f.serving.Load() == s {
 			return s
 		}
@@ -111,7 +111,7 @@ func (f *front) swap(ctx context.Context, to *Stack) error {
 		return nil
 	}
 	if from.API != nil {
-		defer from.API.EndStreams() // they would go on reading the old tier
+		defer from.API.EndStreams() // open streams would keep reading the old tier
 	}
 	defer time.AfterFunc(from.host.Config.HTTP.RequestTimeout, from.calls.cut.Load().cancel).Stop()
 	return from.calls.wait(ctx)

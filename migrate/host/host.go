@@ -35,7 +35,7 @@ type Host struct {
 	RegionMetrics func() *telemetry.Regions
 	// Server is nil in a process that only carries out a migration.
 	Server Server
-	// Stopping makes a stack that takes over report that it is not ready.
+	// Stopping is set during shutdown. A stack that begins to serve after that reports that it is not ready.
 	Stopping atomic.Bool
 	Node     *migrate.Node
 
@@ -45,7 +45,7 @@ type Host struct {
 // Server is the part of a process that answers requests.
 type Server interface {
 	installation.Server
-	// AddHandlers completes a new stack.
+	// AddHandlers sets the handlers and workers of a new stack.
 	AddHandlers(context.Context, *Stack) error
 }
 
@@ -95,7 +95,8 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	}
 	if len(wanted) > 1 {
 		_, err = h.open(ctx, &r, wanted[1])
-	} else if serving.Tier.Placed && h.Server != nil { // a command may lack the servers' ids and counters
+	} else if serving.Tier.Placed && h.Server != nil {
+		// Only a server records the profile. A command's configuration may lack the settings for ids and counters.
 		err = serving.Tier.RecordProfile(ctx)
 	}
 	return err
@@ -119,7 +120,7 @@ func (h *Host) serve(ctx context.Context, to *Stack) error {
 	if from != nil {
 		_ = from.Workers.Close(ctx, h.Log) // errors are logged there
 		to.forgetCatalog()
-		defer to.forgetCatalog() // for the requests in flight
+		defer to.forgetCatalog() // again, because requests in flight may still change the catalog
 	}
 	if err := h.swap(ctx, to); err != nil {
 		return err
@@ -140,7 +141,7 @@ func (h *Host) serve(ctx context.Context, to *Stack) error {
 // changes made through the other stack.
 func (s *Stack) forgetCatalog() {
 	s.Tier.Journal.Touch(journal.All)
-	s.Visibility.ForgetItem(likes.Item{}) // also drops "nothing is restricted"
+	s.Visibility.ForgetItem(likes.Item{}) // also drops the cached fact that no item is restricted
 }
 
 // keep closes every stack that is neither serving nor one of the given sides.
@@ -167,7 +168,7 @@ func (h *Host) find(side migrate.Side) *Stack {
 // warmUp is how long a new stack may take to become ready.
 const warmUp = 10 * time.Second
 
-// open returns the stack of a side, which it opens as a standby if need be.
+// open returns the stack of a side. If there is none yet, it opens one as a standby.
 func (h *Host) open(ctx context.Context, r *migrate.Record, side migrate.Side) (*Stack, error) {
 	if s := h.find(side); s != nil {
 		return s, nil
@@ -181,7 +182,8 @@ func (h *Host) open(ctx context.Context, r *migrate.Record, side migrate.Side) (
 			break
 		}
 	}
-	// Later on the tier has data of its own, and is needed even while a backend is down.
+	// Require readiness only while copying. In later steps the tier has data of its own, and must open even
+	// while a backend is down.
 	if err != nil && r.Step == migrate.Copying {
 		return nil, errors.Join(fmt.Errorf("%v is not ready: %w", side, err), s.close(context.WithoutCancel(ctx)))
 	}
@@ -195,7 +197,8 @@ func (h *Host) openSide(ctx context.Context, r *migrate.Record, side migrate.Sid
 		return nil, err
 	}
 	serving := h.Serving().Tier
-	t, err := serving.OpenSide(ctx, cfg, side, installation.Options{Serve: true, Hooks: h.Hooks, Register: !r.Exclusive()}) // item types are copied
+	// An exclusive move copies the item types, so they are not registered here.
+	t, err := serving.OpenSide(ctx, cfg, side, installation.Options{Serve: true, Hooks: h.Hooks, Register: !r.Exclusive()})
 	if err == nil && side.Embedded == serving.Side.Embedded {
 		t, err = t.OrClose(ctx, sides.CheckSameService(ctx, t.Registry(), r))
 	}
@@ -205,7 +208,7 @@ func (h *Host) openSide(ctx context.Context, r *migrate.Record, side migrate.Sid
 	return h.newStack(ctx, t)
 }
 
-// close closes all stacks, the one that serves first.
+// close stops the workers of all stacks, and then closes the stacks.
 func (h *Host) close(ctx context.Context) (err error) {
 	for _, s := range h.stacks {
 		err = errors.Join(err, s.Workers.Close(ctx, h.Log))
@@ -216,7 +219,7 @@ func (h *Host) close(ctx context.Context) (err error) {
 	return err
 }
 
-// registry returns the serving stack's registry.
+// registry forwards each call to the registry of the stack that currently serves.
 type registry struct{ h *Host }
 
 func (r registry) now() migrate.Registry { return r.h.Serving().Tier.Registry() }

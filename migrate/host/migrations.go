@@ -13,7 +13,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// Start builds the first stack on a tier, takes ownership of the tier, and follows migrations until opened is closed.
+// Start builds the first stack on t and takes ownership of t. The host then follows migrations until the caller
+// closes the given [lifecycle.Stack].
 func (h *Host) Start(ctx context.Context, t *installation.Tier, opened *lifecycle.Stack) error {
 	t.SetMigration(&t.Record)
 	first, err := h.newStack(ctx, t)
@@ -44,8 +45,8 @@ func (h *Host) Migrate(ctx context.Context, q migrate.Request) (migrate.Status, 
 	return sides.Control(h.Config, registry{h}, h.Serving().Tier.AsSide()).Do(ctx, q)
 }
 
-// StandIn makes a command act as an instance without listeners, unless an instance is running. The
-// migration then runs until the installation is closed, and only its Migrate may be used.
+// StandIn lets a command drive a migration itself if no instance is running. The command then acts as an
+// instance without listeners until in.Close is called. Until then, the caller may use only in.Migrate.
 func StandIn(ctx context.Context, cfg config.Config, in *installation.Installation) (alone bool, err error) {
 	if in.Tier == nil {
 		return false, nil
@@ -60,7 +61,7 @@ func StandIn(ctx context.Context, cfg config.Config, in *installation.Installati
 	if err := in.Close(ctx); err != nil {
 		return false, err
 	}
-	if in.Tier.Config.Needs().Regions { // the data folder may have named them
+	if in.Tier.Config.Needs().Regions { // the regions may have come from the data folder, not from cfg
 		cfg = in.Tier.Config
 	}
 	cfg.Roles = []string{config.RoleAggregator}

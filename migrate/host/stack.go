@@ -18,19 +18,19 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Stack is a tier with the handlers over it. A host has one, and two during a migration.
+// Stack is a tier together with its HTTP handlers. A host normally has one stack, and two during a migration.
 type Stack struct {
 	Tier   *installation.Tier
 	Ladder *ladder.Ladder
 	Health *httpapi.Health
 	Feed   *changes.Feed
-	// The [Server] sets the next four. API and Visibility stay nil in an instance without that role.
+	// The [Server] sets the next four fields. API and Visibility stay nil in an instance without the API role.
 	API        *httpapi.API
 	Visibility *visibility.Guard
 	Admin      http.Handler
 	// StartWorkers is called whenever the stack begins to serve.
 	StartWorkers func(context.Context) error
-	// Opened closes with the stack, and Workers when it stops serving.
+	// Opened is closed when the stack closes. Workers is closed when the stack stops serving.
 	Opened, Workers lifecycle.Stack
 
 	host  *Host
@@ -74,7 +74,7 @@ func (s *Stack) warmUp(ctx context.Context) {
 		defer cancel()
 		return regionsync.Uncounted(ctx, t.Region())
 	}
-	left, _ := uncounted(ctx) // a backend that is down shows in the mode
+	left, _ := uncounted(ctx) // an outage is reported through the degradation mode
 	if left == 0 {
 		return
 	}
@@ -121,7 +121,8 @@ func (s *Stack) Ready(ctx context.Context) error {
 	if t.Held != nil && t.Held() == 0 {
 		return errors.New("it has no instance id yet")
 	}
-	count := t.Service.Counts(ctx, likes.Likes, []likes.Item{{Type: 1, ID: likes.ItemID(time.Now().UnixMicro())}}, nil)[0] // never a cached one
+	// Use a new item id each time, so that the count cannot come from a cache.
+	count := t.Service.Counts(ctx, likes.Likes, []likes.Item{{Type: 1, ID: likes.ItemID(time.Now().UnixMicro())}}, nil)[0]
 	if count.Err == nil && count.Source == likes.FromStale {
 		return errors.New("its counts are behind the log")
 	}

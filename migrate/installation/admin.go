@@ -30,7 +30,7 @@ func AdminClient(cfg config.Config, url string) (*adminapi.Client, error) {
 	return client, err
 }
 
-// Minter returns a signer of tokens with the secret in the configured data folder.
+// Minter returns an authority that signs tokens with the secret in the configured data folder.
 func Minter(cfg config.Config) (*auth.Authority, error) {
 	secret, err := datadir.LoadSecret(cfg.Data)
 	if err != nil {
@@ -47,7 +47,7 @@ func AuthConfig(cfg config.Config, secret []byte, cache int) auth.Config {
 	}
 }
 
-// Hot returns the server's n most written counters.
+// Hot returns the n counters that receive the most writes on the server.
 func (at Target) Hot(ctx context.Context, n int) ([]adminapi.HotItem, error) {
 	client, err := AdminClient(at.Config, at.Admin)
 	if err != nil {

@@ -21,7 +21,7 @@ func (t *Tier) Backup(ctx context.Context, noWait bool) (io.ReadCloser, error) {
 	return r, nil
 }
 
-// BackupSource returns the stores to back up. Unless noWait is set, it first waits at the [Tier.Barrier].
+// BackupSource returns the stores to back up. Unless noWait is set, the backup begins by calling [Tier.Barrier].
 func (t *Tier) BackupSource(ctx context.Context, noWait bool) backup.Source {
 	catchUp := func(ctx context.Context) (err error) {
 		if !noWait {
@@ -37,12 +37,13 @@ func (t *Tier) BackupSource(ctx context.Context, noWait bool) backup.Source {
 	p, profileErr := profile.Read(ctx, t.Tables()[0])
 	return backup.Source{
 		Tier: t.Config.Tier, Databases: t.Tables(), Registers: t.Stores.Registers, Slots: t.settledSlots, IDs: p.IDs,
-		Votes:   backup.Votes{Groups: t.Rules().Groups, Log: t.Stores.Log, Flush: t.Flush},
-		CatchUp: func(ctx context.Context) error { return cmp.Or(profileErr, catchUp(ctx)) }, // the stream reports it
+		Votes: backup.Votes{Groups: t.Rules().Groups, Log: t.Stores.Log, Flush: t.Flush},
+		// profileErr is reported in the backup stream.
+		CatchUp: func(ctx context.Context) error { return cmp.Or(profileErr, catchUp(ctx)) },
 	}
 }
 
-// settledSlots returns the newest map that any database has.
+// settledSlots returns the newest slot map that any database has. It fails while slots are being moved.
 func (t *Tier) settledSlots(ctx context.Context) (shard.Map, error) {
 	newest := store.SlotMap{Home: t.Stores.Slots}
 	for _, db := range t.Stores.Databases {

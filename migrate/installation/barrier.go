@@ -16,8 +16,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// backlogPatience is how long a barrier waits for a backlog that does not shrink. It covers the
-// takeover of a dead aggregator's partitions.
+// backlogPatience is how long a barrier waits for a backlog that does not shrink. It is long enough for another
+// aggregator to take over the partitions of a dead one.
 const backlogPatience = 30 * time.Second
 
 // Barrier waits until the stores have every operation that was acknowledged before the call, or
@@ -28,13 +28,14 @@ func (t *Tier) Barrier(ctx context.Context) error {
 	return inOrder(ctx, when(shared, t.awaitSpool), when(shared, awaitStages(t.upstream(false)...)), t.localBarrier)
 }
 
-// localBarrier covers this machine's spool, the log, and all embedded regions.
+// localBarrier waits for this machine's spool, the mirrors between embedded regions, and the log.
 func (t *Tier) localBarrier(ctx context.Context) error {
 	all := t.embedded.Load()
 	return inOrder(ctx, t.awaitSpool, when(all != nil, all.awaitMirrors), t.awaitLog)
 }
 
-// await waits for a backlog. It fails at once for a data folder whose backlog no process is applying.
+// await waits until a backlog is empty. If the store is embedded and this process does not apply the backlog,
+// no process will, so await fails instead of waiting.
 func (t *Tier) await(ctx context.Context, appliedHere bool, backlog func() (int64, error)) error {
 	if t.shared == nil && !appliedHere {
 		return backup.Await(ctx, 0, backlog)
@@ -63,7 +64,8 @@ func (t *Tier) awaitLog(ctx context.Context) error {
 	return err
 }
 
-// logEnds returns where the store's log ends, whatever tier is configured; nil if it has no log.
+// logEnds returns the end offsets of the store's log, even if the configured tier uses none. They are nil if
+// the store has no log.
 func (t *Tier) logEnds(ctx context.Context) (topic string, ends []store.LogBounds, err error) {
 	if topic = t.Config.Kafka.Topic; t.Stores.Log != nil {
 		ends, err = t.Stores.Log.Bounds(ctx)
@@ -75,7 +77,8 @@ func (t *Tier) logEnds(ctx context.Context) (topic string, ends []store.LogBound
 		p.Tier, p.Topic = t.Side.Tier, t.Side.Topic
 	}
 	logged := config.NeedsOf(p.Tier).Log
-	if err := errors.Join(err1, err2); err != nil || r.Exists() && !logged { // a migration drains the log that it leaves
+	// A migration to a tier without a log has already drained the old log.
+	if err := errors.Join(err1, err2); err != nil || r.Exists() && !logged {
 		return topic, nil, err
 	}
 	switch {

@@ -35,8 +35,8 @@ func (t *Tier) NewFeed() *changes.Feed {
 	return f
 }
 
-// feedHasRegisters reports whether the feed follows the edges of tier 4. It stays with a migration's
-// source until that closes.
+// feedHasRegisters reports whether the change feed reads from the edge store of tier 4. During a migration, the
+// feed reads from the source tier until that tier is closed.
 func (t *Tier) feedHasRegisters() bool {
 	if r := t.Migration(); r.BothOpen() {
 		return r.Side(migrate.Source).Needs().Registers
@@ -74,7 +74,7 @@ func (t *Tier) ChangesPage(ctx context.Context, cursor string) (page changes.Pag
 	return page, err
 }
 
-// ReadChanges is [Tier.ChangesPage] for a command, which first does the work of a stopped server.
+// ReadChanges is [Tier.ChangesPage] for a command. It first brings the feed up to date, in case no server is running.
 func (t *Tier) ReadChanges(ctx context.Context, cursor string) (changes.Page, error) {
 	if err := t.NewFeed().Settle(ctx); err != nil {
 		return changes.Page{}, err

@@ -28,7 +28,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 	case t.Record.Active():
 		return sum, usage.Errorf("ids cannot be collected during a migration; finish it or roll it back first")
 	}
-	if len(t.Postgres) > 1 { // a scan could miss a moving row in both databases
+	if len(t.Postgres) > 1 { // block slot moves: the scan could miss a row that moves between databases
 		release, err := t.shared.LockMove(ctx)
 		if err != nil {
 			return sum, err
@@ -50,7 +50,8 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		if err := c.Stopped(ctx); err != nil {
 			return sum, err
 		}
-		if err := t.RecordIDs(ctx, t.Codec.Text); err != nil { // there may be no name left to infer the kind from
+		// Record that items have text ids, which cannot be inferred once all of them are deleted.
+		if err := t.RecordIDs(ctx, t.Codec.Text); err != nil {
 			return sum, err
 		}
 	}
@@ -60,7 +61,8 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 	return c.Run(ctx)
 }
 
-// requireStopped refuses shared databases that list an instance. A data folder has its lock instead.
+// requireStopped fails if an instance is registered in any Postgres database. An embedded store is protected by
+// the data folder's lock instead.
 func requireStopped(ctx context.Context, all []collect.Database) error {
 	for _, db := range all {
 		if registry, shared := db.(migrate.Registry); shared {

@@ -12,8 +12,9 @@ import (
 // minFree is the free space below which the disk counts as full.
 const minFree = 64 << 10
 
-// watchDisk reports an embedded tier that has a spool as not ready while its disk is full. The
-// breakers do not notice: reads and small probes go on succeeding, and the spool is on the same disk.
+// watchDisk makes an embedded tier report not ready while its disk is full. The circuit breakers do not notice
+// a full disk, because reads and small probes still succeed. The spool cannot help, because it is on the same
+// disk.
 func (t *Tier) watchDisk(ctx context.Context) error {
 	policy := ladder.CounterDBPolicy()
 	policy.TripAfter = 2 // one probe may be late on a busy machine
@@ -26,10 +27,11 @@ func (t *Tier) watchDisk(ctx context.Context) error {
 		return err
 	}
 	t.Backends = append(t.Backends, b)
-	return b.Do(ctx, func(context.Context) error { return nil }) // so that a late first probe does not count as an outage
+	// Record one success, so that a late first probe does not count as an outage.
+	return b.Do(ctx, func(context.Context) error { return nil })
 }
 
-// checkRoom confirms a lack of space with a write: root may use blocks that are not reported as free.
+// checkRoom fails if the disk is full. If little space is reported, it tries a write, because root may use reserved blocks.
 func checkRoom(dir string) error {
 	if free, err := datadir.Free(dir); err == nil && free >= minFree {
 		return nil

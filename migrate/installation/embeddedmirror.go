@@ -29,14 +29,14 @@ func (e *embeddedRegions) link(ctx context.Context) error {
 // mirrorNote holds a region's mirrorOffsets.
 const mirrorNote = "mirror"
 
-// mirrorOffsets say how far a region's topics have been copied. If the targets change, the mirror
-// starts over, which changes no count.
+// mirrorOffsets records how far a region's topics have been copied. If the target regions change, the mirror
+// starts over. Copying a record twice does not affect the counts.
 type mirrorOffsets struct {
 	Targets       string
 	Events, Beats []int64
 }
 
-// mirror copies a region's topics to those of the others.
+// mirror starts to copy the topics of t to every other embedded region.
 func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
 	var logs, probes []store.Log
 	targets := fmt.Sprint(e.first.Stores.Regions.View().Revision)
@@ -59,7 +59,7 @@ func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
 	e.mirrors.Go(ctx, "mirror of likes", events.Run)
 	e.mirrors.Go(ctx, "mirror of heartbeats", beats.Run)
 	e.mirrors.Go(ctx, "offsets of the mirror", func(ctx context.Context) {
-		// Saving the previous round's offsets leaves the targets time to write those records to disk.
+		// Save the offsets one round late, so that the targets have had time to write the copied records to disk.
 		for text := saved; retry.Sleep(ctx, 5*time.Second) == nil; {
 			_ = notes.SetNote(ctx, mirrorNote, text) // older offsets are safe too
 			now, _ := json.Marshal(mirrorOffsets{targets, events.Offsets(), beats.Offsets()})

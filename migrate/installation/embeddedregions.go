@@ -33,7 +33,7 @@ type embeddedRegions struct {
 
 	mu         sync.RWMutex // held while regions start or stop
 	mirrors    lifecycle.Stack
-	forwarders []*mirror.Forwarder // of the likes, in the order of running
+	forwarders []*mirror.Forwarder // forwarders[i] copies the log of running[i]
 }
 
 // EmbeddedRegion is a region that runs in this process. Its Server may be nil.
@@ -71,7 +71,7 @@ func (t *Tier) StartEmbedded(ctx context.Context, s Server) error {
 	t.opened.Push("embedded regions", e.close)
 	record, err := migrate.Load(ctx, t.Registry())
 	names := t.Stores.Regions.View().Regions
-	if !record.Regional { // then the configuration may add regions
+	if !record.Regional { // the configuration may add regions until a migration has involved tier 5
 		names = slices.Concat(names, t.Config.RegionNames())
 	}
 	for _, name := range names {
@@ -186,7 +186,7 @@ func (e *embeddedRegions) Discard(name string) error {
 	return os.RemoveAll(filepath.Join(folder, name))
 }
 
-// close first stops the mirrors and the workers, which use other regions' stores.
+// close stops the additional regions. It stops all mirrors and workers first, because they use the stores of other regions.
 func (e *embeddedRegions) close(ctx context.Context) error {
 	all, err := *e.running.Load(), e.mirrors.Close(ctx, e.first.log)
 	for _, r := range all {

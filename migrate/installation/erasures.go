@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/usage"
 )
 
-// Receipts returns the erasures with signed receipts. The secret must be loaded.
+// Receipts returns a registry of erasures that issues signed receipts. The secret must be loaded.
 func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
 	return erase.NewLocal(t.Erasures, erase.ReceiptConfig{
 		Secret: t.Secret, Store: string(t.Stores.Engine), LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
@@ -31,7 +31,7 @@ func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, i
 	case err != nil || into == 0:
 	case e.t.Migration().Active():
 		err = usage.Errorf("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
-	case e.t.Config.Needs().Log: // the merge is announced first, and waits afterwards
+	case e.t.Config.Needs().Log: // with a log, a merge waits for backlogs later, after it is announced
 		err = e.t.checkUpstream(ctx)
 	default:
 		err = inOrder(ctx, e.t.checkUpstream, e.t.localBarrier, awaitStages(e.t.upstream(true)...))
@@ -60,7 +60,8 @@ func (e checkedErasures) Remains(ctx context.Context, user likes.UserID) (store.
 	return s.Remains(ctx, user)
 }
 
-// both returns tier 4's erasures while a migration keeps edges in two stores, since they cover both.
+// both returns the store to erase from. While a migration keeps edges in both tier 3 and tier 4, that is the
+// store of tier 4, which erases from both.
 func (e checkedErasures) both() (erase.Store, error) {
 	if r := e.t.Migration(); e.t.Side.Needs().Registers || !r.BothOpen() || !r.Copies() || r.Exclusive() {
 		return e.Store, nil

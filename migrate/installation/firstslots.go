@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// alignSlots gives a new tier 4 service a slot map that lets each database read only its share of the log. If a
-// database is down or has data, the configured map stays, because rows may already be placed by it.
+// alignSlots chooses the slot map of a new tier 4 service, so that each database reads only its share of the
+// log. If a database is down or has data, the configured map stays, because existing rows may depend on it.
 func (t *Tier) alignSlots(ctx context.Context, maps []store.SlotMaps) error {
 	if !t.Config.Needs().Registers || t.Config.Postgres.SlotsGiven() || len(maps) == 1 || !t.unused(ctx) {
 		return nil
@@ -25,7 +25,7 @@ func (t *Tier) alignSlots(ctx context.Context, maps []store.SlotMaps) error {
 // unused reports whether all databases are known to be empty.
 func (t *Tier) unused(ctx context.Context) bool {
 	for _, db := range t.Postgres {
-		if db.HashUser(1) == (store.UserHash{}) { // it has not answered
+		if db.HashUser(1) == (store.UserHash{}) { // the database has not responded yet
 			return false
 		}
 		if placed, err := db.Placements(ctx); err != nil || len(placed) > 0 {

@@ -42,7 +42,7 @@ func (t *Tier) openGlobal(ctx context.Context) (err error) {
 	return err
 }
 
-// Publisher returns the stores that are derived from a region's counts.
+// Publisher returns the publisher that updates the region's sketches and the global counter store.
 func (t *Tier) Publisher() *tier5.Publisher {
 	p := &tier5.Publisher{Own: t.Region(), Sketches: sketches.New(t.Stores.Cache.Client(), t.Config.RegionNames()), Global: t.global}
 	p.AuditOnly = t.Config.Global.Writer == config.WriterFlink

@@ -23,7 +23,7 @@ func (t *Tier) guarded(ctx context.Context, query func(context.Context) error) e
 	return t.Guarded(ctx, query)
 }
 
-// guardedNames is the stored dictionary.
+// guardedNames accesses the stored text ids through the database's circuit breaker.
 type guardedNames struct {
 	db ids.Store
 	t  *Tier
@@ -65,7 +65,7 @@ func (t *Tier) openIDs(context.Context) error {
 	return err
 }
 
-// HasTextUsers reports whether a service has text ids for users. A server may be running on it.
+// HasTextUsers reports whether a service has text ids for users. It is safe to call while a server is running.
 func HasTextUsers(ctx context.Context, cfg config.Config) bool {
 	_, err := os.Stat(profile.TextUsersMarker(cfg))
 	return cfg.IDs.Text().Users || err == nil || peekProfile(ctx, cfg).IDs.Users

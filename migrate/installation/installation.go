@@ -1,5 +1,6 @@
-// Package installation opens a service for a command or a server. It follows the tier, regions, ids and
-// counters that the store records, chooses between a server's admin API and the stores, and waits for backlogs.
+// Package installation opens a service for a command or a server. It uses the tier, regions, kinds of ids and
+// counters recorded in the store. A command can work through a server's admin API or directly on the stores,
+// and can wait for their backlogs.
 package installation
 
 import (
@@ -49,7 +50,7 @@ type Installation struct {
 	Tier *Tier
 }
 
-// Access is implemented by both [adminapi.Client] and [Tier], which documents the methods.
+// Access is implemented by both [adminapi.Client] and [Tier]. See [Tier] for the documentation of the methods.
 type Access interface {
 	bulk.Writer
 	store.Transfer
@@ -61,7 +62,7 @@ type Access interface {
 	Backup(ctx context.Context, noWait bool) (io.ReadCloser, error)
 }
 
-// Open connects to the admin listener, or without one opens the stores.
+// Open connects to the admin listener if at.Admin is set. Otherwise it opens the stores.
 func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 	if at.Admin != "" {
 		return at.connect(ctx)
@@ -111,7 +112,7 @@ func (at Target) With(ctx context.Context, o Options, do func(*Installation) err
 	return errors.Join(do(in), in.Close(context.WithoutCancel(ctx)))
 }
 
-// Describe returns the names and kinds of ids in a command's input. It neither creates nor locks a store.
+// Describe returns the item types and kinds of ids needed to parse a command's input. It neither creates nor locks a store.
 func (at Target) Describe(ctx context.Context) (types likes.ItemTypes, text ids.Text, err error) {
 	if at.Admin != "" {
 		err = at.With(ctx, Options{}, func(in *Installation) error { types, text = in.Types, in.IDs.Text; return nil })

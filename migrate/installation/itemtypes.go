@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/usage"
 )
 
-// RenameItemType gives an item type of the store another name. Its number, and so its likes, stay.
+// RenameItemType renames an item type in the store. The type keeps its number, and therefore its likes.
 func RenameItemType(ctx context.Context, cfg config.Config, from, to string) (err error) {
 	if _, err := likes.NewItemTypes(map[string]likes.ItemType{to: 1}); err != nil {
 		return usage.Mark(err)
@@ -37,7 +37,7 @@ func RenameItemType(ctx context.Context, cfg config.Config, from, to string) (er
 
 // Types returns the configured item types with the service's counters.
 func (t *Tier) Types() likes.ItemTypes {
-	types, _ := t.Config.ItemTypes() // the configuration is checked
+	types, _ := t.Config.ItemTypes() // the types were validated on loading
 	types.Counters = t.Counters()
 	return types
 }

@@ -23,7 +23,8 @@ func (t *Tier) OpenByTime(ctx context.Context) (listing.ByTime, error) {
 		return registers, nil
 	}
 	for _, db := range t.Postgres {
-		if indexed, err := db.IndexedByTime(ctx); err == nil && !indexed { // a database that is down shows in the mode
+		// Ignore errors: an outage is reported through the degradation mode.
+		if indexed, err := db.IndexedByTime(ctx); err == nil && !indexed {
 			return nil, usage.Errorf("%s lacks the index that lists.latest_likers needs; nothing was changed; run `%s`", t.Backend, schemaUp(t.Config))
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/store/sqlite"
 )
 
-// local holds the resources that a process can open only once. During a migration two tiers share it,
-// and the last one closes it. Each part is nil or empty until a tier needs it.
+// local holds the resources that a process can open only once. During a migration two tiers share them, and
+// they stay open until both tiers have closed. Each field is zero until a tier needs it.
 type local struct {
 	dir      *datadir.Dir
 	db       *sqlite.Store

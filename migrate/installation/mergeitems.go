@@ -49,7 +49,7 @@ func (t *Tier) ResumeItemMerges(ctx context.Context) {
 	}
 }
 
-// setTotalEverywhere sets a starting total in every region: the mirror does not carry them.
+// setTotalEverywhere sets a starting total in every region, because starting totals are not mirrored.
 func (t *Tier) setTotalEverywhere(ctx context.Context, total store.StartingTotal) error {
 	totals := []store.StartingTotal{total}
 	if _, err := t.setTotals(ctx, totals); err != nil {

@@ -10,18 +10,19 @@ import (
 	"likectl/pkg/usage"
 )
 
-// A stopped data folder has no server to apply its spool and its log, or to carry changes between
-// its regions. A command therefore does that work itself.
+// When no server runs on a data folder, nothing applies its spool and its log, or copies changes between its
+// regions. A command therefore does that work itself.
 
-// applyBacklog applies the backlog of a data folder, and returns the tier to use instead of t. If that
-// fails the store still opens, and [Tier.Barrier] stops the commands that need the backlog.
+// applyBacklog applies the backlog of a data folder, and returns the tier to use instead of t. If the backlog
+// cannot be applied, the store still opens. Commands that need the backlog then fail in [Tier.Barrier].
 func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
 	if t.shared != nil || !t.Config.Needs().Regions && t.Barrier(ctx) == nil {
 		return t, nil
 	}
 	served := t.Config
 	served.Tier, served.Embedded = max(served.Tier, 2), true
-	if topic, ends, _ := t.logEnds(ctx); len(ends) > 0 && !served.Needs().Registers { // the barrier reports an error
+	// An error from logEnds is reported by Barrier below.
+	if topic, ends, _ := t.logEnds(ctx); len(ends) > 0 && !served.Needs().Registers {
 		served.Tier, served.Kafka.Topic, served.Kafka.Partitions = 3, topic, len(ends)
 	}
 	if err := t.Close(ctx); err != nil {
@@ -43,8 +44,8 @@ func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
 	return openRecorded(ctx, t.Config, t.options)
 }
 
-// runOffline runs a data folder's tier, with all its regions, as a server without listeners would.
-// It returns the configuration's region, whose Close stops them all.
+// runOffline runs a data folder's tier and all its regions, without listeners. It returns the tier of the
+// configured region. Closing that tier stops all regions.
 func runOffline(ctx context.Context, cfg config.Config) (*Tier, error) {
 	if !cfg.Needs().Regions {
 		return openHeadless(ctx, cfg)

@@ -22,11 +22,11 @@ import (
 type Options struct {
 	// Create allows a new data folder. Register adds the configured item types, counters and kinds of ids.
 	Create, Register bool
-	// KeepBacklog leaves the spool and the log of a stopped data folder unapplied.
+	// KeepBacklog stops a command from applying the data folder's spool and log when it opens the store.
 	KeepBacklog bool
 	// AnyIDs is for a command that neither reads nor prints ids. Erase provides the registry of erasures.
 	AnyIDs, Erase bool
-	// Migrate allows a store that is being migrated, and Restore one that is out of service.
+	// Migrate allows opening a store that is being migrated. Restore allows opening a store that is out of service.
 	Migrate, Restore bool
 	// Serve opens everything that the configured roles need.
 	Serve bool
@@ -70,16 +70,16 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 	return t.OrClose(ctx, err)
 }
 
-// reopenError has the configuration that the store must be opened with instead.
+// reopenError tells the caller to open the store again with cfg.
 type reopenError struct{ cfg config.Config }
 
 func (e *reopenError) Error() string {
 	return fmt.Sprintf("the service has been migrated to %v", sides.Of(e.cfg))
 }
 
-// openRecorded opens the tier that the store's migration record and profile lead to.
+// openRecorded opens the tier named by the store's migration record and profile, which may differ from the configured tier.
 func openRecorded(ctx context.Context, own config.Config, o Options) (*Tier, error) {
-	const tries = 8 // the record may change meanwhile, or lead to another database with its own
+	const tries = 8 // the record may change meanwhile, or point to a database with another record
 	for try, next := 1, (&reopenError{own}); ; try++ {
 		t := newTier(next.cfg, o)
 		findSide := func(ctx context.Context) error { return t.findSide(ctx, own) }
@@ -112,8 +112,7 @@ func (t *Tier) AddStores(ctx context.Context, stores sides.RegionStores) error {
 	return nil
 }
 
-// RequireStore returns an error that says how to name a store if the one that
-// was named is an embedded one that does not exist.
+// RequireStore fails if cfg names an embedded store that does not exist. The error explains how to name another store.
 func RequireStore(cfg config.Config) error {
 	if cfg.Postgres.DSN != "" {
 		return nil

@@ -21,7 +21,7 @@ import (
 	"likectl/pkg/usage"
 )
 
-// peek lets read see the databases, without locking or changing them. It does nothing if Postgres cannot be opened.
+// peek passes the databases to the callback, without locking or changing them. It does nothing if Postgres cannot be opened.
 func peek(ctx context.Context, cfg config.Config, read func(migrate.Registry, []peeked) error) error {
 	if cfg.Postgres.DSN == "" {
 		record, err := migrate.OpenFile(sides.RecordIn(cfg.Data))
@@ -45,7 +45,7 @@ func peek(ctx context.Context, cfg config.Config, read func(migrate.Registry, []
 	return read(first, all)
 }
 
-// peekProfile returns the store's profile. It is empty if it cannot be read.
+// peekProfile returns the store's profile, or an empty profile if reading fails.
 func peekProfile(ctx context.Context, cfg config.Config) (p profile.Profile) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -69,16 +69,18 @@ func Refusal(ctx context.Context, cfg config.Config) error {
 	return nil
 }
 
-// refuseClosed refuses a store that is half restored, or that a migration fills or has left.
+// refuseClosed fails if the store is out of service: it is partly restored, or it is a migration's unfinished
+// or outdated copy.
 func refuseClosed(ctx context.Context, r *migrate.Record, db tables.Store) error {
 	why, err := db.Note(ctx, tables.Closed)
-	if why != "" && (!r.Active() || !r.Exclusive()) { // otherwise the migration opens it
+	if why != "" && (!r.Active() || !r.Exclusive()) { // an active move between SQLite and Postgres may open a closed store
 		return usage.Errorf("%s", why)
 	}
 	return err
 }
 
-// anySchema is a database whose schema may be older than tier 4. serve would add the empty table.
+// anySchema is a database whose schema may predate the placements table. It treats that table as empty, which
+// is how `likectl serve` would create it.
 type anySchema struct{ *sqlite.Store }
 
 func (s anySchema) Placements(ctx context.Context) ([]store.Placement, error) {
@@ -101,7 +103,8 @@ func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, 
 	}
 	if record.Exists() && !sides.Matches(cfg, &record, record.Open()[0]) {
 		moved, err := sides.MovedConfig(cfg, &record, true)
-		if err != nil || moved.Postgres.DSN != cfg.Postgres.DSN { // then these databases are not served
+		// If the service has moved to another database, there is nothing to check here.
+		if err != nil || moved.Postgres.DSN != cfg.Postgres.DSN {
 			return err
 		}
 		cfg = moved

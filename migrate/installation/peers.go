@@ -32,7 +32,7 @@ func (t *Tier) addPeers(context.Context) error {
 	return nil
 }
 
-// embeddedPeer returns a region of this process. A server waits for the regions to start.
+// embeddedPeer returns the stores of another region in this process. In a server, it waits while the regions are starting.
 func (t *Tier) embeddedPeer(ctx context.Context, name string) (*tier5.Stores, error) {
 	for {
 		all := t.embedded.Load()
@@ -50,7 +50,7 @@ func (t *Tier) embeddedPeer(ctx context.Context, name string) (*tier5.Stores, er
 func lazily[S any](t *Tier, opened *lifecycle.Stack, region string, open func(context.Context, config.Config) (S, step, error)) func(context.Context) (S, error) {
 	var s S
 	var closeStore step
-	lock := make(chan struct{}, 1) // it can time out
+	lock := make(chan struct{}, 1) // a mutex whose wait can be canceled
 	opened.Push("region "+region, func(ctx context.Context) error {
 		lock <- struct{}{}
 		defer func() { <-lock }()
@@ -84,8 +84,8 @@ func (t *Tier) peerLog(ctx context.Context, there *tier5.Stores) (store.Log, err
 	return there.Log, nil // the region is embedded
 }
 
-// openJoined opens the databases of a region that has joined. Joining replaces the user hash key, and
-// a database that is already open would not reread it.
+// openJoined opens a region's databases, and fails if the region has not joined yet. Joining replaces the key
+// for hashing users, so a database opened earlier would keep the wrong key.
 func (t *Tier) openJoined(ctx context.Context, cfg config.Config) (*tier5.Stores, step, error) {
 	r, err := OpenStores(ctx, cfg, sides.Databases, t.log.With("peer", cfg.Region))
 	if err != nil {

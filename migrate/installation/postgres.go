@@ -58,7 +58,7 @@ func (t *Tier) openPostgres(ctx context.Context) (err error) {
 	return t.checkLayout(ctx)
 }
 
-// checkLayout refuses a configuration that would miss items which are spread by slot.
+// checkLayout fails if items are spread over several databases and the configuration would miss some of them.
 func (t *Tier) checkLayout(ctx context.Context) (err error) {
 	var l tables.Layout
 	several, ok := t.Stores.All.(*clusters.Store)
@@ -77,7 +77,7 @@ func (t *Tier) checkLayout(ctx context.Context) (err error) {
 	return err
 }
 
-// followSlots follows the map of slots that the databases have, if any instance has given them one.
+// followSlots loads the slot map stored in the databases, if there is one, and watches it for changes.
 func (t *Tier) followSlots(ctx context.Context, maps []store.SlotMaps) error {
 	if err := t.alignSlots(ctx, maps); err != nil {
 		return usage.Mark(err)
@@ -147,8 +147,8 @@ func (t *Tier) openOne(ctx context.Context, dsn config.Secret) (*postgres.Store,
 // schemaUp returns the command that makes the schema for a configuration.
 func schemaUp(cfg config.Config) string { return sides.Command("likectl schema up", cfg) }
 
-// Unreached adds the effect on likes and a diagnostic command to a database connection error. A configuration mismatch
-// becomes a usage error.
+// Unreached adds advice to a database connection error: that no like is lost, and which command diagnoses the
+// problem. It turns a configuration mismatch into a usage error.
 func Unreached(cfg config.Config, err error) error {
 	if !errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrInvalid) {
 		return usage.Mark(err)

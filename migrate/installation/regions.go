@@ -24,7 +24,7 @@ type regional struct {
 	// peerLogs maps each other region to the function that opens its log.
 	peerLogs sync.Map
 	global   global.Store // may be nil
-	// StopRegionWorkers is nil in a process that runs none.
+	// StopRegionWorkers is nil until [Tier.StartRegionWorkers] is called.
 	StopRegionWorkers func()
 	monitor           *mirror.Monitor // belongs to the workers
 	// late is a string that lists the regions whose likes are not arriving.
@@ -33,7 +33,8 @@ type regional struct {
 	embedded atomic.Pointer[embeddedRegions]
 }
 
-// openOther implements [sides.Tier.OpenRegion]. A region that is opened whole gets this service's secret.
+// openOther implements [sides.Tier.OpenRegion]. Opening a region with [sides.WithLog] also registers this
+// service's secret there.
 func (t *Tier) openOther(ctx context.Context, cfg config.Config, stores sides.RegionStores) (*tier5.Stores, func(), error) {
 	if running := t.embeddedTier(cfg.Region); running != nil {
 		return running.Region(), func() {}, nil
@@ -47,7 +48,7 @@ func (t *Tier) openOther(ctx context.Context, cfg config.Config, stores sides.Re
 	if err != nil {
 		return nil, nil, err
 	}
-	release := func() { _ = r.Close(context.WithoutCancel(ctx)) } // its writes are committed
+	release := func() { _ = r.Close(context.WithoutCancel(ctx)) } // all writes are committed, so a close error loses nothing
 	if stores == sides.WithLog && t.Secret != nil && !cfg.Embedded {
 		err = r.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), false)
 	}

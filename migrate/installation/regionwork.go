@@ -15,8 +15,8 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// StartRegionWorkers watches the mirror and, in an aggregator, does the work between regions. Both
-// restart whenever the topology changes. removed is called if the service drops this region.
+// StartRegionWorkers starts the mirror's monitor and, in an aggregator, the [regionsync.Workers]. Both restart
+// whenever the topology changes. The callback runs if this region is removed from the service.
 func (t *Tier) StartRegionWorkers(ctx context.Context, metrics *telemetry.Regions, removed func()) {
 	var workers lifecycle.Stack
 	workers.Go(ctx, "work between regions", func(ctx context.Context) {
@@ -30,7 +30,8 @@ func (t *Tier) StartRegionWorkers(ctx context.Context, metrics *telemetry.Region
 			t.workBetweenRegions(ctx, v, metrics)
 		})
 	})
-	t.StopRegionWorkers = sync.OnceFunc(func() { _ = workers.Close(context.WithoutCancel(ctx), t.log) }) // it only waits
+	// Close only waits for the workers, so its error can be ignored.
+	t.StopRegionWorkers = sync.OnceFunc(func() { _ = workers.Close(context.WithoutCancel(ctx), t.log) })
 	t.opened.Push("work between regions", func(context.Context) error { t.StopRegionWorkers(); return nil })
 }
 

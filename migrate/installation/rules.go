@@ -22,12 +22,13 @@ func (t *Tier) Writer() *rules.Writer {
 	return w
 }
 
-// Conflicts returns reconcile's check of exclusive groups.
+// Conflicts returns the check with which a reconcile finds conflicting votes in exclusive groups.
 func (t *Tier) Conflicts() rules.Conflicts {
 	return rules.Conflicts{Writer: t.Rules(), Walker: t.Walker, Barrier: t.localBarrier}
 }
 
-// APICounters leaves out the tallies of starting totals, so that no request can add to them.
+// APICounters returns the counters that the API exposes. It omits the tallies that hold starting totals, so
+// that no request can add to them.
 func APICounters(cfg config.Config) (all []httpapi.Counter) {
 	starts := map[string]likes.Counter{}
 	names := make([]string, 0, len(cfg.Counters))
@@ -51,7 +52,7 @@ func (t *Tier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	return t.Writer().Apply(ctx, ms)
 }
 
-// Reconcile skips the cache, which only a server compares.
+// Reconcile compares counters with their edges. It skips the cache, which only a running server can check.
 func (t *Tier) Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error) {
 	c.Votes = t.Conflicts()
 	walk, err := reconcile.New(t.Auditor, c, found)

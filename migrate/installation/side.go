@@ -20,7 +20,8 @@ import (
 // The configuration decides which tier a process opens. Once the service has been migrated, the
 // migration record decides instead.
 
-// HintIn returns the path of an instance's copy of the record, for a start without the database.
+// HintIn returns the path of the data folder's copy of the migration record. An instance reads the copy if the
+// database is down at startup.
 func HintIn(data string) string { return filepath.Join(data, "migration.last.json") }
 
 // Registry returns where the tier's service keeps its migrations.
@@ -31,13 +32,14 @@ func (t *Tier) Registry() migrate.Registry {
 	return t.local.registry
 }
 
-// findSide reads the record once the databases are open, and adopts the side that serves.
+// findSide reads the migration record and sets t.Side to the serving side. It returns a [reopenError] if that
+// side needs another configuration. The databases must be open.
 func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 	cfg, serve := t.Config, t.options.Serve
 	if t.Stores.Answered() {
 		t.Record, err = migrate.Load(ctx, t.Registry())
 	} else {
-		text, _ := os.ReadFile(HintIn(cfg.Data)) // fall back to the configuration
+		text, _ := os.ReadFile(HintIn(cfg.Data)) // without this file, the configuration decides
 		t.Record, _ = migrate.Parse(text)
 	}
 	if err != nil || !t.Record.Exists() {
@@ -46,7 +48,8 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 	side := sides.Open(cfg, &t.Record)[0]
 	if !sides.Matches(cfg, &t.Record, side) {
 		if err := t.forwardRecord(ctx, cfg); err != nil {
-			t.log.Debug("the record of the migration was not passed on", "error", err) // opening that store reports it
+			// The error shows again when the other store is opened.
+			t.log.Debug("the record of the migration was not passed on", "error", err)
 		}
 		moved, err := sides.MovedConfig(own, &t.Record, serve)
 		return cmp.Or[error](usage.Mark(err), &reopenError{moved})
@@ -113,7 +116,7 @@ func (t *Tier) followProfile(ctx context.Context) error {
 	return err
 }
 
-// forwardRecord copies the migration record to the store that it names, in case a crash interrupted the handover.
+// forwardRecord copies the migration record to the store that should now serve, in case a crash interrupted the handover.
 func (t *Tier) forwardRecord(ctx context.Context, own config.Config) (err error) {
 	side := t.Record.Side(t.Record.Serving())
 	if !t.Record.Mixed() || side.Embedded == t.Side.Embedded {
@@ -134,7 +137,7 @@ func (t *Tier) forwardRecord(ctx context.Context, own config.Config) (err error)
 	return migrate.HandOver(ctx, t.Record, next.Registry())
 }
 
-// InstanceName stays the same across restarts, and differs between instances that run at once.
+// InstanceName returns a name that stays the same across restarts and is unique among running instances.
 func InstanceName(cfg config.Config) string {
 	name, _ := os.Hostname()
 	data, _ := filepath.Abs(cfg.Data)

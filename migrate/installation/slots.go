@@ -16,7 +16,7 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// OpenSlots returns a slot mover for the configured databases, and their names. Opening the log is optional.
+// OpenSlots returns a slot mover and the names of the configured databases. It also opens Kafka if log is true.
 func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover, names []string, closeAll func(context.Context) error, err error) {
 	if !cfg.Needs().Log || cfg.Postgres.DSN == "" {
 		return nil, nil, nil, usage.Errorf("slots exist only from tier 3 on: pass the configuration of the service, as in -c configs/tier3.yaml")
@@ -50,7 +50,8 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 	} else if r.Active() {
 		return nil, nil, nil, usage.Errorf("slots cannot be moved during a migration; nothing was changed; finish it or roll it back first")
 	}
-	if _, err := placement.Check(ctx, cfg, first, first, false); err != nil { // another tier's move would lose the counts
+	// Moving slots with the configuration of another tier would lose the counts.
+	if _, err := placement.Check(ctx, cfg, first, first, false); err != nil {
 		return nil, nil, nil, usage.Mark(err)
 	}
 	if m.Stripes > 0 {
@@ -67,7 +68,8 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 	return m, names, t.Close, nil
 }
 
-// CheckSpread refuses to spread items and text ids while a migration, a region or an instance would miss them.
+// CheckSpread fails if items and text ids cannot be spread over the databases: during a migration, at tier 5,
+// or while an instance of an older release runs.
 func CheckSpread(ctx context.Context, m *slots.Mover, cfg config.Config) error {
 	first := m.First.(*postgres.Store) //nolint:forcetypeassert // as OpenSlots opens it
 	r, err1 := migrate.Load(ctx, first)

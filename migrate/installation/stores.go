@@ -31,11 +31,11 @@ type Tier struct {
 	Secret []byte
 	// Backend says in a few words where the data is.
 	Backend string
-	// Side is the migration side that the tier was opened as, and Record the record at that time.
+	// Side is the migration side that this tier runs. Record is the migration record as it was when the tier was opened.
 	Side     migrate.Side
 	Record   migrate.Record
 	Postgres []*postgres.Store
-	// Journal is followed only by a process that serves the API.
+	// Journal is polled only in a process that serves the API.
 	Journal  *journal.Follower
 	Codec    ids.Codec
 	Deferrer httpapi.Deferrer // nil without text ids or a spool
@@ -44,11 +44,11 @@ type Tier struct {
 	options Options
 	local   *local
 	opened  lifecycle.Stack
-	offline lifecycle.Stack // a command's own work, which ends first
+	offline lifecycle.Stack // background work of a command; closed before the stores
 	log     *slog.Logger
-	shared  *postgres.Store // the first database; nil if this process is alone
+	shared  *postgres.Store // the first database; nil for an embedded store
 	key     clusters.OneKey
-	kafka   kafka.Config // of the log, once it is open
+	kafka   kafka.Config // the log's configuration, set by openLog
 }
 
 // step is one part of opening a tier.
@@ -94,8 +94,8 @@ func (t *Tier) check(ctx context.Context) error {
 	return nil
 }
 
-// openRest opens everything above the databases. The check comes first if it can, because opening
-// the other stores creates topics and a spool.
+// openRest opens the remaining stores and the tier, once the databases are open. If the first database is up,
+// it checks the configuration first, because opening the other stores creates topics and a spool.
 func (t *Tier) openRest(ctx context.Context) error {
 	answered, needs := t.Stores.Answered(), t.Config.Needs()
 	t.Stores.Upstream, t.Stores.Ends = t.userBacklog, func(ctx context.Context) ([]store.LogBounds, error) {
@@ -135,7 +135,7 @@ func (t *Tier) openOthers(ctx context.Context) error {
 		when(needs.Regions, t.addPeers), t.nameBackends)
 }
 
-// nameBackends adds the other stores to the name of the databases.
+// nameBackends adds the names of the log and the cache to t.Backend.
 func (t *Tier) nameBackends(context.Context) error {
 	switch needs := t.Config.Needs(); {
 	case needs.Log:
@@ -163,7 +163,8 @@ func (t *Tier) openEmbedded(ctx context.Context) error {
 		return err
 	}
 	dir, db := t.local.dir, t.local.db
-	t.Stores = tiers.Stores{Engine: tiers.SQLite, All: db, Databases: []tiers.Database{db}} // the zero map gives it all slots
+	// The zero value of Slots assigns all slots to this database.
+	t.Stores = tiers.Stores{Engine: tiers.SQLite, All: db, Databases: []tiers.Database{db}}
 	if t.Config.Needs().Registers {
 		t.Stores.Registers, t.Stores.RegistersFound = db.EdgeRegisters(), true
 	}

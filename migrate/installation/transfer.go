@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// transfer returns the SQL databases, which at every tier have catalog and tallies.
+// transfer returns the SQL databases, which hold the catalog and the tallies at every tier.
 func (t *Tier) transfer() store.Transfer {
 	return t.Stores.All.(store.Transfer) //nolint:forcetypeassert // both SQL stores and their clusters are one
 }
@@ -20,7 +20,8 @@ func (t *Tier) Contents(ctx context.Context) (store.Contents, error) {
 	return t.transfer().Contents(ctx)
 }
 
-// SetStartingTotals also forwards the totals of merged items to their merge targets, within this region.
+// SetStartingTotals implements [store.Transfer]. If an item has been merged into another, its total is also
+// forwarded to that item, in this region only.
 func (t *Tier) SetStartingTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
 	changed, err := t.setTotals(ctx, totals)
 	if err != nil {

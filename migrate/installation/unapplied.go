@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// WarnUnapplied warns of operations that a higher tier has left in the data folder. The server still
-// starts: a lower tier is a fallback, and they can be applied later.
+// WarnUnapplied warns if a higher tier has left unapplied operations in the data folder. The server still
+// starts, because a lower tier is useful as a fallback and the operations can be applied later.
 func (t *Tier) WarnUnapplied(ctx context.Context) {
 	if !t.Config.Needs().Log && t.Config.Postgres.DSN == "" {
 		topic, ends, endsErr := t.logEnds(ctx)

@@ -23,19 +23,21 @@ import (
 // Acknowledged operations may not have reached this region's log or database yet: they wait in
 // the spool of another instance, or in another region.
 
-// stage is one backlog to wait for. left receives the time at which the earlier stages finished.
+// stage is one backlog to wait for. Its function returns the backlog's size, given the time at which the
+// earlier stages finished.
 type stage struct {
 	name string
 	left func(ctx context.Context, since time.Time) (int64, error)
 }
 
-// stages are waits that must finish in order. They are polled, so that a user merge can report its backlog.
+// stages is a sequence of backlogs that must empty in order. It can be polled, so that a user merge can report
+// how much is left.
 type stages struct {
 	rest  []stage
 	since time.Time
 }
 
-// await waits until all stages have finished. If a backlog stops shrinking, it returns its size with the error.
+// await waits until all stages have finished. If a backlog stops shrinking, await returns the backlog's size and an error.
 func (s *stages) await(ctx context.Context, patience time.Duration) (left int64, err error) {
 	for ; len(s.rest) > 0; s.rest, s.since = s.rest[1:], time.Now() {
 		if err := backup.Await(ctx, patience, func() (int64, error) {
@@ -57,8 +59,8 @@ func awaitStages(all ...stage) step {
 	}
 }
 
-// upstream waits for the spools of all regions and then for the mirror. With confirmed, it waits
-// for a new report of every instance instead of trusting the last one.
+// upstream returns the stages that wait for the spools of all regions and then for the mirror. If confirmed is
+// true, every instance must report its spool again. Otherwise its last report is trusted.
 func (t *Tier) upstream(confirmed bool) []stage {
 	spooled := func(ctx context.Context, cfg config.Config, first any, since time.Time) (int64, error) {
 		n, err := leftInSpool(ctx, cfg.Data)
@@ -115,7 +117,7 @@ func (t *Tier) sumOverPeers(ctx context.Context, f func(config.Config, *tier5.St
 	return sum, nil
 }
 
-// closedEverywhere waits until the other regions refuse writes for a merged user or item.
+// closedEverywhere returns a stage that waits until all other regions reject writes to a merged user or item.
 func (t *Tier) closedEverywhere(closed func(context.Context, tier5.Database) (bool, error)) stage {
 	return stage{"the regions that have yet to learn of the merge", func(ctx context.Context, _ time.Time) (int64, error) {
 		return t.sumOverPeers(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
@@ -127,7 +129,7 @@ func (t *Tier) closedEverywhere(closed func(context.Context, tier5.Database) (bo
 	}}
 }
 
-// inFlight waits for the requests that began before a merge was known.
+// inFlight returns a stage that waits for d, so that requests which began before a merge was announced can finish.
 func inFlight(d time.Duration) stage {
 	return stage{"running requests", func(_ context.Context, since time.Time) (int64, error) {
 		return int64(max(0, d-time.Since(since)+time.Second-1) / time.Second), nil

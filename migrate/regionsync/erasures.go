@@ -29,15 +29,15 @@ func missedErasures(ctx context.Context, from, to *tier5.Stores) (missed []table
 	return missed, err
 }
 
-// eraseMissed begins the erasures that another region carried out without this region, either under a
-// configuration of tier 4, or under a former home.
+// eraseMissed begins the erasures that region p has and this region lacks. An erasure can be missed if it ran
+// with a tier 4 configuration, or under a former home region.
 func (w *Workers) eraseMissed(ctx context.Context, p *tier5.Peer) error {
 	there, err := p.Open(ctx)
-	if err != nil || !there.SameService(w.Own) { // the follower reports a foreign database
+	if err != nil || !there.SameService(w.Own) { // the follower reports a database of another service
 		return err
 	}
 	missed, err := missedErasures(ctx, there, w.Own)
-	if p == w.Home { // the follower begins the others
+	if p == w.Home { // the follower begins the home region's unfinished erasures
 		missed = slices.DeleteFunc(missed, func(r tables.Row) bool { return !tables.IsFinished(r) })
 	}
 	if err != nil || len(missed) == 0 {
@@ -47,13 +47,13 @@ func (w *Workers) eraseMissed(ctx context.Context, p *tier5.Peer) error {
 	return adopter{w.Own, w.Erasures.BeginErase}.adopt(ctx, missed)
 }
 
-// adopter begins other regions' erasures in a region, whose servers then finish them.
+// adopter starts erasures in one region that were requested in another. The region's servers then finish them.
 type adopter struct {
 	own   *tier5.Stores
 	begin func(ctx context.Context, users []likes.UserID, into likes.UserID) error
 }
 
-// adopterOf works on a region's stores, without a tier.
+// adopterOf returns an adopter that writes directly to a region's stores, without an open tier.
 func adopterOf(s *tier5.Stores) adopter {
 	return adopter{s, func(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 		if into != 0 {
@@ -75,8 +75,8 @@ func (a adopter) adopt(ctx context.Context, records []tables.Row) error {
 	if err := errors.Join(a.beginUnfinished(ctx, records), a.beginFound(ctx, finished)); err != nil || len(finished) == 0 {
 		return err
 	}
-	// The other users have no rows here. Their erasure records block new rows, and a second scan finds any
-	// that were written during the first.
+	// The remaining users have no rows in this region. Store their erasure records, which block new rows. Then
+	// scan again for rows that were written during the first scan.
 	if err := a.writeEverywhere(ctx, tables.Batch{Table: tables.Erasures, Put: slices.Collect(maps.Values(finished))}); err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (a adopter) beginUnfinished(ctx context.Context, records []tables.Row) (err
 	return err
 }
 
-// beginFound begins the erasures of the missed users that have rows here, and removes them from missed.
+// beginFound begins an erasure for each user in the map who has rows in this region. It removes those users from the map.
 func (a adopter) beginFound(ctx context.Context, missed map[string]tables.Row) error {
 	if len(missed) == 0 {
 		return nil
@@ -130,7 +130,7 @@ func erasureKey(s *tier5.Stores, user likes.UserID) tables.Row {
 	return tables.Row{Bytes: string(hash[:])}
 }
 
-// walkUsers passes f the users of a region's edges, catalog and text ids, with repeats.
+// walkUsers calls f with the users found in a region's edges, catalog and text ids. A user may appear more than once.
 func walkUsers(ctx context.Context, s *tier5.Stores, f func([]likes.UserID) error) error {
 	for _, column := range append(tables.Relations(), tables.Relation{Table: tables.TextIDs}) {
 		err := tables.Walk(ctx, s.Tables(), column.Table, func(rows []tables.Row) error {
@@ -148,7 +148,7 @@ func walkUsers(ctx context.Context, s *tier5.Stores, f func([]likes.UserID) erro
 	})
 }
 
-// writeEverywhere writes to the first database last, since that one says whether the work is done.
+// writeEverywhere writes b to every database of the region. Database 0 comes last, because its rows mark the work as done.
 func (a adopter) writeEverywhere(ctx context.Context, b tables.Batch) error {
 	for _, db := range slices.Backward(a.own.Databases) {
 		if err := db.Tables().Write(ctx, b); err != nil {
@@ -158,8 +158,8 @@ func (a adopter) writeEverywhere(ctx context.Context, b tables.Batch) error {
 	return nil
 }
 
-// withoutErased removes from copied rows the users that a region has finished erasing. Home keeps
-// such rows until all regions have finished, and may be lost before it deletes them.
+// withoutErased drops or anonymizes the rows of users whom region s has finished erasing. The home region keeps
+// such rows until all regions have finished, and it may be lost before it deletes them.
 func withoutErased(ctx context.Context, s *tier5.Stores, t *tables.Table, rows []tables.Row) (kept []tables.Row, err error) {
 	var columns []int
 	users := map[tables.Row]bool{}

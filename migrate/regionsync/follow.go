@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// compareEvery is the pause between two comparisons of the whole catalog. They repair differences
-	// that the feed misses, as after a restored database or a write of a former leader.
+	// compareEvery is the pause between two comparisons of the whole catalog. A comparison repairs differences
+	// that change tracking misses, for example after a database restore or a late write by a former leader.
 	compareEvery = time.Hour
 	// compareFor is how long one step continues a comparison.
 	compareFor = 200 * time.Millisecond
@@ -48,7 +48,7 @@ type fenced interface {
 
 var errTopologyChanged = likes.Errorf(likes.ErrUnavailable, "the regions or their home have changed meanwhile")
 
-// Write fails once the topology has changed, so that no process copies from a former home.
+// Write writes the batches. It fails if the topology has changed, so that no process copies from a former home region.
 func (r replica) Write(ctx context.Context, batches ...tables.Batch) (err error) {
 	for i := range batches {
 		b := &batches[i]
@@ -69,8 +69,9 @@ func (r replica) Write(ctx context.Context, batches ...tables.Batch) (err error)
 	return err
 }
 
-// keepNames copies to the home region the text ids that a comparison would delete. A former home assigned them, and
-// likes refer to them. Deletions from the feed, which have only a key, are not affected.
+// keepNames handles text ids that a comparison found only in this region. It copies them to the home region
+// instead of deleting them, because a former home assigned them and likes refer to them. Deletions that the
+// home region recorded still apply. They are recognized by having only a key.
 func (r replica) keepNames(ctx context.Context, b *tables.Batch) error {
 	if b.Table != tables.TextIDs || len(b.Delete) == 0 || b.Delete[0] == b.Table.Key(b.Delete[0]) {
 		return nil
@@ -81,7 +82,7 @@ func (r replica) keepNames(ctx context.Context, b *tables.Batch) error {
 	return err
 }
 
-// position records the time up to which a region has all changes from one epoch's home region.
+// position says that a region has copied all changes up to time At from the home region of the given epoch.
 type position struct {
 	Epoch int64
 	At    time.Time
@@ -101,7 +102,7 @@ type follower struct {
 	topology tier5.Topology
 	copied   position
 	at       copier.Position
-	due      time.Time // of the next comparison
+	due      time.Time // time of the next comparison
 }
 
 // step copies the changes of the catalog and begins the erasures that the home region has begun.
@@ -132,7 +133,7 @@ func (f *follower) step(ctx context.Context) (err error) {
 	return errors.Join(f.begin(ctx, home, users), f.compare(ctx))
 }
 
-// drain copies the recorded changes. It saves the position once the region has been compared with this home.
+// drain copies the recorded changes. It saves the position only after a full comparison with the current home region.
 func (f *follower) drain(ctx context.Context) error {
 	now, compared := position{f.topology.Epoch, time.Now()}, f.copied.in(f.topology)
 	n, err := f.catalog.Drain(ctx)
@@ -143,8 +144,8 @@ func (f *follower) drain(ctx context.Context) error {
 	return writeNote(ctx, f.own, positionNote, now)
 }
 
-// start refuses to follow a database of another service, such as an empty one in place of a lost home
-// region. Following it would delete this region's catalog.
+// start begins to follow the home region. It refuses a database of another service, such as an empty
+// replacement for a lost home region. Following that database would delete this region's catalog.
 func (f *follower) start(ctx context.Context, home *tier5.Stores) (err error) {
 	member, err1 := tier5.Member(ctx, home.Databases[0])
 	theirs, err2 := home.Tables().HashKey(ctx)
@@ -158,7 +159,8 @@ func (f *follower) start(ctx context.Context, home *tier5.Stores) (err error) {
 	case !f.topology.TakesChanges(home.Region):
 		return errTopologyChanged
 	}
-	if f.topology.Epoch > 0 && !f.copied.in(f.topology) { // this region may have been home
+	// If this region was home before, stop recording changes for the other regions.
+	if f.topology.Epoch > 0 && !f.copied.in(f.topology) {
 		for _, name := range f.topology.Regions {
 			err = errors.Join(err, f.own.Tables().Unfollow(ctx, tier5.FollowerName(name)))
 		}

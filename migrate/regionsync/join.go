@@ -14,7 +14,7 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// Joined counts the rows that a region was given.
+// Joined holds the numbers of rows copied to a joining region.
 type Joined struct {
 	// Already means that the region had joined before, so nothing was copied.
 	Already bool `json:"already"`
@@ -25,8 +25,8 @@ type Joined struct {
 	Edges    int64 `json:"edges"`
 }
 
-// Join fills a region that has never served from the home region, which keeps serving. After an
-// interruption it resumes. progress receives the number of rows as they are copied.
+// Join copies the home region's data to a region that has never served. The home region keeps serving. A
+// repeated call resumes an interrupted join. The callback receives the number of rows as they are copied.
 //
 // Edges go to the region's log, so that its aggregators derive the counts. Later operations arrive
 // through the mirror, which begins at the start of each log. Repeated records change nothing.
@@ -79,7 +79,7 @@ func join(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Join
 
 func fill(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Joined, err error) {
 	catalog := catalogCopier(own, home, tier5.Topology{})
-	// The home region's log may have records of a lost region, which no mirror passes on.
+	// Wait until the home region has applied its log. The log may have records from a lost region, which no mirror forwards.
 	if err := errors.Join(catalog.Start(ctx), awaitApplied(ctx, home)); err != nil {
 		return j, err
 	}
@@ -132,8 +132,8 @@ func editTopology(ctx context.Context, home *tier5.Stores, edit func(*tier5.Topo
 // joinedNote stores the log's end offsets at the time of joining.
 const joinedNote = "joined"
 
-// Uncounted returns how many of the records copied during the join the region has yet to apply. Even
-// with an error, the number is positive if the region is known to be unfinished.
+// Uncounted returns the number of log records from the join that the region has not applied yet. If the region
+// is known to be catching up, the number is positive even when there is an error.
 func Uncounted(ctx context.Context, own *tier5.Stores) (int64, error) {
 	var ends []store.LogBounds
 	if err := readNote(ctx, own, joinedNote, &ends); err != nil || ends == nil {
@@ -143,14 +143,14 @@ func Uncounted(ctx context.Context, own *tier5.Stores) (int64, error) {
 	if err != nil {
 		return max(left, 1), err
 	}
-	if left == 0 { // clear it, so that later starts skip this check
+	if left == 0 { // clear the note, so that later starts skip this check
 		err = own.Databases[0].Tables().SetNote(ctx, joinedNote, "")
 	}
 	return left, err
 }
 
-// Seed appends all of a region's edges to its own log, for a reader that starts after the log has
-// dropped their records. They change no count and are not mirrored.
+// Seed appends all edges of a region to the region's own log. It is for a consumer that starts after the
+// original records have expired. The new records change no count and are not mirrored.
 func Seed(ctx context.Context, own *tier5.Stores, progress func(edges int)) error {
 	return scan(ctx, own, func(rs []store.SlotEdge) error {
 		progress(len(rs))
@@ -158,7 +158,7 @@ func Seed(ctx context.Context, own *tier5.Stores, progress func(edges int)) erro
 	})
 }
 
-// Leave removes a region from the service: home records no more changes for it, and erasures no
+// Leave removes a region from the service. The home region stops recording changes for it, and erasures no
 // longer wait for it.
 func Leave(ctx context.Context, home *tier5.Stores, region string) error {
 	_, err := editTopology(ctx, home, func(t *tier5.Topology) {
@@ -182,7 +182,7 @@ func CheckEmpty(ctx context.Context, own, home *tier5.Stores) error {
 			return likes.Errorf(likes.ErrInvalid, "region %s has data of its own, and only an empty region can join; nothing was changed", own.Region)
 		}
 	}
-	// Edges that the counts do not include would never be counted.
+	// The edge store must be empty too, because edges that are already there would never be counted.
 	items, err := own.Registers.ScanItems(ctx, store.Key{}, 1)
 	if len(items) > 0 {
 		return likes.Errorf(likes.ErrInvalid, "the keyspace of region %s has edges, and only an empty region can join; nothing was changed; give it a new keyspace", own.Region)
@@ -190,7 +190,7 @@ func CheckEmpty(ctx context.Context, own, home *tier5.Stores) error {
 	return err
 }
 
-// adoptKey gives empty databases the home region's key for the hashes of erased users.
+// adoptKey copies the key for hashing erased users from the home region to the joining region, which must be empty.
 func adoptKey(ctx context.Context, own, home *tier5.Stores) error {
 	key, err := home.Tables().HashKey(ctx)
 	if err == nil {

@@ -18,11 +18,11 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// Opener opens all stores of a region, until release is called.
+// Opener opens all stores of a region. They stay open until release is called.
 type Opener func(ctx context.Context, name string) (s *tier5.Stores, release func(), err error)
 
-// Operator starts and stops the processes of regions. Each method returns an instruction for as long
-// as a person still has to act, and "" once the state is reached.
+// Operator starts and stops the processes of regions. While a person still has to act, Start, Mirror and Stop
+// return an instruction for that person. They return "" once nothing is left to do.
 type Operator interface {
 	Start(ctx context.Context, region string) (instruction string, err error)
 	Mirror(ctx context.Context) (instruction string, err error)
@@ -31,7 +31,7 @@ type Operator interface {
 	Discard(region string) error
 }
 
-// Move is the [migrate.Move] that adds and removes regions. Tier 4 counts as the home region alone.
+// Move is the [migrate.Move] that adds and removes regions. It treats tier 4 as a service with only a home region.
 //
 // Regions join before the cutover and leave at the very end, so that the regions of both sides run
 // in between. The home region's data does not move.
@@ -52,7 +52,7 @@ func (m Move) rows(ctx context.Context) (int64, error) {
 	return edges + catalog, errors.Join(err1, err2)
 }
 
-// only returns the regions that are on just one side of the move.
+// only returns the regions that side e of the move has and the other side lacks.
 func only(j *migrate.Job, e migrate.End) []string {
 	return j.Record.Side(e).RegionsBeyond(j.Record.Side(e.Other()))
 }
@@ -78,7 +78,8 @@ func (m Move) with(ctx context.Context, names []string, f func(...*tier5.Stores)
 func (m Move) Prepare(ctx context.Context, j *migrate.Job) error {
 	source, home := j.Record.Side(migrate.Source), m.Home.Region
 	t, err := m.Home.Topology(ctx)
-	if err == nil && !source.Needs().Regions { // an earlier stay at tier 5 may have had other names
+	// Reset the topology: if the service was at tier 5 before, it may list other regions.
+	if err == nil && !source.Needs().Regions {
 		t = tier5.Topology{Epoch: t.Epoch, Revision: t.Revision + 1, Home: home, Regions: []string{home}}
 		err = errors.Join(tier5.SetMember(ctx, m.Home.Databases[0], home), writeNote(ctx, m.Home, tier5.TopologyNote, t))
 	}
@@ -134,7 +135,8 @@ func joinPrefix(region string) string { return "join " + region + " " }
 // Help implements [migrate.Shared].
 func (m Move) Help(ctx context.Context, j *migrate.Job) error {
 	j.Begin(ctx, "", 0, 0)
-	// A region has ranges only once the driver has given it the hash key, which is read when it is opened.
+	// Open only regions that have ranges waiting. Opening reads the hash key, and the driver sets that key
+	// before it creates the ranges.
 	due := slices.DeleteFunc(only(j, migrate.Target), func(name string) bool { return !j.HasRanges(joinPrefix(name)) })
 	return m.with(ctx, due, func(all ...*tier5.Stores) (err error) {
 		for i := 0; err == nil && i < len(all); i++ {
@@ -173,7 +175,7 @@ func (m Move) markLogs(ctx context.Context, j *migrate.Job) error {
 	})
 }
 
-// moveGrace is long, because a mirror that has just started first copies the whole log.
+// moveGrace is the [Verification.Grace] of a move. It is long, because a new mirror first copies the whole log.
 const moveGrace = 30 * time.Second
 
 // Verify implements [migrate.Move]. It checks that joining regions have the home region's data, and
@@ -202,13 +204,13 @@ func (m Move) Verify(ctx context.Context, j *migrate.Job, v *migrate.Verificatio
 	})
 }
 
-// Drain implements [migrate.Move]. Both sides have the same log.
+// Drain implements [migrate.Move]. It does nothing, because both sides use the same log.
 func (Move) Drain(context.Context, *migrate.Job, migrate.End) error { return nil }
 
 // Retire implements [migrate.Move]. It removes the regions that only the closed end has.
 func (m Move) Retire(ctx context.Context, j *migrate.Job, closed migrate.End) error {
 	t, err := m.Home.Topology(ctx)
-	if err != nil || t.Home != m.Home.Region { // a former home leaves the regions to the new one
+	if err != nil || t.Home != m.Home.Region { // only the current home region may remove regions
 		return err
 	}
 	leaving := only(j, closed)
@@ -219,7 +221,8 @@ func (m Move) Retire(ctx context.Context, j *migrate.Job, closed migrate.End) er
 				return err
 			}
 		}
-		if err := errors.Join(Leave(ctx, m.Home, name), m.Operator.Discard(name)); err != nil { // also after a crash in remove
+		// Call Leave again, in case an earlier run crashed inside m.remove.
+		if err := errors.Join(Leave(ctx, m.Home, name), m.Operator.Discard(name)); err != nil {
 			return err
 		}
 	}
@@ -240,13 +243,14 @@ func (m Move) remove(ctx context.Context, j *migrate.Job, name string, staying [
 		}
 		t, err := m.Home.Topology(ctx)
 		if err == nil {
-			_, err = all[0].Adopt(ctx, t) // its servers now refuse to start
+			_, err = all[0].Adopt(ctx, t) // the removed region's servers now refuse to start
 		}
 		return err
 	})
 }
 
-// forwardRest copies the end of a stopped region's log, so that nothing depends on its mirror.
+// forwardRest copies the remaining log records of a stopped region to the other regions, so that its mirror is
+// no longer needed.
 func forwardRest(ctx context.Context, j *migrate.Job, from *tier5.Stores, offsets []int64, to []*tier5.Stores) error {
 	ends, err := from.Log.Bounds(ctx)
 	if err != nil {

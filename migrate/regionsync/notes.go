@@ -59,8 +59,8 @@ func (c *checkpoints) Update(ctx context.Context, name string, change func(json.
 	return writeNote(ctx, c.region, c.note, c)
 }
 
-// resumable runs a command's work with checkpoints in a note. After a backend's failure it retries
-// for as long as the work advances.
+// resumable runs a command's work and saves its checkpoints in the named note. It retries temporary errors for
+// as long as the work makes progress.
 func resumable(ctx context.Context, s *tier5.Stores, note string, progress func(rows int), work func(ranges.Runner) error) error {
 	c := &checkpoints{region: s, note: note}
 	if err := readNote(ctx, s, note, c); err != nil {
@@ -69,7 +69,7 @@ func resumable(ctx context.Context, s *tier5.Stores, note string, progress func(
 	if time.Since(c.Saved) > resumeWithin {
 		c.Ranges = map[string]json.RawMessage{}
 	}
-	// Every attempt claims a range and so saves a checkpoint. Only new rows are progress.
+	// Measure progress in rows. A saved checkpoint proves nothing, because every attempt saves one when it claims a range.
 	var rows, most int64
 	runner := ranges.Runner{Checkpoints: c, Team: ranges.Alone, Resumed: func(n int64) { rows += n }, Pace: func(ctx context.Context, n, _ int) error {
 		rows += int64(n)

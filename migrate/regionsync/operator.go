@@ -14,7 +14,7 @@ import (
 
 // Manual is the [Operator] of regions on real servers. It only watches and gives instructions.
 type Manual struct {
-	// File is the target's configuration, and Mesh returns its flows.
+	// File is the path of the target's configuration. Mesh returns the mirror flows between the target's regions.
 	File string
 	Mesh func() (mirror.Mesh, error)
 	// Instances lists the servers of a region.
@@ -67,5 +67,5 @@ func (m Manual) Mirror(ctx context.Context) (string, error) {
 	return "start a MirrorMaker for each flow that does not deliver yet:" + strings.Join(commands, ""), nil
 }
 
-// Discard implements [Operator]. The backends are the operator's to delete.
+// Discard implements [Operator]. It does nothing, because a person has to delete the backends.
 func (Manual) Discard(string) error { return nil }

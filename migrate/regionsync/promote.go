@@ -23,7 +23,7 @@ type Promotion struct {
 	Topology tier5.Topology
 	// Home is the new home region, with its log and its edges.
 	Home *tier5.Stores
-	// Lost allows the promotion while the old home is out of reach. Without Execute nothing changes.
+	// Lost allows the promotion while the old home region is unreachable. If Execute is false, the promotion is a dry run.
 	Lost, Execute bool
 }
 
@@ -50,7 +50,7 @@ func named(all []*tier5.Stores, name string) *tier5.Stores {
 	return nil
 }
 
-// Run promotes the region. For the present home it does nothing, and From equals To.
+// Run promotes the region. If the region is already home, Run does nothing and returns a result in which From equals To.
 func (p Promotion) Run(ctx context.Context) (Promoted, error) {
 	next := p.Topology
 	out := Promoted{From: cmp.Or(next.Replacing, next.Home), To: p.Home.Region, Epoch: next.Epoch}
@@ -92,7 +92,7 @@ func (p Promotion) publish(ctx context.Context, t tier5.Topology) error {
 	return nil
 }
 
-// complete gives the new home the data that it lacks, and makes it record its changes for the other regions.
+// complete copies missing data to the new home region. It also starts recording changes there for the other regions to copy.
 func (p Promotion) complete(ctx context.Context, old *tier5.Stores, next tier5.Topology, out *Promoted) error {
 	var own position
 	if err := readNote(ctx, p.Home, positionNote, &own); err != nil {
@@ -124,7 +124,8 @@ func (p Promotion) complete(ctx context.Context, old *tier5.Stores, next tier5.T
 	return nil
 }
 
-// catchUp copies the old home's last changes, or everything if the region has never been compared with it.
+// catchUp copies the last changes from the old home region. If the two catalogs have never been compared, it
+// copies everything.
 func catchUp(ctx context.Context, c *copier.Copier, compared bool) (rows int, err error) {
 	if compared {
 		return c.Drain(ctx)

@@ -8,7 +8,7 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// salvage copies to the new home any changes of the lost home that only other regions received.
+// salvage recovers changes of the lost home region that reached the given region but not the new home.
 func (p Promotion) salvage(ctx context.Context, from *tier5.Stores, out *Promoted) error {
 	var theirs position
 	if err := readNote(ctx, from, positionNote, &theirs); err != nil {
@@ -39,15 +39,15 @@ func (p Promotion) salvage(ctx context.Context, from *tier5.Stores, out *Promote
 	return nil
 }
 
-// survivor chooses between two regions' versions of a row; nil means that there is none. The fresher
-// region wins, except that a restriction in either one stands.
+// survivor chooses between two regions' versions of a row, where nil is a missing row. The more up-to-date
+// region wins, but an access restriction from either region is kept.
 func survivor(t *tables.Table, own, other *tables.Row, otherIsFresher bool) *tables.Row {
 	newer, older := own, other
 	if otherIsFresher {
 		newer, older = other, own
 	}
 	switch {
-	case t == tables.Follows: // a follow grants access
+	case t == tables.Follows: // a follow grants access, so an outdated one must not survive
 		return newer
 	case newer == nil || older == nil:
 		return cmp.Or(newer, older)

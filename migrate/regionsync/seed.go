@@ -39,14 +39,14 @@ func putSeeded(ctx context.Context, to tables.Databases, t *tables.Table, rows [
 	return to.Put(ctx, t, tables.Map(rows, t.Replica))
 }
 
-// rangesPerDatabase is small, because slots have no index: a database scans its tables for each range.
+// rangesPerDatabase is small, because rows are not indexed by slot, so every range costs a full table scan.
 const rangesPerDatabase = 4
 
-// seedingSlots copies the other [tables.Seeded] tables in ranges of slots.
+// seedingSlots returns the work that copies the [tables.Seeded] tables that are divided by slot.
 //
-// A tally and the ids of its events must come from one snapshot, so that the mirror's copy of an event
-// counts only if the snapshot lacked it. A range is therefore a single page, and its writes are fenced:
-// a previous holder would mix in rows of another snapshot.
+// A tally and the ids of its events must come from one snapshot. A mirrored event is then counted only if the
+// snapshot lacked it. Each range of slots is therefore copied as a single page. Its writes are fenced, so that
+// an instance which had the range before cannot add rows from another snapshot.
 func seedingSlots(own, home *tier5.Stores) ranges.Work {
 	var fences []fence
 	return ranges.Work{
@@ -107,7 +107,7 @@ func copySlots(ctx context.Context, from tables.Reader, to tables.Databases, slo
 	return nil
 }
 
-// fence is a database that takes writes only while a note holds the writer's token.
+// fence wraps a database so that Write succeeds only while the named note still contains this writer's token.
 type fence struct {
 	tables.Store
 	note, token string

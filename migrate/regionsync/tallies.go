@@ -16,8 +16,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// tallies finds totals of views and shares that are lower than in the other region. They cannot be
-// repaired, because without the events there is no way to tell which ones each region has counted.
+// tallies returns the work that finds view and share totals that are lower in p.to than in p.from. A total
+// cannot be repaired, because it does not show which events each region has counted.
 func (p pair) tallies() ranges.Work {
 	return p.scanning(tables.Counters, &suspects[tables.Row]{lacking: p.lowerTallies})
 }
@@ -30,7 +30,7 @@ func (p pair) lowerTallies(ctx context.Context, rows []tables.Row) ([]tables.Row
 	}), err
 }
 
-// events finds single views and shares that a region lacks.
+// events returns the work that finds individual views and shares that p.to lacks.
 func (p pair) events() ranges.Work {
 	return p.scanning(tables.Events, &suspects[tables.Row]{lacking: p.lackingEvents, repair: p.copyEvents})
 }
@@ -50,7 +50,7 @@ func (e tallyEvent) counter() tables.Row {
 	return tables.Counters.Key(tables.CountRow(store.Counted{Key: e.Key}))
 }
 
-// made returns the time in a UUID of version 7, and the zero time for other ids.
+// made returns the timestamp in the event's id if that is a version 7 UUID, and otherwise the zero time.
 func (e tallyEvent) made() time.Time {
 	if e.id[6]>>4 != 7 {
 		return time.Time{}
@@ -66,9 +66,9 @@ func (e tallyEvent) startingTotal() (t store.StartingTotal, ok bool) {
 	return t, t.At().Equal(e.applied)
 }
 
-// lackingEvents returns the events that a region lacks, except those that the region may have counted
-// and since forgotten. If the id does not show the event's age, the region's total must be too low as
-// well.
+// lackingEvents returns the events that p.to lacks. It skips old events, because p.to may have counted them and
+// then expired their ids. An event whose id has no timestamp is returned only if the total in p.to is also too
+// low.
 func (p pair) lackingEvents(ctx context.Context, rows []tables.Row) (lacking []tables.Row, err error) {
 	has, err := rowsBySlot(ctx, p.to, tables.Events, rows)
 	if err != nil {

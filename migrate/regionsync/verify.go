@@ -22,17 +22,17 @@ const (
 type Comparison struct {
 	From string `json:"from"`
 	To   string `json:"to"`
-	// Edges counts the edges in From, including unlikes. Missing counts those that are absent or older in
-	// To.
+	// Edges is the number of edges in region From, including unlikes. Missing is how many of them are absent or
+	// older in region To.
 	Edges   int64 `json:"edges"`
 	Missing int64 `json:"missing"`
 
 	Erasures int64 `json:"missing_erasures"`
-	// Catalog counts differing items, blocks, follows and text ids, if From is the home region.
+	// Catalog is the number of items, blocks, follows and text ids that differ. It is set only if From is the home region.
 	Catalog int64 `json:"differing_catalog_rows"`
-	// Events are single views and shares, and starting totals.
+	// Events is the number of missing views, shares and starting totals.
 	Events int64 `json:"missing_events"`
-	// Tallies counts the totals of views and shares that are lower in To, even after a repair.
+	// Tallies is the number of view and share totals that are lower in region To, even after a repair.
 	Tallies int64 `json:"lower_tallies"`
 }
 
@@ -80,7 +80,7 @@ func (v Verification) Run(ctx context.Context) (all []Comparison, err error) {
 type pair struct {
 	Verification
 	from, to *tier5.Stores
-	topology tier5.Topology // of to
+	topology tier5.Topology // as stored in the destination region
 }
 
 func (v Verification) pairs() (all []pair) {
@@ -122,8 +122,8 @@ func (p pair) compare(ctx context.Context, run func(context.Context, ranges.Work
 	return c, err
 }
 
-// suspects gathers rows that a region lacks. Under traffic many are only late, so one counts as a
-// difference only after the grace period.
+// suspects gathers rows that a region lacks. Under traffic many rows are merely late, so a row is reported only
+// if it is still missing after the grace period.
 type suspects[T any] struct {
 	pair
 	lacking  func(context.Context, []T) ([]T, error)
@@ -145,7 +145,8 @@ func (s *suspects[T]) add(ctx context.Context, rows []T) error {
 	return nil
 }
 
-// settle counts and repairs the rows that do not arrive.
+// settle waits up to the grace period for the suspect rows. It reports those still missing, and repairs them if
+// s.Repair is set.
 func (s *suspects[T]) settle(ctx context.Context, t *ranges.Totals) error {
 	end := time.Now().Add(s.Grace)
 	for pause, last := 100*time.Millisecond, false; len(s.rows) > 0 && !last; pause *= 2 {

@@ -1,6 +1,6 @@
-// Package regionsync does the work between the regions of tier 5 that the mirror does not. It adds,
-// removes and promotes regions, copies the home region's catalog and erasures, and compares and
-// repairs regions.
+// Package regionsync keeps the regions of tier 5 consistent where mirroring the log is not enough. It adds,
+// removes and promotes regions, copies the home region's catalog and erasures, and compares and repairs
+// regions.
 package regionsync
 
 import (
@@ -23,7 +23,7 @@ const (
 	stepEvery = 500 * time.Millisecond
 	// stepTimeout ends a step that hangs on a connection to another region.
 	stepTimeout = time.Minute
-	// Every divergeEvery, about divergeSample counters are compared with each other region's.
+	// Once per divergeEvery, about divergeSample counters are compared with the same counters in every other region.
 	divergeEvery, divergePause, divergeSample = time.Minute, 10 * time.Second, 1000
 	// publishEvery is the pause between two updates of the sketches and the global counter store.
 	publishEvery = time.Second
@@ -44,14 +44,14 @@ type Metrics interface {
 // aggregator only, the leader.
 type Workers struct {
 	Own *tier5.Stores
-	// Peers are the other regions. Home is among them, or nil in the home region.
+	// Peers are the other regions. Home is the peer that is the home region, or nil if this region is home.
 	Peers []*tier5.Peer
 	Home  *tier5.Peer
 	// Probes is the region's topic of heartbeats.
 	Probes store.Log
 	// Monitor is a running monitor of Probes. If it is nil, the workers start their own.
 	Monitor *mirror.Monitor
-	// Erasures are the region's own, carried out at EraseRate rows a second.
+	// Erasures holds this region's erasures. EraseRate limits them, in rows per second.
 	Erasures  erase.Store
 	EraseRate int
 	Publisher *tier5.Publisher

@@ -18,7 +18,7 @@ import (
 	"likectl/tiers"
 )
 
-// RecordIn returns the path of an embedded service's record.
+// RecordIn returns the path of the migration record in a data folder.
 func RecordIn(data string) string { return filepath.Join(data, "migration.json") }
 
 // Matches reports whether a configuration is that of a side.
@@ -42,8 +42,8 @@ func Of(cfg config.Config) migrate.Side {
 	return side
 }
 
-// Fingerprint identifies the backends that all instances must agree on. The databases are left
-// out, since each may reach them by its own address.
+// Fingerprint identifies the backends that all instances must agree on. It omits the databases, because
+// instances may reach them at different addresses.
 func Fingerprint(cfg config.Config) string {
 	parts := []any{cfg.Tier}
 	if cfg.Needs().Cache {
@@ -66,7 +66,7 @@ func Config(own config.Config, r *migrate.Record, side migrate.Side) (config.Con
 	return Load(own, side)
 }
 
-// Checked is [Config] for a server, which needs all backends and the same ones as the other instances.
+// Checked is [Config] for a server. It also checks that all backends are configured and match those of the other instances.
 func Checked(own config.Config, r *migrate.Record, side migrate.Side) (config.Config, error) {
 	cfg, err := Config(own, r, side)
 	if err == nil {
@@ -86,7 +86,7 @@ func Role(r *migrate.Record) tiers.Role {
 	return tiers.Alone
 }
 
-// CheckSameService refuses a side whose first database is not the one that has the record.
+// CheckSameService fails unless the side's first database holds the same migration as r.
 func CheckSameService(ctx context.Context, side migrate.Registry, r *migrate.Record) error {
 	there, err := migrate.Load(ctx, side)
 	if err == nil && !there.Started.Equal(r.Started) {
@@ -106,7 +106,7 @@ func Open(own config.Config, r *migrate.Record) []migrate.Side {
 
 // Load returns a side's configuration, with this process's own folder, roles and API settings.
 func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
-	// Prefer own, which includes flag values, unless it lacks a region that was added to the file later.
+	// Prefer the process's configuration, which includes flag values. Reload its file only if a region has been added since.
 	lacks := slices.ContainsFunc(side.RegionNames(), func(name string) bool { return !side.Embedded && !slices.Contains(own.RegionNames(), name) })
 	if cfg = own; side.File != "" && (side.File != Of(own).File || lacks) {
 		if cfg, err = loadFile(side.File); err != nil {
@@ -132,7 +132,7 @@ func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 	return cfg, nil
 }
 
-// MovedConfig returns the configuration to open instead of one from before a migration.
+// MovedConfig returns the configuration to use when a migration has made the process's own configuration outdated.
 func MovedConfig(own config.Config, r *migrate.Record, serve bool) (config.Config, error) {
 	side := Open(own, r)[0]
 	if own.Needs().Regions && !side.Needs().Regions && !r.Regional {
@@ -176,7 +176,8 @@ func RestartAdvice(side migrate.Side) string {
 	}
 }
 
-// CheckBackends rejects an ambiguous choice of store. Naming a file or a tier never falls back to the embedded store.
+// CheckBackends fails if cfg lacks a backend that its tier needs. Set explicit if the user named a file or a
+// tier: the embedded store is then not used as a fallback.
 func CheckBackends(cfg config.Config, explicit bool) error {
 	switch {
 	case cfg.Needs().Regions && len(cfg.Regions) == 0:
@@ -219,7 +220,7 @@ func checkLog(cfg config.Config) error {
 	}
 }
 
-// Command returns a command line with the flags that name the same store.
+// Command returns the given command line with the flags that select the store of cfg.
 func Command(name string, cfg config.Config) string {
 	switch {
 	case cfg.File() != "":

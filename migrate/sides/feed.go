@@ -37,7 +37,7 @@ func (m feedHandover) settle(ctx context.Context, j *migrate.Job) error {
 			return err
 		}
 	}
-	return j.Await(ctx, func() (string, error) { // erasures are not relayed
+	return j.Await(ctx, func() (string, error) { // erasures are not relayed, so wait for them separately
 		if users, err := m.serving.People.Unfinished(ctx, 1); len(users) == 0 {
 			return "", err
 		}

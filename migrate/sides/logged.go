@@ -80,7 +80,7 @@ func (t logged) Scan(ctx context.Context, cursor []byte, limit int) (rs []store.
 	if err != nil {
 		return nil, nil, err
 	}
-	home := t.home() // a database may have rows of slots that it has given away
+	home := t.home() // a database may still have rows of slots that have moved elsewhere
 	rs = slices.DeleteFunc(rs, func(r store.SlotEdge) bool { return home.Cluster(r.Item) != at.Database })
 	if at.After = [4]int64{int64(e.Counter), int64(e.Item.Type), int64(e.Item.ID), int64(e.User)}; e == (likes.Edge{}) {
 		if at.Database++; at.Database == len(t.Stores.Databases) {

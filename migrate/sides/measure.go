@@ -30,7 +30,8 @@ func perRow(step func() (rows int, more bool, err error)) (time.Duration, error)
 	}
 }
 
-// measure times the reads of a verification: in the stores that serve, and in a target's Cassandra.
+// measure estimates the cost of a verification by timing reads in the serving stores and, if the target adds
+// it, in Cassandra.
 func (p planner) measure(ctx context.Context) error {
 	if !p.Feasible() {
 		return nil

@@ -17,7 +17,7 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// Tier is an open side.
+// Tier is the open tier of one side of a migration.
 type Tier struct {
 	*tiers.Tier
 	Side   migrate.Side
@@ -44,8 +44,8 @@ func (t *Tier) database(i int) database {
 	return t.Stores.Databases[i].(database) //nolint:forcetypeassert // both SQL stores are one
 }
 
-// Move returns the record's move between two sides that share the databases of t, which serves.
-// In the first and the last step only one of them is open.
+// Move returns the implementation of the current move in r. The receiver must be the serving tier, and both
+// sides must share its databases. In the first and the last step, only one side is open.
 func (t *Tier) Move(own config.Config, r *migrate.Record, open []*Tier) migrate.Move {
 	if r.ChangesRegions() {
 		return t.regionsMove(own, r)
@@ -68,7 +68,7 @@ func (t *Tier) Move(own config.Config, r *migrate.Record, open []*Tier) migrate.
 	return migrate.InPlace{Auditor: t.Auditor, Logs: [2]migrate.Log{ends[0], ends[1]}, Allow: allow}
 }
 
-// allowTopic lets the tier's databases be opened for another topic, if that is not "".
+// allowTopic permits the tier's databases to be used with another topic. It does nothing if topic is empty.
 func (t *Tier) allowTopic(ctx context.Context, topic string) error {
 	for _, db := range t.Postgres {
 		if topic == "" {
@@ -81,8 +81,8 @@ func (t *Tier) allowTopic(ctx context.Context, topic string) error {
 	return nil
 }
 
-// dropEdges deletes the edges and counts of a side that shares the tier's databases and is closed.
-// Otherwise they would outlive erasures and spoil a later move back.
+// dropEdges deletes the edges and counts of a closed side that shares the databases of t. If they stayed,
+// erasures would miss them, and they would corrupt a later migration back to that tier.
 func (t *Tier) dropEdges(ctx context.Context, own config.Config, r *migrate.Record, side migrate.Side) error {
 	if side.Needs().Registers && !side.Embedded {
 		cfg, err := Config(own, r, side)

@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// ThroughServer refuses to control a move between SQLite and Postgres directly through Postgres, whose
-// record goes stale once SQLite takes over.
+// ThroughServer wraps c so that it refuses to start a move between SQLite and Postgres. Such a move must be
+// controlled through the server, because the migration record in Postgres goes stale once SQLite takes over.
 func ThroughServer(cfg config.Config, c migrate.Control) migrate.Control {
 	plan := c.Plan
 	c.Plan = func(ctx context.Context, from migrate.Side, q migrate.Request) (*migrate.Plan, error) {
@@ -36,7 +36,7 @@ func NeedsAdmin(cfg config.Config) error {
 	return invalid("a move between SQLite and Postgres is run through the server: add --admin http://%s", cfg.AdminListen)
 }
 
-// checkOtherStore checks the store that a move between SQLite and Postgres fills.
+// checkOtherStore checks the target store of a move between SQLite and Postgres.
 func (p planner) checkOtherStore(ctx context.Context, side migrate.Side) error {
 	cfg, err := Load(p.own, side)
 	if err != nil {
@@ -119,7 +119,7 @@ func (p planner) checkRegistry(ctx context.Context, reg migrate.Registry) error 
 // aliveFor is how long after its last heartbeat an instance counts as running.
 const aliveFor = 20 * time.Second
 
-// RefuseRunning refuses a store that a server is using, which would keep the old user hash key.
+// RefuseRunning fails if a server is using the store. That server would keep hashing users with the old key.
 func RefuseRunning(ctx context.Context, reg migrate.Registry) error {
 	running, err := reg.Peers(ctx, aliveFor)
 	if err == nil && len(running) > 0 {

@@ -119,8 +119,8 @@ func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, err
 	return p.withRegions(from, to, names)
 }
 
-// nameTopics gives each side with a log its topic. Tiers 3 and 4 cannot share one, so a side that
-// has no configuration of its own gets the name with its tier appended.
+// nameTopics assigns a topic to each side that has a log. Tiers 3 and 4 cannot share a topic. If their names
+// collide, the tier number is appended to the topic of the side that has no configuration of its own.
 func (p planner) nameTopics(q migrate.Request) error {
 	for i := len(p.Route) - 1; i > 0; i-- {
 		side := &p.Route[i]
@@ -145,8 +145,8 @@ func (p planner) nameTopics(q migrate.Request) error {
 	return nil
 }
 
-// avoidRetiredTopics rejects a topic that an earlier migration retired. Its edges were dropped, so it would look
-// corrupt. An embedded side gets a new topic instead.
+// avoidRetiredTopics rejects a topic that an earlier migration retired. The edges for its records were deleted,
+// so the store would look corrupt. An embedded side gets a new topic instead of an error.
 func (p planner) avoidRetiredTopics(ctx context.Context) error {
 	r, err := migrate.Load(ctx, p.reg)
 	for i := 1; i < len(p.Route); i++ {
@@ -175,7 +175,8 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 	if CheckBackends(cfg, true) != nil {
 		return invalid("the configuration does not name the backends of tier %d; give one that does with --target FILE (configs/tier%[1]d.yaml is an example)", side.Tier)
 	}
-	if err := cfg.Validate(); err != nil && side.Needs().Registers { // lower tiers do not check its keys
+	// Validate again, because the settings of tier 4 are not checked at lower tiers.
+	if err := cfg.Validate(); err != nil && side.Needs().Registers {
 		return invalid("the configuration does not suit tier %d: %v", side.Tier, err)
 	}
 	side.Fingerprint = Fingerprint(cfg)
@@ -190,7 +191,8 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 	if regional {
 		return p.checkRegions(ctx, cfg, before, *side)
 	}
-	if *side != p.Route[len(p.Route)-1] && !side.Needs().Log { // the last side has these backends too, or none
+	// Skip an intermediate side without a log: the last side has the same backends, or is embedded.
+	if *side != p.Route[len(p.Route)-1] && !side.Needs().Log {
 		return nil
 	}
 	running, err := p.reg.Peers(ctx, time.Minute)
@@ -212,7 +214,7 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 	return err
 }
 
-// checkKeyspace demands an empty keyspace. A rollback empties it again.
+// checkKeyspace fails the plan unless the target's keyspace is empty. A rollback truncates that keyspace.
 func (p planner) checkKeyspace(ctx context.Context, cfg config.Config) error {
 	edges, err := openEdges(ctx, cfg)
 	if err != nil {
@@ -268,9 +270,9 @@ func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error
 	return nil
 }
 
-// isCopy reports whether a database lacks the heartbeats of the running instances. The hash key is no
-// help, because a copy has the same one. If this check misses a copy, the instances refuse it when
-// they open the target.
+// isCopy reports whether db seems to be a copy of the service's database, because it lacks the heartbeats of
+// the running instances. Comparing hash keys would not detect a copy. If this check misses one, the instances
+// refuse it when they open the target.
 func (p planner) isCopy(ctx context.Context, db *postgres.Store) bool {
 	here, err1 := p.reg.Peers(ctx, 10*time.Second)
 	there, err2 := db.Peers(ctx, time.Minute)
@@ -296,8 +298,8 @@ func (p planner) checkTopic(ctx context.Context, cfg config.Config) error {
 	return err
 }
 
-// checkOlder looks for instances too old to support migrations. This program's own checks open similar sessions, but
-// close them at once.
+// checkOlder looks for database sessions of instances that are too old to support migrations. It retries for a
+// moment, because this program's own checks briefly open similar sessions.
 func (p planner) checkOlder(ctx context.Context) error {
 	for began := time.Now(); !p.t.Side.Embedded; {
 		n, err := p.t.Postgres[0].UnnamedSessions(ctx)

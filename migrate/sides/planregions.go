@@ -36,7 +36,7 @@ func (p planner) describeRegions(ctx context.Context, from *migrate.Side) error 
 	}
 }
 
-// withRegions completes a target of tier 5. Without names it takes those of its configuration.
+// withRegions sets the regions of a tier 5 target. If names is empty, it uses the regions in the target's configuration.
 func (p planner) withRegions(from, to migrate.Side, names []string) (migrate.Side, error) {
 	if !to.Needs().Regions {
 		return to, nil
@@ -62,7 +62,7 @@ func (p planner) withRegions(from, to migrate.Side, names []string) (migrate.Sid
 	return to, nil
 }
 
-// checkRegions checks a move that involves tier 5 on real servers. cfg is the target's.
+// checkRegions checks a move that involves tier 5 on real servers. cfg is the target's configuration.
 func (p planner) checkRegions(ctx context.Context, cfg config.Config, from, to migrate.Side) error {
 	before, err := Load(p.own, from)
 	if err != nil {

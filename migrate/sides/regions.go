@@ -17,20 +17,20 @@ import (
 // RegionStores says which stores of a region are opened.
 type RegionStores int
 
-// Each includes the one before.
+// Each value also opens the stores of the values before it.
 const (
 	Databases RegionStores = iota
 	WithEdges
-	// WithLog creates missing topics.
+	// WithLog also opens the log, and creates missing topics.
 	WithLog
 )
 
-// loadFile ignores LIKECTL_REGION, which a file of a lower tier would refuse.
+// loadFile loads a configuration file. It ignores LIKECTL_REGION, which would be an error below tier 5.
 func loadFile(path string) (config.Config, error) {
 	return config.Load(path, map[string]any{"region": ""})
 }
 
-// inRegion gives a side the backends of one region of a configuration, by default the first.
+// inRegion returns cfg with the backends of the named region, or of the first region if the name is unknown.
 func inRegion(cfg config.Config, side migrate.Side, region string) config.Config {
 	if side.Embedded && side.Regions != "" {
 		cfg.Regions = named(side.RegionNames())
@@ -48,8 +48,8 @@ func named(names []string) []config.Region {
 	return tables.Map(names, func(name string) config.Region { return config.Region{Name: name} })
 }
 
-// Region returns the configuration of a region. A region that joined after own was loaded is looked up
-// in own's file and in the files that the topology lists.
+// Region returns the configuration of the named region. If the region joined after the process loaded its
+// configuration, Region looks in the current configuration file and in t.Files.
 func Region(own config.Config, t tier5.Topology, name string) (config.Config, error) {
 	if i := slices.Index(own.RegionNames(), name); i >= 0 {
 		return own.In(own.Regions[i]), nil

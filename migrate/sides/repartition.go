@@ -20,7 +20,8 @@ type repartition struct {
 	own     config.Config
 }
 
-// Prepare implements [migrate.Move]. The source has the turn before the target can be opened.
+// Prepare implements [migrate.Move]. It gives the source topic the turn ([store.TopicTurns]) before the target
+// may be opened.
 func (m repartition) Prepare(ctx context.Context, j *migrate.Job) error {
 	target, err := Config(m.own, &j.Record, j.Record.Side(migrate.Target))
 	if err != nil {
@@ -40,7 +41,7 @@ func (m repartition) Prepare(ctx context.Context, j *migrate.Job) error {
 	return m.Allow(ctx)
 }
 
-// takeTurn gives the serving topic the turn in every database, and writes the other topic's pending edges.
+// takeTurn makes the serving topic the one that may write to each database. It then flushes the other topic's pending edges.
 func (m repartition) takeTurn(ctx context.Context) error {
 	at := placement.Of(m.serving.Config)
 	for _, db := range m.serving.Postgres {
@@ -55,7 +56,8 @@ func (m repartition) takeTurn(ctx context.Context) error {
 	return err
 }
 
-// Verify implements [migrate.Move]. A cutover has no copy to check, and does not wait for a recount of all edges.
+// Verify implements [migrate.Move]. It runs only if the operator asked for it. Nothing was copied, so a cutover
+// need not wait for a recount of all edges.
 func (m repartition) Verify(ctx context.Context, j *migrate.Job, v *migrate.Verification) error {
 	if j.Record.Asked == nil {
 		return nil
@@ -71,7 +73,7 @@ func (m repartition) Drain(ctx context.Context, j *migrate.Job, from migrate.End
 	return m.takeTurn(ctx)
 }
 
-// Retire implements [migrate.Move]. Without its placement, the closed topic never gets the turn again.
+// Retire implements [migrate.Move]. It removes the closed topic's placement, so that the topic is never applied again.
 func (m repartition) Retire(ctx context.Context, j *migrate.Job, closed migrate.End) error {
 	err := m.takeTurn(ctx)
 	for _, db := range m.serving.Postgres {
@@ -82,7 +84,7 @@ func (m repartition) Retire(ctx context.Context, j *migrate.Job, closed migrate.
 	return err
 }
 
-// dropTopic also clears the topic's redo records, which name users.
+// dropTopic removes a topic's placement from db. It also clears the topic's redo records, because they contain user ids.
 func dropTopic(ctx context.Context, db *postgres.Store, topic string) error {
 	if err := db.Place(ctx, store.Placement{Topic: topic}); err != nil {
 		return err
@@ -121,7 +123,7 @@ func (p planner) addRepartition(ctx context.Context, to migrate.Side, q migrate.
 	return migrate.RequireGrowth(ctx, p.reg)
 }
 
-// checkSlotMove refuses a migration while slots move, because the move is bound to the present topic.
+// checkSlotMove refuses a migration while slots are being moved, because a slot move depends on the current topic.
 func (p planner) checkSlotMove(ctx context.Context) error {
 	if len(p.t.Postgres) == 0 {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// perPass bounds the memory. Each pass reads all tables.
+// perPass is the number of ids examined in one pass, which bounds memory use. Each pass reads all tables.
 const perPass = 1 << 21
 
 // Database is a SQL database of any region.
@@ -28,19 +28,19 @@ type Summary struct {
 	Views  int64 `json:"views"`
 }
 
-// Options select the ids.
+// Options configures a [Collector].
 type Options struct {
-	// MaxViews is how many views and configured tallies an unused item may have.
+	// MaxViews is the highest sum of views and configured tallies at which an item still counts as unused.
 	MaxViews int64
 	DryRun   bool
 	// Read is called with the number of rows in each page.
 	Read func(rows int)
 }
 
-// Collector is one run.
+// Collector finds and deletes unused text ids.
 type Collector struct {
 	Options
-	// Names reads one region's text ids. Databases must begin with that region's.
+	// Names reads the text ids of one region. That region's databases must come first in Databases.
 	Names      tables.Reader
 	Databases  []Database
 	Dictionary ids.Config
@@ -73,7 +73,7 @@ func (c Collector) Run(ctx context.Context) (sum Summary, err error) {
 		for _, views := range unused {
 			sum.Unused, sum.Views = sum.Unused+1, sum.Views+views
 		}
-		// A rerun begins with the rows of c.Names, so they are deleted last.
+		// Delete the rows in c.Names last, because a rerun after an interruption finds its candidates there.
 		for _, t := range []*tables.Table{tables.Counters, tables.TextIDs} {
 			for _, db := range slices.Backward(c.Databases) {
 				if err := c.delete(ctx, db.Tables(), t, unused); err != nil {
@@ -85,7 +85,7 @@ func (c Collector) Run(ctx context.Context) (sum Summary, err error) {
 	return sum, nil
 }
 
-// dropUsed keeps the candidates that no row of a database needs.
+// dropUsed removes the candidates that are still in use in db.
 func (c Collector) dropUsed(ctx context.Context, db Database, unused candidates) error {
 	views := candidates{}
 	for _, t := range tables.All() {
@@ -113,7 +113,8 @@ func (c Collector) dropUsed(ctx context.Context, db Database, unused candidates)
 		}
 	}
 	for key := range unused {
-		if unused[key] = max(unused[key], views[key]); unused[key] > c.MaxViews { // each region has all views
+		// Take the maximum, not the sum, because every region has all views.
+		if unused[key] = max(unused[key], views[key]); unused[key] > c.MaxViews {
 			delete(unused, key)
 		}
 	}
@@ -136,7 +137,8 @@ func (c Collector) needs(t *tables.Table, r tables.Row) []int64 {
 	}
 }
 
-// dropCounted drops the items that have edges in the registers of tier 4.
+// dropCounted removes the candidates that have a set counter, such as likes. From tier 4 on, their edges are
+// outside the SQL tables.
 func dropCounted(ctx context.Context, db Database, unused candidates) error {
 	for after := (store.Key{}); ; {
 		keys, err := db.CountKeys(ctx, after, likes.MaxRead)

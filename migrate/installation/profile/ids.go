@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// CheckIDs refuses a configuration whose kinds of ids are not those of the store. A kind can change
-// only while no data uses ids of that kind. Only a starting server may change it back to integers.
+// CheckIDs fails if the configuration and the store disagree on whether user or item ids are text. The setting
+// can change only while no data uses those ids. Only a starting server may change it back to integers.
 func (d *Databases) CheckIDs(ctx context.Context, starting bool) error {
 	p, err := Read(ctx, d.Tables()[0])
 	if err != nil {
@@ -24,15 +24,17 @@ func (d *Databases) CheckIDs(ctx context.Context, starting bool) error {
 	}
 	for _, kind := range []ids.Kind{ids.Users, ids.Items} {
 		text, used := d.Config.IDs.Text().Of(kind), false
-		// Check the data first, because a name is stored before the rows that use it. A replica region may receive
-		// them in any order.
+		// Look for data before looking for text ids. A text id is stored before the rows that use it, so data
+		// without text ids must use integers. This holds only in the home region: other regions may receive the
+		// rows in any order.
 		if text && !p.IDs.Of(kind) && d.Config.Region == d.Config.Home() && !d.Placed {
 			if used, err = d.uses(ctx, kind); err != nil {
 				return err
 			}
 		}
 		var names tables.Reader = d.Tables()[0]
-		if text != p.IDs.Of(kind) { // otherwise a start needs only the first database
+		// Read all databases only if the setting has changed, so that a normal start needs only the first.
+		if text != p.IDs.Of(kind) {
 			names = d.Stores.SpreadRows()
 		}
 		switch named, err := HasNames(ctx, names, kind); {
@@ -48,7 +50,7 @@ func (d *Databases) CheckIDs(ctx context.Context, starting bool) error {
 	return d.checkNormalization(ctx, p.IDs)
 }
 
-// HasNames reports whether a database has a text id of a kind.
+// HasNames reports whether db has any text id of the given kind.
 func HasNames(ctx context.Context, db tables.Reader, kind ids.Kind) (bool, error) {
 	first := int64(kind) * ids.FirstItem
 	rows, err := db.Scan(ctx, tables.TextIDs, &tables.Row{N: [9]int64{first}}, 1)
@@ -97,8 +99,8 @@ func (d *Databases) uses(ctx context.Context, kind ids.Kind) (bool, error) {
 // given only the data folder read it.
 func TextUsersMarker(cfg config.Config) string { return filepath.Join(cfg.Data, "text-users") }
 
-// checkNormalization refuses a change of ids.nfc or ids.lowercase_uuids that would separate an id
-// from its data. stored is the setting that the store was last used with.
+// checkNormalization refuses a change of ids.nfc or ids.lowercase_uuids that would make existing data
+// unreachable. The argument holds the settings that the store was last used with.
 func (d *Databases) checkNormalization(ctx context.Context, stored ids.Text) error {
 	want := d.Config.IDs.Text()
 	if want.NFC == stored.NFC && want.LowercaseUUIDs == stored.LowercaseUUIDs {

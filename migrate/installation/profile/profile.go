@@ -26,16 +26,16 @@ import (
 type Databases struct {
 	Config config.Config
 	Stores tiers.Stores
-	// Placed is set if a migration chose this store, which it may still be filling.
+	// Placed is set if the store was opened for a migration, which may still be copying data into it.
 	Placed bool
 
 	counters atomic.Pointer[likes.CounterNames]
 }
 
-// Region returns the stores in the form that work between regions needs.
+// Region returns the stores as a region of tier 5.
 func (d *Databases) Region() *tier5.Stores { return d.Stores.Region(d.Config) }
 
-// Tables returns the databases as plain rows.
+// Tables returns row-level access to each database.
 func (d *Databases) Tables() []tables.Store {
 	return tables.Map(d.Region().Databases, tier5.Database.Tables)
 }
@@ -54,7 +54,8 @@ type Profile struct {
 
 const profileNote = "profile"
 
-// Read returns the profile in a first database. It is empty if there is none.
+// Read returns the profile stored in db, which must be the service's first database. Without one it returns the
+// zero Profile.
 func Read(ctx context.Context, db tables.Store) (p Profile, err error) {
 	text, err := db.Note(ctx, profileNote)
 	if err == nil && text != "" {
@@ -105,7 +106,7 @@ func (d *Databases) Profile(ctx context.Context) (Profile, error) {
 		return p, err
 	}
 	if p.Tier = 5; d.Stores.Engine == tiers.SQLite {
-		folders, _ := os.ReadDir(filepath.Join(d.Config.Data, "regions")) // only the home region has it
+		folders, _ := os.ReadDir(filepath.Join(d.Config.Data, "regions")) // only the home region has this folder
 		for i, folder := range folders {
 			if i == 0 {
 				p.Regions = []string{member}
@@ -123,13 +124,13 @@ func (d *Databases) Member(ctx context.Context) (string, error) {
 	return tier5.Member(ctx, d.Region().Databases[0])
 }
 
-// RecordIDs records the kinds of ids and their normal forms.
+// RecordIDs saves in the profile which ids are text and how they are normalized.
 func (d *Databases) RecordIDs(ctx context.Context, text ids.Text) error {
 	return d.EditProfile(ctx, func(p *Profile) { p.IDs = text })
 }
 
-// CheckRegions refuses a configuration that cannot reach all regions, since an erasure would miss
-// some. A server of tier 5 still starts, so that likes go on.
+// CheckRegions refuses a configuration that lacks some of the service's regions, because an erasure would miss
+// them. A starting server of tier 5 is exempt, so that it can still accept likes.
 func (d *Databases) CheckRegions(ctx context.Context, starting bool) error {
 	topology, err := tier5.ReadTopology(ctx, d.Tables()[0])
 	if err == nil && !topology.Exists() { // a store of an earlier release

@@ -1,9 +1,9 @@
 // Package ranges divides long copies and comparisons among instances, and resumes them after a failure.
 //
-// Work is divided into ranges that do not depend on each other. Its checkpoint holds each range's cursor
-// and totals, so a failure repeats only the pages since then. The i-th of n live instances takes every
-// n-th range. While instances come and go, two may take the same range: the later one's claim then
-// stops the other at its next checkpoint, so that no row is counted twice.
+// Work is divided into independent ranges. A checkpoint holds each range's cursor and totals, so a failure
+// repeats only the pages since the last save. With n live instances, each takes every n-th range. When
+// instances join or leave, two may claim the same range. The earlier one then stops when it next tries to save,
+// so no row is counted twice.
 package ranges
 
 import (
@@ -46,35 +46,36 @@ func (t *Totals) Add(o Totals) {
 	t.Examples = append(t.Examples, o.Examples[:min(len(o.Examples), MaxExamples-len(t.Examples))]...)
 }
 
-// Range is a part of some work. The zero Range is all of it.
+// Range is a part of a [Work]. The zero Range covers the whole work.
 type Range struct {
-	// Source numbers the table or database. The range is number Part of that source's Parts.
+	// Source is the index of the table or database. Parts is the number of ranges in that source, and Part is
+	// this range's index.
 	Source, Part, Parts int `json:",omitempty"`
-	// Cursor is where the next page begins. Last is the range's last key, unless it is open-ended.
+	// Cursor is where the next page begins. Last is the range's last key, or nil if the range has no upper bound.
 	Cursor, Last []byte `json:",omitempty"`
 }
 
 // Work is a scan whose pages may be repeated. Only Name and Page are required.
 type Work struct {
-	// Name is that of the checkpoint.
+	// Name identifies the work's checkpoint.
 	Name string
 	// Divide returns about n ranges of similar size.
 	Divide func(ctx context.Context, n int) ([]Range, error)
-	// Fence is called before a range is claimed, for work that has to shut out the range's previous holder.
+	// Fence is called before a range is claimed. It can block further writes by the instance that had the range before.
 	Fence func(ctx context.Context, r Range) error
-	// Page handles the page at a range's cursor. It returns nil after the last page.
+	// Page processes the page at the range's cursor. It returns the next cursor, or nil after the last page.
 	Page func(ctx context.Context, r Range, t *Totals) (next []byte, err error)
 	// Settle finishes deferred work before each checkpoint.
 	Settle func(ctx context.Context, t *Totals) error
 }
 
-// Team is an instance's place among those that share the work.
+// Team holds this instance's index and the number of instances that share the work.
 type Team struct{ Index, Size int }
 
 // MaxTeam limits the instances and the ranges, because all of them write to one checkpoint.
 const MaxTeam = 64
 
-// Alone returns the team of a process that shares nothing.
+// Alone returns the team of a process that does all the work itself.
 func Alone() Team { return Team{Size: 1} }
 
 // Takes reports whether the n-th range or partition is this instance's.
@@ -86,7 +87,7 @@ func (t Team) HasRangeIn(text json.RawMessage) bool {
 	return json.Unmarshal(text, &c) == nil && c.next(t) >= 0
 }
 
-// ranges returns how many ranges to make. With several each, a lost instance's share is spread over the others.
+// ranges returns how many ranges to make. Each instance gets several, so that a failed instance's work can be spread evenly.
 func (t Team) ranges() int {
 	if t.Size == 1 {
 		return 1

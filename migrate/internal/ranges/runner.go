@@ -21,16 +21,18 @@ const (
 	pollEvery = 50 * time.Millisecond
 )
 
-// Runner runs work.
+// Runner runs this instance's share of a [Work] and saves its progress.
 type Runner struct {
 	Checkpoints Checkpoints
 	// Prefix separates this runner's checkpoints from others in the same store.
 	Prefix string
 	Team   func() Team
-	// Helps is set on all instances but one. Their Run neither divides work nor waits for the others.
+	// Helps is set on every instance except the coordinator. If it is set, Run neither divides the work nor
+	// waits for other instances.
 	Helps bool
-	// Pace receives the rows that the team has done since the last call, and the rows to charge to the
-	// team's rate limit. Resumed receives the rows that an earlier run finished.
+	// Pace reports progress and may block. Its arguments are the number of rows that the team has finished
+	// since the last call, and the number to charge to the rate limit. Resumed is called once at the start,
+	// with the number of rows that earlier runs finished.
 	Pace    func(ctx context.Context, done, charged int) error
 	Resumed func(rows int64)
 	// Log is needed only in a team.
@@ -44,8 +46,8 @@ type progress struct {
 	Claim int64 `json:",omitempty"`
 }
 
-// checkpoint has the sum of the ranges, and the ranges themselves until all are done. Earlier
-// releases saved only one cursor.
+// checkpoint is the saved state of a [Work]. It holds the overall totals and, until all ranges are done, the
+// progress of each range. A checkpoint of an earlier release has one cursor and no ranges.
 type checkpoint struct {
 	progress
 	Ranges []progress `json:",omitempty"`
@@ -81,7 +83,8 @@ type run struct {
 	shown int64 // rows passed to Pace and Resumed
 }
 
-// Run does this instance's ranges, waits for the rest and returns the totals of all, including those of earlier runs.
+// Run processes this instance's ranges and waits for the other instances. It returns the totals of all ranges,
+// including the work of earlier runs.
 func (r Runner) Run(ctx context.Context, w Work) (Totals, error) {
 	w.Name = r.Prefix + w.Name
 	x := &run{Runner: r, Work: w}
@@ -111,7 +114,7 @@ func (x *run) load(ctx context.Context) error {
 	return x.Checkpoints.Load(ctx, x.Name, &x.saved)
 }
 
-// update changes the checkpoint. It returns errTaken if change declines.
+// update changes the checkpoint. It returns errTaken if the work is done or the callback returns false.
 func (x *run) update(ctx context.Context, change func(*checkpoint) bool) error {
 	return x.Checkpoints.Update(ctx, x.Name, func(text json.RawMessage) (any, error) {
 		if x.saved = (checkpoint{}); text != nil {
@@ -173,7 +176,8 @@ func (x *run) finish(ctx context.Context, n int) error {
 		if at.Done = at.Cursor == nil; at.Done || time.Now().After(due) || at.Rows-saved >= maxUnsettled {
 			began := time.Now()
 			saved, err = at.Rows, x.save(ctx, n, &at)
-			due = time.Now().Add(max(every, 2*time.Since(began))) // settling may wait for a log
+			// Save less often if saving is slow, as when Settle waits for a log.
+			due = time.Now().Add(max(every, 2*time.Since(began)))
 		}
 		if err == nil {
 			err = x.pace(ctx, at.Rows-saved, int(at.Rows-before)*workers)

@@ -16,7 +16,7 @@ type divisible interface {
 	Part(n, of int) store.Registers
 }
 
-// Equal returns n ranges without keys.
+// Equal returns n numbered ranges that have no key bounds.
 func Equal(n int) []Range {
 	all := make([]Range, n)
 	for i := range all {
@@ -25,7 +25,7 @@ func Equal(n int) []Range {
 	return all
 }
 
-// ByToken returns the [Work.Divide] of an edge store.
+// ByToken returns a [Work.Divide] function that splits an edge store into token ranges, or nil if the store cannot be split.
 func ByToken(edges any) func(context.Context, int) ([]Range, error) {
 	if _, ok := edges.(divisible); !ok {
 		return nil
@@ -41,7 +41,7 @@ func PartOf(s store.Registers, r Range) store.Registers {
 	return s
 }
 
-// Edges returns the work that passes every page of a store's edges to f, without those of erased users.
+// Edges returns the work that passes every page of a store's edges to f. It skips the edges of erased users.
 func Edges(name string, s tables.EdgeScanner, limit int, f func(context.Context, []store.SlotEdge) error) Work {
 	return Work{Name: name, Divide: ByToken(s), Page: func(ctx context.Context, r Range, t *Totals) ([]byte, error) {
 		part := s
@@ -58,7 +58,7 @@ func Edges(name string, s tables.EdgeScanner, limit int, f func(context.Context,
 	}}
 }
 
-// Rows returns the work that passes every page of a table to f, from the databases that own the rows.
+// Rows returns the work that passes every page of a table to f. Each row is read from the database that owns it.
 func Rows(d tables.Databases, t *tables.Table, limit int, f func(context.Context, []tables.Row) error) Work {
 	if t.Home != tables.BySlot {
 		d.Stores = d.Stores[:1]
@@ -74,13 +74,13 @@ func Rows(d tables.Databases, t *tables.Table, limit int, f func(context.Context
 	})
 }
 
-// Sample returns up to about n keys of a source, in order. A source without any is not divided.
+// Sample returns up to about n keys of a source, in order. If it returns no keys, the source is not divided.
 type Sample func(ctx context.Context, n int) ([]tables.Row, error)
 
 // The bounds of ranges are chosen from sampleSize keys, with at least minSampled for each range.
 const sampleSize, minSampled = 20_000, 10
 
-// SampleOf samples a table, if its store can.
+// SampleOf returns a [Sample] for a table. The sample is empty if the store does not support sampling.
 func SampleOf(s tables.Reader, t *tables.Table) Sample {
 	return func(ctx context.Context, n int) (keys []tables.Row, err error) {
 		if db, ok := s.(interface {
@@ -99,7 +99,7 @@ type Keys struct {
 	After, Last *tables.Row
 }
 
-// Keyed returns work over some sources whose cursors are keys of rows.
+// Keyed returns work that scans each source in key order, using row keys as cursors.
 func Keyed(name string, sources []Sample, page func(context.Context, Keys, *Totals) (next *tables.Row, err error)) Work {
 	return Work{
 		Name:   name,
@@ -140,7 +140,7 @@ func byKey(ctx context.Context, sources []Sample, n int) (all []Range, err error
 }
 
 func encode(key tables.Row) []byte {
-	b, _ := binary.Append(nil, binary.BigEndian, key.N) // its size is fixed
+	b, _ := binary.Append(nil, binary.BigEndian, key.N) // cannot fail for a fixed-size value
 	return append(b, key.Bytes...)
 }
 
