@@ -42,14 +42,16 @@ var kinds = [...]string{"write", "count", "counts", "has", "feed"}
 // feed is the index of feed requests in Costs.
 const feed = 4
 
-// The share of a saturated machine's rate at which P99 passes its goal. See benchmarks/results/knees.md.
+// The knee is the rate at which P99 latency starts to exceed its goal. These constants give it as a fraction of
+// a saturated machine's rate. See benchmarks/results/knees.md.
 const (
 	writeKnee = 0.85
 	readKnee  = 0.73
 )
 
-// shipped returns a tier's costs on the machine of docs/performance.md. Likes, pages and feeds are those of
-// benchmarks/results/product.md. Single counts and has_liked are from knees.md, without signed-in users.
+// shipped returns a tier's built-in costs, for the machine described in docs/performance.md. The costs of likes,
+// pages and feeds come from benchmarks/results/product.md. The costs of single counts and has_liked come from
+// knees.md, and were measured without signed-in users.
 func shipped(tier int) Costs {
 	const measured = "measured"
 	type cpu = map[string]float64
@@ -94,14 +96,15 @@ type Measured struct {
 	cpu  [len(kinds)]map[string]float64 // as in Costs; nil where there was no run
 }
 
-// FromRuns takes the costs of each kind of request from its fastest usable run. The tier is the
-// lowest that has all the watched processes.
+// FromRuns computes costs from benchmark runs, using the fastest usable run for each kind of request. It assigns
+// the costs to the lowest tier that has all the processes which the runs watched.
 func FromRuns(runs []result.Run) (*Measured, error) {
 	m := &Measured{}
 	var fastest [len(kinds)]float64
 	for i := range runs {
 		r := &runs[i]
-		// A machine at its limit makes the generator late, which does not change what a request costs.
+		// Accept a run that is invalid only because the load generator fell behind. That happens on a saturated
+		// machine, and does not change the cost of a request.
 		if !r.Valid() && (!r.Limited || len(r.Invalid) > 1) {
 			continue
 		}
@@ -114,7 +117,7 @@ func FromRuns(runs []result.Run) (*Measured, error) {
 		}
 		m.tier = tier
 		for _, k := range r.Kinds {
-			// A mix is nearly all reads, and gives each of them its average cost.
+			// A mixed workload is nearly all reads. Use its average cost for each kind of read, but not for writes.
 			if n := slices.Index(kinds[:], k.Name); n >= 0 && (n > 0 || len(r.Kinds) == 1) && r.Achieved > fastest[n] {
 				m.cpu[n], fastest[n] = cpu, r.Achieved
 			}
@@ -142,7 +145,7 @@ func watched(r *result.Run) (cpu map[string]float64, tier int, err error) {
 	return cpu, tier, nil
 }
 
-// costs returns the shipped costs, with the measured ones in their place.
+// costs returns a tier's costs, using the user's measurements where they exist and the built-in costs otherwise.
 func (m *Measured) costs(tier int) Costs {
 	costs := shipped(tier)
 	if m == nil || m.tier != min(tier, 4) { // a region of tier 5 is a tier 4
@@ -173,7 +176,8 @@ func (c *Costs) cores(part string, likes, reads float64) float64 {
 	return (likes*c[0].CPU[part]/writeKnee + reads*c.read(part)/readKnee) / 1e6
 }
 
-// read is the cost of a feed. If the user has measured only other reads, it is their mix in the default workload.
+// read returns a component's CPU time for one read, which is normally a feed request. If the user has measured
+// only other kinds of read, it returns their average, weighted as in the default workload.
 func (c *Costs) read(part string) float64 {
 	if c[feed].own() || !slices.ContainsFunc(c[1:feed], Cost.own) {
 		return c[feed].CPU[part]

@@ -2,14 +2,15 @@ package capacity
 
 import "math"
 
-// step is the CPU time of some work that does not divide, in microseconds.
+// step is the CPU time, in microseconds, of an operation whose load cannot be spread over more machines.
 type step struct{ server, client float64 }
 
-// These are from the part "fleet costs" of benchmarks/tiers. The polls were unprepared statements, as they
-// are behind a pooler, and every renewal took the lock. The slot map is given the journal's cost.
+// These costs were measured by the "fleet costs" part of benchmarks/tiers. The polls ran as unprepared
+// statements, as they do behind a connection pooler, and every lease renewal took the lock. A poll of the slot
+// map is assumed to cost as much as a poll of the journal.
 var (
 	journalPoll, slotMapPoll, writeProbe = step{308, 115}, step{308, 115}, step{164, 89}
-	// renewal is an aggregator's average renewal with the most partitions.
+	// renewal is the average cost of renewing an aggregator's leases when the log has the maximum number of partitions.
 	renewal                          = step{5289, 352}
 	lookup, heartbeat, logEnd, probe = step{4.1, 1.5}, step{0.76, 3.6}, step{8.7, 5.3}, step{386, 143}
 )
@@ -20,24 +21,25 @@ const (
 	itemBytes     = 258
 	scanRate      = 147_000
 
-	// requestsPerVisit is assumed.
+	// requestsPerVisit is the assumed number of requests from a user for each lookup of that user's blocks.
 	requestsPerVisit = 100
 	// A feed needs the row and the text id of 20 items.
 	lookupsPerFeed                 = 40
 	journalBuckets, maxFilterBytes = 262_139, 256 << 20
 )
 
-// polls is what one process spends on one database in a second.
+// polls returns the CPU time per second that it costs for one process to poll one database.
 func polls() step {
 	return step{4*journalPoll.server + 2*slotMapPoll.server + 2*writeProbe.server, 4*journalPoll.client + 2*slotMapPoll.client + 2*writeProbe.client}
 }
 
-// pollCores returns the cores that every database spends on a fleet, whatever its share of the load.
+// pollCores returns the cores that each database spends on polls and lease renewals. This cost does not depend
+// on the database's share of the load.
 func pollCores(instances, aggregators int) float64 {
 	return (float64(instances+aggregators)*polls().server + 2*float64(aggregators)*renewal.server) / 1e6
 }
 
-// addPolls adds the databases that make up for the cores spent on polls, which may take half of each.
+// addPolls adds database machines to make up for the cores spent on polls. Polls may use up to half of each machine.
 func (p *Plan) addPolls(databases *Part, instances, aggregators int) {
 	each := min(pollCores(instances, aggregators)/headroom, p.Machine.Cores/2)
 	databases.Machines = max(databases.Machines, ceil(databases.Cores/(p.Machine.Cores-each)))
@@ -48,21 +50,23 @@ func (p *Plan) spreadsItems() bool { return p.Tier == 3 || p.Tier == 4 }
 
 func (p *Plan) itemsDisk() float64 { return p.Load.Edges / edgesPerItem * itemBytes }
 
-// filterSize is the size of Bloom filters with room for twice the edges, or else the largest possible.
+// filterSize returns the size in bytes of Bloom filters with room for twice the stored edges, up to the maximum size.
 func (p *Plan) filterSize() float64 {
 	return min(2*p.Load.Edges*filterBytes, maxPartitions*maxFilterBytes)
 }
 
-// checkShared adds the work that one machine does for a whole service with a log.
+// checkShared checks the limits on work that a single machine does for the whole service. It applies from tier 3 on.
 func (p *Plan) checkShared() {
 	l, databases, partitions := p.Load, float64(p.of(postgres).Machines), float64(p.of(kafka).Partitions)
 	aggregators, usable, spare := float64(p.of(aggregator).Machines), p.Machine.Cores*headroom, p.Machine.Cores*(1-headroom)
 	polled := pollCores(p.of(api).Machines, p.of(aggregator).Machines)
 	p.divisible("cores of each database for polls and leases", polled, usable/2)
-	// Shares are rounded up, so up to this many aggregators lack partitions, and look for them in turn.
+	// The number of partitions per aggregator is rounded up, so up to this many aggregators have fewer than
+	// their share. They take turns searching for free partitions.
 	searching := min(aggregators, aggregators*aggregators/partitions)
 	p.divisible("% of each database's lock on leases", 100*2*searching*rebalanceTime*min(1, partitions/maxPartitions)/1e6, 100*headroom)
-	// Each process also polls the migration record and the clock. The first database's slots can move to others.
+	// Each process also polls the first database for the migration record and the clock. Applying likes is not
+	// counted here, because the first database's slots can be moved to other databases.
 	first := polled + (2*p.processes()*slotMapPoll.server+(l.Likes+l.Reads)/requestsPerVisit*lookup.server)/1e6
 	p.divisible("cores of the first database for blocks, follows and polls", first, usable)
 	if !p.spreadsItems() {

@@ -1,5 +1,5 @@
-// Package capacity says which tier a load needs: in advance from the cost of a request ([Size]),
-// and for a running server from its metrics ([Advise]).
+// Package capacity estimates which tier a load needs. [Size] plans ahead, using the cost of a request. [Advise]
+// assesses a running server, using its metrics.
 package capacity
 
 import (
@@ -47,14 +47,14 @@ type Plan struct {
 	// Services is the number of independent services, each with a share of the items, that carry the load
 	// together. It is 0 if no number of services is enough.
 	Services int `json:"services"`
-	// Lower says why each lower tier does not carry it.
+	// Lower gives the reason why each lower tier cannot carry the load.
 	Lower []string `json:"lower_tiers"`
 	// Ceilings are sorted so that the first one saturates first.
 	Ceilings []Ceiling `json:"ceilings"`
 	Notes    []string  `json:"notes"`
 	Parts    []Part    `json:"parts"`
-	// Knee is the highest rate of requests in this mix on one machine that also runs all backends
-	// and the load generator.
+	// Knee is the highest request rate at which one machine meets the latency goals for this mix of likes and
+	// reads. That machine also runs all backends and the load generator.
 	Knee  float64 `json:"one_machine_knee"`
 	Costs Costs   `json:"costs"`
 }
@@ -115,8 +115,8 @@ func Basis() (measured, extrapolated []string) {
 	return measured, extrapolated
 }
 
-// Lowest sizes the lowest tier that carries a load, or else the one that comes closest.
-// own may be nil.
+// Lowest returns a plan for the lowest tier that can carry l. If no tier can, it plans the tier that comes
+// closest. The user's measurements, own, may be nil.
 func Lowest(l Load, m Machine, own *Measured) Plan {
 	lower := []string{}
 	for tier := 1; ; tier++ {
@@ -129,7 +129,7 @@ func Lowest(l Load, m Machine, own *Measured) Plan {
 	}
 }
 
-// Size sizes one tier for a load. own may be nil.
+// Size returns a plan for carrying l on the given tier. The user's measurements, own, may be nil.
 func Size(tier int, l Load, m Machine, own *Measured) Plan {
 	p := Plan{Load: l, Machine: m, Tier: tier, Costs: own.costs(tier), Exceeds: []string{}, Lower: []string{}, Notes: []string{}, Services: 1}
 	var cores float64
@@ -143,7 +143,7 @@ func Size(tier int, l Load, m Machine, own *Measured) Plan {
 	return p
 }
 
-// part sizes a part by its CPU and disk, and by the memory that it must have.
+// part computes how many machines a component needs for its CPU load and for the given memory and disk space.
 func (p *Plan) part(name string, memory, disk float64) Part {
 	likes, reads := p.Load.Likes, p.Load.Reads
 	// Each region stores all likes. If one region is lost, the others must share all requests.

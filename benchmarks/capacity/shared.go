@@ -18,7 +18,7 @@ const (
 	// poolSize is the default of postgres.max_conns. maxConnections is the practical limit of Postgres without a
 	// pooler.
 	poolSize, maxConnections = 8, 1000
-	// The loads up to which SQLite is offered.
+	// A plan suggests SQLite up to this request rate and this number of edges.
 	sqliteRate, sqliteEdges = 1000, 1e8
 )
 
@@ -107,7 +107,7 @@ func (p *Plan) checkLimits() {
 	if p.Load.Regions > regions {
 		p.Exceeds, p.Services = append(p.Exceeds, fmt.Sprintf("it needs %d regions, and can have %d", p.Load.Regions, regions)), 0
 	}
-	// Below tier 3 an item's writes queue for its row, at a similar rate.
+	// Below tier 3, writes to one item queue for its counter row, which sustains about the same rate as a partition.
 	if p.ceiling("shards of the busiest item", p.Load.Hot/partitionRate/headroom, stripes) {
 		p.Services = 0
 	}

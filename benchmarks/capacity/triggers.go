@@ -91,11 +91,12 @@ type Advice struct {
 	Triggers []Trigger `json:"triggers"`
 	Reached  bool      `json:"reached"`
 	Advice   string    `json:"advice"`
-	// Commands begin the move. They are empty unless a trigger is reached.
+	// Commands holds the shell commands that start the migration. It is empty unless a trigger is reached.
 	Commands []string `json:"commands"`
 }
 
-// Advise judges an observation of tier 1 to 5. server holds the flags with which a command reaches the instance.
+// Advise decides whether the observed instance, whose tier must be 1 to 5, should move to another tier. The
+// server argument holds the flags that the suggested commands need to reach the instance.
 func Advise(o *Observation, server string) Advice {
 	s := &o.Now
 	a := Advice{Tier: s.Tier, Triggers: Triggers(o), Commands: []string{}}

@@ -59,8 +59,9 @@ func (s *system) drain(ctx context.Context) error {
 	if err := s.applied(ctx); err != nil || s.tier < 4 {
 		return err
 	}
-	// A window's edges are written to Cassandra after its offsets are committed. The metric comes after both,
-	// but leaves out a window whose edges had to be written again. Redo records are cleared a few seconds later.
+	// The aggregator writes a window's edges to Cassandra after it commits the offsets, and updates the metric
+	// last. The metric omits a window whose write had to be retried. After a failure, therefore, wait for the
+	// redo records to be cleared, which takes a few seconds longer.
 	return eventually(ctx, "Cassandra has the edges", 40*time.Millisecond, func() (done bool, err error) {
 		m, err := s.aggregator.metrics(ctx)
 		if done = int64(m.sum("likectl_window_events")) >= s.aggregator.due; !done && err == nil && m.sum("likectl_window_failures_total") > 0 {

@@ -15,8 +15,8 @@ import (
 // mostScanned is the maximum number of edges that a check reads from Cassandra. Above it, only a sample is checked.
 const mostScanned = 500_000
 
-// endRound checks what was written since the last check, and vacuums, which autovacuum would
-// otherwise do during the next measurement.
+// endRound verifies the writes made since the last check. It also vacuums Postgres, so that autovacuum does not
+// run during the next measurement.
 func (s *system) endRound(ctx context.Context) (err error) {
 	if !s.unchecked {
 		return nil
@@ -59,7 +59,7 @@ func (s *system) check(ctx context.Context) error {
 
 func (s *system) auditCassandra(ctx context.Context) (a runner.Account, err error) {
 	var item, count int64
-	left := map[int64]int64{} // by item, its count less the edges seen
+	left := map[int64]int64{} // each item's count minus the edges found for it
 	rows, _ := s.pools[0].Query(ctx, "select item_id, sum(count)::bigint from edge_counts group by 1")
 	if _, err := pgx.ForEachRow(rows, []any{&item, &count}, func() error {
 		left[item], a.Counted = count, a.Counted+count
@@ -91,7 +91,7 @@ func (s *system) auditCassandra(ctx context.Context) (a runner.Account, err erro
 	return a, nil
 }
 
-// wrongIfDrifted translates the error of `likectl reconcile`.
+// wrongIfDrifted adds [runner.ErrWrong] to err if `likectl reconcile` found a difference.
 func wrongIfDrifted(err error) error {
 	const drifted = 4
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == drifted {

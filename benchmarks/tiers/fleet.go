@@ -30,14 +30,14 @@ import (
 // The size of the fleet whose leases and heartbeats are measured, and of its catalog.
 const fleetPartitions, fleetAggregators, fleetDatabases, fleetItems = 4096, 200, 256, 100_000
 
-// fleetCatalogSQL stores items with text ids, and as many blocks.
+// fleetCatalogSQL inserts a given number of items with text ids, and the same number of blocks.
 const fleetCatalogSQL = `
 with k as (select n, (random() * 9e18)::bigint + 1 as id from generate_series(1, %d) n),
 i as (insert into items (item_id, owner_id, item_type, level, state, hide_counts) select id, id, 1, 1, 1, false from k),
 b as (insert into blocks (blocker_id, blocked_id) select n, n + 1 from k)
 insert into text_ids (key_number, digest, name) select id, id, gen_random_uuid() from k`
 
-// fleetCosts measures the work that does not divide among machines, for the capacity model.
+// fleetCosts measures the operations whose load cannot be spread over more machines. The capacity model uses the results.
 func (l *lab) fleetCosts(tier4 *system) part {
 	p := part{name: "fleet costs", rounds: fewRounds, timeout: 3 * time.Minute, about: fmt.Sprintf(
 		`One client repeats a step that every process of a fleet takes; the load generator's CPU time is that process's.
@@ -67,7 +67,7 @@ Leases are those of %d partitions among %d aggregators, and heartbeats those of 
 	return p
 }
 
-// fleet is a stage with clients of tier 4's backends, and no likectl.
+// fleet is a [runner.Stage] that connects directly to the backends of tier 4, without a likectl server.
 type fleet struct {
 	*system
 
@@ -170,7 +170,7 @@ func (f *fleet) openRegisters(ctx context.Context, cfg *config.Config) error {
 	return err
 }
 
-// repeat measures a step, which returns how many units of work it did.
+// repeat returns a measurement that calls step in a loop. Each call returns how many units of work it did.
 func (f *fleet) repeat(server string, step func(context.Context) (int, error)) measure {
 	return func(ctx context.Context, d time.Duration) (got runner.Sample, _ error) {
 		theirs, own, began := bench.CPU(f.pids[server]), bench.CPU(os.Getpid()), time.Now()

@@ -19,7 +19,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Systems, and names in Sample.Extra.
+// The names of the import cases in the results, followed by two keys of Sample.Extra.
 const (
 	intoEmbedded = "import embedded"
 	intoPostgres = "import into Postgres"
@@ -132,7 +132,7 @@ func (l *lab) importEmbedded(ctx context.Context, n int) (got runner.Sample, err
 	if err != nil {
 		return got, err
 	}
-	edges := int64(strings.Count(exported, "\n")) // the header line offsets the trimmed final newline
+	edges := int64(strings.Count(exported, "\n")) // the header adds one newline, and the last was trimmed
 	return got, runner.Account{Edges: edges, Counted: edges}.Settle(got.Done, 0)
 }
 

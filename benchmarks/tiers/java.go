@@ -18,8 +18,8 @@ import (
 // javaWarmup is roughly how long Java's optimising compiler keeps a core busy.
 const javaWarmup = time.Minute
 
-// warmJava puts a tier's Kafka and Cassandra under load before their first measurement. It uses a
-// system of its own, so that the measured ones keep their stated sizes.
+// warmJava puts Kafka and Cassandra under load before their first measurement. It writes to a separate
+// installation, so that the measured installations keep their stated sizes.
 func (l *lab) warmJava(ctx context.Context, tier int) error {
 	if tier = min(tier, 4); tier < 3 || tier <= l.warmTier {
 		return nil
@@ -43,8 +43,8 @@ func (l *lab) warmJava(ctx context.Context, tier int) error {
 	return errors.Join(err, s.end(ctx))
 }
 
-// prioritizeCompilers sets the nice value of Java's compiler threads. Beside a hundred busy threads they
-// otherwise get a tenth of a core, and do their work during the measurements.
+// prioritizeCompilers sets the nice value of Java's JIT compiler threads. At normal priority they compete with a
+// hundred busy threads and get a tenth of a core, so they would still be compiling during the measurements.
 func (s *system) prioritizeCompilers(nice int) {
 	for _, server := range []string{broker, edgeStore} {
 		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", s.pids[server])) // the pattern is valid

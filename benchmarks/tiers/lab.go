@@ -25,13 +25,13 @@ const (
 
 var processes = []string{api, aggregator, database, cache, broker, edgeStore}
 
-// lab has the servers of all cases. It is the stage of cases that start no likectl.
+// lab holds the backend servers of all cases. It is also the [runner.Stage] for cases that start no likectl server.
 type lab struct {
 	process.Lab
 	options
 
 	secret  []byte
-	tokens  []string // of the active users, from user 1
+	tokens  []string // one for each active user, starting with user 1
 	servers map[string]server
 	frozen  map[string]bool
 	// warmTier is the highest tier whose Java servers are warm.
@@ -94,7 +94,7 @@ func (l *lab) Enter(context.Context) error { return nil }
 func (l *lab) Leave(ctx context.Context) error {
 	for name, s := range l.servers {
 		if !l.frozen[name] {
-			l.frozen[name] = s.Freeze(context.WithoutCancel(ctx)) == nil // one that has died fails its own cases
+			l.frozen[name] = s.Freeze(context.WithoutCancel(ctx)) == nil // if a server has died, its own cases will fail
 		}
 	}
 	return nil

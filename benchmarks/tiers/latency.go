@@ -17,7 +17,7 @@ var (
 	readLimit  = [...]float64{1: 20, 5, 3, 2, 1}
 )
 
-// knee is a name in Sample.Extra.
+// knee is the Sample.Extra key for the highest rate at which P99 latency meets its limit.
 const knee = "knee_per_s"
 
 // comfortable is the fraction of a system's knee at which its latency is measured.
@@ -49,7 +49,7 @@ func (s *system) countLatency(ctx context.Context, d time.Duration) (runner.Samp
 	}
 	fastest, err := s.read(ctx, l)
 	if err == nil {
-		err = retry.Sleep(ctx, 4*time.Second) // until the counts of the closed loop are no longer renewed
+		err = retry.Sleep(ctx, 4*time.Second) // wait for the instance to stop refreshing the counts just read
 	}
 	if err != nil {
 		return fastest, err
@@ -73,7 +73,8 @@ func (s *system) fastest(ctx context.Context, load runner.Traffic) (rate float64
 	return got.Rate, err
 }
 
-// belowKnee finds the knee by bisection on a logarithmic scale, and measures below it.
+// belowKnee finds the knee, the highest rate whose P99 meets limit, by bisection on a logarithmic scale. It then
+// measures latency at a lower rate.
 func belowKnee(ctx context.Context, send func(context.Context, runner.Load) (runner.Sample, error), l runner.Load, fastest, limit float64, d time.Duration) (runner.Sample, error) {
 	const least = 200 // per second, so that even a short run has a 99th percentile
 	low, high, found := min(max(fastest/64, least), fastest/3), fastest, 0.0

@@ -9,7 +9,8 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// aroundTier1 orders systems so that each is measured just before or after tier 1, its reference.
+// aroundTier1 orders the systems with tier 1 in the middle. The others are compared with tier 1, so they should
+// be measured at about the same time.
 func aroundTier1(systems []*system) (ordered []*system) {
 	for _, tier := range []int{2, 4, 1, 5, 3} {
 		if tier <= len(systems) {
@@ -32,7 +33,7 @@ Scheduled reconciliation is off.`,
 	return p
 }
 
-// likes measures likes of many items at the tiers that store them in Postgres, and in durable Redis.
+// likes measures writes spread over many items, at tiers 1 to 3 and on a durable Redis for comparison.
 func (l *lab) likes(systems []*system) part {
 	p := part{name: "likes", rounds: mostRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop, on the same items, whose counts are in Redis. *spread*: single likes, from %d connections. *batch*: 50 likes
@@ -80,7 +81,7 @@ func (l *lab) otherLoads(systems []*system) part {
 		`Closed loop. *hot*: single likes of one item. *has*: has_liked for 50 items, with the tokens of %s users who have 20 to 200
 likes each.
 *pgbench* inserts the like and updates the counter in one transaction.`, runner.Digits(activeUsers))}
-	// These numbers of clients are the best that benchmarks/peers finds.
+	// These client counts gave the best results in benchmarks/peers.
 	p.add(pgbench, runner.Hot, l, l.pgbench(runner.Hot, 4))
 	p.add(pgbench, runner.Spread, l, l.pgbench(runner.Spread, 16))
 	for _, s := range systems {
@@ -107,7 +108,7 @@ func (l *lab) pgbench(load runner.Traffic, clients int) measure {
 	}
 }
 
-// byProcess renames the CPU times of a run of pgbench.
+// byProcess relabels the CPU times of a pgbench run with the process names that this report uses.
 func byProcess(s runner.Sample, err error) (runner.Sample, error) {
 	s.CPU, s.Extra = map[string]float64{database: s.CPU[runner.Database], runner.Own: s.CPU[runner.Client]}, nil
 	return s, err

@@ -1,5 +1,5 @@
-// Command tiers measures all five tiers beside each other and beside plain Postgres and Redis,
-// on real servers on this machine, and judges the results by their goals.
+// Command tiers compares all five tiers with each other and with plain Postgres and Redis. It runs real servers
+// on this machine, and checks the results against the performance goals.
 //
 //	make bench-tiers                                            # everything but the optional parts
 //	go run ./benchmarks/tiers -only 'tier 2 product, feed'      # one case
@@ -66,7 +66,7 @@ func main() {
 	process.Main("tiers", func(ctx context.Context) error { return run(ctx, o) })
 }
 
-// run measures, prints and stores.
+// run runs the selected cases, prints the report and saves it.
 func run(ctx context.Context, o options) (err error) {
 	l := newLab(o)
 	parts := l.parts()

@@ -50,7 +50,8 @@ func (l *lab) moves() part {
 	return p
 }
 
-// copyAtRest measures the copy into tier 4 without other traffic, from its start until the target has counted it.
+// copyAtRest measures a migration's copy into tier 4 with no other traffic. The time runs from the start of the
+// copy until tier 4 has counted all edges.
 func (s *system) copyAtRest(ctx context.Context) (got runner.Sample, err error) {
 	defer func() { err = errors.Join(err, s.Leave(ctx)) }()
 	target, err := s.beforeMove(ctx, 4, 3*imported)
@@ -82,7 +83,7 @@ func (s *system) copyAtRest(ctx context.Context) (got runner.Sample, err error) 
 	return got, err
 }
 
-// atRest measures a tier at a third of its rate, and its import.
+// atRest measures a tier without a migration: its import rate, and its latency at a third of its highest write rate.
 func (s *system) atRest(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
 	defer func() { err = errors.Join(err, s.Leave(ctx)) }()
 	if err := s.Enter(ctx); err != nil {
@@ -117,7 +118,7 @@ func (s *system) importLikes(ctx context.Context, n int) error {
 	return err
 }
 
-// beforeMove starts one process with all roles and n likes, and returns the target's configuration.
+// beforeMove starts one process with all roles and imports n likes. It returns the path of the target tier's configuration.
 func (s *system) beforeMove(ctx context.Context, to, n int) (string, error) {
 	if err := s.prepare(ctx, max(s.tier, to)); err != nil {
 		return "", err
@@ -135,7 +136,7 @@ func (s *system) beforeMove(ctx context.Context, to, n int) (string, error) {
 	return target, err
 }
 
-// move migrates one process, which has all roles, while it takes likes.
+// move measures the migration of a single process while likes arrive at the given rate.
 func (s *system) move(ctx context.Context, to int, rate float64) (got runner.Sample, err error) {
 	defer func() { err = errors.Join(err, s.Leave(ctx)) }()
 	target, err := s.beforeMove(ctx, to, imported)
@@ -162,7 +163,7 @@ func (s *system) move(ctx context.Context, to int, rate float64) (got runner.Sam
 	return runner.Sample{Rate: got.Rate, Done: got.Done, P99: got.P99, Extra: figures}, wrongIfDrifted(err)
 }
 
-// migrate returns how long the migration took and, if the tiers do not share their edges, how fast it copied.
+// migrate runs a migration and returns its duration. If the migration copies edges, it also returns the copy rate.
 func (s *system) migrate(ctx context.Context, target string) (figures map[string]float64, err error) {
 	step := func(action string) (string, error) {
 		return s.admin(ctx, "migrate", action, "--target", target, "--execute", "--output", "json")

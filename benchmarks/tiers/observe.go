@@ -44,7 +44,8 @@ func (m metrics) sum(name string, values ...string) (sum float64) {
 	return sum
 }
 
-// increase runs a step, and returns by how much a figure of the API's metrics grew meanwhile.
+// increase runs step and returns how much a value grew meanwhile. The figure function extracts that value from
+// the API's metrics.
 func (s *system) increase(ctx context.Context, figure func(metrics) float64, step func() error) (float64, error) {
 	before, err := s.api.metrics(ctx)
 	if err == nil {

@@ -44,7 +44,7 @@ const (
 
 func tierName(tier int) string { return fmt.Sprint("tier ", tier) }
 
-// parts returns all parts in the order in which they run. They start nothing yet.
+// parts returns all parts of the benchmark in running order. It starts no servers.
 func (l *lab) parts() []part {
 	systems := make([]*system, len(tiers))
 	for i, tier := range tiers {

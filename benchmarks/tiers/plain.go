@@ -16,8 +16,8 @@ import (
 	"likectl/pkg/retry"
 )
 
-// plain is the feed as one prepared query over a team's own tables, without HTTP. Its ids are
-// integers, which favours it.
+// plain names the baseline that serves a feed with one prepared query over ordinary application tables, without
+// HTTP. The baseline uses integer ids, which gives it an advantage.
 const plain = "plain"
 
 const (

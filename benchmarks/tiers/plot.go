@@ -17,11 +17,12 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// palette has a colour for each of processes. It is Okabe and Ito's, which colour-blind readers can tell apart.
+// palette has one colour for each entry in processes. These are the Okabe-Ito colours, which colour-blind
+// readers can tell apart.
 var palette = []color.RGBA{{0, 114, 178, 255}, {86, 180, 233, 255}, {0, 158, 115, 255}, {213, 94, 0, 255}, {230, 159, 0, 255}, {204, 121, 167, 255}}
 
-// storePlot draws a column for each of the five loads: the tiers' rates above their CPU time by process.
-// It stores nothing if no load was run.
+// storePlot saves a PNG with one column for each of the five loads. The upper chart shows each tier's rate, and
+// the lower chart shows its CPU time by process. If no load was run, no file is written.
 func storePlot(path string, cases []*runner.Case) error {
 	plot.DefaultFont = font.Font{Typeface: "Liberation", Variant: "Sans"}
 	plotter.DefaultFont = plot.DefaultFont

@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/ids"
 )
 
-// The set-ups of a site.
+// The set-ups of a site: an empty catalog, one deleted item, or a full catalog with text ids and rate limits.
 const (
 	bare    = "bare"
 	deleted = "deleted"
@@ -28,13 +28,13 @@ const (
 // reactions are the set counters of a feed.
 var reactions = []string{"likes", "saves", "heart", "laugh"}
 
-// reaction is a user's reaction to an item, by their numbers.
+// reaction identifies one user's reaction to one item. The counter field is an index into reactions.
 type reaction struct {
 	user, item int64
 	counter    int
 }
 
-// site is a system with signed-in users and four reactions, which is filled by `likectl import`.
+// site is a system with signed-in users and four kinds of reaction. Its initial data is loaded with `likectl import`.
 type site struct {
 	*system
 	workload.Naming
@@ -80,7 +80,8 @@ func drawItem(pick *runner.Picker, of workload.Population) int64 {
 	return runner.Popular + 1 + pick.Int64N(of.Items-runner.Popular)
 }
 
-// firstReactions returns the initial reactions, three per user on average. One user in 400 has about a quarter of them.
+// firstReactions returns the initial reactions, three per user on average. Every 400th user is very active;
+// together these users make about a quarter of the reactions.
 func firstReactions(of workload.Population) map[reaction]bool {
 	all, pick := map[reaction]bool{}, runner.SeededPicker(runner.Spread, 1)
 	for int64(len(all)) < 3*of.Users {
@@ -93,7 +94,7 @@ func firstReactions(of workload.Population) map[reaction]bool {
 	return all
 }
 
-// load fills a running site, once.
+// load imports the initial data into a running site. Later calls do nothing.
 func (s *site) load(ctx context.Context) error {
 	if s.sent != nil {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// countedWithin is the name in Sample.Extra of the longest time from a response until its like was applied.
+// countedWithin is the Sample.Extra key for the longest delay between acknowledging a like and applying it.
 const countedWithin = "counted_within_ms"
 
 func halfOf(tier int) runner.Traffic { return runner.Traffic(fmt.Sprint("half of tier ", tier)) }

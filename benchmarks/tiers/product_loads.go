@@ -23,7 +23,7 @@ const (
 // During reads, one request in likeEvery is a like, and in the product set-up one in itemEvery adds an item.
 const likeEvery, itemEvery = 200, 2000
 
-// siteTiers leaves out tier 5, whose regions are each a tier 4.
+// siteTiers omits tier 5, because each of its regions works like tier 4.
 var siteTiers = tiers[:4]
 
 // sites measures a product's traffic at each tier.
@@ -94,7 +94,7 @@ func (s *site) warm(ctx context.Context, load runner.Traffic) error {
 	s.warmed = s.api
 	var next atomic.Int64
 	passes := int64(1)
-	if load == feed && s.tier >= 2 { // a new process gives its first cache entries a short life
+	if load == feed && s.tier >= 2 { // a new process gives its first cache entries a short TTL
 		passes = 2
 	}
 	_, err := s.read(ctx, runner.Load{Connections: 16, Duration: 3 * time.Minute, Requests: passes * s.of.Users, Script: func(int) runner.Script {
@@ -106,7 +106,7 @@ func (s *site) warm(ctx context.Context, load runner.Traffic) error {
 	return err
 }
 
-// likeScript sends likes of items that their users may see.
+// likeScript returns a script in which random users like items that are visible to them.
 func (s *site) likeScript(int) runner.Script {
 	pick, r := runner.NewPicker(runner.Spread), reaction{}
 	note := func(acknowledged bool) {
@@ -179,7 +179,7 @@ func (s *site) reads(load runner.Traffic) measure {
 	}
 }
 
-// renewal is how long an instance goes on renewing counts after their last use, which would slow the next case.
+// renewal is how long an instance keeps refreshing cached counts after their last use. That work would slow the next case.
 const renewal = 4 * time.Second
 
 func (s *site) likeFlatOut(ctx context.Context, d time.Duration) (runner.Sample, error) {

@@ -20,12 +20,13 @@ func (s *system) read(ctx context.Context, l runner.Load) (runner.Sample, error)
 	return got, err
 }
 
-// pageWarmup brings a new process to its steady state. For its first 6 s it allows for a failover
-// of Redis, and renews every count in use, not only those that have changed.
+// pageWarmup is the time that a new process needs to reach its steady state. For its first 6 s, the process
+// assumes that Redis may have failed over, so it refreshes every count in use instead of only the changed
+// counts.
 const pageWarmup = 8 * time.Second
 
-// steady measures reads in a closed loop after a warm-up. asked extracts from the metrics how many results came
-// from a database.
+// steady measures reads in a closed loop after a warm-up. The asked function returns, from the metrics, the
+// number of results that came from a database.
 func (s *system) steady(ctx context.Context, load runner.Traffic, l runner.Load, asked func(metrics) float64) (got runner.Sample, err error) {
 	warm := l
 	warm.Duration = pageWarmup
@@ -78,9 +79,10 @@ func (s *system) has(ctx context.Context, d time.Duration) (runner.Sample, error
 
 func countMisses(m metrics) float64 { return m.sum("likectl_cache_reads_total", "counters", "miss") }
 
-// warmCounts reads all counts until nearly all come from a cache. Just after a start, reads may not fill it yet.
+// warmCounts reads all counts repeatedly until nearly all of them come from a cache. One pass may not be enough,
+// because reads may not fill the cache just after startup.
 func (s *system) warmCounts(ctx context.Context) error {
-	for range 6 { // then the measurement shows the misses
+	for range 6 { // after that, give up; the measurement will show the misses
 		if misses, err := s.readAllCounts(ctx); err != nil || misses < runner.SpreadItems/100 {
 			return err
 		}

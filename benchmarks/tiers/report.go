@@ -10,7 +10,7 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// markdown is the report for people: the targets, and a table for each part.
+// markdown renders the report: the verdict on each goal, and a table for each part.
 func markdown(r *runner.Report, parts []part, o options) string {
 	command := "go run ./benchmarks/tiers"
 	for _, arg := range os.Args[1:] {

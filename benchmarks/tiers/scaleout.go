@@ -72,8 +72,8 @@ func (s *system) applyConfined(ctx context.Context, _ time.Duration) (got runner
 	return got, err
 }
 
-// appliedAtLeast returns how many likes the aggregator has applied, once that is at least n. Asking
-// the databases would use their quota.
+// appliedAtLeast waits until the aggregator has applied at least n likes, and returns the actual number. It
+// reads the aggregator's metrics, because querying the databases would use up their CPU quota.
 func (s *system) appliedAtLeast(ctx context.Context, n int64) (applied int64, err error) {
 	err = eventually(ctx, "the backlog is applied", 50*time.Millisecond, func() (bool, error) {
 		m, err := s.aggregator.metrics(ctx)

@@ -33,7 +33,7 @@ hot.window reaches the threshold. A skew is the busiest partition or counter row
 	return p
 }
 
-// promotion writes one item until well after it is promoted.
+// promotion sends likes for one item until well after its counter is sharded, and measures when the sharding happened.
 func (s *system) promotion(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
 	rule := config.Default().Hot
 	l, _ := s.writes(runner.Hot, rule.Window+d)

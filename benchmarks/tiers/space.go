@@ -54,7 +54,7 @@ func (s *site) cacheSize(ctx context.Context, _ time.Duration) (got runner.Sampl
 	if err != nil {
 		return got, err
 	}
-	// Redis has all counts once a pass misses none, although the in-process cache has expired.
+	// Before each pass, let the in-process cache expire. A pass without misses then proves that Redis has all counts.
 	err = eventually(ctx, "Redis has all counts", 0, func() (bool, error) {
 		if err := retry.Sleep(ctx, renewal); err != nil {
 			return false, err

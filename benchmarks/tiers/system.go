@@ -22,22 +22,23 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// system is one installation of a tier, and the stage of its cases. It has its own Postgres and
-// Redis, and a topic and a keyspace on the shared Kafka and Cassandra.
+// system is one installation of a tier, and the [runner.Stage] on which its cases run. It has its own Postgres
+// and Redis. Kafka and Cassandra are shared, with a topic and a keyspace for each system.
 type system struct {
 	*lab
 	*contents
 
 	tier int
-	// config is the path of its configuration, "" until its schema is made.
+	// config is the path of the configuration file. It is empty until the schema has been created.
 	config string
-	// more is further configuration; redisMore and limits go into their sections.
+	// These fields hold extra YAML for the top level, the redis section and the limits section of the configuration.
 	more, redisMore, limits string
-	// A site fills itself once it is entered, and has its own audit and likes.
+	// These hooks are optional. entered runs at the end of Enter, audit replaces the default check of the
+	// counts, and script replaces the default write load.
 	entered, audit func(context.Context) error
 	script         func(int) runner.Script
 
-	// Between Enter and Leave:
+	// The following fields are valid between Enter and Leave.
 	pg         []*baseline.Postgres
 	pools      []*pgxpool.Pool // for polling pg
 	redis      *containers.Redis
@@ -47,16 +48,16 @@ type system struct {
 	api        *instance
 	aggregator *instance // nil below tier 3
 
-	// counted is the highest rate at which the likes of a load were counted.
+	// counted holds, for each load, the highest rate so far at which likes were counted.
 	counted map[runner.Traffic]float64
 }
 
 // contents is what the stores of a system hold.
 type contents struct {
-	// name is that of the database, the topic and the keyspace.
+	// name is the name of the database, the topic and the keyspace.
 	name      string
 	databases int
-	// preload is nil once it is stored.
+	// preload yields the initial edges. It is set to nil once they are stored.
 	preload iter.Seq[likes.Edge]
 	// edges counts the preloaded and acknowledged likes. unsure counts the likes without a good response.
 	edges, unsure int64
@@ -117,7 +118,7 @@ func (s *system) end(ctx context.Context) error {
 	return err
 }
 
-// together is the stage of several systems that are up at once.
+// together is a [runner.Stage] that runs several systems at the same time.
 type together struct {
 	*lab
 
@@ -161,7 +162,7 @@ func (s apiAlone) Enter(ctx context.Context) error {
 	return s.startAPI(ctx, "api")
 }
 
-// prepare starts the backends of a tier. The first time, it also makes the schema and preloads.
+// prepare starts the backends of a tier. The first call also creates the schema and stores the initial edges.
 func (s *system) prepare(ctx context.Context, tier int) (err error) {
 	if err := s.warmJava(ctx, tier); err != nil {
 		return err
@@ -280,7 +281,8 @@ func (s *system) serve(ctx context.Context, name, roles string) (*instance, erro
 	return &instance{Process: p, admin: "http://" + admin}, nil
 }
 
-// startAPI returns once the API has all its backends and, from tier 4 on, its filter.
+// startAPI starts the API process and waits until it reaches all its backends. From tier 4 on, it also waits for
+// the Bloom filter.
 func (s *system) startAPI(ctx context.Context, roles string) (err error) {
 	if s.api, err = s.serve(ctx, api, roles); err != nil {
 		return err

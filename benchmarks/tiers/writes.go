@@ -17,7 +17,7 @@ const (
 )
 
 const (
-	// pageSize is how many likes a batch has, and how many items a page.
+	// pageSize is the number of likes in a batch, and the number of items on a page.
 	pageSize = 50
 	// singles is the number of connections for single likes. batches is the number for requests of 50 likes or items.
 	singles, batches = 256, 64
@@ -27,7 +27,7 @@ const (
 	warmup = 500 * time.Millisecond
 )
 
-// writes returns a load of likes, and how many a request has.
+// writes returns a load that sends likes, and the number of likes in each request.
 func (s *system) writes(load runner.Traffic, d time.Duration) (l runner.Load, size int) {
 	l, size = runner.Load{Connections: singles, Duration: d}, 1
 	if load == batch {
@@ -48,7 +48,7 @@ func (s *system) writes(load runner.Traffic, d time.Duration) (l runner.Load, si
 	return l, size
 }
 
-// likes is like runner.Likes, but counts a like that was only spooled as failed.
+// likes wraps [runner.Likes] so that a request fails if its like was only spooled.
 func (s *system) likes(size int, draw func() (item, user int64)) runner.Script {
 	script := runner.Likes(s.api.Addr, s.Token, size, draw)
 	script.Good = func(status int, body []byte) bool {
@@ -71,8 +71,8 @@ func (s *system) write(ctx context.Context, l runner.Load) (runner.Sample, error
 	return got, err
 }
 
-// bounded sends likes in a closed loop. Where a log accepts them faster than they are counted,
-// it sends only as many as are expected to be counted in d.
+// bounded sends likes in a closed loop. From tier 3 on, the log accepts likes faster than they are counted, so
+// bounded sends only about as many as can be counted within d.
 func (s *system) bounded(ctx context.Context, load runner.Traffic, d time.Duration) (runner.Sample, error) {
 	l, size := s.writes(load, d)
 	if s.aggregator != nil {
@@ -106,7 +106,8 @@ func (s *system) flatOut(load runner.Traffic) measure {
 	}
 }
 
-// longEnough repeats a bounded run until it takes most of d. Each run raises the bound of the next.
+// longEnough repeats run until one call lasts at least two thirds of d. Each call of [system.bounded] raises the
+// number of likes that the next call may send.
 func longEnough(d time.Duration, run func() error) error {
 	for {
 		began := time.Now()
