@@ -93,7 +93,7 @@ func run(ctx context.Context, out, errOut io.Writer, o options) error {
 	return err
 }
 
-// save checks the backup on its way to the output.
+// save writes the backup to its destination, and verifies it while writing.
 func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Summary, err error) {
 	if o.path != "-" {
 		file, createErr := export.Create(o.path)

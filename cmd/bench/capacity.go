@@ -65,10 +65,11 @@ Each run lasts --warmup plus --duration and sends the same workload as likectl b
 	return cmd
 }
 
-// maxRuns exceeds the runs of any search: about ten to find a failing rate, ten to bisect, and their retries.
+// maxRuns is an upper bound on the number of runs in a search. A search needs about ten runs to find a failing
+// rate and ten to bisect, plus retries.
 const maxRuns = 64
 
-// RunCapacity searches and prints.
+// RunCapacity searches for the highest rate that meets the latency limits, and prints the result.
 func RunCapacity(ctx context.Context, out, errOut io.Writer, o CapacityOptions) error {
 	limits, err := o.limits()
 	if err != nil {
@@ -122,8 +123,8 @@ func (o *CapacityOptions) limits() ([]expectation, error) {
 	return limits, nil
 }
 
-// within describes the limit that a run missed, or returns "". A late generator is acceptable if the limits are still
-// met, since latency includes its delay.
+// within describes the limits that a run missed, or returns "" if it met them all. A run can pass even if the
+// load generator fell behind, because the measured latency includes that delay.
 func within(r *result.Run, limits []expectation) string {
 	missed := append([]string{}, r.Invalid...)
 	if r.Limited && len(missed) == 1 {

@@ -12,7 +12,7 @@ import (
 	"likectl/cmd/cli"
 )
 
-// expectation is a bound that a run must keep.
+// expectation is a limit that a run must meet, such as write.p99<=50ms.
 type expectation struct {
 	text  string
 	kind  string
@@ -35,7 +35,7 @@ func measures() map[string]func(result.Kind) float64 {
 	}
 }
 
-// parseExpectation reads KIND.MEASURE<=VALUE or >=.
+// parseExpectation parses KIND.MEASURE<=VALUE or KIND.MEASURE>=VALUE.
 func parseExpectation(text string) (e expectation, err error) {
 	fail := func() (expectation, error) {
 		return e, cli.Usagef("--expect %s: want KIND.MEASURE<=VALUE, such as write.p99<=50ms, counts.rate>=1000 or write.errors<=0; KIND is one of %s, "+

@@ -74,7 +74,7 @@ func (f *flags) config() (c bench.Config, err error) {
 	return c, nil
 }
 
-// watched reads NAME=PID.
+// watched parses the NAME=PID values of --watch.
 func watched(texts []string) (map[string]int, error) {
 	pids := make(map[string]int, len(texts))
 	for _, text := range texts {

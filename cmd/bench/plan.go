@@ -212,7 +212,7 @@ func size(bytes float64) string {
 	return scaled(bytes, " B", " kB", " MB", " GB", " TB", " PB")
 }
 
-// scaled prints a number with the unit of its power of 1000.
+// scaled formats n with the largest unit that fits. Each unit is 1000 times the previous one.
 func scaled(n float64, units ...string) string {
 	for n >= 999.95 && len(units) > 1 {
 		n, units = n/1000, units[1:]

@@ -13,7 +13,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// prepare gives a run the server's kinds of ids and its tokens, and warns if the store has likes.
+// prepare fills c with the server's id settings and with tokens. It warns if the run will write to a store that
+// already has likes.
 func prepare(ctx context.Context, errOut io.Writer, c *bench.Config, cfg config.Config, admin *installation.Installation, ttl time.Duration) (err error) {
 	c.IDs = admin.IDs
 	tokens, err := installation.Minter(cfg)

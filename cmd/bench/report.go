@@ -61,7 +61,7 @@ there are several rates, and latency, responses, failures and CPU over time.`,
 	return cmd
 }
 
-// formatOf returns the format that the name of a file asks for.
+// formatOf returns the report format for a file's extension.
 func formatOf(file string) string {
 	switch strings.ToLower(filepath.Ext(file)) {
 	case ".html", ".htm":

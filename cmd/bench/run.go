@@ -127,7 +127,7 @@ func outOf(path string) error {
 	return nil
 }
 
-// verdict is the command's error, with its exit code.
+// verdict returns an error with the exit code [cli.Threshold] if the run is invalid or missed an expectation.
 func verdict(r *result.Run, expect []string) error {
 	var missed []string
 	if !r.Valid() {
@@ -148,7 +148,6 @@ func verdict(r *result.Run, expect []string) error {
 	return cli.WithCode(cli.Threshold, errors.New(strings.Join(missed, "; ")))
 }
 
-// measure runs once.
 func measure(ctx context.Context, errOut io.Writer, o Options) (result.Run, error) {
 	c, end, err := connect(ctx, errOut, o, 1)
 	if err != nil {
@@ -168,8 +167,8 @@ func answers(ctx context.Context, url string) error {
 	return nil
 }
 
-// connect completes the configuration from the server, with tokens that last for the given number of runs. It also
-// returns a cleanup function.
+// connect returns the run configuration, completed with the server's settings, and a cleanup function. The
+// tokens in the configuration stay valid for the given number of runs.
 func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c bench.Config, end func(), err error) {
 	admin, err := o.Open(ctx, installation.Options{})
 	if err != nil {
@@ -177,7 +176,7 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 	}
 	defer func() {
 		if err != nil {
-			_ = admin.Close(ctx) // a client has nothing to lose
+			_ = admin.Close(ctx) // closing a client cannot lose data
 		}
 	}()
 	c = o.Bench

@@ -38,7 +38,7 @@ func Usagef(format string, args ...any) error {
 	return WithCode(Usage, fmt.Errorf(format, args...))
 }
 
-// Unchanged adds a note that nothing was changed to an error, unless the error already has one.
+// Unchanged prefixes err with "nothing was changed", unless err already says so.
 func Unchanged(err error) error {
 	const text = "nothing was changed"
 	if strings.Contains(err.Error(), text) {
@@ -100,7 +100,7 @@ func (o *Output) Set(s string) error {
 // Type names the values in help texts.
 func (o *Output) Type() string { return "table|json" }
 
-// OutputFlag adds --output to a command and completes it.
+// OutputFlag adds the --output flag to cmd, with shell completion.
 func OutputFlag(cmd *cobra.Command, o *Output) {
 	*o = Table
 	cmd.Flags().VarP(o, "output", "o", "output format")

@@ -5,8 +5,8 @@ import (
 	"io"
 )
 
-// Interruptible returns a reader that gives up when the context ends. Opening or reading a pipe cannot
-// be cancelled, so its goroutine lives until more input comes or the process exits.
+// Interruptible calls open and returns a reader of its data. The reader fails as soon as ctx ends. Opening or
+// reading a pipe cannot be cancelled, so a goroutine remains until more input arrives or the process exits.
 func Interruptible(ctx context.Context, open func() (io.ReadCloser, error)) *io.PipeReader {
 	out, in := io.Pipe()
 	go func() {
@@ -15,7 +15,7 @@ func Interruptible(ctx context.Context, open func() (io.ReadCloser, error)) *io.
 			_, err = io.Copy(in, r)
 			_ = r.Close() // read-only, so a close error loses nothing
 		}
-		_ = in.CloseWithError(err) // nil: io.EOF
+		_ = in.CloseWithError(err) // if err is nil, the reader gets io.EOF
 	}()
 	context.AfterFunc(ctx, func() { _ = in.CloseWithError(ctx.Err()) })
 	return out

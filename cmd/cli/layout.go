@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/ingest"
 )
 
-// LayoutFlags adds the flags that describe a table, with an example for --columns,
-// and returns a function that parses them.
+// LayoutFlags adds the flags that describe tabular input, and returns a function that parses them. The example
+// appears in the help for --columns.
 func LayoutFlags(cmd *cobra.Command, example string) func() (ingest.Layout, error) {
 	var l ingest.Layout
 	var columns []string

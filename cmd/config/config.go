@@ -58,7 +58,7 @@ and no backend is contacted: likectl doctor checks those.`,
 	return cmd
 }
 
-// Print lists the settings, also those of a configuration that is not valid.
+// Print prints every setting, even if the configuration is invalid.
 func Print(w io.Writer, output cli.Output, e *config.Explained) error {
 	if output == cli.JSON {
 		return errors.Join(json.NewEncoder(w).Encode(e.Settings), usage.Mark(e.Err()))

@@ -39,7 +39,7 @@ Tier 1 lists the keys that all tiers have. A higher tier lists only what it adds
 	return cmd
 }
 
-// printExample prints a file of configs/ for somebody who has no checkout.
+// printExample prints a tier's example file from configs/. It replaces paths in the repository, which the user may not have.
 func printExample(w io.Writer, tier int) error {
 	name := fmt.Sprintf("tier%d.yaml", tier)
 	text, err := configs.Tiers.ReadFile(name)

@@ -180,7 +180,7 @@ func Replay(ctx context.Context, w io.Writer, open logs, o Options) error {
 	})
 }
 
-// look opens the logs for fn.
+// look opens the log and the dead-letter topic, calls fn, and closes both.
 func look(ctx context.Context, open logs, o Options, fn func(main, dead store.Log) error) (err error) {
 	log, dead, closeBoth, err := open(ctx, o.Config)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package erase is the commands `likectl erase` and `likectl merge-users`: a merge
-// is an erasure whose likes go to another user.
+// Package erase implements `likectl erase` and `likectl merge-users`. A merge is an erasure that gives the
+// erased user's likes to another user.
 package erase
 
 import (
@@ -21,9 +21,9 @@ import (
 
 // Options are the parsed flags and arguments.
 type Options struct {
-	// User is erased, or merged into Into unless that is 0.
+	// User is the user to erase. If Into is not 0, User is merged into that user.
 	User, Into likes.UserID
-	// Name and IntoName are their ids as given.
+	// Name and IntoName are the ids of User and Into as typed on the command line.
 	Name, IntoName string
 	DryRun         bool
 	// Receipt is the optional receipt file. An erasure writes it, and a verification reads it.
@@ -34,7 +34,6 @@ type Options struct {
 	installation.Target
 }
 
-// runFunc runs a command.
 type runFunc func(ctx context.Context, out, errOut io.Writer, o Options) error
 
 // NewCmd returns the command erase.
@@ -192,7 +191,7 @@ func (o *Options) checkUser(flag, text string) error {
 	return nil
 }
 
-// resolve turns the users into keys.
+// resolve sets User and Into to the stored keys for Name and IntoName.
 func (o *Options) resolve(ctx context.Context, codec ids.Codec, mode ids.Mode) (err error) {
 	if o.IntoName != "" {
 		o.Into, err = installation.Key[likes.UserID](ctx, codec, ids.Users, mode, o.IntoName)

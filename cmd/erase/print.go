@@ -142,7 +142,7 @@ func printFindings(w io.Writer, o Options, target string, found []erase.Finding)
 	return cli.PrintTable(w, rows)
 }
 
-// unfinished is a row of status.
+// unfinished is one row in the output of `likectl erase status`.
 type unfinished struct {
 	User       string    `json:"user_id"`
 	Hash       string    `json:"user_hash"`

@@ -63,7 +63,8 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) error {
 	})
 }
 
-// save completes the file with the receipt, or removes it if there is none.
+// save writes the receipt and commits the file. If err is not nil, the erasure has failed, and save discards the
+// file instead.
 func save(file *export.File, receipt erase.Receipt, err error) error {
 	if err == nil {
 		err = writeJSON(file, receipt)

@@ -22,7 +22,7 @@ type Options struct {
 	// Path is the file, - for standard output.
 	Path   string
 	Format export.Format
-	// Counter and User select edges, unless they are empty.
+	// Counter and User, if set, limit the export to the edges of that counter or user.
 	Counter string
 	User    string
 	// Pseudonymise puts pseudonyms in place of user ids.

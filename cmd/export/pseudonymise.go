@@ -16,11 +16,11 @@ import (
 
 // Pseudonymise holds the options for pseudonyms.
 type Pseudonymise struct {
-	// SaltFile holds the salt. If it is empty, real user ids are written.
+	// SaltFile is the path of the file with the salt. If the path is empty, real user ids are written.
 	SaltFile string
 	// RotateAfter is the age at which the salt is replaced.
 	RotateAfter time.Duration
-	// ExactTime keeps the time of day of likes.
+	// ExactTime exports the full timestamp of each like instead of only its date.
 	ExactTime bool
 }
 

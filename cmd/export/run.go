@@ -47,7 +47,7 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	return err
 }
 
-// exportTo writes to a file that appears when it is complete, or to out.
+// exportTo writes the export to o.Path, or to out if the path is "-". A file appears only once it is complete.
 func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *installation.Installation) (export.Summary, error) {
 	if o.Path == "-" {
 		return write(ctx, out, errOut, o, s)
@@ -94,7 +94,7 @@ func write(ctx context.Context, out, errOut io.Writer, o Options, s *installatio
 
 // explain adds the state of the output and the next step to an error.
 func explain(ctx context.Context, o Options, sum export.Summary, err error) error {
-	if cli.CodeOf(err) == cli.Usage { // it was refused before it began
+	if cli.CodeOf(err) == cli.Usage { // the export never started
 		return err
 	}
 	left := "no file was written"

@@ -20,11 +20,11 @@ type Options struct {
 	// Path is the file, - for standard input.
 	Path   string
 	Format ingest.Format
-	// From is the connection string of a database to read with Query, in place of a file.
+	// From is the connection string of a database. If it is set, the input is the result of Query instead of a file.
 	From, Query string
 	// Reading says how rows are read; its format, types and size are filled in later.
 	Reading ingest.ReaderConfig
-	// Counter names the counter of rows without one.
+	// Counter is the counter to use for rows that do not name one.
 	Counter string
 	// Skip continues after bad lines.
 	Skip   bool
@@ -152,7 +152,7 @@ func (o *Options) setSource(args []string) error {
 		return cli.Usagef("--from reads a database, and takes neither a file nor --no-header")
 	case o.From != "":
 		return nil
-	case strings.HasPrefix(args[0], "postgres://"), strings.HasPrefix(args[0], "postgresql://"): // not quoted: it may have a password
+	case strings.HasPrefix(args[0], "postgres://"), strings.HasPrefix(args[0], "postgresql://"): // do not echo its password
 		return cli.Usagef("the argument is a database, not a file; give it with --from, and add --query")
 	default:
 		o.Path = args[0]

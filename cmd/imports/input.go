@@ -62,8 +62,8 @@ func openQuery(ctx context.Context, dsn, query string) (*input, string, error) {
 	return &input{rows: rows, close: rows.Close}, rows.String(), nil
 }
 
-// open returns the reader of the input. A regular file is surveyed first, so that an
-// ambiguous one is refused before anything changes.
+// open returns a reader for the input. It scans a regular file first, so that an ambiguous file is rejected
+// before anything is imported.
 func (in *input) open(ctx context.Context, errOut io.Writer, c ingest.ReaderConfig, skip bool) (*ingest.Reader, error) {
 	if in.rows != nil {
 		return ingest.OpenRows(in.rows, c)
@@ -81,7 +81,7 @@ func (in *input) open(ctx context.Context, errOut io.Writer, c ingest.ReaderConf
 	return ingest.OpenReader(in.fromStart(ctx), c)
 }
 
-// fromStart returns a reader of the whole file that counts its bytes.
+// fromStart returns a reader for the whole file. The reader tracks the number of bytes read in in.read.
 func (in *input) fromStart(ctx context.Context) *io.SectionReader {
 	in.read.Store(0)
 	return io.NewSectionReader(readAtFunc(func(p []byte, offset int64) (int, error) {

@@ -21,14 +21,15 @@ import (
 type target struct {
 	types likes.ItemTypes
 	text  ids.Text
-	// open is called once the input has been found readable, so that a refused file leaves no new store.
+	// open opens the store. It is called only after the input has proved readable, so that a rejected file does
+	// not leave a new store behind.
 	open func() (*installation.Installation, error)
 	// lanes is the number of calls in flight; 0 is the default.
 	lanes int
 }
 
-// widen raises the default replay settings, which suit a server, for a process that only imports. It returns the
-// number of concurrent calls to use, or 0 for the default.
+// widen tunes the replay settings for a process that only imports, since the defaults are meant for a server. It
+// returns the number of concurrent calls to use, or 0 for the default.
 func widen(c *config.Config) (lanes int) {
 	switch {
 	case c.Tier != 1 || c.Replay != config.Default().Replay:
@@ -36,7 +37,7 @@ func widen(c *config.Config) (lanes int) {
 	case c.Postgres.DSN == "": // the data folder is locked, so long transactions delay nobody
 		c.Replay.MaxBatch *= 8
 	case c.Postgres.MaxConns > c.Write.Lanes+c.Tally.Lanes+2*c.Replay.Lanes:
-		c.Replay.Lanes *= 2 // transactions stay short: live writes may wait for their counters
+		c.Replay.Lanes *= 2 // keep transactions short, because live writes may wait for the same counters
 	}
 	return max(8, 2*c.Replay.MaxBatch/likes.MaxApply)
 }

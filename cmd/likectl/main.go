@@ -19,7 +19,7 @@ func main() {
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	err := root.NewCmd().ExecuteContext(ctx)
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) && cli.CodeOf(err) == cli.Failure {
-		// Report any error after a signal as an interrupt, even during startup.
+		// Report a cancellation that a signal caused as an interrupt, even during startup.
 		err = cli.WithCode(cli.Interrupted, err)
 	}
 	stop()

@@ -158,7 +158,7 @@ const (
 	pollEvery = 100 * time.Millisecond
 	// noteEvery is the time between two lines of progress within one step.
 	noteEvery = 2 * time.Second
-	// patience is how long the status may be unreadable, as while an instance restarts.
+	// patience is how long to keep retrying when the status cannot be read, for example while an instance restarts.
 	patience = 30 * time.Second
 )
 
@@ -168,7 +168,7 @@ func wait(ctx context.Context, notes io.Writer, service *installation.Installati
 	var saidAt time.Time
 	for read := time.Now(); !s.Arrived(); {
 		if now := headline(&s); now != phase || time.Since(saidAt) >= noteEvery && now+details(&s) != said {
-			if said = now; now == phase { // a step that has just begun always waits for the instances
+			if said = now; now == phase { // omit details for a new step, which always starts by waiting for the instances
 				said += details(&s)
 			}
 			phase, saidAt = now, time.Now()

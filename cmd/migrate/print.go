@@ -78,7 +78,7 @@ func headline(s *migrate.Status) string {
 	return line
 }
 
-// details returns the progress, the lag and what holds the migration up, to follow a headline.
+// details returns the text that follows a headline: the progress, the lag, and any reason why the migration is waiting.
 func details(s *migrate.Status) string {
 	var b strings.Builder
 	p := s.Record.Progress

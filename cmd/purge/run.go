@@ -57,7 +57,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	return err
 }
 
-// resolve gives the list the keys of its text ids.
+// resolve looks up the stored key of each text id in the list, and puts it in list.IDs.
 func resolve(ctx context.Context, codec ids.Codec, list ingest.Users, dryRun bool) error {
 	mode := ids.Create
 	if dryRun {
@@ -70,7 +70,6 @@ func resolve(ctx context.Context, codec ids.Codec, list ingest.Users, dryRun boo
 	return err
 }
 
-// read returns the users of the list.
 func read(ctx context.Context, stdin io.Reader, o Options, text bool) (ingest.Users, error) {
 	open := func() (io.ReadCloser, error) { return os.Open(o.Path) }
 	if o.Path == "-" {
@@ -96,7 +95,6 @@ func read(ctx context.Context, stdin io.Reader, o Options, text bool) (ingest.Us
 	}
 }
 
-// purge erases the users.
 func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserID, e *installation.Installation) (erase.Summary, error) {
 	work, err := erase.New(e, erase.Config{Users: users, PerSecond: o.PerSecond}, func(likes.UserID, store.Erasure) error { return nil })
 	if err != nil {
@@ -172,7 +170,7 @@ type report struct {
 	Tombstones int64         `json:"tombstones"`
 	Relations  int64         `json:"relations"`
 	Seconds    float64       `json:"seconds"`
-	// Users are the listed ids, in a dry run.
+	// Users holds the ids from the input. It is set only in a dry run.
 	Users []string `json:"users,omitempty"`
 }
 

@@ -45,7 +45,7 @@ func (p *printer) cacheLine(c reconcile.Cached) cacheLine {
 	return l
 }
 
-// cache lists the wrong counts of the cache, and says what was not compared.
+// cache prints the cached counts that were wrong, and a note if any were not compared.
 func (p *printer) cache(c reconcile.Cached) (err error) {
 	const row = "%-7s  %-30s  %12v  %12v  %s"
 	say := func(when bool, format string, args ...any) {

@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/usage"
 )
 
-// runFromLog compares the databases with the log, or rewinds them.
+// runFromLog compares the databases with the log. With --rewind, it moves their log offsets back instead.
 func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	if !o.Config.Needs().Log {
 		return cli.Usagef("nothing was compared: tier %d has no log: each like is in its database when it is acknowledged; "+
@@ -60,7 +60,7 @@ func compareLog(ctx context.Context, p *logPrinter, errOut io.Writer, o Options,
 	return logVerdict(o, sum, err)
 }
 
-// logVerdict is the error of a comparison, with its exit code.
+// logVerdict converts the result of a comparison into the command's error and exit code.
 func logVerdict(o Options, sum fromlog.Summary, err error) error {
 	switch left := sum.Differences - sum.Repaired; {
 	case err != nil:
@@ -74,7 +74,7 @@ func logVerdict(o Options, sum fromlog.Summary, err error) error {
 	}
 }
 
-// rewind has aggregators apply records again, and waits until they have.
+// rewind makes the aggregators apply records again. Unless --no-wait is set, it waits for them to finish.
 func rewind(ctx context.Context, p *logPrinter, errOut io.Writer, o Options, walk *fromlog.Walk) error {
 	all, err := walk.Rewinding(ctx)
 	if err != nil {

@@ -72,7 +72,7 @@ func (g *given) complete(o *Options, now time.Time) (err error) {
 	}
 }
 
-// parsePartitions reads numbers and ranges.
+// parsePartitions parses a list of partition numbers and ranges, such as 0-7,63.
 func parsePartitions(text string) (all []int, err error) {
 	bad := func(part, why string) error {
 		return cli.Usagef("--partitions %s: %q %s; want numbers and ranges from 0 to %d, such as 0-7,63", text, part, why, shard.MaxPartitions-1)

@@ -37,7 +37,7 @@ func (p *logPrinter) begin() error {
 	return p.line("%s", p.target)
 }
 
-// registerLine is an edge as the log or a database has it, in JSON.
+// registerLine is the JSON form of an edge's state in the log or in a database.
 type registerLine struct {
 	Liked   bool      `json:"liked"`
 	Clock   string    `json:"clock"`
@@ -139,7 +139,7 @@ func register(r likes.Register) string {
 	}
 }
 
-// summaryLine is the end of the JSON of a comparison.
+// summaryLine holds the totals that end the JSON output of a comparison.
 type summaryLine struct {
 	Target   string `json:"target"`
 	DryRun   bool   `json:"dry_run"`
@@ -162,7 +162,7 @@ type summaryLine struct {
 	Seconds float64 `json:"seconds"`
 }
 
-// summary ends the list; complete says whether the walk reached its end.
+// summary prints the totals after the list of differences. If the scan stopped early, complete is false.
 func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete bool) error {
 	if p.json() {
 		before := "\n],"

@@ -53,7 +53,7 @@ type driftLine struct {
 	Repaired   bool   `json:"repaired"`
 	Cause      string `json:"cause"`
 
-	// RightAt is absent if it is not known.
+	// RightAt is the last time at which the counter was known to be correct. It is omitted if unknown.
 	RightAt time.Time `json:"right_at,omitzero"`
 }
 
@@ -131,7 +131,7 @@ func (p *printer) ranked() error {
 	return nil
 }
 
-// summary ends the list; complete says whether the walk reached its end.
+// summary prints the totals after the list of differences. If the scan stopped early, complete is false.
 func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bool) error {
 	seconds := took.Seconds()
 	if p.output == cli.JSON {

@@ -107,7 +107,7 @@ If a server is running on the data folder, use --admin.`,
 	return cmd
 }
 
-// check requires an explicit choice between a dry run and a repair.
+// check validates the flags. In particular, the user must choose explicitly between a dry run and a repair.
 func check(o Options, all, counter bool) error {
 	switch {
 	case o.FromLog && (all || len(o.Items) > 0 || counter):

@@ -32,7 +32,8 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	return walkAndPrint(ctx, out, errOut, o, t)
 }
 
-// isID reports whether TYPE:ID has an id, and not the stored number that `likectl key` prints for a text id.
+// isID reports whether the ID in TYPE:ID is an item's own id. It returns false for a stored key, the number that
+// `likectl key` prints for a text id.
 func isID(item string) bool {
 	n, err := likes.ParseID(item[strings.Index(item, ":")+1:])
 	return err != nil || n <= ids.FirstItem
@@ -69,7 +70,7 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *inst
 	return verdict(o, sum, err)
 }
 
-// verdict is the command's error, with its exit code.
+// verdict converts the result of a scan into the command's error and exit code.
 func verdict(o Options, sum reconcile.Summary, err error) error {
 	switch left := sum.Drifted - sum.Repaired; {
 	case err != nil:

@@ -56,7 +56,7 @@ The exit code is 1 if a flow does not work or a region is out of reach, 4 if cou
 	return cmd
 }
 
-// onServers refuses a configuration without real regions.
+// onServers wraps a command so that it fails if the regions are embedded or none are configured.
 func onServers(cfg *config.Config, do func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {

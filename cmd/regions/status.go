@@ -22,21 +22,21 @@ import (
 // settle is how long a difference must stay the same to count as divergence.
 const settle = 3 * time.Second
 
-// pair is the state of the flow from one region to another. Values that could not be measured are null.
+// pair describes the replication from one region to another. Values that could not be measured are nil.
 type pair struct {
 	From       string   `json:"from"`
 	To         string   `json:"to"`
 	LagSeconds *float64 `json:"lag_seconds"`
 	Compared   *int     `json:"compared"`
 	Diverged   *int     `json:"diverged"`
-	// Likes is the sum of the diverged counters' differences.
+	// Likes is the total number of likes by which the diverged counters differ.
 	Likes    *int64   `json:"diverged_likes"`
 	Problems []string `json:"problems"`
-	// Home is the service's home region; "" if no region in reach has recorded it.
+	// Home is the name of the home region. It is empty if no reachable region has recorded one.
 	Home string `json:"home"`
 }
 
-// status probes all flows, and then compares each two regions.
+// status measures the replication lag between all regions. It then compares a sample of counts for each pair of regions.
 func status(ctx context.Context, cfg config.Config, timeout time.Duration, sample int) []pair {
 	var flows []mirror.Flow
 	var all sync.WaitGroup
@@ -95,7 +95,7 @@ func homeOf(ctx context.Context, regions []*installation.Tier) string {
 		if r == nil {
 			continue
 		}
-		if t, _ := r.Region().Topology(ctx); t.After(newest) { // the comparison reports a database that fails
+		if t, _ := r.Region().Topology(ctx); t.After(newest) { // a failing database is reported when counts are compared
 			newest = t
 		}
 	}

@@ -154,7 +154,7 @@ func check(ctx context.Context, in io.Reader, errOut io.Writer, path string) (fi
 	return file, sum, err
 }
 
-// restore returns the name of the store.
+// restore loads the backup into the configured store, and returns the store's name.
 func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.Writer, o options) (into string, err error) {
 	if err := backup.SameTypes(sum.Header.ItemTypes, profile.ItemTypes(o.config), "items.types of the configuration"); err != nil {
 		return "", unchanged(ctx, err)

@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/store/cassandra"
 )
 
-// withKeyspace appends Cassandra's tables to a list of migrations, from tier 4 on. With up it creates the missing
-// tables; otherwise it lists them as pending.
+// withKeyspace appends an entry to list for each missing Cassandra table, from tier 4 on. If up is true, it
+// creates the tables. Otherwise the entries are marked as pending.
 func withKeyspace(ctx context.Context, cfg config.Config, list []store.Migration, up bool) ([]store.Migration, error) {
 	if !cfg.Needs().Registers {
 		return list, nil

@@ -1,5 +1,5 @@
-// Package schema is the command `likectl schema`: the tables of one store. (What
-// moves data between tiers is `likectl migrate`, a different thing.)
+// Package schema is the command `likectl schema`, which manages the tables of one store. To move data between
+// tiers, see `likectl migrate`.
 package schema
 
 import (
@@ -73,8 +73,7 @@ func NewCmd() *cobra.Command {
 	return cmd
 }
 
-// Up applies the pending migrations and returns them. Those returned with an
-// error were applied before it happened.
+// Up applies the pending migrations and returns them. On error, it returns the migrations applied so far.
 func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	if cfg.Postgres.DSN != "" {
 		done, err := upAll(ctx, cfg)
@@ -171,7 +170,7 @@ func each(cfg config.Config, do func(dsn string) ([]store.Migration, error)) (al
 	return all, nil
 }
 
-// layout warns if the edge partitions differ from the configuration.
+// layout warns if the edges table has a different number of partitions than postgres.partitions.
 func layout(cmd *cobra.Command, cfg config.Config) error {
 	if cfg.Postgres.DSN == "" {
 		return nil

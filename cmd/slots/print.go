@@ -38,7 +38,7 @@ type list struct {
 	Items string `json:"items"`
 }
 
-// sizes holds each database's slot sizes.
+// sizes holds, for each database, the row counts by slot and the total size in bytes.
 type sizes struct {
 	each  [][shard.Slots]store.SlotSize
 	bytes []int64
@@ -55,7 +55,8 @@ func count(ctx context.Context, m *slots.Mover) (s sizes, err error) {
 	return s, nil
 }
 
-// of sums a database's sizes for some slots. Bytes are estimated from their share of its rows.
+// of returns the total size of the given slots in one database. It estimates the bytes from the fraction of the
+// database's rows that are in those slots.
 func (s *sizes) of(database int, set *shard.Set) (size store.SlotSize, bytes int64) {
 	var all int64
 	for slot, of := range s.each[database] {
@@ -84,7 +85,7 @@ func newest(ctx context.Context, m *slots.Mover) (store.SlotMap, error) {
 	return n, err
 }
 
-// List prints the map.
+// List prints the slots that each database owns.
 func List(ctx context.Context, w io.Writer, open open, o Options) error {
 	return with(ctx, open, o, false, func(m *slots.Mover, names []string) error {
 		now, err := newest(ctx, m)

@@ -24,12 +24,12 @@ import (
 type Options struct {
 	Config config.Config
 	Output cli.Output
-	// Slots are moved to the database To, given by its number or address.
+	// Slots holds the slots to move. To is the number or address of the target database.
 	Slots shard.Set
 	To    string
 	// Fast skips counting rows.
 	Fast bool
-	// DryRun changes nothing, Abort gives up the move that is under way.
+	// DryRun only prints what would be done. Abort cancels the move in progress.
 	DryRun, Abort bool
 	// Undo moves items and text ids back to the first database.
 	Undo bool
@@ -37,7 +37,7 @@ type Options struct {
 	MaxFrozen int64
 }
 
-// open opens the databases, and the log if it is asked for.
+// open opens the databases. If log is true, it also opens the Kafka log.
 type open func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error)
 
 // NewCmd returns the command with its subcommands.
@@ -165,7 +165,7 @@ func target(name string, names []string) (int, error) {
 	return 0, cli.Usagef("--to %s: want a number from 0 to %d, or one of %s", name, len(names)-1, strings.Join(names, ", "))
 }
 
-// with opens the databases for fn.
+// with opens the databases, calls fn, and closes them.
 func with(ctx context.Context, open open, o Options, log bool, fn func(m *slots.Mover, names []string) error) (err error) {
 	m, names, closeAll, err := open(ctx, o.Config, log)
 	if err != nil {
@@ -176,7 +176,7 @@ func with(ctx context.Context, open open, o Options, log bool, fn func(m *slots.
 	return usage(fn(m, names))
 }
 
-// usage gives invalid requests exit code 2.
+// usage sets the exit code of err: 2 for an invalid request, and 4 if the copy differs from the source.
 func usage(err error) error {
 	var differs *slots.DifferenceError
 	switch {

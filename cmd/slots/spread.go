@@ -52,7 +52,8 @@ type itemMove struct {
 	Target int    `json:"target"`
 }
 
-// Spread divides items and text ids by slot or undoes that, or says what it would move.
+// Spread moves items and text ids to the databases that own their slots. With o.Undo, it moves them back to the
+// first database. A dry run only prints the moves.
 func Spread(ctx context.Context, w, talk io.Writer, open open, o Options) error {
 	return with(ctx, open, o, false, func(m *slots.Mover, _ []string) error {
 		want, err := newest(ctx, m)

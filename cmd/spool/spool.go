@@ -54,7 +54,7 @@ marked as rejected. It takes space in the spool until likectl spool discard dele
 			Use: use, Short: short, Example: example, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error {
 				o.Data = cfg.Data
-				o.Types, _ = cfg.ItemTypes() // the configuration is checked
+				o.Types, _ = cfg.ItemTypes() // the configuration has already been validated
 				if list && (o.After < 0 || o.Limit < 1 || o.Limit > maxLimit) {
 					return cli.Usagef("--after is %d and --limit %d, want at least 0, and 1 to %d", o.After, o.Limit, maxLimit)
 				}
@@ -120,7 +120,7 @@ func ListRejected(ctx context.Context, w io.Writer, o Options) error {
 	})
 }
 
-// look opens the spool of the data folder for fn.
+// look opens the spool read-only, calls fn, and closes the spool.
 func look(ctx context.Context, o Options, fn func(*spool.View) error) (err error) {
 	v, err := spool.OpenView(ctx, spool.PathIn(o.Data))
 	if err != nil {

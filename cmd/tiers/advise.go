@@ -88,7 +88,8 @@ func observe(ctx context.Context, admin string, window time.Duration) (*capacity
 	return o, nil
 }
 
-// hottest returns the rate of the busiest item, or nil without the server's secret.
+// hottest returns the write rate of the busiest item. It returns nil if the request fails, for example because
+// the server's secret is not available.
 func hottest(ctx context.Context, at installation.Target) *float64 {
 	switch items, err := at.Hot(ctx, 1); {
 	case err != nil:

@@ -16,7 +16,7 @@ const hotShown = 10
 // view is the output for one interval.
 type view struct {
 	scrape.View
-	// Hot is null if it is not known, and HotError says why.
+	// Hot lists the most written items. If they could not be fetched, it is nil and HotError gives the reason.
 	Hot      []adminapi.HotItem `json:"hot_items"`
 	HotError string             `json:"hot_items_error,omitempty"`
 }
@@ -40,7 +40,7 @@ func hotText(v view) string {
 	var b strings.Builder
 	b.WriteString("\n  hot items of the last minute, writes per second\n")
 	for _, i := range v.Hot {
-		// Show the error only if it is large enough to affect the printed rate.
+		// Show the margin of error only if it is large enough to affect the printed rate.
 		less := ""
 		if i.Error >= 0.1 {
 			less = fmt.Sprintf("  or up to %s less", rate(i.Error))

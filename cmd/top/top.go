@@ -136,7 +136,7 @@ type printer struct {
 }
 
 const (
-	// headerEvery repeats the header of lines about once a screen.
+	// headerEvery is the number of lines after which the header is repeated, about one screen.
 	headerEvery = 20
 	// redraw goes to the upper left corner and erases what follows (ECMA-48, CUP
 	// and ED).
@@ -193,7 +193,7 @@ func (p *printer) lost(err error) error {
 	return werr
 }
 
-// screen is the view of a terminal.
+// screen formats the full-screen view for a terminal.
 func screen(admin string, v scrape.View) string {
 	line := func(name, perSecond string, l scrape.Latency) string {
 		return fmt.Sprintf("  %-8s %10s/s   p50 %8s ms   p99 %8s ms\n", name, perSecond, optional(l.P50), optional(l.P99))

@@ -22,7 +22,7 @@ type Activity struct {
 	recent []likes.UserID
 }
 
-// introduce makes a visitor and the last few others follow each other.
+// introduce creates mutual follows between a new visitor and the most recent visitors.
 func (a *Activity) introduce(ctx context.Context, visitor string) error {
 	keys, err := a.Feed.IDs.Parse(ctx, ids.Users, ids.Create, visitor)
 	if err != nil {
@@ -43,7 +43,7 @@ func (a *Activity) introduce(ctx context.Context, visitor string) error {
 	return err
 }
 
-// serveChanges sends the changes of the page's own posts, since a visitor must not see others.
+// serveChanges responds with the changes to the demo's posts. A visitor must not see changes to other items.
 func (a *Activity) serveChanges(w http.ResponseWriter, r *http.Request, posts []post) {
 	page, err := a.Feed.Read(r.Context(), r.URL.Query().Get("changes"), likes.MaxPage)
 	if err != nil {

@@ -62,7 +62,7 @@ func (p Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	user := p.id(ids.Users, "demo-visitor-"+strconv.Itoa(visitor), visitor)
-	_ = p.Activity.introduce(r.Context(), user) // the buttons also work during an outage
+	_ = p.Activity.introduce(r.Context(), user) // ignore errors, so that the page also works during an outage
 	token, err := p.Tokens.MintText(user, auth.User, 24*time.Hour)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
