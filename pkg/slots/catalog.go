@@ -15,27 +15,29 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Items and text ids are not written through the log, so they have a map of their own ([tables.Layout]) and move
-// after their counters. A database serves a row only while its own copy of the layout gives it the slot, and no two
-// ever do. A move takes rows from one source, in three versions of the layout:
+// Items and text ids are not written through the log. They therefore have their own slot map, a [tables.Layout],
+// and are moved after their counters. A database serves a row only while its own copy of the layout assigns it
+// the row's slot. Two databases never serve a slot at the same time. Each move has one source database, and
+// passes through three versions of the layout:
 //
 //   - Move: The source records its changes. The mover copies the rows, and then the changes.
 //   - Move+1: The source gives the slots up. Each target copies the last changes and takes its slots. Requests
 //     wait in between, and any process may do the target's part ([Catalog.TakeOver]), so a dead mover stops nothing.
 //   - Move+2: The source's rows are deleted. A move that is cancelled comes here directly.
 //
-// Every write names the version that it expects, so a mover that has been replaced changes nothing.
+// Every write states the layout version that it expects, so a mover that has been replaced cannot change anything.
 //
-// An erasure must not finish in a target before a row of its user arrives there. So the source keeps its slots while
-// it has an unfinished erasure, and later erasures complete the handover first.
+// An erasure must not finish in a target database while a row of the erased user is still on its way there. The
+// source therefore keeps its slots while it has an unfinished erasure. An erasure that begins later completes
+// the handover first.
 
 // erasurePatience is how long a handover waits for erasures.
 const erasurePatience = 10 * time.Minute
 
-// Catalog is a service's databases, by number.
+// Catalog lists the databases that can store items and text ids, indexed by database number.
 type Catalog []tables.LayoutStore
 
-// CatalogOf returns nil unless all the databases can have a part of the items.
+// CatalogOf returns dbs as a Catalog. It returns nil if any of them does not provide a [tables.LayoutStore].
 func CatalogOf[DB any](dbs []DB) (c Catalog) {
 	for _, db := range dbs {
 		plain, ok := any(db).(interface{ Tables() tables.Store })
@@ -75,7 +77,8 @@ func (c Catalog) Check(l *tables.Layout) error {
 
 func followerOf(l *tables.Layout) string { return fmt.Sprint("slots ", l.Move) }
 
-// TakeOver does a target's part of a handover. It does nothing if the target is past it, or lacks the copied rows.
+// TakeOver completes a handover for one target database: it copies the last changes and installs the layout l.
+// It does nothing if the target has already taken over, or lacks the copied rows.
 func (c Catalog) TakeOver(ctx context.Context, l tables.Layout, target int) error {
 	has, err := c[target].Layout(ctx)
 	if err != nil || !l.HandingOver() || has.Version != l.Move {
@@ -108,7 +111,7 @@ func (c Catalog) FinishHandover(ctx context.Context) error {
 	return err
 }
 
-// level gives all databases the newest layout, and returns it.
+// level writes the newest layout to all databases, and returns that layout.
 func (c Catalog) level(ctx context.Context) (tables.Layout, error) {
 	if err := c.FinishHandover(ctx); err != nil {
 		return tables.Layout{}, err
@@ -126,7 +129,8 @@ func (c Catalog) level(ctx context.Context) (tables.Layout, error) {
 	return l, err
 }
 
-// publish replaces a layout that all databases have. Its source goes first, which decides between two movers.
+// publish replaces the current layout with next in all databases. It writes the source database first, so if two
+// movers race, that write decides which one wins.
 func (c Catalog) publish(ctx context.Context, was, next tables.Layout) (tables.Layout, error) {
 	next.Version = max(next.Version, was.Version+1)
 	if err := try(ctx, func() error { return c[was.Source].SetLayout(ctx, was.Version, next) }); err != nil {
@@ -135,7 +139,7 @@ func (c Catalog) publish(ctx context.Context, was, next tables.Layout) (tables.L
 	return next, try(ctx, func() error { _, err := c.level(ctx); return err })
 }
 
-// settle ends an unfinished move, which it cancels unless the source has given up its slots.
+// settle ends an unfinished move. It completes the move if the source has given up its slots, and cancels it otherwise.
 func (c Catalog) settle(ctx context.Context) (tables.Layout, error) {
 	l, err := c.level(ctx)
 	if err != nil || l.Move == 0 {
@@ -172,7 +176,7 @@ func walkCatalog(ctx context.Context, db tables.Reader, f func(*tables.Table, []
 	return nil
 }
 
-// catalogMove copies the source's rows that two layouts place differently.
+// catalogMove copies rows from the source database to the databases that own them in the new layout.
 type catalogMove struct {
 	Catalog
 	from, to tables.Layout
@@ -195,7 +199,8 @@ func (m *catalogMove) put(ctx context.Context, t *tables.Table, rows []tables.Ro
 	return nil
 }
 
-// copyChanges copies a page of changed rows, and returns the ids of the changes. A running service deletes no rows.
+// copyChanges copies a page of changed rows, and returns the ids of the changes. It need not copy deletions,
+// because a running service never deletes these rows.
 func (m *catalogMove) copyChanges(ctx context.Context, after int64) (ids []int64, err error) {
 	source, changed := m.Catalog[m.from.Source], map[*tables.Table][]tables.Row{}
 	changes, err := source.Changes(ctx, followerOf(&m.from), after, tables.Page)
@@ -252,8 +257,9 @@ func (m *catalogMove) run(ctx context.Context, progress func(source int, rows in
 	return err
 }
 
-// Spread moves items and text ids to the databases of their slots, where later moves keep them. If on is false, it
-// moves them back to the first database. It returns how many rows it copied, and is safe to repeat.
+// Spread moves items and text ids to the databases that own their slots. Later slot moves then take these rows
+// along. If on is false, Spread moves the rows back to the first database. It returns the number of rows copied,
+// and is safe to repeat.
 func (m *Mover) Spread(ctx context.Context, on bool) (rows int64, err error) {
 	release, err := m.First.LockMove(ctx)
 	if err != nil {

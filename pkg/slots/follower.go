@@ -11,9 +11,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Lease is how long a database's confirmation of the map is valid. Without one,
-// that database is not queried. It is shorter than [CleanAfter] by more than
-// the duration of a call.
+// Lease is how long a database may be queried after it last confirmed the slot map. [CleanAfter] exceeds Lease
+// by more than the duration of a call.
 const (
 	Lease = 3 * time.Second
 	every = 500 * time.Millisecond
@@ -66,15 +65,15 @@ func (f *Follower) Sure(cluster int) error {
 	return likes.Errorf(likes.ErrUnavailable, "database %d has not reported its slots for %v", cluster, Lease)
 }
 
-// Behind reports whether e is newer than the epoch in which the database's map
-// was read. The database may have given up slots since; call [Follower.Look].
+// Behind reports whether e is newer than the epoch that the database had when its map was last read. If so, the
+// database may have given up slots, and the caller should call [Follower.Look].
 func (f *Follower) Behind(cluster int, e likes.Epoch) bool {
 	return f.dbs != nil && int64(e) > f.epoch[cluster].Load()
 }
 
-// Tell registers a callback. It receives the current map, each newer map before
-// [Follower.Map] returns it, and every epoch read from a database. It must not
-// call the follower.
+// Tell registers fn and calls it at once with the current map. After each successful poll, fn receives the
+// newest map and the epoch of the polled database. It sees a new map before [Follower.Map] returns it. It must
+// not call the follower.
 func (f *Follower) Tell(fn func(m *store.SlotMap, cluster int, epoch likes.Epoch)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -164,17 +163,16 @@ func (f *Follower) LookAll(ctx context.Context) (copies []store.SlotMap, err err
 	return copies, nil
 }
 
-// Newest reads the copies of all databases and returns the newest map; version 0 if there
-// is none. All of them have to answer.
+// Newest reads the slot map from every database, and returns the newest map and all copies. The version is 0 if
+// no database has a map. It fails if any database is down.
 func Newest(ctx context.Context, dbs []store.SlotMaps) (newest store.SlotMap, copies []store.SlotMap, err error) {
 	f := New(dbs, store.SlotMap{})
 	copies, err = f.LookAll(ctx)
 	return *f.Map(), copies, err
 }
 
-// Begin installs the newest map, or else the follower's initial one, in
-// databases that have none. If processes race, the first to write database 0
-// wins.
+// Begin installs a slot map in every database that has none. It uses the newest stored map, or the follower's
+// initial map if none is stored. If processes race, the first to write database 0 wins.
 func (f *Follower) Begin(ctx context.Context) error {
 	copies, err := f.LookAll(ctx)
 	if err != nil {

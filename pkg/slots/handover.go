@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// handover freezes the slots, completes and verifies the copy, and switches. If that fails before the switch, the
-// source resumes.
+// handover freezes the slots, completes and verifies the copy, and switches the slots to the target. If it fails
+// before the switch, it unfreezes the source.
 func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 	newest, _, err := Newest(ctx, m.maps())
 	if err != nil {
@@ -39,17 +39,17 @@ func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 	return Report{}, fmt.Errorf("move slots %s of database %d to %d, %s: %w", r.Slots, r.Source, r.Target, r.Phase, err)
 }
 
-// hold is the state of a freeze.
+// hold tracks a freeze, during which the source does not apply the log to the moving slots.
 type hold struct {
 	*Mover
 	r       *Record
-	since   time.Time // just before its last renewal
-	version int64     // of the map that was placed
+	since   time.Time // taken just before the freeze was last renewed
+	version int64     // version of the slot map that the freeze wrote
 	next    []int64   // the source's offsets
 }
 
-// freeze pauses the slots' partitions at the source, or renews the pause when
-// it is due. At tier 3 it expires after [store.FreezeLife], in case this process dies.
+// freeze stops the source from applying the partitions of the moving slots. Later calls renew the freeze when
+// that is due. At tier 3 a freeze expires after [store.FreezeLife], in case this process dies.
 func (h *hold) freeze(ctx context.Context) error {
 	if !h.since.IsZero() && time.Since(h.since) < holdEvery {
 		return nil
@@ -80,8 +80,8 @@ func (h *hold) freeze(ctx context.Context) error {
 	return nil
 }
 
-// fence returns the slots' partitions with their new offsets; a nil to keeps
-// the offsets. For ahead, see [store.SlotOffset].
+// fence returns the offset at which each partition of the moving slots resumes. Partition p resumes at to[p], or
+// at its current offset if the slice is nil. For the meaning of ahead, see [store.SlotOffset].
 func (r *Record) fence(to []int64, ahead func(partition int) bool) (all []store.SlotOffset) {
 	for _, p := range r.parts() {
 		f := store.SlotOffset{Partition: p, To: -1}
@@ -164,8 +164,8 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	return ended, err
 }
 
-// end distributes the new map and deletes the move's record. The source goes
-// first, and resumes its remaining slots under a new epoch.
+// end writes the new map to all databases and deletes the record of the move. The source gets the map first, and
+// resumes its remaining slots in a new epoch.
 func (m *Mover) end(ctx context.Context, r *Record, moved store.SlotMap) (Report, error) {
 	_, epoch, err := m.Databases[r.Target].SlotMap(ctx)
 	if err != nil {

@@ -13,8 +13,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// Join returns a slot map follower and the function that runs it. A server installs the initial map in databases
-// without one, and retries those that are down. A command gets a nil follower if no server has ever started.
+// Join returns a slot map follower and the function that runs it. If serve is true, Join installs the initial
+// map in databases that have none, and run retries the databases that were down. Otherwise the follower is nil
+// if no server has ever started.
 func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool, log *slog.Logger) (f *Follower, run func(context.Context), err error) {
 	f = New(dbs, store.SlotMap{Home: first})
 	if serve {

@@ -82,8 +82,8 @@ type applied struct {
 	tally     fold.Tally
 }
 
-// take adds a record if it belongs to the moving slots. It skips unreadable
-// ones, which the source's aggregator dead-letters.
+// take adds a log record to the batch if it belongs to a moving slot. It skips unreadable records, which the
+// source's aggregator sends to the dead-letter topic.
 func (a *applied) take(r *Record, rec *store.Record) {
 	item, err := event.ParseKey(rec.Key)
 	if err != nil || !r.set.Has(item) {

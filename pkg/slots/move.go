@@ -22,23 +22,22 @@ const (
 	// settle is the wait after announcing a move: one [Lease] for all instances
 	// to see it, and one for calls in progress to end.
 	settle = 2 * Lease
-	// step is how many rows a step looks at, and writeStep how many it writes.
+	// step is the number of rows to scan in one call, and writeStep is the number to write in one call.
 	step, writeStep = 4000, 1000
 	// keepEvery is the interval between checkpoints.
 	keepEvery = 2 * time.Second
-	// The slots are frozen once the copy is within near records of the source, or
-	// catching up takes less than closeBy. On a busy log the final catch-up takes
-	// about as long again, which is far below switchBefore.
+	// near and closeBy decide when the slots can be frozen: after a round of catching up that applied at most
+	// this many records, or took less than this time. On a busy log the final round takes about as long, which
+	// is far below switchBefore.
 	near, closeBy = 500, 5 * time.Second
 	// rounds limits the attempts to catch up before the freeze.
 	rounds = 20
 	// undoTimeout limits unfreezing after the caller has cancelled.
 	undoTimeout = 30 * time.Second
-	// holdEvery is the renewal interval of a freeze, and switchBefore its maximum age at the switch. Both are far
-	// below [store.FreezeLife].
+	// holdEvery is the interval at which a freeze is renewed. switchBefore is the time after the last renewal
+	// within which the switch must happen. Both are far below [store.FreezeLife].
 	holdEvery, switchBefore = store.FreezeLife / 6, store.FreezeLife / 2
-	// CleanAfter is the time after a switch by which no instance reads the old
-	// rows.
+	// CleanAfter is how long to wait after a switch until no instance can still be reading the old rows.
 	CleanAfter = 4 * Lease
 )
 
@@ -65,9 +64,8 @@ type Mover struct {
 	// Stripes is the log's stripe count ([shard.Layout]). If it is positive, each database must also be a
 	// [store.CountLedger] with tables.
 	Stripes int
-	// MaxFrozen is the largest number of edges, over all slots of the two
-	// databases, for which registers are compared again during the freeze. A
-	// million take about 5 s.
+	// MaxFrozen limits the work done during the freeze. Edges are compared again at that time only if the two
+	// databases have at most this many edges in total, over all slots. Comparing a million takes about 5 s.
 	MaxFrozen int64
 	// Settle is the wait after the announcement. Zero selects the time that a
 	// [Follower] needs.
@@ -87,7 +85,7 @@ type Want struct {
 // Report summarizes a finished move.
 type Report struct {
 	Copied
-	// Slots moved from Source to Target. Version is the resulting map's version.
+	// Slots lists the slots that were moved from Source to Target. Version is the version of the resulting map.
 	Slots          string
 	Source, Target int
 	Version        int64
@@ -267,7 +265,7 @@ func (m *Mover) Abort(ctx context.Context) (*Record, error) {
 	return r, m.First.PutMove(ctx, nil)
 }
 
-// switched says whether a map has the slots at their target.
+// switched reports whether m assigns the moving slots to the target database.
 func (r *Record) switched(m *store.SlotMap) bool {
 	for s, in := range r.set {
 		if in {
@@ -277,7 +275,7 @@ func (r *Record) switched(m *store.SlotMap) bool {
 	return false
 }
 
-// marked returns the map's next version, in which only these slots have a move state.
+// marked returns the next version of m, in which the moving slots have the given state and all other slots are settled.
 func (r *Record) marked(m store.SlotMap, state store.SlotState) store.SlotMap {
 	m.Version++
 	m.States = [shard.Slots]store.SlotState{}
@@ -289,8 +287,8 @@ func (r *Record) marked(m store.SlotMap, state store.SlotState) store.SlotMap {
 	return m
 }
 
-// frozen returns the next version of a map, with the partitions of the slots frozen in
-// their source.
+// frozen returns the next version of m, in which the moving slots are frozen. Other slots of the source are
+// frozen too if they share a log partition with a moving slot.
 func (r *Record) frozen(m store.SlotMap) store.SlotMap {
 	m = r.marked(m, store.SlotFrozen)
 	for s, home := range m.Home {
@@ -335,7 +333,8 @@ func (m *Mover) enter(ctx context.Context, r *Record, p Phase) error {
 // try retries a step through short outages. All steps are idempotent.
 func try(ctx context.Context, do func() error) error { return retry.Do(ctx, do) }
 
-// spread writes a map to all databases that have an older one. Databases to be fenced go first, and get a new epoch.
+// spread writes a slot map to all databases that have an older version. The databases listed in fence are
+// written first, and get a new epoch.
 func (m *Mover) spread(ctx context.Context, newest store.SlotMap, fence map[int][]store.SlotOffset) error {
 	place := func(c int) error {
 		of := newest
@@ -472,7 +471,7 @@ func (m *Mover) progress(ctx context.Context, r *Record) (next []int64, err erro
 	return next, err
 }
 
-// checkpoint returns a function that saves the record if that is due.
+// checkpoint returns a function that saves r, at most once per keepEvery.
 func (m *Mover) checkpoint(r *Record) func(context.Context) error {
 	kept := time.Now()
 	return func(ctx context.Context) error {
@@ -503,7 +502,7 @@ func (m *Mover) copy(ctx context.Context, r *Record) error {
 	})
 }
 
-// put replays registers into a database. Newer stored ones are kept.
+// put replays edges into a database. It does not overwrite an edge whose stored state is newer.
 func put(ctx context.Context, to Database, rows []store.SlotEdge) error {
 	for writes := range slices.Chunk(tables.Map(rows, store.SlotEdge.Write), writeStep) {
 		if err := replay(ctx, to, writes); err != nil {

@@ -41,8 +41,7 @@ type Record struct {
 	Edge  likes.Edge `json:"edge"`
 	Event store.Add  `json:"event"`
 	Edges bool       `json:"edges_done"`
-	// Rows estimates the edges in both databases, over all slots, which is the
-	// cost of a scan.
+	// Rows estimates the number of edges in both databases, over all slots. A scan has to read them all.
 	Rows   int64  `json:"rows"`
 	Copied Copied `json:"copied"`
 
@@ -51,8 +50,8 @@ type Record struct {
 
 // Copied is how much a move has copied.
 type Copied struct {
-	// Edges and Events count copied rows, Records applied log records, and Rewritten the edges that the comparison
-	// corrected.
+	// Edges and Events are the numbers of rows copied. Records is the number of log records applied. Rewritten
+	// is the number of edges that the comparison corrected.
 	Edges, Events, Records, Rewritten int64
 }
 

@@ -12,7 +12,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// walk calls f with every page of the slots' rows, and advances the key at. It calls tick before each page.
+// walk calls f with every page of rows in the given slots. It keeps the scan position in *at, and calls tick
+// before each page.
 func walk[Row, Key any](ctx context.Context, read func(context.Context, *shard.Set, Key, int) (store.SlotPage[Row, Key], error),
 	of *shard.Set, at *Key, tick func(context.Context) error, f func([]Row) error,
 ) error {
@@ -31,8 +32,8 @@ func walk[Row, Key any](ctx context.Context, read func(context.Context, *shard.S
 	}
 }
 
-// pages presents a scan of the slots' edges or counters as rows. row and key convert its results, and position is
-// the inverse of key.
+// pages adapts a scan of edges or counters in the given slots to a [tables.Pager]. The row function converts
+// each result. The key function converts a scan position to an edge, and position converts it back.
 func pages[Row, Key any](read func(context.Context, *shard.Set, Key, int) (store.SlotPage[Row, Key], error), of *shard.Set,
 	row func(Row) tables.Row, key func(Key) likes.Edge, position func(likes.Edge) Key,
 ) tables.Pager {
@@ -46,8 +47,8 @@ func pages[Row, Key any](read func(context.Context, *shard.Set, Key, int) (store
 	}
 }
 
-// syncPlain copies the slots' rows of the tables that the log does not update. Without a source it deletes them. It
-// returns the number of rows removed.
+// syncPlain copies the given slots in the tables that are not updated through the log. If the source database is
+// nil, it deletes the slots' rows from the target instead. It returns the number of rows deleted.
 func syncPlain(ctx context.Context, from, to Database, of *shard.Set, tick func(context.Context) error) (removed int64, err error) {
 	type plain interface{ Tables() tables.Store }
 	var source tables.Pager = tables.NoRows

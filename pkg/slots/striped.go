@@ -12,8 +12,9 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// From tier 4 on, all databases share the edges in Cassandra, so a move copies only counts. A like
-// is counted by the first database that applies it, and two must never apply a slot at once:
+// From tier 4 on, all databases share the edges in Cassandra, so a move copies only the counts. A like is
+// counted by whichever database applies it first. Two databases must therefore never apply the same slot at the
+// same time:
 //
 //   - A freeze does not expire. If the mover dies, [Mover.Recover] ends it.
 //   - The source's redo records are in Cassandra before the switch.
@@ -26,8 +27,8 @@ type countDatabase interface {
 	Tables() tables.Store
 }
 
-// edgeCounts has the columns of an unsharded counter. The table is not declared, because backups and
-// migrations derive it from the edges.
+// edgeCounts describes the columns of edge_counts that an unsharded counter needs. It is not passed to
+// [tables.Declare], because backups and migrations rebuild the table from the edges.
 var edgeCounts = &tables.Table{Name: "edge_counts", Home: tables.BySlot, Keys: 4, Columns: []tables.Column{
 	{Name: "counter", Kind: tables.Small},
 	{Name: "item_type", Kind: tables.Small},
@@ -46,7 +47,8 @@ func (m *Mover) countsOf(database int) countDatabase {
 	return m.Databases[database].(countDatabase) //nolint:forcetypeassert // as Mover.Stripes demands
 }
 
-// countPages reads a database's set counters in the moving slots. A hot counter is one row, with the sum of its shards.
+// countPages reads the set counters of the moving slots from db. It returns a sharded counter as one row with
+// the sum of its shards.
 func countPages(db countDatabase, r *Record) tables.Pager {
 	read := func(ctx context.Context, of *shard.Set, after store.Key, limit int) (page store.SlotPage[store.Counted, store.Key], err error) {
 		keys, err := db.CountKeys(ctx, after, limit)
@@ -86,8 +88,8 @@ func (h *hold) awaitRedo(ctx context.Context) error {
 		"check that an aggregator runs and Cassandra is up, then repeat the move", h.r.Source)
 }
 
-// decide writes the slot map for a switch or a thaw to the target. It fails if the opposite decision was written
-// first.
+// decide writes a slot map to the target database, either to switch the slots or to unfreeze them. From tier 4
+// on, it fails if the opposite decision was written first.
 func (m *Mover) decide(ctx context.Context, r *Record, p store.Placing) error {
 	p.Map.Cluster = r.Target
 	return try(ctx, func() error {
@@ -104,7 +106,7 @@ func (m *Mover) decide(ctx context.Context, r *Record, p store.Placing) error {
 
 var errOvertaken = likes.Errorf(likes.ErrFenced, "another process has changed the slot map meanwhile; no like is lost; repeat the move")
 
-// restoreShards shards the counters that were hot in the source.
+// restoreShards splits a moved counter into shards in the target if it was sharded in the source.
 func (m *Mover) restoreShards(ctx context.Context, r *Record) error {
 	all, err := m.countsOf(r.Source).ShardedCounts(ctx)
 	for _, was := range all {
@@ -118,9 +120,9 @@ func (m *Mover) restoreShards(ctx context.Context, r *Record) error {
 	return err
 }
 
-// Recover lets counting resume after a mover has died in the last phases. It finishes a move that has
-// switched, and otherwise leaves it to be resumed. It reports whether there was such a move, and
-// returns ErrOverloaded while the mover is alive.
+// Recover lets counting resume after a mover has died during the freeze or the switch. If the slots have
+// switched, it finishes the move. Otherwise it unfreezes the source, and the move can be resumed later. It
+// reports whether it found such a move. It returns ErrOverloaded if the mover is still alive.
 func (m *Mover) Recover(ctx context.Context) (bool, error) {
 	due := func(r *Record) bool { return r != nil && (r.Phase == Freeze || r.Phase == Switch) }
 	if r, err := m.Pending(ctx); err != nil || !due(r) {

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// CheckAccess reads and writes each table at the usual consistency and with the greatest timestamp
-// that likectl uses. It deletes a row that cannot exist, so no data changes.
+// CheckAccess tests that each table can be read and written. It uses the usual consistency level and the highest
+// timestamp that likectl writes. The write deletes a row that cannot exist, so no data changes.
 func CheckAccess(ctx context.Context, c Config) error {
 	on, err := c.connect(c.Keyspace)
 	if err != nil {

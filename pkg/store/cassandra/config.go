@@ -33,7 +33,7 @@ type Config struct {
 	Timeout time.Duration
 	// AllowUnsafe accepts nodes that acknowledge a write before it is on their disk.
 	AllowUnsafe bool
-	// ByTime requires the table of [IndexByTime].
+	// ByTime rejects a keyspace that lacks the table which [IndexByTime] creates.
 	ByTime bool
 	// SchemaUp is the command that error messages suggest for creating the keyspace.
 	SchemaUp string
@@ -85,7 +85,7 @@ func (c Config) cluster(keyspace string) (*gocql.ClusterConfig, error) {
 	if keyspace != "" && !c.anyNode {
 		cluster.PoolConfig.HostSelectionPolicy = ownKeyspace{gocql.TokenAwareHostPolicy(noHostIsRemote{cluster.PoolConfig.HostSelectionPolicy}), keyspace}
 	}
-	// The driver's default wait of 200 µs takes a millisecond in an idle process, on every round trip.
+	// By default the driver waits 200 µs to coalesce writes. In an idle process that adds a millisecond to every round trip.
 	cluster.WriteCoalesceWaitTime = 0
 	cluster.Logger = slog.NewLogLogger(c.logger().Handler(), slog.LevelDebug)
 	if c.Username != "" {

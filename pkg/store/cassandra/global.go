@@ -62,7 +62,7 @@ func (g *Global) SchemaUp(ctx context.Context) error {
 	return nil
 }
 
-// do is [Store.do] on a session that is opened as needed, and dropped when it has no node left.
+// do is like [Store.do], but opens a session if there is none. It closes a session that has lost all its connections.
 func (g *Global) do(ctx context.Context, n int, statement func(context.Context, *gocql.Session, int) error) error {
 	on, err := g.session()
 	if err != nil {

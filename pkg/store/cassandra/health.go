@@ -13,9 +13,9 @@ import (
 	"likectl/pkg/retry"
 )
 
-// A node that hangs keeps its connections open, so the driver goes on choosing it, for retries too.
-// The store therefore probes the nodes, and avoids those that do not respond while others do.
-// The driver's speculative execution would instead double the load on a cluster that is only slow.
+// A hung node keeps its connections open, so the driver keeps choosing it, even for retries. The store therefore
+// probes the nodes, and avoids a node that does not respond while others do. The driver's speculative execution
+// is not used, because it would double the load on a cluster that is merely slow.
 
 const probeEvery, probeTimeout = 200 * time.Millisecond, 500 * time.Millisecond
 
@@ -75,8 +75,9 @@ func (s *Store) watch(ctx context.Context) {
 	}
 }
 
-// toProbe returns all nodes after a slow statement, and otherwise the hung ones and the first few. If
-// every process always probed every node, each node's load would grow with the fleet.
+// toProbe chooses the nodes to probe. After a slow statement it returns all nodes. Otherwise it returns the
+// first few nodes and the hung nodes. If every process always probed every node, the load on each node would
+// grow with the number of processes.
 func (s *Store) toProbe(all, hung []string) []string {
 	const few = 8
 	if s.slow.Swap(false) || len(all) <= few {
@@ -85,7 +86,7 @@ func (s *Store) toProbe(all, hung []string) []string {
 	return append(all[:few], slices.DeleteFunc(all[few:], func(id string) bool { return !slices.Contains(hung, id) })...)
 }
 
-// hungNodes returns the nodes that fail a probe, unless all do.
+// hungNodes returns the nodes that fail a probe. If every probed node fails, it returns nil.
 func (s *Store) hungNodes(ctx context.Context, before []string) (hung []string) {
 	on := s.session.Load()
 	if on == nil {
@@ -117,7 +118,8 @@ func (s *Store) hungNodes(ctx context.Context, before []string) (hung []string) 
 	return hung
 }
 
-// aroundHung runs statements. If a node hangs meanwhile, it retries once without waiting for their timeout.
+// aroundHung calls statements. If a node hangs meanwhile, it cancels the call and retries once, instead of
+// waiting for the timeout.
 func (s *Store) aroundHung(ctx context.Context, statements func(context.Context) error) error {
 	if h := s.health.Load(); h != nil {
 		first, cancel := context.WithCancelCause(ctx)

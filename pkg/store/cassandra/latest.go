@@ -14,8 +14,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// latestTable holds the liked rows of item_likes, ordered by time. It is optional, and every store that finds it
-// keeps it up to date. Its partitions are those of item_likes, so one batch writes both at once.
+// latestTable holds the current likes from item_likes, ordered by time. The table is optional, and every store
+// that finds it keeps it up to date. It has the same partition key as item_likes, so one batch writes both
+// tables at once.
 const (
 	latestTable  = "item_latest"
 	createLatest = `CREATE TABLE IF NOT EXISTS %s.item_latest (
@@ -27,7 +28,8 @@ const (
 	ofLatest     = ofItem + " AND stripe = ? AND liked_at = ? AND user_id = ?"
 )
 
-// filledRow marks the table as complete. No item has the counter 0.
+// filledRow is the key of a marker row that is written once item_latest is complete. It uses counter 0, which no
+// real row has.
 var filledRow = itemArgs(store.Key{}, 0, int64(0), int64(0))
 
 // previous returns each edge's prior state, if the time index must be maintained.

@@ -11,7 +11,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Part returns a view whose Scan and ScanItems cover only the n-th of some equal token ranges.
+// Part divides the token ring into the given number of equal ranges. It returns a view whose Scan and ScanItems
+// cover only range n, counted from 0.
 func (s *Store) Part(n, of int) store.Registers { return part{s, n, of} }
 
 // Scan implements [store.Registers]; the cursor is the driver's paging state.
@@ -29,8 +30,8 @@ type part struct {
 	n, of int
 }
 
-// where selects the part's tokens, after the partition key in args if there is one. The outermost
-// parts are open-ended, so that no token is left out.
+// where returns the WHERE clause for the part's token range, and its arguments. If args holds a partition key,
+// the range starts after that key. The first and last parts are open-ended, so that no token is left out.
 func (p part) where(key string, args []any) (string, []any) {
 	start := func(n int) int64 { return int64(1<<63 + math.MaxUint64/uint64(p.of)*uint64(n)) }
 	var conditions []string

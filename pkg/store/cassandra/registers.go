@@ -49,8 +49,8 @@ func (s *Store) get(ctx context.Context, edges []likes.Edge, groups [][]int, out
 	})
 }
 
-// Get implements [store.Registers]. A statement for several items reads every combination of their users, and discards
-// the extra rows.
+// Get implements [store.Registers]. A statement that covers several items reads every combination of those items
+// and the requested users. Get discards the extra rows.
 func (s *Store) Get(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
 	type common struct {
 		stripe
@@ -100,8 +100,8 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 	live := slices.DeleteFunc(slices.Clone(rs), func(r store.SlotEdge) bool { return r.Clock == store.Gone })
 	items := byPartition(len(rs), perStatement, func(i int) stripe { return s.stripeOf(rs[i].Edge) })
 	users := byPartition(len(live), perStatement, func(i int) likes.UserID { return live[i].User })
-	// A request costs Cassandra several times as much as a row. But a request's partitions may each wait
-	// for their own commit log sync, so a few requests still run side by side.
+	// A request costs Cassandra several times as much as a row, so use few requests. A single one would be slow,
+	// however, because each partition in it may wait for a separate commit log sync.
 	const requests = 4
 	each := min((len(items)+len(users)+requests-1)/requests, sharedPartitions)
 	items = share(items, each, func(i int) *gocql.HostInfo { return s.nodeOf(s.stripeOf(rs[i].Edge).routingKey()) })
@@ -142,8 +142,8 @@ func (s *Store) putByItem(batch *gocql.Batch, r store.SlotEdge) {
 const forGood = " USING TIMESTAMP 9223372036854775806"
 
 // ByItem implements [store.Registers] with one statement over all stripes. Users are spread evenly, so each
-// stripe is asked for a little more than its part of the page, and the page ends as soon as one stripe has
-// supplied all the rows requested from it.
+// stripe is asked for a little more than its share of the page. If a stripe returns all the rows requested, it
+// may have more, so the page ends at that stripe's last row.
 func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, limit int) (rs []store.SlotEdge, more bool, err error) {
 	stripes := make([]int, max(1, s.cfg.Stripes))
 	for i := range stripes {

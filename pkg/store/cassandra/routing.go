@@ -28,8 +28,8 @@ func userRoutingKey(user likes.UserID) []byte {
 	return binary.BigEndian.AppendUint64(nil, uint64(user)) //nolint:gosec // the bits are the number
 }
 
-// nodeOf returns the node that the driver would ask for a partition, or nil. Any node gives the right answer, so
-// it does not matter if the choice is outdated when the request is sent.
+// nodeOf returns the node to which the driver would send a request for a partition, or nil. The result may be
+// outdated by the time the request is sent. That is harmless, because any node can serve any request.
 func (s *Store) nodeOf(routingKey []byte) *gocql.HostInfo {
 	on, policy := s.session.Load(), s.policy.Load()
 	if on == nil || policy == nil {
@@ -43,7 +43,8 @@ func (s *Store) nodeOf(routingKey []byte) *gocql.HostInfo {
 	return nil
 }
 
-// share merges groups from [byPartition] that have the same key, up to a limit on partitions.
+// share merges groups from [byPartition] into requests. The groups in one request have the same key. Merging
+// stops at the given number of partitions, or at sharedRows rows.
 func share[K comparable](groups [][]int, partitions int, key func(int) K) (requests [][]int) {
 	if len(groups) < 2 || partitions < 2 {
 		return groups

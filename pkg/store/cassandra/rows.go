@@ -47,7 +47,7 @@ func collect(rows *gocql.Iter) (rs []store.SlotEdge, err error) {
 	return rs, cmp.Or(rows.Close(), err)
 }
 
-// query returns the registers of one statement.
+// query runs one statement and returns the edges that it selects.
 func (s *Store) query(ctx context.Context, what, cql string, args ...any) (rs []store.SlotEdge, err error) {
 	err = s.do(ctx, what, likes.ErrUnavailable, 1, func(ctx context.Context, on *gocql.Session, _ int) (err error) {
 		rs, err = collect(on.Query(cql, args...).WithContext(ctx).Iter())

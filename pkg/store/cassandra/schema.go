@@ -28,7 +28,7 @@ var tables = []struct{ name, create string }{
 	) WITH CLUSTERING ORDER BY (counter ASC, item_type ASC, item_id DESC) AND compaction = {'class': 'LeveledCompactionStrategy'}`},
 }
 
-// schemaTimeout is the minimum timeout for a statement that changes the schema.
+// schemaTimeout is the time allowed for a schema change, unless the configured timeout is longer.
 const schemaTimeout = time.Minute
 
 // Found describes the cluster and the keyspace.
@@ -36,8 +36,8 @@ type Found struct {
 	Version string
 	// Nodes is the number of nodes in the data centre.
 	Nodes int
-	// Replication is the keyspace's setting, nil if there is no keyspace; Missing are the tables
-	// that it lacks.
+	// Replication holds the keyspace's replication options, or nil if the keyspace does not exist. Missing lists
+	// the tables that have yet to be created.
 	Replication map[string]string
 	Missing     []string
 	// CommitLog is the commitlog_sync setting of the node that responded, or "" if the node does not expose it.
@@ -71,7 +71,7 @@ func (f Found) Durable() bool {
 	return f.CommitLog != "periodic" && (!f.scylla || f.CommitLog == "batch")
 }
 
-// Refusal returns ErrInvalid with a remedy if a server must not use this cluster.
+// Refusal returns ErrInvalid if a server must not use this cluster. The error says how to fix the problem.
 func (f Found) Refusal(c Config) error {
 	n, _ := f.Replicas(c.Datacenter)
 	switch {

@@ -22,7 +22,7 @@ const inFlight = 128
 type Store struct {
 	cfg      Config
 	session  atomic.Pointer[gocql.Session]             // nil: not connected
-	policy   atomic.Pointer[gocql.HostSelectionPolicy] // of the session
+	policy   atomic.Pointer[gocql.HostSelectionPolicy] // the session's policy
 	byTime   atomic.Bool                               // the keyspace has latestTable
 	health   atomic.Pointer[health]                    // nil: the nodes are not probed
 	slow     atomic.Bool                               // a statement has been slow since the last probes
@@ -50,7 +50,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	return s, nil
 }
 
-// Connected says whether the cluster has ever been reached.
+// Connected reports whether the store has reached the cluster at least once and is not closed.
 func (s *Store) Connected() bool { return s.session.Load() != nil }
 
 // String names the keyspace.

@@ -10,10 +10,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// Audit implements [store.Auditor]. Each database audits its share of the
-// limit. The page ends at the lowest key that all have reached, and later keys
-// are audited again with the next page. Items are spread evenly, so the overlap
-// is small.
+// Audit implements [store.Auditor]. The limit is divided among the databases. The page ends at the last key of
+// the database that is furthest behind, and later keys are audited again with the next page. Items are spread
+// evenly, so the overlap is small.
 func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Audit, error) {
 	s = s.now()
 	if limit < 1 {
@@ -27,7 +26,7 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 	if err != nil {
 		return store.Audit{}, err
 	}
-	var end store.Key // the lowest key that all have reached; zero if all finished
+	var end store.Key // last key of the database that is furthest behind; zero if all have finished
 	for _, p := range parts {
 		if p.Next != (store.Key{}) && (end == (store.Key{}) || p.Next.Compare(end) < 0) {
 			end = p.Next

@@ -43,7 +43,7 @@ func SumTotals(ctx context.Context, s DB, user likes.UserID) (store.Totals, erro
 	return SumTotalsOf(ctx, s, s, user)
 }
 
-// SumTotalsOf is like [SumTotals], but reads the list of counters from first, the store's first database.
+// SumTotalsOf is like [SumTotals], but takes the store's first database separately and reads the list of counters from there.
 func SumTotalsOf(ctx context.Context, s DB, first any, user likes.UserID) (store.Totals, error) {
 	if err := likes.CheckUser(user); err != nil {
 		return store.Totals{}, err

@@ -38,11 +38,10 @@ type Store struct {
 
 var _ DB = (*Store)(nil)
 
-// New returns a store over dbs, partitioned by m. The caller must close the
-// databases. It returns ErrInvalid if m refers to a missing database, if there
-// are too many for dirty-row ids, or if their user hash keys differ, which
-// would hide erasures. For a database that has not connected yet, the caller
-// must check the key, as pkg/store/postgres does.
+// New returns a store over dbs, partitioned by m. The caller must close the databases. New returns ErrInvalid if
+// m refers to a missing database, or if there are more databases than the id of a dirty row can encode. It also
+// returns ErrInvalid if the databases hash users with different keys, which would hide erasures. For a database
+// that has not connected yet, the caller must check the key, as pkg/store/postgres does.
 func New(m shard.Map, dbs []DB) (*Store, error) { return Following(slots.Static(m), dbs) }
 
 // Following is like New, but follows the slot map as slots move between the databases.
@@ -121,7 +120,7 @@ func (s *Store) divide(n int, item func(i int) likes.Item) []part {
 	return parts
 }
 
-// pick returns the arguments of a part.
+// pick returns the elements that belong to p's database, in the order of p.at.
 func pick[T any](p part, all []T) []T {
 	some := make([]T, len(p.at))
 	for i, at := range p.at {
@@ -130,7 +129,7 @@ func pick[T any](p part, all []T) []T {
 	return some
 }
 
-// put copies a part's results to their positions in all.
+// put is the inverse of pick. It copies one database's results to their positions in the combined result.
 func put[T any](p part, some, all []T) {
 	for i, at := range p.at {
 		all[at] = some[i]
@@ -171,9 +170,8 @@ func (s *Store) named(c int, err error) error {
 	return fmt.Errorf("database %d: %w", c, err)
 }
 
-// share divides limit among the databases, rounding up. A merged page still
-// fits the limit, because it ends at the slowest database's last key, which
-// excludes the others' last rows.
+// share divides limit among the databases, rounding up. A merged page still fits the limit: it ends at the last
+// key of the database that is furthest behind, so every other database's last row is dropped.
 func (s *Store) share(limit int) int { return (limit + len(s.dbs) - 1) / len(s.dbs) }
 
 // clusterShift is the bit position of the database number in a dirty row's id, above store.MaxDirtyID.

@@ -10,9 +10,8 @@ import (
 // tagged makes a dirty row's id unique across databases.
 func tagged(cluster int, id int64) int64 { return int64(cluster)<<clusterShift | id }
 
-// Dirty implements [store.DirtyLog]. It takes rows from the databases
-// round-robin, oldest first within each. Their clocks are not comparable, and
-// this way none is starved.
+// Dirty implements [store.DirtyLog]. It takes rows from the databases in turn, oldest first within each, so that
+// no database is starved. It cannot sort all rows by age, because the databases' clocks are not comparable.
 func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]store.Dirty, error) {
 	each, most := make([][]store.Dirty, len(s.dbs)), 0
 	err := s.all(func(c int, db DB) (err error) {

@@ -1,7 +1,7 @@
-// Package clusters presents several databases, partitioned by slot (pkg/shard),
-// as one store. Calls about an item go to its database. Calls about a user go
-// to all and are merged. Audits, exports, imports, erasures and the catalog use
-// it; the path of a like does not.
+// Package clusters presents several databases, partitioned by slot (pkg/shard), as one store. A call about an
+// item goes to that item's database. A call about a user goes to all databases, and their results are merged.
+// Audits, exports, imports, erasures and the catalog use this package. Ordinary likes are not written through
+// it.
 //
 // # Data placement
 //

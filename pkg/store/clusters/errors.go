@@ -9,9 +9,9 @@ import (
 	"likectl/pkg/shard"
 )
 
-// PartialError reports that some databases failed a read by item. The results
-// from the others are valid. Entries for the failed databases are untouched and
-// must not be used. It wraps all the underlying errors.
+// PartialError reports that a read of several items failed in some databases. The results from the other
+// databases are valid. Entries for the failed databases are untouched and must not be used. A PartialError wraps
+// all the underlying errors.
 type PartialError struct {
 	slots *shard.Map
 	errs  []error // by database; nil for those that answered
@@ -76,7 +76,8 @@ func (s *Store) unread(parts []part, errs []error) error {
 	return partial
 }
 
-// unwritten combines the databases' write errors. The result is uncertain unless no database applied anything.
+// unwritten combines the errors of a write to several databases. It returns ErrUncertain if the write failed but
+// some database may have applied its part.
 func (s *Store) unwritten(what string, parts []part, errs []error) error {
 	var failed, uncertain int
 	var first error

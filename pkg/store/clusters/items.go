@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// catalogPart is a database that can have a part of the items. Its reads take the values that a single
-// database would join.
+// catalogPart is a database that can store a subset of the items. It cannot join with rows in other databases,
+// so its methods take the values from those rows as arguments.
 type catalogPart interface {
 	RequireLayout()
 	TiesTo(ctx context.Context, viewer likes.UserID, items []likes.Item, facts []visibility.Facts) error
@@ -23,7 +23,7 @@ type catalogPart interface {
 	RestrictedPart(ctx context.Context, users []likes.UserID, limit int) (*visibility.Restricted, error)
 }
 
-// as returns an interface of the SQL stores that [DB] does not require.
+// as converts db to T, an interface that the SQL stores implement but [DB] does not include.
 func as[T any](db DB) T { return any(db).(T) } //nolint:forcetypeassert // see above
 
 // PutItem implements [store.Catalog] in the item's database.
@@ -82,8 +82,8 @@ func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items [
 	return slices.Concat(each...), ties, err
 }
 
-// joined runs whole while the first database has all items. Otherwise it reads the items' settings into facts, and
-// runs divided.
+// joined runs a read that combines items with blocks and follows. If the first database has all items, it calls
+// the function whole. Otherwise it loads the items' settings into facts, and then calls the function divided.
 func (s *Store) joined(ctx context.Context, items []likes.Item, facts []visibility.Facts, whole func(context.Context) error, divided func(first catalogPart) error) error {
 	var isDivided bool
 	err := s.routed(ctx, func(l *tables.Layout) error {
@@ -109,7 +109,8 @@ func (s *Store) joined(ctx context.Context, items []likes.Item, facts []visibili
 	return divided(as[catalogPart](s.dbs[0]))
 }
 
-// Facts implements [store.Catalog]. If the items are divided, their blocks and follows are read after them.
+// Facts implements [store.Catalog]. If the items are spread over several databases, it reads the items first,
+// and then the blocks and follows.
 func (s *Store) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []visibility.Facts) error {
 	if err := store.CheckFacts(viewer, items); err != nil {
 		return err
@@ -132,7 +133,7 @@ func (s *Store) Relations(ctx context.Context, items []likes.Item, limit int) (a
 	return all, err
 }
 
-// Restricts implements [store.Catalog]. If the items are divided, it assumes that there are some.
+// Restricts implements [store.Catalog]. It always returns true if the items are spread over several databases.
 func (s *Store) Restricts(ctx context.Context) (bool, error) {
 	if s.layout.Load().Divided() {
 		return true, nil
@@ -140,7 +141,7 @@ func (s *Store) Restricts(ctx context.Context) (bool, error) {
 	return s.dbs[0].Restricts(ctx)
 }
 
-// Restricted implements [visibility.Lister]. The copies that a move makes can only add to the list.
+// Restricted implements [visibility.Lister]. During a move, duplicate rows may add entries to the list, but never remove any.
 func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Restricted, err error) {
 	first, ok := s.dbs[0].(visibility.Lister)
 	if !ok {
@@ -183,7 +184,7 @@ func (s *Store) Names(ctx context.Context, keys []int64) ([]ids.Entry, error) {
 	})
 }
 
-// AddNames implements [ids.Store]. A key has one database at a time, so it is given only once.
+// AddNames implements [ids.Store]. Only one database owns a key at any time, so no key is assigned twice.
 func (s *Store) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry, error) {
 	return s.names(ctx, ids.KeysOf(entries), func(ctx context.Context, db ids.Store, p part) ([]ids.Entry, error) {
 		return db.AddNames(ctx, pick(p, entries))

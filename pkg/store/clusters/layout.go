@@ -19,12 +19,13 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// After a database has refused rows, a call pauses for firstPause and then for twice as long each time. From
-// takeOverAt on it no longer waits for the mover, and after lastPause it fails.
+// When a database rejects a call because it does not own the rows, the call is retried. The pause starts at
+// firstPause and doubles each time. Once it reaches takeOverAt, the caller completes the handover itself instead
+// of waiting for the mover. After lastPause, the call fails.
 const firstPause, takeOverAt, lastPause = 4 * time.Millisecond, 64 * time.Millisecond, 256 * time.Millisecond
 
-// router finds the databases of items and text ids. Its layout may be outdated, since a database refuses the rows
-// that it does not have.
+// router finds the database that has an item or a text id. An outdated layout is safe to use, because a database
+// rejects calls for rows that it does not own.
 type router struct {
 	catalog slots.Catalog // nil if the databases cannot divide the rows
 	layout  atomic.Pointer[tables.Layout]
@@ -57,8 +58,8 @@ func (r *router) learn(ctx context.Context, c int) (tables.Layout, error) {
 	return l, err
 }
 
-// Layout returns the newest layout of the databases that respond within a second. Call it at the start: the first
-// database may have been restored to a time when it had all items.
+// Layout returns the newest layout among the databases that respond within a second. Call it at startup, because
+// the first database may have been restored from a backup in which it still owned all items.
 func (s *Store) Layout(ctx context.Context) tables.Layout {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -71,14 +72,16 @@ type otherError struct{ error }
 
 func (e otherError) Unwrap() error { return e.error }
 
-// Guard puts the reads and writes of items and text ids behind the circuit breakers of the databases. The first
-// database's is left to the caller, who gets it in a form that ignores the others' failures.
+// Guard sets a circuit breaker for each database, to protect reads and writes of items and text ids. The store
+// does not apply the first database's breaker itself. The caller does that with the returned function, which
+// does not count failures of the other databases.
 func (s *Store) Guard(all []ladder.Guard) func(context.Context, func(context.Context) error) error {
 	s.guards.Store(&all)
 	return func(ctx context.Context, step func(context.Context) error) error { return guard(ctx, all[0], step) }
 }
 
-// guard hides from a circuit breaker the errors that say nothing about its database's health.
+// guard runs step behind the circuit breaker g. Errors that say nothing about the health of g's database are
+// returned, but do not count as failures.
 func guard(ctx context.Context, g ladder.Guard, step func(context.Context) error) error {
 	var hidden error
 	err := g.Do(ctx, func(ctx context.Context) error {
@@ -91,7 +94,7 @@ func guard(ctx context.Context, g ladder.Guard, step func(context.Context) error
 	return cmp.Or(hidden, err)
 }
 
-// in runs a step against one database.
+// in runs step against database c, behind that database's circuit breaker unless c is 0.
 func (s *Store) in(ctx context.Context, c int, step func(context.Context) error) (err error) {
 	if guards := s.guards.Load(); c > 0 && guards != nil {
 		err = guard(ctx, (*guards)[c], step)
@@ -106,7 +109,7 @@ func (s *Store) in(ctx context.Context, c int, step func(context.Context) error)
 	return err
 }
 
-// refusedError is a database's [tables.ErrElsewhere].
+// refusedError wraps [tables.ErrElsewhere] with the number of the database that returned it.
 type refusedError struct {
 	error
 	database int
@@ -114,7 +117,8 @@ type refusedError struct {
 
 func (e refusedError) Unwrap() error { return e.error }
 
-// routed repeats a call with a newer layout for as long as a database refuses it.
+// routed runs call with the current layout. If a database does not own the requested rows, routed reloads the
+// layout and retries, for a limited time.
 func (s *Store) routed(ctx context.Context, call func(*tables.Layout) error) error {
 	for pause := firstPause; ; pause *= 2 {
 		l := s.layout.Load()
@@ -169,13 +173,15 @@ func (s *Store) byHome(ctx context.Context, n int, item func(int) likes.Item, wi
 	})
 }
 
-// hasCatalog reports whether a database has items, text ids or, as the first, blocks and follows.
+// hasCatalog reports whether database c stores any part of the catalog. Database 0 always does, since it has the
+// blocks and follows.
 func hasCatalog(l *tables.Layout, c int) bool {
 	return c == 0 || slices.Contains(l.Home[:], uint8(c)) //nolint:gosec // at most 256 databases
 }
 
-// inEach calls f for each database of a layout in turn. It is for scans, which a database cannot check by key, so it
-// checks the database's layout before and after. It bypasses the circuit breakers, which a long scan would open.
+// inEach calls f for each database in the layout, one at a time. It is meant for scans. A scan names no keys, so
+// a database cannot check that it owns the rows. Instead, inEach checks the database's layout before and after
+// f. It bypasses the circuit breakers, because a long scan would trip them.
 func (s *Store) inEach(ctx context.Context, l *tables.Layout, f func(ctx context.Context, c int) error) error {
 	for c := range s.dbs {
 		if !hasCatalog(l, c) {
@@ -199,7 +205,8 @@ func (s *Store) inEach(ctx context.Context, l *tables.Layout, f func(ctx context
 
 var errElsewhere = likes.Errorf(likes.ErrUnavailable, "%w", tables.ErrElsewhere)
 
-// scanHomes merges a page of rows from all databases, without the copies that a move makes.
+// scanHomes reads rows from all databases and merges them into one page. It skips rows that a database does not
+// own, such as copies made by a move.
 func scanHomes[R any](ctx context.Context, s *Store, limit int, home func(*tables.Layout, R) int, compare func(a, b R) int,
 	read func(ctx context.Context, c int, last *R) ([]R, error),
 ) (all []R, err error) {
@@ -226,7 +233,8 @@ func scanHomes[R any](ctx context.Context, s *Store, limit int, home func(*table
 	return all[:min(limit, len(all))], nil
 }
 
-// FollowJournals returns a reader for each database. Only those with a part of the catalog are queried.
+// FollowJournals returns a journal reader for each database. A reader queries its database only while that
+// database stores part of the catalog.
 func (s *Store) FollowJournals() []journal.Reader {
 	all := make([]journal.Reader, len(s.dbs))
 	for c, db := range s.dbs {
@@ -236,7 +244,7 @@ func (s *Store) FollowJournals() []journal.Reader {
 			if seen = l; hasCatalog(l, c) {
 				return read(ctx)
 			}
-			if l != was { // rows may have been read from it since the last poll
+			if l != was { // the layout has changed, so this database may have served rows since the last poll
 				return []journal.Bucket{journal.All}, nil
 			}
 			return nil, nil

@@ -50,7 +50,7 @@ func (s *Store) mayMerge(ctx context.Context, user likes.UserID) error {
 		"`likectl slots list` shows no move")
 }
 
-// record records erasures in database 0 and then in the others.
+// record calls begin on database 0, and then on the other databases concurrently.
 func (s *Store) record(begin func(DB) error) error {
 	if err := begin(s.dbs[0]); err != nil {
 		return err
@@ -125,7 +125,8 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 			return store.Erasure{}, err
 		}
 	}
-	// No database gives up the user's items or name from now on, but one may just have done so.
+	// Now that the erasure has begun everywhere, no database will hand over the user's items or text id. A
+	// handover may have started just before, so finish it first.
 	if err := s.catalog.FinishHandover(ctx); err != nil {
 		return store.Erasure{}, err
 	}

@@ -14,10 +14,9 @@ type strand struct {
 	next    likes.Edge // zero once the scan has ended
 }
 
-// WalkEdges implements [store.Walker]. Each database reads its share of the
-// limit, and the page ends at the lowest key that all have reached. Unused
-// shares go to the database that is furthest behind, so that an item with many
-// edges is still read in full pages.
+// WalkEdges implements [store.Walker]. The limit is divided among the databases, and the page ends at the last
+// key of the database that is furthest behind. That database also gets any unused part of the limit, so that an
+// item with many edges is still read in full pages.
 func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
 	s = s.now()
 	if err := store.CheckWalk(limit); err != nil {
@@ -57,8 +56,8 @@ func (s *Store) extend(ctx context.Context, st *strand, c int, after likes.Edge,
 	return nil
 }
 
-// looked estimates the edges examined. A finished scan does not report its
-// tombstones.
+// looked estimates how many edges the scans have examined. The estimate may be low, because a finished scan does
+// not report the tombstones that it skipped.
 func looked(strands []strand, share int) (n int) {
 	for _, st := range strands {
 		if st.next == (likes.Edge{}) {

@@ -62,8 +62,8 @@ func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []s
 	return s.unwritten(fmt.Sprintf("add %d events", len(adds)), parts, errs)
 }
 
-// settled returns ErrUnavailable if an item's slot is moving, because a write
-// that bypasses the log might miss the copy.
+// settled returns ErrUnavailable if an item's slot is being moved. A write that bypasses the log might not reach
+// the slot's new database.
 func (s *Store) settled(parts []part, n int, item func(i int) likes.Item) error {
 	for _, p := range parts {
 		if err := s.follow.Sure(p.cluster); err != nil {

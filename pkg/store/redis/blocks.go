@@ -12,17 +12,18 @@ import (
 	"likectl/pkg/store"
 )
 
-// An array of blocks is one string, with the header first. It needs no history label, because its
-// users accept an earlier state.
+// An array of Bloom filter blocks is stored as one Redis string, with the header first. The array needs no label
+// to detect a failover, because its readers tolerate an older state.
 
 var _ store.BlockCache = (*Store)(nil)
 
 const (
-	// blocksTTL lets the arrays of a closed topic expire. Reading only an array's header renews its TTL.
+	// blocksTTL lets the arrays expire when their topic is no longer used. A read that asks for just the header
+	// renews the TTL.
 	blocksTTL = 7 * 24 * time.Hour
 	// uploadTTL lets an upload expire if its process has died.
 	uploadTTL = 10 * time.Minute
-	// These numbers of blocks keep a round trip far below the timeout.
+	// These limits on the number of blocks in one round trip keep it well within the timeout.
 	tripBlocks, uploadBlocks = 512, 4096
 )
 
@@ -45,8 +46,8 @@ if redis.call('GETRANGE', KEYS[1], '0', '63') ~= ARGV[1] then return '' end
 for i = 2, #ARGV, 2 do redis.call('SETRANGE', KEYS[1], ARGV[i], ARGV[i + 1]) end
 return ''`)
 
-	// uploadScript appends ARGV[2] to an upload of ARGV[1] bytes and sets the TTL ARGV[3]. At ARGV[4]
-	// bytes the upload replaces KEYS[2], with the TTL ARGV[5].
+	// uploadScript appends ARGV[2] to the temporary key KEYS[1], which must already hold ARGV[1] bytes, and sets
+	// its TTL to ARGV[3]. Once the key holds ARGV[4] bytes, it is renamed to KEYS[2] and gets the TTL ARGV[5].
 	uploadScript = driver.NewScript(`
 if redis.call('STRLEN', KEYS[1]) ~= tonumber(ARGV[1]) then return redis.error_reply('ERR part of the upload was lost') end
 if redis.call('APPEND', KEYS[1], ARGV[2]) < tonumber(ARGV[4]) then return redis.call('EXPIRE', KEYS[1], ARGV[3]) end
@@ -100,7 +101,7 @@ func (s *Store) WriteBlocks(ctx context.Context, writes []store.BlockWrite) {
 	s.runOnKeys(ctx, writeBlocksScript, runs)
 }
 
-// runOnKeys divides runs into round trips of a bounded size.
+// runOnKeys runs script once for each element of runs, in round trips of limited size.
 func (s *Store) runOnKeys(ctx context.Context, script *driver.Script, runs []keyScript) {
 	from, size := 0, 0
 	for i := range runs {

@@ -27,26 +27,27 @@ const (
 	// trackedFrom delays tracking after a failover. Until then a value may be wrong until it expires, and Redis
 	// reports expiries late.
 	trackedFrom = youngFor + youngTTL + time.Second
-	// maxIdle ends the tracker of a node that is no longer read, such as a former master.
+	// maxIdle is how long a tracker stays open when its node is no longer read, as happens to a former master.
 	maxIdle = 10 * time.Minute
 )
 
-// tracker caches a node's counts locally until they change. It reads them on one connection with CLIENT TRACKING, on
-// which Redis reports the next change of every key that was read. Reports and replies arrive in order, so after any
-// reply, the remaining local values match Redis.
+// tracker caches the counts from one Redis node in this process until they change. It reads them over a single
+// connection with CLIENT TRACKING, so Redis sends an invalidation when a key that was read changes.
+// Invalidations and replies arrive in order. After any reply, the values that are still cached therefore match
+// Redis.
 //
-// The driver's own client-side cache serves neither clusters nor pipelines, and does not wait for reports.
+// The driver's own client-side cache supports neither clusters nor pipelines, and does not wait for pending invalidations.
 type tracker struct {
 	mu     sync.Mutex     // also held in push handlers, which run inside a command
 	client *driver.Client // nil before the first read and after a failure
-	until  time.Time      // when to forget everything, or to try again
+	until  time.Time      // when to clear the cache, or to reconnect after a failure
 	idle   *time.Timer
-	label  string // history label of the cached counts
+	label  string // identifies the period between failovers in which the counts were read
 	seed   maphash.Seed
-	// counts is keyed by a hash of the Redis key. An entry without a key is still being read.
+	// counts is indexed by a hash of the Redis key. A zero entry is a placeholder for a count that is still being read.
 	counts *capped.Map[uint64, trackedCount]
-	// shared lists the counters read from item hashes. Such a counter's key in counts is its number plus the
-	// hash of the Redis key.
+	// shared lists the counters that were read from a Redis key which holds all counts of an item. The index of
+	// such a count in the counts map is the counter's number plus the hash of the Redis key.
 	shared []uint64
 }
 
@@ -89,7 +90,7 @@ func (s *Store) getTracked(ctx context.Context, g *group[getCell], keys []store.
 	g.client = t.client
 	s.get(ctx, g, out)
 	for n, i := range g.at {
-		// An invalidation may have arrived after this reply.
+		// Cache the value only if its placeholder is still there. An invalidation may have arrived after the reply.
 		name := t.nameOf(g.cells[n])
 		if _, unchanged := t.counts.Get(name); unchanged && out[i].Present {
 			t.counts.Put(name, trackedCount{counter(i), out[i].CellValue})
@@ -143,7 +144,7 @@ func (t *tracker) open(of *driver.Options, c Config) {
 		Protocol: 3, PushNotificationProcessor: reports,
 		OnConnect: func(ctx context.Context, conn *driver.Conn) error {
 			t.counts.Clear() // invalidations were lost with the previous connection
-			// The driver falls back to RESP 2, in which tracking is accepted and nothing is reported.
+			// Insist on RESP 3. The driver may fall back to RESP 2, where Redis accepts tracking but sends no invalidations.
 			if err := conn.Hello(ctx, 3, "", "", "").Err(); err != nil {
 				return err
 			}

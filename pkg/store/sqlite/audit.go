@@ -27,7 +27,7 @@ const (
 	countCounters statement = `SELECT count(*) FROM counters WHERE counter = ?`
 )
 
-// keyed is one side of the comparison for one key.
+// keyed is a counter's key with either its stored count or its number of edges.
 type keyed struct {
 	store.Key
 	n int64
@@ -62,7 +62,7 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 	return merge(stored, counted, limit), nil
 }
 
-// side reads one page of keys with a number each.
+// side reads one page of stored counts or of edge totals, depending on the statement.
 func (c *conn) side(ctx context.Context, page statement, after store.Key, limit int) ([]keyed, error) {
 	var all []keyed
 	c.bindKey(after)
@@ -73,8 +73,9 @@ func (c *conn) side(ctx context.Context, page statement, after store.Key, limit 
 	return all, err
 }
 
-// merge walks both pages in key order, up to limit keys. Each page holds its side's first limit keys, so neither
-// page lacks a key within the merged range.
+// merge compares the stored counts with the counted edges in key order, for up to limit keys. Both pages were
+// read with the same start and limit, so a key that is missing from a page in this range is also missing from
+// its table.
 func merge(stored, counted []keyed, limit int) store.Audit {
 	var a store.Audit
 	for a.Checked < limit && len(stored)+len(counted) > 0 {
@@ -98,7 +99,7 @@ func merge(stored, counted []keyed, limit int) store.Audit {
 	return a
 }
 
-// compareHeads says which of two lists, not both empty, has the lower first key.
+// compareHeads compares the first keys of a and b. An empty list sorts last. At least one list must not be empty.
 func compareHeads(a, b []keyed) int {
 	switch {
 	case len(a) == 0:
@@ -155,9 +156,9 @@ func (c *conn) drift(ctx context.Context, k store.Key) (store.Drift, store.Count
 	return d, row, err
 }
 
-// Repair adds the counter's drift to it; see [store.Auditor]. It measures and adds in one transaction on the
-// only write connection, which serializes repairs and writes. Writers wait while the item's edges are counted
-// (about 0.1 s per million).
+// Repair sets a counter to the number of its edges; see [store.Auditor]. It counts and updates in one
+// transaction on the only write connection, so no other write or repair can come in between. Writers wait while
+// the item's edges are counted (about 0.1 s per million).
 func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	if err := store.CheckAudit(k); err != nil {
 		return store.Drift{}, err

@@ -27,7 +27,7 @@ const (
 		RETURNING 1`
 )
 
-// bulkPairs returns the statements that add and remove the rows of w that match a condition.
+// bulkPairs returns an INSERT and a DELETE statement for table. Both apply the rows of a batch that match condition.
 func bulkPairs(table, columns, values, condition string) []statement {
 	rows := fmt.Sprintf("SELECT %s FROM w WHERE %s", values, condition)
 	return []statement{
@@ -74,7 +74,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Res
 	return result, err
 }
 
-// erasedAmong returns the users who are erased. The in-memory filter rules out nearly all others.
+// erasedAmong returns the given users who have been erased. An in-memory filter avoids the query for nearly all other users.
 func (s *Store) erasedAmong(ctx context.Context, w *conn, users []likes.UserID) (erased []likes.UserID, err error) {
 	for _, user := range users {
 		if hash := s.HashUser(user); s.floors.mayHave(hash) {

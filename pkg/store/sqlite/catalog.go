@@ -110,7 +110,7 @@ func choose(on bool, put, remove statement) statement {
 	return remove
 }
 
-// putNaming runs a write that refers to users, unless one of them is erased.
+// putNaming runs work in a write transaction. It fails instead if any of the given users has been erased.
 func (s *Store) putNaming(ctx context.Context, op string, names []likes.UserID, work func(context.Context, *conn) error) error {
 	var refused error
 	err := s.write(ctx, op, func(ctx context.Context, w *conn) error {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// Unlike an upsert, this statement is never undone alone, so SQLite does not
-	// copy the pages that it changes. An error rolls the transaction back.
+	// With OR FAIL, SQLite never has to undo just this statement, so it does not copy the changed pages as it
+	// does for an upsert. After an error, the store rolls back the whole transaction.
 	insertEdges statement = `INSERT OR FAIL INTO edges (counter, item_type, item_id, user_id, clock, liked_at, liked)
 		VALUES {(?,?,?,?,?,?,?)}`
 
@@ -29,7 +29,7 @@ const (
 // batch holds the reusable buffers of one commit.
 type batch struct {
 	edges []likes.Edge
-	// old holds the registers as they were.
+	// old holds the state of each edge before the commit.
 	old []likes.Register
 	// hashes and erased hold each user's hash and erasure state.
 	hashes []store.UserHash
@@ -87,7 +87,7 @@ func (b *batch) commit(ctx context.Context, w *conn, key userhash.Key, f floors,
 	return b.settle(ctx, w, c.Replay, out)
 }
 
-// decide applies the rule to every write and sums up the items' deltas.
+// decide works out which writes replace the stored state of their edge, and sums the changes to each item's count.
 func (b *batch) decide(c store.Commit, r *recorder, out []store.Written) {
 	b.rows, b.items = b.rows[:0], b.items[:0]
 	for i, write := range c.Writes {
@@ -110,8 +110,8 @@ func (b *batch) decide(c store.Commit, r *recorder, out []store.Written) {
 	}
 }
 
-// settle updates the counters of changed items, and adds the counts to the results of issued writes. Replays return no
-// count, so their unchanged items are not read.
+// settle updates the counters of changed items. For new writes from clients, it also puts the counts into the
+// results. Replays return no count, so for them it does not read unchanged items.
 func (b *batch) settle(ctx context.Context, w *conn, replay bool, out []store.Written) error {
 	if replay {
 		n := 0
@@ -145,9 +145,8 @@ func (b *batch) settle(ctx context.Context, w *conn, replay bool, out []store.Wr
 	return w.storeCounters(ctx, b.keys[:changed], b.count[:changed])
 }
 
-// move adds the deltas to the loaded counters and calls tell with each new
-// value. It puts the changed counters first in keys and count, and returns
-// their number.
+// move adds the deltas to the loaded counters and calls tell with each new value. It moves the changed counters
+// to the front of b.keys and b.count, and returns how many there are.
 func (b *batch) move(epoch likes.Epoch, tell func(itemRow, store.CountRow)) (changed int) {
 	for i, item := range b.items {
 		row := b.count[i]

@@ -83,8 +83,7 @@ type preparedKey struct {
 	rows int
 }
 
-// dsn returns the driver's name of a file: a URI, so that a path may contain a
-// question mark.
+// dsn returns the data source name for a file. It is a URI, so that the path may contain a question mark.
 func dsn(path, pragmas string) string {
 	return "file:" + (&url.URL{Path: path}).EscapedPath() + pragmas
 }
@@ -158,14 +157,14 @@ func (c *conn) bindBytes(b []byte) {
 	c.args = append(c.args, driver.NamedValue{Ordinal: len(c.args) + 1, Value: b})
 }
 
-// bindText appends texts.
+// bindText appends string arguments for the next statement.
 func (c *conn) bindText(values ...string) {
 	for _, v := range values {
 		c.args = append(c.args, driver.NamedValue{Ordinal: len(c.args) + 1, Value: v})
 	}
 }
 
-// bindNulls appends keys that match no row.
+// bindNulls appends n NULL arguments. They pad a list of keys, and match no row.
 func (c *conn) bindNulls(n int) {
 	for range n {
 		c.args = append(c.args, driver.NamedValue{Ordinal: len(c.args) + 1})
@@ -187,8 +186,8 @@ func (c *conn) exec(ctx context.Context, s statement, n int) error {
 	return err
 }
 
-// query runs the statement for n rows with the bound arguments and calls fn
-// with each row of the answer, whose values it must not keep.
+// query runs the statement for n rows with the bound arguments, and calls fn with each result row. fn must not
+// keep the values.
 func (c *conn) query(ctx context.Context, s statement, n int, fn func([]driver.Value)) (err error) {
 	defer c.unbind()
 	stmt, err := c.prepare(ctx, s, n)

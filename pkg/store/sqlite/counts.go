@@ -164,8 +164,8 @@ func (s *Store) ClearRedo(ctx context.Context, topic string, of store.Share) err
 	})
 }
 
-// Reshape implements [store.CountLedger]. change runs while the one writer is held, so it may
-// only read.
+// Reshape implements [store.CountLedger]. It calls change while holding the only write connection, so change
+// must not write to the store.
 func (s *Store) Reshape(ctx context.Context, k store.Key, change func(*store.Shape) (bool, error)) error {
 	var refused error
 	err := s.logged(ctx, "rewrite a counter", nil, func(ctx context.Context, w *conn) error {
@@ -200,7 +200,7 @@ func shapeOf(v []driver.Value) store.Shape {
 	}
 }
 
-// list runs one query.
+// list runs one query and converts each result row to a T.
 func list[T any](ctx context.Context, s *Store, op string, st statement, of func([]driver.Value) T, args ...int64) (all []T, err error) {
 	err = s.read(ctx, op, func(r *conn) error {
 		r.bind(args...)

@@ -74,8 +74,8 @@ func (s *Store) logged(ctx context.Context, op string, dirty *int64, fn func(con
 	return err
 }
 
-// Dirty implements [store.DirtyLog]. Rows that seem to come from the future were
-// written before this machine's clock was set back, and are old.
+// Dirty implements [store.DirtyLog]. It treats rows with a future timestamp as old, because they were written
+// before this machine's clock was set back.
 func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]store.Dirty, error) {
 	if err := store.CheckDirty(limit); err != nil {
 		return nil, err

@@ -25,7 +25,8 @@ const (
 	truncateWAL statement = "PRAGMA wal_checkpoint(TRUNCATE)"
 )
 
-// takeRelation removes a user from a limited number of rows, and returns them.
+// takeRelation returns a statement that removes a user from a limited number of rows. The statement returns the
+// affected rows.
 func takeRelation(r tables.Relation) statement {
 	t, change := r.Table, "DELETE FROM "+r.Table.Name
 	if r.Index >= t.Keys {
@@ -99,7 +100,8 @@ func (s *Store) emptyWAL(ctx context.Context) {
 	_ = w.query(context.WithoutCancel(ctx), truncateWAL, 1, func([]driver.Value) {})
 }
 
-// erase deletes up to limit of the user's rows, edges first, or moves them to a nonzero target user.
+// erase deletes up to limit of the user's rows, starting with the edges. In a merge (into != 0), it moves the
+// rows to the target user instead.
 func (b *batch) erase(ctx context.Context, w *conn, d *dirtyLog, user, into likes.UserID, limit int) (done store.Remains, err error) {
 	b.edges, b.rows = b.edges[:0], b.rows[:0]
 	w.bind(int64(user), int64(limit))
@@ -130,7 +132,8 @@ func (b *batch) erase(ctx context.Context, w *conn, d *dirtyLog, user, into like
 	return done, err
 }
 
-// give computes the counter changes for the removed edges in b.rows, and moves those edges to a nonzero target user.
+// give computes the counter changes for the deleted edges in b.rows. In a merge (into != 0), it also stores
+// these edges for the target user.
 func (b *batch) give(ctx context.Context, w *conn, into likes.UserID) error {
 	cause := likes.ByErasure
 	if into != 0 {
@@ -176,8 +179,8 @@ func (c *conn) deleteEdges(ctx context.Context, rows []edgeRow) error {
 	return nil
 }
 
-// takeRelations deletes up to limit of a user's relations, or moves them to a nonzero target user, and returns their
-// number.
+// takeRelations removes a user from up to limit blocks, follows and owned items, and returns the number of rows
+// affected. In a merge (into != 0), it gives the rows to the target user.
 func (c *conn) takeRelations(ctx context.Context, user, into likes.UserID, limit int64) (n int64, err error) {
 	for _, r := range tables.Relations() {
 		var rows []tables.Row

@@ -17,7 +17,7 @@ const (
 		CREATE TABLE IF NOT EXISTS likectl_changes (
 			id INTEGER PRIMARY KEY AUTOINCREMENT, follower TEXT NOT NULL, source TEXT NOT NULL, k1 ANY, k2 ANY, k3 ANY, k4 ANY) STRICT`
 
-	// copierNote exists only inside the transactions of Write, and switches the triggers off.
+	// copierNote names a row in likectl_notes that disables the triggers. The row exists only inside a transaction of Write.
 	copierNote = "copier"
 
 	createTrigger = `
@@ -28,7 +28,8 @@ const (
 		END`
 )
 
-// triggerRows has, for each event, the row that holds the key. No statement updates a key.
+// triggerRows maps each trigger event to the row, new or old, from which the trigger reads the key. One row is
+// enough for an update, because no statement changes a key.
 var triggerRows = map[string]string{"insert": "new.", "update": "new.", "delete": "old."}
 
 func (c *conn) setNote(ctx context.Context, name, text string) error {

@@ -56,6 +56,5 @@ func openFile(ctx context.Context, path, pragmas string) (*sql.DB, error) {
 // other errors unchanged.
 func Explain(path string, err error) error { return explain(path, err) }
 
-// MayHaveCommitted says whether a transaction whose COMMIT failed with err may be
-// found applied after a crash.
+// MayHaveCommitted reports whether a COMMIT that failed with err could still take effect during crash recovery.
 func MayHaveCommitted(err error) bool { return mayHaveCommitted(err) }

@@ -11,7 +11,7 @@ import (
 
 // Inspection describes the health of a database file.
 type Inspection struct {
-	// Version is that of the SQLite library in this program.
+	// Version is the version of the SQLite library in this program.
 	Version string
 	// Schema is the file's schema version, and Known the newest that this program supports.
 	Schema, Known int64
@@ -70,8 +70,8 @@ func Verify(ctx context.Context, path string) (types map[string]likes.ItemType, 
 	return types, explain(path, err)
 }
 
-// View calls look with a store that can only be read, and must not be closed. It changes nothing,
-// not even an old schema, and may run beside a server.
+// View calls look with a read-only store, which look must not close. View changes nothing, and does not upgrade
+// an old schema. It is safe while a server is running.
 func View(ctx context.Context, path string, look func(*Store) error) error {
 	if _, err := os.Stat(path); err != nil { // connecting would create a missing file
 		return err
@@ -85,9 +85,8 @@ func View(ctx context.Context, path string, look func(*Store) error) error {
 	return errors.Join(look(s), c.close())
 }
 
-// view opens a file read-only. If there is no WAL, no process has the file
-// open, and SQLite must not create one: it would be owned by the inspecting
-// user.
+// view opens a file read-only. A file without a WAL is not open in any process, so view opens it as immutable.
+// This stops SQLite from creating a WAL, which would be owned by the user who runs the inspection.
 func view(ctx context.Context, path string) (*conn, error) {
 	options := viewPragmas
 	if _, err := os.Stat(path + "-wal"); err != nil {

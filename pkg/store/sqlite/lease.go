@@ -31,8 +31,8 @@ const (
 	raiseEpoch  statement = "UPDATE likectl_meta SET epoch = epoch + 1"
 )
 
-// Lease implements [store.Ledger] by this machine's clock. Only one process has the file
-// open, but it may have several members.
+// Lease implements [store.Ledger] with the local clock. Only one process has the file open, but it may run
+// several aggregators.
 func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) (shares []store.Share, err error) {
 	if err := ask.Check(); err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) (shares []store.S
 	return shares, err
 }
 
-// join registers the member and the partitions, and returns the member's fair share.
+// join registers the aggregator and the partitions. It returns the number of partitions that each aggregator should hold.
 func (c *conn) join(ctx context.Context, ask store.LeaseAsk, now, until int64) (fair int, err error) {
 	c.bindText(ask.Topic)
 	c.bind(now)
@@ -89,8 +89,8 @@ func (c *conn) join(ctx context.Context, ask store.LeaseAsk, now, until int64) (
 	return (ask.Partitions + int(members) - 1) / int(members), err
 }
 
-// divide brings the member to its fair share, by releasing its highest
-// partitions or taking free ones, and returns its leases.
+// divide releases the aggregator's highest partitions, or takes free partitions, to reach its fair share. It
+// returns the leases that the aggregator then holds.
 func (c *conn) divide(ctx context.Context, ask store.LeaseAsk, all []store.Progress, fair int, now time.Time, until int64) ([]store.Share, error) {
 	held := 0
 	for i := range all {

@@ -50,7 +50,7 @@ func (s *Store) applyWindow(ctx context.Context, c *conn, w store.Window) (done 
 	return done, err
 }
 
-// windowResult translates the outcome of a window's transaction.
+// windowResult returns the result of a window's transaction, and converts a fencedError to ErrFenced.
 func windowResult(topic string, done store.Committed, err error) (store.Committed, error) {
 	var fenced *fencedError
 	switch {
@@ -115,7 +115,8 @@ func (b *batch) window(ctx context.Context, c *conn, s *Store, w store.Window, d
 	return nil
 }
 
-// tell adds the counters that the last step changed to the result. They are at the front of the batch.
+// tell appends the counters that were just changed to done.Changed. [batch.move] has put them at the front of
+// b.keys and b.count.
 func (b *batch) tell(done *store.Committed) {
 	changed := 0
 	for _, item := range b.items {
@@ -165,7 +166,7 @@ func (s *Store) CountsAt(ctx context.Context, topic string, keys []store.Key, pa
 	return s.snapshot(ctx, "read counts", func(r *conn) error { return r.countsAt(ctx, topic, keys, partitions, out) })
 }
 
-// countsAt reads counters whose version is the offset of their partition.
+// countsAt reads counters, and sets the version of each to the applied offset of its partition.
 func (c *conn) countsAt(ctx context.Context, topic string, keys []store.Key, partitions []int, out []store.CountRow) error {
 	epoch, err := c.counts(ctx, keys, out)
 	if err != nil {
@@ -178,7 +179,7 @@ func (c *conn) countsAt(ctx context.Context, topic string, keys []store.Key, par
 	return err
 }
 
-// offsets returns how far partitions are applied, by their numbers.
+// offsets returns the next offset to apply in each partition, indexed by partition number.
 func (c *conn) offsets(ctx context.Context, topic string, partitions []int) ([]int64, error) {
 	next := make([]int64, slices.Max(partitions)+1)
 	c.bindText(topic)
@@ -207,7 +208,7 @@ func (s *Store) EventsAt(ctx context.Context, topic string, adds []store.Add, pa
 	})
 }
 
-// knownEvents says which events are remembered.
+// knownEvents sets out[i].Known if the event adds[i] is already stored.
 func (c *conn) knownEvents(ctx context.Context, adds []store.Add, out []store.EventAt) error {
 	const columns = 4
 	for len(adds) > 0 {

@@ -14,11 +14,12 @@ var _ outbox.Store = (*Store)(nil)
 const (
 	recordingNote = "recording"
 
-	// Ids keep growing when the table is empty, without the extra page that AUTOINCREMENT writes.
+	// The first parameter keeps ids increasing even after the table has been emptied. AUTOINCREMENT would do the
+	// same, but writes an extra page.
 	insertOutbox statement = "INSERT INTO change_outbox VALUES (max(?, (SELECT coalesce(max(id), 0) + 1 FROM change_outbox)), ?)"
 )
 
-// recorder collects the outbox row of the writer's transaction.
+// recorder collects the entries for the outbox row of the current write transaction.
 type recorder struct {
 	on      bool
 	entries []byte
@@ -31,7 +32,7 @@ func (r *recorder) add(e outbox.Entry) {
 	}
 }
 
-// record adds a row to the outbox, if the store records and there are entries.
+// record adds a row to the outbox, unless recording is off or there are no entries.
 func (c *conn) record(ctx context.Context, k outbox.Kind, entries []byte) error {
 	if !c.recorder.on || len(entries) == 0 {
 		return nil

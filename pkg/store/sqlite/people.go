@@ -19,7 +19,7 @@ const (
 	selectHashes statement = "SELECT user_hash FROM erasures"
 	selectErased statement = `SELECT k.column1, e.begun_at FROM (VALUES {(#,?)}) AS k CROSS JOIN erasures AS e ON e.user_hash = k.column2`
 
-	// An announced merge has a start time of 0.
+	// begun_at is 0 for a merge that has been announced but has not started.
 	insertErasure statement = `INSERT INTO erasures (user_hash, begun_at, user_id, into_id, merged) VALUES (?,?,?,nullif(?,0),?)
 		ON CONFLICT DO UPDATE SET begun_at = excluded.begun_at WHERE begun_at = 0`
 	selectErasure statement = `SELECT begun_at, finished_at, merged, edges, tombstones, relations, into_id FROM erasures WHERE user_hash = ?`
@@ -68,7 +68,7 @@ func (s *Store) loadFloors(ctx context.Context, w *conn) error {
 	})
 }
 
-// findErased marks the batch's writes by erased users.
+// findErased sets b.erased for each write whose user has been erased.
 func (b *batch) findErased(ctx context.Context, w *conn, key userhash.Key, f floors) error {
 	b.erased = slices.Grow(b.erased[:0], len(b.edges))[:len(b.edges)]
 	clear(b.erased)
@@ -87,7 +87,8 @@ func (b *batch) findErased(ctx context.Context, w *conn, key userhash.Key, f flo
 	return w.areErased(ctx, b.hashes, b.erased, false)
 }
 
-// areErased marks the erased users. With announced, it includes users with a pending merge.
+// areErased sets erased[i] if the user with hashes[i] has been erased. If announced is true, a user whose merge
+// has not started yet also counts as erased.
 func (c *conn) areErased(ctx context.Context, hashes []store.UserHash, erased []bool, announced bool) error {
 	for len(hashes) > 0 {
 		n := min(len(hashes), maxRows)

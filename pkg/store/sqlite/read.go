@@ -64,7 +64,7 @@ func (s *Store) MixedRegisters(ctx context.Context, edges []likes.Edge, out []li
 	})
 }
 
-// snapshotIfMany takes a transaction only if n keys need more than one query.
+// snapshotIfMany runs fn on a read connection. It opens a transaction only if reading n keys takes more than one query.
 func (s *Store) snapshotIfMany(ctx context.Context, op string, n int, fn func(*conn) error) error {
 	if n > maxRows {
 		return s.snapshot(ctx, op, fn)
@@ -72,7 +72,7 @@ func (s *Store) snapshotIfMany(ctx context.Context, op string, n int, fn func(*c
 	return s.read(ctx, op, fn)
 }
 
-// registers reads the edges' registers; an edge without one gets the zero one.
+// registers reads the state of each edge into out. An edge that is not stored gets the zero Register.
 func (c *conn) registers(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
 	const columns = 4
 	for len(edges) > 0 {

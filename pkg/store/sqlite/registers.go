@@ -11,7 +11,7 @@ import (
 
 const (
 	fromRegisters = "SELECT counter, item_type, item_id, user_id, liked, clock, liked_at FROM registers WHERE "
-	// afterItem takes a user, a counter and an item; item 0 of type 0 is before all.
+	// Together, ofUser and afterItem select a user's edges that follow a given item. The zero item comes before all others.
 	ofUser    = "user_id = ?4 AND counter = ?1 AND "
 	afterItem = "(item_type > ?2 OR item_type = ?2 AND item_id < ?3)"
 

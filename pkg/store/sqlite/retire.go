@@ -11,8 +11,8 @@ import (
 const scanEdges statement = `SELECT counter, item_type, item_id, user_id, liked, clock, liked_at FROM edges
 	WHERE (counter, item_type, item_id, user_id) > (?, ?, ?, ?) ORDER BY counter, item_type, item_id, user_id LIMIT ?`
 
-// ScanEdges returns the registers after an edge in key order, including
-// unlikes, and the next position, which is the zero Edge at the end.
+// ScanEdges returns up to limit edges that follow the given edge in key order, including unlikes. It also
+// returns the position at which to continue, or the zero Edge at the end.
 func (s *Store) ScanEdges(ctx context.Context, after likes.Edge, limit int) (rs []store.SlotEdge, next likes.Edge, err error) {
 	err = s.read(ctx, "scan the edges", func(r *conn) error {
 		r.bind(edgeArgs(after, int64(limit))...)
@@ -36,7 +36,7 @@ func (s *Store) DropEdges(ctx context.Context) error {
 	return nil
 }
 
-// DropEdgeCounts deletes all [store.CountLedger] data, and [Store.EdgeRegisters].
+// DropEdgeCounts deletes the data of tier 4: everything stored through [store.CountLedger] and [Store.EdgeRegisters].
 func (s *Store) DropEdgeCounts(ctx context.Context) error {
 	for _, c := range likes.PossibleSetCounters() {
 		if err := s.drain(ctx, dropSomeRegisters, int64(c)); err != nil {

@@ -33,7 +33,8 @@ import (
 	"likectl/pkg/userhash"
 )
 
-// minReaders lets a few reads proceed beside a slow walk on a small machine.
+// minReaders is the minimum number of read connections. It lets other reads proceed during a slow scan, even on
+// a small machine.
 const minReaders = 4
 
 // Store is an open database.
@@ -45,15 +46,15 @@ type Store struct {
 	// closed is closed by the first Close.
 	closed chan struct{}
 	once   sync.Once
-	// hashKey is the key of erased users' hashes.
+	// hashKey is the key with which the ids of erased users are hashed.
 	hashKey userhash.Key
-	// floors belongs to the transaction that holds the writer.
+	// floors is the filter of erased users. Only the holder of the write connection may use it.
 	floors floors
-	// batch is the scratch memory of the transaction that holds the writer.
+	// batch holds reusable buffers. Only the holder of the write connection may use it.
 	batch batch
-	// dirty belongs to the transaction that holds the writer.
+	// dirty collects the changed cache keys. Only the holder of the write connection may use it.
 	dirty dirtyLog
-	// snapshots counts the backups that are reading.
+	// snapshots is the number of snapshots that backups have open.
 	snapshots atomic.Int32
 }
 

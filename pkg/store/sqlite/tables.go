@@ -21,7 +21,7 @@ type tableStore struct {
 	s *Store
 }
 
-// tableReader reads on a caller's connection.
+// tableReader implements [tables.Reader]. Its read function supplies the connection.
 type tableReader struct {
 	read func(ctx context.Context, op string, fn func(*conn) error) error
 }
@@ -105,7 +105,7 @@ func (c *conn) inChunks(columns []tables.Column, rows []tables.Row, run func(n i
 	return nil
 }
 
-// Snapshot has a connection of its own, so that it takes no reader from the service.
+// Snapshot opens its own connection, so that it does not occupy one of the service's read connections.
 func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) error {
 	ts.s.snapshots.Add(1)
 	defer ts.s.snapshots.Add(-1)
@@ -139,7 +139,7 @@ func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
 	return err
 }
 
-// WriteIf is like Write, but requires a note to have the given text. An empty text skips the check.
+// WriteIf is like Write, but writes only if the named row in likectl_notes has the given text. An empty text skips the check.
 func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (written bool, err error) {
 	err = ts.s.write(ctx, "write copied rows", func(ctx context.Context, w *conn) error {
 		if written = text == ""; !written {

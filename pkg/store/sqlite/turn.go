@@ -15,7 +15,7 @@ var (
 	_ store.Sampler = (*Store)(nil)
 )
 
-// turns records job runs in memory, since only one process has the file open.
+// turns holds the time at which each job last ran. Memory is enough, since only one process has the file open.
 // After a restart, each job's first run comes early.
 type turns struct {
 	mu    sync.Mutex

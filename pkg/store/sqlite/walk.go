@@ -48,8 +48,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (sto
 	return page, nil
 }
 
-// EstimateEdges adds up the counters, which equal their edges; see
-// [store.Walker].
+// EstimateEdges implements [store.Walker] by summing the counters, since each count equals its number of edges.
 func (s *Store) EstimateEdges(ctx context.Context, c likes.Counter) (int64, error) {
 	var n int64
 	err := s.read(ctx, "add up the counters", func(r *conn) error {

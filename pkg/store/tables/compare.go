@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Pager reads the rows after a key, in key order. The first key is nil, and so is the one after the
-// last page. A page may be empty although more follow.
+// Pager reads the page of rows that follows a key, in key order. Pass a nil key to read the first page. On the
+// last page, next is nil. A page may be empty even though more pages follow.
 type Pager func(ctx context.Context, after *Row) (rows []Row, next *Row, err error)
 
 // NoRows is the [Pager] of an empty table.
 func NoRows(context.Context, *Row) ([]Row, *Row, error) { return nil, nil, nil }
 
-// Pages reads a store's table up to and including the key last, or to its end if that is nil.
+// Pages returns a [Pager] that reads t from r. If last is not nil, the Pager stops after the row with that key.
 func (t *Table) Pages(r Reader, last *Row, limit int) Pager {
 	return func(ctx context.Context, after *Row) (rows []Row, next *Row, err error) {
 		rows, err = r.Scan(ctx, t, after, limit)
@@ -27,7 +27,7 @@ func (t *Table) through(rows []Row, last *Row) []Row {
 	return slices.DeleteFunc(rows, func(r Row) bool { return last != nil && t.Compare(r, *last) > 0 })
 }
 
-// Where returns the pages with only the rows that meet a condition.
+// Where returns a [Pager] that yields only the rows for which keep returns true.
 func (p Pager) Where(keep func(Row) bool) Pager {
 	return func(ctx context.Context, after *Row) ([]Row, *Row, error) {
 		rows, next, err := p(ctx, after)
@@ -68,7 +68,7 @@ func Diff(ctx context.Context, from, to Pager, t *Table, after *Row, differ func
 	return n, next, nil
 }
 
-// Repair adds the write that removes a difference found by [Diff].
+// Repair adds a put or a delete to b that makes the target row equal the source row. Its arguments come from [Diff].
 func (b *Batch) Repair(source, target *Row) {
 	if source != nil {
 		b.Put = append(b.Put, *source)
@@ -77,8 +77,9 @@ func (b *Batch) Repair(source, target *Row) {
 	}
 }
 
-// Sync compares a whole table and writes a batch for each page. differ fills the batch; [Batch.Repair]
-// makes the target an exact copy. Sync returns how many rows the source has.
+// Sync compares a whole table in two stores. For each page, it calls differ on every difference to fill a batch,
+// and then passes the batch to write. Using [Batch.Repair] as differ makes the target an exact copy. Sync
+// returns the number of rows in the source.
 func Sync(ctx context.Context, from, to Pager, t *Table, differ func(b *Batch, source, target *Row), write func(Batch) error) (rows int64, err error) {
 	for after, more := (*Row)(nil), true; more && err == nil; more = after != nil {
 		b, n := Batch{Table: t}, 0
@@ -89,7 +90,7 @@ func Sync(ctx context.Context, from, to Pager, t *Table, differ func(b *Batch, s
 	return rows, err
 }
 
-// ByKey reads the rows that a store has for the distinct keys of some rows.
+// ByKey looks up the keys of the given rows in db, and returns the stored rows by key. The keys must be distinct.
 func ByKey(ctx context.Context, db Reader, t *Table, rows []Row) (map[Row]*Row, error) {
 	found, err := db.Get(ctx, t, Map(rows, t.Key))
 	byKey := make(map[Row]*Row, len(found))

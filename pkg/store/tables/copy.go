@@ -55,8 +55,9 @@ type Snapshot struct {
 	layout  Layout
 }
 
-// Snapshot calls f with a snapshot of each database. Together they have the name and the visibility of everything
-// that they refer to: the first database's is taken last, and the others store no items or text ids until then.
+// Snapshot calls f with a snapshot of each database. Together, the snapshots contain the text id and visibility
+// settings of everything that they refer to. To ensure this, the snapshot of the first database is taken last.
+// Until then, the other databases pause their writes of items and text ids.
 func (d Databases) Snapshot(ctx context.Context, f func(Snapshot) error) error {
 	layout, err := settledLayout(ctx, d.Stores)
 	if err != nil {
@@ -123,7 +124,7 @@ func (s Snapshot) Walk(ctx context.Context, t *Table, f func([]Row) error) error
 	return nil
 }
 
-// joinErasures adds the other databases' progress to a page of the first one's records.
+// joinErasures updates a page of erasures from the first database with the progress made in the other databases.
 func (s Snapshot) joinErasures(ctx context.Context, page []Row) error {
 	for _, db := range s.Readers[1:] {
 		others, err := db.Get(ctx, Erasures, page)

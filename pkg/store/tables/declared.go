@@ -65,8 +65,8 @@ func Declare(t Table) *Table {
 // All returns every table except the [Local] and the [Derived] ones.
 func All() []*Table { return slices.DeleteFunc(Migrated(), isDerived) }
 
-// Derived returns the tables of the change feed and the top lists. A migration takes them along,
-// but a restored store and a new region start their own.
+// Derived returns the tables of the change feed and the top lists. A migration copies these tables, but they
+// start empty in a restored store or a new region.
 func Derived() []*Table {
 	return slices.DeleteFunc(Migrated(), func(t *Table) bool { return !isDerived(t) })
 }

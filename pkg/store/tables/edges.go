@@ -14,8 +14,8 @@ type EdgeScanner interface {
 	Scan(ctx context.Context, cursor []byte, limit int) (rs []store.SlotEdge, next []byte, err error)
 }
 
-// WalkEdges calls f with every page of edges from a cursor on, and the cursor of the next page, which
-// is nil at the end. It leaves out erased users' deleted edges, and retries a page that fails.
+// WalkEdges scans the edges, starting at cursor. It calls f with each page and the cursor of the next page,
+// which is nil at the end. It omits the deleted edges of erased users, and retries a read that fails.
 func WalkEdges(ctx context.Context, s EdgeScanner, cursor []byte, limit int, f func(rs []store.SlotEdge, next []byte) error) error {
 	for {
 		var rs []store.SlotEdge
@@ -39,7 +39,8 @@ func Replay(e store.SlotEdge) likes.Mutation {
 	return m
 }
 
-// Lookup calls f with each edge and its state in a store, which get reads. It skips erased users.
+// Lookup calls get to read the state of each edge from another store, and then calls f with the edge and that
+// state. It skips the edges of erased users.
 func Lookup(ctx context.Context, rs []store.SlotEdge, get func([]likes.Edge, []store.EdgeAt) error, f func(r store.SlotEdge, has likes.Register)) error {
 	for some := range slices.Chunk(rs, likes.MaxRead) {
 		edges, has := Map(some, func(r store.SlotEdge) likes.Edge { return r.Edge }), make([]store.EdgeAt, len(some))

@@ -9,17 +9,20 @@ import (
 	"likectl/pkg/shard"
 )
 
-// Spreadable returns the tables whose rows a [Layout] places. They begin in the first database.
+// Spreadable returns the tables whose rows a [Layout] can spread over several databases. Initially all rows are
+// in the first database.
 func Spreadable() []*Table { return []*Table{TextIDs, Items} }
 
-// Layout says which database has the items and text ids of each slot. Every database has a copy, and
-// refuses to read or write the rows that its copy gives to another. The zero Layout gives all to the first.
+// Layout assigns the items and text ids of each slot to a database. Every database stores a copy of the layout,
+// and refuses to read or write rows that its copy assigns to another database. The zero Layout assigns all slots
+// to the first database.
 type Layout struct {
 	Version int64
 	Home    shard.Map
 	// Spread is set if the rows are meant to follow the slot map.
 	Spread bool
-	// Move is the version at which rows began to leave the database Source, or 0 if no move is unfinished.
+	// Move is the layout version at which the current move began, or 0 if no move is in progress. Source is the
+	// database that the rows are leaving.
 	Move   int64
 	Source int
 }
@@ -41,10 +44,11 @@ func (l *Layout) Of(t *Table, r Row) int {
 	return l.Home.Cluster(t.ItemOf(r))
 }
 
-// NameItem returns the item whose slot has the text id with a key.
+// NameItem converts the key of a text id to a placeholder item. The text id is stored in that item's slot.
 func NameItem(key int64) likes.Item { return likes.Item{ID: likes.ItemID(key)} }
 
-// ErrElsewhere is the cause of an ErrUnavailable from a database whose [Layout] gives a row to another.
+// ErrElsewhere means that a database was asked for a row that its [Layout] assigns to another database. It is
+// wrapped in an ErrUnavailable.
 var ErrElsewhere = errors.New("these items or text ids are in another database, which postgres.clusters must list; `likectl slots list` shows which")
 
 type layoutReader interface {
@@ -54,13 +58,13 @@ type layoutReader interface {
 // LayoutStore is a [Store] that can have a part of the [Spreadable] tables.
 type LayoutStore interface {
 	Store
-	// Layout returns the database's copy.
+	// Layout returns this database's copy of the layout.
 	Layout(ctx context.Context) (Layout, error)
-	// SetLayout replaces the copy, after the running writes of items and text ids have ended. It returns ErrFenced
-	// unless the copy has the version was, or equals l. The source of a handover returns ErrNotYet while it has
-	// an unfinished erasure.
+	// SetLayout waits for running writes of items and text ids, and then stores l. It returns ErrFenced unless
+	// the stored layout has the given version or already equals l. The source database of a handover returns
+	// ErrNotYet while it has an unfinished erasure.
 	SetLayout(ctx context.Context, was int64, l Layout) error
-	// WriteAt is like Write, but returns ErrFenced unless the copy has the version.
+	// WriteAt is like Write, but returns ErrFenced unless the stored layout has the given version.
 	WriteAt(ctx context.Context, version int64, batches ...Batch) error
 	// PauseWrites makes writes of items and text ids wait until resume is called. The pause also ends after some
 	// seconds, and then resume fails.

@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// ItemOf returns the item of a row of a table that has one.
+// ItemOf returns the item that r refers to. The table must have the columns item_type and item_id.
 func (t *Table) ItemOf(r Row) likes.Item {
 	i := t.Index("item_type")
 	return likes.Item{Type: likes.ItemType(r.N[i]), ID: likes.ItemID(r.N[i+1])}
@@ -30,8 +30,7 @@ func EdgeRow(e store.SlotEdge) Row {
 	return r
 }
 
-// WithoutStaleTime clears liked_at of an edge that is not liked. Nothing reads it, and tiers fill
-// it differently.
+// WithoutStaleTime clears liked_at if the edge is an unlike. Nothing reads that value, and it differs between tiers.
 func WithoutStaleTime(edge Row) Row {
 	edge.N[6] *= edge.N[4]
 	return edge
@@ -71,7 +70,7 @@ func JoinErasures(a, b Row) Row {
 	return a
 }
 
-// WithoutTotals returns the record of an erasure for a database that has removed no rows.
+// WithoutTotals returns an erasure's row with its counts of removed rows set to zero.
 func WithoutTotals(erasure Row) Row {
 	clear(erasure.N[firstTotal:])
 	return erasure

@@ -23,9 +23,9 @@ type Batch struct {
 	Put, Delete []Row
 }
 
-// Closed is the name of the note that takes a store out of service. Its text says why, and what
-// to do. Servers and commands do not open a closed store, and tables that have a follower
-// refuse every write except [Store.Write].
+// Closed is the name of the note ([Store.SetNote]) that takes a store out of service. The note's text gives the
+// reason and the remedy. Servers and commands refuse to open a closed store. Tables whose changes a [Feed]
+// records reject every write except [Store.Write].
 const Closed = "closed"
 
 // Store gives row-level access to a SQL store. It creates the tables for notes and changes on first use.
@@ -40,13 +40,14 @@ type Store interface {
 	// followers do not see it.
 	Write(ctx context.Context, batches ...Batch) error
 
-	// HashKey returns the key of erased users' hashes.
+	// HashKey returns the key with which the ids of erased users are hashed.
 	HashKey(ctx context.Context) (userhash.Key, error)
-	// Adopt prepares an offline store to receive another store's rows. It sets the hash key, and raises the epoch
-	// above that of any store created earlier, whose counts a cache may still hold.
+	// Adopt prepares an offline store to receive another store's rows. It sets the hash key. It also raises the
+	// epoch above the epoch of any store created earlier, because a cache may still hold counts from such a
+	// store.
 	Adopt(ctx context.Context, key userhash.Key) error
 
-	// Note returns a named text, or "".
+	// Note returns the text that SetNote stored under name, or "" if there is none.
 	Note(ctx context.Context, name string) (string, error)
 	// SetNote stores a named text; "" removes it. Setting [Closed] waits for running writes.
 	SetNote(ctx context.Context, name, text string) error
@@ -59,15 +60,16 @@ type Change struct {
 	Key   Row
 }
 
-// Feed records changed keys with triggers, separately for each named follower, until that
-// follower acknowledges them.
+// Feed uses triggers to record the keys of changed rows. Each consumer, called a follower, has its own list of
+// changes. A change stays in the list until the follower acknowledges it.
 type Feed interface {
-	// Follow records every change of the tables that commits after it returns. It may be repeated.
+	// Follow starts recording changes to the given tables. Every change that commits after Follow returns is
+	// recorded. It is safe to call again.
 	Follow(ctx context.Context, follower string, tables []*Table) error
 	// Unfollow drops a follower's changes, and the triggers that nobody else needs.
 	Unfollow(ctx context.Context, follower string) error
-	// Changes returns up to limit unacknowledged changes with an id above after, by id. Ids do
-	// not commit in order, so the next pass must begin at 0 again.
+	// Changes returns up to limit unacknowledged changes that follow the given id, in id order. Changes do not
+	// commit in id order, so each new pass must start from 0.
 	Changes(ctx context.Context, follower string, after int64, limit int) ([]Change, error)
 	// Acknowledge removes the changes that one call of Changes returned.
 	Acknowledge(ctx context.Context, follower string, ids []int64) error

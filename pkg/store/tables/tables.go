@@ -30,7 +30,7 @@ const (
 // IsBytes says whether values of this kind are in [Row.Bytes].
 func (k Kind) IsBytes() bool { return k == UUID || k == Text || k == Blob }
 
-// Column has the same name in both stores.
+// Column describes a column, which has the same name in SQLite and Postgres.
 type Column struct {
 	Name string
 	Kind Kind
@@ -57,7 +57,7 @@ type Regions uint8
 // The ways in which rows reach another region.
 const (
 	Followed   Regions = iota // kept equal to the home region's; only for tables in the First database
-	Seeded                    // copied when the region joins, which then maintains them
+	Seeded                    // copied once when the region joins; the region then maintains them
 	Replayed                  // appended to the region's log
 	Configured                // not copied; servers write them from their configuration
 )
@@ -70,12 +70,13 @@ type Table struct {
 	Keys    int
 	Home    Home
 	Regions Regions
-	// Merge is set if the table records operations that move likes between edges. A backup could miss
-	// such a like in both places, and is refused if it overlaps one.
+	// Merge is set for a table that records merges of users or items. It reports whether a row is a merge, and
+	// whether that merge has finished. A backup that overlaps a merge is refused, because it could miss a moved
+	// like at both its old and its new edge.
 	Merge func(Row) (isMerge, finished bool)
 }
 
-// Row is a row, or a key with the other columns zero. Rows can be compared with ==.
+// Row holds the values of one row. A Row that is used as a key has zero in all other columns. Rows can be compared with ==.
 type Row struct {
 	// N has the numeric columns, by position.
 	N     [9]int64
@@ -99,14 +100,14 @@ func (t *Table) Key(r Row) Row {
 	return r
 }
 
-// Compare orders rows by key, as both stores do.
+// Compare orders rows by key, in the same order as SQLite and Postgres.
 func (t *Table) Compare(a, b Row) int {
 	a, b = t.Key(a), t.Key(b)
 	return cmp.Or(strings.Compare(a.Bytes, b.Bytes), slices.Compare(a.N[:], b.N[:]))
 }
 
-// Describe names a row by its key, for messages. It leaves users out, because logs and records
-// outlive erasures.
+// Describe formats a row's key for messages. It omits user ids, because a logged or stored message would remain
+// after the user is erased.
 func (t *Table) Describe(r Row) string {
 	text := t.Name
 	for i, c := range t.KeyColumns() {

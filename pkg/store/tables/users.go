@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Relation is a column that names a user. An erasure deletes the row if the column is part of the
-// key, and otherwise sets it to 0. A merge puts the other user there.
+// Relation is a column that holds a user id. If the column is part of the key, erasing the user deletes the row.
+// Otherwise it sets the column to 0. A merge replaces the id with the target user's id.
 type Relation struct {
 	Table *Table
 	// Name and Index identify the column.
@@ -15,8 +15,8 @@ type Relation struct {
 	Index int
 }
 
-// Relations returns all columns that name a user, except in [Edges], whose erasure also changes
-// counts, and in [Erasures].
+// Relations returns all columns that hold a user id, except in [Erasures] and [Edges]. Edges are erased
+// separately, because deleting them also changes counts.
 func Relations() (all []Relation) {
 	for _, t := range declared {
 		for i, c := range t.Columns {
@@ -28,13 +28,14 @@ func Relations() (all []Relation) {
 	return all
 }
 
-// Match returns the SQL condition for a user's rows. It includes "> 0", so that a partial index that omits rows
-// without a user can serve it.
+// Match returns the SQL condition that selects a user's rows. The redundant "> 0" lets the database use a
+// partial index that omits rows without a user.
 func (r Relation) Match(user string) string {
 	return fmt.Sprintf("%[1]s = %[2]s and %[1]s > 0", r.Name, user)
 }
 
-// Give rewrites a user's rows for another user, and drops self-relations. It returns nothing if the target is 0.
+// Give reassigns a user's rows to the target user of a merge. It drops rows that would relate that user to
+// themselves. It returns no rows if the target is 0.
 func (r Relation) Give(rows []Row, into int64) []Row {
 	rows = slices.DeleteFunc(rows, func(row Row) bool {
 		for i, c := range r.Table.KeyColumns() {
