@@ -9,8 +9,8 @@ import (
 
 const (
 	// likedSQL counts liked edges by summing the counters. It is exact, and fast for up to a few million
-	// counters. $1 is a counter, or 0 for all.
-	likedSQL = "select coalesce(sum(count), 0)::bigint from counters where $1::smallint in (0, counter)"
+	// counters. $1 is a counter, or 0 for all. $2 lists the counters that have edges.
+	likedSQL = "select coalesce(sum(count), 0)::bigint from counters where $1::smallint in (0, counter) and counter = any($2::int[])"
 	// rowsSQL reads the planner's estimate of the number of edges, including tombstones.
 	rowsSQL = "select coalesce(sum(greatest(reltuples, 0)), 0)::bigint from pg_class where oid in (" + edgeTablesSQL + ")"
 	// edgeTablesSQL selects the edge table, or its partitions if it has any.
@@ -56,7 +56,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (sto
 func (s *Store) EstimateEdges(ctx context.Context, c likes.Counter) (n int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*s.timeout)
 	defer cancel()
-	err = s.pool.QueryRow(ctx, likedSQL, int16(c)).Scan(&n)
+	err = s.pool.QueryRow(ctx, likedSQL, int16(c), setCounters()).Scan(&n)
 	if err != nil && c == 0 { // too many counters to add up in time
 		err = s.pool.QueryRow(ctx, rowsSQL).Scan(&n)
 	}

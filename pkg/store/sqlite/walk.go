@@ -14,7 +14,7 @@ const (
 		WHERE (counter, item_type, item_id, user_id) > (?, ?, ?, ?)
 		ORDER BY counter, item_type, item_id, user_id LIMIT ?`
 
-	sumCounters statement = `SELECT sum(count) FROM counters WHERE ? IN (0, counter)`
+	sumCounters statement = `SELECT counter, sum(count) FROM counters WHERE ? IN (0, counter) GROUP BY counter`
 )
 
 // WalkEdges implements [store.Walker] with one range of the primary key.
@@ -53,7 +53,11 @@ func (s *Store) EstimateEdges(ctx context.Context, c likes.Counter) (int64, erro
 	var n int64
 	err := s.read(ctx, "add up the counters", func(r *conn) error {
 		r.bind(int64(c))
-		return r.query(ctx, sumCounters, 1, func(v []driver.Value) { n = number(v[0]) })
+		return r.query(ctx, sumCounters, 2, func(v []driver.Value) {
+			if likes.Counter(number(v[0])).IsSet() { //nolint:gosec // stored from a Counter
+				n += number(v[1])
+			}
+		})
 	})
 	return n, err
 }
