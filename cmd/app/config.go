@@ -67,9 +67,15 @@ func UseServer(cmd *cobra.Command, at *installation.Target) {
 	})
 }
 
+// OnlyHelp annotates a command that only lists its subcommands, which works even with a bad configuration.
+const OnlyHelp = "only-help"
+
 // UseConfig loads cfg before the command or a subcommand runs, and then calls check unless it is nil.
 func UseConfig(cmd *cobra.Command, cfg *config.Config, check func(*cobra.Command) error) {
 	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if cmd.Annotations[OnlyHelp] != "" {
+			return nil
+		}
 		if *cfg, err = config.Load(Sources(cmd)); err == nil && check != nil {
 			err = check(cmd)
 		}

@@ -27,7 +27,7 @@ type Options struct {
 }
 
 // maxInstances is the number of instance ids.
-const maxInstances = 512
+const maxInstances = 4096
 
 // NewCmd returns the command.
 func NewCmd() *cobra.Command { return newCmd(Run) }
@@ -57,7 +57,7 @@ The exit code is 1 if anything failed, else 0.`,
 	}
 	app.UseStores(cmd, &o.Config)
 	cmd.Flags().Int("tier", config.Default().Tier, "architecture {1|2|3|4|5}")
-	cmd.Flags().IntVar(&o.Instances, "instances", 1, "servers that share the backends, 1 to 512")
+	cmd.Flags().IntVar(&o.Instances, "instances", 1, "servers that share the backends, 1 to 4096")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if o.Instances < 1 || o.Instances > maxInstances {

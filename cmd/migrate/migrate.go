@@ -61,6 +61,8 @@ needs no --target.`,
   likectl migrate finish  -c tier1.yaml --execute`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+
+		Annotations: map[string]string{app.OnlyHelp: "true"},
 	}
 	var o Options
 	app.UseTarget(cmd, &o.Target)

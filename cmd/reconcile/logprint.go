@@ -123,7 +123,8 @@ func (p *logPrinter) found(d fromlog.Difference) error {
 	if d.Err != nil {
 		state += ": " + d.Err.Error()
 	}
-	_, err := fmt.Fprintf(p.w, logRow, d.Kind, d.Edge.Counter, fmt.Sprintf("%s:%d", p.types.Name(d.Edge.Item.Type), d.Edge.Item.ID), user, log, stored, where, state)
+	_, err := fmt.Fprintf(p.w, logRow, d.Kind, p.types.Counters.Name(d.Edge.Counter),
+		fmt.Sprintf("%s:%d", p.types.Name(d.Edge.Item.Type), d.Edge.Item.ID), user, log, stored, where, state)
 	return err
 }
 

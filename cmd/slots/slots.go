@@ -53,6 +53,8 @@ Databases are numbered from 0 in the order of postgres.clusters. Never reorder t
 append new databases at the end.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+
+		Annotations: map[string]string{app.OnlyHelp: "true"},
 	}
 	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the databases and the log")
 	cmd.AddCommand(newListCmd(installation.OpenSlots), newMoveCmd(installation.OpenSlots), newSpreadCmd(installation.OpenSlots), newCleanCmd(installation.OpenSlots))
@@ -113,6 +115,8 @@ The exit code is 4 if the copy differs from the original. The slots then stay wh
 		switch {
 		case o.Abort && (set != "" || o.To != ""):
 			return cli.Usagef("--abort cancels the whole move in progress: leave out --slots and --to")
+		case o.Abort && o.DryRun:
+			return cli.Usagef("--abort has no dry run, and nothing was changed; `likectl slots list` shows the move that it would cancel")
 		case o.Abort:
 		case set == "" || o.To == "":
 			return cli.Usagef("say what to move with --slots, and to which database with --to; likectl slots list shows both")

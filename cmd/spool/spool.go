@@ -43,6 +43,8 @@ An operation that can never be applied, such as a like of an unregistered item, 
 marked as rejected. It takes space in the spool until likectl spool discard deletes it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+
+		Annotations: map[string]string{app.OnlyHelp: "true"},
 	}
 	var cfg config.Config
 	app.UseConfig(cmd, &cfg, nil)

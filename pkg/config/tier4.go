@@ -75,7 +75,7 @@ func (c Config) checkTier4(report func(ok bool, key, want string)) {
 		}
 	}
 	for i, a := range c.Cassandra.Addrs {
-		report(isAddress(a), "cassandra.addrs", fmt.Sprintf("[%d] %q is no address, want HOST:PORT, such as 127.0.0.1:9042", i, a))
+		report(isAddress(a), "cassandra.addrs", notAnAddress(i, a, "9042"))
 	}
 	check("cassandra", cassandra.CheckNames(c.Cassandra.Keyspace, c.Cassandra.Datacenter))
 	report(c.Cassandra.CAFile == "" || c.Cassandra.TLS, "cassandra.ca_file", "has no effect without cassandra.tls")
