@@ -55,8 +55,6 @@ A replay appends those that are readable now to the log. Replaying twice is harm
 keeps its timestamp, and a view or share counts once within events.retention.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-
-		Annotations: map[string]string{app.OnlyHelp: "true"},
 	}
 	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the topics and their brokers")
 	cmd.AddCommand(newListCmd(open, list), newReplayCmd(open, replay))

@@ -53,8 +53,6 @@ Databases are numbered from 0 in the order of postgres.clusters. Never reorder t
 append new databases at the end.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-
-		Annotations: map[string]string{app.OnlyHelp: "true"},
 	}
 	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the databases and the log")
 	cmd.AddCommand(newListCmd(installation.OpenSlots), newMoveCmd(installation.OpenSlots), newSpreadCmd(installation.OpenSlots), newCleanCmd(installation.OpenSlots))

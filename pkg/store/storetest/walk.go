@@ -62,6 +62,7 @@ func testWalk(t *testing.T, s Store) {
 	require.Equal(t, want[saves:], walkEdges(t, s, likes.Edge{Counter: likes.Saves}, 10))
 	require.Equal(t, want[20:], walkEdges(t, s, want[19].Edge, 10), "the edge itself is left out")
 
+	add(t, s, view(1, 1, 1)) // a view has no edge
 	for c, n := range map[likes.Counter]int{0: len(want), likes.Likes: saves, likes.Saves: len(want) - saves} {
 		got, err := s.EstimateEdges(t.Context(), c)
 		require.NoError(t, err)
