@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Each route below pathErasures is one method of [erase.Registry]. The command drives an erasure step by step, so it
-// sets the pace and can be interrupted. Ids are sent in bodies, because paths get logged.
+// Each route below pathErasures is one method of [erase.Registry]. `likectl erase` requests each step of an erasure
+// separately, so it sets the pace and can be interrupted. Ids are sent in bodies, because paths get logged.
 const (
 	callBegin      = "begin"
 	callStep       = "step"
@@ -67,7 +67,7 @@ func (e erasureRequest) user() likes.UserID { return likes.UserID(e.User) }
 type erasure struct {
 	Hash       string    `json:"user_hash"`
 	Begun      time.Time `json:"begun_at"`    // zero while the erasure is only announced
-	Finished   time.Time `json:"finished_at"` // zero until it has finished
+	Finished   time.Time `json:"finished_at"` // zero until the erasure has finished
 	Merged     bool      `json:"merged"`
 	Into       int64     `json:"into,string,omitempty"`
 	Edges      int64     `json:"edges"`

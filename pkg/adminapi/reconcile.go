@@ -64,7 +64,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 	go func() {
 		defer close(events)
 		sum, err := h.run(ctx, walk, c)
-		<-h.walking // release first: the client may start another scan as soon as this one ends
+		<-h.walking // release the semaphore first: the client may start another scan right after the summary
 		select {
 		case events <- event{Summary: &sum, Error: newFault(err)}:
 		case <-ctx.Done():

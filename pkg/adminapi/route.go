@@ -16,7 +16,7 @@ func post[Request, Answer any](h *Handler, path string, do func(context.Context,
 		if !h.read(w, r, &request) {
 			return
 		}
-		control := http.NewResponseController(w) // a merge or a backlog may outlast the listener's timeouts
+		control := http.NewResponseController(w) // merging items or waiting for the log may outlast the server's timeouts
 		_, _ = control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{})
 		answer, err := do(r.Context(), request)
 		_ = control.SetWriteDeadline(time.Now().Add(sendTimeout))

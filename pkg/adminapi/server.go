@@ -83,7 +83,7 @@ func AdminOnly(a *auth.Authority) func(*http.Request) error {
 type Handler struct {
 	config Config
 	mux    *http.ServeMux
-	// walking is a semaphore that allows one reconciliation at a time. A second would only double the load.
+	// walking is a semaphore that allows one reconciliation at a time. Running two would only double the load.
 	walking chan struct{}
 	// rightAt is the start time of the last reconciliation that left all counters correct, or zero. Only the holder of
 	// the walking semaphore may use it.

@@ -15,8 +15,8 @@ type Spool interface {
 	Discard(ctx context.Context, ids ...int64) (int, error)
 }
 
-// discardRequest lists the entries to discard. Discarding all must be explicit, so that an omitted list deletes
-// nothing.
+// discardRequest lists the spool entries to discard. To discard every rejected entry, a client must set All. A
+// request that omits IDs by mistake thus deletes nothing.
 type discardRequest struct {
 	IDs []int64 `json:"ids,omitempty"`
 	All bool    `json:"all,omitempty"`

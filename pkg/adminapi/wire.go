@@ -41,7 +41,8 @@ const (
 	pathErasures  = "/admin/v1/erasures/"
 	pathDiscard   = "/admin/v1/spool/discard"
 
-	// maxBody limits a request body. The largest batch, likes.MaxApply replays of 170 bytes each, needs less than half of it.
+	// maxBody limits a request body. The largest batch has likes.MaxApply writes of 170 bytes each, and needs less
+	// than half of this limit.
 	maxBody = 1 << 20
 )
 
@@ -98,7 +99,8 @@ type typesAnswer struct {
 	Counters map[string]likes.Counter `json:"counters,omitempty"`
 }
 
-// replay is a mutation on the wire. 64-bit numbers are strings, as everywhere.
+// replay is the JSON form of a mutation that already has a timestamp. It encodes 64-bit numbers as strings, like the
+// rest of the API.
 type replay struct {
 	Op      string        `json:"op"`
 	Counter likes.Counter `json:"counter"`
@@ -106,7 +108,7 @@ type replay struct {
 	Item    int64         `json:"item_id,string"`
 	User    int64         `json:"user_id,string"`
 	Clock   int64         `json:"clock,string"`
-	// LikedAt is in Unix microseconds. It defaults to the clock's time.
+	// LikedAt is in Unix microseconds. It defaults to the time in the Clock field.
 	LikedAt *int64 `json:"liked_at,string,omitempty"`
 }
 

@@ -29,7 +29,7 @@ func (f *Feed) clean(ctx context.Context, j *Job[cleaner]) error {
 			return err
 		}
 		f.behind.Delete(j.id)
-		// A scrub reads the whole feed, so wait and handle several erasures at once.
+		// Anonymizing reads the whole feed. Pause, so that the next pass can handle several erasures at once.
 		if err := retry.Sleep(ctx, max(time.Second, 5*time.Since(began))); err != nil {
 			return err
 		}
@@ -54,8 +54,9 @@ func (f *Feed) trim(ctx context.Context, j *Job[cleaner]) error {
 	}
 }
 
-// scrub anonymizes all entries of newly erased users. It identifies those users by the entries that their erasure added
-// to the feed. These entries are rewritten last, so an interrupted scrub finds the users again.
+// scrub anonymizes all feed entries of newly erased users. It finds those users through the entries that each erasure
+// adds to the feed. It rewrites an erasure's own entries last, so that it can find the user again after an
+// interruption.
 func (f *Feed) scrub(ctx context.Context, j *Job[cleaner]) error {
 	h, err := f.head(ctx)
 	if err != nil || h.LastErased <= j.State.Scrubbed {

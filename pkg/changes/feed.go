@@ -89,7 +89,7 @@ func (f *Feed) Run(ctx context.Context, hooks []Webhook) {
 	// the jobs report the error.
 	_, _ = f.head(ctx)
 	for _, h := range hooks {
-		// Set a new webhook's cursor before the sequencer adds entries. If this fails, the webhook's job retries.
+		// Set a new webhook's cursor before any more entries enter the feed. If this fails, the webhook's job retries.
 		_ = runOnce(ctx, f, h.job(), startAtEnd)
 		jobs.Go(func() { RunJob(ctx, f, h.job(), "webhook "+h.host(), h.deliver) })
 	}
@@ -97,14 +97,15 @@ func (f *Feed) Run(ctx context.Context, hooks []Webhook) {
 	RunJob(ctx, f, sequencerJob, "change feed", f.sequence)
 }
 
-// Settle empties the outboxes and removes erased users from the feed, unless a server is already
-// running those jobs.
+// Settle moves all outbox rows to the feed, and anonymizes the entries of erased users. It skips either step if a
+// server is already running that job.
 func (f *Feed) Settle(ctx context.Context) error {
 	if on, err := f.Databases[0].Recording(ctx); !on {
 		return err
 	}
 	err := runOnce(ctx, f, sequencerJob, func(ctx context.Context, j *Job[head]) error {
-		// Catch up twice. Outside the first database, outbox rows are deleted one round after they enter the feed.
+		// Run two passes. Except in the first database, one pass copies outbox rows to the feed and the next pass
+		// deletes them.
 		if err := f.catchUp(ctx, j); err != nil {
 			return err
 		}

@@ -19,7 +19,8 @@ import (
 type handover struct {
 	// Registers is true if the feed takes tier 4's entries.
 	Registers bool
-	// Holding is the latest marker seen. Held is the number of rows saved in the side table.
+	// Holding is the latest HoldOld or HoldBoth marker read from the outbox. Held is the number of rows saved in
+	// tables.HeldChanges.
 	Holding outbox.Kind
 	Held    int64
 }
@@ -56,8 +57,8 @@ func (h *handover) admit(ctx context.Context, first Database, n int, rows []outb
 	return admitted, nil
 }
 
-// missed returns the saved entries that only the new tier has applied. It skips an entry if the old tier has an equal
-// or later entry for the same edge.
+// missed returns the entries in the given rows that only the migration's new tier has applied. It skips an entry if
+// the old tier has an equal or later entry for the same edge.
 func (h *handover) missed(held []outbox.Row) (missed []outbox.Entry) {
 	last := map[likes.Edge]outbox.Entry{}
 	var candidates []outbox.Entry

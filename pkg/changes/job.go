@@ -21,13 +21,14 @@ const (
 	firstWebhookJob = 1 << 32
 )
 
-// A lease expires when its row has not changed for leaseTTL. This rule works without synchronized clocks.
+// leaseTTL is how long a job's row must stay unchanged before another instance may take the job over. This rule works
+// without synchronized clocks.
 const leaseTTL = 8 * time.Second
 
 var errTakenOver = errors.New("another instance has taken the job over")
 
-// Job is work that one instance does at a time. The lease only avoids wasted work: every write is
-// a compare-and-set on the job's row, so a second worker can do no harm.
+// Job is background work that one instance does at a time, under a lease. The lease only avoids wasted work. Every
+// write is a compare-and-set on the job's row, so a second worker can do no harm.
 type Job[S any] struct {
 	State S
 
@@ -97,7 +98,7 @@ func (j *Job[S]) free() bool {
 	return j.feed.Alone || j.row.Holder == "" || j.row.Holder == j.feed.Instance
 }
 
-// run does the work under the lease.
+// run takes the job's lease, and keeps renewing it until the work function returns.
 func (j *Job[S]) run(ctx context.Context, work func(context.Context, *Job[S]) error) error {
 	if j.feed.Alone {
 		return work(ctx, j)

@@ -17,12 +17,13 @@ import (
 var ErrExpired = errors.New("the changes after this cursor are older than changes.retention, or belong to another store or region; " +
 	"to catch up, get the cursor `now`, reload your copy from `likectl export`, and continue from that cursor")
 
-// Cursor is the position after an entry. The zero Cursor is the oldest position that is kept.
+// Cursor is a position in the feed, just after an entry. The zero Cursor means the start of the oldest retained entry.
 type Cursor struct {
-	// Feed identifies the feed. A restored store has a different one.
+	// Feed is the id of the feed. A store that is restored from a backup gets a new id.
 	Feed     int64
 	Position int64
-	// Stamp identifies the entry's page. It differs if a failover has lost the page and reused its positions.
+	// Stamp is the time at which the page containing Position was written. It detects a failover that has lost the
+	// page and reused its positions.
 	Stamp int64
 }
 
@@ -47,7 +48,7 @@ func (f *Feed) ParseCursor(ctx context.Context, text string) (c Cursor, err erro
 
 const pageSize = 500
 
-// page holds consecutive entries. Its row id is the position of the last entry.
+// page holds consecutive feed entries, and is stored as one row. The row's id is the position of the last entry.
 type page struct {
 	end int64
 	// stamp is the time at which the page was written, in Unix microseconds.

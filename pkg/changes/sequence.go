@@ -27,11 +27,11 @@ type source struct {
 	handover
 }
 
-// outboxRows is the maximum number of rows moved at once. The rows must come from one snapshot. Otherwise two writes to
-// one edge could be read in the wrong order.
+// outboxRows is the maximum number of rows moved from an outbox to the feed at once. The rows must come from one
+// snapshot. Otherwise two writes to one edge could be read in the wrong order.
 const outboxRows = 500
 
-// head returns the sequencer's state. It starts a new feed if there is none.
+// head returns the saved state of the job that appends to the feed. It creates the feed if there is none.
 func (f *Feed) head(ctx context.Context) (head, error) {
 	for {
 		j, err := LoadJob[head](ctx, f, sequencerJob)

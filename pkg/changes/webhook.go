@@ -105,7 +105,7 @@ func trail(ctx context.Context, j *Job[subscription]) error {
 	if err != nil {
 		return err
 	}
-	j.State.Sent = h.End // the next round saves it
+	j.State.Sent = h.End // the next call saves this cursor
 	return retry.Sleep(ctx, time.Minute)
 }
 
@@ -123,7 +123,7 @@ func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 	}
 	for err == nil {
 		var b batch
-		// A retry reads its batch again, so that it names no user who was erased meanwhile.
+		// Read the batch again for every retry, so that the message names no user who was erased meanwhile.
 		if b, err = f.read(ctx, j.State.Sent, limit); errors.Is(err, ErrExpired) {
 			f.Log.Error("changes expired before a webhook accepted them; it continues with the oldest that is left, and gets gap: true", "webhook", h.host())
 			j.State, err = subscription{Gap: true}, nil

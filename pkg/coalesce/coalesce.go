@@ -32,8 +32,8 @@ type Reader[K comparable, V any] struct {
 	read    ReadFunc[K, V]
 	maxKeys int
 	turns   chan struct{} // semaphore for concurrent reads
-	// busy is set if the last group had several callers. More callers are then likely, so every call joins a group
-	// instead of reading directly.
+	// busy is true if the last batched read had several callers. More callers are then likely, so every call joins a
+	// batch instead of reading directly.
 	busy atomic.Bool
 
 	mu   sync.Mutex
@@ -44,7 +44,7 @@ type Reader[K comparable, V any] struct {
 
 // group is a set of calls that share one read.
 type group[K comparable, V any] struct {
-	keys    []K // distinct
+	keys    []K // the keys of all callers, without duplicates
 	waiting int
 	cancel  context.CancelFunc
 	full    chan struct{} // closed when the group has no room for another call's keys
@@ -87,7 +87,8 @@ func (r *Reader[K, V]) Read(ctx context.Context, keys []K, out []V) error {
 	return nil
 }
 
-// join adds keys to the open group, or to a new one, and returns their positions there.
+// join adds keys to the group that is still accepting calls, or to a new group. It returns the group and the index of
+// each key in that group.
 func (r *Reader[K, V]) join(ctx context.Context, keys []K) (*group[K, V], []int) {
 	positions := make([]int, len(keys))
 	r.mu.Lock()
@@ -115,7 +116,7 @@ func (r *Reader[K, V]) join(ctx context.Context, keys []K) (*group[K, V], []int)
 	return g, positions
 }
 
-// leave removes a caller, and cancels the group if it was the last.
+// leave removes a caller from g. It cancels the group's read if no caller is left.
 func (r *Reader[K, V]) leave(g *group[K, V]) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,7 +133,8 @@ func (r *Reader[K, V]) seal(g *group[K, V]) {
 	}
 }
 
-// run performs a group's read once a slot is free, the group is full, or the wait times out.
+// run performs a group's read. It first waits until the concurrency limit allows another read, the group is full, or
+// the wait times out.
 func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V]) {
 	defer g.cancel()
 	select {
@@ -143,7 +145,7 @@ func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V]) {
 	case <-ctx.Done():
 		return
 	}
-	runtime.Gosched() // lets runnable requests join, and costs nothing if there are none
+	runtime.Gosched() // let other ready goroutines join the group; this costs nothing if there are none
 	r.mu.Lock()
 	r.seal(g)
 	r.busy.Store(g.waiting > 1)

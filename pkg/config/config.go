@@ -179,7 +179,7 @@ type Auth struct {
 	JWKSRefresh time.Duration `mapstructure:"jwks_refresh" doc:"how often JWKS URLs are read again; a removed key then stops working"`
 }
 
-// AuthKey is a source of public keys, and the claims that its tokens must have.
+// AuthKey names a source of public keys, and the claims required in tokens that these keys verify.
 type AuthKey struct {
 	File          string            `mapstructure:"file" doc:"a public key or certificate in PEM, a JWK or a JWKS; excludes jwks_url"`
 	JWKSURL       string            `mapstructure:"jwks_url" doc:"https URL of a JWKS, or of certificates by key id; http on this machine only"`
@@ -268,8 +268,8 @@ func Default() Config {
 			MaxBody: 1 << 20, MaxHeader: 16 << 10, MaxConnections: 16_384, MaxInFlight: 1024, MaxWait: time.Second,
 			MinVersionWait: 200 * time.Millisecond, Gzip: true, CORS: CORS{Origins: []string{}, MaxAge: 2 * time.Hour},
 		},
-		// 65,536 keys take 10 MB. They last for a minute at 1,000 new users a second, which is about the
-		// write rate of one database.
+		// MaxKeys lets a limiter track 65,536 users in 10 MB. That is enough for one minute at 1,000 new users a
+		// second, which is about the write rate of one database.
 		Limits: Limits{
 			Enabled: true, Shared: true, TrustedProxies: []string{}, MaxKeys: 1 << 16,
 			Like: perMinute(100), Unlike: perMinute(100), Save: perMinute(100), Unsave: perMinute(100),

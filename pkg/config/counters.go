@@ -67,7 +67,7 @@ func (cs Counters) String() string {
 	return strings.Join(names, " ")
 }
 
-// counterName matches a word, a signed number, or an emoji of up to 40 bytes. None needs escaping in JSON or CSV.
+// counterName matches a word, a signed number, or an emoji of up to 40 bytes. Such names need no escaping in JSON or CSV.
 var counterName = regexp.MustCompile(`^([a-z][a-z0-9_-]{0,31}|[+-]\d{1,3}|` +
 	`[\x{203c}-\x{2bff}\x{1f000}-\x{1faff}][\x{203c}-\x{2bff}\x{1f000}-\x{1faff}\x{200d}\x{fe0f}\x{e0020}-\x{e007f}]{0,9})$`)
 

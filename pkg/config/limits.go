@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/limit"
 )
 
-// bucket is one list of limits with its name.
+// bucket holds the rate limits for one kind of request, such as "like" or "view".
 type bucket struct {
 	name   string
 	limits *[]Limit

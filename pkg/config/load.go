@@ -91,8 +91,8 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	return v, cfg, problems, nil
 }
 
-// decodeProblems splits the decoder's error by key. It replaces the messages, which mention Go types and could quote a
-// secret.
+// decodeProblems converts a decoding error to one Problem per key. It replaces the decoder's messages, which mention
+// Go types and could quote a secret.
 func decodeProblems(err error) (problems []Problem) {
 	switch e := err.(type) { //nolint:errorlint // the tree of errors is walked
 	case nil:
@@ -159,7 +159,7 @@ const maxPartitions = 64
 
 var basePath = regexp.MustCompile(`^(/[\w~-][\w.~-]*)*$`)
 
-// maxKeys caps one limiter's memory at 1.5 GB.
+// maxKeys is the highest allowed value of limits.max_keys. It caps the memory of one rate limiter at 1.5 GB.
 const maxKeys = 10_000_000
 
 // Validate checks all keys. Its error is ErrInvalid, and lists every invalid key.
@@ -255,7 +255,8 @@ func (c Config) ItemTypes() (likes.ItemTypes, error) {
 	return types, err
 }
 
-// maxStopDelay exceeds any load balancer's health check interval, without stalling a deployment.
+// maxStopDelay is the highest allowed stop_delay. It exceeds the health check interval of any load balancer, but is
+// too short to stall a deployment.
 const maxStopDelay = 5 * time.Minute
 
 // maxRefresh is the longest allowed reload interval. It bounds how long a revoked signing key is still accepted.

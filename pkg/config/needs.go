@@ -2,11 +2,11 @@ package config
 
 // Needs are the backends that a tier runs on besides its SQL database.
 type Needs struct {
-	// Cache is Redis. Instances of such a tier also have a spool.
+	// Cache is true if the tier needs Redis. Instances of such a tier also have a spool.
 	Cache bool
-	// Log is Kafka.
+	// Log is true if the tier needs Kafka.
 	Log bool
-	// Registers is Cassandra, which keeps the edges.
+	// Registers is true if the tier stores its edges in Cassandra.
 	Registers bool
 	// Regions is true if the tier runs a full tier 4 deployment in each region, and mirrors the logs between regions.
 	Regions bool

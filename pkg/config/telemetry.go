@@ -6,8 +6,7 @@ import (
 	"likectl/pkg/tracing"
 )
 
-// check reports every invalid key. It checks the ratio even without an
-// endpoint, so that mistakes show early.
+// check reports every invalid key. It checks sample_ratio even if tracing is off, so that mistakes show early.
 func (t Telemetry) check(report func(ok bool, key, want string)) {
 	report(t.SampleRatio > 0 && t.SampleRatio <= 1, "telemetry.sample_ratio", "want above 0 and at most 1")
 	if t.OTLPEndpoint == "" {

@@ -24,7 +24,7 @@ type Redis struct {
 	Sentinel   Sentinel      `mapstructure:"sentinel" doc:"finding the master through Redis Sentinel"`
 }
 
-// Sentinel says how the sentinels in redis.addrs are asked for the master.
+// Sentinel configures how to find the Redis master through Redis Sentinel.
 type Sentinel struct {
 	Master   string `mapstructure:"master" doc:"name of the master; if set, redis.addrs are the sentinels"`
 	Username string `mapstructure:"username" doc:"ACL user of the sentinels; empty: default"`

@@ -53,7 +53,7 @@ func (c Config) checkGlobal(report func(ok bool, key, want string)) {
 	}
 }
 
-// MaxRegions is the number of regions that fit in a clock's three region bits.
+// MaxRegions is the maximum number of regions. A write's timestamp has three bits for the region number.
 const MaxRegions = 8
 
 var regionName = regexp.MustCompile(`^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$`)

@@ -32,16 +32,17 @@ const (
 	// MaxUsers is the maximum number of users in one run.
 	MaxUsers = 1_000_000
 
-	// stepTime is the target duration of a step. It is short compared with the flush that every like waits for anyway.
+	// stepTime is the target duration of one deletion step. A like may have to wait for a step, so the step should be
+	// shorter than the disk flush that every like waits for anyway.
 	stepTime = 10 * time.Millisecond
-	// A step deletes at least minStep rows, since each step costs a commit. The first deletes firstStep rows.
+	// minStep is the smallest step size in rows, since each step costs a commit. firstStep is the initial step size.
 	minStep   = 50
 	firstStep = 200
 	// A merge waits for earlier operations to be applied. askEvery is the interval for polling that backlog. patience
 	// is how long the backlog may stay unchanged before the merge gives up.
 	askEvery, patience = 200 * time.Millisecond, 90 * time.Second
-	// rest is the pause after a step, as a multiple of its duration. The rate limit alone would not protect a slow
-	// store.
+	// rest is the pause after a step, as a multiple of the step's duration. The rate limit alone would not protect a
+	// slow store.
 	rest = 2
 )
 
@@ -186,7 +187,7 @@ func (w *Work) user(ctx context.Context, u likes.UserID) error {
 		}
 		n := w.count(at, now)
 		at = now
-		// A user without rows costs a transaction too.
+		// Count at least one row, because even an empty step costs a transaction.
 		if err := w.pacer.Wait(ctx, max(1, n)); err != nil {
 			return err
 		}
@@ -198,7 +199,7 @@ func (w *Work) user(ctx context.Context, u likes.UserID) error {
 	return w.ended(u, at)
 }
 
-// errStands means that a merge's backlog is not shrinking.
+// errStands means that a merge is stuck, because the earlier operations that it waits for are not being applied.
 var errStands = errors.New("none of them was applied for so long")
 
 // wait polls a merge until the user's earlier operations have all been applied.

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// format is the receipt version. It is signed, so fields added by a later version cannot be stripped.
+	// format is the version of the receipt format. The signature covers it, so nobody can strip the fields that a
+	// later version adds.
 	format = 1
 	// label is the HKDF info string (RFC 5869) for deriving the receipt key from the shared secret.
 	label = "likectl erasure receipt v1"
@@ -87,7 +88,7 @@ func checkNames(text []byte, r Receipt) error {
 		return err
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
-	if _, err := d.Token(); err != nil { // the brace
+	if _, err := d.Token(); err != nil { // skip the opening brace
 		return err
 	}
 	for d.More() {

@@ -81,13 +81,13 @@ type Config struct {
 	Likers map[likes.Counter]Audience
 	// Writer applies all writes. The default writer calls Service, and enforces the exclusive groups defined in Counters.
 	Writer *rules.Writer
-	// Deferrer accepts likes whose text ids cannot be resolved. If it is nil, they get 503.
+	// Deferrer stores a like for later if its text ids cannot be resolved. If Deferrer is nil, such a request gets 503.
 	Deferrer Deferrer
-	// LateRegions lists the regions whose likes are not arriving. It may be nil.
+	// LateRegions returns the regions from which replication is delayed, for the Like-Late-Regions header. It may be nil.
 	LateRegions func() string
 	// ByTime lists the latest likers from an index. If it is nil, all likers are scanned.
 	ByTime pages.ByTime
-	// Erase lets service tokens erase users. If it is nil, they get 403.
+	// Erase lets service tokens erase users. If it is nil, requests to erase a user get 403.
 	Erase EraseFunc
 	Activity
 	// Live holds the limits on streams. The zero value selects [DefaultLive].
@@ -126,7 +126,7 @@ type API struct {
 	zippers  zippers
 	ids      requestIDs
 	gate     *admission.Gate
-	calls    sync.Pool          // of *call
+	calls    sync.Pool          // holds *call values
 	proxy    sync.Once          // warns once about an untrusted proxy
 	sparse   [len(table)]sparse // a log throttle for each kind of error
 	hub      *hub

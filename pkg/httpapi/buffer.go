@@ -22,5 +22,5 @@ func (b *buffer[T]) take(n int) []T {
 	return b.items[:n]
 }
 
-// reset returns the buffer for the next request.
+// reset returns a buffer that reuses b's memory for the next request.
 func (b *buffer[T]) reset() buffer[T] { return buffer[T]{items: b.items} }

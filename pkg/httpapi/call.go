@@ -22,9 +22,8 @@ import (
 	"likectl/pkg/limit"
 )
 
-// call holds the state of one request. Calls are pooled to reuse their buffers.
-// Arguments of the service must be freshly allocated, because a batcher may
-// keep them after the call ends.
+// call holds the state of one request. Calls are pooled to reuse their buffers. Never pass those buffers to the
+// service as input, because a write queue may keep its input after the request ends.
 type call struct {
 	api    *API
 	w      http.ResponseWriter
@@ -36,7 +35,7 @@ type call struct {
 
 	names names
 
-	in  []byte // the body
+	in  []byte // the request body
 	out []byte // the response body
 
 	counts  buffer[likes.Count]
@@ -50,14 +49,14 @@ type call struct {
 	waited time.Duration
 
 	status int
-	media  []string // Content-Type
-	cache  []string // Cache-Control
+	media  []string // value of the Content-Type header
+	cache  []string // value of the Cache-Control header
 	vary   []string
-	like   string // Like-Version
+	like   string // value of the Like-Version header
 	etag   string
 	stale  bool
 
-	only [1]write // avoids an allocation for a single like
+	only [1]write // backing array for writeOne, so that a single write needs no allocation
 }
 
 // maxPooled limits the size of pooled buffers, so that a few large bodies do not hold memory forever.
@@ -82,7 +81,7 @@ var (
 	varyCount = []string{"Authorization, Like-Min-Version"}
 )
 
-// isShared says whether shared caches may keep the answer.
+// isShared reports whether shared caches, such as a CDN, may store the response.
 func (c *call) isShared() bool { return strings.HasPrefix(c.cache[0], "public") }
 
 func (c *call) begin(w http.ResponseWriter, r *http.Request, route string) {
@@ -212,7 +211,7 @@ func (c *call) versions(headers ...string) ([]likes.Version, error) {
 	return seen, nil
 }
 
-// seen returns the versions that a read must include.
+// seen returns the versions that the client sent in Like-Min-Version. A read must reflect the writes with these versions.
 func (c *call) seen() ([]likes.Version, error) { return c.versions("Like-Min-Version") }
 
 // after returns the highest timestamp in the request's version tokens. A write must get a later timestamp.
@@ -275,8 +274,8 @@ func (c *call) answer(ctx context.Context, err error) {
 	}
 }
 
-// recovered answers a request whose handler panicked. Answers are written in one
-// piece at the end, so nothing has been sent yet, unless sending itself failed.
+// recovered responds to a request whose handler panicked. A response is written in one piece after the handler
+// returns, so nothing has been sent yet, unless the panic happened while sending.
 func (c *call) recovered(ctx context.Context, p any) {
 	if err, ok := p.(error); ok && errors.Is(err, http.ErrAbortHandler) {
 		panic(p)
@@ -300,9 +299,8 @@ func stack() string {
 	}
 }
 
-// log records error details that are hidden from the client. It logs every
-// internal error. For other kinds it logs one per second, with the number
-// skipped.
+// log records error details that are hidden from the client. It logs every internal error. Warnings are limited to
+// one line per second for each kind of error, and that line says how many were skipped.
 func (c *call) log(ctx context.Context, what string, status int, row *row, err error) {
 	level := slog.LevelWarn
 	switch {

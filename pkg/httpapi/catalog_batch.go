@@ -34,7 +34,8 @@ func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error 
 		if err != nil {
 			return err
 		}
-		// Resolve additions first. A removal creates no key, but must find one that the same batch creates.
+		// Resolve the ids of added rows first. A removed row creates no key, but may refer to a key created by the
+		// same batch.
 		for _, mode := range []ids.Mode{ids.Create, ids.Fresh} {
 			if err := c.resolveRows(ctx, mode, b.Rows); err != nil {
 				return err

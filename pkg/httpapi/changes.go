@@ -49,7 +49,7 @@ func (a *API) changes(ctx context.Context, c *call) error {
 	if a.cfg.Changes == nil {
 		return disabled("changes.enabled")
 	}
-	// Proxies and shutdowns expect no request to outlast the timeout.
+	// Keep the wait below the request timeout. Proxies and graceful shutdown assume that no request takes longer.
 	began, wait := time.Now(), min(time.Duration(seconds)*time.Second, a.cfg.Limits.RequestTimeout*4/5)
 	page, err := a.cfg.Changes(ctx, string(from), limit)
 	for err == nil && len(page.Changes) == 0 && !page.More && time.Since(began) < wait && a.idle(ctx) {
@@ -62,7 +62,8 @@ func (a *API) changes(ctx context.Context, c *call) error {
 	return err
 }
 
-// idle pauses a long poll. It returns false as soon as the poll holds up other requests or a migration.
+// idle pauses a long poll, and reports whether to poll again. It returns false as soon as other requests or a
+// migration are waiting, or the context ends.
 func (a *API) idle(ctx context.Context) bool {
 	for range 10 {
 		if a.gate.Waiting() > 0 || a.cfg.Draining != nil && a.cfg.Draining() || retry.Sleep(ctx, 10*time.Millisecond) != nil {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// listener immediately closes connections over its limit. Leaving them in the backlog would make every client wait for
-// the slowest ones.
+// listener limits the number of open connections, and closes any extra connection immediately. If extra connections
+// stayed in the accept backlog, new clients would have to wait for the slowest clients.
 type listener struct {
 	net.Listener
 	limit   int
@@ -65,12 +65,12 @@ func (l *listener) closeAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for c := range l.open {
-		_ = c.Conn.Close() // the connection's goroutine frees its slot
+		_ = c.Conn.Close() // the goroutine that serves c removes it from l.open
 	}
 }
 
-// conn is an accepted connection. Except for unread and once, only the goroutine that serves the
-// connection may change its fields.
+// conn is an accepted connection. Only the goroutine that serves it may change its fields. The exceptions are
+// conn.unread and conn.once.
 type conn struct {
 	net.Conn
 	from   *listener
@@ -106,10 +106,9 @@ const (
 	lingerBytes = 256 << 10
 )
 
-// Close closes the connection and frees its slot. If the client is still
-// sending, Close first drains input briefly. Otherwise the TCP reset would make
-// the client's kernel discard the response (413, 408). It does not linger
-// during shutdown.
+// Close closes the connection, which then no longer counts against the listener's limit. If the client is still
+// sending, Close first discards input for a short time. Otherwise a TCP reset would make the client's kernel drop the
+// response, such as a 413 or 408. Close skips this wait during shutdown.
 func (c *conn) Close() error {
 	c.once.Do(func() {
 		if c.unread.Load() && !c.from.closing.Load() && c.CloseWrite() == nil && c.SetReadDeadline(time.Now().Add(lingerTime)) == nil {

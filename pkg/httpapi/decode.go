@@ -27,9 +27,9 @@ type decoder struct {
 	names    *names
 	counters counters
 
-	list  fields // the list being read, 0 outside of one
+	list  fields // the list being read, or 0 if there is none
 	index int
-	field fields // the member being read, 0 outside of one
+	field fields // the member being read, or 0 if there is none
 }
 
 // fail returns an error that names the field being read.

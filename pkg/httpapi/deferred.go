@@ -10,10 +10,10 @@ import (
 	"likectl/pkg/rules"
 )
 
-// Deferrer durably accepts likes and unlikes while the dictionary of text ids is unavailable.
+// Deferrer durably accepts likes and unlikes while their text ids cannot be looked up.
 type Deferrer interface {
 	// LikelyKey returns the key that a text id most likely has, or 0 if it cannot tell. Access checks use this key
-	// while the dictionary is unavailable.
+	// when the real key cannot be looked up.
 	LikelyKey(ids.Name) int64
 	// Defer stores mutations together with their text ids, and applies them later.
 	Defer(ctx context.Context, ms []likes.Mutation, texts ids.Known) error
@@ -42,8 +42,8 @@ func (c *call) deferOrFail(w *write, err error) {
 	w.Edge.User, w.deferred = w.viewer, true
 }
 
-// applyDeferred accepts the deferred writes, even if the request timed out while waiting for the
-// dictionary.
+// applyDeferred passes the deferred writes to the [Deferrer]. It does so even if the request timed out while its text
+// ids were being looked up.
 func (c *call) applyDeferred(ctx context.Context, ws []write) {
 	var ms []likes.Mutation
 	for _, w := range remaining(ws) {

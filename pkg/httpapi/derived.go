@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Scores and starting totals are added to responses only. The stored count of a set remains the
-// number of its edges, which is what reconciliation checks.
+// Group scores and imported starting totals are added only when a response is built. The stored count of a set
+// counter thus still equals the number of its edges, which reconciliation checks.
 
 // expand appends the counters that a name in counter_types selects. The name of a group selects all of
 // the group's weighted counters.

@@ -33,7 +33,7 @@ var errRequest = likes.Errorf(likes.ErrInvalid, "this is not an HTTP/1.1 request
 type problemError struct {
 	kind   error
 	detail string
-	allow  string // the Allow header
+	allow  string // value of the Allow header
 	retry  int    // overrides the default Retry-After
 }
 
@@ -92,7 +92,7 @@ var table = [...]row{
 // internal is the response for any other error, which indicates a bug.
 var internal = row{errPanic, 500, "internal", "Internal error", "this is a bug in the service; a write may have been applied; repeating it is safe", false, 0}
 
-// find returns the row of an error.
+// find returns the entry of table that matches err. If none matches, it returns the response for internal errors.
 func find(err error) *row {
 	for i := range table {
 		if errors.Is(err, table[i].kind) {
@@ -124,19 +124,18 @@ func (r *row) detailOf(err error) string {
 	return r.detail
 }
 
-// problem makes the answer an RFC 9457 document and sets the headers that go
-// with it.
+// problem replaces the response with an RFC 9457 problem document for err, and sets the matching headers.
 func (c *call) problem(ctx context.Context, h http.Header, err error) {
 	row := find(err)
 	c.log(ctx, "request failed", row.status, row, err)
-	// A 404 may be cached for as long as a count.
+	// Shared caches may store a 404 for an item if they could have stored the item's count. Other errors are not cacheable.
 	if row.code != "not_found" || !c.isShared() {
 		c.cache, c.vary = noStore, nil
 	}
 	c.status, c.like, c.etag, c.stale = row.status, "", "", false
 	if row.status == http.StatusUnauthorized {
 		challenge := `Bearer realm="likectl"`
-		if row.code != "unauthorized" { // RFC 6750, 3.1: no code without a token
+		if row.code != "unauthorized" { // RFC 6750, 3.1: omit the error code if the client sent no token
 			challenge += `, error="invalid_token"`
 		}
 		h["Www-Authenticate"] = []string{challenge}
@@ -206,7 +205,8 @@ func (f *failures) add(err error) {
 	}
 }
 
-// of returns an error for the whole batch if all n entries failed with server errors. Otherwise it only logs them.
+// of returns an error for the whole batch if all n entries failed with server errors. Otherwise it logs the first
+// server error, if any, and returns nil.
 func (f *failures) of(ctx context.Context, c *call, n int) error {
 	switch {
 	case f.n == n && f.fault:

@@ -11,16 +11,15 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// exchange adapts a fasthttp request to a net/http handler. Exchanges are
-// pooled. Handlers may keep strings, so these are copied for each request, in a
-// single allocation.
+// exchange adapts a fasthttp request to a net/http handler. Exchanges are pooled. A handler may keep the request's
+// strings, so the exchange copies them for each request, in a single allocation.
 type exchange struct {
 	fast *fasthttp.RequestCtx
 	conn *conn
 
 	request http.Request
 	url     url.URL
-	header  http.Header // of the request
+	header  http.Header // the request headers
 	fields  []field
 	values  []string // backing array for the header's values
 	text    []byte
@@ -34,7 +33,7 @@ type exchange struct {
 // closes the connection.
 const maxSkipped = 256 << 10
 
-// field is a request header, with the offset at which its value ends in the shared buffer.
+// field is a request header's name, and the offset in exchange.text at which the header's value ends.
 type field struct {
 	name string
 	end  int
@@ -119,7 +118,7 @@ func (x *exchange) target(text string) error {
 	return nil
 }
 
-// finish hands the answer to fasthttp.
+// finish copies the status and headers of the response to fasthttp.
 func (x *exchange) finish() {
 	to := &x.fast.Response
 	if x.status != 0 {
@@ -158,11 +157,11 @@ func (x *exchange) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// body is a request's body, most of which may still be on its way.
+// body is a streamed request body. Most of it may not have arrived yet.
 type body struct {
 	stream io.Reader
 	conn   *conn
-	time   time.Duration // timeout for the remaining bytes; 0 once it has started
+	time   time.Duration // timeout for reading the body; the first Read starts it and sets this field to 0
 	ended  bool
 }
 

@@ -5,7 +5,7 @@ import "strings"
 // fields is a bit set of the JSON members that can appear in request bodies.
 type fields uint32
 
-// The members, in the order in which missing ones are reported.
+// There is one bit per JSON member. If several required members are missing, the error names the first in this order.
 const (
 	fItemID fields = 1 << iota
 	fItemType

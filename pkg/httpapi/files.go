@@ -9,9 +9,8 @@ import (
 // client: the store's connections, database files, the listeners.
 const spareFiles = 256
 
-// connsWithin returns how many connections a process may hold with this limit of
-// open files. The connection limit must be reached first, because at the file
-// limit accept fails and net/http then pauses for all clients.
+// connsWithin returns how many connections a process may hold under the given limit on open files. The process must
+// never run out of files, because accept would then fail and net/http would pause for all clients.
 func connsWithin(want int, files uint64) int {
 	spare := min(uint64(spareFiles), files/2)
 	return int(min(uint64(want), files-spare))

@@ -2,7 +2,7 @@ package httpapi
 
 // grid holds a page's results by counter and item. Some items may not have been read.
 type grid[T any] struct {
-	answers []T // as a [likes.PageReader] returns them
+	answers []T // the results, in the order that a [likes.PageReader] uses
 	read    int // the number of items in answers
 	// column holds each item's 1-based position in answers, or 0 if the item was not read. It is
 	// nil if all items were read.

@@ -41,7 +41,7 @@ func (z *zippers) get() *zipper {
 	return one
 }
 
-// put keeps a compressor for the next answer.
+// put returns a compressor to the pool, unless its buffer has grown too large.
 func (z *zippers) put(one *zipper) {
 	if one.out.Cap() <= maxPooled {
 		z.pool.Put(one)

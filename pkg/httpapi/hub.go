@@ -31,7 +31,7 @@ func DefaultLive() Live {
 	return Live{Interval: 500 * time.Millisecond, MaxWatchers: 10_000, MaxItems: 20_000, WriteTimeout: 10 * time.Second}
 }
 
-// topic is a watched item. A text id may have no stored key yet.
+// topic is an item that a stream watches. It includes the item's text id, which may have no stored key yet.
 type topic struct {
 	likes.Item
 	text string
@@ -46,7 +46,7 @@ type interest struct {
 	viewerText string
 }
 
-// round is one poll of all watched items. It is immutable once published.
+// round holds the results of one poll of all watched items. It must not change after it is stored in hub.latest.
 type round struct {
 	number  int64
 	items   map[topic]*reading
@@ -57,7 +57,7 @@ type round struct {
 	superseded chan struct{}
 }
 
-// reading is one item's result in a round.
+// reading holds one item's counts and visibility from one poll.
 type reading struct {
 	item     likes.Item
 	counts   map[likes.Counter]likes.Count
@@ -77,8 +77,8 @@ type hub struct {
 	watchers map[*watcher]struct{}
 	topics   map[topic]map[likes.Counter]int // number of streams per item and counter
 	viewers  map[string]int
-	clients  map[streamClient]int // items per client, summed over its streams
-	begun    int64                // the number of the last round that has begun
+	clients  map[streamClient]int // number of items that each client watches, over all its streams
+	begun    int64                // sequence number of the latest poll that has started
 	running  bool
 }
 
@@ -92,9 +92,9 @@ type streamClient struct {
 type watcher struct {
 	end    context.CancelFunc
 	client streamClient
-	// Guarded by the hub's lock, and written only by the stream itself.
+	// The fields below are guarded by hub.mu. Only this watcher's own stream changes them.
 	interest
-	// since is the last round that started before this interest was registered.
+	// since is the number of the last poll that started before the stream chose its current items.
 	since int64
 }
 
@@ -222,7 +222,8 @@ func (h *hub) run(ctx context.Context) {
 	}
 }
 
-// begin returns a new, empty round and the viewers with text ids. It returns nil if there are no streams.
+// begin starts a poll. It returns an empty result to fill in, and the text ids of the users who are watching. It
+// returns nil if there are no streams.
 func (h *hub) begin() (*round, []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

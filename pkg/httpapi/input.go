@@ -17,7 +17,7 @@ type input uint8
 const (
 	noBody input = iota
 	jsonBody
-	// bodyOrQuery is for DELETE, whose body many gateways and clients drop.
+	// bodyOrQuery accepts a JSON body or a query string. DELETE needs it, because many gateways and clients drop the body.
 	bodyOrQuery
 	// beacon also accepts the bodies that navigator.sendBeacon sends without a preflight: JSON as text/plain, or a
 	// form. Use it only for routes that need no token, because any web page can send such bodies. If a gateway turns

@@ -21,7 +21,7 @@ type listing struct {
 	from    likes.Cursor
 	limit   int
 	latest  bool
-	// seen are the version tokens of the call.
+	// seen holds the versions that the client sent in Like-Min-Version.
 	seen []likes.Version
 }
 
@@ -49,8 +49,7 @@ func (c *call) listing(q *query) (l listing, err error) {
 	return l, err
 }
 
-// page reads a page, retrying until it includes the versions that the caller
-// has seen.
+// page calls ask to read one page. It retries until the page reflects the client's version tokens, or the wait times out.
 func (c *call) page(ctx context.Context, l *listing, ask func(context.Context) error) error {
 	w := c.waiter(l.seen)
 	defer w.stop()

@@ -41,7 +41,7 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 		if r.Outcome == likes.Accepted {
 			c.status = http.StatusAccepted
 		}
-		m.Edge.Counter = counter // the status words depend on the route, not on the body's counter
+		m.Edge.Counter = counter // the route decides whether the response says "liked" or "saved"
 		c.out = a.appendResult(c.out, m, r, !w.countsHidden)
 		return nil
 	}

@@ -10,16 +10,16 @@ import (
 	"likectl/pkg/likes"
 )
 
-// names holds the text ids of one call. Parsing gives each a temporary number,
-// its handle, without a lookup. After validation, handles are replaced by the
-// stored keys. A nil *names means integer ids.
+// names holds the text ids of one request. The parser gives each id a temporary number, called a handle, without
+// reading the store. After validation, the handles are replaced by the stored keys. A nil *names means that all ids
+// are integers.
 type names struct {
 	text  ids.Text
 	known ids.Known
 	// failed is the error from looking up the ids, if any.
 	failed error
-	// page is a map of item ids that is reused across read requests. Write requests allocate their own map, since a
-	// batcher may keep it after the request ends.
+	// page maps the handles and keys of items to text ids. It is reused across read requests. A write request
+	// allocates its own map, since a write queue may keep that map after the request ends.
 	page map[int64]string
 }
 
@@ -55,8 +55,8 @@ func (n *names) parse(kind ids.Kind, text string) (int64, error) {
 	return n.handle(kind, text), nil
 }
 
-// maxEchoed is the length up to which an oversized id fails only its own item. A longer id fails the whole request.
-// Most web servers reject longer URLs anyway.
+// maxEchoed is the length of the longest oversized id that gets a per-item error. A longer id makes the whole request
+// fail. Most web servers reject longer URLs anyway.
 const maxEchoed = 8 << 10
 
 // parseInPage is like parse, for one item of a multi-item read. An id that is too long, such as
@@ -124,13 +124,13 @@ func (c *call) appendItem(b []byte, id likes.ItemID) []byte {
 	return c.names.appendID(b, "", ids.Items, int64(id))
 }
 
-// appendItemKey appends "type:id", the key of batch answers.
+// appendItemKey appends "type:id", the JSON key of an item in a multi-item response.
 func (c *call) appendItemKey(b []byte, item likes.Item) []byte {
 	return c.names.appendID(b, c.api.cfg.Types.Name(item.Type), ids.Items, int64(item.ID))
 }
 
-// spellings returns the items as the client spelled them, and must be called before they are resolved. Two spellings
-// of an id share a key, but each needs its own response entry.
+// spellings returns the items as the client spelled them. Call it before resolving the ids. Two spellings of an id
+// resolve to the same key, but each spelling needs its own entry in the response.
 func (n *names) spellings(items []likes.Item) []likes.Item {
 	if n.text.Normalizes() {
 		return slices.Clone(items)
@@ -184,9 +184,9 @@ func (c *call) reading() ids.Mode {
 	return ids.Cached
 }
 
-// find returns the viewer's stored key, and resolves the ids of the items in place. While the dictionary is down, it
-// uses cached keys, and [names.missing] reports the unresolved ids. find fails only if the viewer is unresolved and
-// visibility depends on the viewer.
+// find returns the viewer's stored key, and resolves the ids of the items in place. While the store of text ids is
+// down, find uses cached keys, and [names.missing] reports the unresolved ids. It fails only if the viewer is
+// unresolved and visibility depends on the viewer.
 func (c *call) find(ctx context.Context, viewer likes.UserID, items []likes.Item) (likes.UserID, error) {
 	if !c.names.text.Any() {
 		return viewer, nil

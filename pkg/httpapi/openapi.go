@@ -97,7 +97,7 @@ func (cs counters) enum(list []likes.Counter, more ...string) string {
 	return string(b) + "]"
 }
 
-// forAMinute is the Cache-Control of the document, which changes only on restart.
+// forAMinute is the Cache-Control value for the OpenAPI document and the widget script, which change only on restart.
 var forAMinute = []string{"public, max-age=60"}
 
 // serveDocument returns the handler of a document.

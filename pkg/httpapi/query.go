@@ -23,14 +23,14 @@ type query struct {
 
 const maxParams = 8
 
-// query reads the query string for a route's parameters.
+// query parses the request's query string. It accepts only the named parameters.
 func (c *call) query(names ...string) (query, error) {
 	q, err := parseQuery(c.r.URL.RawQuery, names...)
 	q.ids, q.configured = &c.names, c.api.cfg.Counters
 	return q, err
 }
 
-// parseQuery reads the query string for a route's parameters.
+// parseQuery parses a raw query string. It accepts only the named parameters.
 func parseQuery(raw string, names ...string) (query, error) {
 	q := query{names: names}
 	var repeated [maxParams][]byte // additional values of repeated parameters, each preceded by a comma
@@ -107,7 +107,7 @@ func (q *query) id(kind ids.Kind, name string, required bool) (int64, error) {
 	return id, nil
 }
 
-// wantType points to the list of item types, which may be too long for an error message.
+// wantType tells the client where to find the valid item types. The full list may be too long for an error message.
 const wantType = "want one of x-likectl-item-types in GET /openapi.json"
 
 // itemType parses the item_type parameter, or its alias "type".

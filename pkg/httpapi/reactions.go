@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// mine reads the viewer's own reactions to each item. If a read fails, it marks that item as failed in t.
+// mine returns the viewer's own reactions to each item. If an item cannot be read, mine stores the error in t.
 func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item, t *totals, seen []likes.Version) ([][]likes.Counter, error) {
 	if err := c.names.missing(ids.Users, int64(viewer)); err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item
 	return mine, nil
 }
 
-// memberships reads the user's state for each visible item.
+// memberships reads whether the user has set each of the counters on each visible item.
 func (c *call) memberships(
 	ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, look visibility.Decisions, seen []likes.Version,
 ) grid[likes.Membership] {

@@ -147,7 +147,7 @@ type totals struct {
 	counters   []likes.Counter
 	counts     grid[likes.Count]
 	look       visibility.Decisions
-	failed     []error // by item; nil if no item has failed
+	failed     []error // each item's error; nil if no item has failed
 	items      int
 }
 
@@ -315,8 +315,8 @@ func (a *API) hasInput(c *call) (hasBody, error) {
 	return hasBody{items: items, user: likes.UserID(user), counter: counter}, err
 }
 
-// appendKeyed appends head and n entries as a JSON object. Failed entries go into a sibling "errors" object. If all
-// failed with server errors, it returns an error instead.
+// appendKeyed appends head and n entries as a JSON object. Failed entries go into a sibling "errors" object. If every
+// entry failed with a server error, appendKeyed returns an error.
 func appendKeyed(
 	ctx context.Context, c *call, head string, n int, key, value func([]byte, int) []byte, errOf func(int) error,
 ) ([]byte, error) {

@@ -92,10 +92,10 @@ type Server struct {
 	handler http.Handler
 	log     *slog.Logger
 	cfg     ServerConfig
-	// base is the template for every request, and carries their shared context.
+	// base is the template for every request. It carries the context that all requests share.
 	base      *http.Request
-	cut       context.CancelFunc // cancels that context
-	exchanges sync.Pool          // of *exchange
+	cut       context.CancelFunc // cancels the context of base
+	exchanges sync.Pool          // holds *exchange values
 
 	mu      sync.Mutex
 	conns   *listener
@@ -154,12 +154,13 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	if conns == nil {
 		return nil
 	}
-	// Close the listener here, because fasthttp misses one whose Serve has only just started.
+	// Close the listener here. If Serve has only just started, fasthttp does not know the listener yet and would
+	// leave it open.
 	if err := conns.Close(); err != nil {
 		return fmt.Errorf("stop serving: %w", err)
 	}
 	if err := s.fast.ShutdownWithContext(ctx); err != nil {
-		conns.closeAll() // do this before cancelling the handlers, so that none can still respond
+		conns.closeAll() // close before cancelling the handlers, so that no cancelled handler can respond
 		return fmt.Errorf("stop serving: requests still in flight were cut off: %w", err)
 	}
 	return nil
@@ -175,7 +176,7 @@ func (s *Server) Refused() int64 {
 	return s.conns.refused.Load()
 }
 
-// serve answers a request.
+// serve passes a fasthttp request to the net/http handler.
 func (s *Server) serve(fast *fasthttp.RequestCtx) {
 	x, _ := s.exchanges.Get().(*exchange)
 	c, _ := fast.Conn().(*conn)
@@ -200,7 +201,7 @@ func (s *Server) abort(c *conn, p any) {
 	if err, ok := p.(error); !ok || !errors.Is(err, http.ErrAbortHandler) {
 		s.log.Error("handler panicked", "error", fmt.Sprint(p), "stack", stack())
 	}
-	_ = c.Close() // nothing is sent any more
+	_ = c.Close() // no response will be sent, so the error does not matter
 }
 
 // Refuser responds to requests that are malformed or arrive too slowly.
@@ -222,7 +223,7 @@ func (s *Server) refuse(fast *fasthttp.RequestCtx, err error) {
 		// fasthttp wraps errors from reading headers, but not errors from reading
 		// the body.
 		if _, body := err.(*net.OpError); !body || !c.heard { //nolint:errorlint // see above
-			_ = c.Close() // nothing is sent any more
+			_ = c.Close() // no response will be sent, so the error does not matter
 			return
 		}
 		status = http.StatusRequestTimeout

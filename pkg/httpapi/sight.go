@@ -45,9 +45,9 @@ func (c *call) look(ctx context.Context, viewer likes.UserID, items []likes.Item
 	return look, err
 }
 
-// lookAtEach is like [call.look], for responses with per-item errors. While the store is down, only
-// uncached items fail. It then returns the decisions, the indexes of the failed items, and the error. If
-// all items fail, the decisions are nil.
+// lookAtEach is like [call.look], for responses with per-item errors. While the store is down, only uncached items
+// fail. In that case lookAtEach returns the decisions, the indexes of the failed items, and the error. If all items
+// fail, the decisions are nil.
 func (c *call) lookAtEach(ctx context.Context, viewer likes.UserID, items []likes.Item) (look visibility.Decisions, unknown []int, err error) {
 	if look, err = c.look(ctx, viewer, items); err == nil {
 		return look, nil, nil

@@ -111,8 +111,7 @@ func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 // buffer more, which bounds the memory that unfinished messages hold.
 const smallMessage, maxLargeMessages = 16 << 10, 16
 
-// readMessage waits for the next message. Once it has begun, the rest must arrive within
-// [Live.WriteTimeout].
+// readMessage waits for the next message. Once the message starts to arrive, it must be complete within [Live.WriteTimeout].
 func (a *API) readMessage(ctx context.Context, socket *websocket.Conn) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -160,8 +159,8 @@ func (a *API) readInterests(ctx context.Context, socket *websocket.Conn, caller 
 	}
 }
 
-// watch registers a stream and hijacks its connection. It calls accepted once the stream is registered. The serve
-// function runs outside the request handler, so a stream neither counts as a request in flight nor blocks a migration.
+// watch registers a stream, runs the first callback, and hijacks the connection. The second callback serves the
+// stream outside the request handler, so a stream neither counts as a request in flight nor blocks a migration.
 func (c *call) watch(body countsBody, accepted func(), serve func(context.Context, *feed, *wire)) error {
 	want, err := c.interest(body)
 	if err != nil {

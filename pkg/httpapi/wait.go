@@ -9,17 +9,17 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Backoff for polling a version that is not readable yet. It starts short, since most lags last a few milliseconds. A
-// wait of 200 ms polls 11 times.
+// These constants bound the pause between retries of a read that waits for a version. The first pause is short, since
+// most writes become readable within a few milliseconds. A wait of 200 ms makes 11 retries.
 const (
 	firstPause = time.Millisecond
 	maxPause   = 32 * time.Millisecond
 )
 
-// waiter lets a read wait for the versions that its client has seen. All queries of one request share its timeout.
+// waiter lets a read wait for the versions that the client has seen. It applies one timeout to all of its retries.
 type waiter struct {
 	atMost time.Duration
-	until  time.Time // zero before the first wait
+	until  time.Time // the deadline; zero before the first pause
 	timer  *time.Timer
 	seen   []likes.Version
 }

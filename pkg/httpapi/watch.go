@@ -25,19 +25,19 @@ func (c *call) interest(body countsBody) (interest, error) {
 	return want, err
 }
 
-// feed converts the hub's poll results into messages for one stream. It has no queue, so a slow client
-// skips to the latest values.
+// feed builds the messages of one stream from the counts that [hub] polls. It has no queue, so a slow client skips to
+// the latest values.
 type feed struct {
 	api *API
 	*watcher
 	token string // the bearer token, or "" for an anonymous client
 
-	sent  [][]byte // the last value sent for each topic; nil before the first message
+	sent  [][]byte // the last value sent for each watched item; nil before the first message
 	stale bool
 }
 
-// run sends messages until the stream ends, and returns the reason. It accepts at most one subscription change per
-// round.
+// run sends messages until the stream ends, and returns the reason. The client can change its watched items at most
+// once per polling interval.
 func (f *feed) run(ctx context.Context, changes <-chan interest, send func([]byte) error) error {
 	last := time.Now()
 	for r := f.api.hub.latest.Load(); ; {

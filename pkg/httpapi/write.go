@@ -16,9 +16,9 @@ type write struct {
 	// viewer is the user who must be allowed to see the item. For a like, that is the user who likes it.
 	viewer       likes.UserID
 	countsHidden bool
-	// deferred is true if the write must be applied later, because the dictionary of text ids is unavailable.
+	// deferred is true if the write must be applied later, because its text ids cannot be looked up now.
 	deferred bool
-	// result has an error once a step has refused the write. Later steps skip it.
+	// result holds an error once any step of [call.write] has refused this write. Later steps then skip the write.
 	result likes.Result
 }
 

@@ -38,8 +38,8 @@ type Config struct {
 	Store Store
 	// Copy is the store for lookups in Cached mode. It may lag behind Store.
 	Copy Store
-	// Secret returns the hash key, which all copies of the store share. It is zero until it has been read from the
-	// store.
+	// Secret returns the key for hashing text ids, which all copies of the store share. It returns zero until the key
+	// has been read from the store.
 	Secret func() [16]byte
 	// Absent is how long Cached lookups remember that an id has no key.
 	Absent time.Duration
@@ -61,7 +61,8 @@ const (
 	cacheSize = 1 << 19
 )
 
-// digest is the keyed 128-bit hash of a name. The cache holds no text, so erasures need not invalidate it.
+// digest is the keyed 128-bit hash of a text id. The dictionary caches digests instead of texts, so erasing a user
+// does not have to invalidate the cache.
 type digest struct{ first, second uint64 }
 
 func digestOf(secret [16]byte, kind Kind, text []byte) (sum digest) {
@@ -69,8 +70,8 @@ func digestOf(secret [16]byte, kind Kind, text []byte) (sum digest) {
 	return sum
 }
 
-// cached is the result of looking up an id. If the id has no key, the key field is negative: -key is the unused key at
-// which the search ended.
+// cached is the result of looking up a text id. A positive cached.key is the id's stored key. A negative value means
+// that the id was not found. Its absolute value is then the unused key at which the search ended.
 type cached struct {
 	key int64
 	journal.Stamp
@@ -81,7 +82,7 @@ type Dictionary struct {
 	cfg   Config
 	mu    sync.RWMutex
 	cache *capped.Map[digest, cached]
-	reads *coalesce.Reader[int64, Entry] // from Copy
+	reads *coalesce.Reader[int64, Entry] // batches the reads from cfg.Copy
 	adds  *batch.Batcher[Entry, Entry]
 }
 
@@ -113,7 +114,7 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 	if secret == [16]byte{} && len(names) > 0 {
 		return keys, likes.Errorf(likes.ErrUnavailable, "text ids need the first database, which has not answered yet")
 	}
-	sums, text := make([]digest, 0, 64), make([]byte, 0, 128) // on the stack for a usual page
+	sums, text := make([]digest, 0, 64), make([]byte, 0, 128) // large enough to keep a typical request on the stack
 	for _, name := range names {
 		text = append(text[:0], name.Text...)
 		sums = append(sums, digestOf(secret, name.Kind, text))

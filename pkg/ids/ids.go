@@ -83,7 +83,7 @@ func hasControl(text string) bool {
 // Handle returns a temporary number for a text id whose key is unknown. Nothing is stored under this number, so a read
 // with it finds no data.
 func Handle(text string) int64 {
-	sum := sha256.Sum256(append(make([]byte, 0, 128), text...)) // on the stack for most ids
+	sum := sha256.Sum256(append(make([]byte, 0, 128), text...)) // for most ids, the buffer stays on the stack
 	return FirstHandle + int64(binary.LittleEndian.Uint64(sum[:])>>3)
 }
 

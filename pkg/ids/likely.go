@@ -1,7 +1,8 @@
 package ids
 
-// LikelyKey returns the first candidate key of a name, without reading the store. That is the name's real key unless
-// there is a collision, which happens about once among a billion names. LikelyKey returns 0 until the secret is known.
+// LikelyKey returns the first key that a lookup of the name would try, without reading the store. That is the name's
+// real key unless there is a collision, which happens about once among a billion names. LikelyKey returns 0 while
+// Config.Secret returns zero.
 func (d *Dictionary) LikelyKey(name Name) int64 {
 	secret := d.cfg.Secret()
 	if secret == [16]byte{} {

@@ -106,7 +106,7 @@ func (s Stores) begin(ctx context.Context, r Request) error {
 	if err := s.Records.put(ctx, r.From, record{into: r.Into}); err != nil {
 		return err
 	}
-	// Check again: if two opposite merges race, at least one now sees the other.
+	// Check for a cycle again. If A is merged into B while B is merged into A, at least one merge now sees the other.
 	if _, err := s.follow(ctx, r.From, r.Into); errors.Is(err, errCircle) {
 		return errors.Join(err, s.Records.put(ctx, r.From, record{}))
 	} else if err != nil {
@@ -122,7 +122,8 @@ func (s Stores) begin(ctx context.Context, r Request) error {
 }
 
 // forgetIfRestored deletes the merge record of an item that was merged and then restored. Such an item still has its
-// tallies, so forgetIfRestored subtracts them from the earlier target. A new merge would otherwise count them twice.
+// tallies, so forgetIfRestored subtracts them from the target of the old merge. A new merge would otherwise count
+// those tallies twice.
 func (s Stores) forgetIfRestored(ctx context.Context, item likes.Item) error {
 	old, err := s.state(ctx, item)
 	if err != nil || !old.restored() {

@@ -58,9 +58,9 @@ func (s Stores) moveTally(ctx context.Context, c likes.Counter, path []likes.Ite
 	return s.carryTally(ctx, c, path)
 }
 
-// moveLikers moves the likers of every item in a chain of merges to the last item. Afterwards it checks
-// that no liker is left. If a user is being merged at the same time, the write can be rejected, and the
-// like can reappear under another user.
+// moveLikers moves the likers of every item in a chain of merges to the last item. Afterwards it checks that no liker
+// is left. The check is needed because a liker's account may be merged at the same time. Moving that like can then be
+// rejected, and the like can reappear under the other account.
 func (s Stores) moveLikers(ctx context.Context, c likes.Counter, path []likes.Item, dryRun bool, moved *Moved) error {
 	last := len(path) - 1
 	for _, from := range path[:last] {
@@ -106,7 +106,7 @@ func (s Stores) movePages(ctx context.Context, c likes.Counter, r Request, moved
 		if r.DryRun {
 			continue
 		}
-		// A like is removed only once its copy is durable.
+		// Remove a like from the source item only after it is durably stored on the target item.
 		for _, ms := range [][]likes.Mutation{copies, removals} {
 			if err := rules.Replay(ctx, s.Apply, ms); err != nil {
 				return found, err
@@ -147,7 +147,7 @@ func (s Stores) read(ctx context.Context, c likes.Counter, r Request, after like
 	if err != nil {
 		return nil, err
 	}
-	const readers = 2 // leave the other connections to the service
+	const readers = 2 // leave the other database connections for client requests
 	page := make([]liker, len(members))
 	reads, ctx := errgroup.WithContext(ctx)
 	reads.SetLimit(readers)

@@ -20,7 +20,7 @@ type Recorder interface {
 // Records says which item was merged into which. A nil *Records remembers nothing.
 type Records struct {
 	Recorder Recorder
-	// Databases lists all databases. The first holds the records.
+	// Databases lists all databases. The first database holds the table of item merges.
 	Databases []tables.Store
 }
 
@@ -122,8 +122,8 @@ func (s Stores) Merged(ctx context.Context, items []likes.Item) (map[likes.Item]
 	return paths, err
 }
 
-// follow appends the item into which the path's last item was merged, and repeats. It stops at an item that was never
-// merged or was restored.
+// follow extends a chain of merges. While the last item of path has been merged, it appends that item's target. It
+// stops at an item that was never merged or was restored.
 func (s Stores) follow(ctx context.Context, path ...likes.Item) ([]likes.Item, error) {
 	for {
 		last, err := s.state(ctx, path[len(path)-1])
@@ -137,7 +137,7 @@ func (s Stores) follow(ctx context.Context, path ...likes.Item) ([]likes.Item, e
 	}
 }
 
-// state is an item's catalog row and its merge.
+// state holds an item's visibility settings and its merge record.
 type state struct {
 	visibility.Facts
 	record

@@ -51,7 +51,7 @@ type Store interface {
 // missed changes. That happens on the first call, after a failover, and when it has fallen too far behind.
 type Reader func(ctx context.Context) ([]Bucket, error)
 
-// Stamp marks the start of a read.
+// Stamp records a follower's state just before a row is read. A cache stores it with the row, to detect later changes.
 type Stamp struct {
 	revision uint64
 	// At is the time since the follower was made.
@@ -64,7 +64,7 @@ type Follower struct {
 	polled atomic.Int64 // the minimum value in the polls field
 
 	mu sync.Mutex // serializes writers
-	// When the last successful poll of each database began, as in Stamp.At.
+	// polls holds the start time of each database's last successful poll, relative to the start field.
 	polls    []time.Duration
 	revision atomic.Uint64
 	// changed[b+1] is the revision at which bucket b last changed. Index 0 is for the bucket All.
@@ -93,7 +93,7 @@ type View struct {
 	polled time.Duration
 }
 
-// View returns the present view.
+// View returns a snapshot of the follower's current state.
 func (f *Follower) View() View {
 	return View{polled: time.Duration(f.polled.Load()), Stamp: Stamp{f.revision.Load(), time.Since(f.start)}, f: f}
 }
@@ -108,8 +108,8 @@ func (v *View) Unchanged(s Stamp, b Bucket) bool {
 func (v *View) Age(s Stamp) time.Duration { return v.At - max(s.At, v.polled) }
 
 const (
-	// pollsPerAge is the number of polls within the maximum age of a cached value. Values then survive
-	// one slow poll and one failed poll.
+	// pollsPerAge is the number of polls within the maximum age of a cached value. It is high enough that one slow
+	// poll and one failed poll do not make cached values expire.
 	pollsPerAge = 4
 	// minPause and maxPause bound the pause between polls. During a longer pause, unread journal entries could be deleted.
 	minPause, maxPause = 50 * time.Millisecond, 5 * time.Second

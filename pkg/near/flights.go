@@ -63,10 +63,9 @@ type seat[V any] struct {
 	at     int
 }
 
-// Do stores the result for keys[i] in out[i]. It passes the keys that are not
-// in flight to one call of fetch, and waits for the others until ctx ends.
-// fetch runs in the caller's goroutine, but other callers may depend on it, so
-// it must use its own timeout instead of ctx.
+// Do stores the result for keys[i] in out[i]. If another caller is already fetching a key, Do waits for that result
+// until ctx ends. It passes all remaining keys to one call of fetch. That call runs in the current goroutine. Other
+// callers may depend on it, so it must use its own timeout instead of ctx.
 func (f *Flights[K, V]) Do(ctx context.Context, keys []K, out []Answer[V], fetch func(keys []K, out []Answer[V])) {
 	seats, mine, own := f.board(keys)
 	if own != nil {
@@ -91,8 +90,8 @@ func (s seat[V]) wait(ctx context.Context) Answer[V] {
 	}
 }
 
-// board assigns each key to a running fetch or to a new one, and returns the
-// new fetch with its keys.
+// board assigns each key to a running fetch, or else to a new fetch. It returns the assignments, the keys of the new
+// fetch, and the new fetch itself, which may be nil.
 func (f *Flights[K, V]) board(keys []K) (seats []seat[V], mine []K, own *flight[V]) {
 	seats = make([]seat[V], len(keys))
 	now := time.Now()
@@ -114,7 +113,7 @@ func (f *Flights[K, V]) board(keys []K) (seats []seat[V], mine []K, own *flight[
 	return seats, mine, own
 }
 
-// fly runs the fetch and wakes its waiters, even if it panics.
+// fly calls fetch, and then wakes the callers that wait for the result. It wakes them even if fetch panics.
 func (f *Flights[K, V]) fly(own *flight[V], keys []K, fetch func([]K, []Answer[V])) {
 	own.answers = make([]Answer[V], len(keys))
 	done := false

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// hasher returns a randomly seeded hash function. The two common key types get custom ones, because the runtime hashes
-// padded structs field by field.
+// hasher returns a randomly seeded hash function for K. store.Key and likes.Edge get faster custom functions, because
+// the runtime hashes padded structs field by field.
 func hasher[K comparable]() func(K) uint64 {
 	a, b, c := rand.Uint64(), rand.Uint64(), rand.Uint64() //nolint:gosec // seeded by the system
 	mix := func(x, y uint64) uint64 {

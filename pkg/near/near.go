@@ -15,8 +15,7 @@ const shards = 64
 
 // Config holds the limits of a Cache.
 type Config struct {
-	// Entries is the largest number of keys kept, at least 1. It is rounded up to
-	// a multiple of the shards.
+	// Entries is the maximum number of keys, and must be at least 1. It is rounded up to a multiple of the number of shards.
 	Entries int
 	// Fresh is the TTL. It must be positive.
 	Fresh time.Duration
@@ -38,7 +37,7 @@ func (c Config) Validate() error {
 type Cache[K comparable, V any] struct {
 	fresh  time.Duration
 	older  func(a, b V) bool
-	origin time.Time // base for monotonic 8-byte timestamps
+	origin time.Time // entries store their times as monotonic 8-byte offsets from origin
 	hash   func(K) uint64
 	shards [shards]shard[K, V]
 	users  *userTimes // nil unless the keys are edges
@@ -59,8 +58,7 @@ type entry[V any] struct {
 	at, came time.Duration
 }
 
-// New returns an empty cache. older says whether a is an older value of a key
-// than b.
+// New returns an empty cache. The callback compares two values of the same key, and reports whether a is older than b.
 func New[K comparable, V any](cfg Config, older func(a, b V) bool) (*Cache[K, V], error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -131,8 +129,8 @@ func (c *Cache[K, V]) get(key K) (e entry[V], ok bool) {
 	return e, ok
 }
 
-// Offer stores a value that was read from the shared cache at the given time,
-// unless a newer one is present. It returns the newer of the two.
+// Offer stores a value that was read from the shared cache at the given time, unless this cache has a newer value. It
+// returns the value that is now cached.
 func (c *Cache[K, V]) Offer(key K, value V, at time.Time) V {
 	return c.put(key, value, at, false)
 }

@@ -23,7 +23,7 @@ func (c *Cache[K, V]) Prefetch(n int, key func(int) K) {
 func UsePage[V any](
 	c *Cache[store.Key, V], counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *V) bool,
 ) (missing []store.Key, at []int) {
-	hashes := make([]uint64, 0, 128) // on the stack for a usual page
+	hashes := make([]uint64, 0, 128) // large enough to keep a typical page on the stack
 	for _, item := range items {
 		hash := c.hash(store.Key{Item: item})
 		for _, counter := range counters {

@@ -114,7 +114,7 @@ func (c Conflicts) Resolve(ctx context.Context, items []likes.Item, dryRun bool,
 // resolveUser checks all votes of one user.
 func (w *Writer) resolveUser(ctx context.Context, user likes.UserID) error {
 	for _, group := range w.Groups.members() {
-		for _, counter := range group[1:] { // a conflict involves two counters, so the first can be skipped
+		for _, counter := range group[1:] { // a conflict involves two counters, so skipping one counter misses no conflict
 			for after := (likes.Item{}); ; {
 				page, err := w.Edges.LikedBy(ctx, counter, user, after, likes.MaxRead)
 				if err != nil {

@@ -12,13 +12,13 @@ import (
 type scan struct {
 	walker store.Walker
 	pace   func(context.Context, int) error
-	only   likes.Item // zero: all items
-	next   likes.Edge // zero: there are no more pages
+	only   likes.Item // the item to scan, or zero for all items
+	next   likes.Edge // position of the next page, or zero after the last page
 	page   []likes.Edge
 }
 
-// fill reads until it has an edge or the scan ends. It clears the edges' counter, so that edges from different scans
-// are comparable.
+// fill reads pages until s.page has an edge or the scan ends. It zeroes each edge's Counter field, so that edges from
+// different scans can be compared.
 func (s *scan) fill(ctx context.Context) error {
 	counter := s.next.Counter
 	inside := func(e likes.Edge) bool { return e.Counter == counter && (s.only == likes.Item{} || e.Item == s.only) }

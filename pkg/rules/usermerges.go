@@ -56,7 +56,7 @@ func (u *userMerges) StepErase(ctx context.Context, user likes.UserID, limit int
 // prepare returns the size of the next step, reduced so that the step ends at the user's last edge. If no edges are
 // left, it resolves the target user's conflicting votes.
 func (u *userMerges) prepare(ctx context.Context, user likes.UserID, merge store.Erasure, limit int) (int, error) {
-	if merge.Begun.IsZero() { // the log may still add edges
+	if merge.Begun.IsZero() { // the merge has not begun, so pending log records may still add edges
 		return min(limit, 1), nil
 	}
 	known, _ := u.edgesLeft.Load(user)

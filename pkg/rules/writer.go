@@ -93,8 +93,8 @@ func (w *Writer) mergedItems(ctx context.Context, ms []likes.Mutation) (merged m
 	return merged, err
 }
 
-// appendRedirected redirects m to the last item in a chain of merges, and appends it. It skips m if the like was
-// already imported or undone before the merge. It detects that from the tombstones that merged items keep.
+// appendRedirected redirects m to the last item in a chain of merges, and appends the result. It skips m if a
+// tombstone on a merged item shows that the like was already imported or undone before the merge.
 func (w *Writer) appendRedirected(ctx context.Context, all []likes.Mutation, m likes.Mutation, path []likes.Item) ([]likes.Mutation, error) {
 	last := len(path) - 1
 	stored := make([]likes.Register, last)
@@ -118,8 +118,8 @@ func (w *Writer) appendRedirected(ctx context.Context, all []likes.Mutation, m l
 }
 
 // appendPostdated appends an imported like that is dated in the future, unless the user has changed that edge through
-// the API. Such a like gets the time of the import as its timestamp. Without this check, a second import would undo the
-// user's changes since the first.
+// the API. A future-dated like gets the time of the import as its timestamp. Without this check, repeating an import
+// would undo the changes that the user made in between.
 func (w *Writer) appendPostdated(ctx context.Context, all []likes.Mutation, m likes.Mutation) ([]likes.Mutation, error) {
 	var stored [1]likes.Register
 	err := w.Edges.Registers(ctx, m.Edge.Counter, m.Edge.User, []likes.Item{m.Edge.Item}, stored[:])

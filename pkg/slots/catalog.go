@@ -31,7 +31,7 @@ import (
 // source therefore keeps its slots while it has an unfinished erasure. An erasure that begins later completes
 // the handover first.
 
-// erasurePatience is how long a handover waits for erasures.
+// erasurePatience is how long a move of items and text ids waits for running erasures to finish.
 const erasurePatience = 10 * time.Minute
 
 // Catalog lists the databases that can store items and text ids, indexed by database number.
@@ -53,7 +53,7 @@ func CatalogOf[DB any](dbs []DB) (c Catalog) {
 	return c
 }
 
-// Newest returns the newest layout and each database's copy.
+// Newest reads the [tables.Layout] from every database. It returns the newest layout and each database's copy.
 func (c Catalog) Newest(ctx context.Context) (newest tables.Layout, copies []tables.Layout, err error) {
 	copies = make([]tables.Layout, len(c))
 	for n, db := range c {
@@ -77,8 +77,9 @@ func (c Catalog) Check(l *tables.Layout) error {
 
 func followerOf(l *tables.Layout) string { return fmt.Sprint("slots ", l.Move) }
 
-// TakeOver completes a handover for one target database: it copies the last changes and installs the layout l.
-// It does nothing if the target has already taken over, or lacks the copied rows.
+// TakeOver makes a target database the owner of the items and text ids that are moving to it. It copies the last
+// changes from the source database, and installs the layout l. It does nothing if the target has already taken over,
+// or lacks the copied rows.
 func (c Catalog) TakeOver(ctx context.Context, l tables.Layout, target int) error {
 	has, err := c[target].Layout(ctx)
 	if err != nil || !l.HandingOver() || has.Version != l.Move {
@@ -102,7 +103,7 @@ func (c Catalog) TakeOver(ctx context.Context, l tables.Layout, target int) erro
 	return err
 }
 
-// FinishHandover completes the handover that is under way, if any.
+// FinishHandover calls [Catalog.TakeOver] for every database, if the source database of a move has given up its slots.
 func (c Catalog) FinishHandover(ctx context.Context) error {
 	l, _, err := c.Newest(ctx)
 	for n := 0; err == nil && l.HandingOver() && n < len(c); n++ {
@@ -199,8 +200,8 @@ func (m *catalogMove) put(ctx context.Context, t *tables.Table, rows []tables.Ro
 	return nil
 }
 
-// copyChanges copies a page of changed rows, and returns the ids of the changes. It need not copy deletions,
-// because a running service never deletes these rows.
+// copyChanges copies a page of changed rows, and returns the ids of the changes. It need not copy deletions, because
+// a running service never deletes the rows of items or text ids.
 func (m *catalogMove) copyChanges(ctx context.Context, after int64) (ids []int64, err error) {
 	source, changed := m.Catalog[m.from.Source], map[*tables.Table][]tables.Row{}
 	changes, err := source.Changes(ctx, followerOf(&m.from), after, tables.Page)

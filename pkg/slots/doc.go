@@ -3,12 +3,11 @@
 //
 // # The map
 //
-// Every database has a copy, and the highest version wins. Instances poll all
-// copies ([Follower]), and stop querying a database that has not confirmed the
-// map within [Lease]. That makes it safe to delete moved rows later.
-// Aggregators read their own database's copy after acquiring a lease. A map
-// change revokes those leases in the same transaction, so no window built from
-// an old map can commit.
+// The slot map says which database owns each slot. Every database stores a copy of the map, and the highest version
+// wins. Instances poll all copies ([Follower]), and stop querying a database that has not confirmed the map within
+// [Lease]. That makes it safe to delete moved rows later. An aggregator reads its own database's copy after it
+// acquires a partition lease. A change of the map revokes those leases in the same transaction, so no batch that was
+// built from an old map can commit.
 //
 // # Phases of a move
 //
@@ -17,10 +16,10 @@
 //   - clear: Delete leftovers of earlier moves from the target.
 //   - copy: Note the log offsets, then copy registers (including unlikes) and
 //     events.
-//   - follow: Apply the log to the copy until it catches up with the source.
+//   - follow: Apply the log to the target until it catches up with the source.
 //   - compare: Check every register, and rewrite any that differ.
 //   - freeze: Stop applying the log at the source, and note its offsets.
-//   - drain: Apply the log to the copy up to exactly those offsets.
+//   - drain: Apply the log to the target up to exactly those offsets.
 //   - verify: Compare the counters, and the registers too if there are few
 //     enough. Tallies are copied from the source, because their old events have
 //     expired.
@@ -31,13 +30,12 @@
 // the first database. Aborting before the switch changes nothing; afterwards,
 // going back is a new move.
 //
-// From tier 4 on the edges stay where they are, and counts are copied: see striped.go.
-// Items and text ids follow afterwards, if they are spread: see catalog.go.
+// From tier 4 on, a move copies the counts and leaves the edges in Cassandra: see striped.go. If items and text ids
+// are spread over the databases, they are moved afterwards: see catalog.go.
 //
 // # Consistency of reads
 //
-// The target has everything that the frozen source has counted before it serves
-// any read, so counts do not go back when an instance switches. The target's
-// epoch is raised above the source's, so that cached counts from the source
-// never look newer.
+// Before the target database serves any read, it has everything that the frozen source database has counted. Counts
+// therefore do not go back when an instance switches to the target. The target also gets a higher epoch than the
+// source, so that cached counts from the source never look newer.
 package slots

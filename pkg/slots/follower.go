@@ -22,7 +22,7 @@ const (
 type Follower struct {
 	dbs   []store.SlotMaps
 	began time.Time
-	sure  []atomic.Int64 // each database's last successful poll, relative to began
+	sure  []atomic.Int64 // time of each database's last successful poll, relative to the began field
 	epoch []atomic.Int64 // each database's highest epoch
 	now   atomic.Pointer[store.SlotMap]
 
@@ -48,8 +48,7 @@ func New(dbs []store.SlotMaps, first store.SlotMap) *Follower {
 // Map returns the newest map. The caller must not modify it.
 func (f *Follower) Map() *store.SlotMap { return f.now.Load() }
 
-// Sure returns ErrUnavailable unless the database has confirmed the map within
-// [Lease].
+// Sure returns ErrUnavailable unless the slot map was read from the given database within the last [Lease].
 func (f *Follower) Sure(cluster int) error {
 	if f.dbs == nil {
 		return nil
@@ -71,9 +70,9 @@ func (f *Follower) Behind(cluster int, e likes.Epoch) bool {
 	return f.dbs != nil && int64(e) > f.epoch[cluster].Load()
 }
 
-// Tell registers fn and calls it at once with the current map. After each successful poll, fn receives the
-// newest map and the epoch of the polled database. It sees a new map before [Follower.Map] returns it. It must
-// not call the follower.
+// Tell registers fn and calls it at once with the current slot map. After each successful poll, fn receives the
+// newest map and the epoch of the polled database. A new map reaches fn before [Follower.Map] returns it. The
+// callback must not call the follower.
 func (f *Follower) Tell(fn func(m *store.SlotMap, cluster int, epoch likes.Epoch)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -81,7 +80,7 @@ func (f *Follower) Tell(fn func(m *store.SlotMap, cluster int, epoch likes.Epoch
 	fn(f.now.Load(), 0, 0)
 }
 
-// Look reads one database's copy of the map.
+// Look reads one database's copy of the slot map, and adopts that copy if it is newer.
 func (f *Follower) Look(ctx context.Context, cluster int) error {
 	_, err := f.look(ctx, cluster)
 	return err
@@ -125,8 +124,7 @@ func raise(v *atomic.Int64, to int64) {
 	}
 }
 
-// Run polls all databases until the context ends. failed is called once at the
-// start of each outage.
+// Run polls all databases until the context ends. It calls the callback once at the start of each database outage.
 func (f *Follower) Run(ctx context.Context, failed func(cluster int, err error)) {
 	var each sync.WaitGroup
 	for c := range f.dbs {
@@ -152,7 +150,7 @@ func (f *Follower) Run(ctx context.Context, failed func(cluster int, err error))
 	each.Wait()
 }
 
-// LookAll returns every database's copy of the map. It fails if any database is down.
+// LookAll returns every database's copy of the slot map. It fails if any database is down.
 func (f *Follower) LookAll(ctx context.Context) (copies []store.SlotMap, err error) {
 	copies = make([]store.SlotMap, len(f.dbs))
 	for c := range copies {

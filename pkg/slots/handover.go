@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// handover freezes the slots, completes and verifies the copy, and switches the slots to the target. If it fails
-// before the switch, it unfreezes the source.
+// handover transfers the moving slots to the target database. It freezes the slots, completes and verifies the copied
+// rows, and then switches the owner. If it fails before the switch, it unfreezes the slots in the source database.
 func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 	newest, _, err := Newest(ctx, m.maps())
 	if err != nil {
@@ -23,7 +23,7 @@ func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 	if r.switched(&newest) {
 		return m.end(ctx, r, newest)
 	}
-	r.Phase = Freeze // also when resuming a move that crashed before its switch
+	r.Phase = Freeze // a move that crashed just before its switch must freeze again too
 	began := time.Now()
 	h := hold{Mover: m, r: r}
 	report, err := h.complete(ctx)
@@ -31,7 +31,7 @@ func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 		report.Frozen = time.Since(began)
 		return report, nil
 	}
-	if r.Phase != Switch { // otherwise the switch may have happened; the next call checks
+	if r.Phase != Switch { // in the Switch phase the target may already own the slots; the next call checks that
 		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 		defer cancel()
 		err = errors.Join(err, m.undoFreeze(undo, r))
@@ -39,17 +39,17 @@ func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 	return Report{}, fmt.Errorf("move slots %s of database %d to %d, %s: %w", r.Slots, r.Source, r.Target, r.Phase, err)
 }
 
-// hold tracks a freeze, during which the source does not apply the log to the moving slots.
+// hold tracks the freeze phase of a move, during which the source database does not apply the log to the moving slots.
 type hold struct {
 	*Mover
 	r       *Record
-	since   time.Time // taken just before the freeze was last renewed
+	since   time.Time // time just before the freeze was last renewed
 	version int64     // version of the slot map that the freeze wrote
-	next    []int64   // the source's offsets
+	next    []int64   // offset at which the source database stopped in each partition
 }
 
-// freeze stops the source from applying the partitions of the moving slots. Later calls renew the freeze when
-// that is due. At tier 3 a freeze expires after [store.FreezeLife], in case this process dies.
+// freeze stops the source database from applying the log partitions of the moving slots. Later calls renew the
+// freeze, at most once per holdEvery. At tier 3 a freeze expires after [store.FreezeLife], in case this process dies.
 func (h *hold) freeze(ctx context.Context) error {
 	if !h.since.IsZero() && time.Since(h.since) < holdEvery {
 		return nil
@@ -93,7 +93,8 @@ func (r *Record) fence(to []int64, ahead func(partition int) bool) (all []store.
 	return all
 }
 
-// complete applies the log to the copy up to the frozen offsets, verifies it and switches.
+// complete freezes the source database, and applies the log to the target database up to the same offsets. It then
+// verifies the copied rows, and assigns the slots to the target.
 func (h *hold) complete(ctx context.Context) (Report, error) {
 	m, r := h.Mover, h.r
 	users, err := m.Databases[0].Unfinished(ctx, 1)
@@ -117,7 +118,7 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	if err != nil {
 		return report, err
 	}
-	// The source's changes must be in the feed before the target records newer ones.
+	// The change feed must receive the source database's pending changes before the target database adds newer changes.
 	if source, ok := m.Databases[r.Source].(outbox.Store); ok {
 		if err := outbox.Drain(ctx, source, h.freeze); err != nil {
 			return report, err
@@ -142,7 +143,7 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 		if err != nil {
 			return report, err
 		}
-		// The target's epoch must change in any case, because its Bloom filters lack the slots' latest edges.
+		// Always raise the epoch of the target database, because its Bloom filters lack the latest edges of the moved slots.
 		moved, above = r.marked(newest, store.SlotFrozen), max(above, own)
 	}
 	moved.Home, moved.Cluster = was.With(r.set, r.Target), r.Target
@@ -164,8 +165,8 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	return ended, err
 }
 
-// end writes the new map to all databases and deletes the record of the move. The source gets the map first, and
-// resumes its remaining slots in a new epoch.
+// end writes the new slot map to all databases and deletes the record of the move. The source database gets the map
+// first. It then resumes applying the log to its remaining slots, in a new epoch.
 func (m *Mover) end(ctx context.Context, r *Record, moved store.SlotMap) (Report, error) {
 	_, epoch, err := m.Databases[r.Target].SlotMap(ctx)
 	if err != nil {
@@ -191,7 +192,7 @@ func (m *Mover) end(ctx context.Context, r *Record, moved store.SlotMap) (Report
 	return report, try(ctx, func() error { return m.First.PutMove(ctx, nil) })
 }
 
-// thaw unfreezes the source, if it is frozen.
+// thaw lets the source database apply the log again, if the move has frozen it.
 func (m *Mover) thaw(ctx context.Context, r *Record) error {
 	newest, copies, err := Newest(ctx, m.maps())
 	if err != nil || !r.in(&copies[r.Source], store.SlotFrozen) {
@@ -213,8 +214,8 @@ func (m *Mover) thaw(ctx context.Context, r *Record) error {
 	})
 }
 
-// verify compares the frozen source with the copy. It also copies the tallies, which cannot be rebuilt because old
-// events have expired.
+// verify compares the moving slots in the frozen source database and in the target database. It also copies the
+// tallies, which cannot be rebuilt because old events have expired.
 func (h *hold) verify(ctx context.Context) (report Report, err error) {
 	from, to, found := h.Databases[h.r.Source], h.Databases[h.r.Target], &DifferenceError{}
 	counters := func(db Database) tables.Pager { // a count of 0 may have no row in the other database
@@ -258,9 +259,8 @@ type Cleaned struct {
 	Rows     int64
 }
 
-// Clean deletes rows of slots that a database no longer owns. It returns
-// ErrNotYet during a move or within [CleanAfter] of a map change. With dry, it
-// only lists the slots.
+// Clean deletes the rows of slots that a database no longer owns. It returns ErrNotYet during a move, or within
+// [CleanAfter] of a change to the slot map. A dry run only lists the slots.
 func (m *Mover) Clean(ctx context.Context, dry bool) (all []Cleaned, err error) {
 	release, err := m.First.LockMove(ctx)
 	if err != nil {

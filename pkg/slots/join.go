@@ -13,9 +13,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// Join returns a slot map follower and the function that runs it. If serve is true, Join installs the initial
-// map in databases that have none, and run retries the databases that were down. Otherwise the follower is nil
-// if no server has ever started.
+// Join returns a follower of the slot map, and a function that runs the follower. If serve is true, Join installs the
+// initial map in databases that have none, and the returned function retries the databases that were down. If serve
+// is false and no server has ever started, the follower is nil.
 func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool, log *slog.Logger) (f *Follower, run func(context.Context), err error) {
 	f = New(dbs, store.SlotMap{Home: first})
 	if serve {
@@ -45,7 +45,7 @@ func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool
 	}, nil
 }
 
-// beginLate gives the map to databases that were down at the start and have none.
+// beginLate retries [Follower.Begin] until the databases that were down at startup have a slot map too.
 func (f *Follower) beginLate(ctx context.Context, log *slog.Logger) {
 	err := f.Begin(ctx)
 	for errors.Is(err, likes.ErrUnavailable) && retry.Sleep(ctx, time.Second) == nil {

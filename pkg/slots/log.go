@@ -12,7 +12,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// catchUp applies the log to the copy up to the given offsets, and returns the number of records.
+// catchUp applies the moving slots' log records to the target database, up to the given offsets. It returns the
+// number of records read.
 func (m *Mover) catchUp(ctx context.Context, r *Record, to []int64) (total int64, err error) {
 	for _, p := range r.parts() {
 		if r.Offsets[p] >= to[p] {
@@ -31,7 +32,7 @@ func (m *Mover) catchUp(ctx context.Context, r *Record, to []int64) (total int64
 	return total, m.keep(ctx, r)
 }
 
-// readPart applies one partition up to an offset.
+// readPart applies one log partition to the target database, up to the given offset.
 func (m *Mover) readPart(ctx context.Context, r *Record, partition int, to int64) (n int64, err error) {
 	var reader store.LogReader
 	err = try(ctx, func() (err error) {
@@ -101,7 +102,7 @@ func (a *applied) take(r *Record, rec *store.Record) {
 	}
 }
 
-// apply writes the collected edges as replays, and records the events.
+// apply writes the collected mutations to the target database. Edges keep their original timestamps.
 func (a *applied) apply(ctx context.Context) error {
 	writes := a.folder.Replay(a.ops)
 	for len(writes) > 0 {

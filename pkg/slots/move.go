@@ -19,25 +19,26 @@ import (
 )
 
 const (
-	// settle is the wait after announcing a move: one [Lease] for all instances
-	// to see it, and one for calls in progress to end.
+	// settle is the wait after announcing a move. Instances need one [Lease] to see the announcement, and calls in
+	// progress need another Lease to end.
 	settle = 2 * Lease
 	// step is the number of rows to scan in one call, and writeStep is the number to write in one call.
 	step, writeStep = 4000, 1000
 	// keepEvery is the interval between checkpoints.
 	keepEvery = 2 * time.Second
-	// near and closeBy decide when the slots can be frozen: after a round of catching up that applied at most
-	// this many records, or took less than this time. On a busy log the final round takes about as long, which
-	// is far below switchBefore.
+	// near and closeBy define when the target database has caught up enough for the slots to be frozen. A pass over
+	// the log must have read at most this many records, or taken less than this time. On a busy log, the final pass
+	// during the freeze takes about as long, which is far below switchBefore.
 	near, closeBy = 500, 5 * time.Second
-	// rounds limits the attempts to catch up before the freeze.
+	// rounds is the maximum number of passes over the log that the target database gets to catch up.
 	rounds = 20
 	// undoTimeout limits unfreezing after the caller has cancelled.
 	undoTimeout = 30 * time.Second
 	// holdEvery is the interval at which a freeze is renewed. switchBefore is the time after the last renewal
 	// within which the switch must happen. Both are far below [store.FreezeLife].
 	holdEvery, switchBefore = store.FreezeLife / 6, store.FreezeLife / 2
-	// CleanAfter is how long to wait after a switch until no instance can still be reading the old rows.
+	// CleanAfter is the wait before moved rows may be deleted from their old database. After this time, no instance
+	// can still be reading them.
 	CleanAfter = 4 * Lease
 )
 
@@ -54,7 +55,7 @@ type Database interface {
 
 // Mover moves slots.
 type Mover struct {
-	// Databases lists all databases by number. First stores the move's record.
+	// Databases lists all databases by number. First is database 0, which stores the [Record] of the running move.
 	Databases []Database
 	First     store.SlotMover
 	// Log and Topic identify the databases' log. Log may be nil if only Clean is
@@ -67,8 +68,7 @@ type Mover struct {
 	// MaxFrozen limits the work done during the freeze. Edges are compared again at that time only if the two
 	// databases have at most this many edges in total, over all slots. Comparing a million takes about 5 s.
 	MaxFrozen int64
-	// Settle is the wait after the announcement. Zero selects the time that a
-	// [Follower] needs.
+	// Settle is the wait after a move is announced. Zero selects a default that lets every [Follower] see the announcement.
 	Settle time.Duration
 	// Say, if not nil, receives progress reports.
 	Say func(phase Phase, r *Record)
@@ -89,17 +89,18 @@ type Report struct {
 	Slots          string
 	Source, Target int
 	Version        int64
-	// Counters and Registers count the verified rows. Registers is 0 if they were not compared during the freeze.
+	// Counters and Registers are the numbers of counters and edges that were verified. Registers is 0 if the edges
+	// were not compared during the freeze.
 	Counters, Registers int64
 	// Frozen is how long counting was paused for the slots.
 	Frozen time.Duration
 }
 
-// DifferenceError reports that the copy differs from the source. The slots have
+// DifferenceError reports that the rows copied to the target database differ from the source database. The slots have
 // not moved.
 type DifferenceError struct{ Differences []Difference }
 
-// Difference describes a slot whose copy differs from the source.
+// Difference describes a slot whose rows differ between the source and target databases.
 type Difference struct {
 	Slot int
 	// What is "counters" or "registers". First names the first row that differs.
@@ -131,7 +132,7 @@ func (e *DifferenceError) Error() string {
 		len(e.Differences), e.Differences[0].What, e.Differences[0].Slot, e.Differences[0].First)
 }
 
-// errGone means that records which the copy needs have expired from the log.
+// errGone means that log records expired before they were applied to the target database.
 var errGone = errors.New("the log no longer has the records appended since the copy began: cancel with --abort and move again, with a longer " +
 	"kafka.retention or fewer slots")
 
@@ -300,7 +301,7 @@ func (r *Record) frozen(m store.SlotMap) store.SlotMap {
 	return m
 }
 
-// in reports whether all the slots have the given state.
+// in reports whether all moving slots have the given state in m.
 func (r *Record) in(m *store.SlotMap, state store.SlotState) bool {
 	for s, in := range r.set {
 		if in && m.States[s] != state {
@@ -455,7 +456,7 @@ func drop(ctx context.Context, db Database, of shard.Set) (total, looked int64, 
 	return total + n, looked, err
 }
 
-// progress returns the source's applied offset for each partition.
+// progress returns how far the source database has applied each log partition.
 func (m *Mover) progress(ctx context.Context, r *Record) (next []int64, err error) {
 	var all []store.Progress
 	err = try(ctx, func() (err error) {
@@ -484,7 +485,7 @@ func (m *Mover) checkpoint(r *Record) func(context.Context) error {
 	}
 }
 
-// copy copies registers and events.
+// copy copies the edges and events of the moving slots to the target database.
 func (m *Mover) copy(ctx context.Context, r *Record) error {
 	from, to, checkpoint := m.Databases[r.Source], m.Databases[r.Target], m.checkpoint(r)
 	if !r.Edges {
@@ -517,7 +518,7 @@ func replay(ctx context.Context, to Database, writes []store.Write) error {
 	return try(ctx, func() error { return to.Commit(ctx, store.Commit{Replay: true, Writes: writes}, out) })
 }
 
-// follow applies the log to the copy until it has nearly caught up with the source.
+// follow applies the log to the target database until it has nearly caught up with the source database.
 func (m *Mover) follow(ctx context.Context, r *Record) error {
 	for range rounds {
 		began := time.Now()
@@ -536,7 +537,8 @@ func (m *Mover) follow(ctx context.Context, r *Record) error {
 	return likes.Errorf(likes.ErrOverloaded, "the copy cannot catch up with the source; repeat the move when there is less traffic")
 }
 
-// compare reads every register of the source and writes those that the target lacks or has in an older state.
+// compare reads every edge of the moving slots from the source database. It copies each edge that is missing or older
+// in the target database.
 func (m *Mover) compare(ctx context.Context, r *Record) error {
 	from, to := m.Databases[r.Source], m.Databases[r.Target]
 	err := walk(ctx, from.SlotEdges, &r.set, &r.Edge, m.checkpoint(r), func(rows []store.SlotEdge) error {
@@ -548,7 +550,7 @@ func (m *Mover) compare(ctx context.Context, r *Record) error {
 		}
 		return put(ctx, to, newer)
 	})
-	if err == nil && r.striped() { // so that the freeze has to write only the counts that change from now on
+	if err == nil && r.striped() { // copy the counts now, so that only later changes are left for the freeze
 		_, err = m.copyCounts(ctx, r, m.checkpoint(r))
 	}
 	if err != nil {

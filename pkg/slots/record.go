@@ -41,7 +41,8 @@ type Record struct {
 	Edge  likes.Edge `json:"edge"`
 	Event store.Add  `json:"event"`
 	Edges bool       `json:"edges_done"`
-	// Rows estimates the number of edges in both databases, over all slots. A scan has to read them all.
+	// Rows estimates the total number of edges in the source and target databases. It covers all slots, because a
+	// scan has to read every edge.
 	Rows   int64  `json:"rows"`
 	Copied Copied `json:"copied"`
 

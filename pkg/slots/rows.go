@@ -47,8 +47,9 @@ func pages[Row, Key any](read func(context.Context, *shard.Set, Key, int) (store
 	}
 }
 
-// syncPlain copies the given slots in the tables that are not updated through the log. If the source database is
-// nil, it deletes the slots' rows from the target instead. It returns the number of rows deleted.
+// syncPlain copies the rows of the given slots, but only in tables that are not updated through the log. If the
+// source database is nil, syncPlain deletes those rows from the target database instead. It returns the number of
+// rows deleted.
 func syncPlain(ctx context.Context, from, to Database, of *shard.Set, tick func(context.Context) error) (removed int64, err error) {
 	type plain interface{ Tables() tables.Store }
 	var source tables.Pager = tables.NoRows

@@ -38,7 +38,7 @@ var edgeCounts = &tables.Table{Name: "edge_counts", Home: tables.BySlot, Keys: 4
 	{Name: "changes", Kind: tables.Int},
 }}
 
-// redoTimeout bounds the wait for the source's aggregators.
+// redoTimeout limits the wait for the source database's redo records to reach Cassandra.
 const redoTimeout = 20 * time.Second
 
 func (r *Record) striped() bool { return r.Stripes > 0 }
@@ -65,7 +65,8 @@ func countPages(db countDatabase, r *Record) tables.Pager {
 	}, store.CellOf, store.KeyOf)
 }
 
-// copyCounts writes the counts that differ in the target, and returns how many it compared.
+// copyCounts copies each count of the moving slots to the target database, unless it is already equal there. It
+// returns the number of counts compared.
 func (m *Mover) copyCounts(ctx context.Context, r *Record, tick func(context.Context) error) (int64, error) {
 	to := m.countsOf(r.Target)
 	return tables.Sync(ctx, countPages(m.countsOf(r.Source), r), countPages(to, r), edgeCounts, (*tables.Batch).Repair, func(b tables.Batch) error {
@@ -76,7 +77,8 @@ func (m *Mover) copyCounts(ctx context.Context, r *Record, tick func(context.Con
 	})
 }
 
-// awaitRedo waits until the source's aggregators have written and cleared the frozen partitions' redo records.
+// awaitRedo waits until the source database has no redo records left for the frozen partitions. Aggregators delete
+// those records after writing the edges to Cassandra.
 func (h *hold) awaitRedo(ctx context.Context) error {
 	for began := time.Now(); time.Since(began) < redoTimeout; _ = retry.Sleep(ctx, 50*time.Millisecond) {
 		snap, err := h.countsOf(h.r.Source).ReadCounts(ctx, store.CountQuery{Topic: h.r.Topic, Partitions: h.r.parts(), Redo: true})
@@ -88,8 +90,8 @@ func (h *hold) awaitRedo(ctx context.Context) error {
 		"check that an aggregator runs and Cassandra is up, then repeat the move", h.r.Source)
 }
 
-// decide writes a slot map to the target database, either to switch the slots or to unfreeze them. From tier 4
-// on, it fails if the opposite decision was written first.
+// decide writes a slot map to the target database. That map either assigns the moving slots to the target, or
+// unfreezes them in the source. From tier 4 on, decide fails if another process wrote the opposite decision first.
 func (m *Mover) decide(ctx context.Context, r *Record, p store.Placing) error {
 	p.Map.Cluster = r.Target
 	return try(ctx, func() error {
@@ -106,7 +108,7 @@ func (m *Mover) decide(ctx context.Context, r *Record, p store.Placing) error {
 
 var errOvertaken = likes.Errorf(likes.ErrFenced, "another process has changed the slot map meanwhile; no like is lost; repeat the move")
 
-// restoreShards splits a moved counter into shards in the target if it was sharded in the source.
+// restoreShards splits each moved counter into shards again, if the counter was sharded in the source database.
 func (m *Mover) restoreShards(ctx context.Context, r *Record) error {
 	all, err := m.countsOf(r.Source).ShardedCounts(ctx)
 	for _, was := range all {
@@ -120,9 +122,10 @@ func (m *Mover) restoreShards(ctx context.Context, r *Record) error {
 	return err
 }
 
-// Recover lets counting resume after a mover has died during the freeze or the switch. If the slots have
-// switched, it finishes the move. Otherwise it unfreezes the source, and the move can be resumed later. It
-// reports whether it found such a move. It returns ErrOverloaded if the mover is still alive.
+// Recover lets counting resume after the process that ran a move has died in the Freeze or Switch phase. If the
+// target database already owns the slots, Recover finishes the move. Otherwise it unfreezes the source database, and
+// the move can be resumed later. It reports whether it found such a move. It returns ErrOverloaded if that process is
+// still alive.
 func (m *Mover) Recover(ctx context.Context) (bool, error) {
 	due := func(r *Record) bool { return r != nil && (r.Phase == Freeze || r.Phase == Switch) }
 	if r, err := m.Pending(ctx); err != nil || !due(r) {
@@ -149,8 +152,8 @@ func (m *Mover) Recover(ctx context.Context) (bool, error) {
 	return true, err
 }
 
-// undoFreeze thaws the source before it saves the new phase, because [Mover.Recover] detects
-// a freeze by the saved phase.
+// undoFreeze unfreezes the source database, and returns the move to the Follow phase. It saves the phase last,
+// because [Mover.Recover] uses the saved phase to detect a freeze.
 func (m *Mover) undoFreeze(ctx context.Context, r *Record) error {
 	if err := m.thaw(ctx, r); err != nil {
 		return err

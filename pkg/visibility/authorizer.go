@@ -28,7 +28,7 @@ const (
 	// open. This time is short, because all requests fail meanwhile.
 	tripAfter = 5
 	openFor   = time.Second
-	// tokenEvery is how often the token is read again.
+	// tokenEvery is how often the bearer token is reloaded from its file.
 	tokenEvery = 5 * time.Second
 )
 

@@ -6,8 +6,8 @@ import "likectl/pkg/likes"
 const (
 	// Anonymous is whoever sends no token.
 	Anonymous likes.UserID = 0
-	// Backend is a service that acts for no user. It sees every item that is not
-	// deleted, but no hidden counts, so that it cannot leak them to users.
+	// Backend is a service that acts for no user. It sees every item that is not deleted. It does not see hidden
+	// counts, so that it cannot leak those counts to users.
 	Backend likes.UserID = -1
 )
 
@@ -17,7 +17,7 @@ type Decision struct {
 	Visible bool
 	// CountsShown means that the viewer may see the item's counts. It implies Visible.
 	CountsShown bool
-	// Stale means that the source is down and this is the last known decision.
+	// Stale means that the database is down and this is the last known decision.
 	Stale bool
 }
 

@@ -39,8 +39,8 @@ type RowSource interface {
 }
 
 const (
-	// maxTies limits the number of blocks or follows cached per user. For a user who reaches the limit, the guard
-	// queries the source for each decision.
+	// maxTies limits the number of blocks or follows cached per user. If a user reaches the limit, that user's access
+	// to each item is queried from Config.Source.
 	maxTies = 2000
 	// tiesPerEntry is the number of blocks or follows that take as much memory as one cache entry.
 	tiesPerEntry = 8
@@ -49,8 +49,8 @@ const (
 // origin says when and where a cached value was read.
 type origin struct {
 	journal.Stamp
-	// standby is true if the value came from a standby database. It may then lack changes that the
-	// journal has already reported.
+	// standby is true if the value came from a standby database. Such a value may lack changes that the journal has
+	// already reported.
 	standby bool
 }
 
@@ -80,7 +80,7 @@ type itemFacts struct {
 // ties are a user's blocks or follows.
 type ties struct {
 	origin
-	others  []itemKey // sorted; items, and users as {0, id}
+	others  []itemKey // the blocked or followed users and items, sorted; a user is stored as {0, id}
 	tooMany bool
 }
 
@@ -119,7 +119,7 @@ type factCache struct {
 
 	mu    sync.RWMutex
 	items *capped.Map[itemKey, itemFacts]
-	ties  *capped.Map[likes.UserID, ties] // by tiesKey
+	ties  *capped.Map[likes.UserID, ties] // each user's blocks and follows, keyed by subject.tiesKey
 }
 
 func newFactCache(cfg Config, entries int) *factCache {
@@ -132,7 +132,7 @@ func newFactCache(cfg Config, entries int) *factCache {
 	return c
 }
 
-// read fetches distinct subjects with one statement, and caches them.
+// read fetches the requested items, blocks and follows with one statement, and caches them. The subjects must be distinct.
 func (c *factCache) read(ctx context.Context, subjects []subject, out []fact) error {
 	q, of := RowQuery{Limit: maxTies}, make(map[subject]*fact, len(subjects))
 	for i, s := range subjects {

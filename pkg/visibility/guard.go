@@ -23,7 +23,7 @@ type Source interface {
 	Restricts(ctx context.Context) (bool, error)
 }
 
-// Pairs is a store that reads the facts of many viewers at once.
+// Pairs is a store that reads the [Facts] for many viewers at once.
 type Pairs interface {
 	// FactsEach is [Source.Facts] with a viewer for each item.
 	FactsEach(ctx context.Context, viewers []likes.UserID, items []likes.Item, out []Facts) error
@@ -33,10 +33,10 @@ type Pairs interface {
 type Config struct {
 	Source     Source
 	Authorizer *Authorizer
-	// Relations reads the relations in Source's tables, for [Guard.Audiences]. It may be nil.
+	// Relations reads blocks and follows from the same database as Source, for [Guard.Audiences]. It may be nil.
 	Relations Relations
-	// Rows reads the tables of Source in a form that can be cached. If it is nil, Source is asked
-	// for each viewer. Standby should implement it too.
+	// Rows reads the same tables as Source, in a form that can be cached. If Rows is nil, Source is queried for each
+	// viewer. Standby should implement [RowSource] too.
 	Rows RowSource
 	// Journal reports changes to the database behind Rows, so that rows can stay cached until they
 	// change. It may be nil.
@@ -45,19 +45,18 @@ type Config struct {
 	//
 	// Deprecated: set Rows.
 	Pairs Pairs
-	// Registered hides items that the source does not know.
+	// Registered, if true, hides items that have no row in Source.
 	Registered bool
-	// Cache is how long a change made through another process may take to apply in this one.
+	// Cache is how long this process may take to see a change that another process has made.
 	Cache time.Duration
 	// MaxEntries bounds the cached facts and decisions, about 250 bytes each.
 	MaxEntries int
-	// Stale is the maximum age of cached data that is used while the source is
-	// down. It must be at least Cache. It does not apply to an authorizer.
+	// Stale is the maximum age of cached data that is used while Source is down. It must be at least Cache. It does
+	// not apply to Authorizer.
 	Stale time.Duration
-	// Do, if not nil, wraps every query to the source, such as in a circuit breaker.
+	// Do, if not nil, wraps every query to Source, for example in a circuit breaker.
 	Do func(context.Context, func(context.Context) error) error
-	// Standby, if not nil, is queried through StandbyDo while the source is down.
-	// Its lag is not limited.
+	// Standby, if not nil, is queried through StandbyDo while Source is down. The guard accepts any replication lag.
 	Standby   Source
 	StandbyDo func(context.Context, func(context.Context) error) error
 }
@@ -81,11 +80,11 @@ type Guard struct {
 	keep      time.Duration
 	// stale is how long an expired decision stays usable during an outage.
 	stale time.Duration
-	// rest is the end of the backoff after a failure. Until then, stale decisions
-	// are used without querying the source.
+	// rest is the time at which the backoff after a failed query ends. Until then, the guard uses stale decisions
+	// without querying the database.
 	rest atomic.Int64
 
-	listing *listing // nil if the source is not a Lister
+	listing *listing // nil if Config.Source is not a Lister
 
 	journal *journal.Follower // times in this struct are nanoseconds since the follower was created
 
@@ -203,7 +202,7 @@ func (g *Guard) restricted(ctx context.Context) (restriction, error) {
 		return restricted, nil
 	}
 	switch until := g.until.Load(); {
-	// With a fact cache, ignore the expiry. Deciding from that cache costs less than repeating the query.
+	// A "restricted" result never expires if rows are cached. Deciding from cached rows costs less than repeating the query.
 	case until < 0 && (g.facts != nil || g.now() < -until):
 		return restricted, nil
 	case g.resting():
@@ -212,8 +211,8 @@ func (g *Guard) restricted(ctx context.Context) (restriction, error) {
 	g.mu.Lock()
 	rows := g.rows
 	g.mu.Unlock()
-	// Key by the change count, so that a caller never joins a lookup from before a change. The lookup outlives its
-	// first caller, since others may wait for it.
+	// Use the number of item changes as the singleflight key, so that a caller never joins a query that began before
+	// a change. The query outlives its first caller, since other callers may be waiting for it.
 	shared := g.flight.DoChan(strconv.FormatUint(rows, 10), func() (any, error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTimeout)
 		defer cancel()
@@ -244,7 +243,7 @@ func (g *Guard) restricted(ctx context.Context) (restriction, error) {
 	}
 }
 
-// lookTimeout limits the shared lookup, in addition to the store's own timeouts.
+// lookTimeout limits the query in [Guard.restricted], in addition to the store's own timeouts.
 const lookTimeout = 5 * time.Second
 
 // ForgetItem invalidates the cache after an item or its blocks changed. If Config.Rows is set and a block changed, the

@@ -22,17 +22,17 @@ type Restricted struct {
 	Owned []likes.Item
 }
 
-// Lister is a [Source] that can list all restrictions. With that list, the guard can serve unrestricted
-// items while the source is down.
+// Lister is a [Source] that can list all restrictions. With that list, a [Guard] can allow access to unrestricted
+// items while the database is down.
 type Lister interface {
 	// Restricted returns a consistent list, or nil if that would have more than limit entries.
 	Restricted(ctx context.Context, limit int) (*Restricted, error)
 }
 
 const (
-	// maxListed limits the list to 16 MB.
+	// maxListed is the maximum number of entries in a [Restricted] list. That many entries take 16 MB.
 	maxListed = 1_000_000
-	// listPause is the pause after a refresh, as a multiple of its duration.
+	// listPause is the pause after reloading the restrictions, as a multiple of the time that reloading took.
 	listPause = 100
 )
 
@@ -45,7 +45,7 @@ type listing struct {
 }
 
 type stampedList struct {
-	*Restricted // sorted; nil if it was too long
+	*Restricted // holds sorted slices; nil if there were more than maxListed entries
 	journal.Stamp
 }
 
@@ -53,7 +53,7 @@ func compareItems(a, b likes.Item) int {
 	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.ID, b.ID))
 }
 
-// changed requests an early refresh.
+// changed requests an early reload of the list of restrictions.
 func (l *listing) changed() {
 	if l == nil {
 		return
@@ -64,7 +64,7 @@ func (l *listing) changed() {
 	}
 }
 
-// usable returns the list, or nil if there is none or it is too old.
+// usable returns the latest list of restrictions, or nil if there is none or it is too old.
 func (l *listing) usable(v *journal.View, maxAge time.Duration) *stampedList {
 	if l == nil {
 		return nil
@@ -75,7 +75,7 @@ func (l *listing) usable(v *journal.View, maxAge time.Duration) *stampedList {
 	return nil
 }
 
-// open reports whether the list proves that the viewer may see the item and its counts.
+// open reports whether the list of restrictions proves that k.viewer may see k.item and its counts.
 func (l *listing) open(v *journal.View, k key, maxAge time.Duration) bool {
 	list := l.usable(v, maxAge)
 	if list == nil || !k.unchanged(v, list.Stamp) {

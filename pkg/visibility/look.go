@@ -65,7 +65,7 @@ func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
 		return is.all(len(q.items)), nil
 	}
 	q.out = make(Decisions, len(q.items))
-	missing := make([]int, 0, 64) // on the stack for a usual page
+	missing := make([]int, 0, 64) // large enough to keep a typical page on the stack
 	for i := range q.items {
 		missing = append(missing, i)
 	}
@@ -84,7 +84,7 @@ func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
 	if err == nil && len(missing) > 0 {
 		err = g.askByViewer(ctx, q, missing)
 	}
-	if err != nil && ctx.Err() == nil { // a cancelled request is not a failure of the source
+	if err != nil && ctx.Err() == nil { // a cancelled request does not mean that the database is down
 		g.failed()
 	}
 	if err != nil && !g.lastKnown(&q, missing) {
@@ -93,7 +93,8 @@ func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
 	return q.out, nil
 }
 
-// fromMemory decides the entries that are cached, and returns the indexes of the others.
+// fromMemory decides the items of q at the given indexes, using only cached data. It returns the indexes that it
+// could not decide.
 func (g *Guard) fromMemory(l *lookup, q *request, at []int) []int {
 	if g.facts != nil {
 		g.facts.items.Prefetch(len(at), func(n int) itemKey { return keyOf(q.items[at[n]]) })
@@ -129,7 +130,8 @@ func (g *Guard) decided(v *journal.View, k key, maxAge time.Duration) (Decision,
 // parallel is the maximum number of concurrent queries in askByViewer.
 const parallel = 4
 
-// askByViewer queries the source or the authorizer for the given entries, and caches the decisions.
+// askByViewer decides the items of q at the given indexes, and caches the decisions. It queries the database or the
+// external authorizer separately for each viewer.
 func (g *Guard) askByViewer(ctx context.Context, q request, at []int) error {
 	positions := map[likes.UserID][]int{}
 	for _, i := range at {

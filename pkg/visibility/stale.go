@@ -33,19 +33,19 @@ func (r restriction) all(n int) Decisions {
 	return slices.Repeat(Decisions{stale}, n)
 }
 
-// failed starts a backoff of one cache period, during which stale decisions are
-// used without querying the source.
+// failed starts a backoff that lasts for Config.Cache. During the backoff, the guard uses stale decisions without
+// querying the database.
 func (g *Guard) failed() {
 	if g.stale > 0 {
 		g.rest.Store(g.now() + int64(g.keep))
 	}
 }
 
-// resting reports whether the backoff is active.
+// resting reports whether the guard is backing off after a failed query.
 func (g *Guard) resting() bool { return g.now() < g.rest.Load() }
 
-// lastRestricted returns the last known state. If that is unknown, it assumes
-// restrictions.
+// lastRestricted returns the last known answer to whether any item is restricted. Without a recent answer, it assumes
+// that some item is restricted.
 func (g *Guard) lastRestricted() restriction {
 	if until := g.until.Load(); until > 0 && g.now() < until+int64(g.stale) {
 		return wasUnrestricted
@@ -53,13 +53,12 @@ func (g *Guard) lastRestricted() restriction {
 	return restricted
 }
 
-// Unrestricted reports whether requests would still be allowed if the source
-// went down now. That requires a check within Config.Stale that found no
-// restrictions.
+// Unrestricted reports whether all requests would still be allowed if the database went down now. That is true if a
+// check within the last Config.Stale found no restrictions.
 func (g *Guard) Unrestricted() bool { return g.lastRestricted() != restricted }
 
-// looksWhileStale is the number of polls within Config.Stale. When an outage begins, the data of an idle guard has thus
-// used up at most 1/30 of that period.
+// looksWhileStale is the number of times that Watch polls during one period of Config.Stale. When an outage begins,
+// even an idle guard can thus use its data for at least 29/30 of that period.
 const looksWhileStale = 30
 
 // Watch polls for restrictions until the context ends, so that an idle guard

@@ -60,7 +60,7 @@ type Facts struct {
 	Blocked bool
 }
 
-// names of levels and states, as the API has them.
+// levels and states hold the names that the API uses.
 var (
 	levels = [...]string{Public: "public", Followers: "followers", Private: "private"}
 	states = [...]string{Live: "live", Hidden: "hidden", Deleted: "deleted"}

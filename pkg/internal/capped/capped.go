@@ -29,7 +29,7 @@ func New[K comparable, V any](limit int, weigh func(V) int) *Map[K, V] {
 // Clear removes all entries.
 func (m *Map[K, V]) Clear() {
 	m.room = m.limit
-	m.table.Reset(m.limit + 1) // Put adds before it evicts
+	m.table.Reset(m.limit + 1) // leave room for one extra entry, because Put adds before it evicts
 }
 
 // Len returns the number of entries.
@@ -48,7 +48,7 @@ func (m *Map[K, V]) Get(key K) (V, bool) {
 	return s.Value, s.hash != 0
 }
 
-// Put stores a value, and evicts entries until all fit.
+// Put stores a value, and then evicts entries until the total weight is within the limit.
 func (m *Map[K, V]) Put(key K, value V) {
 	m.Delete(key)
 	m.table.Add(m.hash(key), key, value)

@@ -12,16 +12,16 @@ type Table[K comparable, V any] struct {
 	most, len int
 	slots     []Slot[K, V]
 	hand      uint32
-	// shared publishes slots to [Table.Home], which takes no lock.
+	// shared points to the current slots slice, so that [Table.Home] can read it without a lock.
 	shared atomic.Pointer[[]Slot[K, V]]
 }
 
 // golden is 2^32 divided by the golden ratio. Its multiples are spread evenly over the range of uint32.
 const golden = 0x9e3779b1
 
-// Slot is a place in a table.
+// Slot holds one key of a [Table] and its value.
 type Slot[K comparable, V any] struct {
-	hash uint32 // 0: empty
+	hash uint32 // 0 if the slot is empty
 	used bool
 	// Tag is for the caller's use. It takes no extra space.
 	Tag   uint8
